@@ -146,3 +146,30 @@ load cluster
     run psql -X -c 'analyze missing'
     [[ "$output" == *'relation "missing" does not exist'* ]]
 }
+
+@test "a long chain of windows finds its results again, on disk and for each outer row" {
+    local calls=
+    start_node
+    for k in $(seq 70); do
+        calls+="${calls:+, }row_number() over (order by (id + $k) % n) - 1 - (id + $k) % n"
+    done
+    run q "set work_mem = '64kB'; select sum(s.right) from (values (600), (1), (50)) v (n), lateral (select count(*) filter (where
+        offsets <@ '{0}') as right from (select array[$calls] offsets from generate_series(1, n) id) w) s"
+    [ "$output" = 651 ]
+}
+
+@test "switches turn off statistics of terms, searches for regular expressions, walks and bulk deletes, with the same answers" {
+    start_node
+    q "create extension pg_trgm; create table t (x int, y int, tags int[], s text, primary key (x, y));
+       insert into t select i, i, '{0}', md5(i::text) from generate_series(1, 3000) i;
+       create index tagged on t using gin (tags); create index spelled on t using gin (s gin_trgm_ops); analyze t"
+    local common="select * from t where tags @> '{0}'" regex="select x from t where s ~ 'c4ca42'"
+    local lists='select count(*) from t where x = any (array(select generate_series(1, 99))) and y = any (array(select generate_series(1, 99)))'
+    [[ "$(q "explain $common")" == *rows=3000* ]]
+    [[ "$(q "set linera.enable_term_statistics = off; explain $common")" == *tagged*rows=15\ * ]]
+    [[ "$(q "explain $regex")" == *spelled* ]]
+    [[ "$(q "set linera.enable_regex_search = off; explain $regex")" == "Seq Scan"* ]]
+    [ "$(q "set linera.enable_regex_search = off; $regex")" = 1 ]
+    [ "$(q "set enable_seqscan = off; set linera.enable_list_walks = off; $lists")" = 99 ]
+    [ "$(q "set linera.enable_bulk_deletes = off; delete from t where x > 5; set enable_seqscan = off; select count(*) from ($common) s")" = 5 ]
+}

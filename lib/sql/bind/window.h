@@ -26,6 +26,7 @@ struct window_def {
 
 /* The window functions that are no aggregates, by OID. */
 enum {
+    FN_ROW_POSITION, /* only in plans: counts from 0 across partitions, and no row is released */
     FN_ROW_NUMBER = 3100,
     FN_RANK,
     FN_DENSE_RANK,

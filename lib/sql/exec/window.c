@@ -216,6 +216,9 @@ static status compute(struct window_op *o, struct window_call *c, struct result 
     if (c->aggregate != NULL)
         return window_aggregate_value(c->aggregate, c->frame, &out->value, &out->is_null);
     switch (fn) {
+    case FN_ROW_POSITION:
+        out->value.i = w->current;
+        return STATUS_OK;
     case FN_ROW_NUMBER:
         out->value.i = w->current - w->partition_start + 1;
         return STATUS_OK;
@@ -251,6 +254,12 @@ static int64_t oldest_for(const struct window_rows *w, const struct window_call 
     return c->has_fixed_step ? w->current + c->step : w->partition_start;
 }
 
+/* The last window of the chain will fetch results from its rows: see plan/windows.c. */
+static bool is_depot(const struct plan_node *n)
+{
+    return n->kind == PLAN_WINDOW && n->window.calls[0]->window.fn->oid == FN_ROW_POSITION;
+}
+
 static void release_rows(struct window_op *o)
 {
     int64_t oldest = o->rows.current;
@@ -274,6 +283,27 @@ static status put_value(struct window_op *o, size_t column, size_t at, struct re
     return arena_try_copy(o->op.rows, r.value.s, &c->values[at].s);
 }
 
+/* The results that the depots below have kept of the row. Those of the lowest depot are the first. */
+static status fetch_results(struct window_op *o, size_t at)
+{
+    size_t  left = o->op.node->window.fetched_count, first = o->shape.count - left;
+    int64_t position = o->raw.columns[0].values[at].i;
+
+    for (struct op *op = o->op.left; left > 0; op = op->left) {
+        struct kept_row row;
+
+        if (!is_depot(op->node))
+            continue;
+        TRY_RETURN(row_store_get(((struct window_op *)op)->rows.store, position, &row));
+        left -= op->node->window.kept_count;
+        for (size_t i = 0; i < op->node->window.kept_count; i++)
+            TRY_RETURN(
+                put_value(o, first + left + i, at, (struct result){row.values[i], row.nulls[i]}));
+        position = row.values[0].i;
+    }
+    return sql_turn(o->op.x->c);
+}
+
 static status next_row(struct window_op *o, size_t at)
 {
     size_t          inputs = o->rows.shape.count - 1;
@@ -289,7 +319,7 @@ static status next_row(struct window_op *o, size_t at)
         TRY_RETURN(compute(o, &o->calls[i], &r));
         TRY_RETURN(put_value(o, inputs + i, at, r));
     }
-    return STATUS_OK;
+    return o->op.node->window.fetched_count > 0 ? fetch_results(o, at) : STATUS_OK;
 }
 
 /* Has the input's batch been used up? Then a LIMIT above should see the rows so far first. */
@@ -317,7 +347,7 @@ static status window_next(struct op *op, const struct batch **out)
             break;
     } while (++n < op->x->eval.batch_rows && arena_size(op->rows) < bytes_max &&
              !must_wait_for_input(&o->rows));
-    if (st_ok(op->failure))
+    if (st_ok(op->failure) && !is_depot(op->node))
         release_rows(o);
     o->raw.rows = n;
     *out = &o->raw;

@@ -5,7 +5,7 @@
 void window_rows_open(struct window_rows *w, struct op *op, size_t readers)
 {
     const struct plan_node *n = op->node;
-    size_t                  inputs = n->raw_count - n->window.count;
+    size_t                  inputs = n->raw_count - n->window.count - n->window.fetched_count;
     uint32_t               *types = ARENA_ARRAY(op->x->arena, uint32_t, inputs + 1);
 
     for (size_t i = 0; i < inputs; i++)

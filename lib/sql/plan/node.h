@@ -236,6 +236,10 @@ struct plan_node {
             struct expr    **calls; /* EXPR_WINDOW with the same keys; arguments over the input */
             size_t           key_count, partition_count;
             struct plan_key *keys; /* partition, then order: how the input is sorted */
+            /* In a long chain (windows.c): calls of nodes below, whose results ... */
+            size_t           kept_count, fetched_count;
+            struct expr    **kept;    /* are the input's first columns, and are not handed on */
+            struct expr    **fetched; /* the last node reads from those that have kept them */
         } window;
         struct {
             int table; /* the query level's entry that names its columns */

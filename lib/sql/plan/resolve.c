@@ -665,62 +665,39 @@ static status resolve_window_call(struct planner *p, struct expr *call, const st
     return resolve_expr(p, &call->window.filter, input->items, input->count);
 }
 
-/* Each window sorts the results of all windows before it. Many of them travel in records, or else the
- * plan and its time would grow with the square of their number. */
-enum { CARRIED_MAX = 64, RECORD_FIELDS = 32 };
-
-/* Ask the input for `e` as a field of *record, which is its column *position. */
-static struct expr *carry_in_record(struct planner *p, struct exprs *input, struct expr *e,
-                                    struct expr **record, int *position)
+/* Ask the input for what the outputs need. Of many outputs, such as the keys of later windows, the
+ * node computes what it can: fewer columns pass the sorts below it. */
+static void ask_window_input(struct node_leaves *w, struct expr **want, size_t count)
 {
-    struct expr *field = expr_new(p->a, EXPR_FIELD, e->type, e->typmod, e->location);
+    enum { CARRIED_MAX = 64 };
+    bool has_many = count > CARRIED_MAX || w->n->window.kept_count > 0;
 
-    if (*record == NULL || (*record)->list.count == RECORD_FIELDS) {
-        *record = expr_new(p->a, EXPR_ROW, OID_RECORD, -1, -1);
-        (*record)->list.args = ARENA_ARRAY(p->a, struct expr *, RECORD_FIELDS);
-        *position = (int)input->count;
-        exprs_add(p->a, input, *record);
-    }
-    field->collation = e->collation;
-    field->field.record = slot_expr(p, *record, *position);
-    field->field.position = (int)(*record)->list.count;
-    field->field.name = "?column?";
-    (*record)->list.args[(*record)->list.count++] = e;
-    return field;
-}
-
-/* Ask the input for what the outputs need. Returns the outputs. */
-static struct expr **ask_window_input(struct node_leaves *w, struct expr **want, size_t count)
-{
-    struct planner *p = w->leaves.p;
-    struct expr   **outputs = ARENA_ARRAY(p->a, struct expr *, count + 1), *record = NULL;
-    int             position = 0;
-
+    for (size_t i = 0; i < w->n->window.kept_count; i++)
+        exprs_add(w->leaves.p->a, &w->leaves.list, w->n->window.kept[i]);
     for (size_t i = 0; i < count; i++) {
-        struct expr *e = outputs[i] = want[i];
+        struct expr *e = want[i];
 
         if (is_bare(e) || !computed_visit(&e, w))
             window_free_visit(&e, w);
-        else if (count > CARRIED_MAX && e->kind != EXPR_ROW && expr_has_kind(e, EXPR_WINDOW))
-            outputs[i] = carry_in_record(p, &w->leaves.list, e, &record, &position);
-        else if (count > CARRIED_MAX && expr_is_stable(e) && !expr_has_kind(e, EXPR_WINDOW) &&
+        else if (has_many && expr_is_stable(e) && !expr_has_kind(e, EXPR_WINDOW) &&
                  !expr_has_kind(e, EXPR_SET_CALL))
-            given_visit(&e, w); /* such as the key of a later window: it is computed here */
-        else
-            exprs_add(p->a, &w->leaves.list, e); /* each volatile twin has its own value */
+            given_visit(&e, w);
+        else /* each volatile twin has its own value */
+            exprs_add(w->leaves.p->a, &w->leaves.list, e);
     }
-    return outputs;
 }
 
 static status resolve_window(struct planner *p, struct plan_node *n, struct expr **want,
                              size_t count)
 {
-    struct node_leaves w = {.leaves = {.p = p},
-                            .n = n,
-                            .calls.list = {.items = n->window.calls, .count = n->window.count}};
+    struct node_leaves w = {.leaves = {.p = p}, .n = n};
     struct exprs       provides = {0}, *input = &w.leaves.list;
-    struct expr      **outputs = ask_window_input(&w, want, count);
+    const struct exprs calls = {.items = n->window.calls, .count = n->window.count};
+    const struct exprs fetched = {.items = n->window.fetched, .count = n->window.fetched_count};
 
+    exprs_add_all(p->a, &w.calls.list, &calls);
+    exprs_add_all(p->a, &w.calls.list, &fetched);
+    ask_window_input(&w, want, count);
     p->copied_nodes += count; /* for the size of batches */
     for (size_t i = 0; i < n->window.key_count; i++)
         add_missing(p, input, n->window.keys[i].expr);
@@ -740,9 +717,8 @@ static status resolve_window(struct planner *p, struct plan_node *n, struct expr
         exprs_add(p->a, &provides, plan_copy_expr(p->a, n->window.calls[i]));
         TRY_RETURN(resolve_window_call(p, n->window.calls[i], input));
     }
-    TRY_RETURN(finish(p, n, outputs, count, provides.items, provides.count));
-    n->provides = want;
-    return STATUS_OK;
+    exprs_add_all(p->a, &provides, &fetched);
+    return finish(p, n, want, count, provides.items, provides.count);
 }
 
 static status resolve_children(struct planner *p, struct plan_node *n, struct expr **want,

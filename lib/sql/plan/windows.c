@@ -1,14 +1,22 @@
 /* Window functions: one node for each list of keys, whatever the frames are, with a sort below it
- * where the rows are not in that order yet. */
+ * where the rows are not in that order yet.
+ *
+ * Each sort carries the results of the windows below it. In a long chain that would be quadratic, so
+ * every few nodes one is a depot: it keeps its rows with these results, and hands on only the row's
+ * position. The first of the kept results is the position in the depot before. The last node follows
+ * that trail, and fetches all results. */
 #include "base/sort.h"
 #include "sql/bind/window.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/planner_internal.h"
 
+enum { SHORT_CHAIN_MAX = 64, DEPOT_EVERY = 16 };
+
 /* The calls with one list of keys. */
 struct window {
     struct expr_set calls;
     size_t         *ranks; /* of each key: its position in windows.keys */
+    size_t          next;  /* as in windows.by_rank: another with the same highest rank */
 };
 
 struct windows {
@@ -16,6 +24,8 @@ struct windows {
     size_t          count, capacity;
     struct window  *all;  /* in the order of computing */
     struct expr_set keys; /* of ORDER BY and GROUP BY, then of the windows as they are met */
+    size_t *by_rank;      /* by highest rank + 1: a window's position + 1, or 0; until the sort */
+    size_t  rank_count, rank_capacity;
 };
 
 void drop_window_definitions(struct level *lv)
@@ -37,20 +47,25 @@ static size_t key_rank(struct windows *w, struct expr *key)
 
 static struct window *window_for(struct windows *w, const struct expr *call)
 {
-    size_t  count = call->window.key_count;
-    size_t *ranks;
+    size_t  count = call->window.key_count, highest = 0;
+    size_t *ranks = ARENA_ARRAY(w->a, size_t, count + 1);
 
-    for (size_t i = 0; i < w->count; i++)
-        if (expr_same_window(w->all[i].calls.list.items[0], call))
-            return &w->all[i];
-    ranks = ARENA_ARRAY(w->a, size_t, count + 1);
     for (size_t i = 0; i < count; i++) {
         size_t key = (i + call->window.partition_count) % count;
 
         ranks[key] = key_rank(w, call->window.keys[key]);
+        highest = MAX(highest, ranks[key] + 1);
     }
+    while (w->rank_count <= highest) {
+        ARENA_GROW(w->a, w->by_rank, w->rank_count, w->rank_capacity);
+        w->by_rank[w->rank_count++] = 0;
+    }
+    for (size_t i = w->by_rank[highest]; i > 0; i = w->all[i - 1].next)
+        if (expr_same_window(w->all[i - 1].calls.list.items[0], call))
+            return &w->all[i - 1];
     ARENA_GROW(w->a, w->all, w->count, w->capacity);
-    w->all[w->count] = (struct window){.ranks = ranks};
+    w->all[w->count] = (struct window){.ranks = ranks, .next = w->by_rank[highest]};
+    w->by_rank[highest] = w->count + 1;
     return &w->all[w->count++];
 }
 
@@ -154,10 +169,58 @@ static struct plan_node *window_node(struct level *lv, struct plan_node *input,
     return n;
 }
 
+/* The calls of a depot: the row's position, then `calls`. */
+static struct exprs depot_calls(struct arena *a, const struct exprs *calls)
+{
+    static const struct function row_position = {.oid = FN_ROW_POSITION,
+                                                 .name = "row_position",
+                                                 .kind = FUNCTION_WINDOW,
+                                                 .result_type = OID_INT8};
+    struct expr                 *position = expr_new(a, EXPR_WINDOW, OID_INT8, -1, -1);
+    struct exprs                 all = {0};
+
+    position->window = calls->items[0]->window;
+    position->window.fn = &row_position;
+    position->window.arg_count = 0;
+    position->window.filter = NULL;
+    exprs_add(a, &all, position);
+    exprs_add_all(a, &all, calls);
+    return all;
+}
+
+static struct plan_node *long_chain(struct level *lv, struct plan_node *n, const struct windows *w)
+{
+    struct arena *a = lv->p->a;
+    struct exprs  carried = {0}, fetched = {0};
+
+    for (size_t i = 0; i + 1 < w->count; i++) {
+        bool         is_depot = i > 0 && i % DEPOT_EVERY == 0;
+        struct exprs calls =
+            is_depot ? depot_calls(a, &w->all[i].calls.list) : w->all[i].calls.list;
+
+        n = window_node(lv, n, &calls);
+        if (is_depot) {
+            n->window.kept = carried.items;
+            n->window.kept_count = carried.count;
+            exprs_add_all(a, &fetched, &carried);
+            carried = (struct exprs){0};
+        }
+        exprs_add_all(a, &carried, &calls);
+    }
+    n = window_node(lv, n, &w->all[w->count - 1].calls.list);
+    n->window.kept = carried.items;
+    n->window.kept_count = 1;
+    n->window.fetched = fetched.items;
+    n->window.fetched_count = fetched.count;
+    return n;
+}
+
 struct plan_node *plan_windows(struct level *lv, struct plan_node *n)
 {
     struct windows w = windows_of(lv);
 
+    if (w.count > SHORT_CHAIN_MAX)
+        return long_chain(lv, n, &w);
     for (size_t i = 0; i < w.count; i++)
         n = window_node(lv, n, &w.all[i].calls.list);
     return n;

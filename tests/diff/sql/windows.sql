@@ -82,7 +82,7 @@ select nth_value(k, 0) over () from w;
 select g from w group by g window a as (order by k);
 select sum(generate_series(1, 2)) over () from w;
 
--- So many windows that their results travel in records.
+-- So many windows that their results wait in depots.
 create table shelved as select id, nullif(id % 3, 0) as shelf from generate_series(1, 6) id;
 select id + 1, sum(id) over (order by id * 1 % 7, id), max(shelf::text) over (order by id * 2 % 7, id), rank() over (order by id * 3 % 7, id), 1 +
     lag(id) over (order by id * 4 % 7, id), sum(id) over (order by id * 5 % 7, id), max(shelf::text) over (order by id * 6 % 7, id), rank() over
