@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/eval/eval_internal.h"
+#include "sql/types/order.h"
 #include "sql/types/record.h"
 
 enum { COMPUTED_PER_SLICE = 50000 };
@@ -237,7 +238,7 @@ static status minmax_one(struct eval *e, const struct eval_row *row, struct aren
         TRY_RETURN(e->args[i]->one(e->args[i], row, a, &v, &is_null));
         if (is_null)
             continue;
-        int c = *null ? 0 : e->type->compare(v, *out);
+        int c = *null ? 0 : value_compare(arena_account(a), e->type, v, *out);
 
         if (*null || (e->expr->list.greatest ? c > 0 : c < 0))
             *out = v;

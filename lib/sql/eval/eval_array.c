@@ -5,6 +5,7 @@
 #include "sql/eval/eval_internal.h"
 #include "sql/func/datetime/datetime.h"
 #include "sql/types/array.h"
+#include "sql/types/order.h"
 #include "sql/types/record.h"
 
 static status eval_args(struct eval *e, const struct eval_row *row, struct arena *a)
@@ -159,7 +160,7 @@ int eval_compare(const struct eval_context *ec, const struct type *s, datum x, c
                  datum y)
 {
     if (s == t || !is_point_in_time(s->oid))
-        return s->compare(x, y);
+        return value_compare(arena_account(ec->arena), s, x, y);
     x.i = comparable_time(ec, s->oid, x, t->oid);
     y.i = comparable_time(ec, t->oid, y, s->oid);
     return (x.i > y.i) - (x.i < y.i);

@@ -1,7 +1,9 @@
 #include "sql/eval/row_table.h"
+#include "sql/types/order.h"
 
 struct row_table {
     struct arena             *a;
+    struct mem_account       *account; /* of `a` */
     const struct type *const *types;
     size_t                    key_count;
     struct row_entry        **buckets; /* each a list in order of insertion */
@@ -16,6 +18,7 @@ struct row_table *row_table_new(struct arena *a, const struct type *const *types
     struct row_table *t = ARENA_NEW(a, struct row_table);
 
     t->a = a;
+    t->account = arena_account(a);
     t->types = types;
     t->key_count = count;
     t->bucket_count = 64;
@@ -29,7 +32,7 @@ uint64_t row_table_hash(const struct row_table *t, const datum *values, const bo
     uint64_t h = 0x9e3779b97f4a7c15u;
 
     for (size_t i = 0; i < t->key_count; i++) {
-        uint64_t v = nulls[i] ? 1 : t->types[i]->hash(values[i]);
+        uint64_t v = nulls[i] ? 1 : value_hash(t->account, t->types[i], values[i]);
 
         h = (h ^ v) * 0xff51afd7ed558ccdu;
         h ^= h >> 32;
@@ -43,7 +46,7 @@ static bool entry_equal(const struct row_table *t, const struct row_entry *e, co
     for (size_t i = 0; i < t->key_count; i++) {
         if (e->row.nulls[i] != nulls[i])
             return false;
-        if (!nulls[i] && t->types[i]->compare(e->row.values[i], values[i]) != 0)
+        if (!nulls[i] && value_compare(t->account, t->types[i], e->row.values[i], values[i]) != 0)
             return false;
     }
     return true;

@@ -10,6 +10,7 @@
 #include "sql/exec/sort_runs.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
+#include "sql/types/order.h"
 
 /* Rows of one group for an aggregate with DISTINCT or ORDER BY: kept until the group is finished.
  */
@@ -21,6 +22,7 @@ struct held_rows {
 
 struct agg_call {
     struct hypothetical_order    hypothetical; /* first: its function finds the call by it */
+    struct op                   *op;
     const struct plan_aggregate *plan;
     struct fn_call               call;
     size_t                       arg_count, all_count; /* all: with those only sorted by */
@@ -88,7 +90,7 @@ static int compare_within_group(const struct hypothetical_order *order, const da
     int                    c = 0;
 
     for (size_t i = 0; i < g->order_count && c == 0; i++)
-        c = key_compare(&g->order[i], x[i], x_nulls[i], y[i], y_nulls[i]);
+        c = key_compare(g->op, &g->order[i], x[i], x_nulls[i], y[i], y_nulls[i]);
     return c;
 }
 
@@ -98,6 +100,7 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     const struct expr *e = plan->expr;
     uint32_t          *types;
 
+    g->op = &o->op;
     g->plan = plan;
     if (plan->grouping != NULL)
         return STATUS_OK;
@@ -353,7 +356,8 @@ static bool same_args(const struct agg_call *g, const struct kept_row *x, const 
 {
     for (size_t i = 0; i < g->arg_count; i++) {
         if (x->nulls[i] != y->nulls[i] ||
-            (!x->nulls[i] && g->shape.types[i]->compare(x->values[i], y->values[i]) != 0))
+            (!x->nulls[i] &&
+             value_compare(&g->op->x->account, g->shape.types[i], x->values[i], y->values[i]) != 0))
             return false;
     }
     return true;
@@ -743,7 +747,8 @@ static bool same_group(struct agg_op *o)
 
         if (k->nulls[i] != o->key_nulls[i])
             return false;
-        if (!k->nulls[i] && o->key_shape.types[i]->compare(k->values[i], o->key_values[i]) != 0)
+        if (!k->nulls[i] && value_compare(&o->op.x->account, o->key_shape.types[i], k->values[i],
+                                          o->key_values[i]) != 0)
             return false;
     }
     return true;

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/op.h"
+#include "sql/types/order.h"
 
 enum candidate { PAIR, LEFT_ALONE, RIGHT_ALONE };
 
@@ -157,7 +158,7 @@ static bool has_null_key(const struct merge_op *o, const struct side *s)
 
 static int compare_datum(const struct merge_op *o, size_t key, datum x, datum y)
 {
-    int c = o->op.node->join.key_types[key]->compare(x, y);
+    int c = value_compare(&o->op.x->account, o->op.node->join.key_types[key], x, y);
 
     return o->op.node->join.descending[key] ? -c : c;
 }

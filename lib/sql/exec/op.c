@@ -7,6 +7,7 @@
 #include "env/env.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/scan_cache.h"
+#include "sql/types/order.h"
 #include "txn/usage.h"
 
 /* A cache costs about two passes. Only complete passes count, so that filling it reads no row that
@@ -455,7 +456,7 @@ void row_put(const struct kept_row *r, size_t count, struct column *columns, siz
     }
 }
 
-int key_compare(const struct plan_key *k, datum x, bool x_null, datum y, bool y_null)
+int key_compare(struct op *op, const struct plan_key *k, datum x, bool x_null, datum y, bool y_null)
 {
     int c;
 
@@ -464,16 +465,16 @@ int key_compare(const struct plan_key *k, datum x, bool x_null, datum y, bool y_
             return 0;
         return x_null == k->nulls_first ? -1 : 1;
     }
-    c = k->type->compare(x, y);
+    c = value_compare(&op->x->account, k->type, x, y);
     return k->descending ? -c : c;
 }
 
-int row_compare(const struct plan_key *keys, size_t count, const struct kept_row *x,
+int row_compare(struct op *op, const struct plan_key *keys, size_t count, const struct kept_row *x,
                 const struct kept_row *y)
 {
     for (size_t i = 0; i < count; i++) {
         int p = keys[i].position;
-        int c = key_compare(&keys[i], x->values[p], x->nulls[p], y->values[p], y->nulls[p]);
+        int c = key_compare(op, &keys[i], x->values[p], x->nulls[p], y->values[p], y->nulls[p]);
 
         if (c != 0)
             return c;

@@ -148,9 +148,10 @@ struct kept_row row_keep(struct arena *a, const struct row_shape *s, const struc
 struct kept_row row_copy(struct arena *a, const struct row_shape *s, const struct kept_row *from);
 void            row_put(const struct kept_row *r, size_t count, struct column *columns, size_t at);
 /* -1, 0, 1 by the keys; nulls as each key says. */
-int             row_compare(const struct plan_key *keys, size_t count, const struct kept_row *x,
-                            const struct kept_row *y);
-int             key_compare(const struct plan_key *k, datum x, bool x_null, datum y, bool y_null);
+int MAY_YIELD   row_compare(struct op *op, const struct plan_key *keys, size_t count,
+                            const struct kept_row *x, const struct kept_row *y);
+int MAY_YIELD   key_compare(struct op *op, const struct plan_key *k, datum x, bool x_null, datum y,
+                            bool y_null);
 
 /* subplan.c */
 extern const struct subquery_runner subplan_runner;

@@ -116,7 +116,7 @@ static status sort_read(struct sort_op *o)
         struct kept_row r = row_keep(o->op.arena, &o->shape, b->columns, batch_live_row(b, i));
 
         if (n->sort.presorted > 0 && o->top > 0 && o->count >= o->top &&
-            row_compare(n->sort.keys, n->sort.presorted, &o->rows[o->top - 1], &r) != 0)
+            row_compare(&o->op, n->sort.keys, n->sort.presorted, &o->rows[o->top - 1], &r) != 0)
             return STATUS_NO_DATA;
         sort_add(o, r);
     }
@@ -214,14 +214,14 @@ static status unique_rewind(struct op *op)
     return op_rewind(op->left);
 }
 
-static bool equals_last(const struct unique_op *o, const struct batch *b, size_t row)
+static bool equals_last(struct unique_op *o, const struct batch *b, size_t row)
 {
     const struct plan_node *n = o->op.node;
 
     for (size_t i = 0; i < n->sort.key_count; i++) {
         int p = n->sort.keys[i].position;
 
-        if (key_compare(&n->sort.keys[i], o->last.values[p], o->last.nulls[p],
+        if (key_compare(&o->op, &n->sort.keys[i], o->last.values[p], o->last.nulls[p],
                         b->columns[p].values[row], b->columns[p].nulls[row]) != 0)
             return false;
     }
@@ -327,14 +327,14 @@ static status limit_rewind(struct op *op)
     return STATUS_OK;
 }
 
-static bool ties_with_last(const struct limit_op *o, const struct batch *b, size_t row)
+static bool ties_with_last(struct limit_op *o, const struct batch *b, size_t row)
 {
     const struct plan_node *n = o->op.node;
 
     for (size_t i = 0; i < n->limit.key_count; i++) {
         int p = n->limit.keys[i].position;
 
-        if (key_compare(&n->limit.keys[i], o->last.values[p], o->last.nulls[p],
+        if (key_compare(&o->op, &n->limit.keys[i], o->last.values[p], o->last.nulls[p],
                         b->columns[p].values[row], b->columns[p].nulls[row]) != 0)
             return false;
     }

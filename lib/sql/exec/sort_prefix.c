@@ -13,6 +13,7 @@ enum {
     RADIX_ROWS_MIN = 48, /* fewer are compared */
     RADIX_KEYS_MAX = 4,
     STEPS_PER_CHECK = 1 << 14,
+    COMPARISONS_PER_CHECK = 512, /* values of a kilobyte take microseconds, and do not pause */
 };
 
 #define SIGN_BIT (UINT64_C(1) << 63)
@@ -92,7 +93,7 @@ struct sort_prefix prefix_of(const struct plan_key *k, enum prefix_kind kind,
 /* ---- sorting ---- */
 
 struct sorting {
-    struct sql_context    *c;
+    struct op             *op;
     struct heap           *heap;
     const struct plan_key *keys;
     size_t                 key_count;
@@ -108,16 +109,18 @@ _Static_assert(sizeof(struct sort_prefix) >= sizeof(struct kept_row), "both use 
 static void take_step(struct sorting *s)
 {
     if (++s->steps % STEPS_PER_CHECK == 0 && st_ok(s->st))
-        s->st = sql_turn(s->c);
+        s->st = sql_turn(s->op->x->c);
 }
 
 static int compare_in_turns(const void *x, const void *y, void *ctx)
 {
     struct sorting *s = ctx;
 
-    take_step(s);
-    return st_ok(s->st) ? row_compare(s->keys + s->first_key, s->key_count - s->first_key, x, y)
-                        : 0;
+    if (++s->steps % COMPARISONS_PER_CHECK == 0 && st_ok(s->st))
+        s->st = sql_turn(s->op->x->c);
+    return st_ok(s->st)
+               ? row_compare(s->op, s->keys + s->first_key, s->key_count - s->first_key, x, y)
+               : 0;
 }
 
 /* Digit 8 is the rank. */
@@ -140,7 +143,7 @@ static void sort_by_digit(struct sorting *s, const struct sort_prefix *from, str
     for (size_t done = 0; done < count && st_ok(s->st); done += STEPS_PER_CHECK) {
         for (size_t i = done; i < MIN(count, done + STEPS_PER_CHECK); i++)
             to[places[digit_of(from[i], digit)]++] = from[i];
-        s->st = sql_turn(s->c);
+        s->st = sql_turn(s->op->x->c);
     }
 }
 
@@ -205,7 +208,7 @@ status rows_sort(struct op *op, const struct plan_key *keys, size_t key_count,
                  struct kept_row *rows, size_t count)
 {
     struct sorting s = {
-        .c = op->x->c, .heap = arena_heap(op->arena), .keys = keys, .key_count = key_count};
+        .op = op, .heap = arena_heap(op->arena), .keys = keys, .key_count = key_count};
     struct sort_prefix *prefixes = NULL;
 
     if (count >= RADIX_ROWS_MIN && count <= UINT32_MAX && key_count > 0 &&

@@ -102,7 +102,8 @@ static bool comes_before(const struct sort_runs *r, const struct source *x, cons
     for (size_t i = 0; i < r->prefix_count && c == 0; i++)
         c = prefix_compare(x->prefixes[i], y->prefixes[i]);
     if (c == 0)
-        c = row_compare(r->keys + r->exact_count, r->key_count - r->exact_count, &x->row, &y->row);
+        c = row_compare(r->op, r->keys + r->exact_count, r->key_count - r->exact_count, &x->row,
+                        &y->row);
     return c != 0 ? c < 0 : x->number < y->number;
 }
 

@@ -187,7 +187,7 @@ static int compare_to_limit(const struct window_rows *w, const struct kept_row *
     int                    order;
 
     if (row->nulls[k->position] || l->kind == LIMIT_NULL)
-        return key_compare(k, key, row->nulls[k->position], l->value, l->kind == LIMIT_NULL);
+        return key_compare(w->op, k, key, row->nulls[k->position], l->value, l->kind == LIMIT_NULL);
     if (l->kind == LIMIT_VALUE)
         order = eval_compare(&w->op->x->eval,
                              l->type->oid == OID_TIMESTAMP ? type_base(k->type) : l->type, key,

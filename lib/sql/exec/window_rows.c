@@ -46,7 +46,7 @@ static status shared_keys(struct window_rows *w, size_t row, size_t *out)
         const struct plan_key *k = &n->window.keys[*out];
         const struct column   *c = &w->columns[k->position];
 
-        if (key_compare(k, last.values[k->position], last.nulls[k->position], c->values[row],
+        if (key_compare(w->op, k, last.values[k->position], last.nulls[k->position], c->values[row],
                         c->nulls[row]) != 0)
             break;
     }

@@ -8,6 +8,7 @@
 #include "sql/func/text/text.h"
 #include "sql/types/array.h"
 #include "sql/search/common.h"
+#include "sql/types/order.h"
 
 /* 0 behind the end. */
 static uint32_t take_lower(slice *text)
@@ -17,10 +18,10 @@ static uint32_t take_lower(slice *text)
     return utf8_take(text, &c) ? (uint32_t)u_tolower((UChar32)c) : 0;
 }
 
-static int compare(struct mem_account *account, slice a, slice b)
+int citext_compare_in_turns(struct mem_account *account, datum a, datum b)
 {
     for (size_t i = 0;; i++) {
-        uint32_t left = take_lower(&a), right = take_lower(&b);
+        uint32_t left = take_lower(&a.s), right = take_lower(&b.s);
 
         if (left != right || left == 0)
             return (left > right) - (left < right);
@@ -30,15 +31,26 @@ static int compare(struct mem_account *account, slice a, slice b)
 
 int citext_compare(datum a, datum b)
 {
-    return compare(NULL, a.s, b.s);
+    return citext_compare_in_turns(NULL, a, b);
 }
 
 uint64_t citext_hash(datum v)
 {
+    return citext_hash_in_turns(NULL, v);
+}
+
+uint64_t citext_hash_in_turns(struct mem_account *account, datum v)
+{
     struct buf lower SCOPED(buf);
 
     buf_init(&lower, NULL);
-    ts_put_lower(v.s, &lower);
+    while (v.s.size > 0) {
+        size_t size = utf8_offset(v.s, 8192);
+
+        ts_put_lower(slice_make(v.s.data, size), &lower);
+        v.s = slice_from(v.s, size);
+        mem_account_pause(account);
+    }
     return type_hash_bytes(buf_slice(&lower));
 }
 
@@ -58,7 +70,7 @@ status citext_key_decode(struct arena *a, slice *key, datum *out)
     return text_key_decode(a, key, out);
 }
 
-#define ORDER_OF_ARGS compare(arena_account(call->arena), args[0].s, args[1].s)
+#define ORDER_OF_ARGS citext_compare_in_turns(arena_account(call->arena), args[0], args[1])
 
 FN_ORDER_BY(citext, ORDER_OF_ARGS)
 

@@ -2,14 +2,12 @@
 #include "sql/func/implement.h"
 #include "sql/types/array.h"
 #include "sql/types/ops.h"
+#include "sql/types/order.h"
 
 static int compare(const struct fn_call *call, const datum *args)
 {
-    const struct type *t = type_by_oid(call->arg_types[0]);
-
-    return t->compare == array_compare
-               ? array_compare_in_turns(arena_account(call->arena), args[0], args[1])
-               : t->compare(args[0], args[1]);
+    return value_compare(arena_account(call->arena), type_by_oid(call->arg_types[0]), args[0],
+                         args[1]);
 }
 
 FN(any_cmp)

@@ -7,6 +7,7 @@
 #include "sql/func/value_set.h"
 #include "sql/types/array_edit.h"
 #include "sql/types/ops.h"
+#include "sql/types/order.h"
 #include "sql/types/record.h"
 
 /* Elements of some types (point, json) cannot be compared. */
@@ -48,7 +49,7 @@ FN_COMPARISONS(uuid_, uuid_compare)
     {                                                                                              \
         int order;                                                                                 \
                                                                                                    \
-        TRY_RETURN(record_compare_alike(args[0], args[1], &order));                                \
+        TRY_RETURN(record_compare_alike(arena_account(call->arena), args[0], args[1], &order));    \
         out->b = order op 0;                                                                       \
         return STATUS_OK;                                                                          \
     }
@@ -278,11 +279,12 @@ FN(trim_array)
 
 /* ---- searching ---- */
 
-static bool same(const struct type *t, datum a, bool a_null, datum b, bool b_null)
+static bool same(struct fn_call *call, const struct type *t, datum a, bool a_null, datum b,
+                 bool b_null)
 {
     if (a_null || b_null)
         return a_null && b_null;
-    return t->compare(a, b) == 0;
+    return value_compare(arena_account(call->arena), t, a, b) == 0;
 }
 
 static status position_from(struct fn_call *call, const datum *args, const bool *nulls,
@@ -301,7 +303,7 @@ static status position_from(struct fn_call *call, const datum *args, const bool 
                           "searching for elements in multidimensional arrays is not supported");
     for (int64_t at = v.lower[0]; array_next(&v, &x, &x_null); at++) {
         TRY_RETURN(fn_work(call, 1));
-        if (at >= start && same(v.element, x, x_null, args[1], nulls[1])) {
+        if (at >= start && same(call, v.element, x, x_null, args[1], nulls[1])) {
             out->i = at;
             *null = false;
             return STATUS_OK;
@@ -339,7 +341,7 @@ FN(array_positions)
     TRY_RETURN(arena_try_alloc(call->arena, (v.count + 1) * sizeof *found, (void **)&found));
     for (int64_t at = v.lower[0]; array_next(&v, &x, &x_null); at++) {
         TRY_RETURN(fn_work(call, 1));
-        if (same(v.element, x, x_null, args[1], nulls[1]))
+        if (same(call, v.element, x, x_null, args[1], nulls[1]))
             found[n++].i = at;
     }
     return array_build(call->arena, type_by_oid(OID_INT4), found, NULL, n, &out->s);
@@ -360,7 +362,7 @@ static status replace_elements(struct fn_call *call, const datum *args, const bo
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "removing elements from multidimensional arrays is not supported");
     for (size_t i = 0; i < v.count; i++) {
-        bool match = same(v.element, values[i], value_nulls[i], args[1], nulls[1]);
+        bool match = same(call, v.element, values[i], value_nulls[i], args[1], nulls[1]);
 
         TRY_RETURN(fn_work(call, 1));
         if (match && drop)
@@ -393,7 +395,7 @@ static status has_element(struct fn_call *call, struct array_view v, datum x, bo
     bool  y_null;
 
     for (*out = false; !*out && array_next(&v, &y, &y_null);) {
-        *out = !y_null && v.element->compare(x, y) == 0;
+        *out = !y_null && value_compare(arena_account(call->arena), v.element, x, y) == 0;
         TRY_RETURN(fn_work(call, 1));
     }
     return STATUS_OK;
@@ -461,7 +463,7 @@ FN(width_bucket_array)
     for (size_t high = v.count; low < high;) {
         size_t middle = (low + high) / 2;
 
-        if (v.element->compare(args[0], values[middle]) < 0)
+        if (value_compare(arena_account(call->arena), v.element, args[0], values[middle]) < 0)
             high = middle;
         else
             low = middle + 1;

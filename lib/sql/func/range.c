@@ -5,8 +5,11 @@
 #include "sql/types/array.h"
 #include "sql/types/calendar.h"
 #include "sql/types/numeric.h"
+#include "sql/types/order.h"
 
-FN_COMPARISONS(range_, range_compare)
+#define ORDER_OF(a, b) range_compare_in_turns(arena_account(call->arena), a, b)
+
+FN_COMPARISONS(range_, ORDER_OF)
 
 static bool is_multirange(uint32_t type)
 {

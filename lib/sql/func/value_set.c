@@ -2,6 +2,7 @@
 
 #include "base/hmap.h"
 #include "sql/func/implement.h"
+#include "sql/types/order.h"
 
 status value_set_init(struct fn_call *call, const struct type *t, size_t capacity,
                       struct value_set *out)
@@ -10,7 +11,7 @@ status value_set_init(struct fn_call *call, const struct type *t, size_t capacit
 
     while (slots < 2 * capacity)
         slots *= 2;
-    *out = (struct value_set){.type = t, .mask = slots - 1};
+    *out = (struct value_set){.type = t, .account = arena_account(call->arena), .mask = slots - 1};
     TRY_RETURN(arena_try_alloc(call->arena, capacity * sizeof *out->values, (void **)&out->values));
     TRY_RETURN(arena_try_alloc(call->arena, slots * sizeof *out->slots, (void **)&out->slots));
     for (size_t i = 0; i < slots; i++) {
@@ -23,9 +24,10 @@ status value_set_init(struct fn_call *call, const struct type *t, size_t capacit
 /* The slot that has the value, or the empty one where it belongs. */
 static uint32_t *slot_of(const struct value_set *s, datum v)
 {
-    size_t at = hash_u64(s->type->hash(v)) & s->mask;
+    size_t at = hash_u64(value_hash(s->account, s->type, v)) & s->mask;
 
-    while (s->slots[at] != 0 && s->type->compare(s->values[s->slots[at] - 1], v) != 0)
+    while (s->slots[at] != 0 &&
+           value_compare(s->account, s->type, s->values[s->slots[at] - 1], v) != 0)
         at = (at + 1) & s->mask;
     return &s->slots[at];
 }

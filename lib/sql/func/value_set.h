@@ -7,10 +7,11 @@
 #include "sql/types/type.h"
 
 struct value_set {
-    const struct type *type;
-    datum             *values;
-    uint32_t          *slots; /* 1 + position in values; 0: empty */
-    size_t             count, mask;
+    const struct type  *type;
+    struct mem_account *account; /* for pauses */
+    datum              *values;
+    uint32_t           *slots; /* 1 + position in values; 0: empty */
+    size_t              count, mask;
 };
 
 /* Whether a set is quicker than to compare each of `a` values with each of `b`. */
@@ -23,6 +24,6 @@ static inline bool value_set_pays(const struct type *t, size_t a, size_t b)
 status           value_set_init(struct fn_call *call, const struct type *t, size_t capacity,
                                 struct value_set *out) MUST_CHECK;
 status MAY_YIELD value_set_add(struct fn_call *call, struct value_set *s, datum v) MUST_CHECK;
-bool             value_set_has(const struct value_set *s, datum v);
+bool MAY_YIELD   value_set_has(const struct value_set *s, datum v);
 
 #endif

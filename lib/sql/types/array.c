@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/keyenc.h"
 #include "sql/types/ops.h"
+#include "sql/types/order.h"
 #include "sql/types/string.h"
 
 enum { HEADER_SIZE = 6, DIMENSION_SIZE = 8 };
@@ -231,12 +232,13 @@ status array_element(slice packed, const int32_t *subscripts, size_t count,
 /* ---- order, hash, keys ---- */
 
 /* Nulls are equal to each other and greater than all else. */
-static int compare_elements(const struct type *t, datum a, bool a_null, datum b, bool b_null)
+static int compare_elements(struct mem_account *account, const struct type *t, datum a, bool a_null,
+                            datum b, bool b_null)
 {
     if (a_null || b_null)
         return (int)a_null - (int)b_null;
     if (t->compare != NULL)
-        return t->compare(a, b);
+        return value_compare(account, t, a, b);
     return 0;
 }
 
@@ -279,16 +281,21 @@ int array_compare_in_turns(struct mem_account *account, datum a, datum b)
     if (slice_eq(a.s, b.s))
         return 0;
     while (array_next(&va, &x, &x_null) && array_next(&vb, &y, &y_null)) {
-        int c = compare_elements(va.element, x, x_null, y, y_null);
+        int c = compare_elements(account, va.element, x, x_null, y, y_null);
 
         if (c != 0)
             return c;
-        mem_account_step(account, va.left);
+        value_step(account, va.left);
     }
     return compare_shape(&va, &vb);
 }
 
 uint64_t array_hash(datum v)
+{
+    return array_hash_in_turns(NULL, v);
+}
+
+uint64_t array_hash_in_turns(struct mem_account *account, datum v)
 {
     struct array_view view;
     datum             x;
@@ -300,8 +307,11 @@ uint64_t array_hash(datum v)
         st_clear(st);
         return text_hash(v);
     }
-    while (array_next(&view, &x, &null))
-        h = h * 31 + (null || view.element->hash == NULL ? 0 : view.element->hash(x));
+    while (array_next(&view, &x, &null)) {
+        h = h * 31 +
+            (null || view.element->hash == NULL ? 0 : value_hash(account, view.element, x));
+        value_step(account, view.left);
+    }
     return integer_hash((datum){.i = (int64_t)h});
 }
 

@@ -52,9 +52,6 @@ slice  array_empty(struct arena *a, const struct type *element);
 status array_unpack(struct arena *a, slice packed, struct array_view *view, datum **values,
                     bool **nulls) MUST_CHECK;
 
-/* The order of arrays, with pauses. */
-int MAY_YIELD array_compare_in_turns(struct mem_account *account, datum a, datum b);
-
 /* Where elements begin in the array that was read last; elements have no fixed size. Zeroed but for
  * the arena, it knows nothing. */
 struct array_marks {

@@ -10,12 +10,12 @@ status json_input(struct sql_context *c, struct arena *a, const struct type *t, 
 status json_receive(struct sql_context *c, struct arena *a, const struct type *t, slice bytes,
                     int32_t typmod, datum *out);
 TYPE_IO_DECLARE(jsonb);
-TYPE_ORDER_DECLARE(jsonb);
+TYPE_ORDER_IN_TURNS_DECLARE(jsonb);
 TYPE_IO_DECLARE(jsonpath); /* compiles regular expressions, so it lives in sql/func */
 
 #define OPS_json                                                                                   \
     .input = json_input, .output = text_output, .receive = json_receive, .send = text_send
-#define OPS_jsonb    TYPE_IO(jsonb), TYPE_ORDER(jsonb)
+#define OPS_jsonb    TYPE_IO(jsonb), TYPE_ORDER_IN_TURNS(jsonb)
 #define OPS_jsonpath TYPE_IO(jsonpath)
 
 /* The binary form of jsonb and jsonpath is a byte of this value, then the text form. */

@@ -6,6 +6,7 @@
 #include "base/keyenc.h"
 #include "sql/types/json_ops.h"
 #include "sql/types/jsonb.h"
+#include "sql/types/order.h"
 #include "sql/types/string.h"
 
 int jsonb_scalar_compare(slice a, slice b)
@@ -51,6 +52,11 @@ static int compare_steps(const struct jsonb_walk *a, const struct jsonb_walk *b)
 
 int jsonb_compare(datum a, datum b)
 {
+    return jsonb_compare_in_turns(NULL, a, b);
+}
+
+int jsonb_compare_in_turns(struct mem_account *account, datum a, datum b)
+{
     struct jsonb_walk wa SCOPED(jsonb_walk), wb SCOPED(jsonb_walk);
     int c = is_least(b.s) - is_least(a.s);
 
@@ -58,17 +64,26 @@ int jsonb_compare(datum a, datum b)
     jsonb_walk_init(&wb, b.s);
     if (slice_eq(a.s, b.s))
         return 0;
-    while (c == 0 && jsonb_walk_next(&wa) && jsonb_walk_next(&wb))
+    for (size_t i = 0; c == 0 && jsonb_walk_next(&wa) && jsonb_walk_next(&wb); i++) {
         c = compare_steps(&wa, &wb);
+        value_step(account, i);
+    }
     return c;
 }
 
 uint64_t jsonb_hash(datum v)
 {
+    return jsonb_hash_in_turns(NULL, v);
+}
+
+uint64_t jsonb_hash_in_turns(struct mem_account *account, datum v)
+{
     struct jsonb_walk w SCOPED(jsonb_walk);
     uint64_t            h = 1;
 
-    for (jsonb_walk_init(&w, v.s); jsonb_walk_next(&w);) {
+    jsonb_walk_init(&w, v.s);
+    for (size_t i = 0; jsonb_walk_next(&w); i++) {
+        value_step(account, i);
         if (!w.closes && w.is_member)
             h = h * 31 + type_hash_bytes(w.key);
         h = h * 31 + (jsonb_is_scalar(w.value) ? jsonb_scalar_hash(w.value) : jsonb_kind(w.value));

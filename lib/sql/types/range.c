@@ -3,6 +3,7 @@
 #include "base/keyenc.h"
 #include "base/sort.h"
 #include "sql/types/calendar.h"
+#include "sql/types/order.h"
 #include "sql/types/string.h"
 
 enum { HEADER_SIZE = 4 };
@@ -186,25 +187,39 @@ status range_make(struct arena *a, const struct type *t, struct range_span bound
 
 int range_compare(datum a, datum b)
 {
+    return range_compare_in_turns(NULL, a, b);
+}
+
+int range_compare_in_turns(struct mem_account *account, datum a, datum b)
+{
     struct range_view va = range_open(a), vb = range_open(b);
 
-    for (;;) {
+    for (size_t i = 0;; i++) {
         struct range_span x, y;
         bool              has_x = range_next(&va, &x), has_y = range_next(&vb, &y);
         int c = has_x && has_y ? compare_spans(va.subtype, &x, &y) : (int)has_x - (int)has_y;
 
         if (c != 0 || !has_x)
             return c;
+        value_step(account, i);
     }
 }
 
 uint64_t range_hash(datum v)
 {
+    return range_hash_in_turns(NULL, v);
+}
+
+uint64_t range_hash_in_turns(struct mem_account *account, datum v)
+{
     struct range_view view = range_open(v);
     uint64_t          h = 1;
+    struct cut        c;
 
-    for (struct cut c; take_cut(&view, &c);)
-        h = h * 31 + c.place + (cut_is_finite(&c) ? view.subtype->hash(c.value) : 0);
+    for (size_t i = 0; take_cut(&view, &c); i++) {
+        h = h * 31 + c.place + (cut_is_finite(&c) ? value_hash(account, view.subtype, c.value) : 0);
+        value_step(account, i);
+    }
     return integer_hash((datum){.i = (int64_t)h});
 }
 

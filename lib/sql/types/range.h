@@ -69,11 +69,11 @@ status range_make(struct arena *a, const struct type *t, struct range_span bound
 
 TYPE_IO_DECLARE(range);
 TYPE_IO_DECLARE(multirange);
-TYPE_ORDER_DECLARE(range);
+TYPE_ORDER_IN_TURNS_DECLARE(range);
 bool range_is_sound(slice v);
 
-#define OPS_range      TYPE_IO(range), TYPE_ORDER(range), .is_sound = range_is_sound
-#define OPS_multirange TYPE_IO(multirange), TYPE_ORDER(range), .is_sound = range_is_sound
+#define OPS_range      TYPE_IO(range), TYPE_ORDER_IN_TURNS(range), .is_sound = range_is_sound
+#define OPS_multirange TYPE_IO(multirange), TYPE_ORDER_IN_TURNS(range), .is_sound = range_is_sound
 
 /* For types_range.def. */
 #define OPS_range_of(subtype, multirange)                                                          \

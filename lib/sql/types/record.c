@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/keyenc.h"
 #include "sql/types/ops.h"
+#include "sql/types/order.h"
 #include "sql/types/reader.h"
 #include "sql/types/string.h"
 #include "sql/types/quote.h"
@@ -367,7 +368,8 @@ struct dissimilar {
 };
 
 /* Field by field; nulls are equal to each other and greater than all else. */
-static int compare_fields(struct record_view *va, struct record_view *vb, struct dissimilar *out)
+static int compare_fields(struct mem_account *account, struct record_view *va,
+                          struct record_view *vb, struct dissimilar *out)
 {
     *out = (struct dissimilar){0};
     for (size_t column = 1;; column++) {
@@ -388,7 +390,7 @@ static int compare_fields(struct record_view *va, struct record_view *vb, struct
         if (x_null || y_null)
             c = (int)x_null - (int)y_null;
         else
-            c = ta->compare != NULL ? ta->compare(x, y) : 0;
+            c = ta->compare != NULL ? value_compare(account, ta, x, y) : 0;
         if (c != 0)
             return c;
     }
@@ -398,13 +400,18 @@ static int compare_fields(struct record_view *va, struct record_view *vb, struct
  * order of their OIDs. */
 int record_compare(datum a, datum b)
 {
+    return record_compare_in_turns(NULL, a, b);
+}
+
+int record_compare_in_turns(struct mem_account *account, datum a, datum b)
+{
     struct record_view va, vb;
     struct dissimilar  d;
     int                c;
 
     if (!open_quietly(a.s, &va) || !open_quietly(b.s, &vb))
         return slice_cmp(a.s, b.s);
-    c = compare_fields(&va, &vb, &d);
+    c = compare_fields(account, &va, &vb, &d);
     if (d.column == 0)
         return c;
     if (d.a == NULL || d.b == NULL)
@@ -412,14 +419,14 @@ int record_compare(datum a, datum b)
     return d.a->oid < d.b->oid ? -1 : 1;
 }
 
-status record_compare_alike(datum a, datum b, int *out)
+status record_compare_alike(struct mem_account *account, datum a, datum b, int *out)
 {
     struct record_view va, vb;
     struct dissimilar  d;
 
     TRY_RETURN(record_open(a.s, &va));
     TRY_RETURN(record_open(b.s, &vb));
-    *out = compare_fields(&va, &vb, &d);
+    *out = compare_fields(account, &va, &vb, &d);
     if (d.unordered != NULL)
         return status_new(ST_UNDEFINED_FUNCTION,
                           "could not identify a comparison function for type %s",
@@ -436,6 +443,11 @@ status record_compare_alike(datum a, datum b, int *out)
 
 uint64_t record_hash(datum v)
 {
+    return record_hash_in_turns(NULL, v);
+}
+
+uint64_t record_hash_in_turns(struct mem_account *account, datum v)
+{
     struct record_view view;
     const struct type *t;
     datum              x;
@@ -444,7 +456,7 @@ uint64_t record_hash(datum v)
 
     open_quietly(v.s, &view);
     while (record_next(&view, &t, &x, &null))
-        h = h * 31 + (null || t->hash == NULL ? 0 : t->hash(x));
+        h = h * 31 + (null || t->hash == NULL ? 0 : value_hash(account, t, x));
     return integer_hash((datum){.i = (int64_t)h});
 }
 

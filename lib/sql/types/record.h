@@ -50,6 +50,7 @@ status record_names(struct sql_context *c, struct arena *a, const struct record_
 
 /* The operators' order: less than, equal to or greater than 0. 42804 where fields that decide are of
  * different types, or one record is longer. */
-status record_compare_alike(datum a, datum b, int *out) MUST_CHECK;
+status MAY_YIELD record_compare_alike(struct mem_account *account, datum a, datum b, int *out)
+    MUST_CHECK;
 
 #endif

@@ -143,6 +143,9 @@ struct type {
      * alike. */
     int (*compare)(datum a, datum b);
     uint64_t (*hash)(datum v);
+    /* The same with pauses, for order.h. NULL: values are short, or are read at the speed of memory. */
+    int (*compare_in_turns)(struct mem_account *account, datum a, datum b);
+    uint64_t (*hash_in_turns)(struct mem_account *account, datum v);
     /* Order-preserving bytes of a value that is not null, and back. When *exact turns
      * false, the key alone does not give the value back (numeric 1.0 and 1.00) and the row stores
      * the value too. */

@@ -1,6 +1,7 @@
 /* Aggregates that need no arithmetic of their own type: count, min and max by the type's order,
  * sums of small integers, truth values and bits. */
 #include "sql/func/implement.h"
+#include "sql/types/order.h"
 #include "sql/types/type.h"
 
 /* ---- count ---- */
@@ -124,7 +125,7 @@ static status extreme_offer(struct fn_call *call, void *state, datum v, int sign
 {
     const struct type *t = extreme_type(call);
     struct extreme    *e = state;
-    int                order = e->any ? sign * t->compare(v, e->value) : 1;
+    int order = e->any ? sign * value_compare(arena_account(call->arena), t, v, e->value) : 1;
 
     /* Of equal values that are written differently (1.0 and 1.00) PostgreSQL gives the last, but of
      * character(n) the first. */

@@ -6,6 +6,7 @@
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
 #include "sql/types/array.h"
+#include "sql/types/order.h"
 
 struct ordered {
     datum *values;
@@ -157,7 +158,10 @@ static status mode_finish(struct fn_call *call, void *state, datum *out, bool *n
 
     *null = s->count == 0;
     for (size_t i = 0, run = 0; i < s->count; i++) {
-        run = i > 0 && t->compare(s->values[i - 1], s->values[i]) == 0 ? run + 1 : 1;
+        run = i > 0 && value_compare(arena_account(call->arena), t, s->values[i - 1],
+                                     s->values[i]) == 0
+                  ? run + 1
+                  : 1;
         if (run > longest) {
             longest = run;
             *out = s->values[i];

@@ -5,6 +5,7 @@
 #include "sql/types/array.h"
 #include "sql/types/json_ops.h"
 #include "sql/func/value_set.h"
+#include "sql/types/order.h"
 
 /* A part as a result of the type, which is jsonb or text: so each function below also serves as its
  * _text form. */
@@ -168,11 +169,13 @@ FN_SET(jsonb_array_elements)
 
 /* ---- comparisons ---- */
 
-FN_COMPARISONS(jsonb_, jsonb_compare)
+#define ORDER_OF(a, b) jsonb_compare_in_turns(arena_account(call->arena), a, b)
+
+FN_COMPARISONS(jsonb_, ORDER_OF)
 
 FN(jsonb_cmp)
 {
-    int c = jsonb_compare(args[0], args[1]);
+    int c = ORDER_OF(args[0], args[1]);
 
     out->i = (c > 0) - (c < 0);
     return STATUS_OK;
