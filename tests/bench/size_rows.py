@@ -1,13 +1,12 @@
 """The table of tests/bench/sizes: each thing that a user can have many of. A new construct is one row.
 
-    Row(name, n, work, setup="", refusal="", quadratic=False)
+    Row(name, n, work, setup="", refusal="")
 
 `work` is measured, `setup` runs before it, and FIXTURE before both. Each line is one query. A line that begins with "!" is messages as in
 tests/diff/wire.py, with " ! " between them. In all of them
     %n                  is the size: n in one run, 10 n in the other
     <<SEPARATOR~TEXT>>  is TEXT that many times, in which %i counts from 1 and %p from 0
-`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row. `quadratic` is for a construct that has n times n parts by itself,
-such as n grouping sets of n keys, and whose n has a limit. It may grow as n squared.
+`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row.
 
 Choose n so that 10 n is large for a user, and a healthy node needs some tenths of a second at most.
 """
@@ -20,7 +19,6 @@ class Row(NamedTuple):
     work: str
     setup: str = ""
     refusal: str = ""
-    quadratic: bool = False
 
 
 FIXTURE = """create table t (id int primary key, a int, b text); create index on t (a)
@@ -60,6 +58,17 @@ def elements(name, *expressions):
 
 def keys(name, *expressions):
     return of("(select jsonb_object_agg(i, i) from generate_series(1, %n) i)", "JSON keys: " + name, 10_000, *expressions)
+
+
+def ordered(name, value, n, setup=""):
+    """Two huge values, which are alike up to their last part `a`."""
+    return Row("huge values in order: " + name, n, """select count(*) from (select from h order by v offset 0) s
+select count(*) from (select from h group by v) s
+select count(distinct v) from h
+select count(*) from (select rank() over (order by v) from h) s
+select count(*) from h join h g using (v)
+select h.v < g.v, greatest(h.v, g.v) is null from h, h g where h.a < g.a""",
+               f"{setup}create table h as select a, {value} v from t where id < 3")
 
 
 def digits(name, *expressions, n=1_000):
@@ -125,11 +134,13 @@ ROWS = [
     Row("query: GROUP BY keys", 160, "select <<,~a + %i>> from t group by <<,~a + %i>>"),
     Row("query: too many GROUP BY keys", 2000, "select 1 from t group by <<,~a + %i>>", refusal="54011"),
     Row("query: grouping sets", 400, "select count(*) from t group by grouping sets (<<,~(a, b)>>)"),
-    Row("query: ROLLUP keys", 30, "select count(*) from t group by rollup (<<,~a + %i>>)", quadratic=True),
+    # n keys make n + 1 grouping sets of n columns, so this row is measured against the values of its result.
+    Row("query: ROLLUP keys", 30, "select count(*), <<,~a + %i>> from t group by rollup (<<,~a + %i>>)"),
     Row("query: ORDER BY keys", 160, "select a from t order by <<,~a + %i>>"),
     Row("query: too many ORDER BY keys", 2000, "select a from t order by <<,~a + %i>>", refusal="54011"),
     Row("query: DISTINCT ON keys", 160, "select distinct on (<<,~a + %i>>) a from t order by <<,~a + %i>>"),
-    Row("query: windows", 166, "select <<,~sum(a) over (order by a + %i)>> from t", quadratic=True),  # each sorts all results
+    Row("query: windows", 166, "select <<,~sum(a) over (order by a + %i)>> from t"),
+    Row("query: different windows in one expression", 166, "select greatest(<<,~sum(a) over (order by a + %i)>>) from t"),
     Row("query: functions of one window", 160, "select <<,~sum(a + %i) over w>> from t window w as (order by a)"),
     Row("query: named windows", 160, "select a from t window <<,~w%i as (order by a)>>"),
     Row("query: joins in a chain", 6, "select count(*) from t t0 << ~join t t%i on t%i.id = t%p.a>>"),
@@ -203,7 +214,7 @@ ROWS = [
     Row("objects: columns of the catalog", 160, "select count(*) from information_schema.columns where table_name = 'w'", WIDE),
     Row("objects: columns added in one statement", 150, "alter table t <<,~add c%i int default %i>>"),
     Row("objects: too many columns", 3000, "create table w (<<,~c%i int>>)", refusal="54011"),
-    Row("objects: columns added one by one", 100, "begin\n<<\n~alter table t add c%i int>>\ncommit", quadratic=True),
+    Row("objects: columns added one by one", 100, "begin\n<<\n~alter table t add c%i int>>\ncommit"),
     Row("objects: changes of one table", 200, "begin\n<<\n~alter table t alter a set default %i>>\ncommit"),
     Row("objects: tables", 150, TABLES),
     Row("objects: tables in one transaction", 150, "begin\n" + TABLES + "\ncommit"),
@@ -343,11 +354,20 @@ ROWS = [
        "v::text::int4multirange", "v + v", "v * v", "v - v", "v @> v"),
     of("array_to_tsvector(array(select generate_series(1, %n)::text))", "lexemes", 5000,
        "v::text::tsvector", "v || v", "ts_delete(v, tsvector_to_array(v))", "ts_rank(v, '1 & 2')"),
+    ordered("array", "array_fill(1, array[%n]) || a", 200_000),
+    ordered("citext", "(repeat('É', %n) || a)::citext", 300_000, "create extension citext; "),
+    ordered("jsonb", "('[' || repeat('1,', %n) || a || ']')::jsonb", 100_000),
+    ordered("record", "row(0, array[(repeat('É', %n) || a)::citext])::r", 300_000,
+            "create extension citext; create type r as (i int, c citext[]); "),
+    Row("many long values in order", 100, "select count(*) from (select (repeat('É', 1000) || i * 7 % 1009)::citext "
+        "from generate_series(1, %n) i order by 1 offset 0) s", "create extension citext"),
     Row("terms of a tsquery", 300, "select ts_rank(to_tsvector('<< ~w%i>>'), q), to_tsvector('<< ~w%i>>') @@ q from to_tsquery('<<|~w%i>>') q"),
     Row("arms of a regular expression", 300, "select b ~ '<<|~w%i>>' from t"),
     of("polygon(%n, circle '((0,0),1)')", "points of a polygon", 10_000, "v::text::polygon", "v @> point '(0,0)'", "area(path(v))"),
     digits("arithmetic", "v * v", "v * v / (v + 1)", "v % 97", "gcd(v, v + 7)", "sqrt(v)", n=6000),
     digits("logarithms", "ln(v)", "log(v, v + 1)", "log(2, v)", "power(1 + 1 / v, 0.5)"),
-    Row("digits: a logarithm's base near 1", 1638, "select log(('1.' || repeat('0', %n) || '1')::numeric, 2) is null", quadratic=True),
+    Row("digits: a logarithm's base near 1", 1638, "select log(('1.' || repeat('0', %n) || '1')::numeric, 2) is null"),
+    Row("digits: a long number's logarithm to a base near 1", 1638,
+        "select log(('1.' || repeat('0', %n) || '1')::numeric, repeat('7', %n)::numeric) is null"),
     digits("factorial", "factorial(%n)", n=3000),
 ]
