@@ -171,15 +171,31 @@ static void put_set_op(struct explain *x, const struct plan_node *n)
                n->set_op.all ? " All" : "");
 }
 
-static const char *simple_name(const struct plan_node *n)
+const char *explain_node_type(const struct plan_node *n)
 {
     switch (n->kind) {
     case PLAN_RESULT:
         return "Result";
+    case PLAN_SCAN:
+        return explain_scan_name(n);
+    case PLAN_VIRTUAL_SCAN:
+        return "Seq Scan";
+    case PLAN_FUNCTION_SCAN:
+        return "Function Scan";
+    case PLAN_VALUES_SCAN:
+        return "Values Scan";
+    case PLAN_CTE_SCAN:
+        return n->cte.working ? "WorkTable Scan" : "CTE Scan";
+    case PLAN_SUBQUERY_SCAN:
+        return "Subquery Scan";
+    case PLAN_NESTED_LOOP:
+        return "Nested Loop";
+    case PLAN_HASH_JOIN:
+        return "Hash Join";
+    case PLAN_MERGE_JOIN:
+        return "Merge Join";
     case PLAN_AGGREGATE:
-        return n->aggregate.strategy == AGG_HASHED   ? "HashAggregate"
-               : n->aggregate.strategy == AGG_SORTED ? "GroupAggregate"
-                                                     : "Aggregate";
+        return "Aggregate";
     case PLAN_SORT:
         return "Sort";
     case PLAN_UNIQUE:
@@ -188,19 +204,22 @@ static const char *simple_name(const struct plan_node *n)
         return "WindowAgg";
     case PLAN_PROJECT_SET:
         return "ProjectSet";
-    case PLAN_APPEND:
-        return "Append";
     case PLAN_RECURSIVE_UNION:
         return "Recursive Union";
+    case PLAN_APPEND:
+        return "Append";
+    case PLAN_SET_OP:
+        return "SetOp";
     case PLAN_LIMIT:
         return "Limit";
     case PLAN_LOCK_ROWS:
         return "LockRows";
     case PLAN_MATERIALIZE:
         return "Materialize";
-    default:
-        UNREACHABLE();
+    case PLAN_MODIFY:
+        return "ModifyTable";
     }
+    UNREACHABLE();
 }
 
 static void put_modify(struct explain *x, const struct plan_modify *m)
@@ -234,11 +253,11 @@ static void put_name(struct explain *x, const struct plan_node *n)
         put_relation(x, "\"*VALUES*\"", NULL);
         break;
     case PLAN_CTE_SCAN:
-        buf_append_cstr(x->out, n->cte.working ? "WorkTable Scan" : "CTE Scan");
+        buf_append_cstr(x->out, explain_node_type(n));
         put_relation(x, n->cte.name, n->cte.alias);
         break;
     case PLAN_SUBQUERY_SCAN:
-        buf_append_cstr(x->out, "Subquery Scan");
+        buf_append_cstr(x->out, explain_node_type(n));
         put_relation(x, n->subquery.alias, NULL);
         break;
     case PLAN_NESTED_LOOP:
@@ -256,8 +275,14 @@ static void put_name(struct explain *x, const struct plan_node *n)
     case PLAN_MODIFY:
         put_modify(x, n->modify);
         break;
+    case PLAN_AGGREGATE:
+        buf_printf(x->out, "%sAggregate",
+                   n->aggregate.strategy == AGG_HASHED   ? "Hash"
+                   : n->aggregate.strategy == AGG_SORTED ? "Group"
+                                                         : "");
+        break;
     default:
-        buf_append_cstr(x->out, simple_name(n));
+        buf_append_cstr(x->out, explain_node_type(n));
         break;
     }
 }

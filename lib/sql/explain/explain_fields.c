@@ -59,57 +59,6 @@ static void put_list(struct fields *f, const struct plan_node *n, const char *na
 
 /* ---- fields of a node ---- */
 
-static const char *node_type(const struct plan_node *n)
-{
-    switch (n->kind) {
-    case PLAN_RESULT:
-        return "Result";
-    case PLAN_SCAN:
-        return explain_scan_name(n);
-    case PLAN_VIRTUAL_SCAN:
-        return "Seq Scan";
-    case PLAN_FUNCTION_SCAN:
-        return "Function Scan";
-    case PLAN_VALUES_SCAN:
-        return "Values Scan";
-    case PLAN_CTE_SCAN:
-        return n->cte.working ? "WorkTable Scan" : "CTE Scan";
-    case PLAN_SUBQUERY_SCAN:
-        return "Subquery Scan";
-    case PLAN_NESTED_LOOP:
-        return "Nested Loop";
-    case PLAN_HASH_JOIN:
-        return "Hash Join";
-    case PLAN_MERGE_JOIN:
-        return "Merge Join";
-    case PLAN_AGGREGATE:
-        return "Aggregate";
-    case PLAN_SORT:
-        return "Sort";
-    case PLAN_UNIQUE:
-        return "Unique";
-    case PLAN_WINDOW:
-        return "WindowAgg";
-    case PLAN_PROJECT_SET:
-        return "ProjectSet";
-    case PLAN_RECURSIVE_UNION:
-        return "Recursive Union";
-    case PLAN_APPEND:
-        return "Append";
-    case PLAN_SET_OP:
-        return "SetOp";
-    case PLAN_LIMIT:
-        return "Limit";
-    case PLAN_LOCK_ROWS:
-        return "LockRows";
-    case PLAN_MATERIALIZE:
-        return "Materialize";
-    case PLAN_MODIFY:
-        return "ModifyTable";
-    }
-    UNREACHABLE();
-}
-
 static void put_strategy(struct fields *f, const struct plan_node *n)
 {
     if (n->kind == PLAN_AGGREGATE) {
@@ -422,7 +371,7 @@ static void put_node(struct fields *f, const struct plan_node *n, const char *re
 {
     struct group node = document_open(&f->d, relationship == NULL ? "Plan" : NULL, "Plan", '{');
 
-    put_head(f, n, node_type(n), relationship, subplan);
+    put_head(f, n, explain_node_type(n), relationship, subplan);
     put_source(f, n);
     put_numbers(f, n, n->startup);
     put_details(f, n);

@@ -23,6 +23,8 @@ void explain_key(struct explain *x, const struct plan_node *n, const struct plan
 const struct op_stats *explain_stats(const struct explain *x, const struct plan_node *n);
 /* Bytes of op_stats.usage in blocks of 8 kB, rounded up. */
 unsigned long long     explain_blocks(const struct op_stats *s, enum usage_kind kind);
+/* The field "Node Type", which is also the name of most nodes in text. */
+const char            *explain_node_type(const struct plan_node *n);
 /* "Seq Scan", "Index Scan", "Index Only Scan". */
 const char            *explain_scan_name(const struct plan_node *n);
 /* Which shards a scan reads; NULL: its index has none. */
