@@ -131,6 +131,37 @@ status respell_strings(struct arena *a, slice text, respell_warn_fn *warn, void 
     return st;
 }
 
+static bool escapes_quote(const struct token *t, bool standard_strings)
+{
+    bool has_escapes =
+        t->start[0] == 'e' || t->start[0] == 'E' || (!standard_strings && begins_plain_string(t));
+
+    if (t->kind != TOKEN_STRING_SPECIAL || !has_escapes)
+        return false;
+    for (size_t i = 0; i + 1 < t->size; i++) {
+        if (t->start[i] == '\\' && t->start[++i] == '\'')
+            return true;
+    }
+    return false;
+}
+
+status refuse_backslash_quotes(struct arena *a, slice text, bool standard_strings)
+{
+    struct sql_scanner scanner;
+    struct token       t;
+
+    sql_scanner_init(&scanner, text, standard_strings);
+    for (size_t i = 0; sql_scanner_next(&scanner, &t), t.kind != TOKEN_END; i++) {
+        mem_account_step(arena_account(a), i);
+        if (escapes_quote(&t, standard_strings))
+            return status_at(status_hint(status_new(ST_NONSTANDARD_ESCAPE,
+                                                    "unsafe use of \\' in a string literal"),
+                                         "Use '' to write quotes in strings."),
+                             characters_in(text.data, t.start) + 1);
+    }
+    return STATUS_OK;
+}
+
 status respell_position(status st, slice text)
 {
     struct sql_scanner scanner;

@@ -16,6 +16,10 @@ status MAY_YIELD respell_strings(struct arena *a, slice text, respell_warn_fn *w
 /* Move the position of `st`, an error in what respell_strings() has made of `text`, into `text`. */
 status           respell_position(status st, slice text) MUST_CHECK;
 
+/* For backslash_quote = off. NONSTANDARD_ESCAPE: a backslash escapes a quote in a string of `text`. */
+status MAY_YIELD refuse_backslash_quotes(struct arena *a, slice text, bool standard_strings)
+    MUST_CHECK;
+
 /* ISOLATION LEVEL SNAPSHOT becomes REPEATABLE READ, in a new text in `a`. False: `text` has none. */
 bool MAY_YIELD respell_snapshot(struct arena *a, slice text, slice *out);
 

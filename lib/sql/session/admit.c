@@ -67,6 +67,9 @@ status text_respell(struct sql_session *s, slice text, slice *out)
     bool warns;
 
     *out = text;
+    if (UNLIKELY(strcmp(settings_get(s->settings, SETTING_BACKSLASH_QUOTE), "off") == 0))
+        TRY_RETURN(refuse_backslash_quotes(s->scratch, text,
+                                           s->context.settings.standard_conforming_strings));
     if (LIKELY(s->context.settings.standard_conforming_strings))
         return STATUS_OK;
     warns = settings_get_int(s->settings, SETTING_ESCAPE_STRING_WARNING) != 0;
