@@ -70,11 +70,6 @@ static status run(const struct ddl *d, const PgQuery__Node *n)
     }
 }
 
-const char *ddl_block_name(const PgQuery__Node *node)
-{
-    return statement_kind(node)->not_in_block;
-}
-
 status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                    const char *text, const struct ddl_hooks *hooks, struct ddl_result *out)
 {

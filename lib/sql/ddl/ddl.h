@@ -10,9 +10,6 @@
 #include "sql/context.h"
 #include "sql/parse/parse.h"
 
-/* The statement's name if it must not run inside a transaction block; else NULL. */
-const char *ddl_block_name(const PgQuery__Node *node);
-
 struct planned;
 struct runner;
 

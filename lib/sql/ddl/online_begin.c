@@ -5,6 +5,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/shards.h"
+#include "sql/statement/kind.h"
 
 /* A smaller table is changed within the transaction: that takes less than a job's commits. */
 enum { ONLINE_FROM_SIZE = 1 << 20 };
@@ -70,7 +71,8 @@ static status check_worth(const struct ddl *d, const PgQuery__Node *n)
     if (t == NULL || t->kind != RELATION_TABLE || t->virtual_table != NULL ||
         !catalog_allows_jobs(d->v))
         return STATUS_NO_DATA;
-    if (ddl_block_name(n) != NULL || d->hooks->tiny_jobs) /* CONCURRENTLY */
+    if (statement_is(n, STATEMENT_CREATE_INDEX_CONCURRENTLY) ||
+        d->hooks->tiny_jobs) /* CONCURRENTLY */
         return STATUS_OK;
     prefix = online_prefix(d->a, t->storage_id, 0);
     TRY_RETURN(
