@@ -31,6 +31,7 @@
 #include "node/crashes.h"
 #include "node/node_internal.h"
 #include "pgwire/server.h"
+#include "ship/ship.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/hot_keys.h"
 #include "sql/session/session.h"
@@ -592,6 +593,10 @@ static status start_sql(struct node *n)
         TRY_RETURN(login_set_first_password(n->login, n->options.user, n->options.password));
     else if (n->options.user_is_given) /* only for the warning */
         st_clear(login_set_first_password(n->login, n->options.user, NULL));
+    if (!kv_is_alone(n->kv)) {
+        TRY_RETURN(shipper_start(n->env, n->sql, o.connections_max, &n->shipper));
+        p.router = shipper_router(n->shipper);
+    }
     release_port(&n->held_sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     n->control.catalog = n->catalog;
@@ -765,8 +770,11 @@ void node_stop(struct node *n, uint64_t grace_us)
     n->control.is_stopping = true;
     if (n->sql != NULL)
         sql_server_drain(n->sql);
+    uint64_t deadline_us = env_deadline(n->env, grace_us);
+
     if (n->pgwire != NULL)
         pgwire_server_stop(n->pgwire, grace_us);
+    shipper_stop(n->shipper, deadline_us);
     http_server_stop(n->http);
     spreader_stop(n->spreader);
     login_free(n->login);

@@ -7,8 +7,6 @@
 #include "env/env.h"
 #include "env/net.h"
 #include "pgwire/bind.h"
-#include "ship/ship.h"
-#include "ship/travel.h"
 #include "sql/types/encoding.h"
 #include "sql/types/string.h"
 
@@ -376,29 +374,11 @@ static status notify_while_idle(struct connection *c, uint64_t deadline_us)
     return STATUS_OK;
 }
 
-/* The same for a session that is bound to its twin. */
-static status poll_while_idle(struct connection *c, uint64_t deadline_us)
-{
-    while (c->idle && ship_poll_interval_us(c) != 0) {
-        uint64_t poll_us = env_deadline(c->env, ship_poll_interval_us(c));
-        status   st;
-
-        if (deadline_us != 0 && deadline_us < poll_us)
-            break;
-        st = conn_readable_wait(c->conn, poll_us);
-        if (status_code(st) != ST_TIMED_OUT)
-            return st;
-        st_clear(st);
-        TRY_RETURN(ship_poll(c));
-    }
-    return STATUS_OK;
-}
-
 /* The next message. A client may keep silent for as long as its session lets it; in the middle of a
  * pipeline or a COPY there is no such limit, as in PostgreSQL. */
 static status next_message(struct connection *c, char *type, slice *body)
 {
-    status   st = c->shipping != NULL ? ship_watch_copy(c) : STATUS_OK;
+    status   st = c->shipping != NULL ? c->router->watch_statement(c) : STATUS_OK;
     uint64_t deadline_us = c->at_rest ? session_idle_deadline_us(c->session) : 0;
 
     c->idle =
@@ -408,7 +388,7 @@ static status next_message(struct connection *c, char *type, slice *body)
         return connection_stopped();
     }
     if (st_ok(st) && c->shipping != NULL)
-        st = poll_while_idle(c, deadline_us);
+        st = c->router->watch_idle(c, deadline_us);
     if (st_ok(st))
         st = notify_while_idle(c, deadline_us);
     if (st_ok(st))
@@ -454,33 +434,6 @@ status connection_run(struct connection *c, char type, slice body, status read)
     return st;
 }
 
-/* The message may turn out to begin a large statement, which departs. */
-static status run_at_home(struct connection *c, char type, slice body, status read)
-{
-    struct result_sink *sink = &c->sink.base;
-    size_t              mark = sink->mark(sink);
-    bool                is_done;
-
-    TRY_RETURN(connection_run(c, type, body, read));
-    if (!session_is_departing(c->session))
-        return STATUS_OK;
-    (void)sink->rewind(sink, mark); /* notices and tags, which the twin gives again */
-    TRY_RETURN(ship_departing(c, type, body, &is_done));
-    return is_done ? STATUS_OK : connection_run(c, type, body, STATUS_OK);
-}
-
-static status run_anywhere(struct connection *c, char type, slice body, status read)
-{
-    bool is_done = false;
-
-    if (st_ok(read)) {
-        TRY_RETURN(ship_message(c, type, body, &is_done));
-    } else if (status_code(read) == ST_OUT_OF_MEMORY && !ship_abandon(c)) {
-        return read;
-    }
-    return is_done ? STATUS_OK : run_at_home(c, type, body, read);
-}
-
 status connection_serve(struct connection *c)
 {
     c->at_rest = true; /* the start-up has ended with ReadyForQuery */
@@ -489,8 +442,8 @@ status connection_serve(struct connection *c)
         slice  body = SLICE_EMPTY;
         status st = next_message(c, &type, &body);
 
-        st = c->shipper != NULL ? run_anywhere(c, type, body, st)
-                                : connection_run(c, type, body, st);
+        st = c->router != NULL ? c->router->run(c, type, body, st)
+                               : connection_run(c, type, body, st);
         if (status_code(st) == ST_NO_DATA)
             return STATUS_OK;
         if (!st_ok(st))

@@ -1,10 +1,12 @@
-/* lib/pgwire/connection.h: one client connection, from accept to close. For lib/pgwire only. */
+/* lib/pgwire/connection.h: one client connection, from accept to close. For lib/pgwire, and
+ * for lib/ship, whose twins are connections without a socket. */
 #ifndef LINERA_PGWIRE_CONNECTION_H
 #define LINERA_PGWIRE_CONNECTION_H
 
 #include "auth/lobby.h"
 #include "base/list.h"
 #include "pgwire/result.h"
+#include "pgwire/router.h"
 #include "pgwire/wire.h"
 
 struct env;
@@ -33,8 +35,8 @@ struct connection {
     bool                  idle;    /* at rest outside of a transaction */
     enum stopping         stopping;
     bool                  skip_to_sync; /* an extended message failed */
-    struct shipper       *shipper;      /* the node's; NULL: it is alone, or this is a twin */
-    struct shipping      *shipping;     /* ship.c; NULL before the first use */
+    struct router        *router;       /* NULL: every message runs here */
+    struct shipping      *shipping;     /* the router's state; NULL: it has none */
 };
 
 /* The start-up phase: SSLRequest, GSSENCRequest, CancelRequest, StartupMessage. On success a

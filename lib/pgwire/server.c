@@ -3,19 +3,14 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "env/net.h"
-#include "kv/kv.h"
 #include "pgwire/connection.h"
-#include "ship/ship.h"
-#include "ship/twin.h"
-#include "ship/travel.h"
 
 enum {
     LAST_WORDS_US = 1000 * 1000,  /* for clients to take the error that ends them */
     REFUSAL_US = 5 * 1000 * 1000, /* for a client that is one too many to ask, and be told so */
     LOBBY_MAX = 1024,             /* connections that have not logged in */
     CROWDED_PAUSE_US = 1000,
-    DRAIN_US = 100 * 1000,    /* for what a client has sent behind a malformed message */
-    TWINS_PER_CONNECTION = 4, /* that the node admits */
+    DRAIN_US = 100 * 1000, /* for what a client has sent behind a malformed message */
 };
 
 struct pgwire_server {
@@ -29,8 +24,6 @@ struct pgwire_server {
     struct lobby          lobby;
     struct env_cond       changed; /* a connection ended */
     bool                  stopping;
-    struct shipper       *shipper; /* both NULL on a node that is alone */
-    struct twins         *twins;
 };
 
 static struct connection *connection_new(struct pgwire_server *s, struct conn *conn)
@@ -41,7 +34,7 @@ static struct connection *connection_new(struct pgwire_server *s, struct conn *c
     c->conn = conn;
     c->sql = s->sql;
     c->server = s;
-    c->shipper = s->shipper;
+    c->router = s->options.router;
     c->login = s->options.login;
     c->tls = s->options.tls;
     c->scratch = arena_new(env_heap(s->env), NULL);
@@ -55,7 +48,8 @@ static struct connection *connection_new(struct pgwire_server *s, struct conn *c
 
 static void connection_free(struct pgwire_server *s, struct connection *c)
 {
-    ship_close(c);
+    if (c->shipping != NULL)
+        c->router->close(c);
     wire_charge_to(&c->wire, NULL);
     session_close(c->session);
     wire_sink_deinit(&c->sink);
@@ -195,18 +189,11 @@ status pgwire_server_start(struct env *env, struct sql_server *sql,
     lobby_init(&s->lobby, env_heap(env));
     env_cond_init(&s->changed);
     TRY(st, env_listen(env, options->host, options->port, &s->listener), fail);
-    if (!kv_is_alone(sql_server_kv(sql))) {
-        TRY(st, shipper_start(env, sql, &s->shipper), fail);
-        TRY(st, twins_start(env, sql, TWINS_PER_CONNECTION * options->connections_max, &s->twins),
-            fail);
-    }
     TRY(st, env_spawn(env, "sql acceptor", acceptor_main, s, &s->acceptor), fail);
     *out = s;
     return STATUS_OK;
 
 fail:
-    twins_stop(s->twins, env_deadline(env, 1));
-    shipper_stop(s->shipper);
     listener_close(s->listener);
     heap_free(s);
     return st;
@@ -294,8 +281,6 @@ void pgwire_server_stop(struct pgwire_server *s, uint64_t grace_us)
             (void)await_end(s, 0);
         }
     }
-    shipper_stop(s->shipper);
-    twins_stop(s->twins, deadline_us);
     lobby_deinit(&s->lobby);
     env_cond_deinit(&s->changed);
     heap_free(s);

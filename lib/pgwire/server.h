@@ -9,14 +9,16 @@
 
 struct env;
 struct pgwire_server;
+struct router;
 
 struct pgwire_options {
-    const char   *host;
-    uint16_t      port;               /* 0: any free one */
-    size_t        connections_max;    /* sessions; further clients get 53300 */
-    uint64_t      startup_timeout_us; /* from accept to the end of authentication */
-    struct login *login;              /* borrowed */
-    struct tls   *tls;                /* borrowed; NULL: clients are told that there is no TLS */
+    const char    *host;
+    uint16_t       port;               /* 0: any free one */
+    size_t         connections_max;    /* sessions; further clients get 53300 */
+    uint64_t       startup_timeout_us; /* from accept to the end of authentication */
+    struct login  *login;              /* borrowed */
+    struct tls    *tls;                /* borrowed; NULL: clients are told that there is no TLS */
+    struct router *router;             /* borrowed; NULL: every message runs on this node */
 };
 
 /* Listen and serve. `sql` is borrowed until pgwire_server_stop(). An address in use is one clear

@@ -1,12 +1,12 @@
 /* A large statement, or the first of many that came together, needs no hint (placement.c) to run
- * at its leaseholder. It is planned at home and fails before its first row. Then the protocol layer
+ * at its leaseholder. It is planned at home and fails before its first row. Then ship.c
  * sends its message to a twin. */
 #include "base/assert.h"
 #include "range/keys.h"
+#include "ship/travel_internal.h"
 #include "sql/bind/authorize.h"
 #include "sql/catalog/catalog.h"
 #include "sql/plan/node.h"
-#include "sql/session/session_internal.h"
 
 enum {
     COST_MIN = 2000, /* about 2,000 rows read or 500 written: far more than planning twice */
@@ -21,7 +21,7 @@ static bool is_worth_it(const struct sql_session *s, const struct plan *p, bool 
     if (needs_one_answer && s->block == BLOCK_EXPLICIT)
         return false;
     /* A pipeline may be longer than what has arrived. */
-    if (s->travel.leads_many && p->query->access->writes && !placement_has_hint(s) &&
+    if (s->travel->leads_many && p->query->access->writes && !placement_has_hint(s) &&
         (!needs_one_answer || s->several))
         return true;
     if (plan_is_fed_by(p->root, PLAN_VALUES_SCAN)) /* its text costs more than its rows */
@@ -64,24 +64,16 @@ status departure_consider(struct sql_session *s, const struct planned *p, bool i
 {
     uint64_t node = 0;
 
-    ASSERT(s->travel.may_depart);
-    s->travel.may_depart = false;
+    ASSERT(s->place.may_depart);
+    s->place.may_depart = false;
     if (!is_worth_it(s, p->plan, is_stored))
         return STATUS_OK;
     TRY_RETURN(find_leader(s, p, &node));
     if (node == 0 || s->interrupt != INTERRUPT_NONE || !placement_allows_departure(s))
         return STATUS_OK;
-    s->travel.departs_for = node;
+    s->place.departs_for = node;
     s->is_final = true;
     return status_new(ST_WRONG_STATE, "the statement is to run on another node");
-}
-
-status departure_consider_portal(struct sql_session *s, struct portal *x)
-{
-    if (x->run.planned == NULL)
-        return STATUS_OK;
-    TRY_RETURN(runner_suit_plan(&x->run));
-    return departure_consider(s, x->run.planned, false);
 }
 
 static bool is_prelude(const PgQuery__Node *node)
@@ -117,49 +109,38 @@ size_t departure_find_first(struct sql_session *s, const struct parse_result *pa
     for (size_t i = at; i < parsed->count; i++)
         if (may_bind(&parsed->statements[i]))
             return SIZE_MAX;
-    s->travel.leads_many = parsed->count >= MANY;
+    s->travel->leads_many = parsed->count >= MANY;
     return at;
 }
 
-void session_expect_many(struct sql_session *s)
+void travel_expect_many(struct sql_session *s)
 {
-    s->travel.leads_many = true;
-}
-
-void session_note_flush(struct sql_session *s)
-{
-    s->travel.may_depart = false;
-}
-
-bool session_is_departing(const struct sql_session *s)
-{
-    return s->travel.departs_for != 0;
+    s->travel->leads_many = true;
 }
 
 /* Return to the state before the message: no transaction, or a block with BEGIN alone. */
 static status MAY_YIELD start_over(struct sql_session *s)
 {
-    bool    is_block = s->travel.was_in_block;
-    int64_t start_us = s->context.txn_start_us;
+    bool           is_block = s->travel->was_in_block;
+    int64_t        start_us = s->context.txn_start_us;
+    struct opening opening = transaction_opening(s);
 
-    if (is_block)
-        s->travel.opening = transaction_opening(s);
     transaction_rollback(s);
     replay_reset(s);
     if (!is_block)
         return STATUS_OK;
-    TRY_RETURN(travel_open_block(s));
+    TRY_RETURN(transaction_open_block(s, &opening));
     s->context.txn_start_us = start_us;
-    replay_note_opening(s);
+    replay_note_opening(s, &opening);
     return STATUS_OK;
 }
 
-uint64_t session_depart(struct sql_session *s)
+uint64_t travel_depart(struct sql_session *s)
 {
-    uint64_t node_id = s->travel.departs_for;
+    uint64_t node_id = s->place.departs_for;
     status   st;
 
-    s->travel.departs_for = 0;
+    s->place.departs_for = 0;
     st = start_over(s); /* or the twin might wait behind DDL that waits for this session */
     if (st_ok(st)) {
         placement_note_departure(s, node_id);
@@ -167,7 +148,7 @@ uint64_t session_depart(struct sql_session *s)
     }
     st_clear(st);
     transaction_rollback(s);
-    session_be_away(s, 'T', 0);
-    session_lose_twin(s, SLICE_EMPTY, 0);
+    travel_be_away(s, 'T', 0);
+    travel_lose_twin(s, SLICE_EMPTY, 0);
     return 0;
 }

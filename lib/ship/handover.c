@@ -1,8 +1,8 @@
 /* What a session and its twin hand each other: records, each a byte for its kind and a body with
  * its size. Numbers are varints, and texts have their size in front. */
 #include "base/assert.h"
+#include "ship/travel_internal.h"
 #include "sql/sequence/sequence.h"
-#include "sql/session/session_internal.h"
 
 enum record {
     RECORD_SETTINGS = 1,
@@ -97,13 +97,12 @@ static void put_statements(struct buf *out, const struct sql_session *s, uint64_
 
 static void put_opening(struct buf *out, struct sql_session *s)
 {
-    const struct opening *o = &s->travel.opening;
+    struct opening o = transaction_opening(s);
 
-    s->travel.opening = transaction_opening(s);
-    buf_put_sized(out, slice_cstr(o->isolation));
-    buf_put_varint(out, o->is_named);
-    buf_put_varint(out, o->read_only);
-    buf_put_varint(out, o->deferrable);
+    buf_put_sized(out, slice_cstr(o.isolation));
+    buf_put_varint(out, o.is_named);
+    buf_put_varint(out, o.read_only);
+    buf_put_varint(out, o.deferrable);
     buf_put_varint(out, (uint64_t)s->context.txn_start_us);
     buf_put_varint(out, hmap_count(&s->portals)); /* that of BEGIN, or none */
 }
@@ -122,7 +121,7 @@ static void pack_progress(struct sql_session *s, struct versions *has, struct bu
 {
     uint64_t known = has->statements;
 
-    if (advance(&has->statements, s->travel.statements_version)) {
+    if (advance(&has->statements, s->statements_version)) {
         put_statements(body, s, known);
         put_record(out, RECORD_STATEMENTS, body);
     }
@@ -145,21 +144,21 @@ static void pack_rest(struct sql_session *s, struct versions *has, struct buf *b
         settings_save(s->settings, body);
         put_record(out, RECORD_SETTINGS, body);
     }
-    if (advance(&has->unnamed, s->travel.unnamed_version)) {
+    if (advance(&has->unnamed, s->unnamed_version)) {
         const struct prepared *p = hmap_get(&s->statements, slice_cstr(""));
 
         if (p != NULL)
             put_statement(body, p);
         put_record(out, RECORD_UNNAMED, body);
     }
-    if (s->travel.host != NULL)
+    if (s->travel->host != NULL)
         return;
     if (s->block == BLOCK_EXPLICIT)
         put_opening(body, s);
     put_record(out, RECORD_BEGIN, body);
 }
 
-void session_pack(struct sql_session *s, struct partner *p, enum packing how, struct buf *out)
+void handover_pack(struct sql_session *s, struct partner *p, enum packing how, struct buf *out)
 {
     struct versions  copy = p->has;
     struct versions *has = how == PACK_TENTATIVE ? &copy : &p->has;
@@ -169,8 +168,8 @@ void session_pack(struct sql_session *s, struct partner *p, enum packing how, st
         pack_rest(s, has, &p->body, out);
     if (how == PACK_TENTATIVE)
         return;
-    buf_append_slice(out, buf_slice(&s->travel.news));
-    buf_reset(&s->travel.news);
+    buf_append_slice(out, buf_slice(&s->travel->news));
+    buf_reset(&s->travel->news);
 }
 
 bool handover_has_other_settings(const struct sql_session *s, const struct partner *p)
@@ -180,29 +179,29 @@ bool handover_has_other_settings(const struct sql_session *s, const struct partn
 
 void handover_note_setting(struct sql_session *s, const char *name, const char *value)
 {
-    struct buf *body = &s->travel.home->body;
+    struct buf *body = &s->travel->home->body;
 
     buf_put_sized(body, slice_cstr(name));
     buf_put_sized(body, slice_cstr(value));
-    put_record(&s->travel.news, RECORD_SETTING, body);
+    put_record(&s->travel->news, RECORD_SETTING, body);
 }
 
 void handover_note_traffic(struct sql_session *s, uint64_t requests, bool has_writes)
 {
-    struct buf *body = &s->travel.home->body;
+    struct buf *body = &s->travel->home->body;
 
     buf_put_varint(body, requests);
     buf_put_varint(body, has_writes);
-    put_record(&s->travel.news, RECORD_TRAFFIC, body);
+    put_record(&s->travel->news, RECORD_TRAFFIC, body);
 }
 
 /* Slots are given out in a circle. A run has its text if it takes a new slot. */
 void handover_note_run(struct sql_session *s, struct prepared *p, slice text,
                        const struct statement_run *run)
 {
-    struct buf *body = &s->travel.home->body;
-    bool        is_known = p != NULL && p->slot != 0 && s->travel.slot_last - p->slot < SLOTS;
-    uint64_t    slot = is_known ? p->slot : ++s->travel.slot_last;
+    struct buf *body = &s->travel->home->body;
+    bool        is_known = p != NULL && p->slot != 0 && s->travel->slot_last - p->slot < SLOTS;
+    uint64_t    slot = is_known ? p->slot : ++s->travel->slot_last;
 
     if (p != NULL)
         p->slot = slot;
@@ -213,7 +212,7 @@ void handover_note_run(struct sql_session *s, struct prepared *p, slice text,
     buf_put_varint(body, run->plan_reused);
     if (!is_known)
         buf_put_sized(body, slice_make(text.data, MIN(text.size, (size_t)RUN_TEXT_MAX)));
-    put_record(&s->travel.news, RECORD_RUN, body);
+    put_record(&s->travel->news, RECORD_RUN, body);
 }
 
 /* ---- reading ---- */
@@ -314,25 +313,25 @@ static status take_settings(struct sql_session *s, slice body)
 
 static status take_begin(struct sql_session *s, slice body)
 {
-    struct opening *o = &s->travel.opening;
-    slice           isolation;
-    uint64_t        n[5];
+    struct opening o;
+    slice          isolation;
+    uint64_t       n[5];
 
-    if (s->travel.host == NULL || s->block != BLOCK_NONE)
+    if (s->travel->host == NULL || s->block != BLOCK_NONE)
         return malformed();
     s->server->hosted++;
-    s->travel.temp_state = TEMP_UNKNOWN;
+    s->travel->temp_state = TEMP_UNKNOWN;
     session_get_ready(s); /* so that it notices each change of a reported setting */
     if (body.size == 0)
         return STATUS_OK;
-    if (!take_sized(&body, &isolation) || isolation.size >= sizeof o->isolation ||
+    if (!take_sized(&body, &isolation) || isolation.size >= sizeof o.isolation ||
         !take_numbers(&body, n, ARRAY_LEN(n)))
         return malformed();
-    *o = (struct opening){.is_named = n[0] != 0, .read_only = n[1] != 0, .deferrable = n[2] != 0};
-    memcpy(o->isolation, isolation.data, isolation.size);
-    TRY_RETURN(travel_open_block(s));
+    o = (struct opening){.is_named = n[0] != 0, .read_only = n[1] != 0, .deferrable = n[2] != 0};
+    memcpy(o.isolation, isolation.data, isolation.size);
+    TRY_RETURN(transaction_open_block(s, &o));
     s->context.txn_start_us = (int64_t)n[3];
-    replay_note_opening(s);
+    replay_note_opening(s, &o);
     if (n[4] != 0)
         portal_leave_spent(s, NULL, false);
     return STATUS_OK;
@@ -392,12 +391,12 @@ static status take_record(struct sql_session *s, struct partner *p, enum record 
         return STATUS_OK;
     case RECORD_STATEMENTS:
         TRY_RETURN(take_statements(s, body));
-        p->has.statements = s->travel.statements_version;
+        p->has.statements = s->statements_version;
         return STATUS_OK;
     case RECORD_UNNAMED:
         session_close_statement(s, "");
         TRY_RETURN(body.size > 0 ? take_statement(s, "", &body) : STATUS_OK);
-        p->has.unnamed = s->travel.unnamed_version;
+        p->has.unnamed = s->unnamed_version;
         return STATUS_OK;
     case RECORD_SEQUENCES:
         if (!sequence_session_load(s->context.sequences, body))
@@ -424,7 +423,7 @@ static status take_record(struct sql_session *s, struct partner *p, enum record 
     return malformed();
 }
 
-status session_unpack(struct sql_session *s, struct partner *p, slice packed)
+status handover_unpack(struct sql_session *s, struct partner *p, slice packed)
 {
     while (packed.size > 0) {
         slice kind, body;

@@ -2,7 +2,7 @@
  * transactions, what these have cost in messages between nodes. A wrong choice costs only time. */
 #include "base/ascii.h"
 #include "cluster/version.h"
-#include "sql/session/session_internal.h"
+#include "ship/travel_internal.h"
 
 enum {
     HINTS_MAX = 256,
@@ -30,9 +30,9 @@ void placement_free(struct sql_session *s)
     uint64_t key;
     void    *h;
 
-    for (size_t at = 0; umap_next(&s->travel.hints, &at, &key, &h);)
+    for (size_t at = 0; umap_next(&s->travel->hints, &at, &key, &h);)
         heap_free(h);
-    umap_reset(&s->travel.hints);
+    umap_reset(&s->travel->hints);
 }
 
 /* ---- learning ---- */
@@ -46,18 +46,24 @@ static uint64_t epoch_now(const struct sql_session *s)
 
 static struct hint *hint_at_hand(const struct sql_session *s)
 {
-    return umap_get(&s->travel.hints, s->travel.key);
+    return umap_get(&s->travel->hints, s->travel->key);
 }
 
 static struct hint *hint_add(struct sql_session *s)
 {
     struct hint *h = heap_must_alloc(s->heap, 1, sizeof *h);
 
-    if (umap_count(&s->travel.hints) == HINTS_MAX)
+    if (umap_count(&s->travel->hints) == HINTS_MAX)
         placement_free(s);
     h->streak_wanted = STREAK_MIN;
-    umap_put(&s->travel.hints, s->travel.key, h);
+    umap_put(&s->travel->hints, s->travel->key, h);
     return h;
+}
+
+/* Answers that the client waits for in the running transaction, with the one that comes next. */
+static uint64_t trips_of(const struct sql_session *s)
+{
+    return s->ready_count - s->travel->ready_count + 1;
 }
 
 /* Calls to the twin. A commit takes one of its own unless the client asks for it separately. */
@@ -68,7 +74,7 @@ static uint64_t calls_of(uint64_t trips, bool has_writes)
 
 void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes)
 {
-    uint64_t     trips = s->travel.trips + 1;
+    uint64_t     trips = trips_of(s);
     struct hint *h = hint_at_hand(s);
     uint64_t     saved = traffic.busiest_requests + has_writes;
     /* A single statement must save a call. A block may make a few more: they are cheaper than
@@ -79,7 +85,7 @@ void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_
     gains &= trips == 1 || !placement_needs_one_answer(s);
     if (h == NULL && gains)
         h = hint_add(s);
-    s->travel.key = 0;
+    s->travel->key = 0;
     if (h == NULL)
         return;
     if (!gains || h->node_id != traffic.busiest_node)
@@ -97,7 +103,7 @@ void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_
 
 void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
 {
-    uint64_t     trips = s->travel.trips + 1;
+    uint64_t     trips = trips_of(s);
     struct hint *h = hint_at_hand(s);
 
     if (h == NULL)
@@ -118,7 +124,7 @@ void placement_note_departure(struct sql_session *s, uint64_t node_id)
 {
     struct hint *h = hint_at_hand(s);
 
-    if (s->travel.key == 0)
+    if (s->travel->key == 0)
         return;
     h = h != NULL ? h : hint_add(s);
     *h = (struct hint){.node_id = node_id, .streak_wanted = h->streak_wanted, .credit = 1};
@@ -126,10 +132,10 @@ void placement_note_departure(struct sql_session *s, uint64_t node_id)
 
 static bool is_binder(const struct sql_session *s)
 {
-    const struct binders *b = &s->server->binders;
+    const struct binders *b = s->travel->binders;
 
     for (size_t i = 0; i < MIN(b->count, ARRAY_LEN(b->keys)); i++)
-        if (b->keys[i] == s->travel.key)
+        if (b->keys[i] == s->travel->key)
             return true;
     return false;
 }
@@ -137,8 +143,8 @@ static bool is_binder(const struct sql_session *s)
 /* Binders are seldom added, so a hint keeps the answer until then. */
 static bool hint_is_binder(const struct sql_session *s, struct hint *h)
 {
-    if (h->binders_seen != s->server->binders.count) {
-        h->binders_seen = s->server->binders.count;
+    if (h->binders_seen != s->travel->binders->count) {
+        h->binders_seen = s->travel->binders->count;
         h->is_binder = is_binder(s);
     }
     return h->is_binder;
@@ -146,10 +152,10 @@ static bool hint_is_binder(const struct sql_session *s, struct hint *h)
 
 void placement_note_binder(struct sql_session *s)
 {
-    struct binders *b = &s->server->binders;
+    struct binders *b = s->travel->binders;
 
-    if (s->travel.key != 0 && !is_binder(s))
-        b->keys[b->count++ % ARRAY_LEN(b->keys)] = s->travel.key;
+    if (s->travel->key != 0 && !is_binder(s))
+        b->keys[b->count++ % ARRAY_LEN(b->keys)] = s->travel->key;
 }
 
 void placement_forget(struct sql_session *s)
@@ -171,16 +177,15 @@ static bool is_watched(const struct sql_session *s)
            s->usage->statements_per_second != 0 || s->usage->account.limit != 0;
 }
 
-bool session_may_travel(const struct sql_session *s)
+bool travel_may_travel(const struct sql_session *s)
 {
-    return s->travel.is_possible &&
-           (s->block == BLOCK_NONE || (s->block == BLOCK_EXPLICIT && s->travel.is_untouched));
+    return s->block == BLOCK_NONE || (s->block == BLOCK_EXPLICIT && s->is_untouched);
 }
 
 static bool is_free(struct sql_session *s)
 {
     return gate_is_open(s->server->txns, GATE_SHIPPING) && !s->server->draining && !is_watched(s) &&
-           !session_is_bound(s) &&
+           !travel_is_bound(s) &&
            hmap_count(&s->portals) == (s->block != BLOCK_NONE && portal_find(s, "") != NULL);
 }
 
@@ -189,14 +194,14 @@ static bool mode_is(const struct sql_session *s, const char *mode)
     return strcmp(settings_get(s->settings, SETTING_SHIPPING), mode) == 0;
 }
 
-bool session_is_cautious(const struct sql_session *s)
+bool travel_is_cautious(const struct sql_session *s)
 {
     return mode_is(s, "auto");
 }
 
 bool placement_needs_one_answer(const struct sql_session *s)
 {
-    return session_is_cautious(s) && session_is_read_committed(s);
+    return travel_is_cautious(s) && session_is_read_committed(s);
 }
 
 bool placement_has_hint(const struct sql_session *s)
@@ -206,7 +211,7 @@ bool placement_has_hint(const struct sql_session *s)
 
 bool placement_allows_departure(struct sql_session *s)
 {
-    return !mode_is(s, "off") && !s->travel.was_bound && !is_binder(s) && is_free(s);
+    return !mode_is(s, "off") && !s->travel->was_bound && !is_binder(s) && is_free(s);
 }
 
 static bool is_name_part(char c)
@@ -270,25 +275,26 @@ static uint64_t any_other_node(struct kv *kv)
     return chosen;
 }
 
-uint64_t session_choose_node(struct sql_session *s, slice text)
+uint64_t travel_choose_node(struct sql_session *s, slice text)
 {
     struct kv   *kv = sql_server_kv(s->server);
     bool         is_in_block = s->block != BLOCK_NONE;
     struct hint *h;
     uint64_t     node_id = 0;
 
-    s->travel.key = s->travel.trips = 0;
-    s->travel.was_bound = s->travel.was_bound || session_is_bound(s);
-    s->travel.may_depart = !mode_is(s, "off") && !s->settings_changed &&
-                           !(is_in_block && placement_needs_one_answer(s));
-    s->travel.was_in_block = is_in_block;
-    s->travel.leads_many = false;
-    if (!s->travel.may_depart || text.size == 0 || (!is_in_block && !may_come_first(text)))
+    s->travel->key = 0;
+    s->travel->ready_count = s->ready_count;
+    s->travel->was_bound = s->travel->was_bound || travel_is_bound(s);
+    s->place.may_depart = !mode_is(s, "off") && !s->settings_changed &&
+                          !(is_in_block && placement_needs_one_answer(s));
+    s->travel->was_in_block = is_in_block;
+    s->travel->leads_many = false;
+    if (!s->place.may_depart || text.size == 0 || (!is_in_block && !may_come_first(text)))
         return 0;
-    s->travel.key = key_of(text, is_in_block);
+    s->travel->key = key_of(text, is_in_block);
     h = hint_at_hand(s);
     /* It might bind itself to a twin. */
-    if ((h == NULL || s->travel.was_bound || hint_is_binder(s, h)) && !mode_is(s, "always"))
+    if ((h == NULL || s->travel->was_bound || hint_is_binder(s, h)) && !mode_is(s, "always"))
         return 0;
     if (h != NULL && h->credit > 0 && kv_health(kv, h->node_id) != PEER_SILENT)
         node_id = h->node_id;
@@ -296,11 +302,11 @@ uint64_t session_choose_node(struct sql_session *s, slice text)
         node_id = any_other_node(kv);
     if (node_id == 0 || !is_free(s))
         return 0;
-    s->travel.may_depart = false;
+    s->place.may_depart = false;
     return node_id;
 }
 
-slice session_statement_text(struct sql_session *s, const char *name)
+slice travel_statement_text(struct sql_session *s, const char *name)
 {
     const struct prepared *p = hmap_get(&s->statements, slice_cstr(name));
 

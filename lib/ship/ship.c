@@ -1,3 +1,5 @@
+/* The client's end: it sends messages to the node where their transaction runs, and passes the answers
+ * on unread. */
 #include "ship/ship.h"
 
 #include "base/assert.h"
@@ -5,16 +7,17 @@
 #include "env/net.h"
 #include "kv/outside.h"
 #include "pgwire/connection.h"
+#include "range/pb.h"
 #include "ship/ship.pb-c.h"
 #include "ship/twin.h"
-#include "range/pb.h"
-#include "ship/travel.h"
+#include "ship/travel_internal.h"
 
 enum {
     MS = 1000,
     HEADER_SIZE = 5,
     BATCH_SIZE = 256 << 10,
-    TWINS_MAX = 4, /* of one connection, each on another node */
+    TWINS_MAX = 4,            /* of one connection, each on another node */
+    TWINS_PER_CONNECTION = 4, /* that the node admits */
     CALL_US = TWIN_ANSWER_US + 600 * MS,
     REDIAL_US = 10 * MS,
     /* For how long a twin may fail to answer before it counts as lost. */
@@ -27,9 +30,13 @@ enum {
 };
 
 struct shipper {
-    struct kv    *kv;
-    struct list   shippings;
-    struct fiber *fiber;
+    struct router      router;
+    struct sql_server *sql;
+    struct twins      *twins;
+    struct binders     binders;
+    struct kv         *kv;
+    struct list        shippings;
+    struct fiber      *fiber;
 };
 
 struct twin_link {
@@ -66,6 +73,11 @@ struct exchange {
     uint64_t                 silent_since_us; /* of the twin's node; 0: it is heard */
 };
 
+static struct shipper *shipper_of(const struct connection *c)
+{
+    return CONTAINER_OF(c->router, struct shipper, router);
+}
+
 /* ---- twins ---- */
 
 static void drop_twin(struct connection *c, struct twin_link *l)
@@ -76,19 +88,17 @@ static void drop_twin(struct connection *c, struct twin_link *l)
         return;
     m.n_ended = 1;
     m.ended = &l->twin_id;
-    (void)rpc_send(kv_rpc(c->shipper->kv), l->node_id, RPC_SHIP_END, &m.base);
+    (void)rpc_send(kv_rpc(shipper_of(c)->kv), l->node_id, RPC_SHIP_END, &m.base);
     partner_free(l->partner);
     *l = (struct twin_link){0};
     if (c->shipping->in_charge == l)
         c->shipping->in_charge = NULL;
 }
 
-void ship_close(struct connection *c)
+static void close_connection(struct connection *c)
 {
     struct shipping *h = c->shipping;
 
-    if (h == NULL)
-        return;
     for (size_t i = 0; i < TWINS_MAX; i++)
         drop_twin(c, &h->twins[i]);
     list_remove(&h->link);
@@ -112,7 +122,7 @@ static struct shipping *shipping_of(struct connection *c)
     buf_init(&h->introduction, heap);
     buf_init(&h->state, heap);
     buf_init(&h->ticket, heap);
-    list_push_back(&c->shipper->shippings, &h->link);
+    list_push_back(&shipper_of(c)->shippings, &h->link);
     return h;
 }
 
@@ -180,31 +190,6 @@ static void shipper_main(struct env *env, void *arg)
     }
 }
 
-status shipper_start(struct env *env, struct sql_server *sql, struct shipper **out)
-{
-    struct shipper *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
-    status          st;
-
-    s->kv = sql_server_kv(sql);
-    list_init(&s->shippings);
-    st = env_spawn(env, "shipper", shipper_main, s, &s->fiber);
-    if (st_ok(st))
-        *out = s;
-    else
-        heap_free(s);
-    return st;
-}
-
-void shipper_stop(struct shipper *s)
-{
-    if (s == NULL)
-        return;
-    ASSERT(list_empty(&s->shippings));
-    fiber_cancel(s->fiber);
-    fiber_join(s->fiber);
-    heap_free(s);
-}
-
 /* ---- the client's messages ---- */
 
 /* The statement that the message runs or prepares; empty: none. */
@@ -220,7 +205,7 @@ static slice text_of(struct connection *c, char type, slice body)
     st_clear(wire_take_cstr(&body, &second));
     if (second == NULL)
         return SLICE_EMPTY;
-    return type == 'P' ? slice_cstr(second) : session_statement_text(c->session, second);
+    return type == 'P' ? slice_cstr(second) : travel_statement_text(c->session, second);
 }
 
 static bool is_among(char type, const char *types)
@@ -266,7 +251,7 @@ static bool is_vain(void *ctx)
     struct connection *c = x->c;
     uint64_t           now_us = env_mono_us(c->env);
 
-    if (kv_health(c->shipper->kv, c->shipping->in_charge->node_id) != PEER_SILENT)
+    if (kv_health(shipper_of(c)->kv, c->shipping->in_charge->node_id) != PEER_SILENT)
         x->silent_since_us = 0;
     else if (x->silent_since_us == 0)
         x->silent_since_us = now_us;
@@ -277,7 +262,7 @@ static void pass_on_interrupt(struct exchange *x)
 {
     if (x->request.terminate || !env_cancelled(x->c->env))
         return;
-    if (session_take_cancel(x->c->session)) {
+    if (travel_take_cancel(x->c->session)) {
         x->request.cancel = true;
     } else {
         x->request.terminate = true;
@@ -301,7 +286,7 @@ static const Ship__Answer *call(struct exchange *x)
 
         pass_on_interrupt(x);
         x->request.now_us = sql_now_us(c->env);
-        st = rpc_call_watched(kv_rpc(c->shipper->kv), c->shipping->in_charge->node_id, RPC_SHIP,
+        st = rpc_call_watched(kv_rpc(shipper_of(c)->kv), c->shipping->in_charge->node_id, RPC_SHIP,
                               &x->request.base, env_deadline(c->env, CALL_US), &watch,
                               c->shipping->arena, &ship__answer__descriptor, &m);
         code = status_code(st);
@@ -352,16 +337,16 @@ static status take_answer(struct exchange *x, const Ship__Answer *a)
 
     x->commit = NULL;
     put_output(c, a);
-    session_be_away(c->session, (char)a->transaction_state, a->idle_limit_us);
+    travel_be_away(c->session, (char)a->transaction_state, a->idle_limit_us);
     h->is_at_rest = a->is_ready || (h->is_at_rest && x->batch.size == 0);
     h->is_bound = a->is_bound;
     if (a->is_bound || a->would_bind)
-        session_note_binding(c->session);
+        travel_note_binding(c->session);
     h->listens = a->listens;
     h->message_type = (char)a->message_type;
     buf_set(&h->ticket, a->kind == SHIP__ANSWER__KIND__WAITS ? pb_slice(a->ticket) : SLICE_EMPTY);
     c->skip_to_sync = a->skips;
-    return session_unpack(c->session, h->in_charge->partner, pb_slice(a->state));
+    return handover_unpack(c->session, h->in_charge->partner, pb_slice(a->state));
 }
 
 /* ---- lost twins ---- */
@@ -377,7 +362,7 @@ static status bound_twin_lost(void)
 static void lose(struct connection *c, slice ticket, uint64_t since_us)
 {
     drop_twin(c, c->shipping->in_charge);
-    session_lose_twin(c->session, ticket, since_us);
+    travel_lose_twin(c->session, ticket, since_us);
 }
 
 /* The client has part of an answer, or waits for one: end that with `st`, which is taken over. */
@@ -405,9 +390,9 @@ static status finish_commit(struct exchange *x, const Ship__Answer *a, struct pa
     put_output(c, a);
     consume(x, a->unread);
     c->skip_to_sync = false;
-    session_be_away(c->session, (char)a->transaction_state, 0);
-    st = session_unpack(c->session, partner, pb_slice(a->state));
-    session_lose_twin(c->session, SLICE_EMPTY, 0);
+    travel_be_away(c->session, (char)a->transaction_state, 0);
+    st = handover_unpack(c->session, partner, pb_slice(a->state));
+    travel_lose_twin(c->session, SLICE_EMPTY, 0);
     TRY_RETURN(st);
     if (a->rest.len > 0) {
         slice rest = slice_cstr(arena_cstr(c->shipping->arena, pb_slice(a->rest)));
@@ -427,20 +412,20 @@ static status settle(struct exchange *x, bool *is_open, bool *is_done)
 
     c->shipping->in_charge->partner = NULL;
     drop_twin(c, c->shipping->in_charge); /* so that it lets go of its locks */
-    st = session_settle(c->session, pb_slice(a->ticket), x->sent_us);
+    st = travel_settle(c->session, pb_slice(a->ticket), x->sent_us);
     *is_open = status_code(st) == ST_SERIALIZATION;
     if (*is_open) {
         st_clear(st);
         st = STATUS_OK;
-        session_lose_twin(c->session, SLICE_EMPTY, 0);
+        travel_lose_twin(c->session, SLICE_EMPTY, 0);
     } else if (a->is_bound) {
         st_clear(st);
         st = bound_twin_lost();
     } else if (st_ok(st) && !a->is_unanswered) {
         st = finish_commit(x, a, partner);
     } else {
-        session_be_away(c->session, 'I', 0);
-        session_lose_twin(c->session, SLICE_EMPTY, 0);
+        travel_be_away(c->session, 'I', 0);
+        travel_lose_twin(c->session, SLICE_EMPTY, 0);
         if (st_ok(st))
             st = status_new(ST_OUTCOME_UNKNOWN,
                             "the result of the statement was lost with its node");
@@ -508,7 +493,7 @@ static status converse(struct exchange *x, bool *is_ready, bool *is_lost)
         if (a->kind == SHIP__ANSWER__KIND__DONE) {
             consume(x, a->unread);
             c->shipping->in_charge = NULL;
-            session_be_back(c->session);
+            travel_be_back(c->session);
             return wire_flush_if_full(&c->wire);
         }
         if (!a->is_partial && !a->is_ready)
@@ -533,13 +518,13 @@ static status run_exchange(struct exchange *x, bool *is_done)
 
     x->request.twin = c->shipping->in_charge->twin_id;
     if (x->batch.size > 0)
-        session_begin_waiting(c->session, x->batch.text);
+        travel_begin_waiting(c->session, x->batch.text);
     st = converse(x, &is_ready, &is_lost);
     env_set_cancellable(c->env, true);
     if (st_ok(st) && is_lost)
         st = recover(x, is_done);
     if (x->batch.size > 0)
-        session_end_waiting(c->session);
+        travel_end_waiting(c->session);
     arena_reset(c->shipping->arena);
     return st_ok(st) && is_ready && !is_lost ? connection_ready(c) : st;
 }
@@ -555,13 +540,13 @@ static void put_in_charge(struct exchange *x, uint64_t node_id)
     h->is_bound = false;
     buf_reset(&h->ticket);
     if (h->introduction.size == 0)
-        session_introduce(c->session, &h->introduction);
+        travel_introduce(c->session, &h->introduction);
     if (l->number == 0)
         x->request.introduction = pb_bytes(buf_slice(&h->introduction));
     buf_reset(&h->state);
-    session_pack(c->session, l->partner, PACK_ALL, &h->state);
+    handover_pack(c->session, l->partner, PACK_ALL, &h->state);
     x->request.state = pb_bytes(buf_slice(&h->state));
-    x->request.is_cautious = session_is_cautious(c->session);
+    x->request.is_cautious = travel_is_cautious(c->session);
 }
 
 static bool is_away(const struct connection *c)
@@ -585,10 +570,10 @@ static bool is_pipeline(const struct connection *c)
 /* 0: the transaction stays here. */
 static uint64_t choose_node(struct connection *c, char type, slice body)
 {
-    if (!is_among(type, "QPB") || c->skip_to_sync || !session_may_travel(c->session))
+    if (!is_among(type, "QPB") || c->skip_to_sync || !travel_may_travel(c->session))
         return 0;
-    return session_choose_node(c->session,
-                               body.size <= BATCH_SIZE ? text_of(c, type, body) : SLICE_EMPTY);
+    return travel_choose_node(c->session,
+                              body.size <= BATCH_SIZE ? text_of(c, type, body) : SLICE_EMPTY);
 }
 
 /* `node_id` 0: to the twin in charge, if there is one. */
@@ -606,21 +591,19 @@ static status send_message(struct connection *c, uint64_t node_id, char type, sl
     return run_exchange(&x, is_done);
 }
 
-status ship_message(struct connection *c, char type, slice body, bool *is_done)
+/* If the transaction of the message runs on another node, or should, send it there with those that have
+ * arrived behind it. *is_done false: run the message here. */
+static status ship_message(struct connection *c, char type, slice body, bool *is_done)
 {
     uint64_t node_id = is_away(c) ? 0 : choose_node(c, type, body);
 
     if (type == 'B' && node_id == 0 && !is_away(c) && is_pipeline(c))
-        session_expect_many(c->session);
+        travel_expect_many(c->session);
     return send_message(c, node_id, type, body, is_done);
 }
 
-status ship_departing(struct connection *c, char type, slice body, bool *is_done)
-{
-    return send_message(c, session_depart(c->session), type, body, is_done);
-}
-
-bool ship_abandon(struct connection *c)
+/* A message could not be read, so the twin's transaction must fail. False: the connection, too. */
+static bool abandon(struct connection *c)
 {
     if (is_away(c) && (c->shipping->is_bound || c->shipping->message_type != 0))
         return false;
@@ -629,19 +612,53 @@ bool ship_abandon(struct connection *c)
     return true;
 }
 
-uint64_t ship_poll_interval_us(const struct connection *c)
+/* The message may turn out to begin a large statement, which departs. */
+static status run_at_home(struct connection *c, char type, slice body, status read)
 {
-    if (!is_away(c) || !c->shipping->is_bound)
-        return 0;
-    return c->shipping->listens ? LISTENER_POLL_US : POLL_US;
+    struct result_sink *sink = &c->sink.base;
+    size_t              mark = sink->mark(sink);
+    bool                is_done;
+
+    TRY_RETURN(connection_run(c, type, body, read));
+    if (!session_is_departing(c->session))
+        return STATUS_OK;
+    (void)sink->rewind(sink, mark); /* notices and tags, which the twin gives again */
+    TRY_RETURN(send_message(c, travel_depart(c->session), type, body, &is_done));
+    return is_done ? STATUS_OK : connection_run(c, type, body, STATUS_OK);
 }
 
-status ship_poll(struct connection *c)
+static status run_anywhere(struct connection *c, char type, slice body, status read)
 {
-    struct exchange x = {.c = c, .request = SHIP__REQUEST__INIT};
-    bool            is_done;
+    bool is_done = false;
 
-    return run_exchange(&x, &is_done);
+    if (st_ok(read)) {
+        TRY_RETURN(ship_message(c, type, body, &is_done));
+    } else if (status_code(read) == ST_OUT_OF_MEMORY && !abandon(c)) {
+        return read;
+    }
+    return is_done ? STATUS_OK : run_at_home(c, type, body, read);
+}
+
+/* ---- while the client is silent ---- */
+
+/* Pass on the notifications of a twin that stays in charge, or its end. */
+static status poll_while_idle(struct connection *c, uint64_t deadline_us)
+{
+    while (c->idle && is_away(c) && c->shipping->is_bound) {
+        struct exchange x = {.c = c, .request = SHIP__REQUEST__INIT};
+        uint64_t poll_us = env_deadline(c->env, c->shipping->listens ? LISTENER_POLL_US : POLL_US);
+        bool     is_done;
+        status   st;
+
+        if (deadline_us != 0 && deadline_us < poll_us)
+            break;
+        st = conn_readable_wait(c->conn, poll_us);
+        if (status_code(st) != ST_TIMED_OUT)
+            return st;
+        st_clear(st);
+        TRY_RETURN(run_exchange(&x, &is_done));
+    }
+    return STATUS_OK;
 }
 
 static bool is_copying(const struct connection *c)
@@ -649,25 +666,71 @@ static bool is_copying(const struct connection *c)
     return is_away(c) && c->shipping->message_type != 0;
 }
 
-status ship_watch_copy(struct connection *c)
+/* While a twin's COPY waits for the client: pass on a cancel, and fetch the error of a time limit. */
+static status watch_copy(struct connection *c)
 {
     while (is_copying(c) && !wire_has_input(&c->wire)) {
         struct exchange x = {.c = c, .request = SHIP__REQUEST__INIT};
         bool            is_done;
         status          st;
 
-        session_begin_waiting(c->session, SLICE_EMPTY);
+        travel_begin_waiting(c->session, SLICE_EMPTY);
         st = conn_readable_wait(c->conn, env_deadline(c->env, COPY_POLL_US));
-        x.request.cancel = session_take_cancel(c->session);
+        x.request.cancel = travel_take_cancel(c->session);
         if (x.request.cancel || status_code(st) == ST_TIMED_OUT) {
             st_clear(st);
             st = run_exchange(&x, &is_done);
-            session_end_waiting(c->session);
+            travel_end_waiting(c->session);
             TRY_RETURN(st);
         } else {
-            session_end_waiting(c->session);
+            travel_end_waiting(c->session);
             return st;
         }
     }
     return STATUS_OK;
+}
+
+/* ---- the node's part ---- */
+
+status shipper_start(struct env *env, struct sql_server *sql, size_t connections_max,
+                     struct shipper **out)
+{
+    struct shipper *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
+    status          st;
+
+    s->router = (struct router){.run = run_anywhere,
+                                .watch_statement = watch_copy,
+                                .watch_idle = poll_while_idle,
+                                .close = close_connection};
+    s->sql = sql;
+    s->kv = sql_server_kv(sql);
+    list_init(&s->shippings);
+    sql_server_set_hooks(sql, &travel_hooks, &s->binders);
+    TRY(st, env_spawn(env, "shipper", shipper_main, s, &s->fiber), fail);
+    TRY(st, twins_start(env, sql, TWINS_PER_CONNECTION * connections_max, &s->twins), fail);
+    *out = s;
+    return STATUS_OK;
+
+fail:
+    shipper_stop(s, 0);
+    return st;
+}
+
+struct router *shipper_router(struct shipper *s)
+{
+    return &s->router;
+}
+
+void shipper_stop(struct shipper *s, uint64_t deadline_us)
+{
+    if (s == NULL)
+        return;
+    ASSERT(list_empty(&s->shippings));
+    if (s->fiber != NULL) {
+        fiber_cancel(s->fiber);
+        fiber_join(s->fiber);
+    }
+    twins_stop(s->twins, deadline_us);
+    sql_server_set_hooks(s->sql, NULL, NULL);
+    heap_free(s);
 }

@@ -1,31 +1,32 @@
 /* A session while its twin is in charge, and the twin itself. */
 #include "base/assert.h"
+#include "ship/travel_internal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/sequence/sequence.h"
-#include "sql/session/session_internal.h"
 
-struct kv *sql_server_kv(const struct sql_server *s)
+static struct travel *travel_open(void *binders, struct sql_session *s)
 {
-    return txn_system_kv(s->txns);
+    struct travel *t = heap_must_alloc(s->heap, 1, sizeof *t);
+
+    t->binders = binders;
+    umap_init(&t->hints, s->heap);
+    buf_init(&t->news, s->heap);
+    buf_init(&t->ticket.bytes, s->heap);
+    return t;
 }
 
-void travel_init(struct sql_session *s)
+static void travel_close(struct sql_session *s)
 {
-    s->travel.is_possible = !kv_is_alone(sql_server_kv(s->server));
-    umap_init(&s->travel.hints, s->heap);
-    buf_init(&s->travel.news, s->heap);
-    buf_init(&s->travel.ticket.bytes, s->heap);
-}
+    struct travel *t = s->travel;
 
-void travel_deinit(struct sql_session *s)
-{
     placement_free(s);
-    umap_deinit(&s->travel.hints);
-    buf_deinit(&s->travel.news);
-    buf_deinit(&s->travel.ticket.bytes);
-    partner_free(s->travel.home);
-    heap_free(s->travel.server_address);
-    s->server->twin_count -= s->travel.host != NULL;
+    umap_deinit(&t->hints);
+    buf_deinit(&t->news);
+    buf_deinit(&t->ticket.bytes);
+    partner_free(t->home);
+    heap_free(t->server_address);
+    s->server->twin_count -= s->place.is_twin;
+    heap_free(t);
 }
 
 static bool has_held_cursor(const struct sql_session *s)
@@ -45,30 +46,30 @@ static bool has_other_bonds(const struct sql_session *s)
     return advisory_has_session_locks(s) || session_is_listening(s) || has_held_cursor(s);
 }
 
-bool session_is_bound(const struct sql_session *s)
+bool travel_is_bound(const struct sql_session *s)
 {
-    return (s->temp.schema_oid != 0 && s->travel.temp_state != TEMP_EMPTY) || has_other_bonds(s);
+    return (s->temp.schema_oid != 0 && s->travel->temp_state != TEMP_EMPTY) || has_other_bonds(s);
 }
 
-void session_note_binding(struct sql_session *s)
+void travel_note_binding(struct sql_session *s)
 {
-    s->travel.was_bound = true;
+    s->travel->was_bound = true;
     placement_note_binder(s);
 }
 
-status travel_before_binding(struct sql_session *s)
+static status before_binding(struct sql_session *s)
 {
     status st;
 
-    session_note_binding(s);
-    st = s->travel.host != NULL ? s->travel.host->before_binding(s->travel.host) : STATUS_OK;
+    travel_note_binding(s);
+    st = s->travel->host != NULL ? s->travel->host->before_binding(s->travel->host) : STATUS_OK;
     s->is_final |= !st_ok(st); /* a replay here would meet the same */
     return st;
 }
 
 /* ---- at home ---- */
 
-void session_introduce(const struct sql_session *s, struct buf *out)
+void travel_introduce(const struct sql_session *s, struct buf *out)
 {
     const char *const texts[] = {s->user, s->database, s->client_address,
                                  s->socket.server_address != NULL ? s->socket.server_address : ""};
@@ -82,7 +83,7 @@ void session_introduce(const struct sql_session *s, struct buf *out)
         buf_put_varint(out, numbers[i]);
 }
 
-void session_begin_waiting(struct sql_session *s, slice text)
+void travel_begin_waiting(struct sql_session *s, slice text)
 {
     s->state_change_us = sql_now_us(s->server->env);
     if (text.size > 0) {
@@ -95,15 +96,15 @@ void session_begin_waiting(struct sql_session *s, slice text)
     session_watch_by(s->server, 0);
 }
 
-void session_end_waiting(struct sql_session *s)
+void travel_end_waiting(struct sql_session *s)
 {
-    (void)session_take_cancel(s);
+    (void)travel_take_cancel(s);
     s->running = false;
     s->interrupt = INTERRUPT_NONE;
     s->state_change_us = sql_now_us(s->server->env);
 }
 
-bool session_take_cancel(struct sql_session *s)
+bool travel_take_cancel(struct sql_session *s)
 {
     if (s->interrupt == INTERRUPT_NONE || s->interrupt == INTERRUPT_GONE)
         return false;
@@ -112,58 +113,52 @@ bool session_take_cancel(struct sql_session *s)
     return true;
 }
 
-void session_be_away(struct sql_session *s, char state, uint64_t idle_limit_us)
+void travel_be_away(struct sql_session *s, char state, uint64_t idle_limit_us)
 {
-    if (s->travel.away == 0) {
+    if (s->place.away == 0) {
         s->server->shipped++;
         if (s->block != BLOCK_NONE)
             transaction_rollback(s);
         replay_reset(s);
     }
-    s->travel.away = state;
-    s->travel.idle_limit_us = idle_limit_us;
+    s->place.away = state;
+    s->place.idle_limit_us = idle_limit_us;
 }
 
-void session_be_back(struct sql_session *s)
+void travel_be_back(struct sql_session *s)
 {
-    s->travel.away = 0;
-    s->travel.key = 0;
+    s->place.away = 0;
+    s->travel->key = 0;
 }
 
-void session_lose_twin(struct sql_session *s, slice ticket, uint64_t since_us)
+void travel_lose_twin(struct sql_session *s, slice ticket, uint64_t since_us)
 {
-    char state = s->travel.away;
+    char state = s->place.away;
 
     placement_forget(s);
-    session_be_back(s);
+    travel_be_back(s);
     s->server->shipped_lost += state != 0;
     if (state != 'T' && state != 'E')
         return;
     s->block = state == 'T' ? BLOCK_EXPLICIT : BLOCK_FAILED;
-    s->travel.is_lost = !kv_is_planted(sql_server_kv(s->server), TRAVEL_BUG_FORGETS);
-    s->travel.is_untouched = false;
-    s->travel.lost_since_us = since_us;
-    buf_set(&s->travel.ticket.bytes, ticket);
+    s->place.is_lost = !kv_is_planted(sql_server_kv(s->server), TRAVEL_BUG_FORGETS);
+    s->is_untouched = false;
+    s->travel->lost_since_us = since_us;
+    buf_set(&s->travel->ticket.bytes, ticket);
     session_close_statement(s, ""); /* the twin may have had a newer one */
     replay_off(s);
 }
 
-status session_lost_error(void)
-{
-    return status_new(ST_SERIALIZATION,
-                      "could not serialize access: the node that ran the transaction was lost");
-}
-
-status session_settle(struct sql_session *s, slice ticket, uint64_t since_us)
+status travel_settle(struct sql_session *s, slice ticket, uint64_t since_us)
 {
     return txn_ticket_settle(s->server->txns, ticket, since_us);
 }
 
-status travel_commit_lost(struct sql_session *s)
+static status commit_lost(struct sql_session *s)
 {
-    if (s->travel.ticket.bytes.size == 0)
+    if (s->travel->ticket.bytes.size == 0)
         return session_lost_error();
-    return session_settle(s, buf_slice(&s->travel.ticket.bytes), s->travel.lost_since_us);
+    return travel_settle(s, buf_slice(&s->travel->ticket.bytes), s->travel->lost_since_us);
 }
 
 /* ---- the twin ---- */
@@ -183,8 +178,8 @@ status travel_learn_roles(struct sql_session *s)
     return st;
 }
 
-status session_open_twin(struct sql_server *server, slice introduction, struct result_sink *sink,
-                         struct twin_host *host, struct sql_session **out, struct partner **home)
+status travel_open_twin(struct sql_server *server, slice introduction, struct result_sink *sink,
+                        struct twin_host *host, struct sql_session **out, struct partner **home)
 {
     SCOPED(arena) struct arena *a = arena_new(server->heap, NULL);
     const char                 *texts[4];
@@ -207,10 +202,11 @@ status session_open_twin(struct sql_server *server, slice introduction, struct r
         &(struct session_start){.user = texts[0], .database = texts[1], .client_address = texts[2]},
         sink, &s));
     server->twin_count++;
-    s->travel.host = host;
-    s->travel.home = partner_new(s);
-    s->travel.server_address = heap_strdup(s->heap, texts[3]);
-    s->socket = (struct session_socket){s->travel.server_address, (uint16_t)n[3], (uint16_t)n[4]};
+    s->place.is_twin = true;
+    s->travel->host = host;
+    s->travel->home = partner_new(s);
+    s->travel->server_address = heap_strdup(s->heap, texts[3]);
+    s->socket = (struct session_socket){s->travel->server_address, (uint16_t)n[3], (uint16_t)n[4]};
     s->process_id = s->context.process_id = (uint32_t)n[0];
     s->node_start_us = (int64_t)n[5];
     s->identity.login_oid = (uint32_t)n[1];
@@ -223,11 +219,11 @@ status session_open_twin(struct sql_server *server, slice introduction, struct r
     s->context.database_oid = (uint32_t)n[2];
     s->open = s->settings_changed = true;
     *out = s;
-    *home = s->travel.home;
+    *home = s->travel->home;
     return STATUS_OK;
 }
 
-void session_follow_clock(struct sql_session *s, int64_t now_us)
+void travel_follow_clock(struct sql_session *s, int64_t now_us)
 {
     enum { OFFSET_MAX_US = 1000 * 1000 }; /* a request that is older has waited somewhere */
     int64_t own_us = sql_now_us(s->server->env);
@@ -236,60 +232,35 @@ void session_follow_clock(struct sql_session *s, int64_t now_us)
         s->context.clock_offset_us = now_us - own_us;
 }
 
-static status choose(struct sql_session *s, enum setting_id id, const char *value)
-{
-    return session_assign(s, slice_cstr(setting_def_at(id)->name), value, SETTING_FOR_TRANSACTION);
-}
-
-static status choose_flag(struct sql_session *s, enum setting_id id, bool is_on)
-{
-    if ((settings_get_int(s->settings, id) != 0) == is_on)
-        return STATUS_OK;
-    return choose(s, id, is_on ? "on" : "off");
-}
-
-status travel_open_block(struct sql_session *s)
-{
-    const struct opening *o = &s->travel.opening;
-
-    TRY_RETURN(transaction_begin_statement(s));
-    if (o->is_named ||
-        strcmp(o->isolation, settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)) != 0)
-        TRY_RETURN(choose(s, SETTING_TRANSACTION_ISOLATION, o->isolation));
-    TRY_RETURN(choose_flag(s, SETTING_TRANSACTION_READ_ONLY, o->read_only));
-    TRY_RETURN(choose_flag(s, SETTING_TRANSACTION_DEFERRABLE, o->deferrable));
-    s->block = BLOCK_EXPLICIT;
-    return STATUS_OK;
-}
-
-slice session_announce(struct sql_session *s)
+slice travel_announce(struct sql_session *s)
 {
     status st;
 
-    s->travel.is_untouched = false;
+    s->is_untouched = false;
     if (s->block != BLOCK_EXPLICIT || s->txn == NULL || !txn_has_writes(s->txn))
         return SLICE_EMPTY;
-    st = txn_ticket_renew(s->txn, &s->travel.ticket, NULL);
-    s->travel.is_untouched = st_ok(st);
+    st = txn_ticket_renew(s->txn, &s->travel->ticket, NULL);
+    s->is_untouched = st_ok(st);
     st_clear(st); /* the commit will meet it again */
-    return s->travel.is_untouched ? buf_slice(&s->travel.ticket.bytes) : SLICE_EMPTY;
+    return s->is_untouched ? buf_slice(&s->travel->ticket.bytes) : SLICE_EMPTY;
 }
 
 static status ask_host(struct sql_session *s)
 {
-    struct travel       *t = &s->travel;
-    const struct portal *x = s->utility;
-    struct twin_commit   m = {.is_answered = t->is_answered || t->commit != NULL,
-                              .is_statement = t->commit != NULL,
-                              .chains = t->commit != NULL && t->commit->chain,
-                              .rest = t->rest,
-                              .is_named = x != NULL && x->run.statement->name[0] != '\0'};
-    bool                 has_changed;
+    struct travel             *t = s->travel;
+    const struct commit_cause *cause = &s->cause;
+    const struct portal       *x = s->utility;
+    struct twin_commit         m = {.is_answered = cause->is_answered || cause->statement != NULL,
+                                    .is_statement = cause->statement != NULL,
+                                    .chains = cause->statement != NULL && cause->statement->chain,
+                                    .rest = cause->rest,
+                                    .is_named = x != NULL && x->run.statement->name[0] != '\0'};
+    bool                       has_changed;
 
     TRY_RETURN(txn_ticket_renew(s->txn, &t->ticket, &has_changed));
     m.ticket = buf_slice(&t->ticket.bytes);
-    m.is_announced = t->is_untouched && !has_changed && m.is_statement && !m.chains &&
-                     !s->several && (x == NULL || x->name[0] == '\0') && !session_is_bound(s) &&
+    m.is_announced = s->is_untouched && !has_changed && m.is_statement && !m.chains &&
+                     !s->several && (x == NULL || x->name[0] == '\0') && !travel_is_bound(s) &&
                      !handover_has_other_settings(s, t->home);
     return t->host->before_commit(t->host, &m);
 }
@@ -297,20 +268,19 @@ static status ask_host(struct sql_session *s)
 static status MAY_YIELD bind_by_commit(struct sql_session *s)
 {
     if (has_held_cursor(s))
-        return travel_before_binding(s);
+        return before_binding(s);
     if (s->temp.schema_oid == 0 || s->temp.is_lost)
         return STATUS_OK;
     TRY_RETURN(catalog_view_prove(s->view));
-    return catalog_schema_is_empty(s->view, s->temp.schema_oid) ? STATUS_OK
-                                                                : travel_before_binding(s);
+    return catalog_schema_is_empty(s->view, s->temp.schema_oid) ? STATUS_OK : before_binding(s);
 }
 
-status travel_before_commit(struct sql_session *s)
+static status before_commit(struct sql_session *s)
 {
-    if (s->travel.host == NULL) {
-        if (!s->travel.was_bound && session_is_bound(s))
-            session_note_binding(s);
-        if (s->travel.key != 0)
+    if (s->travel->host == NULL) {
+        if (!s->travel->was_bound && travel_is_bound(s))
+            travel_note_binding(s);
+        if (s->travel->key != 0)
             placement_learn(s, txn_traffic(s->txn), txn_has_writes(s->txn));
         return STATUS_OK;
     }
@@ -324,7 +294,7 @@ status travel_before_commit(struct sql_session *s)
  * ends. Outside of a transaction. */
 static void MAY_YIELD review_temp(struct sql_session *s)
 {
-    struct travel *t = &s->travel;
+    struct travel *t = s->travel;
     status         st;
 
     if (s->temp.schema_oid == 0 || s->temp.is_lost ||
@@ -342,29 +312,47 @@ static void MAY_YIELD review_temp(struct sql_session *s)
     transaction_rollback(s);
 }
 
-bool session_may_return(struct sql_session *s)
+bool travel_may_return(struct sql_session *s)
 {
     /* A COMMIT that is bound begins no transaction, but has a portal. */
     if (s->block != BLOCK_NONE || hmap_count(&s->portals) > 0 || has_other_bonds(s))
         return false;
     review_temp(s);
-    if (session_is_bound(s))
+    if (travel_is_bound(s))
         return false;
     advisory_sweep(s);
     return true;
 }
 
-uint64_t session_sequence_version(const struct sql_session *s)
+uint64_t travel_sequence_version(const struct sql_session *s)
 {
     return sequence_session_version(s->context.sequences);
 }
 
-bool session_has_transaction(const struct sql_session *s)
+bool travel_has_transaction(const struct sql_session *s)
 {
     return s->block != BLOCK_NONE;
 }
 
-bool session_has_locks(const struct sql_session *s)
+bool travel_has_locks(const struct sql_session *s)
 {
-    return session_has_transaction(s) || advisory_has_session_locks(s);
+    return travel_has_transaction(s) || advisory_has_session_locks(s);
 }
+
+static status between_statements(struct sql_session *s)
+{
+    return s->travel->host->between_statements(s->travel->host);
+}
+
+const struct session_hooks travel_hooks = {
+    .open = travel_open,
+    .close = travel_close,
+    .before_binding = before_binding,
+    .before_commit = before_commit,
+    .commit_lost = commit_lost,
+    .find_departure = departure_find_first,
+    .consider_departure = departure_consider,
+    .between_statements = between_statements,
+    .note_setting = handover_note_setting,
+    .note_run = handover_note_run,
+};

@@ -2,19 +2,25 @@
  * (docs/design/07-gateways.md).
  *
  * The client's session is *home*; the session on the other node is its *twin*. One of the two is in
- * charge at a time, and hands the other what has changed. The protocol layer carries those bytes
- * and the client's messages (ship/ship.h). */
+ * charge at a time, and hands the other what has changed. ship.c and twin.c carry those bytes
+ * and the client's messages. */
 #ifndef LINERA_SHIP_TRAVEL_H
 #define LINERA_SHIP_TRAVEL_H
 
-#include "sql/session/session.h"
-
-struct kv;
+#include "sql/session/hooks.h"
 
 /* A planted bug, among kv_options.bugs: a block continues as if its lost twin had done nothing. */
 enum { TRAVEL_BUG_FORGETS = 1 << 13 };
 
-struct kv *sql_server_kv(const struct sql_server *s);
+/* Of a node: the first statements of transactions that have bound their session. When it is full,
+ * the oldest is forgotten. */
+struct binders {
+    uint64_t keys[256];
+    size_t   count; /* ever added */
+};
+
+/* Their context is the node's struct binders. */
+extern const struct session_hooks travel_hooks;
 
 /* ---- what the two sessions hand each other ---- */
 
@@ -29,55 +35,48 @@ enum packing {
     PACK_TENTATIVE, /* the same, in case that the transaction commits and this session is lost */
 };
 /* Append what the partner lacks. Unless it is tentative, it counts as delivered. */
-void session_pack(struct sql_session *s, struct partner *p, enum packing how, struct buf *out);
+void handover_pack(struct sql_session *s, struct partner *p, enum packing how, struct buf *out);
 /* PROTOCOL_VIOLATION: the bytes are malformed. After an error the partner must be given up. */
-status MAY_YIELD session_unpack(struct sql_session *s, struct partner *p, slice packed) MUST_CHECK;
+status MAY_YIELD handover_unpack(struct sql_session *s, struct partner *p, slice packed) MUST_CHECK;
 
 /* ---- at home ---- */
 
 /* Whether the transaction could still run elsewhere: it has not begun, or with BEGIN alone. */
-bool               session_may_travel(const struct sql_session *s);
+bool               travel_may_travel(const struct sql_session *s);
 /* The text of a prepared statement, borrowed; empty: there is none. */
-slice              session_statement_text(struct sql_session *s, const char *name);
+slice              travel_statement_text(struct sql_session *s, const char *name);
 /* For a session that may travel: the node for a transaction that begins with `text`; 0: this one. */
-uint64_t           session_choose_node(struct sql_session *s, slice text);
+uint64_t           travel_choose_node(struct sql_session *s, slice text);
 /* Whether its twin must see to it that the client does not come to depend on the twin's node. */
-bool               session_is_cautious(const struct sql_session *s);
+bool               travel_is_cautious(const struct sql_session *s);
 /* The Bind that comes next is part of a pipeline. */
-void               session_expect_many(struct sql_session *s);
-/* The client gets its answers so far, and may rely on the tables that a Parse holds. */
-void               session_note_flush(struct sql_session *s);
-/* Whether the query or Bind that has just failed is to be sent to another node. Its client must not
- * get that error, and session_depart() must follow. */
-bool               session_is_departing(const struct sql_session *s);
-/* That node. 0: the message is to run here again. */
-uint64_t MAY_YIELD session_depart(struct sql_session *s);
-/* Append what session_open_twin() needs. */
-void               session_introduce(const struct sql_session *s, struct buf *out);
+void               travel_expect_many(struct sql_session *s);
+/* Must follow when session_is_departing(): the node for the message. 0: it is to run here again. */
+uint64_t MAY_YIELD travel_depart(struct sql_session *s);
+/* Append what travel_open_twin() needs. */
+void               travel_introduce(const struct sql_session *s, struct buf *out);
 
 /* Between these two the session waits for its twin, and counts as running `text`, which may be
  * empty. Interrupts cancel the fiber. */
-void session_begin_waiting(struct sql_session *s, slice text);
-void session_end_waiting(struct sql_session *s);
+void travel_begin_waiting(struct sql_session *s, slice text);
+void travel_end_waiting(struct sql_session *s);
 /* The fiber is cancelled. True: only the statement is to end, and the cancellation is cleared. */
-bool session_take_cancel(struct sql_session *s);
+bool travel_take_cancel(struct sql_session *s);
 
 /* The twin is in charge, and reports these results of session_transaction_state() and
  * session_idle_limit_us(). */
-void             session_be_away(struct sql_session *s, char state, uint64_t idle_limit_us);
+void             travel_be_away(struct sql_session *s, char state, uint64_t idle_limit_us);
 /* The twin is bound. From now on the session ships only if it is told to, and so do transactions of
  * other sessions that begin as this one did. */
-void             session_note_binding(struct sql_session *s);
+void             travel_note_binding(struct sql_session *s);
 /* The twin's transaction has ended. */
-void             session_be_back(struct sql_session *s);
+void             travel_be_back(struct sql_session *s);
 /* The twin is lost, with the transaction that it has last reported. Each statement of that block
  * fails with 40001. If the twin may have run a COMMIT since `since_us`, `ticket` is not empty, and
  * decides the result of a COMMIT that comes next. */
-void             session_lose_twin(struct sql_session *s, slice ticket, uint64_t since_us);
-/* What its client is told. */
-status           session_lost_error(void) MUST_CHECK;
+void             travel_lose_twin(struct sql_session *s, slice ticket, uint64_t since_us);
 /* As txn_ticket_settle(). */
-status MAY_YIELD session_settle(struct sql_session *s, slice ticket, uint64_t since_us) MUST_CHECK;
+status MAY_YIELD travel_settle(struct sql_session *s, slice ticket, uint64_t since_us) MUST_CHECK;
 
 /* ---- the twin ---- */
 
@@ -88,7 +87,7 @@ struct twin_commit {
     bool  is_answered, is_statement;
     bool  chains;
     slice rest; /* the statements that follow in the same simple query */
-    /* It is a plain COMMIT, and nothing has changed since session_announce(). */
+    /* It is a plain COMMIT, and nothing has changed since travel_announce(). */
     bool  is_announced;
     bool  is_named; /* ... that runs as a prepared statement with a name */
 };
@@ -103,29 +102,21 @@ struct twin_host {
 };
 
 /* `home` is the twin's partner and belongs to the session. The session is closed as any other. */
-status MAY_YIELD session_open_twin(struct sql_server *server, slice introduction,
-                                   struct result_sink *sink, struct twin_host *host,
-                                   struct sql_session **out, struct partner **home) MUST_CHECK;
+status MAY_YIELD travel_open_twin(struct sql_server *server, slice introduction,
+                                  struct result_sink *sink, struct twin_host *host,
+                                  struct sql_session **out, struct partner **home) MUST_CHECK;
 /* `now_us` is sql_now_us() of the client's node. */
-void             session_follow_clock(struct sql_session *s, int64_t now_us);
+void             travel_follow_clock(struct sql_session *s, int64_t now_us);
 /* Between statements: the ticket for a COMMIT that comes next, borrowed; empty: there is none. */
-slice MAY_YIELD  session_announce(struct sql_session *s);
+slice MAY_YIELD  travel_announce(struct sql_session *s);
 /* Whether the session has something that cannot move to another node: temporary relations, advisory
  * locks of its own, channels that it listens to, or cursors WITH HOLD. */
-bool             session_is_bound(const struct sql_session *s);
-/* Whether the running transaction, or else the next one, is READ COMMITTED. */
-bool             session_is_read_committed(const struct sql_session *s);
+bool             travel_is_bound(const struct sql_session *s);
 /* Whether the twin has no transaction and is not bound. */
-bool MAY_YIELD   session_may_return(struct sql_session *s);
+bool MAY_YIELD   travel_may_return(struct sql_session *s);
 /* Changes when the session takes or sets a value of a sequence, which no rollback undoes. */
-uint64_t         session_sequence_version(const struct sql_session *s);
-bool             session_has_transaction(const struct sql_session *s);
-bool             session_has_locks(const struct sql_session *s);
-uint64_t         session_idle_limit_us(const struct sql_session *s);
-
-/* End the running statement, if there is one. */
-void session_cancel(struct sql_session *s);
-/* End the session: a cancellation that stays, as at the server's end. */
-void session_terminate(struct sql_session *s);
+uint64_t         travel_sequence_version(const struct sql_session *s);
+bool             travel_has_transaction(const struct sql_session *s);
+bool             travel_has_locks(const struct sql_session *s);
 
 #endif

@@ -7,9 +7,9 @@
 #include "env/request.h"
 #include "kv/outside.h"
 #include "pgwire/connection.h"
-#include "ship/ship.pb-c.h"
-#include "ship/travel.h"
 #include "range/pb.h"
+#include "ship/ship.pb-c.h"
+#include "ship/travel_internal.h"
 
 enum {
     OUTPUT_SIZE = 64 << 10, /* is handed over without waiting for more */
@@ -107,7 +107,7 @@ static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum 
     Ship__Answer       *a = &t->answer;
 
     give_back(&t->state_out);
-    session_pack(s, t->home, how, &t->state_out);
+    handover_pack(s, t->home, how, &t->state_out);
     ship__answer__init(a);
     a->kind = kind;
     a->life = t->life;
@@ -119,9 +119,9 @@ static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum 
     a->is_ready = t->c.at_rest;
     a->transaction_state = (uint8_t)session_transaction_state(s);
     a->idle_limit_us = session_idle_limit_us(s);
-    a->would_bind = t->has_refused_binding || session_is_bound(s);
+    a->would_bind = t->has_refused_binding || travel_is_bound(s);
     /* What a cautious twin has within a transaction ends with that. */
-    a->is_bound = session_is_bound(s) && !(t->is_cautious && session_has_transaction(s));
+    a->is_bound = travel_is_bound(s) && !(t->is_cautious && travel_has_transaction(s));
     a->listens = session_is_listening(s);
     return a;
 }
@@ -132,7 +132,7 @@ static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum 
 static status try_to_decline(struct twin *t)
 {
     if (!t->may_decline ||
-        (!t->is_cautious && session_sequence_version(t->c.session) != t->sequence_version))
+        (!t->is_cautious && travel_sequence_version(t->c.session) != t->sequence_version))
         return STATUS_OK;
     twin_end(t);
     return ended();
@@ -165,7 +165,7 @@ static bool risks_read_committed(const struct twin *t)
 /* Give the answer, and wait for the next request. */
 static status hand_over(struct twin *t)
 {
-    if (t->may_decline && (session_is_bound(t->c.session) || risks_read_committed(t)))
+    if (t->may_decline && (travel_is_bound(t->c.session) || risks_read_committed(t)))
         TRY_RETURN(try_to_decline(t));
     t->may_decline = false;
     t->c.at_rest = false;
@@ -178,7 +178,7 @@ static status hand_over(struct twin *t)
         env_wait_uncancelled(t->c.env, &t->request_came);
     if (t->is_ended)
         return ended();
-    session_follow_clock(t->c.session, t->now_us);
+    travel_follow_clock(t->c.session, t->now_us);
     if (t->answer.kind != SHIP__ANSWER__KIND__COMMITS)
         give_back(&t->output);
     return STATUS_OK;
@@ -209,7 +209,7 @@ static status port_write(struct wire_port *port, slice bytes)
 
 static status await_input(struct twin *t)
 {
-    slice ticket = t->c.at_rest ? session_announce(t->c.session) : SLICE_EMPTY;
+    slice ticket = t->c.at_rest ? travel_announce(t->c.session) : SLICE_EMPTY;
 
     begin_answer(t, SHIP__ANSWER__KIND__WAITS, PACK_PROGRESS)->ticket = pb_bytes(ticket);
     TRY_RETURN(hand_over(t));
@@ -317,12 +317,12 @@ static status run_transaction(struct twin *t)
         return ended();
     t->is_in_charge = true;
     t->may_decline = true;
-    TRY_RETURN(session_unpack(t->c.session, t->home, buf_slice(&t->state_in)));
+    TRY_RETURN(handover_unpack(t->c.session, t->home, buf_slice(&t->state_in)));
     give_back(&t->state_in);
-    t->sequence_version = session_sequence_version(t->c.session);
+    t->sequence_version = travel_sequence_version(t->c.session);
     for (;;) {
         TRY_RETURN(run_message(t));
-        if (session_may_return(t->c.session))
+        if (travel_may_return(t->c.session))
             break;
         if (!t->c.at_rest) /* else an answer follows at once */
             TRY_RETURN(report_commit(&t->host));
@@ -360,12 +360,12 @@ static void twin_main(struct env *env, void *arg)
     c->fiber = fiber_self(env);
     fiber_set_priority(c->fiber, ENV_PRIORITY_SQL);
     env_set_request_client(env, t->node_id);
-    st = session_open_twin(all->sql, buf_slice(&t->tentative), &c->sink.base, &t->host, &c->session,
-                           &t->home);
+    st = travel_open_twin(all->sql, buf_slice(&t->tentative), &c->sink.base, &t->host, &c->session,
+                          &t->home);
     if (st_ok(st)) {
         wire_charge_to(&c->wire, session_account(c->session));
         c->wire.recoder = session_recoder(c->session);
-        session_follow_clock(c->session, t->now_us);
+        travel_follow_clock(c->session, t->now_us);
         while (st_ok(st))
             st = t->is_ended ? ended() : run_transaction(t);
         say_last_words(t, st);
@@ -548,7 +548,7 @@ static void reaper_main(struct env *env, void *arg)
 
         for (size_t at = 0; umap_next(&all->by_id, &at, &id, &value);) {
             struct twin *t = value;
-            bool         has_locks = t->c.session != NULL && session_has_locks(t->c.session);
+            bool         has_locks = t->c.session != NULL && travel_has_locks(t->c.session);
 
             if (++t->silences > (has_locks ? SILENCES_WITH_LOCKS : SILENCES_MAX) &&
                 !kv_is_planted(all->kv, TWIN_BUG_IMMORTAL))
@@ -586,7 +586,7 @@ static bool has_transactions(const struct twins *all)
         const struct twin *t = value;
 
         if (t->references > 1 || /* a request has not taken its answer yet */
-            (t->is_in_charge && (t->asked != t->answered || session_has_locks(t->c.session) ||
+            (t->is_in_charge && (t->asked != t->answered || travel_has_locks(t->c.session) ||
                                  t->answer.kind != SHIP__ANSWER__KIND__WAITS)))
             return true;
     }

@@ -1,5 +1,5 @@
-/* lib/ship/twin.h: sessions that run transactions for the clients of other nodes; ship.h is the
- * other end. Only nodes of the cluster are served. For lib/pgwire only. */
+/* lib/ship/twin.h: sessions that run transactions for the clients of other nodes; ship.c is the
+ * other end. Only nodes of the cluster are served. */
 #ifndef LINERA_SHIP_TWIN_H
 #define LINERA_SHIP_TWIN_H
 

@@ -62,7 +62,7 @@ static status resolve_columns(struct copy *c)
 /* Plan a statement written here, or, with `text` NULL, the query of COPY (query) TO. */
 status copy_plan(struct copy *c, const char *text, slice whole)
 {
-    struct prepared *p = prepared_new(&c->s->context, "");
+    struct prepared *p = prepared_new(c->context, "");
 
     c->plan = p;
     if (text == NULL) {
@@ -70,12 +70,12 @@ status copy_plan(struct copy *c, const char *text, slice whole)
         p->node = c->stmt->query;
     } else {
         p->ignores_rules = true;
-        TRY_RETURN(prepared_parse(&c->s->context, p, slice_cstr(text)));
+        TRY_RETURN(prepared_parse(c->context, p, slice_cstr(text)));
     }
     if (!statement_is_plannable(p->node))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY of this statement is not supported");
-    TRY_RETURN(prepared_plan(&c->s->context, p, NULL));
-    audit_plan(c->s, p);
+    TRY_RETURN(prepared_plan(c->context, p, NULL));
+    c->client->note_plan(c->context, p);
     return STATUS_OK;
 }
 
@@ -105,10 +105,10 @@ static status resolve(struct copy *c, slice whole)
         return resolve_query(c, whole);
     }
     schema = r->schemaname[0] != '\0' ? r->schemaname : NULL;
-    TRY_RETURN(catalog_hold_by_name(c->s->view, schema, r->relname,
+    TRY_RETURN(catalog_hold_by_name(c->context->catalog, schema, r->relname,
                                     c->stmt->is_from ? HOLD_WRITE : HOLD_READ, &c->table));
     if (c->table == NULL)
-        return catalog_relation_missing(c->s->view, schema, r->relname);
+        return catalog_relation_missing(c->context->catalog, schema, r->relname);
     if (relation_is_materialized(c->table))
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot copy %s materialized view \"%s\"",
                           c->stmt->is_from ? "to" : "from", r->relname);
@@ -138,8 +138,8 @@ static status send_line(struct copy *c, struct buf *line)
     if (recoder_is_on(&c->recoder) && !c->options.binary)
         TRY_RETURN(recode_tail(&c->recoder, 0, line, 0));
     TRY_RETURN(arena_check(c->arena)); /* it is whole */
-    TRY_RETURN(sql_turn(&c->s->context));
-    return c->s->sink->copy_out_row(c->s->sink, buf_slice(line));
+    TRY_RETURN(sql_turn(c->context));
+    return c->sink->copy_out_row(c->sink, buf_slice(line));
 }
 
 static status put_row(struct copy *c, const struct batch *b, size_t row, struct buf *line,
@@ -153,7 +153,7 @@ static status put_row(struct copy *c, const struct batch *b, size_t row, struct 
 
         buf_reset(cell);
         if (!is_null)
-            TRY_RETURN(t->output(&c->s->context, t, column->values[row], cell));
+            TRY_RETURN(t->output(c->context, t, column->values[row], cell));
         if (i > 0)
             buf_put_u8(line, (uint8_t)c->options.delimiter);
         copy_put_field(&c->options, line, buf_slice(cell), is_null,
@@ -174,7 +174,7 @@ static status put_binary_row(struct copy *c, const struct batch *b, size_t row, 
         buf_put_u32be(line, UINT32_MAX); /* null, unless a value follows */
         if (column->may_be_null && column->nulls[row])
             continue;
-        TRY_RETURN(t->send(&c->s->context, t, column->values[row], line));
+        TRY_RETURN(t->send(c->context, t, column->values[row], line));
         if (recoder_is_on(&c->recoder))
             TRY_RETURN(recode_tail(&c->recoder, t->oid, line, at + 4));
         put_u32be(line->data + at, (uint32_t)(line->size - at - 4));
@@ -208,7 +208,7 @@ static status put_rows(void *arg, const struct batch *b)
     for (size_t i = 0; i < batch_live_count(b); i++)
         TRY_RETURN(o->c->options.binary ? put_binary_row(o->c, b, batch_live_row(b, i), o->line)
                                         : put_row(o->c, b, batch_live_row(b, i), o->line, o->cell));
-    return sql_check_interrupts(&o->c->s->context);
+    return sql_check_interrupts(o->c->context);
 }
 
 enum copy_format copy_format_of(const struct copy *c)
@@ -239,12 +239,12 @@ static status copy_to(struct copy *c, uint64_t *rows)
     if (c->table != NULL)
         TRY_RETURN(plan_select(c));
     columns = plan_result_columns(c->plan->planned->plan, &count);
-    runner_init(&r, &c->s->context, c->plan, &c->s->account);
+    runner_init(&r, c->context, c->plan, c->context->account);
     buf_init_in(&line, c->arena);
     buf_init_in(&cell, c->arena);
     r.is_lasting = true;
     TRY(st, runner_open(&r), out);
-    TRY(st, c->s->sink->copy_out_begin(c->s->sink, copy_format_of(c), count), out);
+    TRY(st, c->sink->copy_out_begin(c->sink, copy_format_of(c), count), out);
     if (c->options.binary)
         copy_binary_put_header(&line);
     if (c->options.header)
@@ -252,9 +252,9 @@ static status copy_to(struct copy *c, uint64_t *rows)
     TRY(st, runner_run(&r, put_rows, &output, rows), out);
     if (c->options.binary) {
         copy_binary_put_trailer(&line);
-        TRY(st, c->s->sink->copy_out_row(c->s->sink, buf_slice(&line)), out);
+        TRY(st, c->sink->copy_out_row(c->sink, buf_slice(&line)), out);
     }
-    st = c->s->sink->copy_out_end(c->s->sink);
+    st = c->sink->copy_out_end(c->sink);
 
 out:
     buf_deinit(&line);
@@ -265,11 +265,17 @@ out:
 
 /* ---- the whole ---- */
 
-status copy_run(struct sql_session *s, const PgQuery__CopyStmt *stmt, slice text, uint64_t *rows)
+status copy_run(const struct copy_client *client, const PgQuery__CopyStmt *stmt, slice text,
+                uint64_t *rows)
 {
-    SCOPED(arena) struct arena *a = arena_new(s->heap, &s->account);
-    struct copy                 c = {.s = s, .arena = a, .stmt = stmt};
-    status                      st;
+    SCOPED(arena)
+    struct arena *a = arena_new(env_heap(client->context->env), client->context->account);
+    struct copy   c = {.client = client,
+                       .context = client->context,
+                       .sink = client->sink,
+                       .arena = a,
+                       .stmt = stmt};
+    status        st;
 
     if (stmt->filename[0] != '\0' || stmt->is_program)
         return status_hint(
@@ -279,7 +285,7 @@ status copy_run(struct sql_session *s, const PgQuery__CopyStmt *stmt, slice text
     TRY(st, resolve(&c, text), out);
     TRY(st, copy_set_columns(&c), out);
     if (c.encoding == NULL || c.options.binary)
-        c.encoding = s->recoder.encoding;
+        c.encoding = client->encoding;
     TRY(st, recoder_set(&c.recoder, c.encoding), out);
     st = stmt->is_from ? copy_from(&c, text, rows) : copy_to(&c, rows);
 

@@ -10,6 +10,7 @@
 #include "sql/types/string.h"
 #include "sql/types/type.h"
 #include "sql/types/user.h"
+#include "txn/txn.h"
 
 enum { CONTEXT_TEXT_MAX = 100, COUNTED_SIZE = 128 << 10 };
 
@@ -35,10 +36,10 @@ struct source {
 /* Before it is cut into lines: in some encodings a character ends with the byte of a backslash. */
 static void feed_converted(struct source *f, slice piece)
 {
-    SCOPED(buf) struct buf text = {.heap = f->c->s->heap};
+    SCOPED(buf) struct buf text = {.heap = env_heap(f->c->context->env)};
     slice                  rest;
 
-    buf_charge_to(&text, &f->c->s->account);
+    buf_charge_to(&text, f->c->context->account);
     buf_append_slice(&f->unconverted, piece);
     rest = buf_slice(&f->unconverted);
     st_clear(f->wrong_character);
@@ -51,9 +52,8 @@ static void feed_converted(struct source *f, slice piece)
 
 static status receive_piece(struct source *f)
 {
-    struct sql_session *s = f->c->s;
-    slice               piece;
-    status              st = s->sink->copy_in_read(s->sink, &piece);
+    slice  piece;
+    status st = f->c->sink->copy_in_read(f->c->sink, &piece);
 
     if (status_code(st) == ST_NO_DATA) {
         f->at_end = true;
@@ -69,8 +69,8 @@ static status receive_piece(struct source *f)
         feed_converted(f, piece);
     else
         copy_reader_feed(&f->text, piece);
-    TRY_RETURN(mem_account_check(&s->account));
-    return sql_check_interrupts(&s->context);
+    TRY_RETURN(mem_account_check(f->c->context->account));
+    return sql_check_interrupts(f->c->context);
 }
 
 /* ---- errors and their places ---- */
@@ -141,10 +141,10 @@ static status decode_fields(struct source *f, const struct copy_field *fields, s
 
         f->nulls[i] = fields[i].is_null;
         if (f->nulls[i]) {
-            TRY_RETURN(domain_check(&f->c->s->context, t, (datum){0}, true));
+            TRY_RETURN(domain_check(f->c->context, t, (datum){0}, true));
             continue;
         }
-        st = t->input(&f->c->s->context, f->row, t, fields[i].text, column->typmod, &f->values[i]);
+        st = t->input(f->c->context, f->row, t, fields[i].text, column->typmod, &f->values[i]);
         if (!st_ok(st))
             return with_text(st, arena_printf(f->row, ", column %s", column->name), fields[i].text);
     }
@@ -234,13 +234,13 @@ static status receive_fields(struct source *f)
 
         f->nulls[i] = f->fields[i].is_null;
         if (f->nulls[i]) {
-            TRY_RETURN(domain_check(&f->c->s->context, t, (datum){0}, true));
+            TRY_RETURN(domain_check(f->c->context, t, (datum){0}, true));
             continue;
         }
         st = recoder_is_on(&f->c->recoder) ? convert_field(f, t->oid, &f->fields[i].text)
                                            : STATUS_OK;
         if (st_ok(st))
-            st = t->receive(&f->c->s->context, f->row, t, f->fields[i].text, column->typmod,
+            st = t->receive(f->c->context, f->row, t, f->fields[i].text, column->typmod,
                             &f->values[i]);
         if (!st_ok(st))
             return status_context(st, ", column %s", column->name);
@@ -324,7 +324,7 @@ static status next_passing(struct row_feed *feed)
     while (!passes) {
         TRY_RETURN(next_row(feed));
         TRY_RETURN(copy_filter_run(f->filter, f->row, f->values, f->nulls, &passes));
-        TRY_RETURN(sql_turn(&f->c->s->context));
+        TRY_RETURN(sql_turn(f->c->context));
     }
     return STATUS_OK;
 }
@@ -356,7 +356,7 @@ static status insert_all(struct source *f, uint64_t *rows)
     struct runner r;
     status        st;
 
-    runner_init(&r, &c->s->context, c->plan, &c->s->account);
+    runner_init(&r, c->context, c->plan, c->context->account);
     r.params = f->values;
     r.param_nulls = f->nulls;
     r.param_count = inserted_count(c);
@@ -373,7 +373,7 @@ static status insert_all(struct source *f, uint64_t *rows)
 
 status copy_from(struct copy *c, slice text, uint64_t *rows)
 {
-    SCOPED(arena) struct arena *row = arena_new(c->s->heap, &c->s->account);
+    SCOPED(arena) struct arena *row = arena_new(env_heap(c->context->env), c->context->account);
     struct source               f = {.c = c, .row = row, .header = c->options.header};
     status                      st;
 
@@ -381,25 +381,25 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
         TRY_RETURN(copy_filter_new(c, text, &f.filter));
     TRY_RETURN(plan_insert(c));
     TRY_RETURN(query_refusal(c->plan->planned->query));
-    if (policies_apply(c->s->view, c->s->context.user_oid, c->table))
+    if (policies_apply(c->context->catalog, c->context->user_oid, c->table))
         return status_hint(
             status_new(ST_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security"),
             "Use INSERT statements instead.");
     /* Before the client is asked for data: what it has sent along would be taken for statements. */
-    if (txn_is_read_only(c->s->txn) && !c->table->is_temporary)
+    if (txn_is_read_only(c->context->txn) && !c->table->is_temporary)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute COPY FROM in a read-only transaction");
-    TRY_RETURN(c->s->sink->copy_in_begin(c->s->sink, copy_format_of(c), c->column_count));
+    TRY_RETURN(c->sink->copy_in_begin(c->sink, copy_format_of(c), c->column_count));
     f.feed.next = f.filter != NULL ? next_passing : next_row;
     f.values = ARENA_ARRAY(c->arena, datum, inserted_count(c));
     f.nulls = ARENA_ARRAY(c->arena, bool, inserted_count(c));
     f.fields = ARENA_ARRAY(c->arena, struct copy_field, c->column_count);
-    copy_reader_init(&f.text, &c->options, c->s->heap);
-    copy_binary_reader_init(&f.binary, c->s->heap);
-    buf_charge_to(&f.text.pending, &c->s->account);
-    buf_charge_to(&f.binary.pending, &c->s->account);
-    buf_init(&f.unconverted, c->s->heap);
-    buf_charge_to(&f.unconverted, &c->s->account);
+    copy_reader_init(&f.text, &c->options, env_heap(c->context->env));
+    copy_binary_reader_init(&f.binary, env_heap(c->context->env));
+    buf_charge_to(&f.text.pending, c->context->account);
+    buf_charge_to(&f.binary.pending, c->context->account);
+    buf_init(&f.unconverted, env_heap(c->context->env));
+    buf_charge_to(&f.unconverted, c->context->account);
     st = insert_all(&f, rows);
     st_clear(f.wrong_character);
     buf_deinit(&f.unconverted);

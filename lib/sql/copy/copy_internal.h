@@ -2,11 +2,16 @@
 #ifndef LINERA_SQL_COPY_COPY_INTERNAL_H
 #define LINERA_SQL_COPY_COPY_INTERNAL_H
 
+#include "env/env.h"
+#include "sql/copy/copy.h"
 #include "sql/copy/copy_format.h"
-#include "sql/session/session_internal.h"
+#include "sql/statement/runner.h"
+#include "sql/types/encoding.h"
 
 struct copy {
-    struct sql_session        *s;
+    const struct copy_client  *client;
+    struct sql_context        *context; /* the client's, as the next */
+    struct result_sink        *sink;
     struct arena              *arena; /* of the statement */
     const PgQuery__CopyStmt   *stmt;
     const struct table_desc   *table; /* NULL: COPY (query) TO */

@@ -22,7 +22,7 @@ static status add_default(struct copy_filter *f, const struct column_desc *colum
     if (column->generated_stored)
         return status_new(ST_INVALID_COLUMN_REFERENCE,
                           "generated columns are not supported in COPY FROM WHERE conditions");
-    TRY_RETURN(bind_omitted_value(&c->s->context, c->arena, c->table, column, &e));
+    TRY_RETURN(bind_omitted_value(c->context, c->arena, c->table, column, &e));
     c->columns[c->column_count + c->computed_count] = column;
     return eval_compile(&f->context, e, &f->defaults[c->computed_count++]);
 }
@@ -45,7 +45,7 @@ static bool to_slots(struct expr **at, void *filter)
     struct expr        *e = *at;
     size_t              position, count = c->column_count + c->computed_count;
 
-    f->error = sql_check_stack(&c->s->context);
+    f->error = sql_check_stack(c->context);
     if (!st_ok(f->error) || e->kind != EXPR_COLUMN)
         return st_ok(f->error) && expr_walk_children(e, to_slots, f);
     position = position_of(c, e->column.column);
@@ -84,7 +84,7 @@ static status add_volatile_defaults(struct copy_filter *f, bool come_first)
         if (column->dropped || column->generated_stored ||
             position_of(c, column->number) < c->column_count)
             continue;
-        TRY_RETURN(bind_omitted_value(&c->s->context, c->arena, c->table, column, &e));
+        TRY_RETURN(bind_omitted_value(c->context, c->arena, c->table, column, &e));
         if (expr_volatility(e) != VOLATILITY_VOLATILE)
             continue;
         TRY_RETURN(come_first ? add_default(f, column)
@@ -101,13 +101,13 @@ status copy_filter_new(struct copy *c, slice text, struct copy_filter **out)
 
     *out = f;
     f->copy = c;
-    f->context = (struct eval_context){.c = &c->s->context, .arena = c->arena, .batch_rows = 1};
+    f->context = (struct eval_context){.c = c->context, .arena = c->arena, .batch_rows = 1};
     f->defaults = ARENA_ARRAY(c->arena, struct eval *, c->table->column_count + 1);
-    st = bind_expression_node(&c->s->context, c->arena, c->stmt->where_clause, text.data, c->table,
-                              0, -1, "check constraint", &e);
+    st = bind_expression_node(c->context, c->arena, c->stmt->where_clause, text.data, c->table, 0,
+                              -1, "check constraint", &e);
     if (!st_ok(st))
         return status_context(st, "the WHERE of COPY FROM has the limits of a check constraint");
-    TRY_RETURN(collate_expression(&c->s->context, c->arena, e));
+    TRY_RETURN(collate_expression(c->context, c->arena, e));
     TRY_RETURN(add_volatile_defaults(f, expr_calls_volatile(e) || !reads_only_sent(&e, c)));
     (void)to_slots(&e, f);
     return st_ok(f->error) ? eval_compile(&f->context, e, &f->condition) : f->error;

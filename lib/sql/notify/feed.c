@@ -5,7 +5,7 @@
 #include "env/request.h"
 #include "kv/kv.h"
 #include "sql/notify/lanes.h"
-#include "sql/session/sessions.pb-c.h"
+#include "sql/notify/notify.pb-c.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -365,9 +365,9 @@ status feed_append(struct feed *f, struct txn *t, const struct notification *lis
 
 static void tell_nodes(struct feed *f)
 {
-    Sessions__News m = SESSIONS__NEWS__INIT;
-    uint64_t       nodes[NODES_MAX];
-    size_t         count = kv_rpc(kv_of(f)) != NULL ? kv_nodes(kv_of(f), nodes, NODES_MAX) : 0;
+    Notify__News m = NOTIFY__NEWS__INIT;
+    uint64_t     nodes[NODES_MAX];
+    size_t       count = kv_rpc(kv_of(f)) != NULL ? kv_nodes(kv_of(f), nodes, NODES_MAX) : 0;
 
     for (size_t i = 0; i < count; i++)
         if (nodes[i] != kv_node_id(kv_of(f)))
@@ -400,7 +400,7 @@ struct feed *feed_new(struct env *env, struct txn_system *txns, struct mem_accou
     env_cond_init(&f->progress);
     list_init(&f->subscribers);
     if (kv_rpc(kv_of(f)) != NULL)
-        rpc_on_message(kv_rpc(kv_of(f)), RPC_NOTIFY, &sessions__news__descriptor, on_news, f);
+        rpc_on_message(kv_rpc(kv_of(f)), RPC_NOTIFY, &notify__news__descriptor, on_news, f);
     return f;
 }
 

@@ -1,26 +1,47 @@
-/* lib/sql/notify/notify.h: LISTEN, UNLISTEN and NOTIFY of a session. Its transaction collects
+/* lib/sql/notify/notify.h: LISTEN, UNLISTEN and NOTIFY of one session. Its transaction collects
  * them, and its commit makes them effective. */
 #ifndef LINERA_SQL_NOTIFY_NOTIFY_H
 #define LINERA_SQL_NOTIFY_NOTIFY_H
 
-#include "base/slice.h"
-#include "base/status.h"
+#include "sql/context.h"
+#include "sql/notify/feed.h"
 
-struct sql_session;
+struct notifier;
 
-status notify_send(struct sql_session *s, slice channel, slice payload) MUST_CHECK;
-status notify_listen(struct sql_session *s, slice channel) MUST_CHECK;
-/* An empty channel stands for all. */
-status notify_unlisten(struct sql_session *s, slice channel) MUST_CHECK;
+/* The listener has missed notifications, and its session must end. `why` is taken over. */
+typedef void notify_dropped_fn(struct sql_context *c, status why);
+
+/* The arguments are borrowed until notifier_free(). The context's account pays. */
+struct notifier *notifier_new(struct feed *feed, struct txn_system *txns, struct sql_context *c,
+                              notify_dropped_fn *on_dropped);
+
+/* These three add a command to the transaction. An empty channel of UNLISTEN stands for all. */
+status notify_send(struct notifier *n, slice channel, slice payload) MUST_CHECK;
+status notify_listen(struct notifier *n, slice channel) MUST_CHECK;
+status notify_unlisten(struct notifier *n, slice channel) MUST_CHECK;
+
+/* For a listener: return what `wait` returns, a cancellable wait. *is_woken: a notification has
+ * cancelled the fiber, and the caller must clear that. NO_DATA: one waits already. */
+status MAY_YIELD notify_await(struct notifier *n, status (*wait)(void *arg), void *arg,
+                              bool *is_woken) MUST_CHECK;
+
+/* ---- These accept NULL, so a session needs no notifier before its first command. ---- */
+
+void notifier_free(struct notifier *n);
 
 /* For savepoints: how much the transaction has collected, and back to that. */
-size_t notify_mark(const struct sql_session *s);
-void   notify_rollback_to(struct sql_session *s, size_t mark);
+size_t notify_mark(const struct notifier *n);
+void   notify_rollback_to(struct notifier *n, size_t mark);
 
 /* Directly before txn_commit(), and after it or after an error of the first call. */
-status MAY_YIELD notify_before_commit(struct sql_session *s) MUST_CHECK;
-void MAY_YIELD   notify_after_commit(struct sql_session *s, bool has_committed);
+status MAY_YIELD notify_before_commit(struct notifier *n) MUST_CHECK;
+void MAY_YIELD   notify_after_commit(struct notifier *n, bool has_committed);
 
-void notify_free(struct sql_session *s);
+/* Whether it has a channel, or the running commit adds one. */
+bool notify_is_listening(const struct notifier *n);
+/* The channel at *position, which begins with 0. False: there is no further one. */
+bool notify_next_channel(const struct notifier *n, size_t *position, slice *out);
+/* As feed_take(). */
+bool notify_take(struct notifier *n, struct notification *out);
 
 #endif

@@ -314,7 +314,7 @@ static status lock(const struct named_lock *n, unsigned flags, datum *out)
     struct advisory_lock *l = n->held;
 
     if (!(flags & OF_TRANSACTION))
-        TRY_RETURN(travel_before_binding(s));
+        TRY_RETURN(session_before_binding(s));
     if (l == NULL)
         TRY_RETURN(acquire(s, slice_make(n->key, sizeof n->key), flags, &l));
     if (flags & TRY_ONLY)

@@ -252,8 +252,8 @@ uint64_t session_idle_limit_us(const struct sql_session *s)
     enum setting_id id = s->block == BLOCK_NONE ? SETTING_IDLE_SESSION_TIMEOUT
                                                 : SETTING_IDLE_IN_TRANSACTION_SESSION_TIMEOUT;
 
-    if (s->travel.away != 0)
-        return s->travel.idle_limit_us;
+    if (s->place.away != 0)
+        return s->place.idle_limit_us;
     return (uint64_t)settings_get_int(s->settings, id) * 1000;
 }
 

@@ -26,7 +26,7 @@ static bool deliver(struct sql_server *server, const Sessions__Signal *m)
 {
     struct sql_session *s = umap_get(&server->by_process_id, m->process_id);
 
-    if (s == NULL || s->travel.host != NULL ||
+    if (s == NULL || s->place.is_twin ||
         (m->kind == SESSIONS__SIGNAL__KIND__CANCEL_WITH_KEY && m->secret != s->secret))
         return false;
     switch (m->kind) {

@@ -45,7 +45,7 @@ struct portal *portal_find(struct sql_session *s, const char *name)
 
 status portal_missing(const struct sql_session *s, const char *name)
 {
-    if (s->travel.is_lost)
+    if (s->place.is_lost)
         return session_lost_error();
     return status_new(ST_INVALID_CURSOR_NAME, "portal \"%s\" does not exist", name);
 }
@@ -355,8 +355,10 @@ static status fill_portal(struct sql_session *s, struct portal *x, const struct 
         TRY_RETURN(prepared_revalidate(&s->context, x->run.statement));
     TRY_RETURN(portal_decode_params(s, x, v));
     TRY_RETURN(find_columns(s, x));
-    if (s->travel.may_depart)
-        TRY_RETURN(departure_consider_portal(s, x));
+    if (s->place.may_depart && x->run.planned != NULL) {
+        TRY_RETURN(runner_suit_plan(&x->run));
+        TRY_RETURN(s->server->hooks->consider_departure(s, x->run.planned, false));
+    }
     return decode_formats(x, v);
 }
 
@@ -381,7 +383,7 @@ static status bind(struct sql_session *s, const char *portal, struct prepared *p
     x->has_rows = false;
     hmap_put(&s->portals, slice_cstr(x->name), x);
     st = fill_portal(s, x, v);
-    s->travel.may_depart = false;
+    s->place.may_depart = false;
     x->due_as = s->request_count + 1;
     x->unbound = !st_ok(st);
     if (st_ok(st) && portal_only_reads(x))

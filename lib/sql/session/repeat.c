@@ -27,7 +27,7 @@ static status MAY_YIELD go_back(struct sql_session *s, struct portal *x, const s
     runner_stop(&x->run);
     TRY_RETURN(txn_rollback_to(s->txn, at->savepoint));
     deferred_checks_cut(s->context.deferred, at->deferred_count);
-    notify_rollback_to(s, at->notify_mark);
+    notify_rollback_to(s->notifier, at->notify_mark);
     advisory_end_since(s, at->savepoint);
     settings_rollback_to(s->settings, at->settings_mark);
     TRY_RETURN(retry_pause(retry, s->server->env));
@@ -41,7 +41,7 @@ static status MAY_YIELD run_from_savepoint(struct sql_session *s, struct portal 
 {
     struct start at = {.sink_mark = s->sink->mark(s->sink),
                        .deferred_count = deferred_checks_count(s->context.deferred),
-                       .notify_mark = notify_mark(s),
+                       .notify_mark = notify_mark(s->notifier),
                        .settings_mark = settings_mark(s->settings)};
     struct retry retry = {0};
     status       st;

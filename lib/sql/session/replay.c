@@ -31,6 +31,7 @@ struct replay {
     struct txn_trace trace; /* for adaptive locks, which learn from what no replay has saved */
     bool             off;   /* this transaction is not run again */
     bool             has_opening;
+    struct opening   opening;
     bool             has_undone; /* a step is ROLLBACK TO */
     bool             running;
     bool             retrying; /* the statement that had failed runs again */
@@ -82,8 +83,9 @@ void replay_new_transaction(struct sql_session *s)
         replay_reset(s);
 }
 
-void replay_note_opening(struct sql_session *s)
+void replay_note_opening(struct sql_session *s, const struct opening *o)
 {
+    s->replay->opening = *o;
     s->replay->has_opening = true;
 }
 
@@ -250,7 +252,7 @@ static status run_again(struct sql_session *s)
     s->sink = sink->silent(sink);
     r->running = true;
     start_over(s);
-    st = r->has_opening ? travel_open_block(s) : STATUS_OK;
+    st = r->has_opening ? transaction_open_block(s, &r->opening) : STATUS_OK;
     if (st_ok(st))
         st = run_steps(s, sink);
     r->running = false;

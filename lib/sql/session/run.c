@@ -64,8 +64,8 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
         if (run.failed)
             spare_note_failure(s, p);
     }
-    if (s->travel.host != NULL) { /* it counts on the client's node */
-        handover_note_run(s, p, text, &run);
+    if (s->place.is_twin) { /* it counts on the client's node */
+        s->server->hooks->note_run(s, p, text, &run);
         return;
     }
     if (e == NULL)
@@ -95,8 +95,8 @@ static status statement_ended(struct sql_session *s, status st)
     advisory_sweep(s);
     st = interruptible_end(s, st);
     s->state_change_us = sql_now_us(s->server->env);
-    s->has_paid = s->travel.may_depart = false;
-    if (s->travel.host != NULL || session_is_departing(s))
+    s->has_paid = s->place.may_depart = false;
+    if (s->place.is_twin || session_is_departing(s))
         return st;
     s->server->statements_total++;
     if (!st_ok(st))
@@ -118,9 +118,9 @@ static status commit_answered(struct sql_session *s)
 {
     status st;
 
-    s->travel.is_answered = true;
+    s->cause.is_answered = true;
     st = transaction_end_statement(s, false);
-    s->travel.is_answered = false;
+    s->cause.is_answered = false;
     return st;
 }
 
@@ -276,7 +276,7 @@ static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows
         x->row_count = execution_row_count(x->run.execution);
     }
     series_advance(s);
-    s->server->rows_total += s->travel.host == NULL ? x->row_count : 0;
+    s->server->rows_total += s->place.is_twin ? 0 : x->row_count;
     s->statement_rows = x->row_count;
     runner_stop(&x->run);
     x->done = true;
@@ -522,8 +522,8 @@ static status run_described(struct sql_session *s, struct portal *x, uint32_t ro
 
     if (!st_ok(st))
         audit_plan(s, p);
-    else if (s->travel.may_depart)
-        st = departure_consider(s, x->run.planned, false);
+    else if (s->place.may_depart)
+        st = s->server->hooks->consider_departure(s, x->run.planned, false);
     if (st_ok(st) && p->has_rows) {
         size_t                      count;
         const struct result_column *columns = plan_result_columns(x->run.planned->plan, &count);
@@ -836,23 +836,23 @@ static status run_one_of_several(struct sql_session *s, struct parse_statement *
 
 static status run_several(struct sql_session *s, const struct parse_result *parsed, slice text)
 {
-    size_t         first = s->travel.may_depart ? departure_find_first(s, parsed) : SIZE_MAX;
+    size_t first = s->place.may_depart ? s->server->hooks->find_departure(s, parsed) : SIZE_MAX;
     struct prelude prelude = {0};
 
-    if (s->travel.host != NULL) /* for travel.rest: the rows of a COPY overwrite the message */
+    if (s->place.is_twin) /* for cause.rest: the rows of a COPY overwrite the message */
         text = arena_copy(s->scratch, text);
     for (size_t i = 0; i < parsed->count; i++) {
         struct parse_statement *stmt = &parsed->statements[i];
         struct prepared        *shape = NULL;
         status                  st;
 
-        s->travel.may_depart = i == first;
+        s->place.may_depart = i == first;
         statement_started(s, stmt->text);
-        s->travel.rest = text_behind(parsed, i, text);
+        s->cause.rest = text_behind(parsed, i, text);
         s->behind = (struct parse_result){parsed->count - i - 1, stmt + 1};
         st = run_one_of_several(s, stmt, &shape);
         s->behind = (struct parse_result){0};
-        s->travel.rest = SLICE_EMPTY;
+        s->cause.rest = SLICE_EMPTY;
         if (i < first && first < parsed->count && st_ok(st)) {
             prelude.runs[prelude.count++] = measure(s, false, 0);
         } else {
@@ -862,8 +862,8 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         audit_statement(s, shape != NULL ? shape->node : stmt->node, stmt->text, st);
         prepared_unref(shape);
         st = statement_ended(s, st);
-        if (st_ok(st) && s->travel.host != NULL && i + 1 < parsed->count)
-            st = s->travel.host->between_statements(s->travel.host);
+        if (st_ok(st) && s->place.is_twin && i + 1 < parsed->count)
+            st = s->server->hooks->between_statements(s);
         if (!st_ok(st)) {
             note_prelude(s, parsed, &prelude);
             st_clear(transaction_end_statement(s, true));

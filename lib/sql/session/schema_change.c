@@ -180,7 +180,9 @@ static slice describe_job(struct sql_session *s, slice text)
 
 static status before_filling(struct sql_context *c, const struct planned *p)
 {
-    return c->session->travel.may_depart ? departure_consider(c->session, p, true) : STATUS_OK;
+    struct sql_session *s = c->session;
+
+    return s->place.may_depart ? s->server->hooks->consider_departure(s, p, true) : STATUS_OK;
 }
 
 static bool borrows_descriptors(const struct sql_session *s)

@@ -200,7 +200,7 @@ static size_t reported_position(size_t id)
 static const char *application_name_of(const struct sql_session *s)
 {
     const char *told =
-        s->travel.away != 0 ? s->reported[reported_position(SETTING_APPLICATION_NAME)] : NULL;
+        s->place.away != 0 ? s->reported[reported_position(SETTING_APPLICATION_NAME)] : NULL;
 
     return told != NULL ? told : settings_get(s->settings, SETTING_APPLICATION_NAME);
 }
@@ -214,7 +214,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
         const struct sql_session *x = CONTAINER_OF(it, struct sql_session, link);
         char                      state = session_transaction_state(x);
 
-        if (x->travel.host != NULL)
+        if (x->place.is_twin)
             continue;
         infos[n++] = (struct session_info){
             .process_id = x->process_id,
@@ -248,6 +248,18 @@ struct statement_info *sql_server_statements(struct sql_server *s, struct arena 
 {
     *evicted = statement_stats_evicted(s->stats);
     return statement_stats_list(s->stats, a, page, count, more);
+}
+
+struct kv *sql_server_kv(const struct sql_server *s)
+{
+    return txn_system_kv(s->txns);
+}
+
+void sql_server_set_hooks(struct sql_server *s, const struct session_hooks *hooks, void *ctx)
+{
+    ASSERT(s->session_count == 0);
+    s->hooks = hooks;
+    s->hooks_ctx = ctx;
 }
 
 const struct background *sql_server_background(const struct sql_server *s)
@@ -713,8 +725,8 @@ static void tell(struct sql_session *s, const struct setting_def *d, char **told
         return;
     heap_free(*told);
     *told = heap_strdup(s->heap, value);
-    if (s->travel.host != NULL)
-        handover_note_setting(s, d->name, value);
+    if (s->place.is_twin)
+        s->server->hooks->note_setting(s, d->name, value);
     else
         st_clear(s->sink->parameter_status(s->sink, d->name, value));
 }
@@ -728,9 +740,9 @@ void session_tell_setting(struct sql_session *s, int id, const char *value)
 void session_get_ready(struct sql_session *s)
 {
     advisory_sweep(s);
-    s->travel.trips++;
-    s->travel.may_depart = false;
-    if (!s->settings_changed || s->travel.away != 0)
+    s->ready_count++;
+    s->place.may_depart = false;
+    if (!s->settings_changed || s->place.away != 0)
         return;
     s->settings_changed = false;
     for (size_t id = 0, count = 0; id < SETTING_COUNT; id++) {
@@ -874,7 +886,8 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     list_init(&s->spare_link);
     audited_init(s);
     advisory_init(s);
-    travel_init(s);
+    if (server->hooks != NULL)
+        s->travel = server->hooks->open(server->hooks_ctx, s);
     mem_account_init(&s->account, &server->account, "session", server->options.session_memory);
     mem_member_join(&s->account);
     s->settings = settings_new(s->heap, &s->account, apply, report, s);
@@ -977,7 +990,7 @@ void session_close(struct sql_session *s)
     portals_close_others(s);
     recoder_deinit(&s->recoder);
     advisory_deinit(s);
-    notify_free(s);
+    notifier_free(s->notifier);
     st_clear(s->end_reason);
     replay_free(s);
     session_close_all_statements(s);
@@ -1004,7 +1017,8 @@ void session_close(struct sql_session *s)
     heap_free(s->client_address);
     heap_free(s->search_path_text);
     audited_deinit(s);
-    travel_deinit(s);
+    if (s->travel != NULL)
+        s->server->hooks->close(s);
     heap_free(s);
 }
 
@@ -1028,10 +1042,25 @@ uint32_t session_secret(const struct sql_session *s)
     return s->secret;
 }
 
+status session_before_binding(struct sql_session *s)
+{
+    return s->travel != NULL ? s->server->hooks->before_binding(s) : STATUS_OK;
+}
+
+void session_note_flush(struct sql_session *s)
+{
+    s->place.may_depart = false;
+}
+
+bool session_is_departing(const struct sql_session *s)
+{
+    return s->place.departs_for != 0;
+}
+
 char session_transaction_state(const struct sql_session *s)
 {
-    if (s->travel.away != 0)
-        return s->travel.away;
+    if (s->place.away != 0)
+        return s->place.away;
     switch (s->block) {
     case BLOCK_EXPLICIT:
         return 'T';

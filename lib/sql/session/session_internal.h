@@ -1,4 +1,5 @@
-/* lib/sql/session/session_internal.h: shared by the files of this folder only. */
+/* lib/sql/session/session_internal.h: shared by the files of this folder, and by lib/ship, which
+ * moves the state of a session between nodes. */
 #ifndef LINERA_SQL_SESSION_SESSION_INTERNAL_H
 #define LINERA_SQL_SESSION_SESSION_INTERNAL_H
 
@@ -13,11 +14,11 @@
 #include "sql/parse/parse.h"
 #include "sql/session/advisory.h"
 #include "sql/notify/notify.h"
+#include "sql/session/hooks.h"
 #include "sql/session/process_id.h"
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
 #include "sql/session/temp_sweeper.h"
-#include "ship/travel_internal.h"
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/runner.h"
@@ -86,25 +87,26 @@ struct sql_server {
     struct list               with_spare; /* spare.c: those that may have something to give back */
     size_t                    session_count, twin_count; /* twins are among the sessions */
     uint64_t                  shipped, shipped_lost, hosted;
-    struct binders            binders;
-    uint32_t                  process_id_next; /* counts from process_ids.first */
-    struct process_ids        process_ids;
-    struct umap               by_process_id; /* -> struct sql_session * */
-    bool                      draining;
-    struct fiber             *watch; /* interrupt.c */
-    struct env_cond           watch_changed;
-    uint64_t                  watch_until_us; /* when it looks next; 0: when it is told to */
-    bool                      watch_stopping;
-    uint64_t                  statements_total, errors_total, rows_total;
-    uint64_t                  replays_attempted, replays_succeeded, replays_diverged;
-    struct time_zones        *zones; /* types/timezone.h */
-    struct statement_stats   *stats;
-    struct metric_histogram   statement_us;
-    uint64_t                  log_position;            /* monitoring.c */
-    bool                      log_position_is_current; /* no write has committed here since */
-    struct statement_guard    guard;
-    struct umap               role_usages; /* by OID */
-    struct role_usage         no_usage;    /* of sessions that have not logged in yet */
+    const struct session_hooks *hooks; /* NULL: transactions run only here */
+    void                       *hooks_ctx;
+    uint32_t                    process_id_next; /* counts from process_ids.first */
+    struct process_ids          process_ids;
+    struct umap                 by_process_id; /* -> struct sql_session * */
+    bool                        draining;
+    struct fiber               *watch; /* interrupt.c */
+    struct env_cond             watch_changed;
+    uint64_t                    watch_until_us; /* when it looks next; 0: when it is told to */
+    bool                        watch_stopping;
+    uint64_t                    statements_total, errors_total, rows_total;
+    uint64_t                    replays_attempted, replays_succeeded, replays_diverged;
+    struct time_zones          *zones; /* types/timezone.h */
+    struct statement_stats     *stats;
+    struct metric_histogram     statement_us;
+    uint64_t                    log_position;            /* monitoring.c */
+    bool                        log_position_is_current; /* no write has committed here since */
+    struct statement_guard      guard;
+    struct umap                 role_usages; /* by OID */
+    struct role_usage           no_usage;    /* of sessions that have not logged in yet */
 };
 
 enum interrupt {
@@ -162,6 +164,19 @@ struct savepoint {
     size_t           deferred_count; /* foreign-key checks put off before it */
     size_t           notify_mark;
     bool             read_only; /* the transaction, when it was made */
+};
+
+/* What BEGIN has chosen: AND CHAIN and a twin take it over. */
+struct opening {
+    char isolation[32];
+    bool is_named, read_only, deferrable;
+};
+
+/* What the commit that may follow is part of. */
+struct commit_cause {
+    bool                            is_answered; /* its statements have written all their output */
+    const PgQuery__TransactionStmt *statement;   /* NULL: it is implicit */
+    slice                           rest;        /* the statements behind it in a simple query */
 };
 
 struct sql_session {
@@ -231,14 +246,19 @@ struct sql_session {
     struct exported_snapshot *exported; /* snapshots.c */
     slice                     message;  /* the running simple query, if it has one statement */
     struct advisory_locks     advisory;
-    struct notifying         *notifying;  /* notify.c; NULL before its first use */
+    struct notifier          *notifier;   /* NULL before its first use */
     status                    end_reason; /* of session_end(); owned */
     bool                      is_final;   /* the running statement must not be attempted again */
     bool                      is_alone;   /* it is a whole transaction, which can begin again */
     bool                      has_lost_savepoints; /* by a replay that has failed */
-    uint64_t            request_count;   /* statements and commits that the client has asked for */
-    bool                shares_snapshot; /* the transaction has exported or imported it */
-    struct travel       travel;
+    uint64_t request_count;   /* statements and commits that the client has asked for */
+    bool     shares_snapshot; /* the transaction has exported or imported it */
+    uint64_t ready_count;     /* answers that the client has waited for */
+    uint64_t statements_version, unnamed_version; /* grow when prepared statements change */
+    bool     is_untouched; /* no statement has begun since BEGIN, or since lib/ship has set this */
+    struct commit_cause  cause;
+    struct session_place place;
+    struct travel       *travel; /* NULL: the server has no hooks */
     struct parse_result behind; /* the statements of the simple query that follow the running one */
     struct series      *series; /* series.c; NULL: none has begun */
 };
@@ -248,6 +268,8 @@ status session_create(struct sql_server *server, const struct session_start *sta
                       struct result_sink *sink, struct sql_session **out) MUST_CHECK;
 /* session.c: ParameterStatus, unless the client has that value, or `id` is no reported setting. */
 void   session_tell_setting(struct sql_session *s, int id, const char *value);
+/* session.c: as the hook before_binding(). */
+status session_before_binding(struct sql_session *s) MUST_CHECK;
 /* run.c: for pg_stat_activity. */
 void   session_show_text(struct sql_session *s, slice text);
 
@@ -379,9 +401,15 @@ void   interruptible_begin(struct sql_session *s);
 status interruptible_end(struct sql_session *s, status st) MUST_CHECK;
 /* sql_check_interrupts() of a session. */
 status session_check_interrupts(struct sql_context *c) MUST_CHECK;
+/* End the running statement, if there is one. */
+void   session_cancel(struct sql_session *s);
+/* End the session: a cancellation that stays, as at the server's end. */
+void   session_terminate(struct sql_session *s);
 /* As session_terminate(), and tell its client why; `reason` is taken over. */
 void   session_end(struct sql_session *s, status reason);
 
+/* How long the client may now keep silent; 0: as long as it likes. */
+uint64_t         session_idle_limit_us(const struct sql_session *s);
 /* When linera.retry_timeout ends if it begins now; 0: never. */
 uint64_t         session_retry_deadline(const struct sql_session *s);
 /* Whether the running request may be attempted again after `st`, which is borrowed: by `retry`, and
@@ -400,6 +428,12 @@ void spare_forget(struct sql_session *s);
 void spare_note_failure(struct sql_session *s, const struct prepared *p);
 /* Of the server's account. */
 void spare_give_back(struct mem_account *pool, const struct mem_account *full, size_t used_max);
+
+/* ---- notifications.c: as in sql/notify/notify.h ---- */
+
+status session_notify(struct sql_session *s, slice channel, slice payload) MUST_CHECK;
+status session_listen(struct sql_session *s, slice channel) MUST_CHECK;
+status session_unlisten(struct sql_session *s, slice channel) MUST_CHECK;
 
 /* ---- peers.c ---- */
 
@@ -458,9 +492,15 @@ void   transaction_abandon(struct sql_session *s);
 status transaction_set_options(struct sql_session *s, PgQuery__Node *const *options, size_t count,
                                bool characteristics) MUST_CHECK;
 /* The modes of the running transaction. */
-struct opening transaction_opening(const struct sql_session *s);
+struct opening   transaction_opening(const struct sql_session *s);
+/* Begin a block with these modes. No transaction may run. */
+status MAY_YIELD transaction_open_block(struct sql_session *s, const struct opening *o) MUST_CHECK;
+/* Whether the running transaction, or else the next one, is READ COMMITTED. */
+bool             session_is_read_committed(const struct sql_session *s);
+/* What the statements of a lost block fail with. */
+status           session_lost_error(void) MUST_CHECK;
 /* transaction_isolation and its kin: they hold for the running transaction alone. */
-bool           transaction_owns(int id);
+bool             transaction_owns(int id);
 /* Make one of them effective. 25001 when the transaction has gone too far for it. */
 status transaction_apply(struct sql_session *s, enum setting_id id, const char *value) MUST_CHECK;
 /* PostgreSQL's warning for what has no effect outside of a block. */
@@ -558,8 +598,8 @@ void           replay_reset(struct sql_session *s);
 /* A transaction begins. */
 void           replay_new_transaction(struct sql_session *s);
 bool           replay_is_running(const struct sql_session *s);
-/* The transaction has begun by travel_open_block(), and so does each further attempt. */
-void           replay_note_opening(struct sql_session *s);
+/* The transaction has begun by transaction_open_block(), and so does each further attempt. */
+void           replay_note_opening(struct sql_session *s, const struct opening *o);
 /* The running transaction will not be run again. */
 void           replay_off(struct sql_session *s);
 /* A statement begins, for the first time or again. */
@@ -635,11 +675,6 @@ status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid,
     MUST_CHECK;
 /* In what form the rows of EXECUTE and FETCH go out: as the message that runs them asked for. */
 const int16_t *utility_formats(const struct sql_session *s, size_t count);
-
-/* ---- copy.c ---- */
-
-status copy_run(struct sql_session *s, const PgQuery__CopyStmt *stmt, slice text, uint64_t *rows)
-    MUST_CHECK;
 
 /* Rows of text columns made here, for SHOW and EXPLAIN. */
 status send_text_rows(struct sql_session *s, const char *const *names, size_t columns,

@@ -12,7 +12,7 @@
 
 status statement_missing(const struct sql_session *s, const char *name)
 {
-    if (s->travel.is_lost) /* it may have been prepared on the lost node */
+    if (s->place.is_lost) /* it may have been prepared on the lost node */
         return session_lost_error();
     if (name[0] == '\0')
         return status_new(ST_INVALID_STATEMENT_NAME, "unnamed prepared statement does not exist");
@@ -43,7 +43,7 @@ status prepared_find(struct sql_session *s, const char *name, struct prepared **
 /* The statement of that name is new, or gone. */
 static uint64_t note_change(struct sql_session *s, const char *name)
 {
-    return name[0] == '\0' ? ++s->travel.unnamed_version : ++s->travel.statements_version;
+    return name[0] == '\0' ? ++s->unnamed_version : ++s->statements_version;
 }
 
 status prepared_add(struct sql_session *s, struct prepared *p)
@@ -258,7 +258,7 @@ void session_close_named_statements(struct sql_session *s)
         hmap_remove(&s->statements, name);
         prepared_unref(p);
     }
-    s->travel.statements_version++;
+    s->statements_version++;
 }
 
 void session_close_all_statements(struct sql_session *s)
@@ -270,8 +270,8 @@ void session_close_all_statements(struct sql_session *s)
     while (hmap_next(&s->statements, &at, &name, &p))
         prepared_unref(p);
     hmap_reset(&s->statements);
-    s->travel.statements_version++;
-    s->travel.unnamed_version++;
+    s->statements_version++;
+    s->unnamed_version++;
 }
 
 status session_describe_statement(struct sql_session *s, const char *name,

@@ -141,7 +141,7 @@ static void forget(struct sql_session *s)
     series_end(s);
     advisory_end_since(s, 0);
     snapshots_end(s);
-    notify_rollback_to(s, 0);
+    notify_rollback_to(s->notifier, 0);
     catalog_view_close(s->view);
     txn_free(s->txn);
     s->view = NULL;
@@ -151,7 +151,13 @@ static void forget(struct sql_session *s)
     s->block = BLOCK_NONE;
     s->pipelined = s->commit_now = s->context.queried = false;
     s->shares_snapshot = s->advisory.has_acquired = s->has_lost_savepoints = false;
-    s->travel.is_lost = s->travel.is_untouched = false;
+    s->place.is_lost = s->is_untouched = false;
+}
+
+status session_lost_error(void)
+{
+    return status_new(ST_SERIALIZATION,
+                      "could not serialize access: the node that ran the transaction was lost");
 }
 
 /* The attempt before this one gave way to a job. This one holds nothing yet, so it can wait. */
@@ -169,7 +175,7 @@ status transaction_begin_statement(struct sql_session *s)
 {
     bool replaying = replay_is_running(s); /* in the same time as before */
 
-    s->travel.is_untouched = false;
+    s->is_untouched = false;
     if (!replaying)
         s->context.statement_start_us =
             s->several_us != 0 ? s->several_us
@@ -179,9 +185,9 @@ status transaction_begin_statement(struct sql_session *s)
             ST_IN_FAILED_TRANSACTION,
             "current transaction is aborted, commands ignored until end of transaction block");
     if (s->txn == NULL) {
-        if (s->travel.is_lost)
+        if (s->place.is_lost)
             return session_lost_error();
-        if (s->server->draining && s->travel.host == NULL) /* a twin finishes what it was sent */
+        if (s->server->draining && !s->place.is_twin) /* a twin finishes what it was sent */
             return status_new(ST_ADMIN_SHUTDOWN,
                               "terminating connection due to administrator command");
         if (s->block == BLOCK_NONE) {
@@ -233,10 +239,10 @@ static status commit(struct sql_session *s)
     TRY_RETURN(portals_hold(s));
     TRY_RETURN(deferred_checks_run(&s->context, s->context.deferred));
     TRY_RETURN(ddl_on_commit(&s->context));
-    TRY_RETURN(notify_before_commit(s));
+    TRY_RETURN(notify_before_commit(s->notifier));
     TRY_RETURN(advisory_fence(s));
-    if (s->travel.is_possible)
-        TRY_RETURN(travel_before_commit(s));
+    if (s->travel != NULL)
+        TRY_RETURN(s->server->hooks->before_commit(s));
     bool   has_writes = txn_has_writes(s->txn);
     status st = txn_commit(s->txn);
 
@@ -251,11 +257,13 @@ status transaction_commit(struct sql_session *s)
 {
     status st;
 
-    st = s->txn != NULL ? commit(s) : s->travel.is_lost ? travel_commit_lost(s) : STATUS_OK;
+    st = s->txn != NULL     ? commit(s)
+         : s->place.is_lost ? s->server->hooks->commit_lost(s)
+                            : STATUS_OK;
     portals_close_all(s);
     if (!st_ok(st) && s->txn != NULL)
         txn_rollback(s->txn);
-    notify_after_commit(s, st_ok(st));
+    notify_after_commit(s->notifier, st_ok(st));
     forget(s);
     settings_end_transaction(s->settings, st_ok(st));
     auto_analyze_wake(s->server);
@@ -286,7 +294,7 @@ status transaction_end_statement(struct sql_session *s, bool failed)
                                 s->savepoints != NULL ? s->savepoints->deferred_count : 0);
             settings_rollback_to(s->settings,
                                  s->savepoints != NULL ? s->savepoints->settings_mark : 0);
-            notify_rollback_to(s, s->savepoints != NULL ? s->savepoints->notify_mark : 0);
+            notify_rollback_to(s->notifier, s->savepoints != NULL ? s->savepoints->notify_mark : 0);
             advisory_end_since(s, s->savepoints != NULL ? s->savepoints->txn_savepoint : 0);
             /* Others need not wait for the locks of work that can no longer commit. */
             if (s->savepoints != NULL)
@@ -442,7 +450,7 @@ status utility_begin(struct sql_session *s, struct utility_call *u)
     TRY_RETURN(transaction_begin_statement(s)); /* an implicit one goes on as this block */
     TRY_RETURN(transaction_set_options(s, stmt->options, stmt->n_options, false));
     s->block = BLOCK_EXPLICIT;
-    s->travel.is_untouched = !s->several && !s->pipelined && !s->context.queried;
+    s->is_untouched = !s->several && !s->pipelined && !s->context.queried;
     return STATUS_OK;
 }
 
@@ -457,6 +465,30 @@ struct opening transaction_opening(const struct sql_session *s)
     snprintf(o.isolation, sizeof o.isolation, "%s",
              settings_get(s->settings, SETTING_TRANSACTION_ISOLATION));
     return o;
+}
+
+static status choose(struct sql_session *s, enum setting_id id, const char *value)
+{
+    return session_assign(s, slice_cstr(setting_def_at(id)->name), value, SETTING_FOR_TRANSACTION);
+}
+
+static status choose_flag(struct sql_session *s, enum setting_id id, bool is_on)
+{
+    if ((settings_get_int(s->settings, id) != 0) == is_on)
+        return STATUS_OK;
+    return choose(s, id, is_on ? "on" : "off");
+}
+
+status transaction_open_block(struct sql_session *s, const struct opening *o)
+{
+    TRY_RETURN(transaction_begin_statement(s));
+    if (o->is_named ||
+        strcmp(o->isolation, settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)) != 0)
+        TRY_RETURN(choose(s, SETTING_TRANSACTION_ISOLATION, o->isolation));
+    TRY_RETURN(choose_flag(s, SETTING_TRANSACTION_READ_ONLY, o->read_only));
+    TRY_RETURN(choose_flag(s, SETTING_TRANSACTION_DEFERRABLE, o->deferrable));
+    s->block = BLOCK_EXPLICIT;
+    return STATUS_OK;
 }
 
 static status chain(struct sql_session *s, bool wanted, const struct opening *o)
@@ -486,9 +518,9 @@ status utility_commit(struct sql_session *s, struct utility_call *u)
                               "COMMIT AND CHAIN can only be used in transaction blocks");
         notice(s, ST_NO_ACTIVE_TRANSACTION, "there is no transaction in progress");
     }
-    s->travel.commit = stmt;
+    s->cause.statement = stmt;
     st = transaction_commit(s);
-    s->travel.commit = NULL;
+    s->cause.statement = NULL;
     return st_ok(st) ? chain(s, stmt->chain, &own) : st;
 }
 
@@ -540,7 +572,7 @@ status utility_savepoint(struct sql_session *s, struct utility_call *u)
     p->settings_mark = settings_mark(s->settings);
     p->txn_savepoint = id;
     p->deferred_count = deferred_checks_count(s->context.deferred);
-    p->notify_mark = notify_mark(s);
+    p->notify_mark = notify_mark(s->notifier);
     p->read_only = txn_is_read_only(s->txn);
     p->outer = s->savepoints;
     p->depth = p->outer != NULL ? p->outer->depth + 1 : 1;
@@ -582,7 +614,7 @@ status utility_rollback_to(struct sql_session *s, struct utility_call *u)
     struct savepoint *p;
 
     TRY_RETURN(need_block(s, "ROLLBACK TO SAVEPOINT"));
-    if (s->travel.is_lost)
+    if (s->place.is_lost)
         return session_lost_error();
     if (s->has_lost_savepoints)
         return status_hint(
@@ -596,7 +628,7 @@ status utility_rollback_to(struct sql_session *s, struct utility_call *u)
         portals_close_since(s, p->depth);
     TRY_RETURN(txn_rollback_to(s->txn, p->txn_savepoint));
     deferred_checks_cut(s->context.deferred, p->deferred_count);
-    notify_rollback_to(s, p->notify_mark);
+    notify_rollback_to(s->notifier, p->notify_mark);
     advisory_end_since(s, p->txn_savepoint);
     while (s->savepoints != p)
         savepoint_pop(s);

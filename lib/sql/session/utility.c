@@ -1,6 +1,7 @@
 /* Statements that are not planned: calling their handlers, and the handlers that are too small for a
  * file of their own. */
 #include "base/assert.h"
+#include "sql/copy/copy.h"
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/temporary.h"
 #include "sql/session/utility.h"
@@ -51,27 +52,34 @@ const struct result_column *result_columns_copy(struct arena *a, const struct re
 
 /* ---- handlers ---- */
 
+static void note_copy_plan(struct sql_context *c, const struct prepared *p)
+{
+    audit_plan(c->session, p);
+}
+
 status utility_copy(struct sql_session *s, struct utility_call *u)
 {
-    TRY_RETURN(copy_run(s, u->node->copy_stmt, u->text, &u->rows));
+    struct copy_client client = {&s->context, s->sink, s->recoder.encoding, note_copy_plan};
+
+    TRY_RETURN(copy_run(&client, u->node->copy_stmt, u->text, &u->rows));
     s->statement_rows = u->rows;
     return STATUS_OK;
 }
 
 status utility_notify(struct sql_session *s, struct utility_call *u)
 {
-    return notify_send(s, slice_cstr(u->node->notify_stmt->conditionname),
-                       slice_cstr(u->node->notify_stmt->payload));
+    return session_notify(s, slice_cstr(u->node->notify_stmt->conditionname),
+                          slice_cstr(u->node->notify_stmt->payload));
 }
 
 status utility_listen(struct sql_session *s, struct utility_call *u)
 {
-    return notify_listen(s, slice_cstr(u->node->listen_stmt->conditionname));
+    return session_listen(s, slice_cstr(u->node->listen_stmt->conditionname));
 }
 
 status utility_unlisten(struct sql_session *s, struct utility_call *u)
 {
-    return notify_unlisten(s, slice_cstr(u->node->unlisten_stmt->conditionname));
+    return session_unlisten(s, slice_cstr(u->node->unlisten_stmt->conditionname));
 }
 
 status utility_discard_all(struct sql_session *s, struct utility_call *u)
@@ -83,7 +91,7 @@ status utility_discard_all(struct sql_session *s, struct utility_call *u)
     settings_reset_all(s->settings);
     sequence_session_reset(s->context.sequences);
     advisory_unlock_all(s);
-    TRY_RETURN(notify_unlisten(s, SLICE_EMPTY));
+    TRY_RETURN(session_unlisten(s, SLICE_EMPTY));
     return identity_set(s, SETTING_SESSION_AUTHORIZATION, NULL, SETTING_FOR_SESSION);
 }
 
