@@ -220,9 +220,24 @@ void scan_expect_limit(struct op *op, uint64_t rows)
     o->batch_rows = o->limit_hint = rows;
 }
 
-/* Add the keys that one child finds. If they are too many, drop all keys and clear by_points: the
- * filter gives the same rows from a scan of the whole table. */
-static status add_found_keys(struct scan_op *o, struct op *finder)
+static int compare_span_with_key(const void *span, const void *key, UNUSED void *ctx)
+{
+    return slice_cmp(((const struct span *)span)->start, *(const slice *)key);
+}
+
+static void mark_found_key(const struct scan_op *o, slice key, bool *is_found)
+{
+    size_t at = sort_lower_bound(o->spans, o->span_count, sizeof *o->spans, &key,
+                                 compare_span_with_key, NULL);
+
+    if (at < o->span_count && slice_eq(o->spans[at].start, key))
+        is_found[at] = true;
+}
+
+/* Run one child. Mark the spans of its keys in `is_found`; if that is NULL, add the keys. If too many
+ * are added, drop all and clear by_points: the filter gives the same rows from a scan of the whole
+ * table. */
+static status run_finder(struct scan_op *o, struct op *finder, bool *is_found)
 {
     const struct batch *b;
     status              st;
@@ -233,9 +248,13 @@ static status add_found_keys(struct scan_op *o, struct op *finder)
         for (size_t i = 0; i < batch_live_count(b); i++) {
             slice key = b->columns[0].values[batch_live_row(b, i)].s;
 
-            add_span(o, key, SLICE_EMPTY, key.size);
+            if (is_found != NULL)
+                mark_found_key(o, key, is_found);
+            else
+                add_span(o, key, SLICE_EMPTY, key.size);
         }
-        if (o->span_count > FOUND_KEYS_MAX || spill_wanted(&o->op, arena_size(o->op.arena))) {
+        if (is_found == NULL &&
+            (o->span_count > FOUND_KEYS_MAX || spill_wanted(&o->op, arena_size(o->op.arena)))) {
             o->by_points = false;
             o->span_count = 0;
             return STATUS_OK;
@@ -245,43 +264,24 @@ static status add_found_keys(struct scan_op *o, struct op *finder)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-static int compare_span_with_key(const void *span, const void *key, UNUSED void *ctx)
-{
-    return slice_cmp(((const struct span *)span)->start, *(const slice *)key);
-}
-
 /* Keep only the keys that this child finds too. They are in order. */
 static status keep_found_keys(struct scan_op *o, struct op *finder)
 {
-    bool               *is_found = ARENA_ARRAY(o->op.arena, bool, o->span_count);
-    const struct batch *b;
-    size_t              kept = 0;
-    status              st;
+    bool  *is_found = ARENA_ARRAY(o->op.arena, bool, o->span_count);
+    size_t kept = 0;
 
-    finder->is_loose = o->op.is_loose;
-    TRY_RETURN(op_rewind(finder));
-    while (st_ok(st = op_next(finder, &b))) {
-        for (size_t i = 0; i < batch_live_count(b); i++) {
-            slice  key = b->columns[0].values[batch_live_row(b, i)].s;
-            size_t at = sort_lower_bound(o->spans, o->span_count, sizeof *o->spans, &key,
-                                         compare_span_with_key, NULL);
-
-            if (at < o->span_count && slice_eq(o->spans[at].start, key))
-                is_found[at] = true;
-        }
-        TRY_RETURN(eval_breathe(&o->op.x->eval, b->rows * KEY_COST));
-    }
+    TRY_RETURN(run_finder(o, finder, is_found));
     for (size_t i = 0; i < o->span_count; i++)
         if (is_found[i])
             o->spans[kept++] = o->spans[i];
     o->span_count = kept;
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    return STATUS_OK;
 }
 
 static status unite_finders(struct scan_op *o)
 {
     for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
-        TRY_RETURN(add_found_keys(o, o->finders[i]));
+        TRY_RETURN(run_finder(o, o->finders[i], NULL));
     order_spans(o);
     return STATUS_OK;
 }
@@ -296,7 +296,7 @@ static status intersect_finders(struct scan_op *o)
         o->spans = NULL;
         o->span_capacity = 0;
         o->by_points = true;
-        TRY_RETURN(add_found_keys(o, o->finders[i++]));
+        TRY_RETURN(run_finder(o, o->finders[i++], NULL));
     } while (!o->by_points && i < count);
     order_spans(o);
     for (; i < count && o->span_count > 1; i++)
