@@ -1,5 +1,5 @@
 /* Comparison of text, name, bpchar and bytea, in all the combinations that PostgreSQL has. The C
- * collation everywhere: see types/text.c. */
+ * collation everywhere: see types/string.c. */
 #include "sql/func/comparisons.h"
 #include "sql/types/string.h"
 

@@ -10,6 +10,7 @@
 #include "sql/eval/services.h"
 #include "sql/exec/exec.h"
 #include "sql/explain/explain.h"
+#include "sql/statement/kind.h"
 #include "sql/write/write.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/node.h"
