@@ -20,6 +20,12 @@
 
 #include "kv/protocol.h"
 
+struct kv;
+
+/* Assert what the state of a node shows of the invariants. Does not yield. Where DASSERT is on, the
+ * gateway calls it with each report and each announcement, so it runs in every simulation. */
+void claims_check(const struct kv *kv);
+
 enum {
     KEEP_US = 2 * 1000 * 1000,
     REPORT_US = 500 * 1000, /* between two reports of a gateway, and two reviews of them */

@@ -20,6 +20,13 @@
 
 #include "kv/loan.pb-c.h"
 
+struct kv;
+
+/* Assert what the state of a node shows of the invariants. Does not yield. Where DASSERT is on, the
+ * gateway calls it with each report, announcement, renewal and warning, so it runs in every
+ * simulation. */
+void loan_check(const struct kv *kv);
+
 enum { LOAN_KEYS_MAX = 32 }; /* of a warning; a larger write blocks the whole span */
 
 #endif

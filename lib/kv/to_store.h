@@ -38,6 +38,10 @@ void MAY_YIELD local_gc_stop(struct kv_store *store);
 void           local_register_metrics(struct kv_store *store, struct metrics *m);
 void           local_set_load(struct kv_store *store, struct load *l);
 
+/* The store's part of claims_check() and of loan_check(). */
+void local_check_locks(const struct kv_store *store);
+void local_check_loans(const struct kv_store *store);
+
 /* As in struct kv_work and struct bulk_stats. */
 struct local_work {
     uint64_t locks, waiters, latches, prepared, visitors, background;

@@ -1,6 +1,8 @@
 /* What must be true of the nodes, whatever clients see of it. */
 #include "cluster/membership.h"
 #include "range/keys.h"
+#include "kv/kv_locks.h"
+#include "kv/loan.h"
 #include "kv/store/inspect.h"
 #include "range/store.h"
 #include "rpc/rpc.h"
@@ -295,6 +297,8 @@ bool verify_idle(struct simulation *s)
 
         if (await_idle(m, until_us, &work)) {
             store_check(node_store(m->node));
+            claims_check(node_kv(m->node));
+            loan_check(node_kv(m->node));
             continue;
         }
         simulation_fail(s, "nobody asks for anything, and %s has%s", member_name(m),

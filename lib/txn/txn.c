@@ -302,6 +302,7 @@ void txn_begin_snapshot(struct txn *t, hlc_ts ts)
 {
     enum { UNOBSERVED_READS = 4 }; /* a statement that reads more may run for long */
 
+    ASSERT(ts != 0);
     t->read_ts = ts;
     t->kv.snapshot++;
     t->kv.records_limit = t->isolation == TXN_READ_COMMITTED || t->read_only;
@@ -724,6 +725,7 @@ static status commit_writes(struct txn *t)
     };
     status st;
 
+    ASSERT(t->state == TXN_COMMITTING);
     if (t->isolation == TXN_SERIALIZABLE && t->has_shared_writes) {
         c.reads = t->reads.spans;
         c.read_count = t->reads.count;

@@ -21,6 +21,8 @@ struct grant *grant_acquire(struct kv *kv, const struct stamp *s);
 void          grant_release(struct kv *kv, struct grant *g);
 /* The store has heard this gateway at `at_us` or later, and held the lease then, or did not. */
 void          grant_note(struct grant *g, uint64_t at_us, bool is_held);
+/* For claims_check(). */
+void          grant_check(const struct kv *kv, const struct grant *g);
 /* Ask the store about all its grants in the background, unless a question is under way.
  * `grants_changed` is signalled at the answer. */
 void          grants_ask(struct kv *kv, uint64_t node);

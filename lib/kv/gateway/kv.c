@@ -68,6 +68,7 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
 {
     bool moved;
 
+    DASSERT(read->limit >= read->ts);
     read->txn_id = t->owner.id;
     read->observed = 0;
     read->records_limit = t->records_limit;
@@ -137,6 +138,7 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
 {
     bool moved;
 
+    DASSERT(read->limit >= read->ts);
     read->txn_id = t->owner.id;
     read->observed = 0;
     read->records_limit = t->records_limit;
@@ -233,6 +235,7 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
 {
     bool moved;
 
+    DASSERT(t->errand == NULL && t->batch == NULL); /* one request for locks at a time */
     l->waited = false;
     do {
         if (UNLIKELY(t->owner.lost))

@@ -79,6 +79,7 @@ static void claim_move(struct kv *kv, struct claim *m, struct share *to)
 
 static struct claims *claims_of(struct kv *kv, struct kv_txn *t)
 {
+    DASSERT(!t->has_ended); /* nobody would release the lock */
     if (t->claims == NULL) {
         t->claims = heap_must_alloc(env_heap(kv->env), 1, sizeof *t->claims);
         t->claims->txn = t;
@@ -549,4 +550,35 @@ status claims_renew(struct kv *kv, struct claims *c)
         st = renew_from(kv, c, at, &tries);
     claims_unpin(c);
     return st;
+}
+
+/* ---- the invariants of kv_locks.h ---- */
+
+/* Invariant 1: a claim is kept, and confirmed, by way of its share. */
+static void check_record(const struct kv *kv, const struct claims *c)
+{
+    size_t counted = 0;
+
+    ASSERT(c->txn->claims == c && !c->txn->has_ended);
+    LIST_FOR_EACH (it, &c->shares) {
+        const struct share *s = CONTAINER_OF(it, struct share, link);
+
+        ASSERT(s->count > 0);
+        grant_check(kv, s->grant);
+        counted += s->count;
+    }
+    for (const struct claim *m = c->all; m != NULL && m < c->all + c->count; m++) {
+        /* claims_undo() stops at the first claim that was added before its stage. */
+        ASSERT(m == c->all || m[-1].added_stage <= m->added_stage);
+        ASSERT(m->key_at + m->key_size + m->end_size <= c->keys.size);
+        counted -= m->share != NULL;
+    }
+    ASSERT(counted == 0);
+}
+
+void claims_check(const struct kv *kv)
+{
+    LIST_FOR_EACH (it, &kv->claimants)
+        check_record(kv, CONTAINER_OF(it, struct claims, link));
+    local_check_locks(kv->store);
 }

@@ -752,6 +752,8 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
     status       st;
     bool         cancellable;
 
+    ASSERT(!t->has_ended);
+    DASSERT(c->latch.point_count + c->latch.span_count > 0);
     /* Wait for a lease that is moving now, before any latch is held. */
     TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
     if (UNLIKELY(c->tables != NULL))

@@ -1,7 +1,9 @@
 /* The locks of this node's transactions follow the leases that a store has announced
  * (store/kv_announce.c). */
+#include "base/assert.h"
 #include "base/sort.h"
 #include "kv/gateway/claims.h"
+#include "kv/loan.h"
 
 static int compare_start(const void *item, const void *key, void *ctx)
 {
@@ -65,6 +67,8 @@ status gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m)
     struct followers            f = {.kv = kv, .node = node, .message = m};
     struct fiber               *fibers[FIBERS_MAX] = {NULL};
 
+    DCHECK(claims_check(kv));
+    DCHECK(loan_check(kv));
     warn_requests(kv, m);
     blankets_hear(kv, m);
     LIST_FOR_EACH (it, &kv->claimants) {
@@ -84,6 +88,7 @@ status gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m)
     }
     for (size_t i = 0; i < f.count; i++)
         claims_unpin(f.all[i]);
+    DCHECK(claims_check(kv));
     return f.followed == f.count ? STATUS_OK
                                  : status_new(ST_CONNECTION_REFUSED, "could not reclaim all locks");
 }

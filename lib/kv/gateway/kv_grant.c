@@ -66,6 +66,16 @@ void grant_note(struct grant *g, uint64_t at_us, bool is_held)
         g->held_us = MAX(g->held_us, at_us);
 }
 
+void grant_check(const struct kv *kv, const struct grant *g)
+{
+    const struct grantor *r = umap_get(&kv->grantors, g->stamp.node);
+
+    /* Invariant 1: the questions to its store include the stamp. */
+    ASSERT(g->users > 0 && r != NULL && hmap_get(&r->grants, bytes_of(&g->stamp)) == g);
+    /* Invariants 3 and 4: their promises count from a time that has passed. */
+    ASSERT(g->held_us <= g->heard_us && g->heard_us <= env_mono_us(kv->env));
+}
+
 void grants_free(struct kv *kv)
 {
     uint64_t node;

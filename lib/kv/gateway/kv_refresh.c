@@ -1,4 +1,5 @@
 /* Refreshes: the spans of each leaseholder in one message, and all leaseholders at once. */
+#include "base/assert.h"
 #include "kv/gateway/gateway.h"
 
 /* ---- one span after the other, wherever each is ---- */
@@ -139,8 +140,10 @@ status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, s
 {
     struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
     bool           moved;
-    status         st = local_refresh(kv->store, &r, &moved);
+    status         st;
 
+    DASSERT(from <= to);
+    st = local_refresh(kv->store, &r, &moved);
     if (st_ok(st) && !refresh_is_done(&r))
         st = r.count - r.at > 1 ? refresh_groups(kv, &r) : refresh_pieces(kv, &r);
     *changed = r.changed;

@@ -1,5 +1,6 @@
 /* Loans at a follower. A loan covers one index in one range. Reads begin and renew it, so an unused
  * loan costs nothing. A loan that saves too few messages is given up for a while. */
+#include "base/assert.h"
 #include "kv/gateway/gateway.h"
 #include "kv/hash.h"
 #include "kv/loan.h"
@@ -193,6 +194,7 @@ static void renewal_main(struct env *env, void *arg)
     heap_free(arg);
     if (b != NULL)
         renew(r.kv, b);
+    DCHECK(loan_check(r.kv));
     background_end(&r.kv->background);
 }
 
@@ -400,4 +402,34 @@ void gateway_heed(struct kv *kv, uint64_t loan_id, const Linera__Loan__Warning *
         return;
     b->calls++;
     add_blocks(kv, b, m);
+    DCHECK(loan_check(kv));
+}
+
+/* ---- the invariants of loan.h ---- */
+
+static void check_borrowed(const struct kv *kv, const struct borrowed *b)
+{
+    size_t blocks = 0;
+
+    LIST_FOR_EACH (it, &b->blocks)
+        blocks++;
+    /* Invariant 1: no block is lost, and only an answer of the lender ends one or allows a read. */
+    ASSERT(blocks == b->block_count && blocks <= BLOCKS_MAX);
+    ASSERT(b->limit != 0 || (b->until_us == 0 && b->has_below == 0 && b->next.serial == 0));
+    ASSERT(b->next.serial == 0 || b->next.serial > b->has_below);
+    /* Invariant 2: the loan runs out here before it does at the lender. */
+    ASSERT(b->until_us <= b->asked_us + on_any_clock(kv->options.promise_us));
+}
+
+void loan_check(const struct kv *kv)
+{
+    for (size_t i = 0; kv->borrower != NULL && i < SLOTS; i++) {
+        const struct borrowed *b = kv->borrower->slots[i].loan;
+
+        if (b == NULL)
+            continue;
+        ASSERT(loan_by_id(kv, b->id) == b); /* invariant 1: warnings find it */
+        check_borrowed(kv, b);
+    }
+    local_check_loans(kv->store);
 }

@@ -3,6 +3,7 @@
 #include "kv/clocks.pb-c.h"
 #include "kv/gateway/claims.h"
 #include "kv/load.h"
+#include "kv/loan.h"
 
 enum { PATIENCE_US = 10 * 1000 * 1000, PROMISE_US = 10 * 1000 };
 
@@ -16,6 +17,8 @@ static void upkeep_main(struct env *env, void *arg)
     while (!kv->background.is_stopping) {
         contacts_report(kv);
         grants_upkeep(kv);
+        DCHECK(claims_check(kv));
+        DCHECK(loan_check(kv));
         background_pause(&kv->background, REPORT_US);
     }
 }

@@ -81,6 +81,7 @@ static status fix_timestamp(struct evaluator *e, struct eval_commit *c)
     if (c->check_versions)
         TRY_RETURN(above_versions(e, c, &ts));
     TRY_RETURN(eval_above_reads(e, &c->latch, &ts));
+    ASSERT(ts != 0 && ts >= c->ts);
     c->pushed = c->ts != 0 && ts > c->ts;
     c->ts = ts;
     c->latch.ts = ts;
@@ -137,7 +138,8 @@ status eval_write_latched(struct evaluator *e, struct eval_commit *c)
     TRY_RETURN(c->encode(c->encode_arg, c->ts, c->batch));
     if (c->decision != NULL)
         TRY_RETURN(eval_encode_decision(c));
-    ASSERT(c->ts <= hlc_last(e->clock)); /* rule 3 */
+    ASSERT(c->latch.ts == c->ts && c->latch.state == LATCH_UNDECIDED); /* rule 2 */
+    ASSERT(c->ts <= hlc_last(e->clock));                               /* rule 3 */
     status st = propose(e, c);
 
     c->refused = status_code(st) == ST_SERIALIZATION;

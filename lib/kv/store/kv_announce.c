@@ -175,7 +175,7 @@ static void round_main(struct env *env, void *arg)
     list_remove(&r->link);
     for (const struct news *n = r->news; n < r->news + r->count; n++) {
         if (n->era != 0)
-            tenure_open(store, pb_slice(n->lease.start), pb_slice(n->lease.end), n->era);
+            tenure_open(store, pb_slice(n->lease.start), pb_slice(n->lease.end), n->era, count > 0);
     }
     end_calls(r, calls, count);
     arena_free(r->arena);
@@ -223,6 +223,19 @@ bool announce_is_under_way(void *store, slice start, slice end)
         for (const struct news *n = r->news; n < r->news + r->count; n++) {
             if (key_is_below(pb_slice(n->lease.start), end) &&
                 key_is_below(start, pb_slice(n->lease.end)))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool announce_will_open(const struct kv_store *store, uint64_t era)
+{
+    LIST_FOR_EACH (it, &store->open_rounds) {
+        const struct round *r = CONTAINER_OF(it, struct round, link);
+
+        for (size_t i = 0; i < r->count; i++) {
+            if (r->news[i].era == era)
                 return true;
         }
     }

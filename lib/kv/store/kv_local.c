@@ -5,6 +5,7 @@
  * does no harm. */
 #include "base/assert.h"
 #include "kv/borrowed_value.h"
+#include "kv/hash.h"
 #include "kv/load.h"
 #include "kv/store/eval_internal.h"
 #include "kv/store/kv_store.h"
@@ -97,6 +98,7 @@ status local_get(struct kv_store *store, const struct kv_read *read, slice key, 
     *moved = true;
     if (UNLIKELY(!find_here(store, key, &lease)))
         return STATUS_OK;
+    DASSERT(hash == key_hash(key)); /* writers look for the read by their hash */
     load_note_read(store->load, read->txn_id, key);
     st = finish(store, &lease, eval_get(store->evaluator, read, key, hash, out), moved);
     return st_ok(st) && !*moved ? copy_value(out, a) : st;
@@ -235,6 +237,8 @@ status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *
     struct lock_result got;
     status             st;
 
+    ASSERT(l->key.size > 0 && l->strength != LOCK_NONE);
+    DASSERT(l->hash == key_hash(l->key));
     *moved = true;
     for (;;) {
         if (UNLIKELY(blanket_may_conflict(l->key, l->strength)))
@@ -252,6 +256,10 @@ status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *
     l->granted = got.granted;
     if (got.dropped)
         return STATUS_OK;
+    /* Invariants 1 and 2 of kv_locks.h. */
+    DASSERT(!got.granted || store->options.rpc == NULL ||
+            !replicator_holds(store->replicator, &l->lease) ||
+            (local_keeps_locks_of(store, l->key) && !tenure_is_collecting(store, l->key)));
     if (st_ok(st) && got.granted && l->read)
         st = read_locked(store, l);
     return finish(store, &l->lease, st, moved);
@@ -317,6 +325,7 @@ status local_commit(struct kv_store *store, struct local_commit *l, bool *moved)
 
     if (*moved || l->in_pieces)
         return st;
+    ASSERT(!st_ok(st) || (e.ts != 0 && e.ts >= c->ts));
     c->ts = e.ts;
     c->pushed = e.pushed;
     c->refreshed = e.refreshed;
@@ -378,6 +387,7 @@ status local_prepare(struct kv_store *store, struct local_prepare *p, bool *move
     engine_batch_init(&batch, env_heap(store->env));
     st = eval_prepare(store->evaluator, &c, p->anchor, p->batch);
     engine_batch_deinit(&batch);
+    ASSERT(!st_ok(st) || c.ts >= p->ts);
     p->ts = c.ts;
     return finish_write(store, &c, st, moved);
 }

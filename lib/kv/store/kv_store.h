@@ -172,6 +172,8 @@ status MAY_YIELD       visitor_expel(struct kv_store *store, uint64_t txn_id) MU
 rpc_message_fn visitors_hear;
 /* Release the locks of silent gateways. If one is alive after all, the new era tells it so. */
 void MAY_YIELD review_gateways(struct kv_store *store);
+/* Invariant 4 of kv_locks.h. */
+void           visitors_check(const struct kv_store *store);
 /* End all visitors. */
 void MAY_YIELD visitors_stop(struct kv_store *store);
 void           visitors_free(struct kv_store *store);
@@ -185,7 +187,8 @@ uint64_t next_era(struct kv_store *store);
 
 /* Returns the era of the new tenure, which grants no lock before tenure_open(). */
 uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e);
-void     tenure_open(struct kv_store *store, slice start, slice end, uint64_t era);
+/* `has_peers`: other nodes may have relied on the promises of the lease before. */
+void     tenure_open(struct kv_store *store, slice start, slice end, uint64_t era, bool has_peers);
 /* The span continues under the lease of a range that was split off. */
 void     tenure_rename(struct kv_store *store, const struct lease_event *e);
 void     tenure_end(struct kv_store *store, const struct lease_event *e);
@@ -193,6 +196,9 @@ void     tenures_free(struct kv_store *store);
 
 /* Whether locks on `key` must wait; `tenures_changed` is signalled when that ends. */
 bool tenure_is_collecting(const struct kv_store *store, slice key);
+
+/* The start of the tenure that began last, if that was less than `us` ago. False: there is none. */
+bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start);
 
 /* Judge the claims of a transaction, and give `owner` the locks that pass to this store.
  * `kept_from` is the era since which the store has kept all locks of that gateway. */
@@ -208,6 +214,8 @@ void             announce_upkeep(struct kv_store *store);
 void             announce_free(struct kv_store *store);
 /* The `is_announcing` of struct replicator_events. */
 bool             announce_is_under_way(void *store, slice start, slice end);
+/* Whether an announcement will open the tenure of `era`. */
+bool             announce_will_open(const struct kv_store *store, uint64_t era);
 /* Pass the announcement of another node on to the gateway. */
 status MAY_YIELD announcement_serve(struct kv_store *store, uint64_t node, const Kv__Announce *m)
     MUST_CHECK;

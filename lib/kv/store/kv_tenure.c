@@ -11,6 +11,7 @@ struct tenure {
     slice           start; /* behind it, in the same allocation */
     uint64_t        era;   /* that began with it; 0: this store has never led these keys */
     uint64_t        begun_us;
+    uint64_t        opened_us; /* when it began to grant locks; 0: not yet, or it had no peers */
     struct lease_id lease;
     struct lease_id previous, parent; /* the lease before it, which has two names after a split */
     bool            is_held;          /* it has not ended */
@@ -101,6 +102,7 @@ uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e)
                            .is_collecting = true};
 
     for (struct positions p = cut_out(store, e->start, e->end); p.at < p.end; p.at++) {
+        DASSERT(!store->tenures[p.at]->is_held); /* its locks would pass without a claim */
         begun.start = store->tenures[p.at]->start;
         *store->tenures[p.at] = begun;
     }
@@ -108,12 +110,17 @@ uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e)
     return begun.era;
 }
 
-void tenure_open(struct kv_store *store, slice start, slice end, uint64_t era)
+void tenure_open(struct kv_store *store, slice start, slice end, uint64_t era, bool has_peers)
 {
     ASSERT(store->collecting > 0);
     for (struct positions p = cut_out(store, start, end); p.at < p.end; p.at++) {
-        if (store->tenures[p.at]->era == era)
-            store->tenures[p.at]->is_collecting = false;
+        struct tenure *t = store->tenures[p.at];
+
+        if (t->era != era)
+            continue;
+        ASSERT(t->is_collecting);
+        t->is_collecting = false;
+        t->opened_us = has_peers ? env_mono_us(store->env) : 0;
     }
     store->collecting--;
     env_broadcast(store->env, &store->tenures_changed);
@@ -141,6 +148,20 @@ bool local_keeps_locks_of(const struct kv_store *store, slice key)
 bool tenure_is_collecting(const struct kv_store *store, slice key)
 {
     return tenure_at(store, key)->is_collecting;
+}
+
+bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start)
+{
+    const struct tenure *newest = NULL;
+
+    for (size_t i = 0; i < store->tenure_count; i++) {
+        if (store->tenures[i]->era > (newest != NULL ? newest->era : 0))
+            newest = store->tenures[i];
+    }
+    if (newest == NULL || env_mono_us(store->env) - newest->begun_us >= us)
+        return false;
+    *start = newest->start;
+    return true;
 }
 
 /* ---- claims ---- */
@@ -220,4 +241,45 @@ Kv__Verdicts *tenure_judge(struct kv_store *store, struct lock_owner *owner, uin
     for (size_t i = 0; i < m->n_claims; i++)
         out->each[i] = judge(store, owner, kept_from, m->claims[i], a);
     return out;
+}
+
+/* ---- the invariants of kv_locks.h ---- */
+
+static void check_table(const struct kv_store *store)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
+    size_t                      count;
+    const struct lock_info     *all = lock_table_list(eval_locks(store->evaluator), a, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct tenure *t = tenure_at(store, all[i].key);
+
+        /* Invariant 1: at the end of a lease all its locks have become claims. */
+        ASSERT(t->is_held);
+        /* Invariant 2: a new lease has only locks that were claimed, and no request waits there. */
+        ASSERT(all[i].granted || !t->is_collecting);
+    }
+}
+
+void local_check_locks(const struct kv_store *store)
+{
+    enum { LISTED_MAX = 1024, SOUGHT_MAX = 16 }; /* so that the check never takes long */
+    size_t sought = 0;
+
+    if (store->options.rpc == NULL)
+        return;
+    if (lock_table_count(eval_locks(store->evaluator)) <= LISTED_MAX)
+        check_table(store);
+    for (size_t i = 0; i < store->tenure_count; i++) {
+        const struct tenure *t = store->tenures[i];
+
+        ASSERT(i == 0 || slice_cmp(store->tenures[i - 1]->start, t->start) < 0);
+        ASSERT(t->era <= store->era);
+        /* Invariant 2: a lease takes claims only while it is announced, and grants nothing then. */
+        if (t->is_collecting && sought++ < SOUGHT_MAX)
+            ASSERT(store->collecting > 0 && announce_will_open(store, t->era));
+        /* Invariant 3. */
+        ASSERT(t->opened_us == 0 || t->opened_us - t->begun_us >= store->options.promise_us);
+    }
+    visitors_check(store);
 }

@@ -134,6 +134,7 @@ status visitor_enter(struct kv_store *store, const struct rpc_peer *from, const 
         return locks_have_moved();
     if (v == NULL)
         v = visitor_new(store, from, q);
+    ASSERT(v->fiber == NULL && !v->ended); /* one request at a time uses its locks */
     v->fiber = fiber_self(store->env);
     *out = v;
     return STATUS_OK;
@@ -141,6 +142,7 @@ status visitor_enter(struct kv_store *store, const struct rpc_peer *from, const 
 
 void visitor_leave(struct kv_store *store, struct visitor *v, bool forget)
 {
+    ASSERT(v->fiber == fiber_self(store->env));
     v->fiber = NULL;
     env_broadcast(store->env, &v->idle);
     if (v->ended)
@@ -282,6 +284,25 @@ void review_gateways(struct kv_store *store)
         g->kept_from = next_era(store);
     }
     visitors_end(store, has_silent_gateway, store);
+}
+
+void visitors_check(const struct kv_store *store)
+{
+    uint64_t node;
+    void    *value;
+
+    for (size_t at = 0; umap_next(&store->gateways, &at, &node, &value);) {
+        const struct remote_gateway *g = value;
+
+        ASSERT(!g->is_dismissed || is_silent(store, g, KEEP_US));
+        ASSERT(g->kept_from <= store->era);
+    }
+    LIST_FOR_EACH (it, &store->visitor_list) {
+        const struct visitor *v = CONTAINER_OF(it, struct visitor, link);
+
+        ASSERT(!v->ended && umap_get(&store->visitors, v->owner.id) == v);
+        ASSERT(!has_silent_gateway(v, store));
+    }
 }
 
 /* A store that has just started does not know yet how far back the others read. */

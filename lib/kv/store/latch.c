@@ -1,6 +1,7 @@
 #include "kv/store/latch.h"
 
 #include "base/assert.h"
+#include "kv/hash.h"
 
 enum { BUCKETS = 4096 }; /* more points than this in flight are rare: large batches latch spans */
 
@@ -283,6 +284,7 @@ void latches_force(struct latches *l, struct latch *latch)
         struct latch_point **bucket = &l->buckets[p->hash & (l->bucket_count - 1)];
 
         DASSERT(i == 0 || slice_cmp(latch->points[i - 1].key, p->key) < 0);
+        DASSERT(p->hash == key_hash(p->key));
         if (l->open_count > 0 && !latch->has_passed)
             latch->has_passed = latches_value_at(l, p->key, p->hash, UINT64_MAX) != NULL;
         p->latch = latch;
@@ -294,6 +296,7 @@ void latches_force(struct latches *l, struct latch *latch)
 
 void latches_release(struct latches *l, struct latch *latch)
 {
+    ASSERT(!list_empty(&latch->link) && l->point_count >= latch->point_count); /* it is held */
     list_remove(&latch->link);
     list_remove(&latch->span_link);
     l->open_count -= latch->state == LATCH_OPEN;

@@ -1,4 +1,5 @@
 /* Loans at the leaseholder. They are kept by key, so they outlast a split. */
+#include "base/assert.h"
 #include "kv/fan_out.h"
 #include "kv/loan.h"
 #include "kv/store/eval_internal.h"
@@ -228,6 +229,7 @@ status loans_warn(void *ctx, const struct latch *latch, hlc_ts *ts)
     struct kv_store *store = ctx;
     uint64_t         until_us, now_us;
 
+    ASSERT(latch->serial != 0 && latch->ts == 0); /* it is held, and has no timestamp yet */
     if (LIKELY(store->loan_count == 0 && list_empty(&store->presumed)))
         return STATUS_OK;
     end_expired(store);
@@ -312,4 +314,43 @@ status loan_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage
         return status_new(ST_PROTOCOL_VIOLATION, "a request for a loan has no span");
     lend(ctx, from->node_id, q->id, span, out);
     return STATUS_OK;
+}
+
+/* ---- the invariants of loan.h ---- */
+
+static void check_loan(const struct kv_store *store, const struct loan *l)
+{
+    uint64_t promise_us = store->options.promise_us;
+
+    /* Invariant 1: the borrower waits only for latches that have been taken. */
+    ASSERT(l->since <= store->evaluator->latches.next_serial);
+    /* Invariants 2 and 3: the presumed loan of the next lease would outlast it. */
+    ASSERT(l->until_us <= env_deadline(store->env, promise_us));
+    ASSERT(hlc_wall_us(l->limit) <= hlc_wall_us(hlc_last(store->options.clock)) + promise_us);
+}
+
+void local_check_loans(const struct kv_store *store)
+{
+    size_t   count = 0;
+    uint64_t until_us = 0;
+    slice    newest = SLICE_EMPTY;
+    bool     lacks_loan = tenure_find_newest(store, store->options.promise_us, &newest);
+
+    LIST_FOR_EACH (it, &store->loans) {
+        check_loan(store, CONTAINER_OF(it, struct loan, link));
+        count++;
+    }
+    /* Invariant 2: writers warn nobody when the count is 0. */
+    ASSERT(count == store->loan_count);
+    LIST_FOR_EACH (it, &store->presumed) {
+        const struct loan *l = CONTAINER_OF(it, struct loan, link);
+
+        check_loan(store, l);
+        /* Invariant 3: writers wait for it, and find it ended afterwards. */
+        ASSERT(l->is_broken && l->until_us >= until_us);
+        until_us = l->until_us;
+        lacks_loan &= slice_cmp(newest, l->span.start) < 0 || !key_is_below(newest, l->span.end);
+    }
+    /* Invariant 3: a lease that has just begun has such a loan. */
+    ASSERT(!lacks_loan || loan_has_bug(&store->options, LOAN_BUG_NOT_PRESUMED));
 }

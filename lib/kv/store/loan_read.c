@@ -1,5 +1,6 @@
 /* Reads of a follower's replica under the loans of its gateway. They are recorded as a leaseholder's
  * are, and the answer to a warning tells the writer of them. */
+#include "base/assert.h"
 #include "kv/borrowed_value.h"
 #include "kv/hash.h"
 #include "kv/loan.h"
@@ -32,6 +33,7 @@ bool local_borrowed_get(struct kv_store *store, const struct borrowed_read *r, s
 
     if (has_leftovers(store->evaluator, r->span))
         return false;
+    ASSERT(!r->read.untracked); /* invariant 2: a warning must find the read */
     st = eval_get(store->evaluator, &r->read, key, hash, out);
     if (st_ok(st) && a != NULL && out->found && !out->tombstone)
         st = borrowed_value_keep(a, &out->value);

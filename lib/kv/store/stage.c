@@ -169,6 +169,7 @@ static status fix_timestamp(struct staging *g)
         TRY_RETURN(eval_warn(g->e, &g->parts[i]->latch, &ts));
     for (size_t i = 0; i < g->part_count; i++)
         TRY_RETURN(eval_above_reads(g->e, &g->parts[i]->latch, &ts));
+    ASSERT(ts != 0 && ts >= s->ts);
     s->pushed = s->ts != 0 && ts > s->ts;
     s->ts = ts;
     g->e->stage.stats.pushed += s->pushed;
@@ -204,6 +205,7 @@ static status propose(struct staging *g)
     for (size_t i = 0; i < g->part_count; i++) {
         struct staged *p = g->parts[i];
 
+        ASSERT(p->has_latch && p->latch.ts == s->ts); /* invariants 1 and 2 of stage.h */
         engine_batch_init(&batches[i], env_heap(g->e->env));
         entries[i] = (struct stage_entry){p->key, &batches[i], &p->latch};
         g->proposals[i].batch = &batches[i];
