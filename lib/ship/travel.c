@@ -29,26 +29,39 @@ static void travel_close(struct sql_session *s)
     heap_free(t);
 }
 
-static bool has_held_cursor(const struct sql_session *s)
+/* `is_committed`: only those that have outlived their transaction. */
+static bool has_held_cursor(const struct sql_session *s, bool is_committed)
 {
     slice name;
-    void *x;
+    void *value;
 
-    for (size_t at = 0; hmap_next(&s->portals, &at, &name, &x);)
-        if (((const struct portal *)x)->is_holdable)
+    for (size_t at = 0; hmap_next(&s->portals, &at, &name, &value);) {
+        const struct portal *x = value;
+
+        if (is_committed ? x->is_held : x->is_holdable)
             return true;
+    }
     return false;
 }
 
-/* All that binds a session but its temporary relations. */
-static bool has_other_bonds(const struct sql_session *s)
+/* The session has these from the statement or commit that has made them. */
+static bool has_lock_or_channel(const struct sql_session *s)
 {
-    return advisory_has_session_locks(s) || session_is_listening(s) || has_held_cursor(s);
+    return advisory_has_session_locks(s) || session_is_listening(s);
 }
 
 bool travel_is_bound(const struct sql_session *s)
 {
-    return (s->temp.schema_oid != 0 && s->travel->temp_state != TEMP_EMPTY) || has_other_bonds(s);
+    return (s->temp.schema_oid != 0 && s->travel->temp_state != TEMP_EMPTY) ||
+           has_lock_or_channel(s) || has_held_cursor(s, false);
+}
+
+bool travel_stays_bound(const struct sql_session *s)
+{
+    if (s->block == BLOCK_NONE)
+        return travel_is_bound(s);
+    return (s->temp.schema_oid != 0 && s->travel->temp_state == TEMP_USED) ||
+           has_lock_or_channel(s) || has_held_cursor(s, true);
 }
 
 void travel_note_binding(struct sql_session *s)
@@ -62,8 +75,8 @@ static status before_binding(struct sql_session *s)
     status st;
 
     travel_note_binding(s);
-    st = s->travel->host != NULL ? s->travel->host->before_binding(s->travel->host) : STATUS_OK;
-    s->is_final |= !st_ok(st); /* a replay here would meet the same */
+    st = s->place.is_twin ? s->travel->host->before_binding(s->travel->host) : STATUS_OK;
+    s->is_final |= !st_ok(st); /* the twin has ended */
     return st;
 }
 
@@ -258,6 +271,7 @@ static status ask_host(struct sql_session *s)
     bool                       has_changed;
 
     TRY_RETURN(txn_ticket_renew(s->txn, &t->ticket, &has_changed));
+    m.binds = travel_stays_bound(s) || has_held_cursor(s, false);
     m.ticket = buf_slice(&t->ticket.bytes);
     m.is_announced = s->is_untouched && !has_changed && m.is_statement && !m.chains &&
                      !s->several && (x == NULL || x->name[0] == '\0') && !travel_is_bound(s) &&
@@ -267,12 +281,15 @@ static status ask_host(struct sql_session *s)
 
 static status MAY_YIELD bind_by_commit(struct sql_session *s)
 {
-    if (has_held_cursor(s))
-        return before_binding(s);
-    if (s->temp.schema_oid == 0 || s->temp.is_lost)
-        return STATUS_OK;
-    TRY_RETURN(catalog_view_prove(s->view));
-    return catalog_schema_is_empty(s->view, s->temp.schema_oid) ? STATUS_OK : before_binding(s);
+    if (s->temp.schema_oid != 0 && !s->temp.is_lost) {
+        TRY_RETURN(catalog_view_prove(s->view));
+        if (!catalog_schema_is_empty(s->view, s->temp.schema_oid)) {
+            s->travel->temp_state = TEMP_USED;
+            s->travel->temp_version = UINT64_MAX; /* the commit may fail: look again afterwards */
+            return before_binding(s);
+        }
+    }
+    return has_held_cursor(s, false) ? before_binding(s) : STATUS_OK;
 }
 
 static status before_commit(struct sql_session *s)
@@ -315,7 +332,7 @@ static void MAY_YIELD review_temp(struct sql_session *s)
 bool travel_may_return(struct sql_session *s)
 {
     /* A COMMIT that is bound begins no transaction, but has a portal. */
-    if (s->block != BLOCK_NONE || hmap_count(&s->portals) > 0 || has_other_bonds(s))
+    if (s->block != BLOCK_NONE || hmap_count(&s->portals) > 0)
         return false;
     review_temp(s);
     if (travel_is_bound(s))

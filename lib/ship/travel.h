@@ -47,7 +47,7 @@ bool               travel_may_travel(const struct sql_session *s);
 slice              travel_statement_text(struct sql_session *s, const char *name);
 /* For a session that may travel: the node for a transaction that begins with `text`; 0: this one. */
 uint64_t           travel_choose_node(struct sql_session *s, slice text);
-/* Whether its twin must see to it that the client does not come to depend on the twin's node. */
+/* Whether its twin should decline what would make the client depend on the twin's node. */
 bool               travel_is_cautious(const struct sql_session *s);
 /* The Bind that comes next is part of a pipeline. */
 void               travel_expect_many(struct sql_session *s);
@@ -86,7 +86,8 @@ struct twin_commit {
     /* The client's output is complete, except for the tag of COMMIT if `is_statement`. */
     bool  is_answered, is_statement;
     bool  chains;
-    slice rest; /* the statements that follow in the same simple query */
+    bool  binds; /* the session is bound afterwards */
+    slice rest;  /* the statements that follow in the same simple query */
     /* It is a plain COMMIT, and nothing has changed since travel_announce(). */
     bool  is_announced;
     bool  is_named; /* ... that runs as a prepared statement with a name */
@@ -97,7 +98,7 @@ struct twin_host {
     status (*MAY_YIELD before_commit)(struct twin_host *h, const struct twin_commit *m);
     /* Between two statements of a simple query. */
     status (*MAY_YIELD between_statements)(struct twin_host *h);
-    /* The session is about to become bound. An error prevents that. */
+    /* The session is about to become bound. An error: the twin has ended instead. */
     status (*before_binding)(struct twin_host *h);
 };
 
@@ -112,6 +113,8 @@ slice MAY_YIELD  travel_announce(struct sql_session *s);
 /* Whether the session has something that cannot move to another node: temporary relations, advisory
  * locks of its own, channels that it listens to, or cursors WITH HOLD. */
 bool             travel_is_bound(const struct sql_session *s);
+/* Whether a twin would still be bound if its transaction rolled back. */
+bool             travel_stays_bound(const struct sql_session *s);
 /* Whether the twin has no transaction and is not bound. */
 bool MAY_YIELD   travel_may_return(struct sql_session *s);
 /* Changes when the session takes or sets a value of a sequence, which no rollback undoes. */

@@ -39,7 +39,7 @@ struct twin {
     int               references; /* of its fiber, and of requests */
     int               silences;
     bool              is_ended, is_in_charge;
-    bool              is_cautious, has_refused_binding;
+    bool              is_cautious;
     bool              may_decline; /* no answer and no cancel since it took charge */
     uint64_t sequence_version;     /* at that time: what has used a sequence must not run again */
 
@@ -119,9 +119,8 @@ static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum 
     a->is_ready = t->c.at_rest;
     a->transaction_state = (uint8_t)session_transaction_state(s);
     a->idle_limit_us = session_idle_limit_us(s);
-    a->would_bind = t->has_refused_binding || travel_is_bound(s);
-    /* What a cautious twin has within a transaction ends with that. */
-    a->is_bound = travel_is_bound(s) && !(t->is_cautious && travel_has_transaction(s));
+    a->would_bind = travel_is_bound(s);
+    a->is_bound = a->would_bind && travel_stays_bound(s);
     a->listens = session_is_listening(s);
     return a;
 }
@@ -140,18 +139,7 @@ static status try_to_decline(struct twin *t)
 
 static status before_binding(struct twin_host *host)
 {
-    struct twin *t = CONTAINER_OF(host, struct twin, host);
-
-    TRY_RETURN(try_to_decline(t));
-    if (!t->is_cautious)
-        return STATUS_OK;
-    t->has_refused_binding = true;
-    return status_hint(
-        status_detail(status_new(ST_SERIALIZATION, "could not serialize access: the transaction "
-                                                   "must run on its client's node"),
-                      "It ran on another node, and would leave a temporary relation, an advisory "
-                      "lock, a channel or a cursor there."),
-        "Run the transaction again, or set linera.shipping = off.");
+    return try_to_decline(CONTAINER_OF(host, struct twin, host));
 }
 
 /* After such an answer, the loss of this twin would give 40001. */
@@ -256,6 +244,7 @@ static status hand_over_ticket(struct twin *t, const struct twin_commit *m)
     a->output = pb_bytes(buf_slice(&t->tentative));
     a->transaction_state = m->chains ? 'T' : 'I';
     a->ticket = pb_bytes(m->ticket);
+    a->is_bound = m->binds;
     a->is_unanswered = !m->is_answered;
     a->rest = pb_bytes(m->rest);
     st = hand_over(t);
@@ -450,7 +439,6 @@ static void take_request(struct twin *t, const Ship__Request *q)
     if (!t->is_in_charge) {
         buf_set(&t->state_in, pb_slice(q->state));
         t->is_cautious = q->is_cautious;
-        t->has_refused_binding = false;
     }
     t->now_us = q->now_us;
     t->asked++;

@@ -121,8 +121,7 @@ start() {
     prints 3 'select n from c where k = 2 for update' 0
 }
 
-@test "an eager session stays with its twin while that has an advisory lock, a channel or a temporary table" {
-    export PGOPTIONS='-c linera.shipping=eager'
+@test "a session stays with its twin while that has an advisory lock, a channel or a temporary table" {
     start
     begin_at a 1
     say a "listen news; select pg_advisory_lock(1); commit; $NODE" 1
@@ -136,20 +135,47 @@ start() {
     say b "create temp table x as select 6 as k; select k from x" 6
 }
 
-@test "by default a twin keeps nothing for its session, which outlives the twin's node" {
-    local bond n=0
+# shipped NAME: a new session of node 2 whose block runs at node 1. Each begins differently, because a node ships no block like one that has bound.
+shipped() {
+    connect "$1" 2
+    say "$1" "begin; with $1 as (select generate_series(10, 12) k) insert into t select k from $1 where random() < 0; $NODE" 1
+}
 
+BONDS=('listen news' 'select from pg_advisory_lock(pg_backend_pid())' 'create temp table x (k int)' 'declare h cursor with hold for select 1')
+RELEASES=('unlisten *' 'select from pg_advisory_unlock_all()' 'drop table x' 'close h')
+
+@test "a shipped block that comes to need its session commits, and the session comes home when it gives that up" {
     start
-    for bond in 'listen news' 'select from pg_advisory_lock(1)' 'create temp table x (k int)' 'declare h cursor with hold for select 1'; do
-        n=$((n + 1))
-        connect a 2
-        say a "begin; with n$n as (select generate_series(10, 12) k) insert into c select k, 0 from n$n; $NODE" 1
-        say a "delete from c where k >= 10; $bond; commit" 40001
-        say a "rollback; begin; with n$n as (select generate_series(10, 12) k) insert into c select k, 0 from n$n; $NODE" 2
-        say a "delete from c where k >= 10; $bond; commit; select pg_advisory_unlock_all()"
+    for n in 0 1 2 3; do
+        shipped "s$n"
+        say "s$n" "update c set n = n + 1 where k = 0; ${BONDS[n]}; commit; $NODE" 1
+        say "s$n" 'begin isolation level read committed; update c set n = n + 1 where k = 0; commit'
+        say "s$n" "${RELEASES[n]}; $NODE" 2
     done
     linera-cluster restart 1
-    say a 'fetch h' 1
+    for n in 0 1 2 3; do say "s$n" 'select n from c where k = 0' 8; done
+}
+
+@test "a connection ends with its twin's node only if the twin has what a rollback would leave" {
+    start
+    for n in 0 1 2 3; do
+        shipped "kept$n"
+        say "kept$n" "${BONDS[n]}; commit and chain; $NODE" 1
+    done
+    shipped open
+    say open "${BONDS[0]}; ${BONDS[2]}; ${BONDS[3]}; $NODE" 1
+    shipped dropped
+    say dropped "${BONDS[1]}; ${BONDS[2]}; commit; ${RELEASES[2]}; begin; ${RELEASES[1]}; $NODE" 1
+    linera-cluster kill 1
+    for name in open dropped; do
+        say $name commit 40001
+        say $name "$NODE" 2
+    done
+    for n in 0 1 2 3; do send "kept$n" commit; done
+    for name in kept0 kept1 kept2 kept3; do
+        read -r -t 60 -u "${!name#* }" line
+        [[ $line == *FATAL:*08006 ]]
+    done
 }
 
 @test "by default READ COMMITTED ships only what ends with its first answer, so it outlives any other node" {
@@ -200,8 +226,7 @@ start() {
 @test "a node does not ship a transaction that begins like one which has bound its session" {
     start
     begin_at a 1
-    say a 'select pg_advisory_lock(1)' 40001
-    say a rollback
+    say a 'select pg_advisory_lock(1); commit'
     connect b 3
     say b 'begin; update c set n = n where k = 0; create temp table x (k int); commit'
     for node in 2 3; do

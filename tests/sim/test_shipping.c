@@ -632,7 +632,6 @@ static void once_bound(void **state)
     (void)state;
     scene_open(&s, 1, 0);
     move_lease(&s, 1, 1);
-    run(&s, "SET linera.shipping = eager");
     assert_true(comes_to_ship(&s));
     run(&s, "SELECT pg_advisory_lock(1); COMMIT");
     run(&s, "SELECT pg_advisory_unlock(1)");
