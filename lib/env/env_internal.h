@@ -12,6 +12,7 @@
 #include "base/slice.h"
 #include "env/crash.h"
 #include "env/env.h"
+#include "env/yields.h"
 #include "env/file.h"
 #include "env/net.h"
 #include "env/request.h"
@@ -132,8 +133,8 @@ struct env {
     struct disk_pace pace;
 
     bool    yields_always; /* yields.h */
-    env_fn *disturb;
-    void   *disturb_arg;
+    env_fn *disturb[DISTURBERS];
+    void   *disturb_arg[DISTURBERS];
 
     struct env_metrics metrics;
 #ifdef LINERA_ASAN

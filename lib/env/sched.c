@@ -176,8 +176,9 @@ bool env_yield_due(struct env *env)
     if (env->running == NULL || env->no_yield > 0)
         return false;
     if (PLANTED(env->yields_always)) {
-        if (env->disturb != NULL)
-            env->disturb(env, env->disturb_arg);
+        for (size_t i = 0; i < DISTURBERS; i++)
+            if (env->disturb[i] != NULL)
+                env->disturb[i](env, env->disturb_arg[i]);
         return true;
     }
     now_us = env->ops->coarse_us(env);

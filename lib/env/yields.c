@@ -18,8 +18,8 @@ bool yields_always(void)
     return PLANTED(is_asked_for());
 }
 
-void yields_set_disturber(struct env *env, env_fn *fn, void *arg)
+void yields_set_disturber(struct env *env, enum disturber kind, env_fn *fn, void *arg)
 {
-    env->disturb = fn;
-    env->disturb_arg = arg;
+    env->disturb[kind] = fn;
+    env->disturb_arg[kind] = arg;
 }

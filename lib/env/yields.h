@@ -9,8 +9,10 @@
  * a build without LINERA_DEBUG. */
 bool yields_always(void);
 
+enum disturber { DISTURB_ENGINE, DISTURB_CATALOG, DISTURB_PLANS, DISTURBERS };
+
 /* In that mode, env_yield_due() first calls `fn`, which may yield. It frees what others may free
- * during a yield. A worker has one such function; NULL: none. */
-void yields_set_disturber(struct env *env, env_fn *fn, void *arg);
+ * during a yield. A worker has one such function of each kind; NULL: none. */
+void yields_set_disturber(struct env *env, enum disturber kind, env_fn *fn, void *arg);
 
 #endif

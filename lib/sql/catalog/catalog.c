@@ -219,6 +219,7 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     env_mutex_init(&c->refresh_mutex);
     list_init(&c->views_free);
     virtual_install(c);
+    catalog_churn_start(c);
     while (status_code(st = open_contents(c, superuser)) == ST_SERIALIZATION)
         st_clear(st);
     if (!st_ok(st))
@@ -239,6 +240,7 @@ void catalog_close(struct catalog *c)
 
     if (c == NULL)
         return;
+    catalog_churn_stop(c);
     hot_keys_close(c);
     lease_close(c);
     sequences_close(c);

@@ -64,6 +64,8 @@ struct catalog {
     struct catalog_lease lease;
     uint64_t             noted, refreshed; /* when they differ, all descriptors must be read */
     struct env_mutex     refresh_mutex;
+    bool                 churns; /* churn.c */
+    struct umap          peeked; /* object_key() of what was looked up since the last yield */
 };
 
 /* One put or removal. */
@@ -205,6 +207,10 @@ static inline bool catalog_may_have_older_nodes(const struct catalog *c)
 }
 /* If so, read all descriptors. */
 status MAY_YIELD catalog_follow_older_nodes(struct catalog *c) MUST_CHECK;
+
+/* churn.c: begin and end to replace descriptors during yields, if that test mode is on. */
+void catalog_churn_start(struct catalog *c);
+void catalog_churn_stop(struct catalog *c);
 
 /* Install a committed version, or remove it when `o` is NULL. Takes over the reference. */
 void  catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, struct object *o);

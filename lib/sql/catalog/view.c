@@ -1,4 +1,5 @@
 /* What one transaction sees of the catalog: its own changes over the committed descriptors. */
+#include "base/planted.h"
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named.h"
@@ -205,6 +206,8 @@ struct object *view_peek(const struct catalog_view *v, enum object_kind kind, ui
 
     if (change != NULL)
         return change->object;
+    if (PLANTED(v->catalog->churns))
+        umap_put(&v->catalog->peeked, object_key(kind, oid), NULL);
     return umap_get(&v->catalog->objects, object_key(kind, oid));
 }
 

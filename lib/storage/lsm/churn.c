@@ -30,12 +30,12 @@ static void churn(struct env *env, void *arg)
 void lsm_churn_start(struct lsm *l)
 {
     if (yields_always())
-        yields_set_disturber(l->base.env, churn, l);
+        yields_set_disturber(l->base.env, DISTURB_ENGINE, churn, l);
 }
 
 void lsm_churn_stop(struct lsm *l)
 {
-    yields_set_disturber(l->base.env, NULL, NULL);
+    yields_set_disturber(l->base.env, DISTURB_ENGINE, NULL, NULL);
     while (l->is_churning)
         env_wait_uncancelled(l->base.env, &l->idle);
 }

@@ -1,0 +1,53 @@
+/* For the test mode of env/yields.h. During a yield, another session's commit may replace a descriptor
+ * that no view has pinned. Here each that was looked up gives way to a copy, which also makes all
+ * plans stale. Under AddressSanitizer a pointer into the old one then ends the process. */
+#include "env/yields.h"
+#include "sql/catalog/internal.h"
+
+static void replace_by_copy(struct catalog *c, const struct object *o)
+{
+    SCOPED(buf) struct buf stored = {0};
+    struct object         *copy;
+    status                 st;
+
+    buf_init(&stored, c->heap);
+    object_encode(o->kind, o->oid, o->version, o->any, &stored);
+    st = object_decode(c->heap, buf_slice(&stored), &copy);
+    if (!st_ok(st)) { /* statistics whose type has just been dropped */
+        st_clear(st);
+        return;
+    }
+    object_date_storage(copy, o, 0);
+    catalog_install(c, o->kind, o->oid, copy);
+    c->version = ++c->version_last;
+}
+
+static void churn(UNUSED struct env *env, void *catalog)
+{
+    struct catalog *c = catalog;
+    uint64_t        key;
+    void           *unused;
+
+    for (size_t pos = 0; umap_next(&c->peeked, &pos, &key, &unused);) {
+        const struct object *o = umap_get(&c->objects, key);
+
+        if (o != NULL && o->refs == 1 && !object_is_builtin(o))
+            replace_by_copy(c, o);
+    }
+    umap_reset(&c->peeked);
+}
+
+void catalog_churn_start(struct catalog *c)
+{
+    umap_init(&c->peeked, c->heap);
+    c->churns = yields_always();
+    if (c->churns)
+        yields_set_disturber(c->env, DISTURB_CATALOG, churn, c);
+}
+
+void catalog_churn_stop(struct catalog *c)
+{
+    yields_set_disturber(c->env, DISTURB_CATALOG, NULL, NULL);
+    c->churns = false;
+    umap_deinit(&c->peeked);
+}
