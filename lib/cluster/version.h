@@ -39,6 +39,8 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(KEY_CHECKS, 3, "checks of foreign keys that only lock their parent")                         \
     X(ACL_ITEM_OIDS, 3, "values of aclitem that follow their roles")                               \
     X(THIRD_FUNCTIONS, 3, "this function in a stored definition")                                  \
+    X(THIRD_QUERIES, 3, "this form of query in a stored definition")                               \
+    X(COLLATED_FIELDS, 3, "indexes that obey the collations of fields")                            \
     X(THIRD_SETTINGS, 3, "this setting of a role or a database")
 
 enum gate {

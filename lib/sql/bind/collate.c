@@ -1016,6 +1016,18 @@ status collate_in_index(struct sql_context *c, struct arena *a, const struct ind
     return collate(c, a, e, x->heeds_locale_c);
 }
 
+static bool keeps_sort_keys(const struct index_desc *x, const struct index_part *part,
+                            struct rule r)
+{
+    if (part->terms != TERMS_ORDERED || part->exclusion_operator != 0)
+        return false;
+    if (r.recipe.size > 0)
+        return x->collates_fields && !r.is_deterministic;
+    return r.oid >= OID_FIRST_USER && !r.is_array &&
+           (!r.is_deterministic ||
+            (!x->unique && part->collation != 0 && part->operator_class == NULL));
+}
+
 status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
                           const struct index_desc *x, const struct index_part *part,
                           struct expr **e)
@@ -1035,13 +1047,13 @@ status collate_index_part(struct sql_context *c, struct arena *a, const struct t
     if (key != NULL) {
         r = part->collation != 0 ? rule_of(&g, part->collation, key->type) : rule_for(&g, &key, 1);
         TRY_RETURN(collate_in_index(c, a, x, key));
+    } else if (row_type_of(t->columns[part->column - 1].type) != 0 && x->collates_fields) {
+        r = rule_of_type(&g, row_type_of(t->columns[part->column - 1].type));
     } else {
         r = rule_of(&g, named, t->columns[part->column - 1].type);
     }
-    if (r.oid < OID_FIRST_USER || r.is_array || x == t->indexes || part->terms != TERMS_ORDERED ||
-        part->exclusion_operator != 0 ||
-        (r.is_deterministic && (x->unique || part->collation == 0 || part->operator_class != NULL)))
-        return STATUS_OK;
+    if (!st_ok(g.st) || x == t->indexes || !keeps_sort_keys(x, part, r))
+        return g.st;
     if (key == NULL) {
         const struct column_desc *column = &t->columns[part->column - 1];
 
@@ -1050,6 +1062,8 @@ status collate_index_part(struct sql_context *c, struct arena *a, const struct t
         key->column.column = part->column;
     }
     *e = wrap(&g, r, key);
+    if (r.recipe.size > 0)
+        return STATUS_OK;
     collation_by_oid(c->catalog, a, r.oid, &stored);
     TRY_RETURN(collator_version(a, r.locale, &version));
     if (strcmp(version, stored.version) != 0)

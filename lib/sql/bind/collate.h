@@ -19,7 +19,8 @@ status collate_in_index(struct sql_context *c, struct arena *a, const struct ind
 
 /* *e is the bound expression of an index part, or NULL for a column. It becomes the expression whose
  * values the index keeps, and stays NULL if these are the column's. An index keeps sort keys for a
- * stored collation that is nondeterministic, or that the part of a non-unique index names. */
+ * stored collation that is nondeterministic, or that the part of a non-unique index names, and for
+ * rows with a field of a nondeterministic one. */
 status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
                           const struct index_desc *x, const struct index_part *part,
                           struct expr **e) MUST_CHECK;

@@ -1,5 +1,7 @@
 #include "sql/catalog/collation.h"
 
+#include "base/hmap.h"
+#include "sql/types/user.h"
 #include "sql/types/keywords.h"
 #include "sql/types/type.h"
 
@@ -176,6 +178,39 @@ static bool is_nondeterministic(const struct catalog_view *v, uint32_t oid)
     return n != NULL && n->data.size >= 2 && n->data.data[1] == 0;
 }
 
+/* Types nest only so deep that the recursion is safe. `seen` has the relations whose rows were
+ * searched: the ways to one can double with each level. */
+static bool search_fields(const struct catalog_view *v, uint32_t oid, struct umap *seen)
+{
+    const struct type       *type = type_oid_is_user(oid) ? type_by_oid(type_base_oid(oid)) : NULL;
+    const struct table_desc *row;
+
+    if (type != NULL && type->category == 'A')
+        return search_fields(v, type->element_oid, seen);
+    if (type == NULL || type->kind != TYPE_COMPOSITE || umap_has(seen, type->oid))
+        return false;
+    umap_put(seen, type->oid, NULL);
+    row = catalog_peek_table(v, row_type_relation(type->oid));
+    for (size_t i = 0; row != NULL && i < row->column_count; i++)
+        if (!row->columns[i].dropped && (is_nondeterministic(v, row->columns[i].collation) ||
+                                         search_fields(v, row->columns[i].type, seen)))
+            return true;
+    return false;
+}
+
+static bool collates_a_field(const struct catalog_view *v, const struct table_desc *t,
+                             const struct index_desc *x, const struct index_part *p)
+{
+    struct umap seen;
+    bool        found;
+
+    umap_init(&seen, NULL);
+    found = x->collates_fields &&
+            search_fields(v, p->column != 0 ? t->columns[p->column - 1].type : p->type, &seen);
+    umap_deinit(&seen);
+    return found;
+}
+
 /* Only plain strings in plain indexes are kept as sort keys. */
 static bool needs_bytes(const struct table_desc *t, const struct index_desc *x,
                         const struct index_part *p)
@@ -191,10 +226,11 @@ static bool has_nondeterministic_part(const struct catalog_view *v, const struct
                                       const struct index_desc *x)
 {
     for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++)
-        if (needs_bytes(t, x, p) &&
-            is_nondeterministic(v, p->collation != 0 || p->column == 0
-                                       ? p->collation
-                                       : t->columns[p->column - 1].collation))
+        if ((needs_bytes(t, x, p) &&
+             is_nondeterministic(v, p->collation != 0 || p->column == 0
+                                        ? p->collation
+                                        : t->columns[p->column - 1].collation)) ||
+            ((x == t->indexes || p->exclusion_operator != 0) && collates_a_field(v, t, x, p)))
             return true;
     return false;
 }
@@ -209,6 +245,19 @@ static bool has_nondeterministic_column(const struct catalog_view *v, const stru
     return false;
 }
 
+static bool refers_to_sort_keys(const struct catalog_view *v, const struct table_desc *to,
+                                const struct constraint_desc *k)
+{
+    for (size_t i = 0; to != NULL && i < to->index_count; i++) {
+        const struct index_desc *x = &to->indexes[i];
+
+        for (size_t part = 0; x->oid == k->index_oid && part < x->part_count; part++)
+            if (collates_a_field(v, to, x, &x->parts[part]))
+                return true;
+    }
+    return false;
+}
+
 /* Of the foreign keys of `from`, those that concern `t`, which is newer than the view's version. */
 static bool has_nondeterministic_reference(const struct catalog_view *v,
                                            const struct table_desc   *from,
@@ -216,12 +265,14 @@ static bool has_nondeterministic_reference(const struct catalog_view *v,
 {
     for (size_t i = 0; from != NULL && i < from->constraint_count; i++) {
         const struct constraint_desc *k = &from->constraints[i];
+        const struct table_desc      *to;
 
-        if (k->kind == CONSTRAINT_FOREIGN &&
-            (has_nondeterministic_column(v, from, k->columns, k->column_count) ||
-             has_nondeterministic_column(
-                 v, k->ref_table_oid == t->oid ? t : catalog_peek_table(v, k->ref_table_oid),
-                 k->ref_columns, k->column_count)))
+        if (k->kind != CONSTRAINT_FOREIGN)
+            continue;
+        to = k->ref_table_oid == t->oid ? t : catalog_peek_table(v, k->ref_table_oid);
+        if (has_nondeterministic_column(v, from, k->columns, k->column_count) ||
+            has_nondeterministic_column(v, to, k->ref_columns, k->column_count) ||
+            refers_to_sort_keys(v, to, k))
             return true;
     }
     return false;

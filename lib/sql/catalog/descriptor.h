@@ -202,6 +202,9 @@ struct index_desc {
     /* Its expressions know only ASCII in the locale C. False for entries of the first release: these
      * keep their meaning, and serve no query that has another, until REINDEX. */
     bool                         heeds_locale_c;
+    /* It keeps sort keys for rows with a field of a nondeterministic collation. False for entries
+     * of cluster version 2 or below: these keep bytes until REINDEX. */
+    bool                         collates_fields;
     /* Of the libraries that it was built with (table/index_versions.h); NULL: none are known. */
     const char                  *versions;
     uint32_t                     shard_count;  /* range/shard.h; 0: the keys have no shard */

@@ -246,6 +246,7 @@ static status add_index(const struct ddl *d, struct table_desc *t, struct index_
     TRY_RETURN(catalog_schema_by_oid(d->v, t->schema_oid, &schema));
     TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
+    x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
     if (x->primary)
         return replace_row_id(d, t, x);
     if (t->index_count == 0)

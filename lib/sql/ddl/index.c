@@ -195,6 +195,7 @@ status index_describe(const struct ddl *d, const struct table_desc *t, const PgQ
         options_set(d, s->options, s->n_options, (enum option_owner)x->method, &x->options_text));
     TRY_RETURN(shards_settle(d, x));
     x->heeds_locale_c = !first_release_may_run(d->v);
+    x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
     x->unique = s->unique;
     x->nulls_not_distinct = s->nulls_not_distinct;
     if (x->nulls_not_distinct)
@@ -292,11 +293,29 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 
 /* ---- REINDEX ---- */
 
+static bool is_referenced(const struct ddl *d, const struct table_desc *t, uint32_t index_oid)
+{
+    for (size_t i = 0; i < t->inbound_count; i++) {
+        const struct table_desc *from = catalog_peek_table(d->v, t->inbound[i].table_oid);
+
+        for (size_t k = 0; from != NULL && k < from->constraint_count; k++)
+            if (from->constraints[k].kind == CONSTRAINT_FOREIGN &&
+                from->constraints[k].index_oid == index_oid)
+                return true;
+    }
+    return false;
+}
+
 static status rebuild(const struct ddl *d, struct table_desc *t, size_t position)
 {
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
     t->indexes[position].heeds_locale_c = !first_release_may_run(d->v);
+    /* Foreign keys and exclusion constraints search by bytes. */
+    if (t->indexes[position].enforces != CONSTRAINT_EXCLUSION &&
+        !is_referenced(d, t, t->indexes[position].oid))
+        t->indexes[position].collates_fields =
+            gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
     TRY_RETURN(index_versions_record(d->c, d->a, t, &t->indexes[position]));
     return fill(d, t, position);
 }

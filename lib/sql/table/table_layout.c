@@ -47,9 +47,10 @@ static status layout_part(struct sql_context *c, struct arena *a, const struct t
         TRY_RETURN(
             bind_expression_text(c, a, in->expression_text, t, in->type, -1, &out->expression));
     TRY_RETURN(collate_index_part(c, a, t, x, in, &out->expression));
-    if (out->expression != NULL && out->expression->type == OID_COLLATED) {
+    if (out->expression != NULL && out->expression->kind == EXPR_CALL &&
+        function_collates(out->expression->call.fn->oid)) {
         out->column = 0;
-        out->type = type_by_oid(OID_COLLATED);
+        out->type = type_by_oid(out->expression->type);
     }
     if (out->type == NULL)
         return status_new(ST_INTERNAL, "an index of relation \"%s\" has a part without a type",

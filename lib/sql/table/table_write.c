@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/first_release.h"
+#include "sql/func/text/collated.h"
 #include "sql/table/disclose.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_exclusion.h"
@@ -35,6 +36,24 @@ void table_describe_value(struct sql_context *c, const struct type *type, datum 
     }
 }
 
+/* A row is shown without its sort keys. */
+static void describe_part(struct sql_context *c, const struct layout_part *p, datum v, bool null,
+                          struct buf *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const struct expr          *e = p->expression;
+    const struct type          *type = p->type;
+
+    if (!null && e != NULL && e->kind == EXPR_CALL && function_collates(e->call.fn->oid) &&
+        e->type != OID_COLLATED) {
+        status st = collated_rows_undo(a, e->call.args[0]->type, &v);
+
+        type = st_ok(st) ? type_by_oid(e->call.args[0]->type) : type;
+        st_clear(st);
+    }
+    table_describe_value(c, type, v, null, 0, out);
+}
+
 void table_describe_key(struct sql_context *c, const struct table_layout *l,
                         const struct index_layout *ix, const datum *parts, const bool *nulls,
                         struct buf *out)
@@ -50,7 +69,7 @@ void table_describe_key(struct sql_context *c, const struct table_layout *l,
     buf_append_cstr(out, ")=(");
     for (size_t i = 0; i < ix->part_count; i++) {
         buf_append_cstr(out, i > 0 ? ", " : "");
-        table_describe_value(c, ix->parts[i].type, parts[i], nulls[i], 0, out);
+        describe_part(c, &ix->parts[i], parts[i], nulls[i], out);
     }
     buf_put_u8(out, ')');
 }

@@ -65,3 +65,36 @@ select case w when 'a' then 1 else 0 end, w < 'b' from plain_word full join icu_
 select case w || '' when 'a' then 1 end from icu_word group by w || '' having case w || '' when 'c' then false else true end;
 select distinct case lower(w) when 'a' then 1 end from plain_word full join icu_word using (w) group by rollup (lower(w));
 select w, first_value(w) over (order by w), string_agg(w, w order by w) filter (where w > '') from plain_word full join icu_word using (w) group by w;
+
+-- A unique index obeys the nondeterministic collation of a field.
+create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create type login as (site int, name text collate blind);
+create type logins as (main login, others text[] collate blind);
+create table account (id int primary key, l login unique, list login[] unique, nest logins, late login unique deferrable initially deferred);
+create unique index on account (nest);
+create unique index on account (((nest).main));
+insert into account values (1, '(1,ann)', '{"(1,ann)"}', '("(1,ann)",{x})', '(1,ann)'), (2, '(2,ANN)', null, null, '(1,)');
+insert into account (id, l) values (3, '(1,Ann)');
+insert into account (id, list) values (3, '{"(1,Ann)"}');
+insert into account (id, nest) values (3, '("(1,ANN)",{X})');
+insert into account (id, nest) values (3, '("(1,ANN)",{y})');
+insert into account (id, late) values (3, '(1,ANN)');
+insert into account (id, late) values (3, '(1,)');
+insert into account (id, l) values (3, '(1,ANN)') on conflict (l) do update set l = excluded.l returning id, l;
+update account set l = '(2,Ann)' where id = 2;
+set enable_seqscan = off;
+select id, l from account where l = '(1,ann)'::login;
+select id, l from account where l = row(2, 'ann')::login or list = array['(1,aNN)'::login];
+select l from account where l > '(1,B)'::login order by l;
+select a.id, b.id from account a join account b on a.l = b.late;
+reset enable_seqscan;
+alter type login add attribute note text;
+insert into account (id, l) values (3, '(1,ann,)');
+reindex table account;
+insert into account (id, l) values (3, '(1,ann,)');
+delete from account where id = 1;
+insert into account (id, l) values (3, '(1,ann,)');
+create table twice (l login);
+insert into twice values ('(1,a,)'), ('(1,A,)');
+alter table twice add unique (l);
+create unique index concurrently on twice (l);

@@ -64,6 +64,7 @@ struct unknown_fields {
     N(method)                                                                                      \
     N(enforces)                                                                                    \
     N(heeds_locale_c)                                                                              \
+    N(collates_fields)                                                                             \
     S(versions)                                                                                    \
     N(shard_count)                                                                                 \
     S(options_text)                                                                                \

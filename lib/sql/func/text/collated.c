@@ -357,6 +357,23 @@ static status kept_row_of(slice collated, datum *out)
     return STATUS_OK;
 }
 
+status collated_rows_undo(struct arena *a, uint32_t type, datum *v)
+{
+    uint32_t          element = type_base(type_by_oid(type))->element_oid;
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    if (element == 0)
+        return kept_row_of(v->s, v);
+    TRY_RETURN(array_unpack(a, v->s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(kept_row_of(values[i].s, &values[i]));
+    return array_build_shaped(a, type_by_oid(element), view.dimensions, view.lengths, view.lower,
+                              values, are_null, &v->s);
+}
+
 FN(collated_fields)
 {
     return kept_row_of(args[0].s, out);
@@ -364,17 +381,8 @@ FN(collated_fields)
 
 FN(collated_fields_of_each)
 {
-    struct array_view view;
-    datum            *values;
-    bool             *are_null;
-
-    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
-    for (size_t i = 0; i < view.count; i++)
-        if (!are_null[i])
-            TRY_RETURN(kept_row_of(values[i].s, &values[i]));
-    return array_build_shaped(call->arena,
-                              type_by_oid(type_base(type_by_oid(call->result_type))->element_oid),
-                              view.dimensions, view.lengths, view.lower, values, are_null, &out->s);
+    *out = args[0];
+    return collated_rows_undo(call->arena, call->result_type, out);
 }
 
 /* ---- case ---- */

@@ -39,6 +39,16 @@ enum {
     COLLATED_TITLE = 16,
 };
 
+/* Whether the function makes the sort keys of a text, a row or an array of rows. */
+static inline bool function_collates(uint32_t oid)
+{
+    return oid == FN_COLLATED || oid == FN_COLLATED_ROW || oid == FN_COLLATED_ROWS;
+}
+
+/* Replace a result of FN_COLLATED_ROW or FN_COLLATED_ROWS by the value of `type` that it was made
+ * of. The result lies in `a` or in *v. */
+status collated_rows_undo(struct arena *a, uint32_t type, datum *v) MUST_CHECK;
+
 /* INVALID_PARAMETER_VALUE: ICU has no collator for the locale. */
 status collator_version(struct arena *a, const char *locale, const char **out) MUST_CHECK;
 
