@@ -224,6 +224,56 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
     linera-admin --http "127.0.0.1:$HTTP_PORT" range check
 }
 
+@test "before its upgrade is finalized, a store takes no query that ends a node of 1f179565" {
+    local statement with='with w as (select 1 x)'
+    local later=(
+        "create view v1 as $with select * from (select id from t where a in (select x from w)) s"
+        "create view v2 as $with, u as (select id from t where a = (select x from w)) select count(*) from u"
+        "create view v3 as $with select id from t where exists (select from (select x from w union select 9) u where u.x = t.a)"
+        "create materialized view v4 as $with select * from (select * from (values ((select x from w))) v) s"
+        "create view v5 as $with select (select max((select x from w where x = t.a))) from t"
+        "create policy p on t using (a in ($with select * from (select b from other where b in (table w)) s))"
+        "create rule r as on delete to t do also $with select * from (select b from other where b in (table w)) s"
+    )
+    unpack 1f179565/newer-words
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    psql -X -q -v ON_ERROR_STOP=1 <<SQL
+create table t (id int, a int);
+create table other (b int);
+create view early1 as $with select id from t where a in (select x from w);
+create view early2 as $with, u as materialized (select id from t where a in (select x from w)) table u;
+create view early3 as $with select * from (select (select x from w) from t, (table w) inner_w) s;
+$with select * from (select id from t where a in (select x from w)) s;
+SQL
+    for statement in "${later[@]}"; do
+        echo "$statement"
+        [[ $(psql -X -v VERBOSITY=verbose -c "$statement" 2>&1) == *55000*'upgrade finalize'* ]]
+    done
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    for statement in "${later[@]}"; do q "$statement"; done
+}
+
+@test "a key on rows with a nondeterministic field keeps bytes until it is built after the upgrade" {
+    local statement
+    unpack 1f179565/newer-words
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    psql -X -q -v ON_ERROR_STOP=1 <<'SQL'
+create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create type login as (site int, name text collate blind);
+create table account (id login primary key, alias login unique, mail login unique);
+create table post (author login references account (mail));
+insert into account values ('(1,a)', '(1,a)', '(1,a)'), ('(1,b)', '(1,A)', '(1,b)');
+SQL
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [[ $(psql -X -v VERBOSITY=sqlstate -c 'reindex table account' 2>&1) == *23505 ]]
+    q "update account set alias = id; reindex table account; alter table account add note text; insert into post values ('(1,a)')"
+    [[ $(psql -X -v VERBOSITY=sqlstate -c "insert into account values ('(2,a)', '(1,B)')" 2>&1) == *23505 ]]
+    linera-admin --http "127.0.0.1:$HTTP_PORT" range check --table account
+    for statement in 'primary key' 'references account (alias)' ', exclude (l with =)'; do
+        [[ $(psql -X -v VERBOSITY=sqlstate -c "create table later (l login $statement)" 2>&1) == *0A000 ]]
+    done
+}
+
 @test "before its upgrade is finalized, a store takes no function or setting that 1f179565 lacks" {
     local statement
     local later=(

@@ -299,6 +299,81 @@ static bool is_second_constant(const struct expr *e, struct novelty *n)
     return true;
 }
 
+/* The release merges a simple subquery into its parent. It adjusts the references to WITH queries
+ * further out only in FROM and in the subqueries of FROM. Any other ends the node. */
+
+static bool found_nested_with(struct novelty *n)
+{
+    return found(n, "safe plan for", "a WITH query that a nested subquery reads");
+}
+
+static enum walk_step stop_at_outer_with(struct query *q, int depth, UNUSED void *ctx)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->kind == TABLE_REF_CTE && q->tables[i]->cte_levels_up > depth)
+            return WALK_STOP;
+    return WALK_INTO;
+}
+
+static bool clause_keeps_levels(struct expr **e, UNUSED int levels, void *depth)
+{
+    return walk_expr(e, *(int *)depth, &(struct walker){.query = stop_at_outer_with});
+}
+
+static bool inner_keeps_levels(struct query *q, struct table_ref *t, void *outer_depth)
+{
+    int depth = *(int *)outer_depth + 1;
+
+    return t != NULL ? query_walk_level(q, clause_keeps_levels, inner_keeps_levels, &depth)
+                     : walk_query(q, depth, &(struct walker){.query = stop_at_outer_with});
+}
+
+/* A subquery in a target either prevents the merge, or is dropped before it. */
+static bool survives_merge(const struct query *q, bool in_exists, struct novelty *n)
+{
+    struct query rest = *q;
+    int          depth = 0;
+
+    rest.target_count = 0;
+    if (q->from == NULL || q->has_aggregates || q->has_group || q->having != NULL ||
+        q->set_op != NULL || q->cte_count > 0 || q->limit != NULL || q->offset != NULL ||
+        (!in_exists && (q->distinct || q->distinct_on_count + q->sort_count > 0)))
+        return true;
+    return query_walk_level(&rest, clause_keeps_levels, inner_keeps_levels, &depth) ||
+           found_nested_with(n);
+}
+
+static enum walk_step stop_at_merged(struct query *q, UNUSED int depth, void *novelty)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->query != NULL && !q->tables[i]->lateral &&
+            !survives_merge(q->tables[i]->query, false, novelty))
+            return WALK_STOP;
+    for (const struct cte *c = q->ctes; c != NULL && c < q->ctes + q->cte_count; c++)
+        if (c->materialize != CTE_MATERIALIZED && c->ref_count == 1 && c->recursive == NULL &&
+            !survives_merge(c->query, false, novelty))
+            return WALK_STOP;
+    return WALK_INTO;
+}
+
+static enum walk_step stop_at_joined(struct expr **at, UNUSED int depth, void *novelty)
+{
+    const struct expr *e = *at;
+
+    /* An aggregate of an outer query moves there, and the release adjusts none of its references. */
+    if (e->kind == EXPR_AGGREGATE && e->aggregate.levels_up > 0 &&
+        !walk_expr(at, 0, &(struct walker){.query = stop_at_outer_with})) {
+        (void)found_nested_with(novelty);
+        return WALK_STOP;
+    }
+    if (e->kind != EXPR_SUBQUERY ||
+        (e->subquery.kind != SUBQUERY_EXISTS && e->subquery.kind != SUBQUERY_ANY))
+        return WALK_INTO;
+    return survives_merge(e->subquery.query, e->subquery.kind == SUBQUERY_EXISTS, novelty)
+               ? WALK_INTO
+               : WALK_STOP;
+}
+
 static enum walk_step stop_at_third(struct expr **at, UNUSED int depth, void *novelty)
 {
     const struct expr *e = *at;
@@ -317,9 +392,12 @@ status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
 
     if (first_release_may_run(c->catalog) && !is_old_expr(&top, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
-    if (second_release_may_run(c->catalog) &&
-        !walk_expr(&top, 0, &(struct walker){.expr = stop_at_third, .ctx = &n}))
+    if (!second_release_may_run(c->catalog))
+        return STATUS_OK;
+    if (!walk_expr(&top, 0, &(struct walker){.expr = stop_at_third, .ctx = &n}))
         return first_release_refuse(c->catalog, GATE_THIRD_FUNCTIONS, n.kind, n.name);
+    if (!walk_expr(&top, 0, &(struct walker){stop_at_joined, stop_at_merged, &n}))
+        return first_release_refuse(c->catalog, GATE_THIRD_QUERIES, n.kind, n.name);
     return STATUS_OK;
 }
 
@@ -330,8 +408,11 @@ status stored_form_admit_query(const struct sql_context *c, const struct query *
 
     if (first_release_may_run(c->catalog) && !is_old_query(top, NULL, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
-    if (second_release_may_run(c->catalog) &&
-        !walk_query(top, 0, &(struct walker){.expr = stop_at_third, .ctx = &n}))
+    if (!second_release_may_run(c->catalog))
+        return STATUS_OK;
+    if (!walk_query(top, 0, &(struct walker){.expr = stop_at_third, .ctx = &n}))
         return first_release_refuse(c->catalog, GATE_THIRD_FUNCTIONS, n.kind, n.name);
+    if (!walk_query(top, 0, &(struct walker){stop_at_joined, stop_at_merged, &n}))
+        return first_release_refuse(c->catalog, GATE_THIRD_QUERIES, n.kind, n.name);
     return STATUS_OK;
 }
