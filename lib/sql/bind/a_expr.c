@@ -49,6 +49,21 @@ static char order_of_name(const char *op)
     return strcmp(op, "=") == 0 ? '=' : strcmp(op, "<>") == 0 ? '!' : 0;
 }
 
+/* Between two integer types the operator is of the order too, though not of the default one. */
+static status require_order(struct binder *b, const struct operator_def *op, char order,
+                            int location)
+{
+    if (op != NULL && operator_for_order(op->left_type, order) != NULL &&
+        operator_for_order(op->right_type, order) != NULL)
+        return STATUS_OK;
+    return binder_at(
+        b, location,
+        status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                               "could not determine interpretation of row comparison operator %s",
+                               op == NULL ? "?" : op->name),
+                    "Row comparison operators must be associated with btree operator families."));
+}
+
 /* (a, b) < (c, d): each column is compared by the operator of that name, which must be the one of
  * the type's order; columns before the last decide only when they differ. */
 static status ordered_rows(struct scope *s, struct expr **columns, size_t count, char order,
@@ -65,17 +80,7 @@ static status ordered_rows(struct scope *s, struct expr **columns, size_t count,
     for (size_t i = 0; i < count; i++) {
         const struct operator_def *op = columns[i]->call.op;
 
-        /* Between two integer types the operator is of the order too, though not of the default
-         * one. */
-        if (op == NULL || operator_for_order(op->left_type, order) == NULL ||
-            operator_for_order(op->right_type, order) == NULL)
-            return binder_at(
-                b, location,
-                status_hint(
-                    status_new(ST_FEATURE_NOT_SUPPORTED,
-                               "could not determine interpretation of row comparison operator %s",
-                               op == NULL ? "?" : op->name),
-                    "Row comparison operators must be associated with btree operator families."));
+        TRY_RETURN(require_order(b, op, order, location));
         e->row_compare.left[i] = columns[i]->call.args[0];
         e->row_compare.right[i] = columns[i]->call.args[1];
         e->row_compare.ops[i] = op;
@@ -117,24 +122,26 @@ status bind_row_comparison(struct scope *s, const char *op, struct expr **left, 
     return STATUS_OK;
 }
 
-/* (a, b) = (SELECT x, y): one scalar subquery per column. */
+/* (a, b) = (SELECT x, y). A row of one column is compared as that column. */
 static status row_against_subquery(struct scope *s, const PgQuery__AExpr *n, struct expr *left,
                                    struct expr **out)
 {
-    const PgQuery__SubLink *link = n->rexpr->sub_link;
-    size_t                  count = left->list.count, columns = count;
-    struct expr           **right = ARENA_ARRAY(s->b->a, struct expr *, count + 1);
+    size_t       count = left->list.count;
+    char         order = order_of_name(op_name(n));
+    struct expr *right;
 
-    for (size_t i = 0; i < count; i++) {
-        TRY_RETURN(bind_subquery_column(s, link->subselect, i, &columns, &right[i]));
-        if (columns != count)
-            return binder_at(s->b, n->location,
-                             status_new(ST_SYNTAX_ERROR, columns > count
-                                                             ? "subquery has too many columns"
-                                                             : "subquery has too few columns"));
+    if (count < 2) {
+        size_t columns;
+
+        TRY_RETURN(bind_subquery_column(s, n->rexpr->sub_link->subselect, 0, &columns, &right));
+        TRY_RETURN(check_subquery_width(s->b, columns, count, n->location));
+        return bind_row_comparison(s, op_name(n), left->list.args, count, &right, count,
+                                   n->location, out);
     }
-    return bind_row_comparison(s, op_name(n), left->list.args, count, right, count, n->location,
-                               out);
+    TRY_RETURN(bind_row_subquery(s, n, op_name(n), left, out));
+    for (size_t i = 0; i < count && order != '=' && order != '!'; i++)
+        TRY_RETURN(require_order(s->b, (*out)->subquery.ops[i], order, n->location));
+    return STATUS_OK;
 }
 
 /* ROW(...) or (a, b) as it is written on both sides is compared column by column, any other record as

@@ -297,6 +297,12 @@ status bind_a_expr(struct scope *s, const PgQuery__AExpr *n, struct expr **out) 
 status bind_row_comparison(struct scope *s, const char *op, struct expr **left, size_t left_count,
                            struct expr **right, size_t right_count, int location, struct expr **out)
     MUST_CHECK;
+/* SYNTAX_ERROR unless a subquery has as many columns as the row that it is compared with. */
+status check_subquery_width(struct binder *b, size_t columns, size_t wanted, int location)
+    MUST_CHECK;
+/* The comparison `n` of a row, which is bound already, with a subquery. */
+status bind_row_subquery(struct scope *s, const PgQuery__AExpr *n, const char *op, struct expr *row,
+                         struct expr **out) MUST_CHECK;
 status bind_sub_link(struct scope *s, const PgQuery__SubLink *n, struct expr **out) MUST_CHECK;
 /* Column `column` (from 0) of a subquery that must give one row, as a scalar subquery of its own;
  * for (a, b) = (SELECT ...). *count is how many columns it has. */

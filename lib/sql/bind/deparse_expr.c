@@ -686,9 +686,12 @@ static void put_subquery(struct deparse *d, const struct expr *e)
         break;
     case SUBQUERY_ANY:
     case SUBQUERY_ALL:
+    case SUBQUERY_ROW:
         put(d, "(");
         put_left(d, e);
-        if (e->subquery.kind == SUBQUERY_ALL)
+        if (e->subquery.kind == SUBQUERY_ROW)
+            buf_printf(d->out, " %s (", op);
+        else if (e->subquery.kind == SUBQUERY_ALL)
             buf_printf(d->out, " %s ALL (", op);
         else if (strcmp(op, "=") == 0)
             put(d, " IN (");

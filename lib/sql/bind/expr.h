@@ -49,6 +49,7 @@ enum subquery_kind {
     SUBQUERY_ANY, /* x op ANY (SELECT ...), x IN (SELECT ...) */
     SUBQUERY_ALL,
     SUBQUERY_ARRAY, /* ARRAY(SELECT ...) */
+    SUBQUERY_ROW,   /* (a, b) op (SELECT ...), of one row at most */
 };
 
 enum bool_test {
@@ -202,14 +203,15 @@ struct expr {
         struct {
             enum subquery_kind          kind;
             struct query               *query;
-            struct expr               **left; /* ANY, ALL: the row on the left */
+            struct expr               **left; /* ANY, ALL, ROW: the row on the left */
             size_t                      left_count;
             const struct operator_def **ops; /* one per column of left */
             bool              negated; /* NOT IN: for printing; the NOT is an EXPR_NOT around */
             bool              correlated;
             bool              only_true; /* ANY that was EXISTS: what is unknown counts as false */
             /* SET (a, b) = (SELECT ...): a scalar subquery for each column, all with one `set_list`.
-             * The planner gives them one plan: the first runs it, and the others `follow`. */
+             * The planner gives them one plan: the first runs it, and the others `follow`.
+             * It makes such a list of an uncorrelated SUBQUERY_ROW too, in which none follows. */
             const void       *set_list;
             size_t            set_column; /* from 0 */
             bool              follows;

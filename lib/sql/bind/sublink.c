@@ -113,7 +113,16 @@ status bind_subquery_column(struct scope *s, const PgQuery__Node *select, size_t
     return STATUS_OK;
 }
 
-/* ---- x op ANY / ALL (SELECT ...) ---- */
+/* ---- x op ANY / ALL (SELECT ...), (a, b) op (SELECT ...) ---- */
+
+status check_subquery_width(struct binder *b, size_t columns, size_t wanted, int location)
+{
+    if (columns == wanted)
+        return STATUS_OK;
+    return binder_at(b, location,
+                     status_new(ST_SYNTAX_ERROR, "subquery has too %s columns",
+                                columns > wanted ? "many" : "few"));
+}
 
 /* The operators, with `right` standing for the subquery's columns; coerced copies come back. */
 static status choose_ops(struct scope *s, const char *name, struct expr *e, struct expr **right,
@@ -138,8 +147,8 @@ static status choose_ops(struct scope *s, const char *name, struct expr *e, stru
 
 /* Where an operator wants the subquery's column converted, a query around it does that. The probes
  * that stand for the columns are what that outer query's expressions are made of. */
-static status any_operators(struct scope *s, const PgQuery__SubLink *n, const char *name,
-                            struct expr *e)
+static status compare_with_columns(struct scope *s, const PgQuery__SubLink *n, const char *name,
+                                   struct expr *e)
 {
     const struct target *targets = e->subquery.query->targets;
     size_t               count = e->subquery.left_count;
@@ -147,13 +156,15 @@ static status any_operators(struct scope *s, const PgQuery__SubLink *n, const ch
     struct scope        *w;
     bool                 changed = false;
 
+    TRY_RETURN(check_subquery_width(s->b, visible_count(e->subquery.query), count, e->location));
+    e->subquery.ops = ARENA_ARRAY(s->b->a, const struct operator_def *, count + 1);
     for (size_t i = 0; i < count; i++) {
         right[i] = expr_new(s->b->a, EXPR_COLUMN, targets[i].expr->type, targets[i].expr->typmod,
                             targets[i].expr->location);
         right[i]->collation = targets[i].expr->collation;
         right[i]->column.column = (int16_t)(i + 1);
     }
-    TRY_RETURN(choose_ops(s, name, e, right, n->location));
+    TRY_RETURN(choose_ops(s, name, e, right, e->location));
     for (size_t i = 0; i < count; i++)
         changed |= right[i]->kind != EXPR_COLUMN;
     if (!changed)
@@ -187,21 +198,26 @@ static status bind_any(struct scope *s, const PgQuery__SubLink *n, bool all, str
     const char   *name = n->n_oper_name == 0 ? "=" : node_string(n->oper_name[n->n_oper_name - 1]);
     struct query *q;
     struct expr  *e;
-    size_t        columns;
 
     TRY_RETURN(bind_inner(s, n->subselect, &q));
     e = subquery_expr(s, all ? SUBQUERY_ALL : SUBQUERY_ANY, q, OID_BOOL, -1, n->location);
     TRY_RETURN(left_row(s, n->testexpr, e));
-    columns = visible_count(q);
-    if (columns != e->subquery.left_count)
-        return binder_at(s->b, n->location,
-                         status_new(ST_SYNTAX_ERROR, columns > e->subquery.left_count
-                                                         ? "subquery has too many columns"
-                                                         : "subquery has too few columns"));
-    e->subquery.ops = ARENA_ARRAY(s->b->a, const struct operator_def *, e->subquery.left_count + 1);
-    TRY_RETURN(any_operators(s, n, name, e));
     *out = e;
-    return STATUS_OK;
+    return compare_with_columns(s, n, name, e);
+}
+
+status bind_row_subquery(struct scope *s, const PgQuery__AExpr *n, const char *op, struct expr *row,
+                         struct expr **out)
+{
+    const PgQuery__SubLink *link = n->rexpr->sub_link;
+    struct query           *q;
+
+    TRY_RETURN(check_allowed(s, n->location));
+    TRY_RETURN(bind_inner(s, link->subselect, &q));
+    *out = subquery_expr(s, SUBQUERY_ROW, q, OID_BOOL, -1, n->location);
+    (*out)->subquery.left = row->list.args;
+    (*out)->subquery.left_count = row->list.count;
+    return compare_with_columns(s, link, op, *out);
 }
 
 status bind_sub_link(struct scope *s, const PgQuery__SubLink *n, struct expr **out)

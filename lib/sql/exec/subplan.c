@@ -238,8 +238,8 @@ static status next_rows(struct subplan_site *site, const struct batch **out)
     return eval_breathe(site->context, (*out)->rows * ROW_COST);
 }
 
-/* SET (a, b) = (SELECT ...): the row stays for the subqueries that follow. */
-static void keep_set_list(struct subplan_state *s, const struct batch *b, size_t row)
+/* The row of a subquery with several columns stays, for those who read its columns. */
+static void keep_only_row(struct subplan_state *s, const struct batch *b, size_t row)
 {
     arena_reset(s->kept);
     s->rows = NULL;
@@ -262,8 +262,9 @@ static status scalar_value(struct subplan_site *site, struct arena *a, datum *ou
             return status_new(ST_CARDINALITY_VIOLATION,
                               "more than one row returned by a subquery used as an expression");
         seen = true;
-        if (site->state->shape.count > 1 && site->expr->subquery.set_list != NULL) {
-            keep_set_list(site->state, b, row);
+        if (site->expr->subquery.kind == SUBQUERY_ROW ||
+            (site->state->shape.count > 1 && site->expr->subquery.set_list != NULL)) {
+            keep_only_row(site->state, b, row);
             continue;
         }
         *null = b->columns[0].nulls[row];
@@ -616,6 +617,30 @@ static status eval_left(struct subplan_site *site, const struct eval_row *row, s
     return STATUS_OK;
 }
 
+/* (a, b) op (SELECT ...): unknown if there is no row. */
+static status row_value(struct subplan_site *site, const struct eval_row *row, struct arena *a,
+                        datum *out, bool *null)
+{
+    struct subplan_state *s = site->state;
+    size_t                count = site->expr->subquery.left_count;
+    datum                *left = ARENA_ARRAY(a, datum, count);
+    bool                 *left_nulls = ARENA_ARRAY(a, bool, count);
+    struct column        *columns = ARENA_ARRAY(a, struct column, count);
+
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(eval_one(site->left[i], row, a, &left[i], &left_nulls[i]));
+    TRY_RETURN(set_args(site, row, a));
+    TRY_RETURN(op_rewind(s->root));
+    TRY_RETURN(eval_breathe(site->context, ROWS_PER_LOOK));
+    TRY_RETURN(scalar_value(site, a, out, null));
+    if (s->count == 0)
+        return STATUS_OK;
+    for (size_t i = 0; i < count; i++)
+        columns[i] =
+            (struct column){.values = &s->rows[0].values[i], .nulls = &s->rows[0].nulls[i]};
+    return compare_row(site, left, left_nulls, columns, 0, a, out, null);
+}
+
 static status run(struct subplan_site *site, const struct eval_row *row, struct arena *a,
                   datum *out, bool *null)
 {
@@ -623,6 +648,8 @@ static status run(struct subplan_site *site, const struct eval_row *row, struct 
     datum                 left[FUNCTION_ARGS_MAX];
     bool                  left_nulls[FUNCTION_ARGS_MAX];
 
+    if (site->expr->subquery.kind == SUBQUERY_ROW)
+        return row_value(site, row, a, out, null);
     TRY_RETURN(eval_left(site, row, a, left, left_nulls));
     if (s->plan->hashed)
         return hashed_any(site, left, left_nulls, a, out, null);

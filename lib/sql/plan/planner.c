@@ -172,9 +172,8 @@ static bool share_visit(struct expr **place, void *ctx)
 {
     struct shared_subqueries *w = ctx;
 
-    if ((*place)->kind != EXPR_SUBQUERY)
-        return expr_walk_children(*place, share_visit, ctx);
-    if (expr_calls_volatile(*place))
+    (void)expr_walk_children(*place, share_visit, ctx);
+    if ((*place)->kind != EXPR_SUBQUERY || expr_calls_volatile(*place))
         return true;
     for (size_t i = 0; i < w->seen.count; i++) {
         if (expr_equal(w->seen.items[i], *place)) {

@@ -145,6 +145,8 @@ void exprs_add_conjuncts(struct arena *a, struct exprs *l, struct expr *e);
 /* NULL, the one, or an AND of all. */
 struct expr *exprs_and(struct arena *a, const struct exprs *l);
 struct expr *expr_and(struct arena *a, struct expr *x, struct expr *y); /* NULL: nothing */
+struct expr *operator_call(struct arena *a, const struct operator_def *op, struct expr *left,
+                           struct expr *right); /* of one that gives a Boolean */
 struct expr *expr_column(struct arena *a, const struct table_ref *ref, int table, int16_t column);
 
 /* expr_walk_children(), and the values a subquery is handed. */

@@ -221,18 +221,11 @@ static status in_to_join(struct level *lv, struct expr *e, bool *done)
             return STATUS_OK;
     }
     table = add_subquery_table(lv, sub);
-    for (size_t i = 0; i < e->subquery.left_count; i++) {
-        const struct operator_def *op = e->subquery.ops[i];
-        struct expr               *call = expr_new(lv->p->a, EXPR_CALL, OID_BOOL, -1, -1);
-
-        call->call.fn = op->fn;
-        call->call.op = op;
-        call->call.arg_count = 2;
-        call->call.args = ARENA_ARRAY(lv->p->a, struct expr *, 2);
-        call->call.args[0] = e->subquery.left[i];
-        call->call.args[1] = expr_column(lv->p->a, lv->q->tables[table], table, (int16_t)(i + 1));
-        exprs_add(lv->p->a, &on, call);
-    }
+    for (size_t i = 0; i < e->subquery.left_count; i++)
+        exprs_add(
+            lv->p->a, &on,
+            operator_call(lv->p->a, e->subquery.ops[i], e->subquery.left[i],
+                          expr_column(lv->p->a, lv->q->tables[table], table, (int16_t)(i + 1))));
     struct from_node *right = ARENA_NEW(lv->p->a, struct from_node);
 
     right->kind = FROM_TABLE;

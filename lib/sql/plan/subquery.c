@@ -132,6 +132,51 @@ static void simplify_exists(struct query *q)
     q->limit = NULL;
 }
 
+/* One column of a planned SUBQUERY_ROW, as a scalar subquery with the same plan. */
+static struct expr *column_of_row(struct arena *a, const struct expr *e, size_t column)
+{
+    const struct expr *value = e->subquery.plan->want[column];
+    struct expr       *c = expr_new(a, EXPR_SUBQUERY, value->type, value->typmod, e->location);
+
+    c->collation = value->collation;
+    c->subquery = e->subquery;
+    c->subquery.kind = SUBQUERY_SCALAR;
+    c->subquery.left_count = 0;
+    c->subquery.set_list = e->subquery.plan;
+    c->subquery.set_column = column;
+    return c;
+}
+
+/* (a, b) = (SELECT x, y) becomes a = x AND b = y, which an index can serve. In place: `e` may be
+ * shared with a key of GROUP BY. */
+static void compare_by_columns(struct arena *a, struct expr *e)
+{
+    const struct expr row = *e;
+    const char       *op = row.subquery.ops[0]->name;
+    size_t            count = row.subquery.left_count;
+    struct expr     **right = ARENA_ARRAY(a, struct expr *, count);
+    enum expr_kind    kind = strcmp(op, "=") == 0    ? EXPR_AND
+                             : strcmp(op, "<>") == 0 ? EXPR_OR
+                                                     : EXPR_ROW_COMPARE;
+
+    *e = *expr_new(a, kind, OID_BOOL, -1, row.location);
+    e->guard = row.guard;
+    for (size_t i = 0; i < count; i++)
+        right[i] = column_of_row(a, &row, i);
+    if (kind == EXPR_ROW_COMPARE) {
+        e->row_compare.left = row.subquery.left;
+        e->row_compare.right = right;
+        e->row_compare.ops = row.subquery.ops;
+        e->row_compare.count = count;
+        e->row_compare.order = op[1] != '=' ? op[0] : op[0] == '<' ? 'l' : 'g';
+        return;
+    }
+    for (size_t i = 0; i < count; i++)
+        right[i] = operator_call(a, row.subquery.ops[i], row.subquery.left[i], right[i]);
+    e->list.args = right;
+    e->list.count = count;
+}
+
 static status plan_expr_subquery(struct level *lv, struct expr *e)
 {
     struct level     *inner;
@@ -159,11 +204,13 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
     pass_outer_values(lv, inner, e);
     s->is_volatile = expr_calls_volatile(e);
     /* It reads only rows of levels further out, so many rows of this level get the same result. */
-    if (s->uses_outer && e->subquery.arg_count == 0 && e->subquery.left_count == 0 &&
-        !s->changes_by_round && !s->is_volatile) {
+    if (s->uses_outer && e->subquery.arg_count == 0 && !s->changes_by_round && !s->is_volatile &&
+        (e->subquery.left_count == 0 || e->subquery.kind == SUBQUERY_ROW)) {
         s->input_count = inner->used_count;
         s->inputs = inner->used;
     }
+    if (e->subquery.kind == SUBQUERY_ROW && (!s->uses_outer || s->input_count > 0))
+        compare_by_columns(lv->p->a, e);
     return STATUS_OK;
 }
 

@@ -166,6 +166,20 @@ bool expr_has_kind(struct expr *e, enum expr_kind kind)
     return h.found;
 }
 
+struct expr *operator_call(struct arena *a, const struct operator_def *op, struct expr *left,
+                           struct expr *right)
+{
+    struct expr *call = expr_new(a, EXPR_CALL, OID_BOOL, -1, -1);
+
+    call->call.fn = op->fn;
+    call->call.op = op;
+    call->call.arg_count = 2;
+    call->call.args = ARENA_ARRAY(a, struct expr *, 2);
+    call->call.args[0] = left;
+    call->call.args[1] = right;
+    return call;
+}
+
 bool expr_is_stable(struct expr *e)
 {
     return expr_volatility(e) != VOLATILITY_VOLATILE;

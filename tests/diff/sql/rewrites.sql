@@ -90,3 +90,28 @@ select (id || 'x') collate "en-x-icu", max((id || 'x') collate "en-x-icu") over 
 -- A stored comparison of a row with a subquery.
 create view pair_matches as select a from (values (1, 2), (3, 4)) p(a, b) where (a, b) = (select 3, 4);
 select * from pair_matches;
+
+-- A row is compared with one run of its subquery.
+create table span (lo int, hi bigint, label text collate "en-x-icu", primary key (lo, hi));
+insert into span values (1, 1, 'a'), (1, 2, 'B'), (2, 2, 'c'), (3, 1, null);
+create sequence runs;
+select lo, hi from span where (lo, hi) = (select n, n from nextval('runs') n);
+select lo, (lo, hi) <> (select n - 1, n - 1 from (select nextval('runs') + 0 * lo) r (n)) from span order by lo, hi;
+select currval('runs');
+select lo, hi from span where (lo, hi) > (select 1, 1) order by lo, hi;
+select (lo, label) < (select 1, 'b'), (lo, label) >= (select s.lo, 'b'), (hi, lo) <= (select 1.5, s.hi) from span s;
+select (lo, hi) = (select 1, 1 where false), (lo, hi) <> (select 1, null::int where s.lo < 3), row(lo) = (select 1) from span s;
+select (select count(*) from span where (lo, hi) <= (select s.lo, s.hi)) from span s;
+select (lo, hi) = (select 1, 2), count(*) from span group by (lo, hi) = (select 1, 2) having (1, count(*)) >= (select 1, 1);
+select ((select 1), 2) = (select 1, 2) from span group by (select 1);
+with recursive r (n) as (select 1 union all select n + 1 from r where (n, 0) < (select 3, 0)) select * from r;
+select (lo, hi) = (select lo, hi from span) from span;
+select (lo, hi) = (select lo, hi from span where lo = s.lo) from span s;
+select (1, 2) = (select 1, 2, 3);
+select row(1) = (select 1, 2);
+select ('a', 'b') ~~ (select 'a', 'b');
+create view later_spans as select lo from span s where (lo, hi) > (select 1, 1.5) and (lo, label) <> (select s.hi, 'c');
+select * from later_spans;
+create view first_span as select lo from span s where (lo, hi) = (select 1, s.hi);
+select pg_get_viewdef('first_span');
+update span set label = 'd' where (lo, hi) = (select min(lo), max(hi) from span) returning *;
