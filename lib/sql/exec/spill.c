@@ -266,6 +266,8 @@ static status append(struct spill_tape *t, slice s)
         s = slice_from(s, n);
         if (t->used == BLOCK_SIZE)
             TRY_RETURN(flush(t));
+        if (s.size > 0)
+            mem_account_pause(t->f->c->account);
     }
     return STATUS_OK;
 }
@@ -292,7 +294,7 @@ static size_t value_size(enum datum_kind kind, datum v)
     UNREACHABLE();
 }
 
-static uint8_t *put_value(uint8_t *at, enum datum_kind kind, datum v)
+static uint8_t *put_value(struct mem_account *account, uint8_t *at, enum datum_kind kind, datum v)
 {
     switch (kind) {
     case DATUM_BOOL:
@@ -308,7 +310,9 @@ static uint8_t *put_value(uint8_t *at, enum datum_kind kind, datum v)
         break;
     case DATUM_SLICE:
         put_u32le(at, (uint32_t)v.s.size);
-        if (v.s.size > 0)
+        if (UNLIKELY(v.s.size > BLOCK_SIZE))
+            mem_account_copy(account, at + 4, v.s.data, v.s.size);
+        else if (v.s.size > 0)
             memcpy(at + 4, v.s.data, v.s.size);
         break;
     }
@@ -335,7 +339,7 @@ status spill_write(struct spill_tape *t, uint64_t tag, const datum *values, cons
 
         *bits = (uint8_t)((i % 8 > 0 ? *bits : 0) | nulls[i] << i % 8);
         if (!nulls[i])
-            at = put_value(at, kind_of(t->shape, i), values[i]);
+            at = put_value(t->f->c->account, at, kind_of(t->shape, i), values[i]);
     }
     t->rows++;
     if (!fits)
@@ -469,6 +473,8 @@ static status take(struct spill_reader *r, void *to, size_t size)
         r->at += n;
         out += n;
         size -= n;
+        if (size > 0)
+            mem_account_pause(r->t->f->c->account);
     }
     return STATUS_OK;
 }
