@@ -1,12 +1,13 @@
 """The table of tests/bench/sizes: each thing that a user can have many of. A new construct is one row.
 
-    Row(name, n, work, setup="", refusal="")
+    Row(name, n, work, setup="", refusal="", stored="")
 
 `work` is measured, `setup` runs before it, and FIXTURE before both. Each line is one query. A line that begins with "!" is messages as in
 tests/diff/wire.py, with " ! " between them. In all of them
     %n                  is the size: n in one run, 10 n in the other
     <<SEPARATOR~TEXT>>  is TEXT that many times, in which %i counts from 1 and %p from 0
-`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row.
+`refusal` is the SQLSTATE of a limit in docs/limits.md that may refuse the row. `stored` is a query that counts what `work` had to store, where a
+stored format makes that more than n.
 
 Choose n so that 10 n is large for a user, and a healthy node needs some tenths of a second at most.
 """
@@ -19,6 +20,7 @@ class Row(NamedTuple):
     work: str
     setup: str = ""
     refusal: str = ""
+    stored: str = ""
 
 
 FIXTURE = """create table t (id int primary key, a int, b text); create index on t (a)
@@ -214,7 +216,9 @@ ROWS = [
     Row("objects: columns of the catalog", 160, "select count(*) from information_schema.columns where table_name = 'w'", WIDE),
     Row("objects: columns added in one statement", 150, "alter table t <<,~add c%i int default %i>>"),
     Row("objects: too many columns", 3000, "create table w (<<,~c%i int>>)", refusal="54011"),
-    Row("objects: columns added one by one", 100, "begin\n<<\n~alter table t add c%i int>>\ncommit"),
+    # Each statement stores the table's whole descriptor, so this row is measured against the columns of all these versions.
+    Row("objects: columns added one by one", 100, "begin\n<<\n~alter table t add c%i int>>\ncommit",
+        stored="select sum(attnum) from pg_attribute where attrelid = 't'::regclass and attname ~ '^c[0-9]'"),
     Row("objects: changes of one table", 200, "begin\n<<\n~alter table t alter a set default %i>>\ncommit"),
     Row("objects: tables", 150, TABLES),
     Row("objects: tables in one transaction", 150, "begin\n" + TABLES + "\ncommit"),
