@@ -46,3 +46,33 @@ plant() { echo "#include \"$2\"" >>"$COPY/lib/$1"; }
     run -1 "$ROOT/scripts/lint-layers" "$COPY"
     [[ $output == *"lib/sql/README.md: the order lacks attic"* ]]
 }
+
+@test "lint-layers keeps the store and the gateway of lib/kv apart" {
+    plant kv/gateway/kv.c kv/store/eval.h
+    plant kv/gateway/kv_ask.c ../store/latch.h
+    plant kv/gateway/batch.c kv/lock/lock_table.h
+    plant kv/to_store.h kv/store/kv_store.h
+    plant kv/store/open.c kv/gateway/gateway.h
+    plant txn/txn.c kv/store/inspect.h
+    run -1 "$ROOT/scripts/lint-layers" "$COPY"
+    [[ $output == *"lib/kv/gateway/kv.c includes kv/store/eval.h, but that is private to lib/kv/store"* ]]
+    [[ $output == *"lib/kv/gateway/kv_ask.c includes ../store/latch.h, but that is private to lib/kv/store"* ]]
+    [[ $output == *"lib/kv/gateway/batch.c includes kv/lock/lock_table.h, but that is private to lib/kv/lock"* ]]
+    [[ $output == *"lib/kv/to_store.h includes kv/store/kv_store.h, but that is private to lib/kv/store"* ]]
+    [[ $output == *"lib/kv/store/open.c includes kv/gateway/gateway.h, but that is private to lib/kv/gateway"* ]]
+    [[ $output == *"lib/txn/txn.c includes kv/store/inspect.h, but that is private to lib/kv/store"* ]]
+    [ "${#lines[@]}" -eq 6 ]
+}
+
+@test "lint-layers lets the store and the gateway call each other only through their doors" {
+    echo 'void local_get(void), eval_get(void); void kv_get(void) { local_get(); eval_get(); } void gateway_runs(void) {}' >"$COPY/lib/kv/gateway/g.c"
+    echo 'void gateway_runs(void), kv_get(void); void local_get(void) { gateway_runs(); kv_get(); } void eval_get(void) {}' >"$COPY/lib/kv/store/s.c"
+    for name in gateway/g store/s; do
+        mkdir -p "$COPY/build/test/lib/kv/${name%/*}"
+        cc -c -o "$COPY/build/test/lib/kv/$name.o" "$COPY/lib/kv/$name.c"
+    done
+    run -1 "$ROOT/scripts/lint-layers" "$COPY"
+    [[ $output == *"lib/kv/gateway/g.c uses eval_get of lib/kv/store/s.c, but that is private to lib/kv/store"* ]]
+    [[ $output == *"lib/kv/store/s.c uses kv_get of lib/kv/gateway/g.c, but lib/kv/gateway stands beside lib/kv/store"* ]]
+    [ "${#lines[@]}" -eq 2 ]
+}

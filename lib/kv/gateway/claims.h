@@ -1,5 +1,6 @@
-/* lib/kv/gateway/claims.h: the locks that a gateway's transactions hold at other stores, or held under a lease that has
- * ended. ../kv_locks.h has the protocol. A claim on a span is cut where the leases that it follows end. */
+/* lib/kv/gateway/claims.h: the locks that a gateway's transactions hold at other stores, or held
+ * under a lease that has ended. ../kv_locks.h has the protocol. A claim on a span is cut where the
+ * leases that it follows end. */
 #ifndef LINERA_KV_GATEWAY_CLAIMS_H
 #define LINERA_KV_GATEWAY_CLAIMS_H
 
