@@ -5,6 +5,7 @@
 #include "cluster/placement_internal.h"
 #include "cluster/settings.h"
 #include "env/cpu.h"
+#include "kv/switches.h"
 #include "rpc/version.h"
 
 enum {
@@ -55,12 +56,17 @@ static void read_settings(struct placement *p)
         .replicas = setting(p, "range.replicas", 0, REPLICAS_MAX),
         .straddle_percent = (unsigned)setting(p, "range.straddle_percent", 0, 100),
         .split_by_load = setting(p, "range.split_by_load", 0, 1) != 0,
+        .moves_tenants = setting(p, "range.move_tenants", 0, 1) != 0,
         .heeds_host = setting(p, "range.split_by_load", 0, 2) < 2};
     p->policy.balance = setting(p, "range.balance", 0, 1) != 0;
     p->policy.balance_load = setting(p, "range.balance_by_load", 0, 1) != 0;
     p->policy.follow_clients = setting(p, "range.follow_clients", 0, 1) != 0;
     p->policy.pinned = setting(p, "range.pin_leases", 0, UINT64_MAX);
     p->policy.busy_cpu_us = setting(p, "range.busy_cpu_us", 1, UINT32_MAX);
+    kv_set_switches(p->o.kv, (struct kv_switches){
+                                 .no_batches = setting(p, "node.batch_requests", 0, 1) == 0,
+                                 .no_blankets = setting(p, "node.cache_table_locks", 0, 1) == 0,
+                                 .no_loans = setting(p, "node.follower_reads", 0, 1) == 0});
     store_set_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX) << 20);
 }
 

@@ -46,7 +46,7 @@ struct placement_settings {
     uint64_t split_size, table_size, merge_size;
     size_t   replicas;
     unsigned straddle_percent;
-    bool     split_by_load, heeds_host;
+    bool     split_by_load, heeds_host, moves_tenants;
 };
 
 /*  kind       field                name                            help */

@@ -13,8 +13,13 @@
  *
  *  name                  default   least   most         what it is for */
 #define CLUSTER_SETTINGS(X)                                                                        \
+    X("node.batch_requests", "1", 0, 1, "1: a statement sends its locks and reads in batches")     \
+    X("node.cache_table_locks", "1", 0, 1,                                                         \
+      "1: the statements of a node share its locks on tables")                                     \
     X("node.dead_after_ms", "300000", 1000, 1000000000,                                            \
       "silence after which a node's replicas are made anew on others")                             \
+    X("node.follower_reads", "1", 0, 1,                                                            \
+      "1: a follower serves frequent reads from its own replica")                                  \
     X("range.balance", "1", 0, 1, "1: even out ranges, leases, space, writes and failure domains") \
     X("range.balance_by_load", "1", 0, 1, "1: overloaded nodes give up leases and replicas")       \
     X("range.busy_cpu_us", "100000", 1, 1000000,                                                   \
@@ -26,6 +31,8 @@
       "what counts as recent load; lasting load is 18 times that")                                 \
     X("range.merge_kib", "65536", 0, 1 << 30,                                                      \
       "quiet neighbours merge if they are smaller together; 0: never")                             \
+    X("range.move_tenants", "1", 0, 1,                                                             \
+      "1: busy nodes give away rows of several tables whose keys begin alike")                     \
     X(SHARDS_SETTING, "1", 1, 64,                                                                  \
       "shards of a new table that names none, each in a range of its own")                         \
     X("range.pin_leases", "0", 0, 1000000000, "the node that is to hold all leases; 0: none")      \

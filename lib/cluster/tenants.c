@@ -53,7 +53,7 @@ bool tenants_may_leave(struct placement *p)
 {
     const struct allocator_node *self = placement_node(p, p->self);
 
-    return p->is_active && self != NULL &&
+    return p->is_active && p->settings.moves_tenants && self != NULL &&
            (allocator_is_overloaded(&p->policy, self) || may_fill_vacancy(p, self)) &&
            (p->node_count > p->settings.replicas || allocator_is_saturated(self));
 }

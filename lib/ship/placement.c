@@ -211,7 +211,8 @@ bool placement_has_hint(const struct sql_session *s)
 
 bool placement_allows_departure(struct sql_session *s)
 {
-    return !mode_is(s, "off") && !s->travel->was_bound && !is_binder(s) && is_free(s);
+    return settings_get_int(s->settings, SETTING_SHIP_LARGE_STATEMENTS) != 0 &&
+           !mode_is(s, "off") && !s->travel->was_bound && !is_binder(s) && is_free(s);
 }
 
 static bool is_name_part(char c)

@@ -67,6 +67,12 @@ start() {
     prints 3 'select count(*), min(n), max(n) from c where k >= 10' '500|1|1'
 }
 
+@test "with linera.ship_large_statements = off a large statement stays" {
+    start
+    say a "set linera.ship_large_statements = off; insert into c select generate_series(10, 12), ($NODE)::int returning n" 2
+    say a "reset linera.ship_large_statements; insert into c select generate_series(20, 22), ($NODE)::int returning n" 1
+}
+
 @test "a query that has used a sequence runs once, although it then binds its session" {
     start
     on 2 'insert into c select generate_series(10, 12), 0; select pg_advisory_lock(1)'

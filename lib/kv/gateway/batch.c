@@ -51,7 +51,8 @@ struct kv_batch {
 
 bool kv_can_batch(const struct kv *kv)
 {
-    return !kv_is_alone(kv) && rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
+    return !kv_is_alone(kv) && !kv->switches.no_batches &&
+           rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
 }
 
 bool kv_leads_key(struct kv *kv, slice key)

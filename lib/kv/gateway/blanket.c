@@ -236,7 +236,7 @@ static struct blanket *blanket_new(struct kv *kv, const struct kv_lock *l)
 static bool may_cover(const struct kv *kv, const struct kv_lock *l)
 {
     return l->strength <= LOCK_SHARE && !l->read && key_is_system(l->key) &&
-           !advisory_key_take(l->key, NULL) && kv->blankets != NULL &&
+           !advisory_key_take(l->key, NULL) && kv->blankets != NULL && !kv->switches.no_blankets &&
            rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
 }
 

@@ -12,6 +12,7 @@
 #include "base/hmap.h"
 #include "kv/background.h"
 #include "kv/kv.h"
+#include "kv/switches.h"
 #include "kv/to_gateway.h"
 #include "kv/to_store.h"
 
@@ -38,11 +39,12 @@ struct lock_metrics {
 };
 
 struct kv {
-    struct env       *env;
-    struct kv_options options; /* without the engine and the replicator, which are the store's */
-    struct kv_store  *store;   /* of this node: to_store.h */
-    struct fiber     *upkeep;  /* NULL: this node is alone */
-    struct background background;
+    struct env        *env;
+    struct kv_options  options; /* without the engine and the replicator, which are the store's */
+    struct kv_store   *store;   /* of this node: to_store.h */
+    struct fiber      *upkeep;  /* NULL: this node is alone */
+    struct background  background;
+    struct kv_switches switches;
 
     /* The layers above. */
     kv_system_write_fn *system_write;

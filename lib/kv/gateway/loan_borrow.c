@@ -274,7 +274,7 @@ static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_
     struct slot      *s;
     uint64_t          name;
 
-    if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE ||
+    if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE || kv->switches.no_loans ||
         !rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) ||
         !local_copy(kv->store, key, &copy) || copy.leader_node == 0 ||
         copy.leader_node == kv->options.node_id)

@@ -213,6 +213,11 @@ uint64_t kv_loan_reads(const struct kv *kv)
     return metric_get(&kv->loan_metrics.reads);
 }
 
+void kv_set_switches(struct kv *kv, struct kv_switches switches)
+{
+    kv->switches = switches;
+}
+
 void kv_set_load(struct kv *kv, struct load *l)
 {
     local_set_load(kv->store, l);

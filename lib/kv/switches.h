@@ -1,0 +1,19 @@
+/* lib/kv/switches.h: turns off the mechanisms by which a gateway saves messages, so that their gain
+ * can be measured (docs/design/07-gateways.md). No answer depends on them. */
+#ifndef LINERA_KV_SWITCHES_H
+#define LINERA_KV_SWITCHES_H
+
+#include <stdbool.h>
+
+struct kv;
+
+/* A gateway begins with all false. */
+struct kv_switches {
+    bool no_batches;  /* for transactions that begin from now on */
+    bool no_blankets; /* those that it has run out */
+    bool no_loans;    /* the same; it still lends to others */
+};
+
+void kv_set_switches(struct kv *kv, struct kv_switches switches);
+
+#endif
