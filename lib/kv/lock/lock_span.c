@@ -113,6 +113,11 @@ static struct span_lock lock_of(const struct lock_span *s)
     return (struct span_lock){s->start, s->end, s->strength, s->stage};
 }
 
+bool lock_table_has_spans(const struct lock_table *t)
+{
+    return !list_empty(&t->spans);
+}
+
 bool lock_span_next(const struct lock_table *t, const struct lock_owner *o, const struct list **at,
                     struct span_lock *out)
 {

@@ -15,6 +15,8 @@ bool lock_table_condense_some(struct lock_table *t, struct lock_owner *o, slice 
 bool lock_span_next(const struct lock_table *t, const struct lock_owner *o, const struct list **at,
                     struct span_lock *out);
 
+bool lock_table_has_spans(const struct lock_table *t);
+
 /* Give `o` a span that it has held in another table. The keys are copied. */
 void lock_span_restore(struct lock_table *t, struct lock_owner *o, const struct span_lock *lock);
 

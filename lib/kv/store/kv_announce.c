@@ -10,6 +10,7 @@
  * refused later, and its transactions fail. */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "kv/lock/lock_span.h"
 #include "kv/store/kv_store.h"
 
 enum {
@@ -257,6 +258,11 @@ void announce_free(struct kv_store *store)
 
 /* ---- the announcements of other stores ---- */
 
+static bool has_locks(const struct lock_table *t)
+{
+    return lock_table_count(t) > 0 || lock_table_has_spans(t);
+}
+
 /* The announcement may overtake the Raft message that ends this store's own lease. Only that end
  * turns the locks of this node's transactions into claims. */
 static void await_own_ends(struct kv_store *store, const Kv__Announce *m)
@@ -269,7 +275,7 @@ static void await_own_ends(struct kv_store *store, const Kv__Announce *m)
         struct range_lease lease;
         uint64_t           leader;
 
-        while (st_ok(st) && lock_table_count(eval_locks(store->evaluator)) > 0 &&
+        while (st_ok(st) && has_locks(eval_locks(store->evaluator)) &&
                local_keeps_locks_of(store, key) &&
                replicator_find(store->replicator, key, &lease, &leader) != RANGE_HERE)
             st = env_wait(store->env, &store->tenures_changed, until_us);
