@@ -21,6 +21,7 @@ struct sql_context;
 struct sql_facts; /* sql/facts.h */
 struct sql_session;
 struct txn;
+struct undo_list; /* statement/undo.h */
 
 enum date_order { DATE_ORDER_MDY, DATE_ORDER_DMY, DATE_ORDER_YMD };
 enum date_style { DATE_STYLE_ISO, DATE_STYLE_POSTGRES, DATE_STYLE_SQL, DATE_STYLE_GERMAN };
@@ -78,6 +79,7 @@ struct sql_context {
     struct time_zones         *time_zones;
     struct deferred_checks *deferred; /* foreign keys to check at commit; the session's. NULL: all
                                          are checked when their statement ends */
+    struct undo_list       *undo;     /* what is taken back with the writes; NULL: nothing */
     uint32_t busy_table; /* set with a 40001: another attempt must wait for this table's job */
     struct sql_settings settings;
     struct {

@@ -136,6 +136,17 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
     say b 'rollback to p; insert into s (k) values (7); commit; select array_agg(k order by k) from s' '{0,5,7}'
 }
 
+@test "a series that is undone takes back what the checks of its rows have set" {
+    on 1 "create domain counted as int check (set_config('my.n', (current_setting('my.n')::int + 1)::text, false) <> '')"
+    on 1 'create table c (k int primary key, v counted)'
+    say a "set my.n = 0; begin; insert into c values (5, 5)"
+    say b 'set my.n = 0; begin; insert into s (k) values (0)'
+    send b "$(series 'insert into c values (#, 0 + #)' 1 2 3 4 5 6) show my.n"
+    until_true 10 is_waiting
+    say a rollback
+    expect b 6
+}
+
 @test "a transaction with a series runs again after a conflict, and writes each row once" {
     say b "begin; update t set k = k where k = 2 and (select count(*) from t) > 0; $(series 'insert into s (k, n) values (#, #)' 1 2 3 4) select 0" 0
     say a 'insert into t values (101); select count(*) from s' 0

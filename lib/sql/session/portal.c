@@ -32,7 +32,7 @@ struct portal *portal_new(struct sql_session *s, const char *name, struct prepar
     x->references = 1;
     memcpy(x->name, name, name_size);
     x->created_us = s->context.statement_start_us;
-    x->depth = s->savepoints != NULL ? s->savepoints->depth : 0;
+    x->depth = s->undo.depth;
     x->has_rows = p->has_rows;
     runner_init(&x->run, &s->context, p, &s->account);
     return x;

@@ -203,11 +203,11 @@ static void forget_old_versions(struct sql_session *s)
 {
     if (!catalog_has_old_versions(s->view) || borrows_descriptors(s))
         return;
-    size_t            count = s->savepoints != NULL ? s->savepoints->depth : 0;
+    size_t            count = s->savepoints != NULL ? s->savepoints->mark.depth : 0;
     txn_savepoint_id *ids = ARENA_ARRAY(s->scratch, txn_savepoint_id, count + 1);
 
     for (const struct savepoint *p = s->savepoints; p != NULL; p = p->outer)
-        ids[p->depth - 1] = p->txn_savepoint;
+        ids[p->mark.depth - 1] = p->mark.savepoint;
     catalog_forget_versions(s->view, ids, count);
 }
 
@@ -232,45 +232,44 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
                       r->tag);
 }
 
-struct lone_change {
-    struct sql_session  *s;
-    const PgQuery__Node *node;
-    slice                text;
-    size_t               mark;
-    bool                 is_retry;
-    struct ddl_result    result;
-};
-
-static status attempt_alone(void *arg)
+static status attempt_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
+                            struct ddl_result *r)
 {
-    struct lone_change *x = arg;
-    struct sql_session *s = x->s;
-    status              st;
+    status st = execute(s, node, text, true, r);
 
-    if (x->is_retry) {
-        (void)s->sink->rewind(s->sink, x->mark); /* only notices */
-        TRY_RETURN(transaction_begin_statement(s));
-    }
-    x->is_retry = true;
-    st = execute(s, x->node, x->text, true, &x->result);
     if (st_ok(st))
         return transaction_commit(s);
     transaction_rollback(s);
     return st;
 }
 
+static status run_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
+                        struct ddl_result *r)
+{
+    struct retry retry = {0};
+    size_t       mark = s->sink->mark(s->sink);
+    status       st = attempt_alone(s, node, text, r);
+
+    while (retry_allows(&retry, st) && !s->is_final) {
+        st_clear(st);
+        TRY_RETURN(retry_pause(&retry, s->server->env));
+        (void)s->sink->rewind(s->sink, mark); /* only notices */
+        advisory_undo_statement(s);
+        st = transaction_begin_statement(s);
+        if (st_ok(st))
+            st = attempt_alone(s, node, text, r);
+    }
+    return st;
+}
+
 status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice text,
                          const char **tag)
 {
-    struct lone_change x = {.s = s, .node = node, .text = text, .mark = s->sink->mark(s->sink)};
-    struct ddl_result *r = &x.result;
-    bool               is_alone = is_whole_transaction(s);
+    struct ddl_result result, *r = &result;
+    bool              is_alone = is_whole_transaction(s);
 
     TRY_RETURN(check_open_portals(s, node));
-    if (is_alone)
-        TRY_RETURN(retry_run(&(struct retry){0}, s->server->env, attempt_alone, &x));
-    else
-        TRY_RETURN(execute(s, node, text, false, r));
+    TRY_RETURN(is_alone ? run_alone(s, node, text, r) : execute(s, node, text, false, r));
     if (r->job != 0)
         TRY_RETURN(await_job(s, r->job));
     if (r->table_with_new_terms != 0 && is_alone)

@@ -3,7 +3,6 @@
  * (docs/design/07-gateways.md). Each still passes through the session as a statement of its own. */
 #include "base/assert.h"
 #include "sql/sequence/sequence.h"
-#include "sql/write/write.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"
@@ -146,14 +145,12 @@ static status MAY_YIELD insert_all(struct runs *r, struct series *z)
 static status MAY_YIELD try_all(struct sql_session *s, struct runs *r)
 {
     struct series   *z = s->series;
-    size_t           deferred_count = deferred_checks_count(s->context.deferred);
     uint64_t         timeout_us = txn_lock_timeout(s->txn);
     size_t           mark = s->sink->mark(s->sink);
-    txn_savepoint_id savepoint;
+    struct undo_mark start;
     status           st;
 
-    TRY_RETURN(txn_unseen_savepoint(s->txn, &savepoint));
-    sequence_remember(s->context.sequences);
+    TRY_RETURN(undo_set_mark(&s->context, UNDO_SERIES, &start));
     txn_set_lock_timeout(s->txn, TXN_NO_WAIT_US);
     st = insert_all(r, z);
     txn_set_lock_timeout(s->txn, timeout_us);
@@ -166,11 +163,9 @@ static status MAY_YIELD try_all(struct sql_session *s, struct runs *r)
         held_rows_free(z->returned);
         z->returned = NULL;
         (void)s->sink->rewind(s->sink, mark);
-        sequence_go_back(s->context.sequences);
-        TRY_RETURN(txn_rollback_to(s->txn, savepoint));
-        deferred_checks_cut(s->context.deferred, deferred_count);
+        TRY_RETURN(undo_to(&s->context, &start, UNDO_SERIES));
     }
-    return txn_release(s->txn, savepoint);
+    return undo_release(&s->context, &start);
 }
 
 static status MAY_YIELD work(struct sql_session *s, struct runs *r)

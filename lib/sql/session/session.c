@@ -916,7 +916,9 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .sequence_set = sequence_set,
                                       .setting_get = context_setting_get,
                                       .setting_set = context_setting_set,
+                                      .undo = &s->undo,
                                       .facts = &session_facts};
+    s->undo = session_undo_list();
     s->context.sequences = sequence_session_new(s->heap);
     s->context.settings.extra_float_digits = 1;
     s->context.settings.work_mem = (size_t)settings_get_int(s->settings, SETTING_WORK_MEM) * 1024;

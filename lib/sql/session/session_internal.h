@@ -22,6 +22,7 @@
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/runner.h"
+#include "sql/statement/undo.h"
 #include "sql/types/encoding.h"
 #include "txn/txn.h"
 
@@ -131,7 +132,7 @@ enum txn_block {
 struct portal {
     int           references; /* of the session by name, of a replay */
     struct runner run;        /* its arena holds the formats, too */
-    size_t        depth;      /* of the innermost savepoint when it was made; 0: none */
+    size_t        depth;      /* of the innermost mark when it was made; 0: none */
     uint64_t due_as; /* after Bind: the number of the next request. 0 from the first Execute on */
     const int16_t              *formats;  /* one per result column; NULL: text */
     bool                        has_rows; /* as Bind found it: FETCH of a missing cursor has none */
@@ -158,12 +159,8 @@ struct portal {
 struct savepoint {
     struct savepoint *outer;
     char             *name;
-    size_t depth; /* 1: the outermost. Unlike the id below, a replay gives it the same again */
-    size_t settings_mark;
-    txn_savepoint_id txn_savepoint;
-    size_t           deferred_count; /* foreign-key checks put off before it */
-    size_t           notify_mark;
-    bool             read_only; /* the transaction, when it was made */
+    struct undo_mark  mark;
+    bool              read_only; /* the transaction, when it was made */
 };
 
 /* What BEGIN has chosen: AND CHAIN and a twin take it over. */
@@ -209,6 +206,7 @@ struct sql_session {
     struct txn          *resume; /* replay.c: the snapshot that the next transaction reads at */
     enum txn_block       block;
     struct savepoint    *savepoints;
+    struct undo_list     undo;
     struct plan_cache   *plans; /* of simple statements, by shape */
     struct normalised    normalised;
     struct hmap          statements, portals; /* by name */
@@ -293,6 +291,9 @@ status MAY_YIELD peers_log_position(struct sql_session *s, uint64_t *out) MUST_C
 
 /* long_names.c: send a notice for each name in the text that the parser cuts. */
 status MAY_YIELD session_note_long_names(struct sql_session *s, slice text) MUST_CHECK;
+
+/* undo_parts.c: without a mark. */
+struct undo_list session_undo_list(void);
 
 /* facts.c */
 extern const struct sql_facts session_facts;
@@ -561,7 +562,7 @@ void                        portals_close_all(struct sql_session *s);
 void                        portals_close_others(struct sql_session *s);
 /* Whether one has been bound and not executed yet. */
 bool                        portals_await_execute(const struct sql_session *s);
-/* Those made since the savepoint of this depth, for ROLLBACK TO ... */
+/* Those made since the mark of this depth, for ROLLBACK TO ... */
 void                        portals_close_since(struct sql_session *s, size_t depth);
 /* ... and for an error behind it: they keep their names and run no more. */
 void                        portals_fail_since(struct sql_session *s, size_t depth);

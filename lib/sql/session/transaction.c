@@ -137,11 +137,7 @@ static void forget(struct sql_session *s)
 {
     while (s->savepoints != NULL)
         savepoint_pop(s);
-    deferred_checks_cut(s->context.deferred, 0);
-    series_end(s);
-    advisory_end_since(s, 0);
-    snapshots_end(s);
-    notify_rollback_to(s->notifier, 0);
+    undo_all(&s->context, UNDO_END);
     catalog_view_close(s->view);
     txn_free(s->txn);
     s->view = NULL;
@@ -221,8 +217,6 @@ status transaction_begin_statement(struct sql_session *s)
 
 void transaction_abandon(struct sql_session *s)
 {
-    if (s->txn != NULL)
-        txn_rollback(s->txn);
     forget(s);
     settings_end_transaction(s->settings, false);
 }
@@ -270,6 +264,18 @@ status transaction_commit(struct sql_session *s)
     return st;
 }
 
+/* Work that can no longer commit is taken back at once. Others need not wait for its locks, and if it
+ * has filled the session's account, there is room again to parse a ROLLBACK. */
+static status fail_block(struct sql_session *s)
+{
+    s->block = BLOCK_FAILED;
+    replay_off(s);
+    if (s->savepoints != NULL)
+        return undo_to(&s->context, &s->savepoints->mark, UNDO_ERROR);
+    undo_all(&s->context, UNDO_ERROR);
+    return STATUS_OK;
+}
+
 status transaction_end_statement(struct sql_session *s, bool failed)
 {
     if (UNLIKELY(session_is_departing(s))) /* session_depart() ends it */
@@ -284,25 +290,7 @@ status transaction_end_statement(struct sql_session *s, bool failed)
         transaction_rollback(s);
         return STATUS_OK;
     case BLOCK_EXPLICIT:
-        if (failed) {
-            s->block = BLOCK_FAILED;
-            replay_off(s);
-            series_end(s);
-            portals_fail_since(s, s->savepoints != NULL ? s->savepoints->depth : 0);
-            /* If these have filled the account, there must be room again to parse a ROLLBACK. */
-            deferred_checks_cut(s->context.deferred,
-                                s->savepoints != NULL ? s->savepoints->deferred_count : 0);
-            settings_rollback_to(s->settings,
-                                 s->savepoints != NULL ? s->savepoints->settings_mark : 0);
-            notify_rollback_to(s->notifier, s->savepoints != NULL ? s->savepoints->notify_mark : 0);
-            advisory_end_since(s, s->savepoints != NULL ? s->savepoints->txn_savepoint : 0);
-            /* Others need not wait for the locks of work that can no longer commit. */
-            if (s->savepoints != NULL)
-                return txn_rollback_to(s->txn, s->savepoints->txn_savepoint);
-            if (s->txn != NULL)
-                txn_rollback(s->txn);
-        }
-        return STATUS_OK;
+        return failed ? fail_block(s) : STATUS_OK;
     }
     UNREACHABLE();
 }
@@ -560,22 +548,19 @@ status utility_savepoint(struct sql_session *s, struct utility_call *u)
 {
     const char       *name = u->node->transaction_stmt->savepoint_name;
     struct savepoint *p;
-    txn_savepoint_id  id;
+    struct undo_mark  mark;
 
     TRY_RETURN(need_block(s, "SAVEPOINT"));
     TRY_RETURN(transaction_begin_statement(s));
     TRY_RETURN(mem_account_room(&s->account, SAVEPOINT_COST + SAVEPOINT_SPARE));
-    TRY_RETURN(txn_savepoint(s->txn, &id));
+    TRY_RETURN(undo_set_mark(&s->context, UNDO_ROLLBACK_TO, &mark));
+    ASSERT(mark.depth == (s->savepoints != NULL ? s->savepoints->mark.depth : 0) + 1);
     mem_account_charge(&s->account, SAVEPOINT_COST);
     p = heap_must_alloc(s->heap, 1, sizeof *p);
     p->name = heap_strdup(s->heap, name);
-    p->settings_mark = settings_mark(s->settings);
-    p->txn_savepoint = id;
-    p->deferred_count = deferred_checks_count(s->context.deferred);
-    p->notify_mark = notify_mark(s->notifier);
+    p->mark = mark;
     p->read_only = txn_is_read_only(s->txn);
     p->outer = s->savepoints;
-    p->depth = p->outer != NULL ? p->outer->depth + 1 : 1;
     s->savepoints = p;
     return STATUS_OK;
 }
@@ -595,9 +580,7 @@ status utility_release(struct sql_session *s, struct utility_call *u)
     p = savepoint_find(s, name);
     if (p == NULL)
         return savepoint_missing(name);
-    TRY_RETURN(txn_release(s->txn, p->txn_savepoint));
-    if (!replay_is_running(s))
-        portals_release(s, p->depth);
+    TRY_RETURN(undo_release(&s->context, &p->mark));
     if (!p->read_only && txn_is_read_only(s->txn)) { /* READ ONLY ends with its savepoint */
         txn_restore_read_only(s->txn, false);
         settings_force(s->settings, SETTING_TRANSACTION_READ_ONLY, "off");
@@ -624,15 +607,9 @@ status utility_rollback_to(struct sql_session *s, struct utility_call *u)
     p = savepoint_find(s, name);
     if (p == NULL)
         return savepoint_missing(name);
-    if (!replay_is_running(s))
-        portals_close_since(s, p->depth);
-    TRY_RETURN(txn_rollback_to(s->txn, p->txn_savepoint));
-    deferred_checks_cut(s->context.deferred, p->deferred_count);
-    notify_rollback_to(s->notifier, p->notify_mark);
-    advisory_end_since(s, p->txn_savepoint);
     while (s->savepoints != p)
         savepoint_pop(s);
-    settings_rollback_to(s->settings, p->settings_mark);
+    TRY_RETURN(undo_to(&s->context, &p->mark, UNDO_ROLLBACK_TO));
     s->block = BLOCK_EXPLICIT;
     return STATUS_OK;
 }

@@ -1,0 +1,126 @@
+/* What a session takes back beside the writes of its transaction, and for which causes
+ * (statement/undo.h). Three things are no part:
+ * - Output. Only a repeat, a series or a replay takes it back, and only if the sink still has it.
+ * - Advisory locks of the session. No rollback releases them. A statement that takes one is not
+ *   repeated, and one that begins a new transaction calls advisory_undo_statement().
+ * - Prepared statements, and the positions of older cursors: PostgreSQL keeps them too. */
+#include "sql/sequence/sequence.h"
+#include "sql/session/session_internal.h"
+#include "sql/write/write.h"
+
+static size_t mark_portals(struct sql_context *c)
+{
+    return c->undo->depth;
+}
+
+/* The portals that exist during a replay were made after its steps, or have survived them. */
+static void close_portals(struct sql_context *c, size_t depth)
+{
+    if (!replay_is_running(c->session))
+        portals_close_since(c->session, depth);
+}
+
+static void release_portals(struct sql_context *c, size_t depth)
+{
+    if (!replay_is_running(c->session))
+        portals_release(c->session, depth);
+}
+
+static void fail_portals(struct sql_context *c, size_t depth)
+{
+    portals_fail_since(c->session, depth);
+}
+
+static size_t mark_checks(struct sql_context *c)
+{
+    return deferred_checks_count(c->deferred);
+}
+
+static void undo_checks(struct sql_context *c, size_t count)
+{
+    deferred_checks_cut(c->deferred, count);
+}
+
+static size_t mark_notifications(struct sql_context *c)
+{
+    return notify_mark(c->session->notifier);
+}
+
+static void undo_notifications(struct sql_context *c, size_t mark)
+{
+    notify_rollback_to(c->session->notifier, mark);
+}
+
+static size_t mark_advisory(struct sql_context *c)
+{
+    return txn_innermost_savepoint(c->txn);
+}
+
+static void undo_advisory(struct sql_context *c, size_t savepoint)
+{
+    advisory_end_since(c->session, (txn_savepoint_id)savepoint);
+}
+
+static size_t mark_settings(struct sql_context *c)
+{
+    return settings_mark(c->session->settings);
+}
+
+static void undo_settings(struct sql_context *c, size_t mark)
+{
+    settings_rollback_to(c->session->settings, mark);
+}
+
+static size_t mark_sequences(struct sql_context *c)
+{
+    sequence_remember(c->sequences);
+    return 0;
+}
+
+static void undo_sequences(struct sql_context *c, size_t unused)
+{
+    (void)unused;
+    sequence_go_back(c->sequences);
+}
+
+static void end_series(struct sql_context *c, size_t unused)
+{
+    (void)unused;
+    series_end(c->session);
+}
+
+static void end_snapshots(struct sql_context *c, size_t unused)
+{
+    (void)unused;
+    snapshots_end(c->session);
+}
+
+enum {
+    TO_A_MARK = UNDO_ROLLBACK_TO | UNDO_REPEAT | UNDO_SERIES,
+    ALWAYS = TO_A_MARK | UNDO_ERROR | UNDO_END,
+};
+
+static const struct undo_part parts[] = {
+    /* Portals outlive a replay, so COMMIT and ROLLBACK close them themselves. */
+    {TO_A_MARK, mark_portals, close_portals, release_portals, .precedes_writes = true},
+    /* A failed block still knows their names. */
+    {UNDO_ERROR, mark_portals, fail_portals, .precedes_writes = true},
+    {ALWAYS, mark_checks, .undo = undo_checks},
+    {ALWAYS, mark_notifications, .undo = undo_notifications},
+    {ALWAYS, mark_advisory, .undo = undo_advisory},
+    /* A restored role is looked up in the catalog, so this follows the writes. At the end that must
+     * wait for the view to close, and a commit keeps them: see settings_end_transaction(). */
+    {TO_A_MARK | UNDO_ERROR, mark_settings, .undo = undo_settings},
+    /* Values of sequences are lost for good, unless nobody has seen them. */
+    {UNDO_SERIES, mark_sequences, .undo = undo_sequences},
+    /* Later runs of a series follow a repeated one, but not a failed one. */
+    {UNDO_ERROR | UNDO_END, .undo = end_series},
+    /* None is exported behind a savepoint. */
+    {UNDO_END, .undo = end_snapshots},
+};
+_Static_assert(ARRAY_LEN(parts) <= UNDO_PARTS_MAX, "a mark has a position for each part");
+
+struct undo_list session_undo_list(void)
+{
+    return (struct undo_list){.parts = parts, .count = ARRAY_LEN(parts)};
+}
