@@ -5,13 +5,9 @@
  * volatile functions run once; so does a sorted query that has some. WITH HOLD keeps
  * the rest at the commit. */
 #include "sql/bind/authorize.h"
-#include "sql/bind/current_of.h"
-#include "sql/catalog/catalog.h"
 #include "sql/exec/cursor_rows.h"
-#include "sql/table/table.h"
 #include "sql/session/utility.h"
 #include "sql/types/type.h"
-#include "txn/trail.h"
 
 enum {
     CURSOR_BINARY = 1 << 0,
@@ -30,14 +26,6 @@ struct cursor {
     uint64_t            produced; /* by the execution */
     struct cursor_rows *rows;     /* NULL: none are kept */
     uint64_t            skipped;  /* rows before the first that is kept */
-
-    const struct cursor_key    *keys;
-    size_t                      key_count;
-    struct arena               *key_arena; /* of `current` */
-    datum                      *current;   /* the keys of the current row, by column */
-    struct txn_sighting         declared;
-    bool                        locks_rows;
-    const struct table_layout **layouts; /* by key; each is NULL until it is needed */
 };
 
 /* Where the rows of one FETCH go. */
@@ -78,7 +66,6 @@ void cursor_stop(struct portal *x)
     if (x->cursor == NULL)
         return;
     cursor_rows_free(x->cursor->rows);
-    arena_free(x->cursor->key_arena);
     x->cursor = NULL;
 }
 
@@ -138,25 +125,21 @@ static bool may_scroll(int options, const struct query *q)
 /* The names outlive the plan and the descriptors. */
 static void describe_columns(struct portal *x)
 {
-    const struct cursor        *k = x->cursor;
-    const struct result_column *all = plan_result_columns(x->run.planned->plan, &x->column_count);
+    const struct result_column *columns = planned_columns(x->run.planned, &x->column_count);
 
-    if (k->key_count > 0)
-        x->column_count = k->keys[0].first;
-    x->columns = result_columns_copy(x->run.arena, all, x->column_count);
+    x->columns = result_columns_copy(x->run.arena, columns, x->column_count);
 }
 
 static status open_cursor(struct sql_session *s, struct portal *x, int options)
 {
     struct prepared *p = x->run.statement;
-    struct cursor   *k = cursor_of(x);
     struct query    *q = p->bound->query;
     /* PostgreSQL goes back over what it has sorted; over a scan it calls the functions again. */
     bool must_not_rerun = (q->sort_count > 0 || q->set_op != NULL) && query_calls_volatile(q);
 
     x->is_scrollable = may_scroll(options, q);
     x->is_holdable = (options & CURSOR_HOLD) != 0;
-    k->keys = query_add_cursor_keys(q, &k->key_count);
+    (void)cursor_of(x);
     TRY_RETURN(prepared_plan(&s->context, p, NULL));
     audit_plan(s, p);
     x->has_rows = p->has_rows;
@@ -164,9 +147,7 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     x->run.is_lasting = true;
     TRY_RETURN(runner_open_planned(&x->run));
     TRY_RETURN(execution_keep_view(x->run.execution));
-    TRY_RETURN(txn_sighting_now(s->txn, &k->declared));
-    k->locks_rows = q->lock_count > 0;
-    k->layouts = ARENA_ARRAY(x->run.arena, const struct table_layout *, k->key_count);
+    TRY_RETURN(current_row_begin(x));
     describe_columns(x);
     if (options & CURSOR_BINARY)
         make_binary(x);
@@ -190,6 +171,7 @@ status utility_declare(struct sql_session *s, struct utility_call *u)
     p->message = arena_copy(p->arena, s->message);
     TRY(st, prepared_parse(&s->context, p, u->text), out);
     p->node = p->node->declare_cursor_stmt->query;
+    p->wants_keys = true;
     prepared_inherit_params(s, p);
     TRY(st, prepared_bind(&s->context, p), out);
     TRY(st, check_options(stmt->options, p->bound->query), out);
@@ -236,29 +218,11 @@ static status produce_up_to(struct portal *x, uint64_t count)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-static void note_keys(struct portal *x, const struct batch *b)
-{
-    struct cursor *k = x->cursor;
-    size_t         row = batch_live_row(b, batch_live_count(b) - 1);
-
-    if (k->key_arena == NULL)
-        k->key_arena = arena_new(arena_heap(x->run.arena), x->run.context->account);
-    arena_reset(k->key_arena);
-    k->current = ARENA_ARRAY(k->key_arena, datum, b->column_count);
-    for (size_t i = k->keys[0].first; i < b->column_count; i++)
-        k->current[i] =
-            datum_copy(k->key_arena, type_by_oid(b->columns[i].type), b->columns[i].values[row]);
-}
-
 static status give(struct fetch *f, const struct batch *b)
 {
-    struct batch visible = *b;
+    struct batch visible = current_row_take(f->portal, b);
 
     f->count += batch_live_count(b);
-    if (f->portal->cursor->key_count > 0)
-        note_keys(f->portal, b);
-    if (f->portal->columns != NULL)
-        visible.column_count = f->portal->column_count;
     if (!f->is_silent)
         TRY_RETURN(session_send_rows(f->session, &visible, f->formats));
     return sql_turn(&f->session->context);
@@ -392,7 +356,7 @@ static status move(struct fetch *f, const PgQuery__FetchStmt *stmt)
 
 /* ---- statements ---- */
 
-static status cursor_missing(const char *name)
+status cursor_missing(const char *name)
 {
     return status_new(ST_INVALID_CURSOR_NAME, "cursor \"%s\" does not exist", name);
 }
@@ -409,7 +373,7 @@ static status make_ready(struct sql_session *s, struct portal *x)
     if (x->run.execution == NULL && !x->done) { /* one of the protocol that has not run yet */
         audit_plan(s, x->run.statement);
         x->run.is_lasting = true;
-        TRY_RETURN(runner_open(&x->run));
+        TRY_RETURN(portal_open(x));
     }
     (void)cursor_of(x);
     return x->done ? STATUS_OK : execution_keep_view(x->run.execution);
@@ -498,52 +462,11 @@ status cursor_hold(struct portal *x)
     runner_stop(&x->run);
     planned_unref(x->run.planned); /* it no longer uses its tables */
     x->run.planned = NULL;
-    x->cursor->key_count = 0;
+    current_row_end(x);
     return STATUS_OK;
 }
 
-/* ---- WHERE CURRENT OF ---- */
-
-static status not_usable(const char *cursor, const char *why)
+bool cursor_is_on_row(const struct portal *x)
 {
-    return status_new(ST_INVALID_CURSOR_STATE, "cursor \"%s\" %s", cursor, why);
-}
-
-/* The key that the row has by now. */
-static status current_key(struct sql_context *c, const struct portal *x, size_t at,
-                          const datum **key)
-{
-    const struct cursor     *k = x->cursor;
-    const struct table_desc *t;
-
-    *key = &k->current[k->keys[at].first];
-    TRY_RETURN(catalog_table_by_oid(c->catalog, k->keys[at].table_oid, &t));
-    if (t == NULL || t->has_row_id)
-        return STATUS_OK;
-    if (k->layouts[at] == NULL || k->layouts[at]->desc != t)
-        TRY_RETURN(table_layout_new(c, x->run.arena, t, &k->layouts[at]));
-    return table_follow(c->txn, k->layouts[at], &k->declared, k->locks_rows, k->key_arena, key);
-}
-
-status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid, const datum **key)
-{
-    const struct portal *x = hmap_get(&c->session->portals, name);
-    const struct cursor *k = x != NULL ? x->cursor : NULL;
-    size_t               found = 0, at = 0;
-
-    if (x == NULL)
-        return cursor_missing(arena_cstr(c->session->scratch, name));
-    if (x->is_held)
-        return not_usable(x->name, "is held from a previous transaction");
-    for (size_t i = 0; k != NULL && i < k->key_count; i++) {
-        if (k->keys[i].table_oid == table_oid) {
-            found++;
-            at = i;
-        }
-    }
-    if (found != 1)
-        return not_usable(x->name, "is not a simply updatable scan of the table");
-    if (k->passed == 0 || k->is_at_end)
-        return not_usable(x->name, "is not positioned on a row");
-    return current_key(c, x, at, key);
+    return x->cursor->passed > 0 && !x->cursor->is_at_end;
 }

@@ -50,9 +50,18 @@ status portal_missing(const struct sql_session *s, const char *name)
     return status_new(ST_INVALID_CURSOR_NAME, "portal \"%s\" does not exist", name);
 }
 
+status portal_open(struct portal *x)
+{
+    bool was_open = x->run.execution != NULL;
+
+    TRY_RETURN(runner_open(&x->run));
+    return x->run.is_lasting && !was_open ? current_row_begin(x) : STATUS_OK;
+}
+
 void portal_stop(struct portal *x)
 {
     cursor_stop(x);
+    current_row_end(x);
     runner_stop(&x->run);
     held_rows_free(x->held);
     x->held = NULL;
@@ -199,7 +208,7 @@ bool portal_only_reads(const struct portal *x)
 const struct result_column *portal_columns(const struct portal *x, size_t *count)
 {
     if (x->run.planned != NULL && x->columns == NULL)
-        return plan_result_columns(x->run.planned->plan, count);
+        return planned_columns(x->run.planned, count);
     *count = x->column_count;
     return x->columns;
 }
@@ -369,7 +378,7 @@ static status start_query(struct portal *x, bool is_ahead)
     if (!is_ahead)
         return query_refusal(x->run.planned->plan->query);
     x->run.is_lasting = true;
-    TRY_RETURN(runner_open(&x->run));
+    TRY_RETURN(portal_open(x));
     return execution_keep_view(x->run.execution);
 }
 
@@ -381,6 +390,7 @@ static status bind(struct sql_session *s, const char *portal, struct prepared *p
     status         st;
 
     x->has_rows = false;
+    p->wants_keys |= portal[0] != '\0' && statement_is(p->node, STATEMENT_SELECT);
     hmap_put(&s->portals, slice_cstr(x->name), x);
     st = fill_portal(s, x, v);
     s->place.may_depart = false;

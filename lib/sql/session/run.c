@@ -234,8 +234,13 @@ status portal_cannot_run(const struct portal *x)
 
 static status send_batch(void *arg, const struct batch *b)
 {
-    const struct portal *x = arg;
+    struct portal *x = arg;
+    struct batch   visible;
 
+    if (UNLIKELY(x->run.planned->key_count > 0)) {
+        visible = current_row_take(x, b);
+        b = &visible;
+    }
     return session_send_rows(x->run.context->session, b, x->formats);
 }
 
@@ -263,7 +268,7 @@ static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows
 
     /* Drivers limit the unnamed portal to get a first row, and should not pay a round trip for it. */
     x->run.is_lasting = rows_max > 0 && x->name[0] != '\0';
-    st = runner_open(&x->run);
+    st = portal_open(x);
     audit_plan(s, x->run.statement);
     TRY_RETURN(st);
     *suspended = false;
@@ -526,7 +531,7 @@ static status run_described(struct sql_session *s, struct portal *x, uint32_t ro
         st = s->server->hooks->consider_departure(s, x->run.planned, false);
     if (st_ok(st) && p->has_rows) {
         size_t                      count;
-        const struct result_column *columns = plan_result_columns(x->run.planned->plan, &count);
+        const struct result_column *columns = planned_columns(x->run.planned, &count);
 
         st = s->sink->describe(s->sink, columns, count, NULL);
     }

@@ -26,6 +26,7 @@
 #include "sql/types/encoding.h"
 #include "txn/txn.h"
 
+struct current_row;
 struct cursor;
 struct exported_snapshot;
 struct feed;
@@ -147,13 +148,15 @@ struct portal {
     struct held_rows *held;       /* ... and those that its client has not asked for yet */
     bool              binary;     /* DECLARE BINARY: simple queries get binary rows, too */
     struct cursor    *cursor;     /* cursor.c; NULL: neither declared nor fetched from */
-    bool              is_scrollable, is_holdable;
-    bool              is_held;   /* it has outlived its transaction */
-    bool              silent;    /* rows are counted, not sent: MOVE */
-    uint64_t          row_count; /* of all runs */
-    int64_t           created_us;
-    uint64_t          elapsed_us; /* of the runs before this one, which were suspended */
-    char              name[];
+    struct current_row
+            *current; /* current_row.c; NULL: its rows carry no keys, or it is not open */
+    bool     is_scrollable, is_holdable;
+    bool     is_held;   /* it has outlived its transaction */
+    bool     silent;    /* rows are counted, not sent: MOVE */
+    uint64_t row_count; /* of all runs */
+    int64_t  created_us;
+    uint64_t elapsed_us; /* of the runs before this one, which were suspended */
+    char     name[];
 };
 
 struct savepoint {
@@ -547,6 +550,8 @@ status portal_decode_params(struct sql_session *s, struct portal *x, const struc
 struct portal              *portal_find(struct sql_session *s, const char *name);
 /* Give a reference back; the last one frees. What it runs ends in any case. Accepts NULL. */
 void                        portal_free(struct sql_session *s, struct portal *p);
+/* runner_open() for a portal that may stop on a row. */
+status MAY_YIELD            portal_open(struct portal *x) MUST_CHECK;
 /* End what it runs, and give back what that holds. */
 void                        portal_stop(struct portal *x);
 /* Whether its plan is that of a query without writes. */
@@ -663,6 +668,17 @@ status MAY_YIELD schema_change_step(void *server, struct job_step *step) MUST_CH
 status MAY_YIELD schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice text,
                                    const char **tag) MUST_CHECK;
 
+/* ---- current_row.c ---- */
+
+/* The portal's execution has just been opened, or is about to be closed. */
+status       current_row_begin(struct portal *x) MUST_CHECK;
+void         current_row_end(struct portal *x);
+/* The portal moves to the last row of the batch. Returns the batch without keys. */
+struct batch current_row_take(struct portal *x, const struct batch *b);
+/* A member of struct sql_facts. */
+status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid, const datum **key)
+    MUST_CHECK;
+
 /* ---- cursor.c ---- */
 
 /* Execute of the protocol, for a portal with a cursor. */
@@ -671,11 +687,11 @@ status cursor_execute(struct sql_session *s, struct portal *x, uint32_t rows_max
 /* Keep the rows that it may still give, and end its execution. */
 status MAY_YIELD cursor_hold(struct portal *x) MUST_CHECK;
 void             cursor_stop(struct portal *x);
-/* A member of struct sql_facts. */
-status cursor_current_key(struct sql_context *c, slice name, uint32_t table_oid, const datum **key)
-    MUST_CHECK;
+/* Whether it stands on a row, and not before the first or behind the last. */
+bool             cursor_is_on_row(const struct portal *x);
+status           cursor_missing(const char *name) MUST_CHECK;
 /* In what form the rows of EXECUTE and FETCH go out: as the message that runs them asked for. */
-const int16_t *utility_formats(const struct sql_session *s, size_t count);
+const int16_t   *utility_formats(const struct sql_session *s, size_t count);
 
 /* Rows of text columns made here, for SHOW and EXPLAIN. */
 status send_text_rows(struct sql_session *s, const char *const *names, size_t columns,

@@ -107,7 +107,7 @@ status prepared_analyse(struct sql_session *s, struct prepared *p)
 const struct result_column *prepared_columns(const struct prepared *p, size_t *count)
 {
     if (p->planned != NULL)
-        return plan_result_columns(p->planned->plan, count);
+        return planned_columns(p->planned, count);
     *count = p->column_count;
     return p->columns;
 }

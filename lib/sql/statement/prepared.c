@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "env/env.h"
+#include "sql/bind/current_of.h"
 #include "sql/catalog/catalog.h"
 #include "sql/facts.h"
 #include "sql/catalog/types.h"
@@ -45,6 +46,15 @@ void prepared_unref(struct prepared *p)
     statement_entry_unref(p->entry);
     arena_free(p->arena);
     heap_free(p);
+}
+
+const struct result_column *planned_columns(const struct planned *p, size_t *count)
+{
+    const struct result_column *columns = plan_result_columns(p->plan, count);
+
+    if (p->key_count > 0)
+        *count = p->keys[0].first;
+    return columns;
 }
 
 status prepared_parse(struct sql_context *c, struct prepared *p, slice text)
@@ -119,6 +129,9 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
     planned->row_security = c->settings.row_security;
     TRY_RETURN(query_authorize(c, a, q));
     list_tables(planned);
+    planned->wants_keys = p->wants_keys;
+    if (p->wants_keys)
+        planned->keys = query_add_cursor_keys(q, &planned->key_count);
     return STATUS_OK;
 }
 
@@ -160,7 +173,7 @@ static bool returns_rows(const struct prepared *p)
 {
     size_t count;
 
-    plan_result_columns(p->planned->plan, &count);
+    planned_columns(p->planned, &count);
     return count > 0 || p->node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT;
 }
 
@@ -222,7 +235,8 @@ status prepared_suit(struct sql_context *c, struct prepared *p, const struct pla
         struct planned *other = p->others[i];
 
         if (other->version != before->version || other->settings != before->settings ||
-            !is_for_role(c, other) || !plan_suits(c, other->plan, values, a))
+            other->wants_keys != before->wants_keys || !is_for_role(c, other) ||
+            !plan_suits(c, other->plan, values, a))
             continue;
         take_other(p, i);
         return STATUS_OK;
@@ -242,7 +256,8 @@ status prepared_suit(struct sql_context *c, struct prepared *p, const struct pla
 static bool plan_is_current(const struct sql_context *c, const struct prepared *p)
 {
     return p->planned != NULL && p->planned->version == catalog_version(c->catalog) &&
-           p->planned->settings == c->settings.generation && is_for_role(c, p->planned);
+           p->planned->settings == c->settings.generation && is_for_role(c, p->planned) &&
+           p->planned->wants_keys == p->wants_keys;
 }
 
 /* A pool that serves several roles on one connection plans once for each of them. */
@@ -295,8 +310,8 @@ static status revalidate(struct sql_context *c, struct prepared *p)
 static bool same_columns(const struct planned *a, const struct planned *b)
 {
     size_t                      count, other_count;
-    const struct result_column *x = plan_result_columns(a->plan, &count);
-    const struct result_column *y = plan_result_columns(b->plan, &other_count);
+    const struct result_column *x = planned_columns(a, &count);
+    const struct result_column *y = planned_columns(b, &other_count);
     bool                        same = count == other_count;
 
     for (size_t i = 0; i < count && same; i++)
@@ -313,7 +328,7 @@ uint64_t prepared_promise(const struct prepared *p)
 
     if (p->planned == NULL)
         return p->promise;
-    columns = plan_result_columns(p->planned->plan, &count);
+    columns = planned_columns(p->planned, &count);
     for (size_t i = 0; i < count; i++)
         digest = hash_bytes(columns[i].name, strlen(columns[i].name),
                             hash_u64(digest ^ columns[i].type) ^ (uint32_t)columns[i].typmod);

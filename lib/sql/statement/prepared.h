@@ -9,6 +9,7 @@
 #include "sql/statement/kind.h"
 #include "sql/statement/plan_shape.h"
 
+struct cursor_key; /* bind/current_of.h */
 struct statement_entry;
 
 /* A plan and what it was made for. Runners hold references: planning the statement again
@@ -27,6 +28,9 @@ struct planned {
     size_t        table_count;
     uint32_t     *table_oids; /* relations it reads or writes: held anew by each transaction */
     bool         *table_is_written;
+    bool          wants_keys; /* as the statement did when it was bound */
+    size_t        key_count;
+    const struct cursor_key *keys; /* they follow the statement's columns in each batch */
 };
 
 enum { OTHER_PLANS_MAX = 3 };
@@ -47,11 +51,13 @@ struct prepared {
     bool                 forbids_params; /* $1 is an error */
     bool                 is_shape;       /* its parameters stand for literals (normalise.h) */
     bool                 ignores_rules;  /* the INSERT of COPY */
-    struct planned      *bound;          /* between prepared_bind() and prepared_plan() */
-    struct planned      *planned;        /* NULL: not planned */
-    size_t               other_count;    /* made for other values or roles, the last used first */
-    struct planned      *others[OTHER_PLANS_MAX];
-    size_t               column_count; /* of utility statements with rows: in `arena` */
+    bool
+        wants_keys; /* its rows carry their keys, for WHERE CURRENT OF; a change makes plans stale */
+    struct planned *bound;       /* between prepared_bind() and prepared_plan() */
+    struct planned *planned;     /* NULL: not planned */
+    size_t          other_count; /* made for other values or roles, the last used first */
+    struct planned *others[OTHER_PLANS_MAX];
+    size_t          column_count; /* of utility statements with rows: in `arena` */
     const struct result_column *columns;
     bool                        has_rows;
     bool                        plan_used; /* by an earlier run */
@@ -70,6 +76,9 @@ struct prepared *prepared_new(struct sql_context *c, const char *name);
 /* Give a reference back; the last one frees. Both accept NULL. */
 void             prepared_unref(struct prepared *p);
 void             planned_unref(struct planned *p);
+
+/* The result columns, without keys. */
+const struct result_column *planned_columns(const struct planned *p, size_t *count);
 
 /* Copy and parse `text`. SYNTAX_ERROR also when it holds several statements. */
 status MAY_YIELD prepared_parse(struct sql_context *c, struct prepared *p, slice text) MUST_CHECK;
