@@ -121,13 +121,16 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
     else if (with_parameters(d) != NULL)
         take_parameters(with_parameters(d), &r);
     r.is_lasting = true;
+    r.instrument = d->hooks != NULL && d->hooks->measured != NULL;
     TRY(st, runner_open(&r), out);
     if (d->hooks != NULL && d->hooks->before_filling != NULL)
         TRY(st, d->hooks->before_filling(d->c, r.planned), out);
     TRY(st, table_layout_new(d->c, d->a, t, &layout), out);
     TRY(st, table_open(d->c, d->a, layout, &to.table), out);
     table_row_init(layout, d->a, &to.row);
-    st = runner_run(&r, insert_batch, &to, &d->result->rows);
+    TRY(st, runner_run(&r, insert_batch, &to, &d->result->rows), out);
+    if (r.instrument)
+        st = d->hooks->measured(d->hooks->measured_arg, &r);
 out:
     table_close(to.table);
     runner_deinit(&r);

@@ -161,54 +161,132 @@ static void list_changed(struct sql_session *s, struct explain_options *o)
     }
 }
 
-static status run_instrumented(struct sql_session *s, struct runner *r, struct explain_options *o)
-{
-    uint64_t start = env_mono_us(s->context.env), rows;
+/* One EXPLAIN at work. */
+struct explaining {
+    struct sql_session    *session;
+    slice                  text;
+    struct explain_options options;
+    uint64_t               since_us; /* when planning began, and later the run */
+    struct buf             out;
+};
 
-    session_inherit_params(s, r);
-    r->instrument = true;
-    r->is_lasting = true;
+static uint64_t lap_us(struct explaining *e)
+{
+    uint64_t before_us = e->since_us;
+
+    e->since_us = env_mono_us(e->session->context.env);
+    return e->since_us - before_us;
+}
+
+static status print_run(void *arg, const struct runner *r)
+{
+    struct explaining *e = arg;
+
+    e->options.execution_us = lap_us(e);
+    return plan_explain(r->context, r->planned->plan, r->execution, &e->options, &e->out);
+}
+
+/* The runner has its parameters, and `planned` is the plan that it would take. */
+static status explain_plan(struct explaining *e, struct runner *r, const struct planned *planned)
+{
+    uint64_t rows;
+
+    audit_plan(e->session, r->statement);
+    e->options.planning_us = lap_us(e);
+    if (!e->options.analyze)
+        return plan_explain(r->context, planned->plan, NULL, &e->options, &e->out);
+    r->instrument = r->is_lasting = true;
     TRY_RETURN(runner_run(r, NULL, NULL, &rows));
-    o->execution_us = env_mono_us(s->context.env) - start;
-    return STATUS_OK;
+    return print_run(e, r);
+}
+
+static status explain_query(struct explaining *e, const PgQuery__Node *query)
+{
+    struct sql_session *s = e->session;
+    struct prepared    *p = prepared_new(&s->context, "");
+    struct runner       r;
+    status              st;
+
+    p->text = e->text;
+    p->node = query;
+    prepared_inherit_params(s, p);
+    runner_init(&r, &s->context, p, &s->account);
+    session_inherit_params(s, &r);
+    st = prepared_plan(&s->context, p, NULL);
+    if (st_ok(st))
+        st = explain_plan(e, &r, p->planned);
+    runner_deinit(&r);
+    prepared_unref(p);
+    return st;
+}
+
+static status explain_execute(struct explaining *e, const PgQuery__ExecuteStmt *stmt)
+{
+    struct sql_session *s = e->session;
+    struct prepared    *p;
+    struct runner       r;
+    status              st;
+
+    TRY_RETURN(execute_find(s, stmt, &p));
+    runner_init(&r, &s->context, p, &s->account);
+    TRY(st, runner_keep_plan(&r), out);
+    TRY(st, execute_params(s, stmt, e->text, &r), out);
+    TRY(st, runner_suit_plan(&r), out);
+    st = explain_plan(e, &r, r.planned);
+
+out:
+    runner_deinit(&r);
+    return st;
+}
+
+static status explain_select_into(struct explaining *e, const PgQuery__Node *node)
+{
+    PgQuery__SelectStmt select = *node->select_stmt;
+    PgQuery__Node       query = *node;
+
+    select.into_clause = NULL;
+    query.select_stmt = &select;
+    return explain_query(e, &query);
+}
+
+static status explain(struct explaining *e, const PgQuery__Node *node)
+{
+    const struct statement_kind *k = statement_kind(node);
+
+    if (e->options.analyze &&
+        (k->id == STATEMENT_CREATE_TABLE_AS || k->id == STATEMENT_SELECT_INTO)) {
+        e->session->audit.of_plans |= k->audit;
+        TRY_RETURN(schema_change_measure(e->session, node, e->text, print_run, e));
+        if (e->out.size > 0)
+            return STATUS_OK;
+        e->options.analyze = false; /* WITH NO DATA or IF NOT EXISTS: the query has not run */
+    }
+    if (k->family == FAMILY_PLANNED)
+        return explain_query(e, node);
+    if (k->id == STATEMENT_EXECUTE)
+        return explain_execute(e, node->execute_stmt);
+    if (k->id == STATEMENT_SELECT_INTO)
+        return explain_select_into(e, node);
+    if (k->query == NULL || (e->options.analyze && k->family == FAMILY_DDL))
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "EXPLAIN%s of %s is not supported",
+                          e->options.analyze ? " ANALYZE" : "", k->tag);
+    return explain(e, k->query(node));
 }
 
 status utility_explain(struct sql_session *s, struct utility_call *u)
 {
     const PgQuery__ExplainStmt *stmt = u->node->explain_stmt;
-    struct explain_options      options;
-    struct prepared            *p;
-    struct runner               r;
-    struct buf                  out;
-    uint64_t                    start = env_mono_us(s->context.env);
-    status                      st;
+    struct explaining e = {.session = s, .text = u->text, .since_us = env_mono_us(s->context.env)};
+    status            st;
 
-    TRY_RETURN(explain_options(s->scratch, stmt, &options));
-    if (!statement_is_plannable(stmt->query))
-        return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "EXPLAIN supports only SELECT, VALUES, INSERT, UPDATE, DELETE and MERGE");
-    buf_init(&out, s->heap);
-    p = prepared_new(&s->context, "");
-    p->text = u->text;
-    p->node = stmt->query;
-    prepared_inherit_params(s, p);
-    runner_init(&r, &s->context, p, &s->account);
-    TRY(st, prepared_plan(&s->context, p, NULL), out);
-    audit_plan(s, p);
-    options.planning_us = env_mono_us(s->context.env) - start;
-    if (options.analyze)
-        TRY(st, run_instrumented(s, &r, &options), out);
-    if (options.settings)
-        list_changed(s, &options);
-    TRY(st, plan_explain(&s->context, p->planned->plan, r.execution, &options, &out), out);
-    TRY(st,
-        send_plan(s, &out, options.format != EXPLAIN_TEXT, u->describe,
-                  explain_columns(s->scratch, stmt)),
-        out);
-
-out:
-    runner_deinit(&r);
-    prepared_unref(p);
-    buf_deinit(&out);
+    TRY_RETURN(explain_options(s->scratch, stmt, &e.options));
+    if (e.options.settings)
+        list_changed(s, &e.options);
+    buf_init(&e.out, s->heap);
+    st = explain(&e, stmt->query);
+    if (st_ok(st))
+        st = send_plan(s, &e.out, e.options.format != EXPLAIN_TEXT, u->describe,
+                       explain_columns(s->scratch, stmt));
+    buf_deinit(&e.out);
     return st;
 }

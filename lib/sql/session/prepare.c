@@ -43,10 +43,24 @@ fail:
     return st;
 }
 
-static status execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, slice text,
-                             struct portal *x)
+status execute_find(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, struct prepared **out)
 {
-    const struct prepared *p = x->run.statement;
+    struct prepared *p;
+
+    TRY_RETURN(prepared_find(s, stmt->name, &p));
+    if (p == NULL)
+        return statement_missing(s, stmt->name);
+    if (p->node == NULL || !statement_is_plannable(p->node)) /* a Parse message may prepare more */
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "EXECUTE supports only SELECT, VALUES, INSERT, UPDATE, DELETE and MERGE");
+    *out = p;
+    return statement_admit(s, p->text);
+}
+
+status execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, slice text,
+                      struct runner *r)
+{
+    const struct prepared *p = r->statement;
 
     if (p->param_count == 0) /* then PostgreSQL does not look at what is given */
         return STATUS_OK;
@@ -55,14 +69,13 @@ static status execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *
             status_new(ST_SYNTAX_ERROR, "wrong number of parameters for prepared statement \"%s\"",
                        p->name),
             "Expected %zu parameters but got %zu.", p->param_count, stmt->n_params);
-    runner_alloc_params(&x->run, p->param_count);
+    runner_alloc_params(r, p->param_count);
     for (size_t i = 0; i < p->param_count; i++) {
         struct expr *e;
 
-        TRY_RETURN(bind_expression_node(&s->context, x->run.arena, stmt->params[i], text.data, NULL,
+        TRY_RETURN(bind_expression_node(&s->context, r->arena, stmt->params[i], text.data, NULL,
                                         p->param_types[i], -1, "EXECUTE parameters", &e));
-        TRY_RETURN(
-            eval_constant(&s->context, x->run.arena, e, &x->run.params[i], &x->run.param_nulls[i]));
+        TRY_RETURN(eval_constant(&s->context, r->arena, e, &r->params[i], &r->param_nulls[i]));
     }
     return STATUS_OK;
 }
@@ -85,19 +98,13 @@ status utility_execute(struct sql_session *s, struct utility_call *u)
     bool                        suspended;
     status                      st;
 
-    TRY_RETURN(prepared_find(s, stmt->name, &p));
-    if (p == NULL)
-        return statement_missing(s, stmt->name);
-    if (p->node == NULL || !statement_is_plannable(p->node)) /* a Parse message may prepare more */
-        return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "EXECUTE supports only SELECT, VALUES, INSERT, UPDATE, DELETE and MERGE");
-    TRY_RETURN(statement_admit(s, p->text));
+    TRY_RETURN(execute_find(s, stmt, &p));
     x = portal_new(s, "", p);
     x->silent = s->utility != NULL && !s->utility->has_rows; /* it did not exist at Bind */
     TRY(st, prepared_revalidate(&s->context, p), out);
     if (UNLIKELY(s->audit.classes != 0))
         audited_note_prepared(s, p);
-    TRY(st, execute_params(s, stmt, u->text, x), out);
+    TRY(st, execute_params(s, stmt, u->text, &x->run), out);
     columns = prepared_columns(p, &count);
     x->formats = utility_formats(s, count);
     if (u->describe && p->has_rows)

@@ -6,7 +6,7 @@
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/auto_analyze.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/utility.h"
 #include "sql/statement/retry.h"
 
 enum { JOB_TEXT_SIZE_MAX = 64 << 10 };
@@ -211,18 +211,22 @@ static void forget_old_versions(struct sql_session *s)
     catalog_forget_versions(s->view, ids, count);
 }
 
-static status execute(struct sql_session *s, const PgQuery__Node *node, slice text, bool is_alone,
-                      struct ddl_result *r)
+static struct ddl_hooks hooks_of(struct sql_session *s, slice text, bool is_alone)
 {
-    struct ddl_hooks hooks = {.job_text = is_alone ? describe_job(s, text) : SLICE_EMPTY,
+    return (struct ddl_hooks){.job_text = is_alone ? describe_job(s, text) : SLICE_EMPTY,
                               .outer = s->utility != NULL ? &s->utility->run : NULL,
                               .before_filling = before_filling,
                               .tiny_jobs = s->server->options.tiny_jobs};
-    size_t           mark = s->sink->mark(s->sink);
-    status           st;
+}
+
+static status execute_with(struct sql_session *s, const PgQuery__Node *node, slice text,
+                           const struct ddl_hooks *hooks, struct ddl_result *r)
+{
+    size_t mark = s->sink->mark(s->sink);
+    status st;
 
     forget_old_versions(s);
-    st = ddl_execute(&s->context, s->scratch, node, text.data, &hooks, r);
+    st = ddl_execute(&s->context, s->scratch, node, text.data, hooks, r);
     if (!txn_is_read_only(s->txn) || r->tag == NULL ||
         (statement_kind(node)->flags & KIND_READ_ONLY_OK))
         return txn_confirm_error(s->txn, st);
@@ -230,6 +234,24 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
     (void)s->sink->rewind(s->sink, mark);
     return status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
                       r->tag);
+}
+
+static status execute(struct sql_session *s, const PgQuery__Node *node, slice text, bool is_alone,
+                      struct ddl_result *r)
+{
+    struct ddl_hooks hooks = hooks_of(s, text, is_alone);
+
+    return execute_with(s, node, text, &hooks, r);
+}
+
+status schema_change_measure(struct sql_session *s, const PgQuery__Node *node, slice text,
+                             status (*measured)(void *arg, const struct runner *r), void *arg)
+{
+    struct ddl_hooks hooks = hooks_of(s, text, false);
+
+    hooks.measured = measured;
+    hooks.measured_arg = arg;
+    return execute_with(s, node, text, &hooks, &(struct ddl_result){0});
 }
 
 static status attempt_alone(struct sql_session *s, const PgQuery__Node *node, slice text,

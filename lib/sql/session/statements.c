@@ -60,14 +60,21 @@ status prepared_add(struct sql_session *s, struct prepared *p)
     return STATUS_OK;
 }
 
+/* The query that a utility statement is about, perhaps through another one; else `node` itself. */
+static const PgQuery__Node *inner_query(const PgQuery__Node *node)
+{
+    while (statement_kind(node)->query != NULL)
+        node = statement_kind(node)->query(node);
+    return node;
+}
+
 static status find_param_types(struct sql_session *s, struct prepared *p)
 {
-    const struct statement_kind *k = statement_kind(p->node);
-    const PgQuery__Node         *query = k->query != NULL ? k->query(p->node) : NULL;
-    struct prepared             *inner;
-    status                       st;
+    const PgQuery__Node *query = inner_query(p->node);
+    struct prepared     *inner;
+    status               st;
 
-    if (query == NULL || !statement_is_plannable(query))
+    if (!statement_is_plannable(query))
         return STATUS_OK;
     TRY_RETURN(transaction_begin_statement(s));
     inner = prepared_new(&s->context, "");

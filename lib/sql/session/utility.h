@@ -33,4 +33,16 @@ typedef status MAY_YIELD utility_columns_fn(struct sql_session *s, struct arena 
     utility_columns_fn columns;
 #include "sql/statement/statements.def"
 
+/* ---- for EXPLAIN ---- */
+
+/* prepare.c: the statement that EXECUTE names, which can be planned; then the values of its parameters. */
+status MAY_YIELD execute_find(struct sql_session *s, const PgQuery__ExecuteStmt *stmt,
+                              struct prepared **out) MUST_CHECK;
+status MAY_YIELD execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, slice text,
+                                struct runner *r) MUST_CHECK;
+/* schema_change.c: run CREATE TABLE AS or SELECT INTO. `measured` is as in struct ddl_hooks. */
+status MAY_YIELD schema_change_measure(struct sql_session *s, const PgQuery__Node *node, slice text,
+                                       status (*measured)(void *arg, const struct runner *r),
+                                       void *arg) MUST_CHECK;
+
 #endif
