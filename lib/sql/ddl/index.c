@@ -265,7 +265,6 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     struct index_desc       *x = ARENA_NEW(d->a, struct index_desc);
     bool                     exists;
 
-    d->result->tag = "CREATE INDEX";
     TRY_RETURN(ddl_hold_relation(d, s->relation, WANT_ANY, false, HOLD_EXTEND, &before));
     if (before->kind != RELATION_TABLE)
         return status_detail(status_new(ST_WRONG_OBJECT_TYPE,
@@ -360,7 +359,6 @@ status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
     const char              *schema;
     size_t                   position;
 
-    d->result->tag = "REINDEX";
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM ||
         s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_DATABASE)
         TRY_RETURN(ddl_check_owns(d, ACL_ON_DATABASE, catalog_view_database(d->v)));
