@@ -72,6 +72,30 @@ status collated_key_decode(struct arena *a, slice *key, datum *out)
 
 FN_ORDER(collated)
 
+typedef status element_fn(struct fn_call *call, const void *how, datum *element);
+
+/* An array of the same shape and of elements of `type`: `change` makes each that is not null. */
+static status map_elements(struct fn_call *call, slice array, element_fn *change, const void *how,
+                           uint32_t type, datum *out)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *are_null;
+
+    TRY_RETURN(array_unpack(call->arena, array, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(change(call, how, &values[i]));
+    return array_build_shaped(call->arena, type_by_oid(type), view.dimensions, view.lengths,
+                              view.lower, values, are_null, &out->s);
+}
+
+static status element_to_text(UNUSED struct fn_call *call, UNUSED const void *how, datum *element)
+{
+    element->s = text_of(*element);
+    return STATUS_OK;
+}
+
 FN(collated_text)
 {
     out->s = text_of(args[0]);
@@ -80,17 +104,8 @@ FN(collated_text)
 
 FN(collated_texts)
 {
-    struct array_view view;
-    datum            *values;
-    bool             *are_null;
-
-    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
-    for (size_t i = 0; i < view.count; i++)
-        if (!are_null[i])
-            values[i].s = text_of(values[i]);
-    return array_build_shaped(call->arena,
-                              type_by_oid(type_base(type_by_oid(call->result_type))->element_oid),
-                              view.dimensions, view.lengths, view.lower, values, are_null, &out->s);
+    return map_elements(call, args[0].s, element_to_text, NULL,
+                        type_base(type_by_oid(call->result_type))->element_oid, out);
 }
 
 /* ---- collators ---- */
@@ -230,20 +245,17 @@ FN_BATCH(collated)
     return STATUS_OK;
 }
 
+static status collate_element(struct fn_call *call, const void *collator, datum *element)
+{
+    return collate(call, collator, element->s, element);
+}
+
 FN(collated_array)
 {
     struct collator c SCOPED(collator) = {0};
-    struct array_view view;
-    datum            *values;
-    bool             *are_null;
 
     TRY_RETURN(collator_open(arena_cstr(call->arena, args[1].s), args[2].i, &c));
-    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
-    for (size_t i = 0; i < view.count; i++)
-        if (!are_null[i])
-            TRY_RETURN(collate(call, &c, values[i].s, &values[i]));
-    return array_build_shaped(call->arena, type_by_oid(OID_COLLATED), view.dimensions, view.lengths,
-                              view.lower, values, are_null, &out->s);
+    return map_elements(call, args[0].s, collate_element, &c, OID_COLLATED, out);
 }
 
 /* ---- rows ---- */
@@ -251,15 +263,21 @@ FN(collated_array)
 static status collate_row(struct fn_call *call, slice row, slice recipe, bool keeps_row,
                           datum *out);
 
-/* A text or a row, by its entry in a recipe. */
-static status collate_single(struct fn_call *call, const struct type *how, slice entry, datum *v)
-{
-    struct collator c SCOPED(collator) = {0};
+struct recipe_entry {
+    const struct type *how;
+    slice              entry;
+};
 
-    if (how->oid == OID_RECORD)
-        return collate_row(call, v->s, entry, false, v);
-    TRY_RETURN(collator_open(arena_cstr(call->arena, slice_from(entry, 1)),
-                             *(const char *)entry.data - '0', &c));
+/* A text or a row, by its entry in a recipe. */
+static status collate_single(struct fn_call *call, const void *recipe_entry, datum *v)
+{
+    const struct recipe_entry *e = recipe_entry;
+    struct collator c          SCOPED(collator) = {0};
+
+    if (e->how->oid == OID_RECORD)
+        return collate_row(call, v->s, e->entry, false, v);
+    TRY_RETURN(collator_open(arena_cstr(call->arena, slice_from(e->entry, 1)),
+                             *(const char *)e->entry.data - '0', &c));
     return collate(call, &c, v->s, v);
 }
 
@@ -267,25 +285,18 @@ static status collate_single(struct fn_call *call, const struct type *how, slice
 static status collate_field(struct fn_call *call, const struct type *how, slice entry,
                             uint32_t *type, datum *v, bool null)
 {
-    const struct type *t = type_base(type_by_oid(*type));
-    uint32_t           single = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
-    bool               is_row = how->oid == OID_RECORD;
-    struct array_view  view;
-    datum             *values;
-    bool              *are_null;
+    const struct recipe_entry e = {.how = how, .entry = entry};
+    const struct type        *t = type_base(type_by_oid(*type));
+    uint32_t                  single = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
+    bool                      is_row = how->oid == OID_RECORD;
 
     if (is_row ? !type_is_record(single) : type_by_oid(single)->category != 'S')
         return STATUS_OK;
     *type = t->category == 'A' ? (is_row ? OID_RECORD_ARRAY : OID_COLLATED_ARRAY)
                                : (is_row ? OID_RECORD : OID_COLLATED);
     if (null || t->category != 'A')
-        return null ? STATUS_OK : collate_single(call, how, entry, v);
-    TRY_RETURN(array_unpack(call->arena, v->s, &view, &values, &are_null));
-    for (size_t i = 0; i < view.count; i++)
-        if (!are_null[i])
-            TRY_RETURN(collate_single(call, how, entry, &values[i]));
-    return array_build_shaped(call->arena, type_by_oid(is_row ? OID_RECORD : OID_COLLATED),
-                              view.dimensions, view.lengths, view.lower, values, are_null, &v->s);
+        return null ? STATUS_OK : collate_single(call, &e, v);
+    return map_elements(call, v->s, collate_single, &e, is_row ? OID_RECORD : OID_COLLATED, v);
 }
 
 static status keep_row(struct fn_call *call, slice row, datum *out)
@@ -330,18 +341,14 @@ FN(collated_row)
     return collate_row(call, args[0].s, args[1].s, true, out);
 }
 
+static status collate_element_row(struct fn_call *call, const void *recipe, datum *element)
+{
+    return collate_row(call, element->s, *(const slice *)recipe, true, element);
+}
+
 FN(collated_rows)
 {
-    struct array_view view;
-    datum            *values;
-    bool             *are_null;
-
-    TRY_RETURN(array_unpack(call->arena, args[0].s, &view, &values, &are_null));
-    for (size_t i = 0; i < view.count; i++)
-        if (!are_null[i])
-            TRY_RETURN(collate_row(call, values[i].s, args[1].s, true, &values[i]));
-    return array_build_shaped(call->arena, type_by_oid(OID_RECORD), view.dimensions, view.lengths,
-                              view.lower, values, are_null, &out->s);
+    return map_elements(call, args[0].s, collate_element_row, &args[1].s, OID_RECORD, out);
 }
 
 static status kept_row_of(slice collated, datum *out)
