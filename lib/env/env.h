@@ -146,8 +146,8 @@ bool             env_yield_due(struct env *env);
 /* OK after at least `us` microseconds; CANCELLED earlier. */
 status MAY_YIELD env_sleep_us(struct env *env, uint64_t us) MUST_CHECK;
 
-/* Whether nothing but the running fiber is ready now: the moment for a sync inline instead of a
- * hand-over to a thread. Looks at fibers, not at the network. */
+/* Whether nothing but the running fiber is ready now. Looks at fibers, not at the network: a request
+ * may have arrived that nobody has read yet. */
 bool   env_idle(const struct env *env);
 /* Whether the process is about to run out of descriptors, so that what its files will need is
  * left to them by ending connections that are idle. */
@@ -228,7 +228,7 @@ void             env_sem_release(struct env *env, struct env_sem *s, uint64_t n)
 /* Where a blocking call runs. The lanes have separate queues and threads, so that slow work of one
  * kind never delays another. */
 enum env_lane {
-    ENV_INLINE, /* here and now, blocking the worker: short calls, and syncs when env_idle() */
+    ENV_INLINE, /* here and now, blocking the worker: calls that need not wait for the disk */
     ENV_LANE_LOG_SYNC, /* one thread of its own */
     ENV_LANE_IO,       /* reads of data files, and what somebody waits for */
     ENV_LANE_WRITE,    /* bulk in the background: tables, write-back, removal of files */

@@ -98,7 +98,9 @@ uint64_t env_disk_sync_us(struct env *env)
     uint64_t last_us = atomic_load(&env->pace.last_sync_us);
     uint64_t earlier_us = atomic_load(&env->pace.earlier_sync_us);
 
-    return age_us >= SYNC_HANGS_US ? age_us : MIN(last_us, MAX(earlier_us, age_us));
+    if (MAX(age_us, last_us) >= SYNC_HANGS_US)
+        return MAX(age_us, last_us);
+    return MIN(last_us, MAX(earlier_us, age_us));
 }
 
 /* A job on an offload thread has no fiber, and a read from memory does not wait. */

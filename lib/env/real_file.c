@@ -283,7 +283,8 @@ static void write_job(void *arg)
         atomic_store(&io->env->pace.slow_until_us, now_us + DISK_SLOW_MEMORY_US);
 }
 
-static void log_sync_job(void *arg)
+/* A write without a sync says something about the disk only if it is slow. */
+static void log_job(void *arg)
 {
     struct env_io    *io = arg;
     struct disk_pace *pace = &io->env->pace;
@@ -291,18 +292,18 @@ static void log_sync_job(void *arg)
 
     atomic_store(&pace->sync_began_us, began_us);
     write_job(io);
-    atomic_store(&pace->earlier_sync_us,
-                 atomic_exchange(&pace->last_sync_us, env_mono_us(io->env) - began_us));
+    if (io->kind == IO_SYNC || (io->file->flags & ENV_DSYNC) != 0 ||
+        env_mono_us(io->env) - began_us > DISK_SLOW_US)
+        atomic_store(&pace->earlier_sync_us,
+                     atomic_exchange(&pace->last_sync_us, env_mono_us(io->env) - began_us));
     atomic_store(&pace->sync_began_us, 0);
 }
 
 static env_job_fn *job_for(const struct env_io *io, enum env_lane lane)
 {
-    if (io->kind == IO_SYNC)
-        return lane == ENV_LANE_LOG_SYNC ? log_sync_job : io_job;
-    if (io->kind != IO_WRITE)
-        return io_job;
-    return (io->file->flags & ENV_DSYNC) != 0 ? log_sync_job : write_job; /* only the log has it */
+    if (lane == ENV_LANE_LOG_SYNC && (io->kind == IO_WRITE || io->kind == IO_SYNC))
+        return log_job;
+    return io->kind == IO_WRITE ? write_job : io_job;
 }
 
 void real_io(struct env *env, struct env_io *io, enum env_lane lane)

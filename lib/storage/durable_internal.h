@@ -104,8 +104,6 @@ struct durable {
     bool            has_checkpoint;
     bool            has_foreign_checkpoint; /* of the engine that had the store before */
     uint64_t        checkpoint_retry;       /* log_bytes at which to try again after a failure */
-    uint64_t        sync_us;                /* that a synced write takes, of late */
-    uint64_t        synced_at_us;           /* when the last one ended */
     uint64_t        prepare_at_us;          /* no segment is prepared in the background before */
     uint64_t        relief_at_us;           /* ENGINE_READ_ONLY: when to look for room again */
     uint64_t relief_data_size; /* of the data, when a checkpoint found no room; 0: none did */

@@ -3,7 +3,8 @@
  *
  * A group is encoded into one buffer and, when it fits the segment, goes out as one O_DSYNC
  * write: one system call where write and fdatasync are two, 95 against 144 us. Larger groups are
- * written in pieces and synced once per segment. */
+ * written in pieces and synced once per segment. Every write runs on the log's thread: nothing tells
+ * beforehand that a quick disk is about to stall. */
 #include "base/assert.h"
 #include "base/log.h"
 
@@ -12,11 +13,8 @@
 #include "storage/store_files.h"
 
 enum {
-    PIECE_SIZE = 4 << 20,        /* of a large group, per write */
-    INLINE_SIZE_MAX = 256 << 10, /* a larger write never blocks the worker */
-    INLINE_SYNC_US = 200,        /* nor do writes of a disk that takes longer for one */
-    SYNC_RECENT_US = 5000,       /* an older sync says nothing about how busy the disk is now */
-    RECORD_SIZE_LEAST = 128,     /* less room than this at the end of a segment stays unused */
+    PIECE_SIZE = 4 << 20,    /* of a large group, per write */
+    RECORD_SIZE_LEAST = 128, /* less room than this at the end of a segment stays unused */
     /* A larger write makes larger folios of the page cache, and each commit in one of them then
      * walks all its buffers: 2.9 us for an unsynced commit where 1.9 us do. */
     ZERO_SIZE = 32 << 10,
@@ -497,20 +495,6 @@ status log_make_room(struct durable *d, uint64_t bytes, bool may_use_rest)
     return reserve_rest(d, bytes, st);
 }
 
-static enum env_lane lane_for(const struct durable *d, size_t size, bool sync)
-{
-    /* If no other fiber is ready and syncs are quick, write in this thread: handing over to another
-     * one and back costs half as much as a sync. Slow syncs would delay heartbeats and the next
-     * commits. */
-    bool is_quick =
-        d->sync_us < INLINE_SYNC_US && env_mono_us(d->env) - d->synced_at_us < SYNC_RECENT_US;
-
-    return env_idle(d->env) && size <= INLINE_SIZE_MAX && (!sync || is_quick) &&
-                   !env_disk_is_slow(d->env)
-               ? ENV_INLINE
-               : ENV_LANE_LOG_SYNC;
-}
-
 /* What a failed write of what is encoded means. DISK_FULL: there was no room, the group can be
  * taken back. Everything else is final.
  *
@@ -554,8 +538,7 @@ static status flush(struct durable *d, bool dsync)
     status           st;
 
     memset(buf_reserve(&d->encoded, padding), 0, padding);
-    st = env_file_write_at(file, d->encoded.data, size + padding, d->offset,
-                           lane_for(d, size, dsync));
+    st = env_file_write_at(file, d->encoded.data, size + padding, d->offset, ENV_LANE_LOG_SYNC);
     if (!st_ok(st))
         return judge_failure(d, dsync, st);
     metric_add(&d->e->metrics.log_bytes, size);
@@ -741,7 +724,7 @@ static status write_records(struct durable *d, struct log_batch *batches, size_t
     if (d->encoded.size > 0)
         TRY_RETURN(flush(d, one_write));
     if (sync && d->synced != d->sequence && !one_write)
-        TRY_RETURN(env_file_sync(d->current.file, lane_for(d, 0, true)));
+        TRY_RETURN(env_file_sync(d->current.file, ENV_LANE_LOG_SYNC));
     if (sync) {
         d->written_back = d->offset;
         d->synced = d->sequence;
@@ -770,13 +753,8 @@ status log_write_group(struct durable *d, struct log_batch *batches, size_t coun
         buf_deinit(&d->encoded);
     metric_add(&d->e->metrics.log_writes, 1);
     metric_observe(&d->e->metrics.group_size, count);
-    if (sync) {
-        uint64_t took_us = env_mono_us(d->env) - start_us;
-
-        metric_observe(&d->e->metrics.sync_us, took_us);
-        d->sync_us = (7 * d->sync_us + took_us) / 8;
-        d->synced_at_us = start_us + took_us;
-    }
+    if (sync)
+        metric_observe(&d->e->metrics.sync_us, env_mono_us(d->env) - start_us);
     return STATUS_OK;
 }
 
