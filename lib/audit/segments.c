@@ -104,7 +104,8 @@ static void retire(struct segments *s)
     s->cipher = NULL;
 }
 
-/* An editor replaces a file. Entries that went on into the old one would vanish. */
+/* An editor replaces a file. Entries that went on into the old one would vanish. The kernel keeps
+ * the name and size of an open file in memory, so this needs no thread. */
 static bool was_tampered_with(struct segments *s)
 {
     uint64_t now_us = env_mono_us(s->env), size = 0;
@@ -184,8 +185,6 @@ static status append_to_file(struct segments *s, uint64_t seq, slice *lines, uin
     slice  line;
     status st;
 
-    if (s->file != NULL && needs_new_file(s, size_max))
-        retire(s);
     if (s->file == NULL)
         TRY_RETURN(start_file(s, seq));
     buf_reset(&s->bytes);
@@ -224,9 +223,12 @@ status segments_append(struct segments *s, uint64_t seq, slice lines, uint64_t s
         words_take_until(&rest, '\n', &line);
         append_in_memory(s, seq, line, size_max);
     } else {
-        enum env_lane lane = env_set_file_lane(s->env, ENV_LANE_IO);
+        enum env_lane lane;
 
+        if (s->file != NULL && needs_new_file(s, size_max))
+            retire(s);
         arena_reset(s->scratch);
+        lane = env_set_file_lane(s->env, ENV_LANE_IO);
         st = append_to_file(s, seq, &rest, size_max);
         env_set_file_lane(s->env, lane);
     }
