@@ -1,6 +1,8 @@
 /* Handshakes: each side identifies itself in a frame that every version can read, and refuses a
  * peer that does not fit, with a reason that both sides log. */
+#include "env/file.h"
 #include "rpc/rpc_internal.h"
+#include "rpc/vitals.h"
 
 enum { CLUSTER_ID_SIZE = 16, FOREIGN_CALL_US = 5 * 1000 * 1000 };
 
@@ -37,6 +39,11 @@ static void hello_put(struct channel *ch, uint64_t to_node)
     h.incarnation = r->self.incarnation;
     h.to_node = to_node;
     h.recovered = r->recovered;
+    if (ch->is_question) {
+        h.wall_us = env_wall_us(r->env);
+        h.sync_us = env_disk_sync_us(r->env);
+        h.clock_stopped = hlc_is_stopped(r->options.clock);
+    }
     put(ch, &h);
 }
 
@@ -134,9 +141,11 @@ status hello_ask_admission(struct channel *ch, const uint8_t cluster_id[CLUSTER_
     return read_hello(ch, deadline_us, &f, &answer);
 }
 
-status hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us)
+status hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us,
+                     struct rpc_vitals *out)
 {
     struct rpc  *r = ch->rpc;
+    uint64_t     sent_us;
     struct frame f;
     Rpc__Hello   h = RPC__HELLO__INIT, *answer;
 
@@ -148,8 +157,16 @@ status hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us)
     h.is_question = true;
     TRY_RETURN(secure_connect(ch, deadline_us));
     put(ch, &h);
+    sent_us = env_mono_us(r->env);
     TRY_RETURN(channel_flush(ch, deadline_us));
-    return read_hello(ch, deadline_us, &f, &answer);
+    TRY_RETURN(read_hello(ch, deadline_us, &f, &answer));
+    out->is_known = answer->wall_us != 0;
+    out->clock_stopped = answer->clock_stopped;
+    out->sync_us = answer->sync_us;
+    out->round_trip_us = env_mono_us(r->env) - sent_us;
+    out->clock_offset_us =
+        (int64_t)(answer->wall_us - (env_wall_us(r->env) - out->round_trip_us / 2));
+    return STATUS_OK;
 }
 
 static status check_addressee(const struct rpc *r, const Rpc__Hello *h)

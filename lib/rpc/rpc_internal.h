@@ -250,10 +250,11 @@ void             hello_welcome(struct channel *ch);
 /* Ask whether this node may begin its newest life. */
 status MAY_YIELD hello_ask_admission(struct channel *ch, const uint8_t cluster_id[16],
                                      uint64_t node_id, uint64_t deadline_us) MUST_CHECK;
+struct rpc_vitals;
 /* Ask whether that node is there. INVALID_AUTHORIZATION: another one is; WRONG_STATE: one of
  * another cluster. */
-status MAY_YIELD hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us)
-    MUST_CHECK;
+status MAY_YIELD hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us,
+                               struct rpc_vitals *out) MUST_CHECK;
 
 /* ---- version.c ---- */
 

@@ -1,5 +1,6 @@
 /* Connections to an address for a single question: it may not be known which node is there. */
 #include "rpc/rpc_internal.h"
+#include "rpc/vitals.h"
 
 struct visit {
     struct list    link; /* in rpc->visits */
@@ -129,8 +130,8 @@ status rpc_run_errand(struct rpc *r, const struct rpc_errand *e, struct arena *a
     return st;
 }
 
-enum rpc_presence rpc_look_for(struct rpc *r, const char *host, uint16_t port, uint64_t node_id,
-                               uint64_t deadline_us)
+static enum rpc_presence look_for(struct rpc *r, const char *host, uint16_t port, uint64_t node_id,
+                                  uint64_t deadline_us, struct rpc_vitals *vitals)
 {
     enum rpc_presence found = RPC_ABSENT;
     struct visit      v;
@@ -139,7 +140,7 @@ enum rpc_presence rpc_look_for(struct rpc *r, const char *host, uint16_t port, u
     rpc_enter(r);
     st = visit_begin(r, &v, host, port, RPC_CLASS_KV, deadline_us);
     if (st_ok(st)) {
-        st = hello_ask_for(&v.channel, node_id, deadline_us);
+        st = hello_ask_for(&v.channel, node_id, deadline_us, vitals);
         visit_end(&v);
         if (status_code(st) == ST_WRONG_STATE)
             found = RPC_FOREIGN;
@@ -150,4 +151,19 @@ enum rpc_presence rpc_look_for(struct rpc *r, const char *host, uint16_t port, u
     st_clear(st);
     rpc_leave(r);
     return found;
+}
+
+enum rpc_presence rpc_look_for(struct rpc *r, const char *host, uint16_t port, uint64_t node_id,
+                               uint64_t deadline_us)
+{
+    return look_for(r, host, port, node_id, deadline_us, &(struct rpc_vitals){0});
+}
+
+struct rpc_vitals rpc_ask_vitals(struct rpc *r, const char *host, uint16_t port, uint64_t node_id,
+                                 uint64_t deadline_us)
+{
+    struct rpc_vitals vitals = {0};
+
+    (void)look_for(r, host, port, node_id, deadline_us, &vitals);
+    return vitals;
 }

@@ -82,6 +82,25 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     until_true 15 serves
 }
 
+@test "doctor names a clock that is far behind, and is not content before the corrected clock runs again" {
+    local faults
+    three_nodes
+    ask_node 1
+    faults=http://$(cluster_file | jq -r '.nodes[] | select(.id == 2) | .http')/api/v1/faults
+    linera-chaos inject clock-skew 2 --by=-2s
+    until_true 15 finds clock-skew
+    curl -sf -X DELETE "$faults" # "linera-chaos heal" would wait for the node
+    until_true 30 finds_nothing
+    on 2 'select 1'
+    linera-chaos inject clock-skew 2 --by=-2s
+    is_silent() { [ "$(curl -s "$LINERA_HTTP/api/v1/nodes/2" | jq .node.live)" = false ]; }
+    until_true 15 is_silent
+    until_true 15 finds clock-skew
+    [[ "$(says clock-skew)" == 'the clock of node 2 is '*' ms behind that of node 1'* ]]
+    refute finds cut-off
+    linera-chaos heal 3>&-
+}
+
 @test "doctor names a disk that is nearly full, and a node of another version" {
     three_nodes
     ask_node 1

@@ -36,6 +36,22 @@ finds() { grep -qx "$2" <(findings "$1"); }
     linera-chaos heal 3>&-
 }
 
+@test "a disk that turns very slow under writes never holds the worker, and its node is named and stays not ready" {
+    three_nodes
+    on 1 'create table w (a int)'
+    client_of 1 pgbench -n -R 50 -T 600 -f - <<<'insert into w values (1)' >/dev/null 2>&1 3>&- & # ends with the cluster
+    linera-chaos inject disk-slow 3 --by 2500ms
+    until_true 30 ready_says 3 'the disk stalls'
+    for _ in {1..8}; do # they span more than one sync
+        refute ready_says 3 '"ready"'
+        read -rt 0.4 <> <(:) || true
+    done
+    named_while_silent() { [ "$(findings 1 | grep -v 'null$' | xargs)" = 'slow-disk 3' ] && tail -1 "$BATS_TEST_TMPDIR/found" | grep -q under-replicated; }
+    until_true 60 named_while_silent
+    linera-chaos heal 3>&-
+    run -1 grep -E 'kept the worker.* us=2[4-9][0-9]{5} cpu_us=[0-9]{1,4}\b' <(linera-cluster logs 3)
+}
+
 @test "a node is not ready while its disk stalls, or while it reaches no quorum" {
     three_nodes
     linera-chaos inject disk-slow 3 --by 2500ms

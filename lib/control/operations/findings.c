@@ -15,6 +15,8 @@
 #include "control/patience.h"
 #include "control/refusals.h"
 #include "control/state.h"
+#include "env/file.h"
+#include "rpc/vitals.h"
 #include "sql/catalog/catalog.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
@@ -26,11 +28,13 @@ enum {
     CLOCK_PERCENT = 80,    /* of what clocks may differ by: a node beyond it stops serving */
     ROLES_SHOWN = 10,
     SLOW_SYNC_US = 200 * 1000,
+    MUTE_SYNC_US = 1000 * 1000,   /* the clock's bound may run out, and links wait for it */
     DISK_FREE_PERCENT = 10,       /* compactions need room to write tables anew */
     DISK_FREE_LEAST = 1024 << 20, /* bytes, however large the disk is */
     ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
     ACQUAINTED_POLL_US = 50000,
     ENCRYPTION_US = 750000,     /* for all nodes to say whether they encrypt */
+    VITALS_US = 500000,         /* for all nodes to tell of their disks and clocks */
     NODE_EXPIRY_S = 21 * DAY_S, /* automatic renewal is overdue by then */
     AUTHORITY_EXPIRY_S = 90 * DAY_S,
 };
@@ -45,6 +49,7 @@ struct scene {
     enum rpc_presence          *found;    /* of each: who is there, if it is silent */
     bool                       *is_plain; /* of each: it has said that its store is not encrypted */
     bool                       *answers;  /* of each: it has answered that question in time */
+    struct rpc_vitals          *vitals;   /* of each */
     size_t                      node_count, encrypted_count;
     struct refusal             *refusals;
     size_t                      refusal_count;
@@ -168,9 +173,32 @@ static bool is_distrusted(const struct scene *s, uint64_t node_id)
     return false;
 }
 
+static const struct rpc_vitals *vitals_of(const struct scene *s, const struct cluster_node *n)
+{
+    return &s->vitals[n - s->nodes];
+}
+
+/* By how much the node's clock is ahead, if that is too much; else 0. */
+static int64_t skew_of(const struct scene *s, const struct cluster_node *n)
+{
+    struct rpc_vitals v = *vitals_of(s, n);
+
+    if (n->id == s->self ||
+        (!v.is_known &&
+         !(n->live && rpc_measured(s->plane->rpc, n->id, &v.round_trip_us, &v.clock_offset_us))))
+        return 0;
+    /* A message that was held up on one of its ways looks like an offset of half the delay. */
+    return (uint64_t)llabs(v.clock_offset_us) >
+                   hlc_max_offset_us(s->plane->clock) / 100 * CLOCK_PERCENT + v.round_trip_us / 2
+               ? v.clock_offset_us
+               : 0;
+}
+
+/* Unless its clock or its disk explains the silence: other rules name those. */
 static bool is_cut_off(const struct scene *s, const struct cluster_node *n, struct finding *out)
 {
-    if (!is_silent(n) || s->found[n - s->nodes] != RPC_PRESENT)
+    if (!is_silent(n) || s->found[n - s->nodes] != RPC_PRESENT || skew_of(s, n) != 0 ||
+        vitals_of(s, n)->sync_us >= MUTE_SYNC_US)
         return false;
     out->what = arena_printf(s->a,
                              "node %" PRIu64 " is cut off from node %" PRIu64
@@ -205,15 +233,11 @@ static bool is_down(const struct scene *s, const struct cluster_node *n, struct 
 static bool is_off_the_clock(const struct scene *s, const struct cluster_node *n,
                              struct finding *out)
 {
-    uint64_t max_us = hlc_max_offset_us(s->plane->clock), round_trip_us, off;
-    int64_t  offset_us;
+    uint64_t max_us = hlc_max_offset_us(s->plane->clock);
+    int64_t  offset_us = skew_of(s, n);
+    uint64_t off = (uint64_t)llabs(offset_us);
 
-    if (!n->live || n->id == s->self ||
-        !rpc_measured(s->plane->rpc, n->id, &round_trip_us, &offset_us))
-        return false;
-    off = (uint64_t)llabs(offset_us);
-    /* A ping that was held up on one of its ways looks like an offset of half the delay. */
-    if (off <= max_us / 100 * CLOCK_PERCENT + round_trip_us / 2)
+    if (offset_us == 0)
         return false;
     out->what = arena_printf(
         s->a,
@@ -233,7 +257,7 @@ static bool has_stopped_clock(const struct scene *s, const struct cluster_node *
         n->id);
     out->advice = "look after its time service (chronyc tracking); it continues a few seconds "
                   "after most nodes have its time; restart a node that is alone";
-    return n->id == s->self ? hlc_is_stopped(s->plane->clock) : n->live && n->load.clock_stopped;
+    return vitals_of(s, n)->clock_stopped;
 }
 
 static const struct cluster_node *asked_node(const struct scene *s)
@@ -278,12 +302,12 @@ static bool has_slow_disk(const struct scene *s, const struct cluster_node *n, s
 {
     out->what = arena_printf(
         s->a, "the disk of node %" PRIu64 " is slow: a sync of its log takes %" PRIu64 " ms", n->id,
-        n->load.sync_us / 1000);
+        vitals_of(s, n)->sync_us / 1000);
     out->advice = arena_printf(s->a,
                                "look at that disk (iostat -x, the kernel's log); meanwhile: "
                                "linera-admin node drain %" PRIu64,
                                n->id);
-    return n->live && n->load.sync_us >= SLOW_SYNC_US;
+    return vitals_of(s, n)->sync_us >= SLOW_SYNC_US;
 }
 
 static bool has_stopped(const struct scene *s, const struct cluster_node *n,
@@ -859,6 +883,40 @@ static void look_for_silent(struct scene *scene)
     }
 }
 
+/* Gossip is a second or two old, and a clock may have stopped meanwhile. So it serves only for nodes
+ * that do not answer in time. */
+static struct rpc_vitals find_vitals(const struct scene *s, const struct cluster_node *n,
+                                     uint64_t deadline_us)
+{
+    const struct control_plane *p = s->plane;
+    struct rpc_vitals           v = {0};
+
+    if (n->id == s->self)
+        return (struct rpc_vitals){.clock_stopped = hlc_is_stopped(p->clock),
+                                   .sync_us = env_disk_sync_us(p->env)};
+    if (env_mono_us(p->env) < deadline_us)
+        v = rpc_ask_vitals(p->rpc, n->host, n->port, n->id, deadline_us);
+    if (!v.is_known && n->live)
+        v = (struct rpc_vitals){.clock_stopped = n->load.clock_stopped, .sync_us = n->load.sync_us};
+    return v;
+}
+
+/* Silent nodes come last, because they may use up the time. */
+static void ask_for_vitals(struct scene *scene)
+{
+    uint64_t deadline_us = env_deadline(scene->plane->env, VITALS_US);
+
+    scene->vitals = ARENA_ARRAY(scene->a, struct rpc_vitals, scene->node_count + 1);
+    for (size_t i = 0; i < scene->node_count; i++) {
+        if (scene->nodes[i].live)
+            scene->vitals[i] = find_vitals(scene, &scene->nodes[i], deadline_us);
+    }
+    for (size_t i = 0; i < scene->node_count; i++) {
+        if (scene->found[i] == RPC_PRESENT)
+            scene->vitals[i] = find_vitals(scene, &scene->nodes[i], deadline_us);
+    }
+}
+
 /* A node that does not answer in time counts as neither encrypted nor plain. */
 static void ask_about_encryption(struct scene *scene)
 {
@@ -968,6 +1026,7 @@ static status examine(struct findings *f)
     }
     TRY_RETURN(look_around(scene));
     look_for_silent(scene);
+    ask_for_vitals(scene);
     ask_about_encryption(scene);
     if (scene->plane->certs != NULL)
         scene->certificates = certs_list(scene->plane->certs, scene->a);

@@ -1,0 +1,20 @@
+/* lib/rpc/vitals.h: what a node tells of its disk and clock on a connection of its own. That works
+ * when its links do not: they adopt the sender's clock, which waits for a slow disk, and they refuse
+ * a clock that is too far off. */
+#ifndef LINERA_RPC_VITALS_H
+#define LINERA_RPC_VITALS_H
+
+#include "rpc/rpc.h"
+
+struct rpc_vitals {
+    bool     is_known; /* false: no answer, or one of a release before 0.3.0 */
+    bool     clock_stopped;
+    uint64_t sync_us;         /* env_disk_sync_us() */
+    int64_t  clock_offset_us; /* its wall clock less this one, give or take half of: */
+    uint64_t round_trip_us;
+};
+
+struct rpc_vitals MAY_YIELD rpc_ask_vitals(struct rpc *r, const char *host, uint16_t port,
+                                           uint64_t node_id, uint64_t deadline_us);
+
+#endif
