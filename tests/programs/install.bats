@@ -57,3 +57,31 @@ version() { linera-node --version | cut -d' ' -f2; }
 @test "the package's build needs what packages.txt lists" {
     diff <(sed '/^# test/q' "$ROOT/packages.txt" | grep -vxE '#.*|gcc|make|tzdata.*' | sort) <(sed -n 's/^ \([a-z0-9.+-]*\),$/\1/p' "$ROOT/debian/control" | sort)
 }
+
+# calls_of NAME...: the system calls that these names and groups of systemd stand for.
+calls_of() {
+    local name
+    for name; do
+        # shellcheck disable=SC2046 # one word for each member of the group
+        if [[ $name == @* ]]; then calls_of $(systemd-analyze syscall-filter "$name" | sed -n 's/^ \+\([@a-z_]\)/\1/p'); else echo "$name"; fi
+    done
+}
+
+@test "the unit's filter lets through each system call whose wrapper the node links" {
+    local allowed linked
+    command -v systemd-analyze || skip "systemd is not installed"
+    [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer makes calls of its own"
+    read -ra allowed < <(sed -n 's/^SystemCallFilter=//p' "$ROOT/examples/linera-node.service")
+    linked=$(nm -Duj "$(command -v linera-node)" | cut -d@ -f1 | grep -xFf <(calls_of @known) | grep -vx gethostname) # it calls uname
+    [[ $linked == *fdatasync* ]]
+    run -1 grep -vxFf <(calls_of "${allowed[@]}") <<<"$linked"
+}
+
+@test "the image's user is a number, is the one that the image creates, and is free in a bare Debian" {
+    local uid gid
+    IFS=: read -r uid gid < <(sed -n 's/^USER //p' "$ROOT/Containerfile")
+    ((uid > 0 && gid > 0))
+    grep -q "groupadd .*--gid $gid linera .*useradd .*--uid $uid --gid $gid " "$ROOT/Containerfile"
+    run -1 grep "^[^:]*:[^:]*:$uid:" /usr/share/base-passwd/passwd.master
+    run -1 grep "^[^:]*:[^:]*:$gid:" /usr/share/base-passwd/group.master
+}

@@ -53,6 +53,10 @@ load common
         run -1 linera-admin --http "${url%/api*}" settings set auth.rules "host $body all reject"$'\nhost all all all trust'
         [[ $output == *'line 1: regular expressions'* ]]
     done
+    for body in '/^t' +team; do
+        run -1 linera-admin --http "${url%/api*}" settings set auth.name_map "people ann $body"
+        [[ $output == *'line 1: a regular expression or a group in the place of the role'* ]]
+    done
 }
 
 @test "an unknown flag is named and exits 2" {

@@ -585,6 +585,50 @@ static void splits_by_size(void **state)
     control_world_free(s.w);
 }
 
+static void fill_log(struct scene *s)
+{
+    run_sql(s,
+            "INSERT INTO log (v) SELECT repeat(md5(g::text), 32) FROM generate_series(1, 1000) g");
+}
+
+static void explains_growth(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 3);
+    set(&s, "split_kib", 512);
+    await(&s, 5, "GET /api/v1/ranges/1/why", "not too large");
+    fill_log(&s);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/1/why"), "has become large since the last look");
+    control_world_free(s.w);
+}
+
+/* A wait that doubled with each look would be 64 windows long when the neighbour is released. */
+static void merges_soon(void **state)
+{
+    enum { HOLD_S = 17 };
+    struct scene s;
+
+    (void)state;
+    scene_open(&s, 3);
+    set(&s, "split_by_load", 0);
+    set(&s, "busy_cpu_us", 1000000);
+    set(&s, "split_table_kib", 512);
+    fill_log(&s);
+    pass(&s, 5);
+    assert_int_equal(count_ranges(&s, ""), 2);
+    set(&s, "hold_ms", HOLD_S * 1000);
+    set(&s, "load_window_ms", 100);
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/1/lease\n{\"to\":2}"), "200 {");
+    set(&s, "split_table_kib", 0);
+    pass(&s, HOLD_S - 1);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/2/why"), "its left neighbour is not quiet");
+    pass(&s, 2);
+    assert_int_equal(count_ranges(&s, ""), 1);
+    control_world_free(s.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -606,6 +650,10 @@ int main(void)
           seldom_use_ties),
         T("a table that all nodes change is analyzed by one of them", one_node_analyzes),
         T("a large table gets ranges of its own, once there is a second node", splits_by_size),
+        T("range why does not call a range small that has grown since the last look",
+          explains_growth),
+        T("a quiet range merges as soon as its neighbour is quiet, however long it has waited",
+          merges_soon),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
