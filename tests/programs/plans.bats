@@ -173,3 +173,10 @@ load cluster
     [ "$(q "set enable_seqscan = off; set linera.enable_list_walks = off; $lists")" = 99 ]
     [ "$(q "set linera.enable_bulk_deletes = off; delete from t where x > 5; set enable_seqscan = off; select count(*) from ($common) s")" = 5 ]
 }
+
+@test "EXPLAIN prints the values of a correlated subquery and of the conditions beside it" {
+    start_node
+    q 'create table r (a int, b int)'
+    run q 'explain (costs off) select * from r o where exists (select from r where r.a < o.b + 7 limit 3 offset 2) and a <= 42'
+    [[ $output == *'(r.a < (o.b + 7))'* && $output == *"LIMIT '3'"* && $output == *'(o.a <= 42)'* ]]
+}
