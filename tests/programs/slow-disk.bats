@@ -17,7 +17,7 @@ finds() { grep -qx "$2" <(findings "$1"); }
     LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
     linera-admin settings set audit.classes all
     curl -sf -d '{"kind": "disk-slow", "ms": 400}' "$LINERA_HTTP/api/v1/faults"
-    PGCONNECT_TIMEOUT=60
+    export PGCONNECT_TIMEOUT=60
     q 'select 1' # by now the node knows of its disk: the first write may have been on the worker
     lines=$(wc -l <"$BATS_TEST_TMPDIR/node.err")
     q "set work_mem = '64kB'; select count(*) from (select * from generate_series(1, 1800) order by 1 desc offset 0) s"
