@@ -36,3 +36,17 @@ load common
     [ "$(psql -X -At -h 127.0.0.1 -p "$SQL_PORT" -d defaultdb -c 'select 1')" = 1 ]
     curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | grep -q '^# HELP '
 }
+
+@test "pages for users have none of the words that only the design and the code need" {
+    cd "$ROOT"
+    local words='loans?|lent|blankets?|twins?|series|ship(s|ped|ping)?|tenants?|stamps?|eras?|fence[sd]?|tickets?|claims?|visitors?|lanes?|keepers?|life'
+    # What the programs themselves call so, and the same words in their everyday meaning.
+    local allowed='time stamps|records, series|begun a newer life|claim one address'
+    local page found=
+    for page in README.md docs/*.md docs/openapi.yaml man/*.1; do
+        case $page in docs/formats.md | docs/development.md | docs/glossary.md) continue ;; esac
+        found+=$(sed -E "s/\`[^\`]*\`|\]\([^)]*\)|linera\.[a-z_]+|$allowed//g" "$page" | grep -niwE "$words" | sed "s|^|$page:|")
+    done
+    echo "$found"
+    [ -z "$found" ]
+}

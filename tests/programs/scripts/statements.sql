@@ -14,6 +14,8 @@ alter table t alter h drop default, alter h set default 5, alter h drop not null
 alter table t add constraint k check (h >= 0) not valid; alter table t validate constraint k; alter table t rename constraint k to k2; alter table t drop constraint if exists k2 restrict;
 alter table t drop column if exists h cascade; alter table t owner to r2; alter table only t rename column f to ff; alter table t rename to tt; alter table tt set schema s2; alter table s2.tt set schema public; alter table tt rename to t;
 create index concurrently i1 on t using btree (b desc nulls last, (a+1)) include (e) where a > 3; create unique index if not exists i2 on t (e); alter index i1 rename to i3; reindex index i3; reindex table t; reindex table concurrently t;
+create table sh (a int, b int, primary key (a) with (shards = 2), unique (b) with (shards = 2)); create index sh_i on sh (b) with (shards = 2) where b > 0; alter index sh_i set (shards = 4); alter index sh_i reset (shards); drop table sh;
+create table sh (a int) with (shards = 2); alter table sh set (shards = 4); alter table sh reset (shards); drop table sh;
 create or replace view v (x, y) as select a, b from t; alter view v rename to v2; alter view v2 owner to r2; alter view v2 set schema s2;
 comment on table t is 'x'; comment on column t.a is 'y'; comment on index i3 is null; comment on schema s2 is 'x'; comment on view s2.v2 is 'x'; comment on sequence s2.q2 is 'x'; comment on database d2 is 'x'; comment on role r2 is 'x';
 create table ta (x, y) as select 1, 2 with no data; create table if not exists ta as select 1;
