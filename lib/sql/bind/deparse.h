@@ -51,6 +51,7 @@ struct deparse {
     bool                        planned;
     struct expr *const         *outer_exprs;
     const struct query *const  *outer_queries;
+    const char *const          *subplan_names; /* by plan_id */
     bool                        qualify, pretty;
     bool                        breaks; /* each clause has a line of its own */
     int                         wrap; /* lists go on in a new line behind this column; -1: never */

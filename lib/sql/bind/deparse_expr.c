@@ -670,6 +670,40 @@ static void put_left(struct deparse *d, const struct expr *e)
     put(d, row ? ")" : "");
 }
 
+static bool is_as_written(const struct from_node *f)
+{
+    return f == NULL || f->kind == FROM_TABLE ||
+           (f->join != JOIN_SEMI && f->join != JOIN_ANTI && is_as_written(f->left) &&
+            is_as_written(f->right));
+}
+
+/* Planning takes the queries within a query apart, and leaves what no SQL could say. */
+static bool survives_planning(const struct query *q)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->kind != TABLE_REF_RELATION && q->tables[i]->kind != TABLE_REF_FUNCTION)
+            return false;
+    return q->cte_count == 0 && q->set_op == NULL && q->grouping == NULL && is_as_written(q->from);
+}
+
+/* Its text where that can be printed, else the name under which EXPLAIN shows its plan. */
+static void put_inner_query(struct deparse *d, const struct expr *e)
+{
+    const struct query *q = e->subquery.query;
+    bool                is_column = e->subquery.set_list != NULL && q->target_count > 1;
+
+    d->names = (struct deparse_names){.ignored = true};
+    if (d->planned && e->subquery.plan == NULL) /* a copy, within an aggregate of an outer query */
+        put(d, "SELECT ...");
+    else if (!d->planned || (survives_planning(q) && !is_column))
+        deparse_put_query(d, q);
+    else if (is_column)
+        buf_printf(d->out, "column %zu of %s", e->subquery.set_column + 1,
+                   d->subplan_names[e->subquery.plan_id]);
+    else
+        put(d, d->subplan_names[e->subquery.plan_id]);
+}
+
 static void put_subquery(struct deparse *d, const struct expr *e)
 {
     const char *op = e->subquery.left_count > 0 ? e->subquery.ops[0]->name : "";
@@ -699,8 +733,7 @@ static void put_subquery(struct deparse *d, const struct expr *e)
             buf_printf(d->out, " %s ANY (", op);
         break;
     }
-    d->names = (struct deparse_names){.ignored = true};
-    deparse_put_query(d, e->subquery.query);
+    put_inner_query(d, e);
     put(d, e->subquery.kind == SUBQUERY_SCALAR || e->subquery.kind == SUBQUERY_ARRAY ? ")" : "))");
 }
 

@@ -32,6 +32,16 @@ static bool name_outer_visit(struct expr **place, void *ctx)
     return true;
 }
 
+static const char *const *subplan_names(struct explain *x)
+{
+    if (x->subplan_names != NULL)
+        return x->subplan_names;
+    x->subplan_names = ARENA_ARRAY(x->a, const char *, x->plan->subplan_count + 1);
+    for (size_t i = 0; i < x->plan->subplan_count; i++)
+        x->subplan_names[i] = x->plan->subplans[i]->name;
+    return x->subplan_names;
+}
+
 void explain_expr(struct explain *x, const struct plan_node *n, const struct expr *e)
 {
     struct deparse_level level = {.q = n->query};
@@ -41,7 +51,8 @@ void explain_expr(struct explain *x, const struct plan_node *n, const struct exp
                               .level = &level,
                               .planned = true,
                               .outer_exprs = x->plan->outer_exprs,
-                              .outer_queries = x->plan->outer_queries};
+                              .outer_queries = x->plan->outer_queries,
+                              .subplan_names = subplan_names(x)};
     struct name_outer    w = {.e = x, .query = n->query};
     struct expr         *copy = expr_copy(x->a, e);
 

@@ -12,6 +12,7 @@ struct explain {
     const struct explain_options *o;
     struct buf                   *out;
     struct arena                 *a;
+    const char                  **subplan_names; /* NULL until an expression is printed */
     bool has_secrets; /* the sums of what was read would tell of hidden rows */
 };
 
