@@ -4,7 +4,7 @@
 load common
 
 @test "large values stay whole when the store flushes and evicts during every yield" {
-    LINERA_BIN=${LINERA_BIN:-build/test/bin} run "$ROOT/tests/diff/yields" --rounds 0 large-values 3>&-
+    LINERA_BIN=${LINERA_BIN:-build/test/bin} run "$ROOT/tests/diff/yields" --rounds 0 large-values borrowed-names 3>&-
     echo "$output"
     [ "$status" -eq 0 ]
 }

@@ -1,5 +1,5 @@
 /* For the test mode of env/yields.h. During a yield, another session's commit may replace a descriptor
- * that no view has pinned. Here each that was looked up gives way to a copy, which also makes all
+ * that no view has pinned. Here each that was in use gives way to a copy, which also makes all
  * plans stale. Under AddressSanitizer a pointer into the old one then ends the process. */
 #include "env/yields.h"
 #include "sql/catalog/internal.h"
@@ -28,18 +28,18 @@ static void churn(UNUSED struct env *env, void *catalog)
     uint64_t        key;
     void           *unused;
 
-    for (size_t pos = 0; umap_next(&c->peeked, &pos, &key, &unused);) {
+    for (size_t pos = 0; umap_next(&c->unpinned, &pos, &key, &unused);) {
         const struct object *o = umap_get(&c->objects, key);
 
         if (o != NULL && o->refs == 1 && !object_is_builtin(o))
             replace_by_copy(c, o);
     }
-    umap_reset(&c->peeked);
+    umap_reset(&c->unpinned);
 }
 
 void catalog_churn_start(struct catalog *c)
 {
-    umap_init(&c->peeked, c->heap);
+    umap_init(&c->unpinned, c->heap);
     c->churns = yields_always();
     if (c->churns)
         yields_set_disturber(c->env, DISTURB_CATALOG, churn, c);
@@ -49,5 +49,5 @@ void catalog_churn_stop(struct catalog *c)
 {
     yields_set_disturber(c->env, DISTURB_CATALOG, NULL, NULL);
     c->churns = false;
-    umap_deinit(&c->peeked);
+    umap_deinit(&c->unpinned);
 }

@@ -65,7 +65,7 @@ struct catalog {
     uint64_t             noted, refreshed; /* when they differ, all descriptors must be read */
     struct env_mutex     refresh_mutex;
     bool                 churns; /* churn.c */
-    struct umap          peeked; /* object_key() of what was looked up since the last yield */
+    struct umap unpinned; /* object_key() of what views have let go of since the last yield */
 };
 
 /* One put or removal. */
@@ -129,7 +129,8 @@ uint32_t        object_find_name(const struct object *o, uint32_t parent, const 
 /* The OID behind a name in the view, 0 when there is none. For relations it may be an index's. */
 uint32_t        view_find_name(const struct catalog_view *v, enum object_kind kind, uint32_t parent,
                                const char *name);
-/* The newest version the view sees, without a hold; NULL when there is none. */
+/* The newest version the view sees, without a hold; NULL when there is none. A committed one is
+ * pinned: any allocation may yield, and another commit may then replace it. */
 struct object  *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid);
 /* The table that an index belongs to, 0 when there is no such index. */
 uint32_t        view_table_of_index(const struct catalog_view *v, uint32_t index_oid);

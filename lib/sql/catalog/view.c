@@ -82,8 +82,11 @@ void catalog_view_close(struct catalog_view *v)
         return;
     c = v->catalog;
     changes_count(v);
-    for (size_t i = 0; i < v->pin_count; i++)
+    for (size_t i = 0; i < v->pin_count; i++) {
+        if (PLANTED(c->churns))
+            umap_put(&c->unpinned, object_key(v->pins[i]->kind, v->pins[i]->oid), NULL);
         object_unref(v->pins[i]);
+    }
     v->pin_count = 0;
     mentions_deinit(&v->mentions);
     /* To empty the maps of a view that has grown large would cost each later transaction. */
@@ -203,12 +206,14 @@ uint32_t catalog_view_database(const struct catalog_view *v)
 struct object *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid)
 {
     const struct change *change = umap_get(&v->overlay, object_key(kind, oid));
+    struct object       *o;
 
     if (change != NULL)
         return change->object;
-    if (PLANTED(v->catalog->churns))
-        umap_put(&v->catalog->peeked, object_key(kind, oid), NULL);
-    return umap_get(&v->catalog->objects, object_key(kind, oid));
+    o = umap_get(&v->catalog->objects, object_key(kind, oid));
+    if (o != NULL) /* a pin does not change what the view sees */
+        view_pin_newest((struct catalog_view *)(uintptr_t)v, o);
+    return o;
 }
 
 const struct table_desc *catalog_peek_table(const struct catalog_view *v, uint32_t oid)

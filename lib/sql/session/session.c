@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "env/env.h"
 #include "env/tls.h"
+#include "env/yields.h"
 #include "kv/kv.h"
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
@@ -67,6 +68,20 @@ static uint32_t next_process_id(struct sql_server *s)
     return id;
 }
 
+/* For the test mode of env/yields.h: all sessions act as if memory were short. */
+static void give_back_all(UNUSED struct env *env, void *server)
+{
+    struct sql_server *s = server;
+
+    LIST_FOR_EACH (it, &s->sessions) {
+        struct sql_session *session = CONTAINER_OF(it, struct sql_session, link);
+
+        if (session->running)
+            spare_note(session);
+    }
+    spare_give_back(&s->account, &s->account, 0);
+}
+
 status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txns,
                       const struct sql_server_options *options, struct sql_server **out)
 {
@@ -88,6 +103,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     txn_system_set_buffer_size(txns, write_buffer_size(options->sql_memory));
     s->account.on_chosen = session_chosen_to_fail;
     s->account.give_back = spare_give_back;
+    if (yields_always())
+        yields_set_disturber(env, DISTURB_PLANS, give_back_all, s);
     s->account.pause = pause_if_due;
     s->background = (struct background){.env = env,
                                         .catalog = c,
@@ -125,6 +142,7 @@ void sql_server_free(struct sql_server *s)
     if (s == NULL)
         return;
     ASSERT(s->session_count == 0);
+    yields_set_disturber(s->env, DISTURB_PLANS, NULL, NULL);
     peers_stop(s);
     feed_free(s->feed);
     umap_deinit(&s->by_process_id);
