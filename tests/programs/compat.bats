@@ -232,6 +232,7 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
         "create view v3 as $with select id from t where exists (select from (select x from w union select 9) u where u.x = t.a)"
         "create materialized view v4 as $with select * from (select * from (values ((select x from w))) v) s"
         "create view v5 as $with select (select max((select x from w where x = t.a))) from t"
+        'create view v6 as select id from t where exists (with w as (select b from other where b = t.a) table w)'
         "create policy p on t using (a in ($with select * from (select b from other where b in (table w)) s))"
         "create rule r as on delete to t do also $with select * from (select b from other where b in (table w)) s"
     )

@@ -328,6 +328,13 @@ static bool inner_keeps_levels(struct query *q, struct table_ref *t, void *outer
                      : walk_query(q, depth, &(struct walker){.query = stop_at_outer_with});
 }
 
+static bool may_be_merged(const struct query *q, bool in_exists)
+{
+    return q->from != NULL && !q->has_aggregates && !q->has_group && q->having == NULL &&
+           q->set_op == NULL && q->cte_count == 0 && q->limit == NULL && q->offset == NULL &&
+           (in_exists || (!q->distinct && q->distinct_on_count + q->sort_count == 0));
+}
+
 /* A subquery in a target either prevents the merge, or is dropped before it. */
 static bool survives_merge(const struct query *q, bool in_exists, struct novelty *n)
 {
@@ -335,12 +342,26 @@ static bool survives_merge(const struct query *q, bool in_exists, struct novelty
     int          depth = 0;
 
     rest.target_count = 0;
-    if (q->from == NULL || q->has_aggregates || q->has_group || q->having != NULL ||
-        q->set_op != NULL || q->cte_count > 0 || q->limit != NULL || q->offset != NULL ||
-        (!in_exists && (q->distinct || q->distinct_on_count + q->sort_count > 0)))
-        return true;
-    return query_walk_level(&rest, clause_keeps_levels, inner_keeps_levels, &depth) ||
+    return !may_be_merged(q, in_exists) ||
+           query_walk_level(&rest, clause_keeps_levels, inner_keeps_levels, &depth) ||
            found_nested_with(n);
+}
+
+static enum walk_step stop_at_outer_column(struct expr **e, int depth, UNUSED void *ctx)
+{
+    return expr_levels_up(*e) > depth ? WALK_STOP : WALK_INTO;
+}
+
+/* The release keeps a merged WITH query in its list too, where it takes the columns of outer queries
+ * for others. */
+static bool survives_inlining(const struct cte *c, struct novelty *n)
+{
+    if (c->materialize == CTE_MATERIALIZED || c->ref_count != 1 || c->recursive != NULL ||
+        !may_be_merged(c->query, false))
+        return true;
+    return walk_query(c->query, 0, &(struct walker){.expr = stop_at_outer_column})
+               ? survives_merge(c->query, false, n)
+               : found(n, "safe plan for", "a WITH query that reads an outer row");
 }
 
 static enum walk_step stop_at_merged(struct query *q, UNUSED int depth, void *novelty)
@@ -349,9 +370,8 @@ static enum walk_step stop_at_merged(struct query *q, UNUSED int depth, void *no
         if (q->tables[i]->query != NULL && !q->tables[i]->lateral &&
             !survives_merge(q->tables[i]->query, false, novelty))
             return WALK_STOP;
-    for (const struct cte *c = q->ctes; c != NULL && c < q->ctes + q->cte_count; c++)
-        if (c->materialize != CTE_MATERIALIZED && c->ref_count == 1 && c->recursive == NULL &&
-            !survives_merge(c->query, false, novelty))
+    for (size_t i = 0; i < q->cte_count; i++)
+        if (!survives_inlining(&q->ctes[i], novelty))
             return WALK_STOP;
     return WALK_INTO;
 }
