@@ -46,7 +46,7 @@ enum store_bug {
     STORE_BUG_MERGE_EARLY_REMOVAL = 1 << 23, /* removes a replica that is yet to be absorbed */
     STORE_BUG_MERGE_EARLY_LOG = 1 << 24,     /* removes the right log before a flush */
     STORE_BUG_MERGE_SAME_TERM = 1 << 25,     /* one term serves a key twice, with a gap */
-    STORE_BUG_NO_THRESHOLD = 1 << 30,        /* sends snapshots as the first release does */
+    STORE_BUG_NO_THRESHOLD = 1 << 30,        /* sends snapshots as release 0.1.0 does */
 };
 
 /* Open the store: replay the log for every replica, and join their groups. `is_first`, for the
