@@ -1,6 +1,7 @@
 /* The items of a batch at their leaseholder: in order, up to the first that cannot be served. */
 #include "kv/batch_codec.h"
 #include "kv/hash.h"
+#include "kv/store/deletions.h"
 #include "kv/store/kv_store.h"
 
 enum { ANSWER_SIZE = 2 << 20 }; /* bytes after which it ends */
@@ -27,6 +28,19 @@ static bool is_kept(const struct kv_item *item)
     bool found = item->version.found && !item->version.tombstone;
 
     return item->keep == LOCK_KEEP || found == (item->keep == LOCK_KEEP_IF_FOUND);
+}
+
+/* Whether another row may have taken the key since the snapshot. The gateway would then give the lock
+ * back, which it cannot do for one lock of a batch. So the item stays open, and is asked for alone. */
+static bool MAY_YIELD may_be_replaced(struct kv_store *store, const struct kv_read *read,
+                                      const struct kv_item *item, struct kv_lock *l,
+                                      struct arena *a)
+{
+    if (item->keep != LOCK_KEEP_IF_FOUND || !is_kept(item) || read->ts == 0 ||
+        l->newest.ts <= read->ts)
+        return false;
+    deletions_look(store, l, read->txn_id, a);
+    return !l->has_no_deletions;
 }
 
 /* An owner whose stage is above the item's has sent a later request. That request may rely on a
@@ -56,6 +70,8 @@ static status serve_lock(struct kv_store *store, struct lock_owner *o, const str
         return STATUS_OK;
     }
     item->version = l.newest;
+    if (may_be_replaced(store, read, item, &l, a) || o->stage > item->stage)
+        return STATUS_OK;
     if (item->note) {
         TRY_RETURN(note_read(store, read, &l, &item->noted_ts));
         if (!local_holds(store, *lease))

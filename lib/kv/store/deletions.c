@@ -47,3 +47,15 @@ status deletions_scan(struct evaluator *e, struct kv_scan *scan, hlc_ts ts)
     engine_iter_close(it);
     return st;
 }
+
+void deletions_look(struct kv_store *store, struct kv_lock *l, uint64_t txn_id, struct arena *a)
+{
+    struct kv_read read = {
+        .ts = l->newest.ts, .limit = l->newest.ts, .txn_id = txn_id, .untracked = true};
+    struct kv_scan scan = deletions_of_key(a, l->key, l->read_ts);
+    bool           moved;
+    status         st = local_scan(store, &read, &scan, &moved);
+
+    l->has_no_deletions = st_ok(st) && !moved && scan.ended == KV_SCAN_DONE && scan.row_count == 0;
+    st_clear(st);
+}

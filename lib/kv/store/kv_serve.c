@@ -4,6 +4,7 @@
 #include "env/request.h"
 #include "kv/hash.h"
 #include "kv/load.h"
+#include "kv/store/deletions.h"
 #include "kv/store/kv_store.h"
 #include "kv/store/stage.h"
 
@@ -231,19 +232,6 @@ static status note_read(struct served *s, const Kv__Lock *m, struct kv_lock *l)
     return STATUS_OK;
 }
 
-/* Saves the holder of a hot row a round trip. After an error it asks by itself. */
-static void MAY_YIELD look_for_deletions(struct served *s, struct kv_lock *l)
-{
-    struct kv_read read = {
-        .ts = l->newest.ts, .limit = l->newest.ts, .txn_id = s->q->txn_id, .untracked = true};
-    struct kv_scan scan = deletions_of_key(s->arena, l->key, l->read_ts);
-    bool           moved;
-    status         st = local_scan(s->store, &read, &scan, &moved);
-
-    l->has_no_deletions = st_ok(st) && !moved && scan.ended == KV_SCAN_DONE && scan.row_count == 0;
-    st_clear(st);
-}
-
 static void put_locked(struct served *s, const struct kv_lock *l, uint64_t served_us)
 {
     Kv__Locked  *out = ARENA_NEW(s->arena, Kv__Locked);
@@ -279,7 +267,7 @@ static status lock(struct served *s, struct visitor *v, const Kv__Lock *m)
     v->owner.stage = MAX(v->owner.stage, m->stage);
     TRY_RETURN(local_lock(s->store, &v->owner, &l, &moved));
     if (!moved && l.granted && m->asks_deletions && l.read_ts != 0 && l.newest.ts > l.read_ts)
-        look_for_deletions(s, &l);
+        deletions_look(s->store, &l, s->q->txn_id, s->arena); /* saves the holder a round trip */
     if (!moved && l.granted && m->read && m->note)
         TRY_RETURN(note_read(s, m, &l));
     /* The gateway counts the promises of the stamp from this moment. */
