@@ -33,8 +33,8 @@ enum {
     DISK_FREE_LEAST = 1024 << 20, /* bytes, however large the disk is */
     ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
     ACQUAINTED_POLL_US = 50000,
-    ENCRYPTION_US = 750000,     /* for all nodes to say whether they encrypt */
-    VITALS_US = 500000,         /* for all nodes to tell of their disks and clocks */
+    QUESTIONS_US = 750000,      /* for all nodes to tell their vitals, and whether they encrypt */
+    VITALS_US = 500000,         /* of that time */
     NODE_EXPIRY_S = 21 * DAY_S, /* automatic renewal is overdue by then */
     AUTHORITY_EXPIRY_S = 90 * DAY_S,
 };
@@ -918,10 +918,8 @@ static void ask_for_vitals(struct scene *scene)
 }
 
 /* A node that does not answer in time counts as neither encrypted nor plain. */
-static void ask_about_encryption(struct scene *scene)
+static void ask_about_encryption(struct scene *scene, uint64_t deadline_us)
 {
-    uint64_t deadline_us = env_deadline(scene->plane->env, ENCRYPTION_US);
-
     scene->answers = ARENA_ARRAY(scene->a, bool, scene->node_count + 1);
     scene->is_plain = ARENA_ARRAY(scene->a, bool, scene->node_count + 1);
     for (size_t i = 0; i < scene->node_count; i++) {
@@ -1019,6 +1017,7 @@ static void examine_cluster(struct findings *f, size_t rule)
 static status examine(struct findings *f)
 {
     struct scene *scene = &f->scene;
+    uint64_t      deadline_us;
 
     if (scene->plane->cluster == NULL) { /* only the first rule works without a cluster */
         examine_cluster(f, 0);
@@ -1026,8 +1025,9 @@ static status examine(struct findings *f)
     }
     TRY_RETURN(look_around(scene));
     look_for_silent(scene);
+    deadline_us = env_deadline(scene->plane->env, QUESTIONS_US);
     ask_for_vitals(scene);
-    ask_about_encryption(scene);
+    ask_about_encryption(scene, deadline_us);
     if (scene->plane->certs != NULL)
         scene->certificates = certs_list(scene->plane->certs, scene->a);
     TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
