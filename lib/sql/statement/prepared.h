@@ -65,7 +65,7 @@ struct prepared {
     int64_t                     prepared_us;
     struct statement_entry     *entry; /* of its text, once it has run; owned reference */
     uint64_t promise; /* without a plan: the prepared_promise() of the last one, on any node */
-    /* For a session that moves between nodes (session/travel.h). */
+    /* For a session that moves between nodes (lib/ship). */
     bool     is_unparsed; /* it came from another node: `node` is yet to be made */
     uint64_t version, slot;
 };

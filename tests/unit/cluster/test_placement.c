@@ -391,6 +391,19 @@ static void tenants_stay_on_three(void **state)
     control_world_free(s.w);
 }
 
+static void tenants_stay_if_told(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    open_shops(&s, 5);
+    set(&s, "move_tenants", 0);
+    pass(&s, 4);
+    assert_int_equal(count_ranges(&s, ""), 1);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
 static void does_not_split(void **state)
 {
     static const struct {
@@ -637,6 +650,7 @@ int main(void)
         T("tables that are used together spread by their first column, and each value stays whole",
           tenants_move_whole),
         T("such tables stay together where every node has every range", tenants_stay_on_three),
+        T("they stay together if range.move_tenants is 0", tenants_stay_if_told),
         T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
         T("a lease follows its clients slowly, unless it was placed by hand or is pinned",
           leases_follow),
