@@ -286,7 +286,8 @@ SQL
         "create index on visits (json) where json_value::regproc = any ('{pg_ls_waldir}'::regproc[])"
         'alter role ann set standard_conforming_strings = false' "alter database postgres set linera.shipping = 'EAGER'"
         "alter role all set linera.retry_timeout = '1s'" 'alter role ann in database postgres set linera.enable_rewrites = off'
-        'alter role ann set transaction_timeout = 0'
+        'alter role ann set transaction_timeout = 0' 'alter role ann set linera.ship_large_statements = off'
+        'alter role ann set linera.pipelined_inserts = off'
     )
     unpack 1f179565/newer-words
     start_node "$BATS_TEST_TMPDIR/old/store"
