@@ -53,7 +53,7 @@ static void assert_trace(const char *text)
     trace.text[0] = '\0';
 }
 
-static struct sql_context begin(struct sql_fixture *s, struct undo_list *list)
+static struct sql_context begin_context(struct sql_fixture *s, struct undo_list *list)
 {
     struct sql_context c = {.undo = list};
 
@@ -77,7 +77,7 @@ static void write_row(struct sql_context *c)
     assert_st_ok(txn_put(c->txn, SLICE_LIT("\x70row"), SLICE_LIT("1")));
 }
 
-static void end(struct sql_context *c)
+static void end_context(struct sql_context *c)
 {
     undo_all(c, UNDO_END);
     txn_free(c->txn);
@@ -86,7 +86,7 @@ static void end(struct sql_context *c)
 SQL_TEST(order_and_causes)
 {
     struct undo_list   list;
-    struct sql_context c = begin(s, &list);
+    struct sql_context c = begin_context(s, &list);
     struct undo_mark   m = mark_at(&c, UNDO_REPEAT, 3);
 
     write_row(&c);
@@ -97,14 +97,14 @@ SQL_TEST(order_and_causes)
     assert_trace("early 5; ");
     assert_st_ok(undo_to(&c, &m, UNDO_ERROR));
     assert_trace("late 5; ");
-    end(&c);
+    end_context(&c);
     assert_int_equal(list.depth, 0);
 }
 
 SQL_TEST(nesting)
 {
     struct undo_list   list;
-    struct sql_context c = begin(s, &list);
+    struct sql_context c = begin_context(s, &list);
     struct undo_mark   outer = mark_at(&c, UNDO_ROLLBACK_TO, 1);
     struct undo_mark   inner = mark_at(&c, UNDO_REPEAT, 2);
 
@@ -115,13 +115,13 @@ SQL_TEST(nesting)
     assert_st_ok(undo_to(&c, &outer, UNDO_ROLLBACK_TO));
     assert_trace("early 1 with row; ");
     assert_int_equal(list.depth, 1);
-    end(&c);
+    end_context(&c);
 }
 
 SQL_TEST(lost_transaction)
 {
     struct undo_list   list;
-    struct sql_context c = begin(s, &list);
+    struct sql_context c = begin_context(s, &list);
     struct undo_mark   m = mark_at(&c, UNDO_REPEAT, 4);
     status             st;
 
@@ -130,19 +130,19 @@ SQL_TEST(lost_transaction)
     assert_false(st_ok(st));
     st_clear(st);
     assert_trace("early 4; late 4; ");
-    end(&c);
+    end_context(&c);
 }
 
 SQL_TEST(without_parts)
 {
-    struct sql_context c = begin(s, NULL);
+    struct sql_context c = begin_context(s, NULL);
     struct undo_mark   m = mark_at(&c, UNDO_ROLLBACK_TO, 1);
 
     write_row(&c);
     assert_st_ok(undo_to(&c, &m, UNDO_ERROR));
     assert_false(has_row(&c));
     assert_st_ok(undo_release(&c, &m));
-    end(&c);
+    end_context(&c);
 }
 
 int main(void)
