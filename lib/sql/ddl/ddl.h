@@ -20,8 +20,8 @@ struct ddl_hooks {
     const struct runner *outer; /* has the values of $1 ... for CREATE TABLE AS; NULL: none */
     /* CREATE TABLE AS is about to run this plan; an error ends it. May be NULL. */
     status (*MAY_YIELD before_filling)(struct sql_context *c, const struct planned *p);
-    /* It counts rows and time, and shows its runner here when the table is full. May be NULL. */
-    status (*measured)(void *arg, const struct runner *r);
+    /* It counts rows and time, and shows its runner here before and after the run. May be NULL. */
+    status (*measured)(void *arg, const struct runner *r, bool has_run);
     void *measured_arg;
     bool  tiny_jobs; /* for tests: a job for a table of any size, and a few rows a step */
 };

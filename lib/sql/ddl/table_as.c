@@ -128,9 +128,11 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
     TRY(st, table_layout_new(d->c, d->a, t, &layout), out);
     TRY(st, table_open(d->c, d->a, layout, &to.table), out);
     table_row_init(layout, d->a, &to.row);
+    if (r.instrument)
+        TRY(st, d->hooks->measured(d->hooks->measured_arg, &r, false), out);
     TRY(st, runner_run(&r, insert_batch, &to, &d->result->rows), out);
     if (r.instrument)
-        st = d->hooks->measured(d->hooks->measured_arg, &r);
+        st = d->hooks->measured(d->hooks->measured_arg, &r, true);
 out:
     table_close(to.table);
     runner_deinit(&r);

@@ -178,12 +178,20 @@ static uint64_t lap_us(struct explaining *e)
     return e->since_us - before_us;
 }
 
-static status print_run(void *arg, const struct runner *r)
+static status print_run(struct explaining *e, const struct runner *r)
+{
+    e->options.execution_us = lap_us(e);
+    return plan_explain(r->context, r->planned->plan, r->execution, &e->options, &e->out);
+}
+
+static status measure_filling(void *arg, const struct runner *r, bool has_run)
 {
     struct explaining *e = arg;
 
-    e->options.execution_us = lap_us(e);
-    return plan_explain(r->context, r->planned->plan, r->execution, &e->options, &e->out);
+    if (has_run)
+        return print_run(e, r);
+    e->options.planning_us = lap_us(e);
+    return STATUS_OK;
 }
 
 /* The runner has its parameters, and `planned` is the plan that it would take. */
@@ -256,7 +264,7 @@ static status explain(struct explaining *e, const PgQuery__Node *node)
     if (e->options.analyze &&
         (k->id == STATEMENT_CREATE_TABLE_AS || k->id == STATEMENT_SELECT_INTO)) {
         e->session->audit.of_plans |= k->audit;
-        TRY_RETURN(schema_change_measure(e->session, node, e->text, print_run, e));
+        TRY_RETURN(schema_change_measure(e->session, node, e->text, measure_filling, e));
         if (e->out.size > 0)
             return STATUS_OK;
         e->options.analyze = false; /* WITH NO DATA or IF NOT EXISTS: the query has not run */

@@ -245,7 +245,8 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
 }
 
 status schema_change_measure(struct sql_session *s, const PgQuery__Node *node, slice text,
-                             status (*measured)(void *arg, const struct runner *r), void *arg)
+                             status (*measured)(void *arg, const struct runner *r, bool has_run),
+                             void *arg)
 {
     struct ddl_hooks hooks = hooks_of(s, text, false);
 

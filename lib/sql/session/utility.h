@@ -42,7 +42,8 @@ status MAY_YIELD execute_params(struct sql_session *s, const PgQuery__ExecuteStm
                                 struct runner *r) MUST_CHECK;
 /* schema_change.c: run CREATE TABLE AS or SELECT INTO. `measured` is as in struct ddl_hooks. */
 status MAY_YIELD schema_change_measure(struct sql_session *s, const PgQuery__Node *node, slice text,
-                                       status (*measured)(void *arg, const struct runner *r),
+                                       status (*measured)(void *arg, const struct runner *r,
+                                                          bool has_run),
                                        void *arg) MUST_CHECK;
 
 #endif
