@@ -124,9 +124,6 @@ bool env_set_cancellable(struct env *env, bool cancellable);
 /* The running fiber; NULL outside fibers. */
 struct fiber *fiber_self(const struct env *env);
 const char   *fiber_name(const struct fiber *f);
-/* A slot that belongs to the fiber's code; NULL at first. */
-void         *fiber_local(const struct fiber *f);
-void          fiber_set_local(struct fiber *f, void *local);
 void          fiber_set_priority(struct fiber *f, enum env_priority priority);
 /* What the fiber is at, in words for the log, should it keep the worker for too long. `describe`
  * appends to *out; NULL: its name says it all. */

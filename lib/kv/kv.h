@@ -139,7 +139,7 @@ bool              kv_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
 enum kv_certainty {
     KV_LOCKS_RECENT,    /* up to a tenth of a second ago: enough to begin a statement */
     KV_LOCKS_CURRENT,   /* up to the call */
-    KV_LOCKS_FOR_WRITE, /* the same, even if a lease has gone to a node of the previous release */
+    KV_LOCKS_FOR_WRITE, /* the same, even if a lease has gone to a node of release 0.1.0 */
     KV_LOCKS_ASKED,     /* the same, and ask the stores whatever they have promised */
 };
 

@@ -11,7 +11,7 @@
  *
  * Invariants:
  * 1. Each lock of a transaction is in its own store's lock table or among its claims, or the
- *    transaction is marked as lost. Stores of the previous release give no claims.
+ *    transaction is marked as lost. Stores of release 0.1.0 give no claims.
  * 2. A claim passes only to the lease that directly follows its own, before that grants a lock.
  * 3. A lease grants no lock in its first `promise_us`.
  * 4. A store keeps the locks of a gateway for KEEP_US after it has heard the gateway. */

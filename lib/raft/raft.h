@@ -91,7 +91,7 @@ struct raft_driver {
      * then is sent. */
     bool (*reachable)(void *ctx, uint64_t id);
     /* Whether the store of replica `id` was given up, with all it has, and stays so. Of voters of
-     * whom no majority is left, a quorum are all who are (docs/design/20). */
+     * whom no majority is left, a quorum are all who are (docs/design/09-failures.md). */
     bool (*lost)(void *ctx, uint64_t id);
 };
 

@@ -80,7 +80,7 @@ struct kv_contact {
     uint64_t           node, visit;
     uint64_t           requests;    /* sent there so far */
     bool               locks;       /* it may hold locks there */
-    bool               is_old;      /* of the previous release: it gives no stamps */
+    bool               is_old;      /* of release 0.1.0: it gives no stamps */
     uint64_t clock_us, answered_us; /* its monotonic clock in an answer, and when that came */
     uint32_t snapshot;              /* for which `observed` is good */
     hlc_ts   observed;              /* that store's clock, soon after the snapshot was taken */

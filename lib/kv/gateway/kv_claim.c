@@ -533,7 +533,7 @@ static status renew_from(struct kv *kv, struct claims *c, size_t at, struct atte
         return st;
     }
     if (status_code(st) == ST_FEATURE_NOT_SUPPORTED)
-        return st; /* a store of the previous release collects no locks */
+        return st; /* a store of release 0.1.0 collects no locks */
     st_clear(st);
     route_forget(kv, key);
     return attempt_pause(kv, tries, key);

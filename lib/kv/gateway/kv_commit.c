@@ -88,7 +88,7 @@ status own_proof_of_reads(void *arg, hlc_ts from, hlc_ts to, bool *changed)
                                from, to, changed);
 }
 
-/* A store of the previous release gives no stamps; it is asked about the transaction. */
+/* A store of release 0.1.0 gives no stamps; it is asked about the transaction. */
 static status check_locks_at(struct kv *kv, struct kv_txn *t, const struct kv_contact *c)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);

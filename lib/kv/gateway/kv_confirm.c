@@ -158,7 +158,7 @@ status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certa
     st = confirm(kv, t, age_us);
     if (st_ok(st) || status_code(st) == ST_CANCELLED)
         return st;
-    /* During an upgrade every move to a node of the previous release ends locks. */
+    /* During an upgrade every move to a node of release 0.1.0 ends locks. */
     t->owner.lost |= status_code(st) != ST_FEATURE_NOT_SUPPORTED;
     st_clear(st);
     return t->owner.lost ? locks_were_lost() : locks_have_moved();

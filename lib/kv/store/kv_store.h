@@ -34,7 +34,7 @@ struct visitor {
     uint64_t first_report;        /* of its gateway that can know of it; 0: they have no numbers */
 };
 
-/* A gateway of the previous release keeps no claims: its locks end with their lease. */
+/* A gateway of release 0.1.0 keeps no claims: its locks end with their lease. */
 static inline bool visitor_has_claims(const struct visitor *v)
 {
     return v->first_report != 0;
@@ -48,7 +48,7 @@ struct remote_gateway {
     uint64_t        claimed_us;   /* when it last reclaimed locks */
     uint64_t        kept_from;    /* its locks of earlier eras were released */
     bool            is_dismissed; /* it has been silent since then */
-    bool            is_old;       /* of the previous release */
+    bool            is_old;       /* of release 0.1.0 */
 };
 
 #define LENDER_METRICS(X)                                                                          \

@@ -973,7 +973,7 @@ static enum walk_step survey(struct expr **e, UNUSED int depth, void *ctx)
     return WALK_INTO;
 }
 
-/* The first release changes the case of all letters in every locale. All nodes must agree. */
+/* Release 0.1.0 changes the case of all letters in every locale. All nodes must agree. */
 static bool heeds_locale_c(const struct sql_context *c)
 {
     return !first_release_may_run(c->catalog);

@@ -268,7 +268,7 @@ static status bind_one_target(struct scope *s, const PgQuery__ResTarget *r, stru
 
     if (is_field_star(r->val))
         return expand_field_star(s, r->val, l);
-    /* The first release stored the whole row of t in a view as t.*; it stored no other star. */
+    /* Release 0.1.0 stored the whole row of t in a view as t.*; it stored no other star. */
     if (is_star(r->val) && (s->b->view == NULL || r->val->column_ref->n_fields == 1)) {
         const PgQuery__ColumnRef *c = r->val->column_ref;
 

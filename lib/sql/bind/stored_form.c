@@ -8,7 +8,7 @@
 #include "sql/catalog/second_release.h"
 #include "sql/types/array.h"
 
-/* The first thing found that the first release lacks. */
+/* The first thing found that release 0.1.0 lacks. */
 struct novelty {
     const char         *kind, *name;
     const struct query *level; /* whose clauses are being searched; NULL: none */
@@ -232,7 +232,7 @@ static bool has_old_keys(const struct query *q, struct novelty *n)
     return is_old && is_old_set_op(q->set_op, n);
 }
 
-/* Such a query ends a node of the first release. */
+/* Such a query ends a node of release 0.1.0. */
 static bool converts_bare_set_op(const struct query *q)
 {
     const struct query *inner = q->is_conversion ? q->tables[0]->query : NULL;
@@ -270,7 +270,7 @@ static bool is_old_query(struct query *q, struct table_ref *t, void *novelty)
     return is_old;
 }
 
-/* ---- the second release ---- */
+/* ---- release 0.2.0 ---- */
 
 static bool is_second_function(uint32_t oid, struct novelty *n)
 {

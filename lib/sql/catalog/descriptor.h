@@ -197,9 +197,9 @@ struct index_desc {
     const char                  *predicate_text; /* partial index; NULL: none */
     enum index_method            method;
     /* An exclusion constraint, or a deferrable key, whose conflicts writers search for in this
-     * index (exec/exclusion.c); 0: none. The index is then neither `unique` nor `primary`. */
+     * index (table/table_exclusion.h); 0: none. The index is then neither `unique` nor `primary`. */
     enum constraint_kind         enforces;
-    /* Its expressions know only ASCII in the locale C. False for entries of the first release: these
+    /* Its expressions know only ASCII in the locale C. False for entries of release 0.1.0: these
      * keep their meaning, and serve no query that has another, until REINDEX. */
     bool                         heeds_locale_c;
     /* It keeps sort keys for rows with a field of a nondeterministic collation. False for entries

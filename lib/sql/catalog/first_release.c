@@ -221,5 +221,5 @@ status first_release_refuse(const struct catalog_view *v, enum gate gate, const 
 {
     status st = gate_require(catalog_view_txns(v), gate);
 
-    return st_ok(st) ? st : status_detail(st, "The previous release has no %s %s.", kind, name);
+    return st_ok(st) ? st : status_detail(st, "Release 0.1.0 has no %s %s.", kind, name);
 }

@@ -1,4 +1,4 @@
-/* lib/sql/catalog/first_release.h: what the SQL of the first release has. Until the upgrade is
+/* lib/sql/catalog/first_release.h: what the SQL of release 0.1.0 has. Until the upgrade is
  * finalized, only that may be stored (docs/design/08-cluster.md). The lists name what is
  * old, so whatever is added to the program waits for the upgrade by itself. No call yields. */
 #ifndef LINERA_SQL_CATALOG_FIRST_RELEASE_H

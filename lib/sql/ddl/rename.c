@@ -46,7 +46,7 @@ static status number_texts(const struct ddl *d, struct table_desc *t, bool *chan
     return STATUS_OK;
 }
 
-/* The first release can leave a view that does not bind. That must not stop every rename. */
+/* Release 0.1.0 can leave a view that does not bind. That must not stop every rename. */
 static status settle_view(const struct ddl *d, const struct table_desc *view)
 {
     status st = view_keep_names(d, view);

@@ -367,7 +367,7 @@ static void set_option(const struct ddl *d, struct table_desc *t, const char *na
     t->options[t->option_count++] = arena_printf(d->a, "%s=%s", name, value);
 }
 
-/* The value as it is stored. A node of the first release takes security_barrier too, and carries it
+/* The value as it is stored. A node of release 0.1.0 takes security_barrier too, and carries it
  * on unread, so that option waits for no gate. */
 static status option_value(const struct ddl *d, const PgQuery__DefElem *option, const char **out)
 {

@@ -1,4 +1,4 @@
-/* lib/sql/ddl/view_upgrade.h: views while a node of the first release may run. Such a node reads the
+/* lib/sql/ddl/view_upgrade.h: views while a node of release 0.1.0 may run. Such a node reads the
  * text of a view without its sources, and a rename there rewrites the text alone. So until the
  * upgrade is finalized a view has no sources between statements, and its text has today's names. */
 #ifndef LINERA_SQL_DDL_VIEW_UPGRADE_H

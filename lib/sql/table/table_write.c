@@ -140,7 +140,7 @@ static void begin_row(struct table *t)
     arena_reset(t->scratch);
 }
 
-/* The first release has columns of types whose values it cannot read. */
+/* Release 0.1.0 has columns of types whose values it cannot read. */
 static status admit_values(const struct table *t, const struct table_row *row)
 {
     const struct table_layout *l = t->layout;

@@ -48,7 +48,7 @@ status record_build_shaped(struct arena *a, const struct record_shape *shape, co
     return pack(a, shape, shape->types, values, nulls, out);
 }
 
-/* The record's type and the names. CREATE TABLE AS of the first release stored records without
+/* The record's type and the names. CREATE TABLE AS of release 0.1.0 stored records without
  * them: there the type of the first field follows the count. */
 static bool take_head(slice *packed, uint32_t *type, slice *names)
 {

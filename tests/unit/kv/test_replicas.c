@@ -501,7 +501,7 @@ int main(void)
           old_reads_fail),
         T("a snapshot's threshold outlasts a power loss, and goes with the next snapshot",
           threshold_lasts),
-        T("a snapshot of the first release counts as collected up to its retention", old_sender),
+        T("a snapshot of release 0.1.0 counts as collected up to its retention", old_sender),
         T("a threshold from a wrong clock does not stop the reads of other stores",
           future_threshold),
         T("neither a snapshot nor a restart takes versions from a gateway that may still report",
