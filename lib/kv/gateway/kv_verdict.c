@@ -53,7 +53,7 @@ status find_verdict(struct kv *kv, uint64_t txn_id, struct arena *a, struct part
 
     *ts = 0;
     for (size_t i = 0; i < known->count; i++) {
-        struct stage_probe found;
+        struct stage_probe found = {0};
 
         TRY_RETURN(probe(kv, txn_id, known->keys[i], a, &found));
         if (found.finding == STAGE_IS_MISSING) {
