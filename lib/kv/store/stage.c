@@ -11,7 +11,7 @@
 struct staging {
     struct evaluator           *e;
     struct stage_share         *share;
-    struct load                *load;
+    struct load *const         *load;
     struct replicator_proposal *proposals; /* one for each piece, and so on */
     struct staged             **parts;
     size_t                      part_count; /* made so far */
@@ -212,12 +212,12 @@ static status propose(struct staging *g)
         g->proposals[i].purpose = p->batch;
         if (st_ok(st))
             st = staged_encode(g->e, p, &batches[i]);
-        load_note_write(g->load, s->txn_id, &p->latch, p->batch.size);
+        load_note_write(*g->load, s->txn_id, &p->latch, p->batch.size);
         if (p->other_count > 0)
-            load_note_partner(g->load, s->txn_id, p->others[0]);
+            load_note_partner(*g->load, s->txn_id, p->others[0]);
     }
     for (size_t i = 0; i < s->other_count; i++)
-        load_note_partner(g->load, s->txn_id, s->others[i]);
+        load_note_partner(*g->load, s->txn_id, s->others[i]);
     if (st_ok(st))
         stage_propose(g->e, g->proposals, entries, g->part_count);
     for (size_t i = 0; i < g->part_count; i++)
@@ -291,7 +291,7 @@ static status run(struct staging *g)
     return take_results(g);
 }
 
-status stage_share(struct evaluator *e, struct stage_share *s, struct load *load)
+status stage_share(struct evaluator *e, struct stage_share *s, struct load *const *load)
 {
     struct staging g = {.e = e, .share = s, .load = load};
     status         st;

@@ -24,8 +24,8 @@ struct load;
 
 /* Cut the share into parts and stage them all at once. Waits for latches only if there are no other
  * parts. OUTCOME_UNKNOWN: all may be staged. After any other error some part never will be.
- * `load` may be NULL. */
-status MAY_YIELD stage_share(struct evaluator *e, struct stage_share *s, struct load *load)
+ * *load may be NULL, or become NULL during a wait, when the node stops. */
+status MAY_YIELD stage_share(struct evaluator *e, struct stage_share *s, struct load *const *load)
     MUST_CHECK;
 
 /* ---- verdicts ---- */

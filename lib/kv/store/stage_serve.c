@@ -4,7 +4,7 @@
 
 status local_stage(struct kv_store *store, struct stage_share *s)
 {
-    return stage_share(store->evaluator, s, store->load);
+    return stage_share(store->evaluator, s, &store->load);
 }
 
 status local_verdict(struct kv_store *store, uint64_t txn_id, hlc_ts ts)
