@@ -16,6 +16,7 @@
 #include "control/refusals.h"
 #include "control/state.h"
 #include "env/file.h"
+#include "kv/fan_out.h"
 #include "rpc/vitals.h"
 #include "sql/catalog/catalog.h"
 #include "sql/session/session.h"
@@ -34,7 +35,6 @@ enum {
     ACQUAINTED_US = 3000000,      /* from a start until all others that are up were heard */
     ACQUAINTED_POLL_US = 50000,
     QUESTIONS_US = 750000,      /* for all nodes to tell their vitals, and whether they encrypt */
-    VITALS_US = 500000,         /* of that time */
     NODE_EXPIRY_S = 21 * DAY_S, /* automatic renewal is overdue by then */
     AUTHORITY_EXPIRY_S = 90 * DAY_S,
 };
@@ -298,16 +298,28 @@ static bool has_old_superusers(const struct scene *s, struct finding *out)
 
 /* ---- stores ---- */
 
-static bool has_slow_disk(const struct scene *s, const struct cluster_node *n, struct finding *out)
+static bool names_slow_disk(const struct scene *s, const struct cluster_node *n,
+                            struct finding *out)
 {
     out->what = arena_printf(
-        s->a, "the disk of node %" PRIu64 " is slow: a sync of its log takes %" PRIu64 " ms", n->id,
-        vitals_of(s, n)->sync_us / 1000);
+        s->a, "the disk of node %" PRIu64 " is slow: a sync of its log takes %" PRIu64 " ms%s",
+        n->id, vitals_of(s, n)->sync_us / 1000, is_silent(n) ? ", and the node is silent" : "");
     out->advice = arena_printf(s->a,
                                "look at that disk (iostat -x, the kernel's log); meanwhile: "
                                "linera-admin node drain %" PRIu64,
                                n->id);
     return vitals_of(s, n)->sync_us >= SLOW_SYNC_US;
+}
+
+static bool has_slow_disk(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    return !is_silent(n) && names_slow_disk(s, n, out);
+}
+
+static bool is_silent_with_slow_disk(const struct scene *s, const struct cluster_node *n,
+                                     struct finding *out)
+{
+    return is_silent(n) && names_slow_disk(s, n, out);
 }
 
 static bool has_stopped(const struct scene *s, const struct cluster_node *n,
@@ -727,6 +739,7 @@ static const struct rule {
     {"no-replica", "error", .of_cluster = has_gap},
     {"quorum-lost", "error", .of_range = has_lost_quorum},
     {"cut-off", "error", .of_node = is_cut_off},
+    {"slow-disk", "error", .of_node = is_silent_with_slow_disk},
     {"node-down", "error", .of_node = is_down},
     {"store-stopped", "error", .of_store = has_stopped},
     {"store-read-only", "error", .of_store = is_read_only},
@@ -883,58 +896,72 @@ static void look_for_silent(struct scene *scene)
     }
 }
 
+struct question {
+    struct scene *scene;
+    size_t        node; /* its position */
+    bool          about_encryption;
+    uint64_t      deadline_us;
+};
+
 /* Gossip is a second or two old, and a clock may have stopped meanwhile. So it serves only for nodes
  * that do not answer in time. */
 static struct rpc_vitals find_vitals(const struct scene *s, const struct cluster_node *n,
                                      uint64_t deadline_us)
 {
     const struct control_plane *p = s->plane;
-    struct rpc_vitals           v = {0};
+    struct rpc_vitals           v;
 
     if (n->id == s->self)
         return (struct rpc_vitals){.clock_stopped = hlc_is_stopped(p->clock),
                                    .sync_us = env_disk_sync_us(p->env)};
-    if (env_mono_us(p->env) < deadline_us)
-        v = rpc_ask_vitals(p->rpc, n->host, n->port, n->id, deadline_us);
+    v = rpc_ask_vitals(p->rpc, n->host, n->port, n->id, deadline_us);
     if (!v.is_known && n->live)
         v = (struct rpc_vitals){.clock_stopped = n->load.clock_stopped, .sync_us = n->load.sync_us};
     return v;
 }
 
-/* Silent nodes come last, because they may use up the time. */
-static void ask_for_vitals(struct scene *scene)
+/* A node that does not answer in time counts as neither encrypted nor plain. */
+static void ask_about_encryption(struct scene *s, size_t i, uint64_t deadline_us)
 {
-    uint64_t deadline_us = env_deadline(scene->plane->env, VITALS_US);
+    bool   is_encrypted = false;
+    status st =
+        store_keys_ask_encrypted(s->plane->keys, s->nodes[i].id, deadline_us, &is_encrypted);
 
-    scene->vitals = ARENA_ARRAY(scene->a, struct rpc_vitals, scene->node_count + 1);
-    for (size_t i = 0; i < scene->node_count; i++) {
-        if (scene->nodes[i].live)
-            scene->vitals[i] = find_vitals(scene, &scene->nodes[i], deadline_us);
-    }
-    for (size_t i = 0; i < scene->node_count; i++) {
-        if (scene->found[i] == RPC_PRESENT)
-            scene->vitals[i] = find_vitals(scene, &scene->nodes[i], deadline_us);
-    }
+    s->answers[i] = st_ok(st);
+    s->is_plain[i] = st_ok(st) && !is_encrypted;
+    s->encrypted_count += is_encrypted;
+    st_clear(st);
 }
 
-/* A node that does not answer in time counts as neither encrypted nor plain. */
-static void ask_about_encryption(struct scene *scene, uint64_t deadline_us)
+static void ask(struct env *env, void *arg)
 {
-    scene->answers = ARENA_ARRAY(scene->a, bool, scene->node_count + 1);
-    scene->is_plain = ARENA_ARRAY(scene->a, bool, scene->node_count + 1);
-    for (size_t i = 0; i < scene->node_count; i++) {
-        const struct cluster_node *n = &scene->nodes[i];
-        bool                       is_encrypted = false;
-        status                     st;
+    const struct question *q = arg;
 
-        if (!n->live || n->state >= NODE_LOST)
-            continue;
-        st = store_keys_ask_encrypted(scene->plane->keys, n->id, deadline_us, &is_encrypted);
-        scene->answers[i] = st_ok(st);
-        scene->is_plain[i] = st_ok(st) && !is_encrypted;
-        scene->encrypted_count += is_encrypted;
-        st_clear(st);
+    (void)env;
+    if (q->about_encryption)
+        ask_about_encryption(q->scene, q->node, q->deadline_us);
+    else
+        q->scene->vitals[q->node] =
+            find_vitals(q->scene, &q->scene->nodes[q->node], q->deadline_us);
+}
+
+/* All at once, so that a far or silent node takes no time from the others. */
+static void ask_nodes(struct scene *s)
+{
+    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 1);
+    uint64_t         deadline_us = env_deadline(s->plane->env, QUESTIONS_US);
+    size_t           count = 0;
+
+    s->vitals = ARENA_ARRAY(s->a, struct rpc_vitals, s->node_count + 1);
+    s->answers = ARENA_ARRAY(s->a, bool, s->node_count + 1);
+    s->is_plain = ARENA_ARRAY(s->a, bool, s->node_count + 1);
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (s->nodes[i].live || s->found[i] == RPC_PRESENT)
+            all[count++] = (struct question){s, i, false, deadline_us};
+        if (s->nodes[i].live && s->nodes[i].state < NODE_LOST)
+            all[count++] = (struct question){s, i, true, deadline_us};
     }
+    fan_out(s->plane->env, "doctor", ask, all, count, sizeof *all);
 }
 
 static status name_old_superusers(struct sql_context *c, struct arena *a, void *arg)
@@ -1017,7 +1044,6 @@ static void examine_cluster(struct findings *f, size_t rule)
 static status examine(struct findings *f)
 {
     struct scene *scene = &f->scene;
-    uint64_t      deadline_us;
 
     if (scene->plane->cluster == NULL) { /* only the first rule works without a cluster */
         examine_cluster(f, 0);
@@ -1025,9 +1051,7 @@ static status examine(struct findings *f)
     }
     TRY_RETURN(look_around(scene));
     look_for_silent(scene);
-    deadline_us = env_deadline(scene->plane->env, QUESTIONS_US);
-    ask_for_vitals(scene);
-    ask_about_encryption(scene, deadline_us);
+    ask_nodes(scene);
     if (scene->plane->certs != NULL)
         scene->certificates = certs_list(scene->plane->certs, scene->a);
     TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
