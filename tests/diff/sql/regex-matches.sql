@@ -30,3 +30,6 @@ select 'a' ~ '\x61abab', 'a' ~ 'a\x61abab*', 'a' ~ '\x0|\ud800|\U00110000', 'a' 
 select 'a' ~ '[\x0-\x7ffffffe]', 'a' ~ '[\ud800-\udfff]', U&'\E000' ~ '[\ud900-\ue000]', 'a' ~ '[a-\udc00]', 'a' ~ '[\x110000-\x120000]';
 select 'a' ~ '\x7fffffff';
 select 'a' ~ '[\x120000-\x110000]';
+
+-- A long list of words fits also when case is ignored.
+select 'ASKS77' ~* p, 'asks' ~* p, 'Asks900' ~ ('(?i)' || p) from (select string_agg('asks' || i, '|') p from generate_series(1, 1500) i) s;

@@ -171,7 +171,7 @@ static void add_rounds(struct regex *r, slice body, struct buf *out)
     }
 }
 
-status regex_compile(struct arena *a, slice pattern, struct regex_flags flags, struct regex **out)
+static status compile(struct arena *a, slice pattern, struct regex_flags flags, struct regex **out)
 {
     struct regex          *r = ARENA_NEW(a, struct regex);
     SCOPED(buf) struct buf translated = {0}, body = {0};
@@ -188,6 +188,19 @@ status regex_compile(struct arena *a, slice pattern, struct regex_flags flags, s
     r->workspace = ARENA_ARRAY(a, int, LONGEST_WORKSPACE);
     *out = r;
     return compile_form(r, FORM_QUICK);
+}
+
+/* A pattern of tens of thousands of letters may be too large for PCRE2 with their cases written out.
+ * Any other error comes again. */
+status regex_compile(struct arena *a, slice pattern, struct regex_flags flags, struct regex **out)
+{
+    status st = compile(a, pattern, flags, out);
+
+    if (status_code(st) != ST_INVALID_REGEXP || flags.ascii)
+        return st;
+    st_clear(st);
+    flags.folds = true;
+    return compile(a, pattern, flags, out);
 }
 
 size_t regex_group_count(const struct regex *r)

@@ -15,6 +15,7 @@ struct regex_flags {
     bool newline_ends;  /* n, w: ^ and $ match at line breaks */
     bool literal;       /* q: no character is special */
     bool ascii;         /* no other character has a case or belongs to a class */
+    bool folds;         /* PCRE2 ignores the case: smaller, but s also matches the long s */
     bool global;        /* g: every match */
 };
 

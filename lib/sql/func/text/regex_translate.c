@@ -138,7 +138,7 @@ static void put_range(struct translation *t, uint32_t from, uint32_t to)
 
 static uint32_t in_case(const struct translation *t, uint32_t c, bool upper)
 {
-    if (!t->flags.ignore_case || c > (t->flags.ascii ? 0x7f : CASED_MAX))
+    if (!t->flags.ignore_case || t->flags.folds || c > (t->flags.ascii ? 0x7f : CASED_MAX))
         return c;
     return (uint32_t)(upper ? u_toupper((UChar32)c) : u_tolower((UChar32)c));
 }
@@ -705,6 +705,8 @@ status regex_translate(slice pattern, struct regex_flags flags, struct buf *out,
                           pattern.size, PATTERN_SIZE_MAX);
     if (!flags.literal)
         TRY_RETURN(directors(&t));
+    if (t.flags.ignore_case && t.flags.folds)
+        put(&t, "(?i)");
     if (t.flags.literal) {
         while (t.rest.size > 0) {
             uint32_t c;
