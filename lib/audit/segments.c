@@ -104,8 +104,8 @@ static void retire(struct segments *s)
     s->cipher = NULL;
 }
 
-/* An editor replaces a file. Entries that went on into the old one would vanish. The kernel keeps
- * the name and size of an open file in memory, so this needs no thread. */
+/* An editor replaces a file. Entries that went on into the old one would vanish. On a local file
+ * system the kernel has the name and size of an open file in memory, so this needs no thread. */
 static bool was_tampered_with(struct segments *s)
 {
     uint64_t now_us = env_mono_us(s->env), size = 0;

@@ -31,8 +31,8 @@ enum env_lane env_set_file_lane(struct env *env, enum env_lane lane);
 
 /* Whether a write has been slow in the last seconds: inline calls would then stall the worker. */
 bool     env_disk_is_slow(struct env *env);
-/* How long the disk takes to sync the log: the shorter of the last two syncs. From a second on one is
- * enough, even unfinished. Measured on the thread that waits, not the worker. 0 in a simulation. */
+/* How long the disk takes to sync the log: the shorter of the last two syncs. A sync of a second or
+ * more counts alone, even while it runs. Measured on the thread that waits. 0 in a simulation. */
 uint64_t env_disk_sync_us(struct env *env);
 
 /* Open a file. On success *out belongs to the caller; on error it is untouched. */

@@ -11,7 +11,7 @@
 
 #include "kv/kv.h"
 
-/* Whether the other nodes understand batches. False if there are none. */
+/* Whether the other nodes understand batches, and these are switched on. False on a lone node. */
 bool kv_can_batch(const struct kv *kv);
 /* Whether this store holds the lease of the key, or of all keys that begin with `prefix`. A hint. */
 bool kv_leads_key(struct kv *kv, slice key);

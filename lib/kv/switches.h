@@ -10,8 +10,8 @@ struct kv;
 /* A gateway begins with all false. */
 struct kv_switches {
     bool no_batches;  /* for transactions that begin from now on */
-    bool no_blankets; /* those that it has run out */
-    bool no_loans;    /* the same; it still lends to others */
+    bool no_blankets; /* existing ones stay until they expire */
+    bool no_loans;    /* it borrows no more reads, but still lends */
 };
 
 void kv_set_switches(struct kv *kv, struct kv_switches switches);

@@ -36,7 +36,7 @@ void   gateway_take_lock(struct kv *kv, struct lock_owner *o, const struct span_
 status MAY_YIELD gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m) MUST_CHECK;
 /* Have the blanket given back, and wait for that. CANCELLED. */
 status MAY_YIELD gateway_recall(struct kv *kv, uint64_t blanket_id) MUST_CHECK;
-/* Send the reads of the warning's keys to the leaseholder. Does not yield. */
+/* From now on, read the warning's keys at the leaseholder. Does not yield. */
 void             gateway_heed(struct kv *kv, uint64_t loan_id, const Linera__Loan__Warning *m);
 
 /* ---- questions to other stores, for a commit at this one ---- */

@@ -56,8 +56,8 @@ struct frame {
 /* Append the frame with `message`, or with an empty payload when it is NULL. */
 void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *message);
 
-/* The same for a request, whose payload begins with its context unless that is all zeroes. The
- * context has the form of field 2047 of the message, so a node that knows none skips it.
+/* The same for a request, whose payload begins with its context unless that has neither trace
+ * nor client. It has the form of field 2047 of the message, so a node that knows none skips it.
  *
  *     fa 7f     the field's tag
  *     size      u8, below 128, of the rest; a reader skips what stands behind `priority`

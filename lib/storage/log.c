@@ -16,7 +16,7 @@ enum {
     PIECE_SIZE = 4 << 20,    /* of a large group, per write */
     RECORD_SIZE_LEAST = 128, /* less room than this at the end of a segment stays unused */
     /* A larger write makes larger folios of the page cache, and each commit in one of them then
-     * walks all its buffers: 2.9 us for an unsynced commit where 1.9 us do. */
+     * walks all its buffers, which costs about 1 us. */
     ZERO_SIZE = 32 << 10,
     FILL_SYNC_US = 50 * 1000,
     TAIL_FRACTION = 16,        /* of a segment, kept for frugal batches */

@@ -295,8 +295,8 @@ static size_t collect_with(struct tree *t, const struct page *p, unsigned pos,
 }
 
 /* Where to cut the items in two. Appending in order leaves the left page full, prepending the right
- * one, so that sequential loads fill pages; otherwise both get half of the bytes. A run of keys
- * leaves behind what follows it, and then appends. */
+ * one, so that sequential loads fill pages; otherwise both get half of the bytes. In a sorted run
+ * the cut lies right after the new key, so that the next keys append. */
 static size_t split_point(const struct page_item *items, size_t count, size_t inserted, bool is_run)
 {
     size_t total = 0, half = 0, at = 0;
