@@ -210,6 +210,21 @@ watched|watched|read|public.t' ]
     [[ $output == *'there is no audit class "reed"'* ]]
 }
 
+@test "a write is recorded behind EXPLAIN ANALYZE, EXECUTE and CREATE TABLE AS" {
+    start_node
+    q "create role app login; create table t (k int); grant all on t to app; grant create on schema public to app;
+       alter role app set linera.audit = 'write'"
+    as app 'prepare w as insert into t values (1); explain analyze execute w'
+    as app 'create table a as with d as (delete from t returning k) table d'
+    as app 'explain analyze create table b as with d as (delete from t returning k) table d'
+    as app 'explain analyze create table c as table t'
+    run -0 entries '.class, .action'
+    [ "${#lines[@]}" = 3 ]
+    [[ ${lines[0]} == 'write|'*'insert into t'* ]]
+    [[ ${lines[1]} == 'write|create table a '* ]]
+    [[ ${lines[2]} == 'write|explain analyze create table b '* ]]
+}
+
 @test "DROP ROLE does not end the recording of the role's open sessions" {
     start_node
     q "create role gone login; alter role gone set linera.audit = 'write'; create role team role gone; create table t (); grant all on t to team"

@@ -111,6 +111,15 @@ static status check_options(int options, const struct query *q)
                       "DECLARE %s ... FOR UPDATE/SHARE is not supported", with_locks);
 }
 
+status cursor_bind(struct sql_session *s, struct prepared *p, int options)
+{
+    if (statement_is(p->node, STATEMENT_SELECT_INTO))
+        return status_at(status_new(ST_SYNTAX_ERROR, "SELECT ... INTO is not allowed here"),
+                         parse_position(p->text, p->node->select_stmt->into_clause->rel->location));
+    TRY_RETURN(prepared_bind(&s->context, p));
+    return check_options(options, p->bound->query);
+}
+
 /* Without SCROLL, PostgreSQL goes back where its plan can: over a sort, or over one scan. */
 static bool may_scroll(int options, const struct query *q)
 {
@@ -163,18 +172,13 @@ status utility_declare(struct sql_session *s, struct utility_call *u)
     struct portal                    *x;
     status                            st;
 
-    if (statement_is(stmt->query, STATEMENT_SELECT_INTO))
-        return status_at(
-            status_new(ST_SYNTAX_ERROR, "SELECT ... INTO is not allowed here"),
-            parse_position(u->text, stmt->query->select_stmt->into_clause->rel->location));
     p = prepared_new(&s->context, "");
     p->message = arena_copy(p->arena, s->message);
     TRY(st, prepared_parse(&s->context, p, u->text), out);
     p->node = p->node->declare_cursor_stmt->query;
     p->wants_keys = true;
     prepared_inherit_params(s, p);
-    TRY(st, prepared_bind(&s->context, p), out);
-    TRY(st, check_options(stmt->options, p->bound->query), out);
+    TRY(st, cursor_bind(s, p, stmt->options), out);
     if (!transaction_is_block(s) && !(stmt->options & CURSOR_HOLD))
         st = status_new(ST_NO_ACTIVE_TRANSACTION,
                         "DECLARE CURSOR can only be used in transaction blocks");

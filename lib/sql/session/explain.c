@@ -4,6 +4,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/catalog/temporary.h"
 #include "sql/exec/exec.h"
 #include "sql/explain/explain.h"
 #include "sql/plan/plan.h"
@@ -208,7 +209,9 @@ static status explain_plan(struct explaining *e, struct runner *r, const struct 
     return print_run(e, r);
 }
 
-static status explain_query(struct explaining *e, const PgQuery__Node *query)
+/* `cursor` is the DECLARE that has the query, or NULL. */
+static status explain_query(struct explaining *e, const PgQuery__Node *query,
+                            const PgQuery__DeclareCursorStmt *cursor)
 {
     struct sql_session *s = e->session;
     struct prepared    *p = prepared_new(&s->context, "");
@@ -220,7 +223,9 @@ static status explain_query(struct explaining *e, const PgQuery__Node *query)
     prepared_inherit_params(s, p);
     runner_init(&r, &s->context, p, &s->account);
     session_inherit_params(s, &r);
-    st = prepared_plan(&s->context, p, NULL);
+    st = cursor != NULL ? cursor_bind(s, p, cursor->options) : STATUS_OK;
+    if (st_ok(st))
+        st = prepared_plan(&s->context, p, NULL);
     if (st_ok(st))
         st = explain_plan(e, &r, p->planned);
     runner_deinit(&r);
@@ -238,6 +243,8 @@ static status explain_execute(struct explaining *e, const PgQuery__ExecuteStmt *
     TRY_RETURN(execute_find(s, stmt, &p));
     runner_init(&r, &s->context, p, &s->account);
     TRY(st, runner_keep_plan(&r), out);
+    if (e->options.analyze && s->audit.classes != 0)
+        audited_note_prepared(s, p);
     TRY(st, execute_params(s, stmt, e->text, &r), out);
     TRY(st, runner_suit_plan(&r), out);
     st = explain_plan(e, &r, r.planned);
@@ -247,20 +254,51 @@ out:
     return st;
 }
 
-static status explain_select_into(struct explaining *e, const PgQuery__Node *node)
+/* Unlike CREATE, this needs no privilege and reserves nothing. */
+static status check_name_is_free(struct catalog_view *v, const PgQuery__RangeVar *name)
 {
-    PgQuery__SelectStmt select = *node->select_stmt;
-    PgQuery__Node       query = *node;
+    const char               *schema = name->schemaname;
+    const struct schema_desc *first;
+    const struct table_desc  *t;
+    size_t                    position;
+    status                    st;
 
-    select.into_clause = NULL;
-    query.select_stmt = &select;
-    return explain_query(e, &query);
+    if (schema[0] == '\0' && (name->relpersistence[0] == 't' || catalog_path_is_temporary(v))) {
+        schema = TEMP_SCHEMA_ALIAS;
+    } else if (schema[0] == '\0') {
+        TRY_RETURN(catalog_creation_schema(v, &first));
+        schema = first->name;
+    }
+    st = catalog_table_by_name(v, schema, name->relname, &t);
+    if (st_ok(st) && t == NULL)
+        st = catalog_index_by_name(v, schema, name->relname, &t, &position);
+    if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE) { /* the schema's names stay hidden */
+        st_clear(st);
+        return STATUS_OK;
+    }
+    TRY_RETURN(st);
+    return t == NULL
+               ? STATUS_OK
+               : status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", name->relname);
+}
+
+/* The relation that the statement must create; NULL: none. */
+static const PgQuery__RangeVar *new_relation(const PgQuery__Node *node)
+{
+    if (statement_is(node, STATEMENT_SELECT_INTO))
+        return node->select_stmt->into_clause->rel;
+    if (node->node_case != PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT ||
+        node->create_table_as_stmt->if_not_exists)
+        return NULL;
+    return node->create_table_as_stmt->into->rel;
 }
 
 static status explain(struct explaining *e, const PgQuery__Node *node)
 {
     const struct statement_kind *k = statement_kind(node);
 
+    if (!e->options.analyze && new_relation(node) != NULL)
+        TRY_RETURN(check_name_is_free(e->session->context.catalog, new_relation(node)));
     if (e->options.analyze &&
         (k->id == STATEMENT_CREATE_TABLE_AS || k->id == STATEMENT_SELECT_INTO)) {
         e->session->audit.of_plans |= k->audit;
@@ -270,11 +308,13 @@ static status explain(struct explaining *e, const PgQuery__Node *node)
         e->options.analyze = false; /* WITH NO DATA or IF NOT EXISTS: the query has not run */
     }
     if (k->family == FAMILY_PLANNED)
-        return explain_query(e, node);
+        return explain_query(e, node, NULL);
+    if (k->id == STATEMENT_DECLARE)
+        return explain_query(e, k->query(node), node->declare_cursor_stmt);
     if (k->id == STATEMENT_EXECUTE)
         return explain_execute(e, node->execute_stmt);
     if (k->id == STATEMENT_SELECT_INTO)
-        return explain_select_into(e, node);
+        return explain_query(e, select_without_into(e->session->scratch, node), NULL);
     if (k->query == NULL || (e->options.analyze && k->family == FAMILY_DDL))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "EXPLAIN%s of %s is not supported",
                           e->options.analyze ? " ANALYZE" : "", k->tag);

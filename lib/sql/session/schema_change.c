@@ -182,6 +182,8 @@ static status before_filling(struct sql_context *c, const struct planned *p)
 {
     struct sql_session *s = c->session;
 
+    if (p->query->access != NULL && p->query->access->writes) /* in its WITH */
+        s->audit.of_plans |= BIT(AUDIT_CLASS_WRITE);
     return s->place.may_depart ? s->server->hooks->consider_departure(s, p, true) : STATUS_OK;
 }
 

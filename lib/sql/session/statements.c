@@ -4,7 +4,7 @@
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
 #include "sql/parse/respell.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/utility.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
 
@@ -60,6 +60,17 @@ status prepared_add(struct sql_session *s, struct prepared *p)
     return STATUS_OK;
 }
 
+const PgQuery__Node *select_without_into(struct arena *a, const PgQuery__Node *node)
+{
+    PgQuery__Node *query = ARENA_NEW(a, PgQuery__Node);
+
+    *query = *node;
+    query->select_stmt = ARENA_NEW(a, PgQuery__SelectStmt);
+    *query->select_stmt = *node->select_stmt;
+    query->select_stmt->into_clause = NULL;
+    return query;
+}
+
 /* The query that a utility statement is about, perhaps through another one; else `node` itself. */
 static const PgQuery__Node *inner_query(const PgQuery__Node *node)
 {
@@ -74,6 +85,8 @@ static status find_param_types(struct sql_session *s, struct prepared *p)
     struct prepared     *inner;
     status               st;
 
+    if (statement_is(query, STATEMENT_SELECT_INTO))
+        query = select_without_into(p->arena, query);
     if (!statement_is_plannable(query))
         return STATUS_OK;
     TRY_RETURN(transaction_begin_statement(s));

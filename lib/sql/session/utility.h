@@ -40,6 +40,10 @@ status MAY_YIELD execute_find(struct sql_session *s, const PgQuery__ExecuteStmt 
                               struct prepared **out) MUST_CHECK;
 status MAY_YIELD execute_params(struct sql_session *s, const PgQuery__ExecuteStmt *stmt, slice text,
                                 struct runner *r) MUST_CHECK;
+/* cursor.c: bind the query of a DECLARE, and check that a cursor with these options may have it. */
+status MAY_YIELD cursor_bind(struct sql_session *s, struct prepared *p, int options) MUST_CHECK;
+/* statements.c: the query of a SELECT INTO. It lies in `a` and borrows from `node`. */
+const PgQuery__Node *select_without_into(struct arena *a, const PgQuery__Node *node);
 /* schema_change.c: run CREATE TABLE AS or SELECT INTO. `measured` is as in struct ddl_hooks. */
 status MAY_YIELD schema_change_measure(struct sql_session *s, const PgQuery__Node *node, slice text,
                                        status (*measured)(void *arg, const struct runner *r,
