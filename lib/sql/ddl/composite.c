@@ -254,7 +254,6 @@ status ddl_create_typed_table(const struct ddl *d, const PgQuery__CreateStmt *s)
 
     TRY_RETURN(find_type_of_table(d, s->of_typename, &type));
     TRY_RETURN(write_out_columns(d, type, s, &plain));
-    d->result->tag = "CREATE TABLE";
     TRY_RETURN(ddl_create_table(d, &plain));
     changes = catalog_table_changes(d->v, d->a, mark, &count);
     for (size_t i = 0; i < count; i++) {

@@ -24,7 +24,7 @@ enum {
     KIND_NO_SNAPSHOT = 1 << 2, /* it may come before SET TRANSACTION */
     KIND_ENDS = 1 << 3,   /* it ends a transaction or a part of one, so a failed block allows it */
     KIND_COUNTS = 1 << 4, /* for a utility statement: a number of rows follows its tag */
-    /* For DDL: a read-only transaction allows it. Elsewhere only the plans that write are refused. */
+    /* For DDL: a read-only transaction refuses it only once it writes, as it does with plans. */
     KIND_READ_ONLY_OK = 1 << 5,
 };
 
