@@ -20,9 +20,10 @@ static void close_portals(struct sql_context *c, size_t depth)
         portals_close_since(c->session, depth);
 }
 
+/* Depth 0: the mark is not one of this part's causes. */
 static void release_portals(struct sql_context *c, size_t depth)
 {
-    if (!replay_is_running(c->session))
+    if (depth > 0 && !replay_is_running(c->session))
         portals_release(c->session, depth);
 }
 
@@ -101,8 +102,10 @@ enum {
 };
 
 static const struct undo_part parts[] = {
-    /* Portals outlive a replay, so COMMIT and ROLLBACK close them themselves. */
-    {TO_A_MARK, mark_portals, close_portals, release_portals, .precedes_writes = true},
+    /* Portals outlive a replay, so COMMIT and ROLLBACK close them themselves. A statement that
+     * can be repeated makes none, so its mark need not visit them. */
+    {UNDO_ROLLBACK_TO | UNDO_SERIES, mark_portals, close_portals, release_portals,
+     .precedes_writes = true},
     /* A failed block still knows their names. */
     {UNDO_ERROR, mark_portals, fail_portals, .precedes_writes = true},
     {ALWAYS, mark_checks, .undo = undo_checks},

@@ -1,6 +1,7 @@
 /* Marks, with parts that only note what is asked of them. */
 #include "sql/statement/undo.h"
 
+#include "sql/session/session_internal.h"
 #include "tests/unit/sql/exec/fixture.h"
 
 static struct {
@@ -145,6 +146,21 @@ SQL_TEST(without_parts)
     end_context(&c);
 }
 
+/* The context has no session, so a part that looked for portals would crash. */
+SQL_TEST(repeat_passes_portals)
+{
+    struct undo_list   list = session_undo_list();
+    struct sql_context c = begin_context(s, NULL);
+    struct undo_mark   m;
+
+    list.count = 2; /* the parts of portals */
+    c.undo = &list;
+    m = mark_at(&c, UNDO_REPEAT, 0);
+    assert_st_ok(undo_to(&c, &m, UNDO_REPEAT));
+    assert_st_ok(undo_release(&c, &m));
+    end_context(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +169,8 @@ int main(void)
         T("a released mark keeps its work, and an outer one ends those inside", nesting),
         T("the parts are taken back even if the writes cannot be", lost_transaction),
         T("a context without a session has marks too", without_parts),
+        T("the mark of a repeated statement does not visit the session's portals",
+          repeat_passes_portals),
     };
 
     return cmocka_run_group_tests_name("sql_statement undo", tests, NULL, NULL);
