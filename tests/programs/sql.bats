@@ -23,6 +23,23 @@ answers_like_postgres() { # DATABASE
     answers_like_postgres northwind
 }
 
+@test "a read-only transaction refuses a REINDEX that has an index to build" {
+    start_node
+    q 'create table t (k int primary key, v int); insert into t values (1, 1)'
+    q 'begin read only; reindex table t; commit'
+    q 'create index on t (v)'
+    run -1 q 'begin read only; reindex table t'
+    [[ $output == *'cannot execute REINDEX in a read-only transaction'* ]]
+}
+
+@test "a duplicate key is described with the names of fields and types" {
+    start_node
+    q "create type mood as enum ('ok'); create type pair as (a int, m mood); create table t (p pair);
+       create unique index on t (((p).a), ((p).m = 'ok')); insert into t values ((1, 'ok'))"
+    run -1 q "insert into t values ((1, 'ok'))"
+    [[ $output == *"Key (((p).a), ((p).m = 'ok'::mood))=(1, t) already exists."* ]]
+}
+
 @test "the position of an error counts from the start of a query of several statements" {
     start_node
     q "create type e as enum ('a')"

@@ -4,8 +4,10 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "range/keys.h"
+#include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/first_release.h"
+#include "sql/catalog/named.h"
 #include "sql/func/text/collated.h"
 #include "sql/table/disclose.h"
 #include "sql/table/table_build.h"
@@ -54,6 +56,29 @@ static void describe_part(struct sql_context *c, const struct layout_part *p, da
     table_describe_value(c, type, v, null, 0, out);
 }
 
+/* A stored text names fields, types and collations by their numbers. */
+static void describe_expression(struct sql_context *c, const struct table_desc *t,
+                                const char *stored, struct buf *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    SCOPED(buf) struct buf      text = {0};
+    struct expr                *e;
+    status                      st;
+
+    if (c->catalog == NULL || stored_text_next_object(&(const char *){stored}) == 0) {
+        buf_append_cstr(out, stored);
+        return;
+    }
+    st = bind_expression_text(c, a, stored, t, 0, -1, &e);
+    if (st_ok(st))
+        st = deparse_expr(c, a, e, t, DEPARSE_PRETTY, &text);
+    if (st_ok(st))
+        buf_printf(out, expr_is_function(e) ? "%s" : "(%s)", buf_cstr(&text));
+    else
+        buf_append_cstr(out, stored);
+    st_clear(st);
+}
+
 void table_describe_key(struct sql_context *c, const struct table_layout *l,
                         const struct index_layout *ix, const datum *parts, const bool *nulls,
                         struct buf *out)
@@ -63,8 +88,10 @@ void table_describe_key(struct sql_context *c, const struct table_layout *l,
         const struct index_part *p = &ix->desc->parts[i];
 
         buf_append_cstr(out, i > 0 ? ", " : "");
-        buf_append_cstr(out,
-                        p->column != 0 ? l->desc->columns[p->column - 1].name : p->expression_text);
+        if (p->column != 0)
+            buf_append_cstr(out, l->desc->columns[p->column - 1].name);
+        else
+            describe_expression(c, l->desc, p->expression_text, out);
     }
     buf_append_cstr(out, ")=(");
     for (size_t i = 0; i < ix->part_count; i++) {
