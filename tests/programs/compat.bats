@@ -224,6 +224,16 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
     linera-admin --http "127.0.0.1:$HTTP_PORT" range check
 }
 
+@test "an index that 1f179565 may have written serves no query if ICU decides the order of its citext or a class of its pattern" {
+    unpack 1f179565/corrected
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    q "create table u (w citext collate \"en-x-icu\", s text collate \"en-x-icu\");
+       create index icu_order on u ((w < 'f')); create index icu_like on u ((w like 'f')); create index icu_class on u (s) where s ~ '\w';
+       create index icu_column on u (w); create index icu_lower on u (lower(w)); create index icu_plain on u ((s ~ '^a'))"
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [ "$(outdated | grep -o 'icu_[a-z]*' | xargs)" = 'icu_class icu_like icu_order' ]
+}
+
 @test "before its upgrade is finalized, a store takes no query that ends a node of 1f179565" {
     local statement with='with w as (select 1 x)'
     local later=(

@@ -8,7 +8,7 @@
 #include "sql/types/record.h"
 #include "sql/types/user.h"
 
-enum { FN_COLLATION_FOR = 3162 };
+enum { FN_COLLATION_FOR = 3162, TYPE_CITEXT = OID_FIRST_EXTENSION + 4000 };
 
 /* A query and those around it. */
 struct nesting {
@@ -36,6 +36,10 @@ struct rule {
     uint32_t    oid;
     bool        is_deterministic, is_padded, is_array;
     slice       recipe; /* for rows and arrays of them, whose `locale` is "": collated.h */
+    /* Equality of citext ignores the collation, so its rule is deterministic. A nondeterministic
+     * collation only makes ties in its order. */
+    bool        is_folded, has_ties;
+    bool        is_pattern; /* the strings are regular expressions */
 };
 
 static void refuse(struct collating *g, const char *what)
@@ -72,7 +76,8 @@ static bool choose(struct expr **child, void *ctx)
 static bool is_string(uint32_t type)
 {
     type = type_base_oid(type);
-    return type == OID_TEXT || type == OID_VARCHAR || type == OID_BPCHAR || type == OID_NAME;
+    return type == OID_TEXT || type == OID_VARCHAR || type == OID_BPCHAR || type == OID_NAME ||
+           type == TYPE_CITEXT;
 }
 
 static struct rule rule_of(const struct collating *g, uint32_t oid, uint32_t type)
@@ -85,14 +90,28 @@ static struct rule rule_of(const struct collating *g, uint32_t oid, uint32_t typ
     if (!collation_may_be_icu(oid) || !is_string(type) ||
         !collation_by_oid(g->c->catalog, g->a, oid, &c) || c.provider != PROVIDER_ICU)
         return (struct rule){.is_deterministic = true};
-    return (struct rule){c.locale,           oid,
-                         c.is_deterministic, type_base_oid(type) == OID_BPCHAR,
-                         is_array,           SLICE_EMPTY};
+    bool is_folded = type_base_oid(type) == TYPE_CITEXT;
+
+    return (struct rule){.locale = c.locale,
+                         .oid = oid,
+                         .is_deterministic = c.is_deterministic || is_folded,
+                         .is_padded = type_base_oid(type) == OID_BPCHAR,
+                         .is_array = is_array,
+                         .is_folded = is_folded,
+                         .has_ties = is_folded && !c.is_deterministic};
+}
+
+/* For values that are only ordered, and never tested for equality. */
+static struct rule with_ties(struct rule r)
+{
+    r.is_deterministic &= !r.has_ties;
+    return r;
 }
 
 static int flags_of(struct rule r)
 {
-    return (r.is_deterministic ? COLLATED_DETERMINISTIC : 0) | (r.is_padded ? COLLATED_PADDED : 0);
+    return (r.is_deterministic ? COLLATED_DETERMINISTIC : 0) | (r.is_padded ? COLLATED_PADDED : 0) |
+           (r.is_folded ? COLLATED_FOLDED : 0) | (r.is_pattern ? COLLATED_PATTERN : 0);
 }
 
 /* ---- the collations of the fields of rows ---- */
@@ -144,7 +163,7 @@ static struct rule rule_of_fields(struct collating *g, const struct rule *fields
         entries[i].s = fields[i].recipe;
         if (!nulls[i] && shape.types[i] == OID_TEXT)
             entries[i].s =
-                slice_cstr(arena_printf(g->a, "%d%s", flags_of(fields[i]), fields[i].locale));
+                slice_cstr(arena_printf(g->a, "%c%s", '0' + flags_of(fields[i]), fields[i].locale));
     }
     g->st = record_build_shaped(g->a, &shape, entries, nulls, &all.recipe);
     return st_ok(g->st) ? all : by_bytes;
@@ -387,8 +406,9 @@ static bool compare_by(struct collating *g, struct rule r, const struct operator
     size_t                            count;
     const struct operator_def *const *named = operators_by_name(slice_cstr(name), &count);
 
-    if (r.locale == NULL || (*op)->oid >= OID_FIRST_EXTENSION || (*op)->result_type != OID_BOOL ||
-        name[0] == '*' ||
+    if ((*op)->oid >= OID_FIRST_EXTENSION && (!r.is_folded || (*op)->order == 0))
+        return false;
+    if (r.locale == NULL || (*op)->result_type != OID_BOOL || name[0] == '*' ||
         !(is_string((*op)->right_type) || (*op)->right_type == OID_ANYARRAY ||
           (*op)->right_type == OID_RECORD))
         return false;
@@ -412,8 +432,8 @@ static bool compare(struct collating *g, const struct operator_def **op, struct 
 
     if (!compare_by(g, r, op))
         return false;
-    *left = wrap(g, r, *left);
-    *right = wrap(g, r, *right);
+    *left = wrap(g, with_ties(r), *left);
+    *right = wrap(g, with_ties(r), *right);
     return true;
 }
 
@@ -430,12 +450,41 @@ static void apply_to_ilike(struct collating *g, struct expr *e)
     enum { OP_LIKE = 1209, OP_NOT_LIKE = 1210 };
     struct rule r = rule_for(g, e->call.args, 2);
 
-    if (r.locale == NULL || !r.is_deterministic)
+    if (r.locale == NULL || !r.is_deterministic || r.has_ties)
         return;
     e->call.op = operator_by_oid(e->call.op->name[0] == '!' ? OP_NOT_LIKE : OP_LIKE);
     e->call.fn = e->call.op->fn;
     for (size_t i = 0; i < 2; i++)
-        e->call.args[i] = with_locale(g, FN_COLLATED_CASE, e->call.args[i], r.locale, 0);
+        e->call.args[i] = with_locale(g, FN_COLLATED_CASE, e->call.args[i], r.locale,
+                                      r.is_folded ? COLLATED_FOLDED : 0);
+}
+
+/* Whether the function's second argument is a regular expression. */
+static bool takes_pattern(const struct function *fn)
+{
+    return fn->arg_count >= 2 && is_string(fn->arg_types[0]) && is_string(fn->arg_types[1]) &&
+           (strstr(fn->name, "regex") != NULL || strcmp(fn->name, "substring") == 0);
+}
+
+/* Only the classes of characters depend on the collation. SIMILAR may have any escape character. */
+static bool may_have_class(const struct function *fn, const struct expr *pattern)
+{
+    if (pattern->kind != EXPR_CONST || !is_string(pattern->type) ||
+        (fn->arg_count == 3 && strcmp(fn->name, "substring") == 0))
+        return pattern->type != OID_COLLATED && pattern->type != OID_COLLATED_ARRAY;
+    slice text = pattern->constant.is_null ? SLICE_EMPTY : pattern->constant.value.s;
+
+    return text.size > 0 && (memchr(text.data, '\\', text.size) != NULL ||
+                             memchr(text.data, ':', text.size) != NULL);
+}
+
+/* How to wrap operands[1] of a call of `fn`; by_bytes: not at all. */
+static struct rule rule_of_pattern(struct collating *g, const struct function *fn,
+                                   struct expr **operands, size_t count)
+{
+    if (!takes_pattern(fn) || !may_have_class(fn, operands[1]))
+        return by_bytes;
+    return (struct rule){.locale = rule_for(g, operands, count).locale, .is_pattern = true};
 }
 
 /* array_position() and its kin: the first `count` arguments are an array and elements. */
@@ -469,7 +518,7 @@ static void apply_to_call(struct collating *g, struct expr *e)
         return;
     }
     if (e->call.op != NULL) {
-        if (strstr(e->call.op->name, "~~*") != NULL)
+        if (strstr(name, "iclike") != NULL || strstr(name, "icnlike") != NULL)
             apply_to_ilike(g, e);
         if (e->call.arg_count == 2 && compare(g, &e->call.op, &e->call.args[0], &e->call.args[1]))
             e->call.fn = e->call.op->fn;
@@ -703,8 +752,14 @@ static void apply_to_subquery(struct collating *g, struct expr *e)
 
         if (r.locale == NULL && row_type_of(right->type) != 0)
             r = rule_at(g, g->at, e->subquery.left[i]);
-        if (!compare_by(g, r, &e->subquery.ops[i]))
+        if (!compare_by(g, r, &e->subquery.ops[i])) {
+            r = rule_of_pattern(g, e->subquery.ops[i]->fn,
+                                (struct expr *[]){e->subquery.left[i], right}, 2);
+            if (r.locale != NULL)
+                return_wrapped(g, q, i, r);
             continue;
+        }
+        r = with_ties(r);
         e->subquery.left[i] = wrap(g, r, e->subquery.left[i]);
         return_wrapped(g, q, i, r);
     }
@@ -717,7 +772,18 @@ static bool apply(struct expr **child, void *ctx)
     struct expr      *e = *child;
 
     if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL) {
+        struct rule r = rule_of_pattern(g, e->call.fn, e->call.args, e->call.arg_count);
+
         apply_to_call(g, e);
+        if (r.locale != NULL)
+            e->call.args[1] = wrap(g, r, e->call.args[1]);
+    } else if (e->kind == EXPR_ARRAY_OP && takes_pattern(e->binary.op->fn)) {
+        struct rule r = rule_of_pattern(g, e->binary.op->fn,
+                                        (struct expr *[]){e->binary.left, e->binary.right}, 2);
+
+        (void)compare(g, &e->binary.op, &e->binary.left, &e->binary.right); /* it may refuse */
+        if (r.locale != NULL)
+            e->binary.right = wrap(g, r, e->binary.right);
     } else if (e->kind == EXPR_DISTINCT || e->kind == EXPR_ARRAY_OP || e->kind == EXPR_NULLIF) {
         if (e->binary.op != NULL && compare(g, &e->binary.op, &e->binary.left, &e->binary.right) &&
             e->kind == EXPR_NULLIF)
@@ -901,9 +967,10 @@ static void apply_to_level(struct collating *g, struct query *q)
             compute_in_subquery(g, q);
     for (size_t i = 0; i < count; i++)
         if (rules[i].locale != NULL && is_ordered_by(q, (int)i))
-            move_order(
-                q, (int)i,
-                add_hidden(g, q, wrap(g, rules[i], expr_copy_deep(g->a, q->targets[i].expr))));
+            move_order(q, (int)i,
+                       add_hidden(g, q,
+                                  wrap(g, q->distinct_on_count > 0 ? rules[i] : with_ties(rules[i]),
+                                       expr_copy_deep(g->a, q->targets[i].expr))));
     for (size_t i = 0; i < q->cte_count; i++)
         if (q->ctes[i].recursive != NULL && !q->ctes[i].recursive_all)
             apply_to_recursion(g, &q->ctes[i]);
@@ -1019,7 +1086,7 @@ status collate_in_index(struct sql_context *c, struct arena *a, const struct ind
 static bool keeps_sort_keys(const struct index_desc *x, const struct index_part *part,
                             struct rule r)
 {
-    if (part->terms != TERMS_ORDERED || part->exclusion_operator != 0)
+    if (part->terms != TERMS_ORDERED || part->exclusion_operator != 0 || r.is_folded)
         return false;
     if (r.recipe.size > 0)
         return x->collates_fields && !r.is_deterministic;

@@ -2,7 +2,8 @@
  * compared, sorted or grouped becomes a value of the type `collated`. Works in place. The result is
  * for planning and evaluation, and must not be printed for storage.
  *
- * Calls that know the case or the class of characters get `is_ascii` if their locale is C.
+ * Calls that know the case or the class of characters get `is_ascii` if their locale is C. Under
+ * ICU, a regular expression that may have a class becomes a `collated` too.
  *
  * FEATURE_NOT_SUPPORTED: a nondeterministic collation stands where it cannot work. */
 #ifndef LINERA_SQL_BIND_COLLATE_H
@@ -20,7 +21,7 @@ status collate_in_index(struct sql_context *c, struct arena *a, const struct ind
 /* *e is the bound expression of an index part, or NULL for a column. It becomes the expression whose
  * values the index keeps, and stays NULL if these are the column's. An index keeps sort keys for a
  * stored collation that is nondeterministic, or that the part of a non-unique index names, and for
- * rows with a field of a nondeterministic one. */
+ * rows with a field of a nondeterministic one. It keeps none for citext. */
 status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
                           const struct index_desc *x, const struct index_part *part,
                           struct expr **e) MUST_CHECK;

@@ -47,6 +47,8 @@ static bool pattern_may_have(struct sql_context *c, const struct expr *e, const 
     const char            *text;
     status                 st;
 
+    if (e->type == OID_COLLATED || e->type == OID_COLLATED_ARRAY)
+        return true; /* it may have a class, and older programs ignored an ICU collation */
     if (e->kind != EXPR_CONST || e->constant.is_null)
         return e->kind != EXPR_CONST;
     st = t->output(c, t, e->constant.value, &out);
@@ -113,12 +115,22 @@ static bool is_corrected_function(const struct function *fn, uint32_t result_typ
            fn->oid == FN_COLLATED_ROWS;
 }
 
+/* Older programs ignored an ICU collation of citext. */
+static bool collates_citext(const struct expr *e)
+{
+    uint32_t oid = e->call.fn->oid;
+
+    return (oid == FN_COLLATED || oid == FN_COLLATED_ARRAY || oid == FN_COLLATED_CASE) &&
+           (e->call.args[2]->constant.value.i & COLLATED_FOLDED) != 0;
+}
+
 static bool is_corrected_call(struct sql_context *c, const struct expr *e)
 {
     for (size_t i = 0; i < e->call.arg_count; i++)
         if (holds_text(e->type) && holds_floats(e->call.args[i]->type))
             return true;
-    return is_corrected_function(e->call.fn, e->type) || has_corrected_pattern(c, e);
+    return is_corrected_function(e->call.fn, e->type) || collates_citext(e) ||
+           has_corrected_pattern(c, e);
 }
 
 static bool is_corrected_cast(const struct expr *e)

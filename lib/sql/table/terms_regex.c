@@ -262,6 +262,7 @@ status regex_query(const struct term_maker *m, slice pattern, struct term_query 
     enum regex_preference  preference;
     bool                   choices;
 
+    (void)regex_take_icu_mark(&pattern); /* a class asks for nothing, whichever it is */
     if (pattern.size > PATTERN_SIZE_MAX)
         return STATUS_OK;
     TRY_RETURN(regex_translate(pattern, (struct regex_flags){0}, &text, &preference, &choices));

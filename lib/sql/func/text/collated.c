@@ -182,7 +182,19 @@ static size_t sort_key(struct fn_call *call, struct key_job j)
     return (size_t)j.size;
 }
 
-static status collate(struct fn_call *call, const struct collator *c, slice text, datum *out)
+/* A value of which no byte compares. */
+static status without_key(struct fn_call *call, slice bytes, datum *out)
+{
+    char *value;
+
+    TRY_RETURN(text_alloc(call, 5 + bytes.size, &value));
+    memset(value, 0, 5);
+    memcpy(value + 5, bytes.data, bytes.size);
+    out->s = slice_make(value, 5 + bytes.size);
+    return STATUS_OK;
+}
+
+static status with_key(struct fn_call *call, const struct collator *c, slice text, datum *out)
 {
     slice      counted = c->flags & COLLATED_PADDED ? bpchar_trim(text) : text;
     UErrorCode error = U_ZERO_ERROR;
@@ -218,6 +230,33 @@ static status collate(struct fn_call *call, const struct collator *c, slice text
         memcpy(value + 4 + size, text.data, text.size);
     out->s = slice_make(value, 4 + size + text.size);
     return fn_work(call, 16 + text.size);
+}
+
+static status with_key_of_lower(struct fn_call *call, const struct collator *c, slice text,
+                                datum *out)
+{
+    slice lower;
+    datum keyed;
+    char *value;
+
+    TRY_RETURN(check_size(text));
+    TRY_RETURN(text_lower(call, text, &lower));
+    TRY_RETURN(with_key(call, c, lower, &keyed));
+    TRY_RETURN(text_alloc(call, keyed.s.size + 1 + text.size, &value));
+    memcpy(value, keyed.s.data, keyed.s.size);
+    value[keyed.s.size - lower.size - 1] = 1; /* below any byte that could continue the key */
+    value[keyed.s.size] = 0;
+    if (text.size > 0)
+        memcpy(value + keyed.s.size + 1, text.data, text.size);
+    out->s = slice_make(value, keyed.s.size + 1 + text.size);
+    return STATUS_OK;
+}
+
+static status collate(struct fn_call *call, const struct collator *c, slice text, datum *out)
+{
+    if (c->flags & COLLATED_PATTERN)
+        return without_key(call, text, out);
+    return (c->flags & COLLATED_FOLDED ? with_key_of_lower : with_key)(call, c, text, out);
 }
 
 FN(collated)
@@ -299,17 +338,6 @@ static status collate_field(struct fn_call *call, const struct type *how, slice 
     return map_elements(call, v->s, collate_single, &e, is_row ? OID_RECORD : OID_COLLATED, v);
 }
 
-static status keep_row(struct fn_call *call, slice row, datum *out)
-{
-    char *value;
-
-    TRY_RETURN(text_alloc(call, 5 + row.size, &value));
-    memset(value, 0, 5);
-    memcpy(value + 5, row.data, row.size);
-    out->s = slice_make(value, 5 + row.size);
-    return STATUS_OK;
-}
-
 static status collate_row(struct fn_call *call, slice row, slice recipe, bool keeps_row, datum *out)
 {
     struct record_shape shape = {.type = OID_RECORD};
@@ -331,7 +359,7 @@ static status collate_row(struct fn_call *call, slice row, slice recipe, bool ke
     if (keeps_row) {
         shape.types[shape.count] = OID_COLLATED;
         nulls[shape.count] = false;
-        TRY_RETURN(keep_row(call, row, &values[shape.count++]));
+        TRY_RETURN(without_key(call, row, &values[shape.count++]));
     }
     return record_build_shaped(call->arena, &shape, values, nulls, &out->s);
 }

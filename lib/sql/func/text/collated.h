@@ -4,12 +4,13 @@
  *
  *     how many of the following bytes compare u32le | sort key | 0 | text
  *
- * The text takes part in the comparison if the collation is deterministic.
+ * The text takes part in the comparison if the collation is deterministic. For citext, the byte 1 and
+ * the lower case then follow the sort key, and take part in its place.
  *
  * A row becomes a record with such values in the place of its texts, and with one more of which no byte
  * compares: it holds the row as it was. A recipe is a record that says of each field what to do with
- * it, or with its elements: null is nothing, a text is a digit of flags and a locale, and a record is
- * the recipe for a row within the row. */
+ * it, or with its elements: null is nothing, a text is '0' plus the flags and then a locale, and a
+ * record is the recipe for a row within the row. */
 #ifndef LINERA_SQL_FUNC_TEXT_COLLATED_H
 #define LINERA_SQL_FUNC_TEXT_COLLATED_H
 
@@ -37,6 +38,9 @@ enum {
     COLLATED_STALE = 4,  /* for an index of another version of the collator: the call fails */
     COLLATED_UPPER = 8,
     COLLATED_TITLE = 16,
+    COLLATED_FOLDED = 32, /* for citext: its lower case compares */
+    COLLATED_PATTERN =
+        64, /* a regular expression: nothing compares, and regex.h knows it by that */
 };
 
 /* Whether the function makes the sort keys of a text, a row or an array of rows. */

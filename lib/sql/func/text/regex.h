@@ -15,12 +15,24 @@ struct regex_flags {
     bool newline_ends;  /* n, w: ^ and $ match at line breaks */
     bool literal;       /* q: no character is special */
     bool ascii;         /* no other character has a case or belongs to a class */
+    bool icu;           /* the classes of characters are those of an ICU collation */
     bool folds;         /* PCRE2 ignores the case: smaller, but s also matches the long s */
     bool global;        /* g: every match */
 };
 
 /* Flags from their letters. 22023 for a letter that is none; 0A000 for the basic form (b). */
 status regex_flags_parse(slice letters, struct regex_flags *out) MUST_CHECK;
+
+/* Under an ICU collation a pattern comes as a `collated` without a key (collated.h): behind five zero
+ * bytes, which no text has. Take them off, and tell whether they were there. */
+static inline bool regex_take_icu_mark(slice *pattern)
+{
+    bool is_marked = slice_starts_with(*pattern, slice_make("\0\0\0\0\0", 5));
+
+    if (is_marked)
+        *pattern = slice_from(*pattern, 5);
+    return is_marked;
+}
 
 /* Which of the matches that begin leftmost is taken. PostgreSQL decides that for a whole
  * expression, not at each choice as PCRE2 does. */

@@ -26,6 +26,7 @@ static status compiled(struct fn_call *call, slice pattern, struct regex_flags f
     struct cached_pattern *c = call->state;
 
     flags.ascii = call->is_ascii;
+    flags.icu |= regex_take_icu_mark(&pattern);
     if (c == NULL) {
         c = ARENA_NEW(call->call_arena, struct cached_pattern);
         TRY_RETURN(regex_compile(call->call_arena, pattern, flags, &c->regex));
@@ -136,13 +137,14 @@ static slice span_text(slice text, struct regex_span m)
 
 /* ---- substring, regexp_match, regexp_matches ---- */
 
-static status substring(struct fn_call *call, slice text, slice pattern, datum *out, bool *null)
+static status substring(struct fn_call *call, slice text, slice pattern, bool icu, datum *out,
+                        bool *null)
 {
     struct scan s;
     bool        found;
     size_t      take;
 
-    TRY_RETURN(scan_open(&s, call, call->arena, text, pattern, (struct regex_flags){0}));
+    TRY_RETURN(scan_open(&s, call, call->arena, text, pattern, (struct regex_flags){.icu = icu}));
     TRY_RETURN(scan_next(&s, &found));
     take = regex_group_count(s.regex) > 0 ? 1 : 0;
     *null = !found || s.spans[take].begin == REGEX_UNSET;
@@ -153,7 +155,7 @@ static status substring(struct fn_call *call, slice text, slice pattern, datum *
 
 FN(textregexsubstr)
 {
-    return substring(call, args[0].s, args[1].s, out, null);
+    return substring(call, args[0].s, args[1].s, false, out, null);
 }
 
 static status refuse_global(struct regex_flags flags, const char *function, const char *instead)
@@ -624,8 +626,9 @@ FN(similar_escape)
 /* substring(text SIMILAR pattern ESCAPE escape) */
 FN(substring_2074)
 {
-    datum pattern;
+    datum pattern = args[1];
+    bool  icu = regex_take_icu_mark(&pattern.s);
 
-    TRY_RETURN(similar(call, args[1].s, args[2].s, &pattern));
-    return substring(call, args[0].s, pattern.s, out, null);
+    TRY_RETURN(similar(call, pattern.s, args[2].s, &pattern));
+    return substring(call, args[0].s, pattern.s, icu, out, null);
 }

@@ -200,6 +200,45 @@ static status take_character(struct translation *t, uint32_t *out)
     return utf8_take(&t->rest, out) ? STATUS_OK : bad("invalid multibyte character");
 }
 
+/* ---- classes ---- */
+
+#define ICU_ALNUM "\\p{L}\\p{Nd}"
+#define ICU_WORD  ICU_ALNUM "\\x{5f}"
+#define ICU_SPACE "\\p{Z}\\x{9}-\\x{d}\\x{1c}-\\x{1f}\\x{85}"
+#define ICU_INK   "\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}"
+
+/* Where ICU's class, as PostgreSQL uses it, is not PCRE2's. Brackets can only unite, so \S and \W list
+ * what is left. */
+static const struct {
+    const char *written, *members;
+} icu_classes[] = {
+    {"[:alnum:]", ICU_ALNUM},
+    {"[:blank:]", "\\x{9}\\x{20}"},
+    {"[:graph:]", ICU_INK "\\p{Co}"},
+    {"[:print:]", ICU_INK "\\p{Z}"},
+    {"[:punct:]", "\\p{P}"},
+    {"[:space:]", ICU_SPACE},
+    {"[:word:]", ICU_WORD},
+    {"[:xdigit:]", "0-9A-Fa-f"},
+    {"\\s", ICU_SPACE},
+    {"\\w", ICU_WORD},
+    {"\\S",
+     ICU_INK "\\p{Cf}\\p{Co}\\p{Cn}\\x{1}-\\x{8}\\x{e}-\\x{1b}\\x{7f}-\\x{84}\\x{86}-\\x{9f}"},
+    {"\\W", "\\p{M}\\p{Nl}\\p{No}\\p{S}\\p{Z}\\p{C}\\p{Pd}\\p{Ps}\\p{Pe}\\p{Pi}\\p{Pf}\\p{Po}"
+            "\\x{203f}\\x{2040}\\x{2054}\\x{fe33}\\x{fe34}\\x{fe4d}-\\x{fe4f}\\x{ff3f}"},
+};
+
+static void put_class(struct translation *t, const char *written, bool in_brackets)
+{
+    for (size_t i = 0; t->flags.icu && i < ARRAY_LEN(icu_classes); i++) {
+        if (strcmp(icu_classes[i].written, written) == 0) {
+            buf_printf(t->out, in_brackets ? "%s" : "[%s]", icu_classes[i].members);
+            return;
+        }
+    }
+    put(t, written);
+}
+
 /* ---- escapes ---- */
 
 /* Exactly `count` digits; 0: as many as there are. */
@@ -290,7 +329,12 @@ static status take_back_reference(struct translation *t)
     return STATUS_OK;
 }
 
-static const char *word_constraint(char c)
+#define AFTER_WORD   "(?<=[" ICU_WORD "])"
+#define AFTER_OTHER  "(?<![" ICU_WORD "])"
+#define BEFORE_WORD  "(?=[" ICU_WORD "])"
+#define BEFORE_OTHER "(?![" ICU_WORD "])"
+
+static const char *word_constraint(const struct translation *t, char c)
 {
     switch (c) {
     case 'A':
@@ -298,13 +342,13 @@ static const char *word_constraint(char c)
     case 'Z':
         return "\\z";
     case 'm':
-        return "\\b(?=\\w)";
+        return t->flags.icu ? AFTER_OTHER BEFORE_WORD : "\\b(?=\\w)";
     case 'M':
-        return "\\b(?<=\\w)";
+        return t->flags.icu ? AFTER_WORD BEFORE_OTHER : "\\b(?<=\\w)";
     case 'y':
-        return "\\b";
+        return t->flags.icu ? "(?:" AFTER_OTHER BEFORE_WORD "|" AFTER_WORD BEFORE_OTHER ")" : "\\b";
     case 'Y':
-        return "\\B";
+        return t->flags.icu ? "(?:" AFTER_WORD BEFORE_WORD "|" AFTER_OTHER BEFORE_OTHER ")" : "\\B";
     default:
         return NULL;
     }
@@ -321,13 +365,13 @@ static status escape(struct translation *t, bool *is_constraint)
         return bad("invalid escape \\ sequence");
     c = t->rest.data[0];
     if (c != '\0' && strchr("dswDSW", c) != NULL) {
-        buf_printf(t->out, "\\%c", c);
+        put_class(t, (char[]){'\\', c, '\0'}, false);
         skip(t, 1);
         return STATUS_OK;
     }
-    *is_constraint = word_constraint(c) != NULL;
+    *is_constraint = word_constraint(t, c) != NULL;
     if (*is_constraint) {
-        put(t, word_constraint(c));
+        put(t, word_constraint(t, c));
         skip(t, 1);
         return STATUS_OK;
     }
@@ -342,23 +386,19 @@ static status escape(struct translation *t, bool *is_constraint)
 
 /* ---- brackets ---- */
 
-/* Behind "[:": the name up to ":]". */
+/* At "[:". */
 static status character_class(struct translation *t)
 {
-    static const char *const names[] = {"alnum", "alpha",  "blank", "cntrl", "digit",
-                                        "graph", "lower",  "print", "punct", "space",
-                                        "upper", "xdigit", "word"};
-    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        size_t n = strlen(names[i]);
+    static const char *const classes[] = {
+        "[:alnum:]", "[:alpha:]", "[:blank:]", "[:cntrl:]", "[:digit:]",  "[:graph:]", "[:lower:]",
+        "[:print:]", "[:punct:]", "[:space:]", "[:upper:]", "[:xdigit:]", "[:word:]"};
 
-        if (!at(t, names[i]) || !slice_starts_with(slice_from(t->rest, n), slice_cstr(":]")))
+    for (size_t i = 0; i < ARRAY_LEN(classes); i++) {
+        if (!take(t, classes[i]))
             continue;
-        skip(t, n + 2);
-        if (t->flags.ignore_case &&
-            (strcmp(names[i], "lower") == 0 || strcmp(names[i], "upper") == 0))
-            put(t, "[:alpha:]");
-        else
-            buf_printf(t->out, "[:%s:]", names[i]);
+        bool is_case = strcmp(classes[i], "[:lower:]") == 0 || strcmp(classes[i], "[:upper:]") == 0;
+
+        put_class(t, t->flags.ignore_case && is_case ? "[:alpha:]" : classes[i], true);
         return STATUS_OK;
     }
     return bad("invalid character class");
@@ -373,7 +413,6 @@ static status bracket_item(struct translation *t, uint32_t *out, bool *is_class)
     *is_class = false;
     if (t->rest.data[0] == '[' && kind == ':') {
         *is_class = true;
-        skip(t, 2);
         return character_class(t);
     }
     if (t->rest.data[0] == '[' && (kind == '.' || kind == '=')) {
@@ -388,7 +427,7 @@ static status bracket_item(struct translation *t, uint32_t *out, bool *is_class)
     skip(t, 1);
     if (strchr("dswDSW", kind) != NULL) {
         *is_class = true;
-        buf_printf(t->out, "\\%c", kind);
+        put_class(t, (char[]){'\\', kind, '\0'}, true);
         skip(t, 1);
         return STATUS_OK;
     }
@@ -558,7 +597,7 @@ static status atom(struct translation *t, enum regex_preference *preference, boo
         bool begin = t->rest.data[-4] == '<';
 
         *is_constraint = true;
-        put(t, word_constraint(begin ? 'm' : 'M'));
+        put(t, word_constraint(t, begin ? 'm' : 'M'));
         return STATUS_OK;
     }
     if (take(t, "["))
