@@ -7,13 +7,14 @@
 #include "control/tables.h"
 #include "sql/catalog/catalog.h"
 
-enum { LOOK_US = 100 * 1000, IDLE_LOOK_US = 1000 * 1000 };
+enum { LOOK_US = 100 * 1000, IDLE_LOOK_US = 1000 * 1000, SCATTERS_MAX = 20 };
 
 struct spreader {
     const struct control_plane *plane;
     struct fiber               *fiber;
     uint64_t    version, shards; /* of the catalog and the setting, when all was done */
     struct umap split, done;     /* sets of storage ids */
+    unsigned    scatters;        /* of the table that is being scattered */
     bool        has_work_left;
 };
 
@@ -53,12 +54,14 @@ static status split_shards(const struct control_plane *p, struct arena *a, const
     return STATUS_OK;
 }
 
+/* A scatter gives up on a range that the allocator is changing, as it does in a young cluster. So the
+ * table is done when a scatter finds nothing to move. */
 static status spread(struct spreader *s, const struct sharded_table *table)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(s->plane->env), NULL);
     struct work                 w;
     bool                        was_split = false;
-    uint64_t                    moves;
+    uint64_t                    moves = 0;
 
     TRY_RETURN(find_keys(s, a, table->oid, &w));
     if (!umap_has(&s->split, table->storage_id))
@@ -66,6 +69,9 @@ static status spread(struct spreader *s, const struct sharded_table *table)
     umap_put(&s->split, table->storage_id, s);
     if (!was_split)
         TRY_RETURN(ranges_scatter(s->plane->ranges, w.start, w.end, &moves));
+    if (moves > 0 && ++s->scatters < SCATTERS_MAX)
+        return status_new(ST_WRONG_STATE, "the table is being scattered");
+    s->scatters = 0;
     umap_put(&s->done, table->storage_id, s);
     return STATUS_OK;
 }
