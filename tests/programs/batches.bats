@@ -28,6 +28,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
 @test "bulk statements give the same answers and errors through any gateway, in few calls" {
     three_nodes
     lead_from 1
+    linera-admin settings set node.follower_reads 0 --http "http://$(field_of 2 http)" # a loan would hide single reads
     run_at near 1
     run_at far 2
     diff "$BATS_TEST_TMPDIR/near.out" "$BATS_TEST_TMPDIR/far.out"

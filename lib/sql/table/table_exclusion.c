@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
+#include "base/hmap.h"
 #include "range/keys.h"
 #include "sql/table/disclose.h"
 #include "sql/table/table_ahead.h"
@@ -10,7 +11,8 @@
 #include "sql/table/table_internal.h"
 #include "sql/table/term_search.h"
 
-enum { BUCKET_MARK = 0xff }; /* no entry begins so */
+enum { BUCKET_MARK = 0xff };  /* no entry begins so */
+enum { KEPT_ROW_SIZE = 128 }; /* about, without its key and values */
 
 /* The search for a row that conflicts with one other. */
 struct probe {
@@ -20,10 +22,12 @@ struct probe {
     slice                      own_key; /* empty: the row is not written */
     struct entry               own;
     struct txn_moment         *moment; /* of an ordered search; NULL: the present */
+    const struct hmap
+                *rows; /* struct table_row by key, of some rows as they are now; may be NULL */
     /* Results, in table->scratch. */
-    bool                       found;
-    slice                      other_key;
-    struct entry               other;
+    bool         found;
+    slice        other_key;
+    struct entry other;
 };
 
 bool operator_is_equality(uint32_t oid)
@@ -53,6 +57,7 @@ static status probe_init(struct probe *p, struct table *t, size_t index,
     p->ix = &t->layout->indexes[index];
     p->own_key = row != NULL ? row->key : SLICE_EMPTY;
     p->moment = NULL;
+    p->rows = NULL;
     p->found = false;
     TRY_RETURN(entry_compute(t, index, row, &p->own));
     p->own.exists &= !p->own.has_null || p->ix->desc->nulls_not_distinct;
@@ -169,7 +174,8 @@ static status parts_conflict(struct probe *p, size_t part, bool *out)
 
 static status try_candidate(struct probe *p, slice row_key)
 {
-    struct table_row row;
+    const struct table_row *known = p->rows != NULL ? hmap_get(p->rows, row_key) : NULL;
+    struct table_row        row;
 
     TRY_RETURN(sql_turn(p->table->c));
     if (slice_eq(row_key, p->own_key))
@@ -178,7 +184,10 @@ static status try_candidate(struct probe *p, slice row_key)
     p->other_key = arena_copy(p->table->scratch, row_key);
     if (!is_exclusion(p))
         return STATUS_OK; /* its entry has the same key */
-    TRY_RETURN(get_current(p->table, p->other_key, &row, &p->found));
+    if (known != NULL)
+        row = *known;
+    else
+        TRY_RETURN(get_current(p->table, p->other_key, &row, &p->found));
     TRY_RETURN(entry_compute(p->table, p->index, p->found ? &row : NULL, &p->other));
     p->found = p->other.exists && !p->other.has_null;
     for (size_t i = 0; p->found && i < p->ix->part_count; i++)
@@ -379,22 +388,71 @@ status exclusion_probe(struct table *t, size_t index, const struct table_row *ro
     return lock.found ? STATUS_OK : txn_concurrent_update(false);
 }
 
+struct proof {
+    struct table *table;
+    size_t        index;
+    struct hmap   rows;
+};
+
+/* Each row is a candidate of several others, and each look at it may be a round trip. So the first
+ * rows stay in `a`, as many as a piece has room for. */
+static status keep_rows(struct proof *proof, struct arena *a)
+{
+    struct table      *t = proof->table;
+    struct table_scan  scan = {.index = &t->layout->indexes[0], .is_current = true};
+    size_t             size = 0, size_max = table_piece_size(t->c);
+    struct txn_cursor *cursor;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(table_scan_open(t, &scan, &cursor));
+    while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
+        struct table_row *row = ARENA_NEW(a, struct table_row);
+
+        size += 2 * key.size + value.size + KEPT_ROW_SIZE +
+                t->layout->desc->column_count * sizeof(datum);
+        if (size > size_max)
+            break;
+        table_row_init(t->layout, a, row);
+        st = table_decode_entry(t->layout, scan.index, a, arena_copy(a, key), arena_copy(a, value),
+                                NULL, row);
+        if (st_ok(st)) {
+            hmap_put(&proof->rows, row->key, row);
+            st = sql_turn(t->c);
+        }
+        if (!st_ok(st))
+            break;
+    }
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 static status prove_row(void *arg, const struct table_row *row, struct arena *a)
 {
-    struct probe *p = arg;
+    struct proof *proof = arg;
+    struct probe  p;
 
     (void)a;
-    arena_reset(p->table->scratch);
-    TRY_RETURN(probe_init(p, p->table, p->index, row));
-    return refuse_conflict(p, true);
+    arena_reset(proof->table->scratch);
+    TRY_RETURN(probe_init(&p, proof->table, proof->index, row));
+    p.rows = &proof->rows;
+    return refuse_conflict(&p, true);
 }
 
 status exclusion_prove(struct table *t, size_t index)
 {
-    struct probe p = {.table = t, .index = index};
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), t->c->account);
+    struct proof                proof = {.table = t, .index = index};
+    status                      st;
 
     TRY_RETURN(table_catch_up(t));
-    return table_read_piece(t, &(struct table_piece){0}, NULL, prove_row, &p);
+    hmap_init(&proof.rows, arena_heap(a));
+    st = t->layout->indexes[index].desc->enforces == CONSTRAINT_EXCLUSION ? keep_rows(&proof, a)
+                                                                          : STATUS_OK;
+    if (st_ok(st))
+        st = table_read_piece(t, &(struct table_piece){0}, NULL, prove_row, &proof);
+    hmap_deinit(&proof.rows);
+    return st;
 }
 
 /* ---- many changes at once ---- */
