@@ -13,7 +13,7 @@ insert into odd_letter select regexp_split_to_table(U&'sS\017FkK\212Aσςυ\03A3
 select p.c, string_agg(t.c, '' order by ascii(t.c)) from odd_letter p, odd_letter t where t.c ~* p.c group by 1;
 select p.c, string_agg(t.c, '' order by ascii(t.c)) from odd_letter p, odd_letter t where t.c !~* ('[^' || p.c || ']') group by 1;
 select p, string_agg(c, '' order by ascii(c)) from odd_letter,
-    unnest(array['[a-z]', '[J-T]', '[α-ω]', '[ς-ς]', '[Α-Ω]', '[^r-t]', '[ı-ǅ]', '[[:upper:]]', '[\u0100-\U7ffffffe]']) p where c ~* p group by 1;
+    unnest(array['[a-z]', '[J-T]', '[α-ω]', '[ς-ς]', '[Α-Ω]', '[^r-t]', '[ı-ǅ]', '[[:upper:]]', '[\u0100-\U00110100]']) p where c ~* p group by 1;
 select 'σοφος' ~* 'σοφοσ', 'ΣΟΦΟΣ' ~* 'σοφος', 'σΣ' ~* '(.)\1', 'aA' ~ '(?i)(a)\1', regexp_replace('σςΣ', 'σ', '-', 'gi');
 select repeat('Risk ', 1200) ~* ('^' || repeat('riSK ', 1200) || '$'), repeat('ſ', 3000) ~* repeat('s', 3000);
 create extension pg_trgm;

@@ -374,7 +374,7 @@ static void attack(struct env *env, void *arg)
     engine_close(e);
     take_image(env, &a.before);
     e = open_store(env);
-    write_secrets(e, 300, 700);
+    write_secrets(e, 300, 1200); /* enough tables to outweigh the manifest's unused room */
     engine_close(e);
     take_image(env, &a.now);
     assert_st_ok(read_store(env, &a.hash));
