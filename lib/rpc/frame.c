@@ -27,7 +27,7 @@ static void header_put(char *p, const struct frame *f, uint32_t payload_sum)
 /* Returns its size. */
 static size_t context_put(char *p, const struct request_context *c)
 {
-    size_t size = CONTEXT_HEAD_SIZE + sizeof c->trace;
+    size_t size = CONTEXT_HEAD_SIZE + sizeof(uint64_t);
 
     if (c == NULL || (c->trace == 0 && c->client == 0))
         return 0;

@@ -98,12 +98,14 @@ static const struct statement_kind kinds[] = {
     if (when)                                                                                      \
         return &kinds[id];
 
-const struct statement_kind *statement_kind(const PgQuery__Node *n){
+const struct statement_kind *statement_kind(const PgQuery__Node *n)
+{
 #define PLANNED(name, when, ...) FIND(STATEMENT_##name, when)
 #define UTILITY(name, when, ...) FIND(STATEMENT_##name, when)
 #define DDL(name, when, ...)     FIND(STATEMENT_##name, when)
 #define MISSING(name, when, ...) FIND(STATEMENT_##name, when)
 #include "sql/statement/statements.def"
+    UNREACHABLE(); /* the last row takes every statement */
 }
 
 status statement_kind_missing(const struct statement_kind *k)

@@ -360,7 +360,7 @@ static void change_main(struct env *env, void *arg)
 
 static void change_range(struct play *p, const char *verb, char letter, uint64_t other)
 {
-    struct key         k;
+    struct key         k = {0};
     struct change      c = {.verb = verb, .key = key_of(&k, letter), .other = other};
     struct range_lease lease;
     uint64_t           leader;
