@@ -168,13 +168,22 @@ static void hiding_tables_count(struct engine_world *w)
 
 /* ---- sizes ---- */
 
+/* As fill(), from key 0 on, with exactly the last 100 keys left in memory. No flush is under way
+ * then: in its last moment both the memtable and its table count. */
+static void fill_both(struct engine_world *w, unsigned to, hlc_ts ts, size_t value_size)
+{
+    fill(w, 0, to - 100, ts, value_size);
+    flush(w);
+    fill(w, to - 100, to, ts, value_size);
+}
+
 static void sizes_are_near(struct engine_world *w)
 {
     uint64_t all;
 
     fill(w, 0, KEYS, 5, VALUE_SIZE);
     flush(w);
-    fill(w, 0, KEYS, 6, VALUE_SIZE); /* part of it stays in memory */
+    fill_both(w, KEYS, 6, VALUE_SIZE);
     all = size_of(w, "", "");
     assert_near(all, 2 * KEYS * (VALUE_SIZE + 18), 20);
     assert_near(size_of(w, "k01000", "k02000"), all / 4, 12);
@@ -202,14 +211,14 @@ static uint64_t middle_of(struct engine_world *w, const char *start, const char 
 static void middles_halve(struct engine_world *w)
 {
     assert_int_equal(middle_of(w, "", ""), 0);
-    fill(w, 0, KEYS, 5, VALUE_SIZE);
+    fill_both(w, KEYS, 5, VALUE_SIZE);
     assert_near(middle_of(w, "", ""), KEYS / 2, 10);
     flush(w);
     assert_near(middle_of(w, "", ""), KEYS / 2, 10);
     assert_near(middle_of(w, "k01000", "k02000"), 1500, 7);
     assert_int_equal(middle_of(w, "k01000", "k01000"), 0);
     /* By bytes, not by keys: the first quarter of the keys has half of them. */
-    fill(w, 0, KEYS / 4, 6, 2 * VALUE_SIZE);
+    fill_both(w, KEYS / 4, 6, 2 * VALUE_SIZE);
     assert_near(middle_of(w, "", ""), 1000, 25);
 }
 
