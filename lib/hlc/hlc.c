@@ -299,13 +299,15 @@ hlc_ts hlc_peek(struct hlc *h)
     return last > hlc_make(wall_us, 0) ? last : hlc_make(wall_us, 0);
 }
 
+/* The offset counts twice. Another node's wall clock may be that far ahead of this one, and its
+ * timestamps that far ahead of its wall clock, for example after a restart. */
 hlc_ts hlc_uncertainty_limit(const struct hlc *h, hlc_ts ts)
 {
     uint64_t room = HLC_WALL_MAX_US - hlc_wall_us(ts);
 
-    if (room < h->options.max_offset_us)
+    if (room / 2 < h->options.max_offset_us)
         return HLC_TS_MAX;
-    return ts + hlc_make(h->options.max_offset_us, 0);
+    return hlc_make(hlc_wall_us(ts) + 2 * h->options.max_offset_us, HLC_LOGICAL_MAX);
 }
 
 uint64_t hlc_ready_in_us(const struct hlc *h)

@@ -370,6 +370,16 @@ static void seeds(void **state)
     assert_true(lent > 0);
 }
 
+/* The leaseholder's clock is as far ahead of its wall clock as it may be. A reader with a slower
+ * wall clock refuses its messages, and begins more than the largest offset below a write. */
+static void found_before(void **state)
+{
+    uint64_t lent = 0;
+
+    (void)state;
+    assert_null(run_seed(2403, 0, &lent));
+}
+
 /* A second without faults, with the rules of real nodes. */
 static struct totals run_calm(uint64_t read_pause_us, uint64_t write_pause_us, uint64_t *reads)
 {
@@ -431,6 +441,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("reads at followers are linearizable and exact, under faults", seeds),
+        T("a reader sees the writes of a clock that is far ahead", found_before),
         T("followers serve the reads of a table with few writes", saves_messages),
         T("nothing is borrowed for few reads, and little beside many writes", only_where_it_pays),
         T("planted bugs are noticed", planted),

@@ -62,7 +62,7 @@ status kv_overtake_clocks(struct kv *kv, bool may_wait)
     limit = hlc_uncertainty_limit(clock, now);
     if (rpc_active_version(kv_rpc(kv)) < VERSION_POLLS)
         return STATUS_NO_DATA;
-    if (hear_all(kv, hlc_wall_us(limit) - hlc_wall_us(now) + 1))
+    if (hear_all(kv, hlc_max_offset_us(clock) + 1))
         return STATUS_OK;
     while (may_wait) {
         TRY_RETURN(hlc_now(clock, &now));

@@ -150,6 +150,25 @@ static void far_future_refused(void **state)
     hlc_free(h);
 }
 
+/* The writer's wall clock is ahead of the reader's, and its timestamp is ahead of that wall clock. */
+static void uncertainty_covers_all_clocks(void **state)
+{
+    struct world slow = world_make(), fast = world_make();
+    struct hlc  *reader, *writer;
+
+    (void)state;
+    fast.wall_us += HLC_MAX_OFFSET_US;
+    reader = start(&slow, false, 0);
+    writer = start(&fast, false, 0);
+    assert_st_ok(hlc_raise(writer, hlc_make(fast.wall_us + HLC_MAX_OFFSET_US, HLC_LOGICAL_MAX)));
+    assert_st_code(hlc_raise(writer, hlc_last(writer) + 1), ST_WRONG_STATE);
+    assert_true(hlc_uncertainty_limit(reader, now(reader)) == hlc_last(writer));
+    assert_true(hlc_uncertainty_limit(reader, hlc_make(HLC_WALL_MAX_US - HLC_MAX_OFFSET_US, 0)) ==
+                HLC_TS_MAX);
+    hlc_free(reader);
+    hlc_free(writer);
+}
+
 static void restart_above_bound(void **state)
 {
     struct world w = world_make();
@@ -398,6 +417,8 @@ int main(void)
         T("the logical part returns to zero when physical time has caught up",
           returns_to_physical_time),
         T("a timestamp beyond the offset is refused and changes nothing", far_future_refused),
+        T("the uncertainty of a read covers the clock that is furthest ahead",
+          uncertainty_covers_all_clocks),
         T("after a crash with the clock set back nothing is issued twice", restart_above_bound),
         T("a clock restarted at once goes on at once", quick_restart_need_not_wait),
         T("without a durable bound nothing is issued", nothing_without_durable_bound),
