@@ -474,9 +474,19 @@ static void tick_transfer(struct raft *r)
         raft_become_follower(r, r->hard.term, RAFT_NONE);
 }
 
+/* A follower that lacks the configuration cannot be bound before its snapshot is installed, and a
+ * snapshot ends with its sender's term. So the support of that follower's store keeps the leader in
+ * office, though it gives no lease. */
+static uint64_t office_value(const struct raft *r, const struct progress *p)
+{
+    if (p->state == PROGRESS_SNAPSHOT && p->epoch == 0)
+        return r->driver->supported_until(r->driver->ctx, p->id, RAFT_ANY_EPOCH);
+    return until_value(r, p);
+}
+
 void raft_lead_tick(struct raft *r)
 {
-    if (raft_lead_is_supported(r)) {
+    if (raft_quorum(r, office_value) > 0) {
         r->lead->ticks_alone = 0;
     } else if (++r->lead->ticks_alone >= 2 * r->retry_ticks) {
         raft_become_follower(r, r->hard.term, RAFT_NONE);

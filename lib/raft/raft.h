@@ -73,6 +73,8 @@ struct raft_message {
     size_t                   entry_count;
 };
 
+#define RAFT_ANY_EPOCH UINT64_MAX
+
 /* What the state machine must ask. Pure functions of the driver's state: they never yield and never
  * call back. */
 struct raft_driver {
@@ -85,7 +87,8 @@ struct raft_driver {
      * Epochs grow, and no two lives of either store share one. */
     uint64_t (*support)(void *ctx, uint64_t id);
     /* Until when the store of replica `id` supports this one in that epoch, in any unit of time; 0:
-     * it does not, or not any more. */
+     * it does not, or not any more. RAFT_ANY_EPOCH asks for the current one; no lease rests on that
+     * answer. */
     uint64_t (*supported_until)(void *ctx, uint64_t id, uint64_t epoch);
     /* Whether the store of replica `id` can be reached. To others nothing but a CONFIRM now and
      * then is sent. */

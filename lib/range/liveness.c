@@ -146,6 +146,13 @@ uint64_t liveness_support(const struct liveness *l, uint64_t node_id)
     return p != NULL && p->is_supported ? p->epoch : 0;
 }
 
+uint64_t liveness_their_epoch(const struct liveness *l, uint64_t node_id)
+{
+    const struct peer *p = peer_of(l, node_id);
+
+    return p != NULL ? p->their_epoch : 0;
+}
+
 uint64_t liveness_supported_until(const struct liveness *l, uint64_t node_id, uint64_t epoch)
 {
     const struct peer *p = peer_of(l, node_id);

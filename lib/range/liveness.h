@@ -49,6 +49,8 @@ void liveness_unwatch(struct liveness *l, uint64_t node_id);
 
 /* The epoch of this store's support for another one; 0: it gives none. */
 uint64_t liveness_support(const struct liveness *l, uint64_t node_id);
+/* The latest epoch of that store's support for this one; 0: it has given none. */
+uint64_t liveness_their_epoch(const struct liveness *l, uint64_t node_id);
 /* Until when, by env_mono_us(), that store supports this one in that epoch; 0: it does not, or not
  * any more. */
 uint64_t liveness_supported_until(const struct liveness *l, uint64_t node_id, uint64_t epoch);

@@ -49,10 +49,13 @@ static uint64_t driver_support(void *ctx, uint64_t id)
 static uint64_t driver_supported_until(void *ctx, uint64_t id, uint64_t epoch)
 {
     const struct replica *r = ctx;
+    uint64_t              node_id = replica_node_of(r, id);
 
     if (store_has_bug(r->s, STORE_BUG_STALE_LEASE))
         return UINT64_MAX;
-    return liveness_supported_until(r->s->live, replica_node_of(r, id), epoch);
+    if (epoch == RAFT_ANY_EPOCH)
+        epoch = liveness_their_epoch(r->s->live, node_id);
+    return liveness_supported_until(r->s->live, node_id, epoch);
 }
 
 static bool driver_reachable(void *ctx, uint64_t id)

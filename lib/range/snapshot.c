@@ -153,7 +153,9 @@ static status take_state(struct outgoing *g, Kv__SnapshotState *first, struct bu
     g->state = engine_snapshot_take(g->s->o.engine);
     g->desc = range_desc_copy(g->s->heap, r->desc);
     first->term = r->term;
-    first->index = g->index = engine_applied(g->s->o.engine, g->range_id);
+    /* The engine has no index for a new range until the range applies an entry. */
+    g->index = MAX(engine_applied(g->s->o.engine, g->range_id), (uint64_t)LOG_START_INDEX);
+    first->index = g->index;
     if (!raft_log_term(g->s->log, g->range_id, g->index, &first->log_term))
         return status_new(ST_INTERNAL, "the log does not know the term of what is applied");
     range_desc_encode(r->desc, desc);

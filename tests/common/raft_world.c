@@ -113,7 +113,9 @@ static uint64_t supported_until(void *ctx, uint64_t id, uint64_t epoch)
     struct raft_store               *s = ctx;
     const struct raft_world_support *u = &s->support[raft_world_store_of(id)];
 
-    return u->known_epoch == epoch && s->world->now < u->known_until ? u->known_until : 0;
+    if (epoch != RAFT_ANY_EPOCH && epoch != u->known_epoch)
+        return 0;
+    return s->world->now < u->known_until ? u->known_until : 0;
 }
 
 static bool reachable(void *ctx, uint64_t id)

@@ -817,6 +817,54 @@ static void crashes_after_a_split(void **state)
     }
 }
 
+/* Node 3 misses a split, and node 2 is lost `after_us` later. The right half has a quorum only when
+ * its replica on node 3 has received a snapshot, of about 20 kB. */
+static void need_a_snapshot_for_a_quorum(uint64_t seed, uint64_t after_us, uint64_t bytes_per_s)
+{
+    static char          large[20000];
+    struct cluster       c = {.options = {.log_size_max = 100}};
+    struct cluster_node *n = &c.nodes[1];
+    struct order         cut = {.n = n, .range_id = RANGE_FIRST, .other = RIGHT, .key = KEY};
+
+    open_three(&c, seed);
+    store_set_snapshot_rate(n->store, bytes_per_s);
+    stores_crash(&c.nodes[3], SIM_POWER_LOSS);
+    memset(large, 'x', sizeof large - 1);
+    assert_int_equal(put(n, SLICE_LIT("\005z"), large), ST_SUCCESS);
+    for (int i = 0; i < 40; i++)
+        assert_int_equal(put(n, SLICE_LIT("\005"), "fills the log"), ST_SUCCESS);
+    sim_do(c.sim, n->machine, flush_main, n->engine);
+    sim_run_us(c.sim, SECOND_US);
+    assert_st_ok(env_spawn(n->env, "split", cut_main, &cut, NULL));
+    assert_int_equal(sim_run_until(c.sim, has_right_replica, n, SECOND_US), SIM_DONE);
+    sim_run_us(c.sim, after_us);
+    stores_crash(&c.nodes[2], SIM_POWER_LOSS);
+    assert_int_equal(engine_applied(n->engine, RIGHT) == 0, after_us == 0);
+    stores_restart(&c.nodes[3]);
+    sim_run_us(c.sim, SECOND_US);
+    assert_string_equal(get(stores_await_lease(&c, KEY, 10 * SECOND_US), KEY), "before");
+    check_equal(&c, RIGHT, 2);
+    stores_restart(&c.nodes[2]);
+    stores_await_up(&c);
+    crash_all(&c);
+    assert_string_equal(get(stores_await_lease(&c, KEY, 10 * SECOND_US), KEY), "before");
+    check_equal(&c, RIGHT, 3);
+    stores_close(&c);
+}
+
+static void snapshot_of_a_new_range(void **state)
+{
+    (void)state;
+    need_a_snapshot_for_a_quorum(test_seed(1), 0, 16 << 20);
+}
+
+static void slow_snapshot_for_a_quorum(void **state)
+{
+    (void)state;
+    need_a_snapshot_for_a_quorum(test_seed(1), 100 * MS, 10000);
+    need_a_snapshot_for_a_quorum(test_seed(2), 0, 10000);
+}
+
 static void transfers_after_a_split(void **state)
 {
     (void)state;
@@ -964,6 +1012,10 @@ int main(void)
         T("a recovery passes over a merge that the lost nodes have abandoned",
           recovery_with_abandoned_merge),
         T("a store that crashes after a split gets both halves back", crashes_after_a_split),
+        T("a snapshot restores the quorum of a range that has applied nothing",
+          snapshot_of_a_new_range),
+        T("a snapshot restores the quorum of a range though it takes longer than a lease",
+          slow_snapshot_for_a_quorum),
         T("the lease of a new range can move twice at once", transfers_after_a_split),
         T("a split leaves the lease where it is, also when its node stalls for a moment",
           slow_split_keeps_lease),
