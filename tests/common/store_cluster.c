@@ -152,6 +152,7 @@ static void node_main(struct env *env, void *arg)
     }
     if (n->c->on_open != NULL)
         n->c->on_open(n);
+    n->is_ready = true;
     for (;;) {
         st_clear(env_sleep_us(env, 50000));
         if (n->store == NULL) /* it closes, and its clock with it */
@@ -181,6 +182,7 @@ static void close_node(struct env *env, void *arg)
 
     (void)env;
     n->store = NULL;
+    n->is_ready = false;
     store_check(s);
     store_close(s, false);
     rpc_stop(n->rpc);
@@ -202,6 +204,7 @@ void stores_close(struct cluster *c)
 void stores_crash(struct cluster_node *n, enum sim_crash how)
 {
     n->store = NULL;
+    n->is_ready = false;
     sim_crash(n->machine, how);
 }
 
@@ -216,8 +219,7 @@ static bool all_are_up(void *arg)
     struct cluster *c = arg;
 
     for (size_t i = 1; i <= c->count; i++) {
-        if (sim_node_is_up(c->nodes[i].machine) && c->nodes[i].store == NULL &&
-            !c->nodes[i].has_failed)
+        if (sim_node_is_up(c->nodes[i].machine) && !c->nodes[i].is_ready && !c->nodes[i].has_failed)
             return false;
     }
     return true;

@@ -22,6 +22,7 @@ struct cluster_node {
     hlc_ts           bound;
     struct rpc      *rpc;
     struct store    *store;      /* not NULL: it serves */
+    bool             is_ready;   /* it serves, and on_open has returned */
     bool             has_failed; /* the engine has stopped, or did not open */
     enum status_code open_code, stop_code;
 };
@@ -32,7 +33,8 @@ struct cluster {
     struct cluster_node  nodes[CLUSTER_NODES_MAX + 1]; /* from 1, by id */
     struct store_options options;                      /* what all stores have in common */
     bool                 in_memory;                    /* ENGINE_MEMORY instead of tables */
-    /* Called when a node's store has opened, before it is asked for anything. May be NULL. */
+    /* Called when a node's store has opened, before it is asked for anything. May be NULL. It may
+     * yield, and a crash frees its objects: use them from outside only while `is_ready` is set. */
     void (*on_open)(struct cluster_node *n);
 };
 
@@ -43,7 +45,7 @@ void stores_close(struct cluster *c);
 
 void stores_crash(struct cluster_node *n, enum sim_crash how);
 void stores_restart(struct cluster_node *n);
-/* Run until all nodes that are up serve; fails the test when that takes a minute. */
+/* Run until all nodes that are up are ready; fails the test when that takes a minute. */
 void stores_await_up(struct cluster *c);
 
 /* The node whose store holds the lease of the range with that key now; NULL: none does. */

@@ -330,6 +330,12 @@ static void tally_add(struct tally *to, const struct bulk_stats *s)
     to->bulk.void_tickets += s->void_tickets;
 }
 
+static void tally_node(struct world *w, const struct cluster_node *n)
+{
+    if (n->is_ready)
+        tally_add(&w->tally, bulk_stats(w->txns[n->id]->bulk));
+}
+
 /* ---- trouble ---- */
 
 static status merge_with_next(const struct cluster_node *n, const struct range_info *left)
@@ -390,7 +396,7 @@ static void crash(struct sim *s, void *node)
 
     if (n->store == NULL)
         return;
-    tally_add(&w->tally, bulk_stats(w->txns[n->id]->bulk));
+    tally_node(w, n);
     stores_crash(n, sim_rand_below(s, 2) == 0 ? SIM_KILL : SIM_POWER_LOSS);
     sim_after_us(s, sim_rand_below(s, 1500 * MS), start_again, n);
 }
@@ -471,7 +477,7 @@ static bool is_quiet(void *arg)
         struct txn_stats stats;
         struct kv_work   work;
 
-        if (w->c.nodes[i].store == NULL)
+        if (!w->c.nodes[i].is_ready)
             return false;
         txn_system_stats(w->txns[i], &stats);
         kv_work(w->kv[i], &work);
@@ -509,7 +515,7 @@ static void run_seed(uint64_t seed, enum bulk_bug bug, struct world *w)
         sim_do(w->c.sim, w->c.nodes[1].machine, check_end, &w->c.nodes[1]);
     expect(w, !w->is_calm || w->tally.lost_locks == 0, "locks were lost although nothing broke");
     for (size_t i = 1; i <= NODES && w->wrong == NULL; i++)
-        tally_add(&w->tally, bulk_stats(w->txns[i]->bulk));
+        tally_node(w, &w->c.nodes[i]);
     printf("seed %llu hash %016llx\n", (unsigned long long)seed,
            (unsigned long long)sim_trace_hash(w->c.sim));
     sim_free(w->c.sim);
@@ -542,6 +548,17 @@ static void seeds(void **state)
     assert_true(sum.bulk.commits > 0 && sum.bulk.fences > 0);
 }
 
+static void found_before(void **state)
+{
+    const uint64_t seed = 1435; /* a node is still starting when the faults have ended */
+    struct world   w;
+
+    (void)state;
+    run_seed(seed, BULK_BUG_NONE, &w);
+    if (w.wrong != NULL)
+        fail_seed(seed, "%s", w.wrong);
+}
+
 static bool is_noticed(uint64_t seed, uint32_t bug)
 {
     struct world w;
@@ -566,6 +583,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("large transactions are atomic and leave nothing behind", seeds),
+        T("a seed that once failed passes", found_before),
         T("planted bugs are noticed", planted),
     };
 

@@ -312,7 +312,7 @@ static struct totals totals_of(const struct world *w)
     struct totals sum = {0};
 
     for (size_t i = 1; i <= NODES; i++) {
-        if (w->c.nodes[i].store == NULL)
+        if (!w->c.nodes[i].is_ready)
             continue;
         sum.reads += kv_loan_reads(w->kv[i]);
         sum.warnings += kv_loan_warnings(w->kv[i]);
