@@ -234,6 +234,18 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
     [ "$(outdated | grep -o 'icu_[a-z]*' | xargs)" = 'icu_class icu_like icu_order' ]
 }
 
+@test "an index that 1f179565 may have written serves no query if that release took its collation from the wrong operand" {
+    unpack 1f179565/corrected
+    start_node "$BATS_TEST_TMPDIR/old/store"
+    q "create extension if not exists hstore; create domain sorted as text collate \"en-x-icu\";
+       create table u (s text collate \"en-x-icu\", c text collate \"C\", p text, h hstore);
+       create index from_case on u ((case s when 'a' then p end < 'B')); create index from_key on u (p) where h[s] < 'B';
+       create index from_domain on u ((c::sorted < 'B')); create index from_plain on u ((case p when 'a' then s end < 'B'));
+       create index from_number on u ((case s when 'a' then 1 end)); create index from_default on u ((p::sorted < 'B'))"
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [ "$(outdated | grep -o 'from_[a-z]*' | xargs)" = 'from_case from_domain from_key' ]
+}
+
 @test "before its upgrade is finalized, a store takes no query that ends a node of 1f179565" {
     local statement with='with w as (select 1 x)'
     local later=(

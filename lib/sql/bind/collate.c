@@ -51,6 +51,47 @@ static void refuse(struct collating *g, const char *what)
 
 /* ---- which collation ---- */
 
+bool cast_sets_collation(const struct expr *e)
+{
+    const struct type *t;
+
+    if (e->kind != EXPR_CAST || !type_oid_is_user(e->type) || (t = type_by_oid(e->type)) == NULL ||
+        t->kind != TYPE_DOMAIN || t->collation <= OID_COLLATION_DEFAULT)
+        return false;
+    while (e->collation != 0 && !expr_is_collate(e) &&
+           (e->kind == EXPR_CAST || (e->kind == EXPR_CALL && e->call.is_cast)))
+        e = e->kind == EXPR_CAST ? e->cast.arg : e->call.args[0];
+    return !expr_is_collate(e);
+}
+
+static bool choose(struct expr **child, void *ctx);
+
+static void choose_among(struct expr **list, size_t count, struct choice *own)
+{
+    for (size_t i = 0; i < count; i++)
+        choose(&list[i], own);
+}
+
+/* An operand that only selects or orders the result does not give it a collation. */
+static void choose_from_operands(struct expr *e, struct choice *own)
+{
+    if (e->kind == EXPR_AGGREGATE) {
+        choose_among(e->aggregate.args, e->aggregate.arg_count, own);
+    } else if (e->kind == EXPR_WINDOW) {
+        choose_among(e->window.args, e->window.arg_count, own);
+    } else if (e->kind == EXPR_CASE) {
+        choose_among(e->case_when.results, e->case_when.count, own);
+        choose(&e->case_when.otherwise, own);
+    } else if (e->kind == EXPR_SUBSCRIPT) {
+        choose(&e->subscript.array, own);
+        choose_among(&e->subscript.value, e->subscript.value != NULL, own);
+    } else if (e->kind == EXPR_SUBQUERY) {
+        own->oid = e->subquery.query->targets[0].expr->collation;
+    } else if (!expr_is_collate(e) && !cast_sets_collation(e)) {
+        expr_walk_children(e, choose, own);
+    }
+}
+
 static bool choose(struct expr **child, void *ctx)
 {
     struct choice *around = ctx, own = {0};
@@ -58,13 +99,7 @@ static bool choose(struct expr **child, void *ctx)
 
     if (e->collation == 0)
         return true;
-    if (e->kind == EXPR_AGGREGATE)
-        for (size_t i = 0; i < e->aggregate.arg_count; i++)
-            choose(&e->aggregate.args[i], &own);
-    else if (e->kind == EXPR_SUBQUERY)
-        own.oid = e->subquery.query->targets[0].expr->collation;
-    else if (e->kind != EXPR_WINDOW && !expr_is_collate(e))
-        expr_walk_children(e, choose, &own);
+    choose_from_operands(e, &own);
     if (own.oid == 0 || (!own.is_explicit && own.oid == OID_COLLATION_DEFAULT))
         own = (struct choice){e->collation, expr_is_collate(e)};
     if (!around->is_explicit &&
@@ -311,8 +346,7 @@ static struct rule rule_for(struct collating *g, struct expr **list, size_t coun
             r = row_type_of(list[i]->type) != 0 ? rule_at(g, g->at, list[i]) : by_bytes;
         return r;
     }
-    for (size_t i = 0; i < count; i++)
-        choose(&list[i], &all);
+    choose_among(list, count, &all);
     return rule_of(g, all.oid, count > 0 ? list[0]->type : 0);
 }
 
@@ -335,9 +369,10 @@ static struct expr *with_locale(const struct collating *g, uint32_t oid, struct 
 {
     struct expr *e;
 
-    /* The same call for a query and for an index, however they came to the type and the collation. */
+    /* The same call for a query and for an index, however they came to the type and the collation.
+     * A cast that sets the collation stays, because table/corrected.h looks for it. */
     while (arg->kind == EXPR_CAST && arg->cast.method == CAST_RELABEL &&
-           arg->cast.element_cast == NULL)
+           arg->cast.element_cast == NULL && !cast_sets_collation(arg))
         arg = arg->cast.arg;
     e = new_call(g, oid, arg);
     e->call.args[1] = expr_const(g->a, OID_TEXT, (datum){.s = slice_cstr(locale)}, -1);
@@ -555,6 +590,22 @@ static void apply_to_extreme(struct collating *g, struct expr *e, struct expr **
     for (size_t i = 0; i < count; i++)
         args[i] = wrap(g, r, args[i]);
     unwrap_result(g, e);
+}
+
+/* CASE x WHEN ... that computes x once: what stands for x in the conditions gets its collation. */
+static void apply_to_case(struct expr *e)
+{
+    struct choice of_operand = {0};
+
+    choose(&e->case_when.operand, &of_operand);
+    for (size_t i = 0; i < e->case_when.count && of_operand.oid != 0; i++) {
+        struct expr *x = e->case_when.conditions[i];
+
+        while (x->kind == EXPR_CAST || (x->kind == EXPR_CALL && x->call.arg_count > 0))
+            x = x->kind == EXPR_CAST ? x->cast.arg : x->call.args[0];
+        if (x->kind == EXPR_CASE_OPERAND)
+            x->collation = of_operand.oid;
+    }
 }
 
 static bool is_extreme(const struct function *fn)
@@ -791,6 +842,8 @@ static bool apply(struct expr **child, void *ctx)
     } else if (e->kind == EXPR_ROW_COMPARE) {
         for (size_t i = 0; i < e->row_compare.count; i++)
             compare(g, &e->row_compare.ops[i], &e->row_compare.left[i], &e->row_compare.right[i]);
+    } else if (e->kind == EXPR_CASE && e->case_when.shares_operand) {
+        apply_to_case(e);
     } else if (e->kind == EXPR_MINMAX) {
         apply_to_extreme(g, e, e->list.args, e->list.count);
     } else if (e->kind == EXPR_AGGREGATE) {

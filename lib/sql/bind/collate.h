@@ -14,6 +14,10 @@
 status collate_query(struct sql_context *c, struct arena *a, struct query *q) MUST_CHECK;
 status collate_expression(struct sql_context *c, struct arena *a, struct expr *e) MUST_CHECK;
 
+/* Whether `e` is a cast to a domain that names a collation, which replaces that of the operand.
+ * As in PostgreSQL, COLLATE directly under casts counts as if it stood above them. */
+bool cast_sets_collation(const struct expr *e);
+
 /* For an expression or the predicate of an index, whose entries may be older than `is_ascii`. */
 status collate_in_index(struct sql_context *c, struct arena *a, const struct index_desc *x,
                         struct expr *e) MUST_CHECK;

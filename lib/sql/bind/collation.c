@@ -1,4 +1,5 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/collate.h"
 #include "sql/catalog/collation.h"
 
 /* Which collation a comparison uses: PostgreSQL 15 section 24.2.1. This file finds the conflicts,
@@ -178,6 +179,15 @@ static void derive_parts(struct derivation *inner, struct expr *e)
         }
         derive_child(&e->case_when.otherwise, inner);
         return;
+    case EXPR_SUBSCRIPT:
+        derive_child(&e->subscript.array, inner);
+        for (size_t i = 0; i < e->subscript.count; i++) {
+            derive_alone(inner, e->subscript.lower[i]);
+            derive_alone(inner, e->subscript.upper[i]);
+        }
+        if (e->subscript.value != NULL)
+            derive_child(&e->subscript.value, inner);
+        return;
     case EXPR_AGGREGATE:
         derive_aggregate(inner, e);
         return;
@@ -226,7 +236,8 @@ static bool derive_child(struct expr **child, void *ctx)
         merge(around, (struct derived){.strength = COLLATION_EXPLICIT,
                                        .collation = e->collation,
                                        .location = e->location});
-    else if (is_collatable(e->type) && inner.d.strength != COLLATION_NONE)
+    else if (is_collatable(e->type) && inner.d.strength != COLLATION_NONE &&
+             !cast_sets_collation(e))
         merge(around, inner.d);
     else if (is_collatable(e->type))
         merge_implicit(around, e->collation, e->location);

@@ -1,6 +1,7 @@
 #include "sql/table/corrected.h"
 
 #include "base/ascii.h"
+#include "sql/bind/collate.h"
 #include "sql/func/text/collated.h"
 
 enum {
@@ -104,6 +105,33 @@ static bool has_corrected_pattern(struct sql_context *c, const struct expr *e)
            pattern_may_have(c, e->call.args[1], "", true);
 }
 
+/* ---- collations ---- */
+
+static bool has_default_collations(struct expr **place, void *ctx)
+{
+    const struct expr *e = *place;
+
+    return e->collation <= OID_COLLATION_DEFAULT &&
+           (e->kind != EXPR_CALL ||
+            !slice_starts_with(slice_cstr(e->call.fn->name), SLICE_LIT("collated"))) &&
+           expr_walk_children(*place, has_default_collations, ctx);
+}
+
+/* Older programs gave a result the collation of x in CASE x WHEN, in hstore[x], and in a cast of x
+ * to a domain with a collation. They could lose it in the conditions of a CASE that shares x. */
+static bool has_corrected_collation(const struct expr *e)
+{
+    struct expr *x = NULL;
+
+    if (e->kind == EXPR_CASE && (e->collation != 0 || e->case_when.shares_operand))
+        x = e->case_when.operand;
+    else if (e->kind == EXPR_SUBSCRIPT && e->collation != 0)
+        x = e->subscript.upper[0];
+    else if (cast_sets_collation(e))
+        x = e->cast.arg;
+    return x != NULL && x->collation != 0 && !has_default_collations(&x, NULL);
+}
+
 /* ---- expressions ---- */
 
 static bool is_corrected_function(const struct function *fn, uint32_t result_type)
@@ -162,7 +190,7 @@ static bool is_unchanged(struct expr **place, void *c)
 
     if ((e->kind == EXPR_CALL && is_corrected_call(c, e)) ||
         (e->kind == EXPR_CAST && is_corrected_cast(e)) ||
-        (e->kind == EXPR_ARRAY_OP && is_corrected_array_op(c, e)))
+        (e->kind == EXPR_ARRAY_OP && is_corrected_array_op(c, e)) || has_corrected_collation(e))
         return false;
     return expr_walk_children(*place, is_unchanged, c);
 }
