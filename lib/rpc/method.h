@@ -48,7 +48,8 @@ enum rpc_class {
     X(SHIP_END, 56, KV, SEND, NODE, "cancels or ends what was shipped")                            \
     X(HOT_INDEX, 57, KV, SEND, NODE, "one range takes all inserts of an index")                    \
     X(ERASE, 59, KV, CALL, NODE, "has a node erase old versions, and asks how far it is")          \
-    X(EVENTS, 60, KV, CALL, NODE, "the events that only this node has seen")
+    X(EVENTS, 60, KV, CALL, NODE, "the events that only this node has seen")                       \
+    X(BACKUP, 61, SNAPSHOT, CALL, NODE, "has a node write a piece of a backup")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),

@@ -1,0 +1,74 @@
+/* lib/backup/backup.h: a node's part in backups (docs/design/20-backups.md).
+ *
+ * Backups, the archive and restores are jobs. A function that starts one first refuses what it can
+ * see to be wrong, and returns when the job's record has committed. Callers check rights. All need
+ * GATE_BACKUPS. */
+#ifndef LINERA_BACKUP_BACKUP_H
+#define LINERA_BACKUP_BACKUP_H
+
+#include "repository/reader.h"
+#include "repository/repository.h"
+
+#define BACKUP_JOB_KIND  "backup"
+#define ARCHIVE_JOB_KIND "archive"
+#define RECOVER_JOB_KIND "restore from backup"
+
+struct backups;
+
+/* Open a place with this node's prefixes and credentials: see objstore_open(). */
+status MAY_YIELD backups_open_store(struct backups *b, const char *url, enum objstore_role role,
+                                    struct objstore **out) MUST_CHECK;
+
+/* ---- backups ---- */
+
+struct backup_request {
+    const char            *url;
+    const char            *database; /* NULL: the cluster */
+    const char            *table; /* as SQL writes it, perhaps with a schema; NULL: the database */
+    /* On this cluster's last backup of that scope at the URL. Full if there is none. */
+    bool                   is_incremental;
+    struct link_public_key key;
+    uint64_t keep_history_us; /* pin the backup's time for so long, for the next increment */
+};
+
+status MAY_YIELD backup_start(struct backups *b, const struct backup_request *request,
+                              uint64_t *job_id, uint64_t *backup_id) MUST_CHECK;
+
+/* ---- the archive: one job for each URL, until it is cancelled ---- */
+
+struct archive_request {
+    const char            *url;
+    struct link_public_key key;
+    uint64_t               interval_us; /* 0: the default */
+};
+
+/* Starts a backup of the cluster too, if the URL has none that the archive can continue. */
+status MAY_YIELD archive_start(struct backups *b, const struct archive_request *request,
+                               uint64_t *job_id) MUST_CHECK;
+
+/* ---- what the cluster remembers of each URL and scope ---- */
+
+struct backup_place {
+    const char        *url;
+    struct link_header last;             /* the newest complete backup; id 0: none */
+    uint64_t           archive_job;      /* 0: none */
+    hlc_ts             archived_to;      /* the newest time that can be restored from the archive */
+    const char        *archive_error;    /* why it stalls; NULL: it does not */
+    hlc_ts             gap_from, gap_to; /* its last gap */
+};
+
+status MAY_YIELD backup_list_places(struct backups *b, struct arena *a, struct backup_place **out,
+                                    size_t *count) MUST_CHECK;
+
+/* ---- restore ---- */
+
+struct recover_request {
+    const char           *url;
+    struct moment_request moment; /* its database and table say what is restored */
+    const char           *into;   /* the new name of that database or table; NULL: the old one */
+};
+
+status MAY_YIELD recover_start(struct backups *b, const struct recover_request *request,
+                               uint64_t *job_id) MUST_CHECK;
+
+#endif

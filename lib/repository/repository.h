@@ -1,0 +1,80 @@
+/* lib/repository/repository.h: what a repository has, checking it, and removing from it. Only
+ * repository_verify() needs a key. Results are in `a`. Errors as in link.h. */
+#ifndef LINERA_REPOSITORY_REPOSITORY_H
+#define LINERA_REPOSITORY_REPOSITORY_H
+
+#include "repository/link.h"
+
+/* Segments without a gap. */
+struct archive_run {
+    uint64_t cluster;
+    hlc_ts   from, to;
+    hlc_ts   restorable_from; /* the time of its oldest backup; 0: it has none */
+    uint64_t segment_count, stored_size;
+};
+
+struct repository_fault {
+    const char *object, *message;
+};
+
+struct repository_contents {
+    struct link_header      *backups; /* oldest first */
+    size_t                   backup_count;
+    struct archive_run      *runs;
+    size_t                   run_count;
+    struct repository_fault *faults; /* manifests that cannot be read, missing parents */
+    size_t                   fault_count;
+};
+
+status MAY_YIELD repository_list(struct env *env, struct objstore *store, struct arena *a,
+                                 struct repository_contents *out) MUST_CHECK;
+/* The header of one backup. UNDEFINED_OBJECT. */
+status MAY_YIELD repository_find(struct env *env, struct objstore *store, uint64_t id,
+                                 struct arena *a, struct link_header *out) MUST_CHECK;
+
+struct repository_verdict {
+    uint64_t                 links, files, stored_size;
+    struct repository_fault *faults;
+    size_t                   fault_count;
+};
+
+/* Read every byte of that backup and of those it needs; with 0, of all links. `secret` may be NULL. */
+status MAY_YIELD repository_verify(struct env *env, struct objstore *store, uint64_t id,
+                                   const struct link_secret *secret, struct arena *a,
+                                   struct repository_verdict *out) MUST_CHECK;
+
+/* As restic's, for each cluster and scope, in UTC. The newest backup always stays. */
+struct retention {
+    uint32_t last, hourly, daily, weekly, monthly, yearly;
+    uint64_t within_us;
+};
+
+struct forget_request {
+    const uint64_t  *ids; /* these; DEPENDENT_OBJECTS if another needs one. None: by `keep` */
+    size_t           id_count;
+    struct retention keep;
+    /* If not NULL, `keep` concerns only the backups of its cluster and scope. */
+    const struct link_header *only_like;
+    bool                      is_dry_run;
+};
+
+struct forget_decision {
+    struct link_header backup;
+    bool               is_kept;
+    const char        *reason; /* "daily", "needed by 1f03..." */
+};
+
+/* Remove manifests, children first. Both need OBJSTORE_RETENTION. */
+status MAY_YIELD repository_forget(struct env *env, struct objstore *store,
+                                   const struct forget_request *request, struct arena *a,
+                                   struct forget_decision **out, size_t *count) MUST_CHECK;
+
+struct prune_result {
+    uint64_t objects, size;
+};
+
+/* Remove the files of forgotten and abandoned links, and segments that no backup can use. */
+status MAY_YIELD repository_prune(struct env *env, struct objstore *store, bool is_dry_run,
+                                  struct prune_result *out) MUST_CHECK;
+
+#endif
