@@ -14,6 +14,37 @@
 #define RECOVER_JOB_KIND "restore from backup"
 
 struct backups;
+struct catalog;
+struct cluster;
+struct metrics;
+struct rpc;
+struct sql_server;
+struct txn_system;
+
+/* Planted bugs. */
+enum {
+    BACKUP_BUG_LOST_INCREMENT = 1 << 0, /* increments and segments miss a part of their time */
+};
+
+/* All is borrowed until backups_close(). */
+struct backups_options {
+    struct txn_system     *txns;
+    struct catalog        *catalog;
+    struct sql_server     *sql;
+    struct cluster        *cluster;
+    struct rpc            *rpc;
+    struct metrics        *metrics;
+    struct objstore_access access;
+    bool                   is_encrypted; /* the store is, so backups must be */
+    bool                   tiny_pieces;  /* for simulations: a few keys a piece */
+    uint32_t               bugs;
+};
+
+/* Begin to run jobs, and to write pieces for other nodes. On success *out belongs to the caller. */
+status backups_open(struct env *env, const struct backups_options *options, struct backups **out)
+    MUST_CHECK;
+/* The jobs stay, for another node or the next start. Accepts NULL. */
+void MAY_YIELD backups_close(struct backups *b);
 
 /* Open a place with this node's prefixes and credentials: see objstore_open(). */
 status MAY_YIELD backups_open_store(struct backups *b, const char *url, enum objstore_role role,

@@ -1,5 +1,6 @@
 #include "jobs/runner.h"
 
+#include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
 #include "env/request.h"
@@ -11,7 +12,8 @@ enum {
     WAIT_US = 100 * 1000,   /* between two looks at a job that somebody waits for */
     RETRY_US = 50 * 1000,
     QUIET_US = 1000 * 1000,
-    QUIET_COMMITS = 3,  /* during one step: its own, and those of the node's chores */
+    QUIET_COMMITS = 3, /* during one step: its own, and those of the node's chores */
+    KINDS_MAX = 16,
     ADOPTIONS_MAX = 10, /* without a step: the step itself may be what ends the nodes */
 };
 
@@ -28,16 +30,16 @@ struct known_job {
 };
 
 struct job_runner {
-    struct env            *env;
-    struct txn_system     *txns;
-    const struct job_kind *kinds;
-    size_t                 kind_count;
-    uint64_t               node;
-    struct umap            known; /* id -> struct known_job * */
-    struct fiber          *watcher;
-    struct env_cond        ended; /* a fiber of a job */
-    bool                   is_stopping;
-    struct log_limit       warnings;
+    struct env        *env;
+    struct txn_system *txns;
+    struct job_kind    kinds[KINDS_MAX]; /* one that was removed has no step */
+    size_t             kind_count;
+    uint64_t           node;
+    struct umap        known; /* id -> struct known_job * */
+    struct fiber      *watcher;
+    struct env_cond    ended; /* a fiber of a job */
+    bool               is_stopping;
+    struct log_limit   warnings;
 };
 
 static bool wants_steps(const job_record *j)
@@ -131,7 +133,7 @@ static void job_main(struct env *env, void *arg)
     k->fiber = fiber_self(env);
     fiber_set_priority(k->fiber, ENV_PRIORITY_SQL);
     env_begin_request(env, 0, REQUEST_LOW);
-    while (!env_cancelled(env) && !k->runner->is_stopping) {
+    while (!env_cancelled(env) && !k->runner->is_stopping && k->kind->step != NULL) {
         uint64_t        began_us = env_mono_us(env), commits_before = commits(k->runner);
         struct job_step s = {.runner = k->runner,
                              .id = k->id,
@@ -173,7 +175,7 @@ static struct known_job *know(struct job_runner *r, const job_record *j)
             .runner = r, .kind = &r->kinds[i], .id = j->id, .database_oid = j->database_oid};
         umap_put(&r->known, j->id, k);
     }
-    if (k == NULL)
+    if (k == NULL || k->kind->step == NULL)
         return NULL;
     k->seen_us = env_mono_us(r->env);
     if (k->revision != j->revision)
@@ -268,10 +270,10 @@ status job_runner_start(struct env *env, struct txn_system *txns, const struct j
 
     *r = (struct job_runner){.env = env,
                              .txns = txns,
-                             .kinds = kinds,
-                             .kind_count = kind_count,
                              .node = kv_node_id(txn_system_kv(txns)),
                              .warnings.interval_us = 10 * WATCH_US};
+    for (size_t i = 0; i < kind_count; i++)
+        job_runner_add_kind(r, &kinds[i]);
     umap_init(&r->known, env_heap(env));
     env_cond_init(&r->ended);
     st = env_spawn(env, "job-watcher", watcher_main, r, &r->watcher);
@@ -306,7 +308,46 @@ void job_runner_stop(struct job_runner *r)
     heap_free(r);
 }
 
+void job_runner_add_kind(struct job_runner *r, const struct job_kind *kind)
+{
+    ASSERT(r->kind_count < KINDS_MAX);
+    r->kinds[r->kind_count++] = *kind;
+}
+
+/* Returns whether a job of the kind still runs. */
+static bool cancel_fibers(struct job_runner *r, const struct job_kind *kind)
+{
+    bool     found = false;
+    uint64_t id;
+    void    *value;
+
+    for (size_t pos = 0; umap_next(&r->known, &pos, &id, &value);) {
+        const struct known_job *k = value;
+
+        if (k->kind == kind && k->fiber != NULL)
+            fiber_cancel(k->fiber);
+        found = found || (k->kind == kind && k->is_running);
+    }
+    return found;
+}
+
+void job_runner_remove_kind(struct job_runner *r, const char *name)
+{
+    for (size_t i = 0; i < r->kind_count; i++) {
+        if (strcmp(r->kinds[i].name, name) != 0)
+            continue;
+        r->kinds[i].step = NULL;
+        while (cancel_fibers(r, &r->kinds[i]))
+            env_wait_uncancelled(r->env, &r->ended);
+    }
+}
+
 /* ---- waiting ---- */
+
+void job_runner_run(struct job_runner *r, const job_record *j)
+{
+    st_clear(run_if_own(r, j)); /* the watcher tries again */
+}
 
 status job_runner_wait(struct job_runner *r, uint64_t id, status *outcome)
 {

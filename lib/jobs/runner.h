@@ -34,12 +34,18 @@ struct job_kind {
 status MAY_YIELD job_step_begin(struct job_step *s, struct txn *t, struct arena *a) MUST_CHECK;
 status MAY_YIELD job_step_end(struct job_step *s, struct txn *t, struct arena *a) MUST_CHECK;
 
-/* `txns` and `kinds` are borrowed. On success *out belongs to the caller. */
+/* `txns` is borrowed, and `kinds` are copied. On success *out belongs to the caller. */
 status job_runner_start(struct env *env, struct txn_system *txns, const struct job_kind *kinds,
                         size_t kind_count, struct job_runner **out) MUST_CHECK;
 /* The jobs stay, for another node or the next start. Nobody may be waiting. Accepts NULL. */
 void MAY_YIELD job_runner_stop(struct job_runner *r);
 
+/* For layers that start later and stop earlier. Removing a kind stops its jobs on this node. */
+void           job_runner_add_kind(struct job_runner *r, const struct job_kind *kind);
+void MAY_YIELD job_runner_remove_kind(struct job_runner *r, const char *name);
+
+/* Begin a job that has just committed, if it is this node's. Otherwise that takes up to a second. */
+void             job_runner_run(struct job_runner *r, const job_record *j);
 /* Run the job if it is this node's, and wait until it has succeeded or is undone. *outcome is then
  * job_error(). An error of the call itself, such as CANCELLED, leaves the job running. */
 status MAY_YIELD job_runner_wait(struct job_runner *r, uint64_t id, status *outcome) MUST_CHECK;

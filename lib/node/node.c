@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "audit/audit.h"
+#include "backup/backup.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -594,6 +595,21 @@ static void refresh_rules(struct node *n)
     st_clear(st);
 }
 
+static status start_backups(struct node *n)
+{
+    struct backups_options o = {.txns = n->txns,
+                                .catalog = n->catalog,
+                                .sql = n->sql,
+                                .cluster = n->cluster,
+                                .rpc = n->rpc,
+                                .metrics = n->metrics,
+                                .is_encrypted = n->options.engine.store_key != NULL,
+                                .tiny_pieces = n->options.tiny_jobs,
+                                .bugs = n->options.backup_bugs};
+
+    return backups_open(n->env, &o, &n->backups);
+}
+
 static status start_sql(struct node *n)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
@@ -630,6 +646,7 @@ static status start_sql(struct node *n)
         p.router = shipper_router(n->shipper);
     }
     system_show_cluster(n->catalog, n->cluster, n->ranges);
+    TRY_RETURN(start_backups(n));
     release_port(&n->held_sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     n->control.catalog = n->catalog;
@@ -816,6 +833,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     login_free(n->login);
     faults_stop(n->faults);
     refusals_guard(n->refusals, NULL);
+    backups_close(n->backups);
     sql_server_free(n->sql);
     n->sql = NULL; /* the upkeep goes on */
     audit_close(n->audit);
@@ -922,6 +940,11 @@ struct certs *node_certs(const struct node *n)
 struct rpc *node_rpc(const struct node *n)
 {
     return n->rpc;
+}
+
+struct backups *node_backups(const struct node *n)
+{
+    return n->backups;
 }
 
 struct txn_system *node_txns(const struct node *n)

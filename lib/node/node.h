@@ -9,6 +9,7 @@
 #include "storage/engine.h"
 
 struct arrival;
+struct backups;
 struct catalog;
 struct certs;
 struct cluster;
@@ -58,6 +59,7 @@ struct node_options {
     bool     chaos; /* take faults from whoever reaches the control plane; real workers only */
     uint32_t bugs;  /* planted ones, for simulations that must notice them; of all layers */
     bool     ignores_pins; /* a planted bug: history is collected under a pin */
+    uint32_t backup_bugs;  /* planted ones of backup/backup.h */
     bool     tiny_jobs;    /* for simulations: see sql_server_options */
     bool     eager_loans;  /* for simulations: see kv_options */
     /* For simulations: see store_options. */
@@ -108,6 +110,7 @@ struct kv            *node_kv(const struct node *n);
 struct catalog       *node_catalog(const struct node *n);
 struct rpc           *node_rpc(const struct node *n);
 struct certs         *node_certs(const struct node *n); /* NULL: no TLS */
+struct backups       *node_backups(const struct node *n);
 struct txn_system    *node_txns(const struct node *n);
 /* What operators can ask of the node over HTTP. */
 struct control_plane *node_control(struct node *n);

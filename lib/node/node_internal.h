@@ -59,6 +59,7 @@ struct node {
     struct catalog      *catalog;
     struct spreader     *spreader; /* NULL in memory */
     struct sql_server   *sql;
+    struct backups      *backups;
     struct shipper      *shipper; /* NULL: the node is alone */
     struct pgwire_server *pgwire;
     struct http_server   *http;

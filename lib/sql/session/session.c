@@ -160,6 +160,11 @@ void sql_server_free(struct sql_server *s)
     heap_free(s);
 }
 
+struct job_runner *sql_server_jobs(const struct sql_server *s)
+{
+    return s->jobs;
+}
+
 void sql_server_drain(struct sql_server *s)
 {
     s->draining = true;

@@ -14,6 +14,7 @@ struct audit;
 struct background;
 struct crash_shape;
 struct env;
+struct job_runner;
 struct kv;
 struct recoder;
 struct sql_server;
@@ -78,6 +79,8 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
 /* For work without a client (statement/background.h) that shares the sessions' memory and temporary
  * files. Such work must end before sql_server_free(). */
 const struct background *sql_server_background(const struct sql_server *s);
+/* Higher layers add their kinds of jobs to it. */
+struct job_runner       *sql_server_jobs(const struct sql_server *s);
 
 /* The sessions of this node (sql/facts.h) by process id. Strings live in `a`. */
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count);

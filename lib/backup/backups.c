@@ -1,0 +1,39 @@
+/* lib/backup/backups.c: start and end of a node's part in backups. */
+#include "backup/backup_internal.h"
+#include "sql/session/session.h"
+
+static const struct job_kind kinds[] = {
+    {NULL, NULL, NULL},
+};
+
+status backups_open(struct env *env, const struct backups_options *o, struct backups **out)
+{
+    struct backups *b = heap_must_alloc(env_heap(env), 1, sizeof *b);
+
+    *b = (struct backups){.env = env,
+                          .txns = o->txns,
+                          .catalog = o->catalog,
+                          .sql = o->sql,
+                          .background = sql_server_background(o->sql),
+                          .jobs = sql_server_jobs(o->sql),
+                          .cluster = o->cluster,
+                          .rpc = o->rpc,
+                          .metrics = o->metrics,
+                          .access = o->access,
+                          .is_encrypted = o->is_encrypted,
+                          .tiny_pieces = o->tiny_pieces,
+                          .bugs = o->bugs};
+    for (const struct job_kind *k = kinds; k->name != NULL; k++)
+        job_runner_add_kind(b->jobs, &(struct job_kind){k->name, k->step, b});
+    *out = b;
+    return STATUS_OK;
+}
+
+void backups_close(struct backups *b)
+{
+    if (b == NULL)
+        return;
+    for (const struct job_kind *k = kinds; k->name != NULL; k++)
+        job_runner_remove_kind(b->jobs, k->name);
+    heap_free(b);
+}

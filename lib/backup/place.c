@@ -1,0 +1,8 @@
+/* lib/backup/place.c: opening a URL. */
+#include "backup/backup_internal.h"
+
+status backups_open_store(struct backups *b, const char *url, enum objstore_role role,
+                          struct objstore **out)
+{
+    return objstore_open(b->env, &b->access, url, &(struct objstore_options){.role = role}, out);
+}
