@@ -25,13 +25,14 @@ static size_t read_all(FILE *f, char *bytes, size_t size_max)
     return size == size_max && fgetc(f) != EOF ? size_max + 1 : size;
 }
 
-static status read_file(const char *path, char *bytes, size_t size_max, size_t *size)
+static status read_file(const char *noun, const char *path, char *bytes, size_t size_max,
+                        size_t *size)
 {
     FILE *f = fopen(path, "re");
 
     if (f == NULL)
         return status_hint(
-            status_new(ST_CONFIG_ERROR, "cannot read the store key: %s", strerror(errno)),
+            status_new(ST_CONFIG_ERROR, "cannot read the %s: %s", noun, strerror(errno)),
             "Give the name of a file or '|COMMAND', not the key itself.");
     *size = read_all(f, bytes, size_max);
     fclose(f);
@@ -41,6 +42,7 @@ static status read_file(const char *path, char *bytes, size_t size_max, size_t *
 /* ---- commands ---- */
 
 struct command {
+    const char        *noun; /* for errors: "store key" */
     pid_t              pid;
     bool               has_group; /* of its own, which has its children too */
     int                output;    /* -1: it has ended */
@@ -105,7 +107,7 @@ static status command_start(struct command *c, const char *text)
             return STATUS_OK;
         close(ends[0]);
     }
-    return status_new(ST_CONNECTION_FAILURE, "could not run the command for the store key: %s",
+    return status_new(ST_CONNECTION_FAILURE, "could not run the command for the %s: %s", c->noun,
                       strerror(error));
 }
 
@@ -157,17 +159,17 @@ static status read_command(struct command *c, const char *text, char *bytes, siz
     TRY_RETURN(command_start(c, text));
     if (!command_finish(c, bytes, size_max, size, &end))
         return status_new(ST_CONNECTION_FAILURE,
-                          "the command that should print the store key did not end within %.1f s",
+                          "the command that should print the %s did not end within %.1f s", c->noun,
                           (double)c->timeout_us / 1e6);
     code = WIFEXITED(end) ? WEXITSTATUS(end) : 128 + WTERMSIG(end);
     if (code != 0 && *size <= size_max)
         return status_new(code == SHELL_CANNOT_RUN || code == SHELL_NOT_FOUND
                               ? ST_CONFIG_ERROR
                               : ST_CONNECTION_FAILURE,
-                          "the command that should print the store key ended with %d", code);
+                          "the command that should print the %s ended with %d", c->noun, code);
     if (*size == 0) /* a pipeline hides the failure of its first command */
-        return status_new(ST_CONNECTION_FAILURE,
-                          "the output of the command is no store key: it is empty");
+        return status_new(ST_CONNECTION_FAILURE, "the output of the command is no %s: it is empty",
+                          c->noun);
     return STATUS_OK;
 }
 
@@ -194,22 +196,35 @@ static bool parse(const char *bytes, size_t size, uint8_t key[STORE_KEY_BYTES])
 }
 
 /* Errors quote only the name of a file that exists. Any other source may hold a secret. */
+static status read_key(struct command *c, const char *source, uint8_t key[STORE_KEY_BYTES])
+{
+    char   bytes[2 * STORE_KEY_BYTES + 2];
+    size_t size = 0;
+    status st = source[0] == '|' ? read_command(c, source + 1, bytes, sizeof bytes, &size)
+                                 : read_file(c->noun, source, bytes, sizeof bytes, &size);
+
+    if (st_ok(st) && (size > sizeof bytes || !parse(bytes, size, key)))
+        st = status_hint(
+            status_new(ST_CONFIG_ERROR, "%s is no %s: 32 bytes, or 64 hexadecimal digits",
+                       source[0] == '|' ? "the output of the command" : source, c->noun),
+            "Make one with: openssl rand -hex 32");
+    sodium_memzero(bytes, sizeof bytes);
+    return st;
+}
+
 status store_key_read_within(const char *source, uint64_t timeout_us, const atomic_bool *give_up,
                              uint8_t key[STORE_KEY_BYTES])
 {
-    struct command command = {.timeout_us = timeout_us, .give_up = give_up};
-    char           bytes[2 * STORE_KEY_BYTES + 2];
-    size_t         size = 0;
-    status st = source[0] == '|' ? read_command(&command, source + 1, bytes, sizeof bytes, &size)
-                                 : read_file(source, bytes, sizeof bytes, &size);
+    struct command c = {.noun = "store key", .timeout_us = timeout_us, .give_up = give_up};
 
-    if (st_ok(st) && (size > sizeof bytes || !parse(bytes, size, key)))
-        st = status_hint(status_new(ST_CONFIG_ERROR,
-                                    "%s is no store key: 32 bytes, or 64 hexadecimal digits",
-                                    source[0] == '|' ? "the output of the command" : source),
-                         "Make one with: openssl rand -hex 32");
-    sodium_memzero(bytes, sizeof bytes);
-    return st;
+    return read_key(&c, source, key);
+}
+
+status backup_key_read(const char *source, uint8_t key[STORE_KEY_BYTES])
+{
+    struct command c = {.noun = "backup key", .timeout_us = STORE_KEY_TIMEOUT_US};
+
+    return read_key(&c, source, key);
 }
 
 status store_key_read(const char *source, uint8_t key[STORE_KEY_BYTES])

@@ -18,5 +18,7 @@ status store_key_read(const char *source, uint8_t key[STORE_KEY_BYTES]) MUST_CHE
 /* The same with another time limit. Any thread may end the command early by setting *give_up. */
 status store_key_read_within(const char *source, uint64_t timeout_us, const atomic_bool *give_up,
                              uint8_t key[STORE_KEY_BYTES]) MUST_CHECK;
+/* store_key_read() for the key of backups, which has the same forms. */
+status backup_key_read(const char *source, uint8_t key[STORE_KEY_BYTES]) MUST_CHECK;
 
 #endif

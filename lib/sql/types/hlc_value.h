@@ -5,14 +5,10 @@
 #ifndef LINERA_SQL_TYPES_HLC_VALUE_H
 #define LINERA_SQL_TYPES_HLC_VALUE_H
 
-#include "base/arena.h"
-#include "hlc/hlc.h"
+#include "hlc/time_text.h"
 
-/* The exact form, in `a`: as a numeric, and as its text. */
-slice       hlc_to_numeric(struct arena *a, hlc_ts ts);
-const char *hlc_to_text(struct arena *a, hlc_ts ts);
-/* Read the text of an exact form. Trailing zeros may be missing or added. False: it is not one. */
-bool        hlc_from_text(slice text, hlc_ts *out);
+/* The exact form, in `a`. */
+slice hlc_to_numeric(struct arena *a, hlc_ts ts);
 
 /* The microsecond of `ts`, as a timestamptz. */
 int64_t hlc_to_timestamptz(hlc_ts ts);

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "base/prng.h"
+#include "hlc/time_text.h"
 #include "tests/common/test.h"
 
 struct world {
@@ -409,6 +410,45 @@ static void threads_never_share(void **state)
         free(takers[i].taken);
 }
 
+static void times_of_options(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t    wall_us;
+    } good[] = {{"2024-02-29T12:00:00Z", 1709208000000000},
+                {"2024-02-29 13:30+01:30", 1709208000000000},
+                {"2024-02-29 04:00:00.25-08", 1709208000250000},
+                {"2100-03-01T00:00:00,123456789+0000", 4107542400123456},
+                {"-10m", 400000000},
+                {"-1.5s", 998500000}};
+    static const char *const bad[] = {"",
+                                      "-",
+                                      "-10",
+                                      "-1d",
+                                      "10m",
+                                      "20240229",
+                                      "1709208000",
+                                      "2024-02-29",
+                                      "2024-02-29T12:00:00",
+                                      "2023-02-29T12:00Z",
+                                      "2024-00-01T12:00Z",
+                                      "2024-02-29T24:00Z",
+                                      "2024-02-29T12:00Zx",
+                                      "9999-01-01T00:00Z",
+                                      "1709208000000000.5"};
+    hlc_ts                   ts;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(good); i++) {
+        assert_ok(hlc_parse_time(good[i].text, 1000000000, &ts));
+        assert_int_equal(ts, hlc_make(good[i].wall_us, HLC_LOGICAL_MAX));
+    }
+    assert_ok(hlc_parse_time("1709208000000000.0007", 0, &ts));
+    assert_int_equal(ts, hlc_make(1709208000000000, 7));
+    for (size_t i = 0; i < ARRAY_LEN(bad); i++)
+        assert_status(hlc_parse_time(bad[i], 1000000000, &ts), ST_INVALID_PARAMETER_VALUE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -429,6 +469,7 @@ int main(void)
           frozen_clock_capped),
         T("an own timestamp raises the clock, but not beyond the cap", own_timestamps),
         T("timestamps print and parse", print_and_parse),
+        T("the time of an option has a zone, is relative, or is exact", times_of_options),
         T("threads never get the same timestamp", threads_never_share),
     };
 
