@@ -140,7 +140,7 @@ static bool read_relative(const char *text, uint64_t now_us, int64_t *wall_us)
 
 status hlc_parse_time(const char *text, uint64_t now_us, hlc_ts *out)
 {
-    int64_t wall_us;
+    int64_t wall_us = 0;
 
     if (strcspn(text, ".") >= EXACT_SIZE_MIN && hlc_from_text(slice_cstr(text), out) && *out != 0)
         return STATUS_OK;

@@ -440,13 +440,13 @@ static void times_of_options(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(good); i++) {
-        assert_ok(hlc_parse_time(good[i].text, 1000000000, &ts));
+        assert_st_ok(hlc_parse_time(good[i].text, 1000000000, &ts));
         assert_int_equal(ts, hlc_make(good[i].wall_us, HLC_LOGICAL_MAX));
     }
-    assert_ok(hlc_parse_time("1709208000000000.0007", 0, &ts));
+    assert_st_ok(hlc_parse_time("1709208000000000.0007", 0, &ts));
     assert_int_equal(ts, hlc_make(1709208000000000, 7));
     for (size_t i = 0; i < ARRAY_LEN(bad); i++)
-        assert_status(hlc_parse_time(bad[i], 1000000000, &ts), ST_INVALID_PARAMETER_VALUE);
+        assert_st_code(hlc_parse_time(bad[i], 1000000000, &ts), ST_INVALID_PARAMETER_VALUE);
 }
 
 int main(void)
