@@ -41,7 +41,8 @@ struct fiber {
     uint64_t           id; /* counted per worker */
     enum fiber_state   state;
     enum env_priority  priority;
-    enum env_lane      file_lane; /* see env_set_file_lane() */
+    enum env_lane      file_lane;    /* see env_set_file_lane() */
+    size_t             trusted_size; /* see env_confine_files() */
     bool               cancelled, uncancellable, detached, wait_cancellable;
     enum wake          wake;
     uint64_t           deadline_us, wait_serial;
@@ -205,7 +206,11 @@ enum env_io_kind {
     IO_WRITE_BACK, /* from `offset` on, `count` bytes */
     IO_DISK_FREE,
     IO_LOCK,
+    IO_INFO, /* into `data` */
 };
+
+/* Beside the values of errno: a confined call met a symbolic link. */
+enum { IO_LINK_REFUSED = 4096 };
 
 struct env_file {
     struct env *env;
@@ -235,7 +240,9 @@ struct env_io {
     uint64_t         offset; /* also the new size, the size found */
     struct buf      *names; /* list: each name with its zero byte. Real: -ERANGE if it would grow */
     struct env      *env;   /* real: whose reserve of descriptors it may take from */
-    ptrdiff_t        result; /* bytes read, or 0, or a negated errno */
+    size_t           trusted_size; /* of the paths; 0: all */
+    int              dir_fd;       /* real: where the paths begin */
+    ptrdiff_t        result;       /* bytes read, or 0, or a negated errno */
 };
 
 enum { HOST_ADDRESSES_MAX = 16 };
@@ -319,6 +326,8 @@ void listener_note_acceptable(struct listener *l);
 status errno_status(int error, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 /* Run a job that cannot yield on a thread, through a lane that only name lookups use. */
 #define LANE_LOOKUP ENV_LANE_COUNT
-enum { LANE_ALL_COUNT = ENV_LANE_COUNT + 1 };
+/* Of confined file calls: a share that hangs must not hold the threads of the store. */
+#define LANE_CONFINED ((enum env_lane)(ENV_LANE_COUNT + 1))
+enum { LANE_ALL_COUNT = ENV_LANE_COUNT + 2 };
 
 #endif

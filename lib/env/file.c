@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/sort.h"
+#include "env/confined.h"
 #include "env/env_internal.h"
 
 enum { SYNC_HANGS_US = 1000 * 1000, LIST_SIZE_FIRST = 16 << 10 };
@@ -65,6 +66,8 @@ status errno_status(int error, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(what, sizeof what, fmt, args);
     va_end(args);
+    if (error == -IO_LINK_REFUSED)
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "%s: the path has a symbolic link", what);
     if (words != NULL)
         return status_new(errno_code(error), "%s: %s", what, words);
     return status_new(errno_code(error), "%s: error %d", what, -error);
@@ -81,6 +84,11 @@ enum env_lane env_set_file_lane(struct env *env, enum env_lane lane)
         env->running->file_lane = lane;
     }
     return before;
+}
+
+void env_confine_files(struct env *env, size_t trusted_size)
+{
+    env->running->trusted_size = trusted_size;
 }
 
 bool env_disk_is_slow(struct env *env)
@@ -117,7 +125,9 @@ static ptrdiff_t io_run(struct env *env, struct env_io *io, enum env_lane lane)
     ASSERT(lane < ENV_LANE_COUNT);
     if (lane == ENV_INLINE)
         lane = lane_of_fiber(env, io);
-    env->ops->io(env, io, lane);
+    if (pthread_equal(pthread_self(), env->thread) && env->running != NULL)
+        io->trusted_size = env->running->trusted_size;
+    env->ops->io(env, io, io->trusted_size != 0 ? LANE_CONFINED : lane);
     return io->result;
 }
 
@@ -386,6 +396,13 @@ bool env_file_exists(struct env *env, const char *path)
     struct env_io io = {.kind = IO_EXISTS, .path = path};
 
     return io_run(env, &io, ENV_INLINE) == 0;
+}
+
+status env_file_info(struct env *env, const char *path, struct env_file_info *out)
+{
+    struct env_io io = {.kind = IO_INFO, .path = path, .data = out};
+
+    return io_status(io_run(env, &io, ENV_INLINE), "stat file", path);
 }
 
 status env_mkdir(struct env *env, const char *path)

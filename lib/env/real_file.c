@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -11,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/buf.h"
+#include "env/confined.h"
 #include "env/real_internal.h"
 
 static ptrdiff_t result_of(ptrdiff_t rc)
@@ -38,11 +40,15 @@ static int open_file(const struct env_io *io, int flags)
 {
     int fd, error;
 
+    if (io->dir_fd != AT_FDCWD)
+        flags |= O_NOFOLLOW | O_NONBLOCK; /* a named pipe must not hold the thread */
     do {
-        fd = open(io->path, flags | O_CLOEXEC, 0600);
+        fd = openat(io->dir_fd, io->path, flags | O_CLOEXEC, 0600);
         error = errno;
     } while (fd < 0 && is_out_of_descriptors(error) &&
              descriptors_give_up(&real_env(io->env)->descriptors, 0));
+    if (fd < 0 && (flags & O_NOFOLLOW) && readlinkat(io->dir_fd, io->path, &(char){0}, 1) >= 0)
+        return -IO_LINK_REFUSED;
     return fd >= 0 ? fd : -error;
 }
 
@@ -142,6 +148,22 @@ static ptrdiff_t do_size(struct env_io *io)
     return 0;
 }
 
+static ptrdiff_t do_info(struct env_io *io)
+{
+    struct env_file_info *out = io->data;
+    struct stat           info;
+
+    if (fstatat(io->dir_fd, io->path, &info, AT_SYMLINK_NOFOLLOW) != 0)
+        return -errno;
+    out->kind = S_ISREG(info.st_mode)   ? ENV_REGULAR
+                : S_ISDIR(info.st_mode) ? ENV_DIRECTORY
+                                        : ENV_OTHER;
+    out->size = (uint64_t)info.st_size;
+    out->written_us =
+        (uint64_t)info.st_mtim.tv_sec * 1000000 + (uint64_t)info.st_mtim.tv_nsec / 1000;
+    return 0;
+}
+
 static ptrdiff_t do_list(struct env_io *io)
 {
     int            fd = open_file(io, O_RDONLY | O_DIRECTORY), error;
@@ -236,20 +258,22 @@ static ptrdiff_t io_do(struct env_io *io)
         return do_allocate(io);
     case IO_SIZE:
         return do_size(io);
+    case IO_INFO:
+        return do_info(io);
     case IO_EXISTS:
-        return result_of(access(io->path, F_OK));
+        return result_of(faccessat(io->dir_fd, io->path, F_OK, 0));
     case IO_MKDIR:
-        return result_of(mkdir(io->path, 0700));
+        return result_of(mkdirat(io->dir_fd, io->path, 0700));
     case IO_LIST:
         return do_list(io);
     case IO_RENAME:
-        return result_of(rename(io->path, io->path_to));
+        return result_of(renameat(io->dir_fd, io->path, io->dir_fd, io->path_to));
     case IO_LINK:
-        return result_of(link(io->path, io->path_to));
+        return result_of(linkat(io->dir_fd, io->path, io->dir_fd, io->path_to, 0));
     case IO_UNLINK:
-        return result_of(unlink(io->path));
+        return result_of(unlinkat(io->dir_fd, io->path, 0));
     case IO_RMDIR:
-        return result_of(rmdir(io->path));
+        return result_of(unlinkat(io->dir_fd, io->path, AT_REMOVEDIR));
     case IO_WRITE_BACK:
         return result_of(sync_file_range(io->file->fd, (off_t)io->offset, (off_t)io->count,
                                          SYNC_FILE_RANGE_WRITE));
@@ -263,6 +287,56 @@ static ptrdiff_t io_do(struct env_io *io)
     UNREACHABLE();
 }
 
+/* Open the directory of the path's last part, one untrusted part after the other. */
+static int open_parent(const struct env_io *io)
+{
+    char          path[PATH_MAX], *end = path + io->trusted_size;
+    struct env_io step = {.env = io->env, .dir_fd = AT_FDCWD, .path = path};
+
+    if (strlen(io->path) >= sizeof path)
+        return -ENAMETOOLONG;
+    strcpy(path, io->path);
+    ASSERT(*end == '/');
+    for (;;) {
+        int fd;
+
+        *end = '\0';
+        fd = open_file(&step, O_PATH | O_DIRECTORY);
+        if (step.dir_fd != AT_FDCWD)
+            close_file(io, step.dir_fd);
+        step.dir_fd = fd;
+        step.path = end + 1;
+        end = strchr(end + 1, '/');
+        if (fd < 0 || end == NULL)
+            return fd;
+    }
+}
+
+static ptrdiff_t io_do_confined(const struct env_io *io)
+{
+    struct env_io inside = *io;
+    size_t        skip = (size_t)(strrchr(io->path, '/') + 1 - io->path);
+    ptrdiff_t     result;
+
+    inside.dir_fd = open_parent(io);
+    if (inside.dir_fd < 0)
+        return inside.dir_fd;
+    inside.path += skip;
+    if (io->path_to != NULL) {
+        ASSERT(strncmp(io->path, io->path_to, skip) == 0);
+        inside.path_to += skip;
+    }
+    result = io_do(&inside);
+    close_file(io, inside.dir_fd);
+    return result;
+}
+
+static bool is_confined(const struct env_io *io)
+{
+    return io->trusted_size != 0 && (io->file == NULL || io->kind == IO_OPEN) &&
+           strlen(io->path) > io->trusted_size;
+}
+
 static void io_job(void *arg)
 {
     struct env_io            *io = arg;
@@ -270,7 +344,7 @@ static void io_job(void *arg)
 
     if (LIKELY(!atomic_load_explicit(&faults->any, memory_order_relaxed)) ||
         !disk_fails(faults, io))
-        io->result = io_do(io);
+        io->result = is_confined(io) ? io_do_confined(io) : io_do(io);
 }
 
 static void write_job(void *arg)
@@ -304,12 +378,13 @@ static env_job_fn *job_for(const struct env_io *io, enum env_lane lane)
 {
     if (lane == ENV_LANE_LOG_SYNC && (io->kind == IO_WRITE || io->kind == IO_SYNC))
         return log_job;
-    return io->kind == IO_WRITE ? write_job : io_job;
+    return io->kind == IO_WRITE && lane != LANE_CONFINED ? write_job : io_job;
 }
 
 void real_io(struct env *env, struct env_io *io, enum env_lane lane)
 {
     io->env = env;
+    io->dir_fd = AT_FDCWD;
     env_offload(env, lane, job_for(io, lane), io);
 }
 

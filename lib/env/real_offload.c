@@ -228,14 +228,16 @@ static int lane_init(struct real_env *r, struct offload_lane *lane, unsigned thr
 enum {
     WRITE_THREADS = 3, /* a flush goes on beside compactions that wait for the disk */
     SQL_THREADS = 2,   /* each holds the trees of one statement: more would need more memory */
+    CONFINED_THREADS = 4,
 };
 
 int real_offload_init(struct real_env *r, const struct env_options *o)
 {
     const unsigned threads[LANE_ALL_COUNT] = {
-        [ENV_LANE_LOG_SYNC] = 1,          [ENV_LANE_IO] = o->io_threads,
-        [ENV_LANE_WRITE] = WRITE_THREADS, [ENV_LANE_CPU] = o->cpu_threads,
-        [ENV_LANE_SQL] = SQL_THREADS,     [LANE_LOOKUP] = 1};
+        [ENV_LANE_LOG_SYNC] = 1,           [ENV_LANE_IO] = o->io_threads,
+        [ENV_LANE_WRITE] = WRITE_THREADS,  [ENV_LANE_CPU] = o->cpu_threads,
+        [ENV_LANE_SQL] = SQL_THREADS,      [LANE_LOOKUP] = 1,
+        [LANE_CONFINED] = CONFINED_THREADS};
     int error = 0;
 
     pthread_mutex_init(&r->mutex, NULL);

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/crc32c.h"
+#include "env/confined.h"
 #include "env/sim_image.h"
 #include "env/sim_internal.h"
 
@@ -792,6 +793,17 @@ static ptrdiff_t do_exists(struct sim_disk *d, const char *path)
     return lookup(d, path) != NULL ? 0 : -ENOENT;
 }
 
+static ptrdiff_t do_info(struct sim_disk *d, const char *path, struct env_file_info *out)
+{
+    const struct inode *in = lookup(d, path);
+
+    if (in == NULL)
+        return -ENOENT;
+    *out = (struct env_file_info){.kind = in->is_dir ? ENV_DIRECTORY : ENV_REGULAR,
+                                  .size = in->now.size};
+    return 0;
+}
+
 static ptrdiff_t do_disk_free(struct sim_node *node, struct env_io *io)
 {
     uint64_t max = node->faults.space_max != 0 ? node->faults.space_max : (uint64_t)1 << 40;
@@ -836,6 +848,8 @@ static ptrdiff_t io_do(struct sim_node *node, struct env_io *io, const char *pat
         return do_allocate(node, io);
     case IO_SIZE:
         return do_size(io);
+    case IO_INFO:
+        return do_info(d, path, io->data);
     case IO_EXISTS:
         return do_exists(d, path);
     case IO_MKDIR:
