@@ -2,6 +2,8 @@
  *
  *     /var/backups/a   file:///var/backups/a   s3://bucket/a   sim://a
  *
+ * A URL names no host: the endpoint of S3 stands with the credentials.
+ *
  * An object is written once, whole, and is durable when it appears. Names are relative, with "/"
  * between parts of [a-z0-9._-]. Any number of fibers may share a store. All calls can be cancelled.
  *
@@ -16,17 +18,19 @@
 #include "env/env.h"
 
 struct objstore;
-struct objstore_sim; /* sim.h */
+struct objstore_metrics; /* metrics.h */
+struct objstore_sim;     /* sim.h */
 
 enum { OBJSTORE_OBJECT_SIZE_MAX = 256 << 20 };
 
 /* What a process may use. All is borrowed while a store is open. */
 struct objstore_access {
-    const char *const   *prefixes; /* of --backup-to */
-    size_t               prefix_count;
-    bool                 allows_all;       /* a program that acts for its own user */
-    const char          *credentials_file; /* NULL: the environment */
-    struct objstore_sim *sim;              /* serves sim://; NULL: nothing does */
+    const char *const       *prefixes; /* of --backup-to */
+    size_t                   prefix_count;
+    bool                     allows_all;       /* a program that acts for its own user */
+    const char              *credentials_file; /* NULL: the environment */
+    struct objstore_sim     *sim;              /* serves sim://; NULL: nothing does */
+    struct objstore_metrics *metrics;          /* may be NULL */
 };
 
 enum objstore_role {
@@ -36,11 +40,15 @@ enum objstore_role {
 
 struct objstore_options {
     enum objstore_role role;
-    uint64_t           patience_us; /* of one call; 0: ten seconds */
+    uint64_t           patience_us; /* of one call, from its first failure; 0: ten seconds */
 };
 
+/* Whether `prefix` can stand in an objstore_access. INVALID_PARAMETER_VALUE. */
+status objstore_check_prefix(const char *prefix) MUST_CHECK;
+
 /* Sends nothing and makes nothing. INVALID_PARAMETER_VALUE: a bad URL. INSUFFICIENT_PRIVILEGE: it
- * is not below a prefix. `options` may be NULL. On success *out belongs to the caller. */
+ * is not below a prefix. CONFIG_ERROR: S3 lacks credentials for the role. Only `allows_all` takes a
+ * relative path. `options` may be NULL. On success *out belongs to the caller. */
 status MAY_YIELD objstore_open(struct env *env, const struct objstore_access *access,
                                const char *url, const struct objstore_options *options,
                                struct objstore **out) MUST_CHECK;
