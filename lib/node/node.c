@@ -700,6 +700,8 @@ static struct node *node_new(struct env *env, const struct node_options *options
     env_cond_init(&n->upkeep_wake);
     n->shed_limit.interval_us = LOG_INTERVAL_US;
     env_register_metrics(env, n->metrics, NULL);
+    n->options.backup.metrics = &n->objstore_metrics;
+    objstore_metrics_show(&n->objstore_metrics, n->metrics);
     return n;
 }
 

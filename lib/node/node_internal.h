@@ -6,26 +6,28 @@
 #include "control/plane.h"
 #include "env/crash.h"
 #include "node/node.h"
+#include "objstore/metrics.h"
 #include "node/rebuild.h"
 
 /* The layers in the order in which they start; they stop in reverse. */
 struct node {
-    struct env          *env;
-    struct node_options  options;
-    struct metrics      *metrics;
-    struct listener     *held_sql, *held_http, *held_rpc; /* during the first start */
-    struct engine       *engine;
-    struct hlc          *clock;
-    struct fiber        *upkeep;
-    uint64_t             disk_free;        /* bytes, as of late */
-    uint64_t             disk_size;        /* of the file system */
-    uint64_t             clock_stopped_us; /* since when, as far as was seen; 0: it goes */
-    struct buf           peers;            /* that are written down */
-    bool                 peers_are_stale;
-    struct log_limit     shed_limit;
-    struct env_cond      upkeep_wake;
-    bool                 is_started;
-    bool                 is_damaged; /* and that was told */
+    struct env             *env;
+    struct node_options     options;
+    struct metrics         *metrics;
+    struct objstore_metrics objstore_metrics;
+    struct listener        *held_sql, *held_http, *held_rpc; /* during the first start */
+    struct engine          *engine;
+    struct hlc             *clock;
+    struct fiber           *upkeep;
+    uint64_t                disk_free;        /* bytes, as of late */
+    uint64_t                disk_size;        /* of the file system */
+    uint64_t                clock_stopped_us; /* since when, as far as was seen; 0: it goes */
+    struct buf              peers;            /* that are written down */
+    bool                    peers_are_stale;
+    struct log_limit        shed_limit;
+    struct env_cond         upkeep_wake;
+    bool                    is_started;
+    bool                    is_damaged; /* and that was told */
     uint64_t             corrupt_us; /* since when the store stands still for damage; 0: it runs */
     uint64_t             passed_range, passed_us; /* the last lease that was passed on for damage */
     struct former        former;                  /* whom it replaces; in `texts` */

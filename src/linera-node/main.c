@@ -15,6 +15,7 @@
 #include <cjson/cJSON.h>
 #include <sodium.h>
 
+#include "backup_places.h"
 #include "base/format.h"
 #include "base/log.h"
 #include "client/cli.h"
@@ -47,6 +48,9 @@ struct arguments {
     uint64_t    sql_memory, cache, stores, ready_fd, connections;
     uint64_t    max_offset_us, key_timeout_us;
     bool        insecure, chaos, restart;
+
+    struct cli_list backup_to;
+    const char     *backup_credentials;
 };
 
 /* Where this node listens. */
@@ -385,6 +389,10 @@ static status start(struct server *s)
                                  .read_store_key = read_store_key,
                                  .on_store_stopped_ctx = s};
 
+    o.backup = (struct objstore_access){.prefixes = a->backup_to.items,
+                                        .prefix_count = a->backup_to.count,
+                                        .credentials_file = a->backup_credentials};
+    TRY_RETURN(backup_places_check(&o.backup, a->store));
     TRY_RETURN(check_cluster_flags(a));
     TRY_RETURN(check_pid_file(a));
     TRY_RETURN(take_address("sql", a->sql, &o.sql, s->hosts.sql));
@@ -568,6 +576,11 @@ int main(int argc, char **argv)
          NULL, &a->certs},
         {"token", 0, CLI_TEXT, "@FILE|TOKEN",
          "with --join, once: the join token that gets this node its certificate", NULL, &a->token},
+        {"backup-to", 0, CLI_LIST, "PREFIX",
+         "allow backups below this directory or s3://bucket/path; may be repeated", NULL,
+         &a->backup_to},
+        {"backup-credentials", 0, CLI_TEXT, "FILE",
+         "keys and endpoint of S3 (default: the AWS_* variables)", NULL, &a->backup_credentials},
         {0},
     };
     const struct cli cli = {PROGRAM, "[--store DIR] [options]", "The LineraDB server.", options, 0};

@@ -1,0 +1,66 @@
+#include "backup_places.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+/* Without symbolic links, as far as the path exists, and with a "/" at its end. */
+static const char *resolve(struct arena *a, slice path)
+{
+    char   real[PATH_MAX];
+    size_t cut;
+    slice  last;
+
+    while (path.size > 1 && path.data[path.size - 1] == '/')
+        path.size--;
+    if (realpath(path.size > 0 ? arena_cstr(a, path) : ".", real) != NULL)
+        return strcmp(real, "/") == 0 ? "/" : arena_printf(a, "%s/", real);
+    if (path.size == 0 || slice_eq_cstr(path, "/"))
+        return "?/";
+    for (cut = path.size; cut > 0 && path.data[cut - 1] != '/';)
+        cut--;
+    last = slice_from(path, cut);
+    if (slice_eq_cstr(last, "."))
+        return resolve(a, slice_make(path.data, cut));
+    return arena_printf(a, "%s%.*s/", resolve(a, slice_make(path.data, cut)), SLICE_FMT(last));
+}
+
+static status check_prefix(const char *prefix, const char *store)
+{
+    SCOPED(arena) struct arena *a = arena_new(heap_current(), NULL);
+    status                      st = objstore_check_prefix(prefix), refusal;
+    slice                       place, own;
+
+    if (!st_ok(st)) {
+        refusal = status_hint(status_new(ST_CONFIG_ERROR, "--backup-to: %s", status_message(st)),
+                              "%s", status_fields(st)->hint);
+        st_clear(st);
+        return refusal;
+    }
+    if (strncasecmp(prefix, "file://", 7) == 0)
+        prefix += 7;
+    if (prefix[0] != '/' || strcmp(store, "mem:") == 0)
+        return STATUS_OK;
+    place = slice_cstr(resolve(a, slice_cstr(prefix)));
+    own = slice_cstr(resolve(a, slice_cstr(store)));
+    if (!slice_starts_with(place, own) && !slice_starts_with(own, place))
+        return STATUS_OK;
+    return status_hint(status_new(ST_CONFIG_ERROR, "--backup-to \"%s\" %s the store \"%s\"", prefix,
+                                  place.size >= own.size ? "is inside" : "contains", store),
+                       "Give backups a directory of their own, best on another disk.");
+}
+
+status backup_places_check(const struct objstore_access *places, const char *store)
+{
+    const char *file = places->credentials_file;
+
+    for (size_t i = 0; i < places->prefix_count; i++)
+        TRY_RETURN(check_prefix(places->prefixes[i], store));
+    /* The name is not quoted: somebody may have given the secret itself. */
+    if (file != NULL && access(file, R_OK) != 0)
+        return status_new(ST_CONFIG_ERROR, "could not read the file of --backup-credentials: %s",
+                          strerror(errno));
+    return STATUS_OK;
+}
