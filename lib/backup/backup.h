@@ -97,6 +97,7 @@ struct recover_request {
     const char           *url;
     struct moment_request moment; /* its database and table say what is restored */
     const char           *into;   /* the new name of that database or table; NULL: the old one */
+    const char           *role;   /* who asks, for the record of DDL; may be NULL */
 };
 
 status MAY_YIELD recover_start(struct backups *b, const struct recover_request *request,

@@ -75,17 +75,39 @@ status job_lock(struct txn *t, uint64_t id, enum lock_wait wait, struct arena *a
     return stored.found ? decode(a, stored.value, out) : STATUS_NO_DATA;
 }
 
+static status put_ended(struct txn *t, struct arena *a, job_record *j)
+{
+    j->checkpoint.len = 0;
+    if (j->id > JOBS_KEPT)
+        TRY_RETURN(txn_overwrite(t, key_of(a, SYSTEM_ENDED_JOB, j->id - JOBS_KEPT), SLICE_EMPTY));
+    return txn_overwrite(t, key_of(a, SYSTEM_ENDED_JOB, j->id), message_pack(&j->base, a));
+}
+
 status job_write(struct env *env, struct txn *t, struct arena *a, job_record *j)
 {
     j->revision++;
     j->updated_us = env_wall_us(env);
     if (!job_has_ended(j))
         return txn_overwrite(t, key_of(a, SYSTEM_JOB, j->id), message_pack(&j->base, a));
-    j->checkpoint.len = 0;
-    if (j->id > JOBS_KEPT)
-        TRY_RETURN(txn_overwrite(t, key_of(a, SYSTEM_ENDED_JOB, j->id - JOBS_KEPT), SLICE_EMPTY));
     TRY_RETURN(txn_overwrite(t, key_of(a, SYSTEM_JOB, j->id), SLICE_EMPTY));
-    return txn_overwrite(t, key_of(a, SYSTEM_ENDED_JOB, j->id), message_pack(&j->base, a));
+    return put_ended(t, a, j);
+}
+
+status job_restore(struct txn_system *s, struct txn *t, struct arena *a, slice key, slice value)
+{
+    job_record *j;
+    int64_t     id;
+
+    if (!slice_starts_with(key, key_of(a, SYSTEM_ENDED_JOB, 0)))
+        return STATUS_NO_DATA;
+    TRY_RETURN(decode(a, value, &j));
+    if (!job_has_ended(j))
+        return status_new(ST_CORRUPT, "job %llu is among the ended jobs, but has not ended",
+                          (unsigned long long)j->id);
+    TRY_RETURN(txn_system_increment(s, key_of(a, SYSTEM_JOB_IDS, 0), 1, &id));
+    j->id = (uint64_t)id;
+    j->database_oid = j->table_oid = j->index_oid = j->process_id = 0;
+    return put_ended(t, a, j);
 }
 
 void job_revert(job_record *j, status reason, struct arena *a)

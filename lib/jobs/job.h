@@ -36,6 +36,10 @@ status MAY_YIELD job_lock(struct txn *t, uint64_t id, enum lock_wait wait, struc
                           job_record **out) MUST_CHECK;
 status MAY_YIELD job_write(struct env *env, struct txn *t, struct arena *a, job_record *j)
     MUST_CHECK;
+/* Keep the outcome of a job of another cluster, under a new id. The pair is from its /system
+ * keys. NO_DATA: the key is not that of an ended job. CORRUPT. */
+status MAY_YIELD job_restore(struct txn_system *s, struct txn *t, struct arena *a, slice key,
+                             slice value) MUST_CHECK;
 /* Have the job undo its work; `reason` is borrowed. Does nothing to a job that is reverting. */
 void job_revert(job_record *j, status reason, struct arena *a);
 /* The last step has run: a running job has succeeded, a reverting one has failed or is cancelled. */
