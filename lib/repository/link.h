@@ -1,7 +1,7 @@
 /* lib/repository/link.h: the units of a repository, and their keys (docs/design/20-backups.md).
  *
- * All that is read from a repository is foreign input. DATA_CORRUPTED and UNDEFINED_FILE name the
- * object. INVALID_PASSWORD: the key is missing or wrong. FEATURE_NOT_SUPPORTED: a newer format. */
+ * All that is read from a repository is foreign input. CORRUPT and UNDEFINED_FILE name the object.
+ * INVALID_PASSWORD: the key is missing or wrong. FEATURE_NOT_SUPPORTED: a newer format. */
 #ifndef LINERA_REPOSITORY_LINK_H
 #define LINERA_REPOSITORY_LINK_H
 
@@ -20,7 +20,7 @@ struct link_public_key {
     uint8_t bytes[LINK_KEY_SIZE];
 };
 
-/* The key of one backup, or of a run of segments; it may be stored and sent as bytes. */
+/* The key of one backup, or of many segments; it may be stored and sent as bytes. */
 struct link_data_key {
     struct link_public_key owner;
     uint8_t                bytes[LINK_KEY_SIZE];
@@ -30,6 +30,8 @@ struct link_data_key {
 status                 link_secret_parse(slice text, struct link_secret *out) MUST_CHECK;
 struct link_public_key link_public_key_of(const struct link_secret *secret);
 struct link_data_key   link_data_key_new(struct env *env, const struct link_public_key *owner);
+/* The `key_id` of the links that are written with this key. */
+uint64_t               link_key_id(const struct link_public_key *owner);
 
 /* The numbers are stored. */
 enum link_kind { LINK_FULL, LINK_INCREMENTAL, LINK_SEGMENT };
@@ -45,12 +47,12 @@ struct link_header {
     uint64_t          id;
     enum link_kind    kind;
     uint64_t          parent;   /* it ends at `from`; 0: a full backup, or a first segment */
-    hlc_ts            from, to; /* equal in a full backup */
+    hlc_ts            from, to; /* equal in a full backup, and only there */
     uint64_t          cluster;
     struct link_scope scope;
     uint64_t          base;     /* segments: the newest complete backup of the cluster; 0: none */
     hlc_ts            gap_from; /* a first segment: where the archive before it has ended, or 0 */
-    /* Set by link_finish(). */
+    /* Set by link_finish(). `raw_size` counts keys and values. */
     uint64_t          key_id; /* the same for links of one operator's key; 0: not encrypted */
     uint64_t          file_count, stored_size, raw_size;
 };

@@ -6,10 +6,10 @@
 
 /* Zeroes: the newest moment. */
 struct moment_request {
-    uint64_t                  backup_id; /* this backup; with `as_of`, its timeline */
-    hlc_ts                    as_of;     /* a time of the archive, or exactly that of a backup */
-    const char               *database;  /* only backups whose scope may have it */
-    const char               *table;
+    uint64_t    backup_id; /* this backup; with `as_of`, its timeline. Or a run's id */
+    hlc_ts      as_of;     /* a time of the archive, or exactly that of a backup */
+    const char *database;  /* only backups whose scope may have it */
+    const char *table;
     const struct link_secret *secret;
 };
 
@@ -23,10 +23,12 @@ status MAY_YIELD moment_resolve(struct env *env, struct objstore *store,
 struct moment;
 
 struct moment_options {
-    const char *temp_dir; /* for changes beyond a few megabytes, encrypted; NULL: all in memory */
+    const char *temp_dir;  /* for changes beyond a few megabytes, encrypted; NULL: all in memory */
+    size_t      sort_size; /* how many bytes that is; 0: the default */
 };
 
-/* `store` is borrowed. On success *out belongs to the caller. Several fibers may scan at once. */
+/* Reads all segments, so keep it open. `store` is borrowed, `options` may be NULL.
+ * On success *out belongs to the caller. Several fibers may scan at once. */
 status MAY_YIELD moment_open(struct env *env, struct objstore *store, slice ticket,
                              const struct moment_options *options, struct moment **out) MUST_CHECK;
 /* Accepts NULL. */
@@ -36,13 +38,14 @@ void MAY_YIELD   moment_close(struct moment *m);
 hlc_ts                    moment_time(const struct moment *m);
 const struct link_header *moment_backup(const struct moment *m); /* the newest among its links */
 slice                     moment_extras(const struct moment *m); /* the newest that is not empty */
-/* About how many bytes of keys and values [start, end) has. */
+/* About how many bytes of keys and values [start, end) has, in steps of up to a megabyte. The sizes
+ * of neighbours add up. */
 uint64_t                  moment_size(const struct moment *m, slice start, slice end);
 
 /* The slices live until the call returns. NO_DATA ends the scan, which then succeeds. */
 typedef status MAY_YIELD moment_pair_fn(void *arg, slice key, slice value);
 
-/* The keys of [start, end) in order. DATA_CORRUPTED also if the links do not cover all of it. */
+/* The keys of [start, end) in order. CORRUPT also if images do not cover all of it. */
 status MAY_YIELD moment_scan(struct moment *m, slice start, slice end, moment_pair_fn *fn,
                              void *arg) MUST_CHECK;
 /* Whether all files are there with their sizes. Reads none. */

@@ -7,6 +7,7 @@
 
 /* Segments without a gap. */
 struct archive_run {
+    uint64_t id; /* of its last segment; a moment_request takes it to choose a timeline */
     uint64_t cluster;
     hlc_ts   from, to;
     hlc_ts   restorable_from; /* the time of its oldest backup; 0: it has none */
@@ -38,7 +39,8 @@ struct repository_verdict {
     size_t                   fault_count;
 };
 
-/* Read every byte of that backup and of those it needs; with 0, of all links. `secret` may be NULL. */
+/* Read every byte of that backup and of those it needs; with 0, of all links. Damage and a wrong or
+ * missing `secret` are faults, not errors. UNDEFINED_OBJECT: there is no such backup. */
 status MAY_YIELD repository_verify(struct env *env, struct objstore *store, uint64_t id,
                                    const struct link_secret *secret, struct arena *a,
                                    struct repository_verdict *out) MUST_CHECK;
@@ -64,7 +66,8 @@ struct forget_decision {
     const char        *reason; /* "daily", "needed by 1f03..." */
 };
 
-/* Remove manifests, children first. Both need OBJSTORE_RETENTION. */
+/* Remove manifests, children first. An id may also name a backup that is damaged or was never
+ * finished. Otherwise a manifest that cannot be read stops it. Needs OBJSTORE_RETENTION. */
 status MAY_YIELD repository_forget(struct env *env, struct objstore *store,
                                    const struct forget_request *request, struct arena *a,
                                    struct forget_decision **out, size_t *count) MUST_CHECK;
@@ -73,7 +76,8 @@ struct prune_result {
     uint64_t objects, size;
 };
 
-/* Remove the files of forgotten and abandoned links, and segments that no backup can use. */
+/* Remove the files of forgotten and abandoned links, and segments that no backup can use. Removes
+ * nothing if a backup's manifest cannot be read. Needs OBJSTORE_RETENTION. */
 status MAY_YIELD repository_prune(struct env *env, struct objstore *store, bool is_dry_run,
                                   struct prune_result *out) MUST_CHECK;
 

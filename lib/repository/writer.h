@@ -6,7 +6,8 @@
 
 /* A part of one span's life. An image has the keys at `to`, which equals `from`, and replaces all
  * that was known of [start, end). Changes are the versions in (from, to]. A span may be given as
- * several sections, cut between two keys. An empty image must be given; empty changes need not. */
+ * several sections, cut between two keys. An empty image must be given; empty changes need not.
+ * `end` is a key, and never empty. */
 struct link_section {
     slice  start, end;
     hlc_ts from, to;
@@ -22,7 +23,8 @@ struct piece_writer *piece_writer_new(struct env *env, struct objstore *store, u
 /* Accepts NULL. */
 void MAY_YIELD       piece_writer_free(struct piece_writer *w);
 
-/* Sections come in any order, and small ones share a file. */
+/* Sections come in any order, and small ones share a file. INTERNAL: the caller broke a rule of this
+ * header. After any error the writer can only be freed. */
 status MAY_YIELD piece_begin_section(struct piece_writer *w, const struct link_section *s)
     MUST_CHECK;
 /* In order of key, and of one key the newest first. An image ignores `ts` and has no tombstones. */
@@ -38,7 +40,8 @@ status MAY_YIELD piece_finish(struct piece_writer *w, bool may_inline, struct ar
                               slice *receipt) MUST_CHECK;
 
 /* Check that the files of the receipts are there, and write the manifest. `extras` is the caller's
- * own, and is encrypted. If the link has a manifest already, that one stays and *header is its. */
+ * own, and is encrypted. If the link has a manifest already, that one stays and *header is its.
+ * WRONG_STATE: the link is abandoned, or an increment's parent is gone or has another key. */
 status MAY_YIELD link_finish(struct env *env, struct objstore *store, struct link_header *header,
                              const struct link_data_key *key, const slice *receipts,
                              size_t receipt_count, slice extras) MUST_CHECK;

@@ -1,0 +1,481 @@
+/* Which links make a moment. A backup and a segment belong together only if a segment of the same
+ * line names the backup, or a child of the backup, as its base: times alone prove nothing. */
+#include "base/ascii.h"
+#include "repository/reader.h"
+#include "repository/repository.h"
+#include "repository/survey.h"
+#include "repository/task.h"
+#include "repository/ticket.h"
+
+enum { OFFERS_MAX = 10 };
+
+struct choice {
+    const struct backup  *backup;
+    const struct segment *segment; /* NULL: the backup alone */
+    hlc_ts                time;
+};
+
+struct resolver {
+    const struct survey         *survey;
+    const struct moment_request *request;
+    bool                        *is_eligible; /* for each backup */
+    bool                        *is_kin;      /* for each segment: scratch of study_line() */
+};
+
+/* ---- scopes ---- */
+
+/* Names of tables are compared loosely: the restore looks the table up in the descriptors. */
+static bool may_be_same_table(const char *a, const char *b)
+{
+    const char *x = a + strlen(a), *y = b + strlen(b);
+
+    for (;;) {
+        while (x > a && x[-1] == '"')
+            x--;
+        while (y > b && y[-1] == '"')
+            y--;
+        if (x == a || y == b)
+            return (x == a || x[-1] == '.') && (y == b || y[-1] == '.');
+        if (ascii_to_lower(*--x) != ascii_to_lower(*--y))
+            return false;
+    }
+}
+
+static bool is_same_name(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static bool may_have(const struct link_scope *scope, const struct moment_request *q)
+{
+    if (scope_is_cluster(scope))
+        return true;
+    if (q->database != NULL && !is_same_name(scope->database, q->database))
+        return false;
+    if (scope->table == NULL)
+        return true;
+    return q->table != NULL ? may_be_same_table(scope->table, q->table) : q->database == NULL;
+}
+
+static void print_scope(struct buf *b, const struct link_scope *scope)
+{
+    if (scope_is_cluster(scope))
+        buf_append_cstr(b, "the cluster");
+    if (scope->table != NULL)
+        buf_printf(b, "table %s of ", scope->table);
+    if (scope->database != NULL)
+        buf_printf(b, "database %s", scope->database);
+}
+
+/* ---- errors ---- */
+
+/* Add what can be restored. */
+static status with_offers(const struct resolver *r, status st)
+{
+    const struct survey   *s = r->survey;
+    SCOPED(buf) struct buf b = {.heap = env_heap(s->env)};
+    struct archive_run    *runs;
+    size_t                 count, shown = 0;
+    status                 listed = survey_runs(s, s->arena, &runs, &count);
+
+    if (!st_ok(listed)) {
+        st_clear(st);
+        return listed;
+    }
+    for (size_t i = count; i-- > 0 && shown < OFFERS_MAX;)
+        if (runs[i].restorable_from != 0)
+            buf_printf(&b, "%sany time from %s to %s (archive " ID_FORMAT ")", shown++ ? "; " : "",
+                       survey_time(s, runs[i].restorable_from), survey_time(s, runs[i].to),
+                       runs[i].id);
+    for (size_t i = s->backup_count, limit = shown + OFFERS_MAX; i-- > 0 && shown < limit;) {
+        const struct link_header *h = &s->backups[i].header;
+
+        if (!s->backups[i].is_whole)
+            continue;
+        buf_printf(&b, "%s%s (backup " ID_FORMAT " of ", shown++ ? "; " : "", survey_time(s, h->to),
+                   h->id);
+        print_scope(&b, &h->scope);
+        buf_put_u8(&b, ')');
+    }
+    if (shown == 0)
+        return st;
+    return status_hint(status_detail(st, "These can be restored: %s.", buf_cstr(&b)),
+                       "Give one of these times or ids.");
+}
+
+static status ambiguous(const struct resolver *r, const char *what)
+{
+    return with_offers(r, status_new(ST_INVALID_PARAMETER_VALUE, "\"%s\" has several %s",
+                                     objstore_url(r->survey->store), what));
+}
+
+static status find_eligible(struct resolver *r)
+{
+    const struct survey     *s = r->survey;
+    const struct link_scope *first = NULL;
+    bool                     has_cluster = false, has_several = false;
+
+    for (size_t i = 0; i < s->backup_count; i++) {
+        const struct link_scope *scope = &s->backups[i].header.scope;
+
+        r->is_eligible[i] = may_have(scope, r->request);
+        if (!r->is_eligible[i])
+            continue;
+        first = first != NULL ? first : scope;
+        has_cluster |= scope_is_cluster(scope);
+        has_several |= !is_same_name(scope->database, first->database) ||
+                       (r->request->table == NULL && !is_same_name(scope->table, first->table));
+    }
+    if (first == NULL) {
+        TRY_RETURN(survey_check_readable(s));
+        return with_offers(r,
+                           status_new(ST_UNDEFINED_OBJECT, "there is no %sbackup in \"%s\"",
+                                      s->backup_count > 0 ? "such " : "", objstore_url(s->store)));
+    }
+    if (r->request->database != NULL)
+        return STATUS_OK;
+    if (!has_cluster)
+        return has_several ? ambiguous(r, "databases or tables, and no backup of a cluster")
+                           : STATUS_OK;
+    for (size_t i = 0; i < s->backup_count; i++)
+        r->is_eligible[i] = scope_is_cluster(&s->backups[i].header.scope);
+    return STATUS_OK;
+}
+
+/* ---- the archive ---- */
+
+/* What the ancestors and descendants of one segment say. */
+struct line {
+    const struct backup *base;        /* the best one for the time; NULL: there is none */
+    bool                 has_request; /* the requested id is on this line */
+    uint64_t             broken;      /* a base that is missing or not whole */
+};
+
+static void study_base(const struct resolver *r, const struct segment *g, hlc_ts time,
+                       struct line *line)
+{
+    const struct backup *b = survey_backup(r->survey, g->name.base);
+    uint64_t             wanted = r->request->backup_id;
+
+    if (b == NULL || !st_ok(b->problem) || (!b->is_whole && b->header.to >= g->root->name.from))
+        line->broken = g->name.base;
+    for (; b != NULL; b = b->parent) {
+        line->has_request |= b->header.id == wanted;
+        if (!survey_is_base(b, g->root) || b->header.to > time)
+            continue;
+        if (line->base == NULL || b->header.id == wanted ||
+            (line->base->header.id != wanted && b->header.to > line->base->header.to))
+            line->base = b;
+    }
+}
+
+static status study_line(const struct resolver *r, const struct segment *at, hlc_ts time,
+                         struct line *line)
+{
+    const struct survey *s = r->survey;
+    size_t               position = (size_t)(at - s->segments);
+    uint64_t             base = 0;
+
+    *line = (struct line){.has_request = r->request->backup_id == 0};
+    memset(r->is_kin, 0, s->segment_count);
+    r->is_kin[position] = true;
+    for (size_t i = position + 1; i < s->segment_count; i++)
+        r->is_kin[i] = s->segments[i].parent && r->is_kin[s->segments[i].parent - s->segments];
+    for (const struct segment *g = at; g != NULL; g = g->parent)
+        r->is_kin[g - s->segments] = true;
+    for (size_t i = 0; i < s->segment_count; i++) {
+        const struct segment *g = &s->segments[i];
+
+        if (!r->is_kin[i])
+            continue;
+        line->has_request |= g->name.id == r->request->backup_id;
+        if (g->name.base == base || g->name.base == 0)
+            continue;
+        base = g->name.base;
+        study_base(r, g, time, line);
+        TRY_RETURN(task_pause(s->env));
+    }
+    return task_pause(s->env);
+}
+
+/* Whether two segments may disagree about `time`. A cluster that began a run again has written into
+ * its first segment how far it remembered the run before. */
+static bool are_rivals(const struct segment *a, const struct segment *b, hlc_ts time)
+{
+    if (a->name.cluster != b->name.cluster)
+        return true;
+    if (a->is_stub || b->is_stub)
+        return false;
+    return a->root == b->root || MAX(a->root->name.gap_from, b->root->name.gap_from) < time;
+}
+
+static status choose_in_archive(const struct resolver *r, hlc_ts time, struct choice *out)
+{
+    const struct survey *s = r->survey;
+
+    for (size_t i = 0; i < s->segment_count; i++) {
+        const struct segment *g = &s->segments[i];
+        struct line           line;
+
+        if (g->name.from >= time || g->name.to < time)
+            continue;
+        TRY_RETURN(study_line(r, g, time, &line));
+        if (line.base == NULL || !line.has_request)
+            continue;
+        if (out->segment != NULL && are_rivals(out->segment, g, time))
+            return ambiguous(r, arena_printf(s->arena, "timelines at %s", survey_time(s, time)));
+        if (out->segment == NULL || out->segment->is_stub)
+            *out = (struct choice){line.base, g, time};
+    }
+    return STATUS_OK;
+}
+
+/* ---- a given time ---- */
+
+/* Only the bits of `mask` are compared. */
+static status choose_backup_at(const struct resolver *r, hlc_ts time, hlc_ts mask,
+                               struct choice *out)
+{
+    const struct survey *s = r->survey;
+    const struct backup *named = survey_backup(s, r->request->backup_id), *found = NULL;
+
+    for (const struct backup *b = named; b != NULL && found == NULL; b = b->parent)
+        if ((b->header.to & mask) == (time & mask))
+            found = b;
+    for (size_t i = 0; i < s->backup_count && r->request->backup_id == 0; i++) {
+        const struct backup *b = &s->backups[i];
+
+        if (!r->is_eligible[i] || (b->header.to & mask) != (time & mask))
+            continue;
+        if (found != NULL && found->header.cluster != b->header.cluster)
+            return ambiguous(r, arena_printf(s->arena, "timelines at %s", survey_time(s, time)));
+        if (found == NULL || b->is_whole)
+            found = b;
+    }
+    if (found != NULL)
+        *out = (struct choice){.backup = found, .time = found->header.to};
+    return STATUS_OK;
+}
+
+static status not_covered(const struct resolver *r, hlc_ts time)
+{
+    const struct survey *s = r->survey;
+    status st = status_new(ST_INVALID_PARAMETER_VALUE, "no backup or archive in \"%s\" covers %s",
+                           objstore_url(s->store), survey_time(s, time));
+
+    return with_offers(r, st);
+}
+
+static status choose_at(const struct resolver *r, hlc_ts time, struct choice *out)
+{
+    struct choice exact = {0};
+
+    TRY_RETURN(choose_backup_at(r, time, HLC_TS_MAX, &exact));
+    if (exact.backup == NULL || !exact.backup->is_whole)
+        TRY_RETURN(choose_in_archive(r, time, out));
+    if (out->backup == NULL)
+        *out = exact;
+    /* People see the time of a backup without its logical part. */
+    if (out->backup == NULL)
+        TRY_RETURN(choose_backup_at(r, time, ~HLC_LOGICAL_MAX, out));
+    if (out->backup != NULL)
+        return STATUS_OK;
+    if (r->survey->damaged_count > 0)
+        return with_offers(r, survey_check_readable(r->survey));
+    return not_covered(r, time);
+}
+
+/* ---- the newest time ---- */
+
+/* A run without a base is in order only while it waits for its first backup. */
+static status check_waits(const struct resolver *r, const struct segment *tip,
+                          const struct line *line)
+{
+    const struct survey *s = r->survey;
+    const struct backup *b = survey_backup(s, line->broken);
+    struct name          name = name_of_backup(line->broken);
+    status               st = STATUS_OK;
+
+    if (tip->root->name.parent != 0)
+        st = survey_missing_segment(s, tip->root->name.from, tip->root->name.parent);
+    else if (b != NULL)
+        st = survey_check_whole(s, b);
+    else if (line->broken != 0)
+        st = status_new(ST_UNDEFINED_FILE, "\"%s\" is missing", name.text);
+    if (st_ok(st))
+        return STATUS_OK;
+    return with_offers(r, status_wrap(st, "cannot restore the end of the archive, at %s",
+                                      survey_time(s, tip->name.to)));
+}
+
+/* Improve *out with the newest segment that can be restored. */
+static status choose_archive_end(const struct resolver *r, struct choice *out)
+{
+    const struct survey *s = r->survey;
+
+    for (size_t i = s->segment_count; i-- > 0 && s->segments[i].name.to > out->time;) {
+        const struct segment *g = &s->segments[i];
+        struct line           line;
+
+        if (g->is_continued)
+            continue;
+        TRY_RETURN(study_line(r, g, g->name.to, &line));
+        if (line.has_request && line.base != NULL)
+            *out = (struct choice){line.base, g, g->name.to};
+        else if (line.has_request && g->is_tip)
+            TRY_RETURN(check_waits(r, g, &line));
+    }
+    return STATUS_OK;
+}
+
+/* Whether another cluster, or a copy of this one, wrote here during the life of the chosen one. A
+ * successor is no rival. */
+static bool has_rival(const struct resolver *r, const struct choice *c)
+{
+    const struct survey *s = r->survey;
+    uint64_t             cluster = c->backup->header.cluster;
+    hlc_ts               born = c->backup->header.to, others_end = 0;
+
+    for (size_t i = 0; i < s->backup_count; i++) {
+        const struct link_header *h = &s->backups[i].header;
+
+        if (h->cluster == cluster)
+            born = MIN(born, h->to);
+        else if (r->is_eligible[i])
+            others_end = MAX(others_end, h->to);
+    }
+    for (size_t i = 0; i < s->segment_count; i++) {
+        const struct segment *g = &s->segments[i];
+
+        if (g->name.cluster != cluster)
+            others_end = g->root->name.from < c->time ? MAX(others_end, g->name.to) : others_end;
+        else if (c->segment != NULL && g != c->segment && g->is_tip &&
+                 g->name.to > c->backup->header.to && g->root->name.from < c->time &&
+                 are_rivals(g, c->segment, MIN(g->name.to, c->time)))
+            return true;
+    }
+    return others_end > born;
+}
+
+static status choose_newest(const struct resolver *r, struct choice *out)
+{
+    const struct survey *s = r->survey;
+
+    if (s->damaged_count > 0)
+        return with_offers(
+            r, status_wrap(survey_check_readable(s), "cannot tell which backup is the newest"));
+    for (size_t i = 0; i < s->backup_count; i++)
+        if (r->is_eligible[i])
+            *out = (struct choice){.backup = &s->backups[i], .time = s->backups[i].header.to};
+    TRY_RETURN(choose_archive_end(r, out));
+    return has_rival(r, out) ? ambiguous(r, "timelines") : STATUS_OK;
+}
+
+static bool is_segment_id(const struct survey *s, uint64_t id)
+{
+    for (size_t i = 0; i < s->segment_count; i++)
+        if (s->segments[i].name.id == id)
+            return true;
+    return false;
+}
+
+static status choose(struct resolver *r, struct choice *out)
+{
+    const struct moment_request *q = r->request;
+    const struct backup         *named = survey_backup(r->survey, q->backup_id);
+
+    if (q->backup_id == 0)
+        TRY_RETURN(find_eligible(r));
+    else if (named != NULL)
+        TRY_RETURN(survey_check_whole(r->survey, named));
+    else if (!is_segment_id(r->survey, q->backup_id))
+        return survey_no_such_backup(r->survey->store, q->backup_id);
+    if (q->as_of != 0)
+        return choose_at(r, q->as_of, out);
+    if (q->backup_id == 0)
+        return choose_newest(r, out);
+    if (named != NULL) {
+        *out = (struct choice){.backup = named, .time = named->header.to};
+        return STATUS_OK;
+    }
+    TRY_RETURN(choose_archive_end(r, out));
+    if (out->backup != NULL)
+        return STATUS_OK;
+    return with_offers(r, status_new(ST_INVALID_PARAMETER_VALUE,
+                                     "archive " ID_FORMAT " has no backup to begin with",
+                                     q->backup_id));
+}
+
+/* ---- the ticket ---- */
+
+struct key_search {
+    const struct survey      *survey;
+    const struct link_secret *secret;
+    struct name              *names; /* one manifest for each key */
+    struct seal_key          *keys;
+    size_t                    count, capacity;
+};
+
+static void add_name(struct key_search *k, struct name name)
+{
+    ARENA_GROW(k->survey->arena, k->names, k->count, k->capacity);
+    k->names[k->count++] = name;
+}
+
+static status find_key(void *arg, size_t position)
+{
+    const struct key_search    *k = arg;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(k->survey->env), NULL);
+    struct manifest             m;
+
+    TRY_RETURN(manifest_get(k->survey->store, k->names[position].text, false, a, &m));
+    return manifest_key(&m, k->secret, &k->keys[position]);
+}
+
+static status make_ticket(const struct survey *s, const struct choice *c,
+                          const struct link_secret *secret, struct arena *a, slice *out)
+{
+    struct key_search    k = {.survey = s, .secret = secret};
+    struct moment_ticket t = {.time = c->time, .backup_time = c->backup->header.to};
+    struct umap          tags;
+
+    t.backups = ARENA_ARRAY(s->arena, uint64_t, s->backup_count);
+    for (const struct backup *b = c->backup; b != NULL; b = b->parent) {
+        t.backups[t.backup_count++] = b->header.id;
+        add_name(&k, name_of_backup(b->header.id));
+    }
+    if (t.time > t.backup_time) {
+        t.segment = c->segment->name.id;
+        t.segment_to = c->segment->name.to;
+    }
+    umap_init(&tags, env_heap(s->env));
+    for (struct segment *g = survey_segment(s, t.segment_to, t.segment);
+         g != NULL && g->name.to > t.backup_time; g = g->parent)
+        if (umap_put(&tags, g->name.key_tag, g) == NULL)
+            add_name(&k, name_of_segment(&g->name));
+    umap_deinit(&tags);
+    t.keys = k.keys = ARENA_ARRAY(s->arena, struct seal_key, k.count);
+    t.key_count = secret != NULL ? k.count : 0;
+    TRY_RETURN(task_each(s->env, k.count, find_key, &k));
+    *out = moment_ticket_encode(&t, a);
+    return STATUS_OK;
+}
+
+status moment_resolve(struct env *env, struct objstore *store, const struct moment_request *request,
+                      struct arena *a, slice *ticket)
+{
+    SCOPED(survey) struct survey s;
+    struct resolver              r = {.survey = &s, .request = request};
+    struct choice                choice = {0};
+
+    survey_init(&s, env, store);
+    /* Segments first: every base that they name is then listed. */
+    TRY_RETURN(survey_segments(&s, HLC_TS_MIN, HLC_TS_MAX));
+    TRY_RETURN(survey_backups(&s));
+    r.is_eligible = ARENA_ARRAY(s.arena, bool, s.backup_count);
+    r.is_kin = ARENA_ARRAY(s.arena, bool, s.segment_count);
+    TRY_RETURN(choose(&r, &choice));
+    if (!choice.backup->is_whole)
+        return with_offers(&r, survey_check_whole(&s, choice.backup));
+    return make_ticket(&s, &choice, request->secret, a, ticket);
+}

@@ -1,0 +1,35 @@
+/* lib/repository/task.h: calls that run beside their caller, in fibers. For this folder only. */
+#ifndef LINERA_REPOSITORY_TASK_H
+#define LINERA_REPOSITORY_TASK_H
+
+#include "env/env.h"
+
+typedef status MAY_YIELD task_fn(void *arg);
+
+/* Zeroes: idle. It must not move while it runs. */
+struct task {
+    struct env     *env;
+    struct fiber   *fiber;
+    task_fn        *fn;
+    void           *arg;
+    struct env_cond ended;
+    bool            has_ended;
+    status          result;
+};
+
+/* The task must be idle. It begins when the caller yields. */
+status           task_start(struct task *t, struct env *env, task_fn *fn, void *arg) MUST_CHECK;
+/* Its result, or OK if it is idle. A cancelled caller cancels the task. It is idle afterwards. */
+status MAY_YIELD task_wait(struct task *t) MUST_CHECK;
+/* Cancel it, and drop its result. */
+void MAY_YIELD   task_stop(struct task *t);
+
+typedef status MAY_YIELD task_item_fn(void *arg, size_t position);
+
+/* Call `fn` for 0 to count - 1, several at a time. The first error ends it. */
+status MAY_YIELD task_each(struct env *env, size_t count, task_item_fn *fn, void *arg) MUST_CHECK;
+
+/* For long loops: yield if it is time. CANCELLED. */
+status MAY_YIELD task_pause(struct env *env) MUST_CHECK;
+
+#endif

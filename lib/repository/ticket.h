@@ -1,0 +1,20 @@
+/* lib/repository/ticket.h: the links of a moment, as moment_resolve() hands them to moment_open().
+ * Jobs store tickets (docs/formats.md). For this folder only. */
+#ifndef LINERA_REPOSITORY_TICKET_H
+#define LINERA_REPOSITORY_TICKET_H
+
+#include "repository/seal.h"
+
+struct moment_ticket {
+    hlc_ts           time, backup_time;
+    uint64_t         segment; /* the last one; its parents lead to the backup. 0: none */
+    hlc_ts           segment_to;
+    uint64_t        *backups; /* the newest first */
+    struct seal_key *keys;    /* none: no link is encrypted */
+    size_t           backup_count, key_count;
+};
+
+slice  moment_ticket_encode(const struct moment_ticket *t, struct arena *a);
+status moment_ticket_decode(slice bytes, struct arena *a, struct moment_ticket *out) MUST_CHECK;
+
+#endif
