@@ -255,6 +255,9 @@ struct host_addresses {
 
 enum post_queue { POST_NORMAL, POST_RESERVED, POST_QUEUE_COUNT };
 
+struct env_http_request;
+struct env_http_answer;
+
 struct env_ops {
     uint64_t (*wall_us)(struct env *env);
     bool (*clock_error_us)(uint64_t *out); /* NULL: not known */
@@ -288,6 +291,8 @@ struct env_ops {
     /* NULL: its connections never break unseen. */
     void (*keep_alive)(struct conn *c, const struct conn_keep_alive *k);
     void (*conn_close)(struct conn *c);
+    /* NULL: nothing is outside. */
+    status (*http)(struct env *env, const struct env_http_request *r, struct env_http_answer *out);
 };
 
 /* ---- sockets ---- */
@@ -328,6 +333,7 @@ status errno_status(int error, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 #define LANE_LOOKUP ENV_LANE_COUNT
 /* Of confined file calls: a share that hangs must not hold the threads of the store. */
 #define LANE_CONFINED ((enum env_lane)(ENV_LANE_COUNT + 1))
-enum { LANE_ALL_COUNT = ENV_LANE_COUNT + 2 };
+#define LANE_HTTP     ((enum env_lane)(ENV_LANE_COUNT + 2))
+enum { LANE_ALL_COUNT = ENV_LANE_COUNT + 3 };
 
 #endif

@@ -148,6 +148,7 @@ static const struct env_ops real_ops = {
     .shutdown = real_shutdown,
     .keep_alive = real_keep_alive,
     .conn_close = real_conn_close,
+    .http = real_http,
 };
 
 /* ---- life ---- */
@@ -209,6 +210,7 @@ status env_new(const struct env_options *options, struct env **out)
     stack_pool_init(&r->stacks, o.stack_size);
     env_init(&r->base, &real_ops, heap, o.name, seed, &r->stacks);
     list_init(&r->signals);
+    env_sem_init(&r->http_room, HTTP_THREADS);
     descriptors_init(&r->descriptors);
     rc = real_offload_init(r, &o);
     if (rc != 0) {
@@ -246,6 +248,7 @@ void env_free(struct env *env)
     r = real_env(env);
     heap = env->heap;
     real_offload_deinit(r);
+    real_http_deinit(r);
     env_deinit(env);
     stack_pool_deinit(&r->stacks);
     uv_walk(&r->loop, close_handle, NULL);

@@ -30,6 +30,7 @@ struct offload_lane {
     struct env_sem   room;
     pthread_t       *threads;
     unsigned         thread_count, thread_max;
+    unsigned         job_count; /* queued or running */
 };
 
 struct post_message {
@@ -71,6 +72,14 @@ struct descriptors {
     int              client_limit; /* a client whose descriptor is this or above is one too many */
 };
 
+enum { HTTP_THREADS = 8 };
+
+/* libcurl's objects for one request at a time; they keep its connections. */
+struct http_handle {
+    void *multi, *easy;
+    bool  is_taken;
+};
+
 struct real_env {
     struct env         base;
     struct descriptors descriptors;
@@ -81,6 +90,8 @@ struct real_env {
     uint64_t           timer_armed_us; /* deadline the libuv timer is set for; 0 none */
     struct list        signals;
     struct disk_faults disk;
+    struct env_sem     http_room;
+    struct http_handle http_handles[HTTP_THREADS];
 
     struct offload_lane lanes[LANE_ALL_COUNT];
     pthread_mutex_t     mutex; /* guards done and posts */
@@ -101,6 +112,8 @@ int                 real_offload_init(struct real_env *r, const struct env_optio
 void                real_offload_deinit(struct real_env *r);
 void                real_offload(struct env *env, enum env_lane lane, env_job_fn *fn, void *arg);
 status              real_post(struct env *env, enum post_queue queue, env_fn *fn, void *arg);
+/* For a long job: the worker is being freed, and waits for it. */
+bool                real_lane_is_stopping(struct real_env *r, enum env_lane lane);
 /* Whose job the calling offload thread runs; NULL: none. */
 const struct fiber *real_offloading_fiber(void);
 /* What other threads have handed over: finished jobs and messages. */
@@ -124,6 +137,11 @@ static inline bool is_out_of_descriptors(int error)
 /* real_file.c */
 void real_io(struct env *env, struct env_io *io, enum env_lane lane);
 void real_file_close(struct env_file *f);
+
+/* real_http.c */
+status real_http(struct env *env, const struct env_http_request *request,
+                 struct env_http_answer *out);
+void   real_http_deinit(struct real_env *r);
 
 /* real_fault.c: wait as long as the disk does; true: io->result says how it failed. */
 bool disk_fails(const struct disk_faults *d, struct env_io *io);

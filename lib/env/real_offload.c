@@ -49,6 +49,16 @@ const struct fiber *real_offloading_fiber(void)
     return offloading;
 }
 
+bool real_lane_is_stopping(struct real_env *r, enum env_lane lane)
+{
+    bool is_stopping;
+
+    pthread_mutex_lock(&r->lanes[lane].mutex);
+    is_stopping = r->lanes[lane].stopping;
+    pthread_mutex_unlock(&r->lanes[lane].mutex);
+    return is_stopping;
+}
+
 static void *lane_main(void *arg)
 {
     struct offload_lane *lane = arg;
@@ -106,16 +116,35 @@ static void lane_await_room(struct env *env, struct offload_lane *lane)
     (void)fiber_wait(env, &lane->room.waiters, 0, false);
 }
 
+/* These lanes wait for other machines. Most processes never use them, so they start without a
+ * thread; and a job may take long, so each gets a thread as long as the lane may have more. */
+static bool waits_for_others(const struct offload_lane *lane)
+{
+    return lane >= &lane->env->lanes[LANE_CONFINED];
+}
+
+static struct offload_lane *lane_choose(struct real_env *r, enum env_lane lane_id)
+{
+    struct offload_lane *lane = &r->lanes[lane_id];
+
+    if (waits_for_others(lane) && lane->thread_count <= lane->job_count &&
+        lane->thread_count < lane->thread_max)
+        (void)lane_start_thread(lane);
+    return lane->thread_count > 0 ? lane : &r->lanes[LANE_LOOKUP];
+}
+
 void real_offload(struct env *env, enum env_lane lane_id, env_job_fn *fn, void *arg)
 {
-    struct offload_lane *lane = &real_env(env)->lanes[lane_id];
+    struct offload_lane *lane = lane_choose(real_env(env), lane_id);
     struct offload_job   job = {.fn = fn, .arg = arg, .fiber = env->running};
 
     ASSERT(env->running != NULL);
     ASSERT(env->no_yield == 0);
+    lane->job_count++;
     lane_await_room(env, lane);
     lane_submit(lane, &job);
     (void)fiber_wait(env, NULL, 0, false);
+    lane->job_count--;
     env_sem_release(env, &lane->room, 1);
 }
 
@@ -222,7 +251,7 @@ static int lane_init(struct real_env *r, struct offload_lane *lane, unsigned thr
     env_sem_init(&lane->room, jobs_max);
     lane->thread_max = threads;
     lane->threads = heap_must_alloc(r->base.heap, threads, sizeof *lane->threads);
-    return lane_start_thread(lane);
+    return waits_for_others(lane) ? 0 : lane_start_thread(lane);
 }
 
 enum {
@@ -233,12 +262,15 @@ enum {
 
 int real_offload_init(struct real_env *r, const struct env_options *o)
 {
-    const unsigned threads[LANE_ALL_COUNT] = {
-        [ENV_LANE_LOG_SYNC] = 1,           [ENV_LANE_IO] = o->io_threads,
-        [ENV_LANE_WRITE] = WRITE_THREADS,  [ENV_LANE_CPU] = o->cpu_threads,
-        [ENV_LANE_SQL] = SQL_THREADS,      [LANE_LOOKUP] = 1,
-        [LANE_CONFINED] = CONFINED_THREADS};
-    int error = 0;
+    const unsigned threads[LANE_ALL_COUNT] = {[ENV_LANE_LOG_SYNC] = 1,
+                                              [ENV_LANE_IO] = o->io_threads,
+                                              [ENV_LANE_WRITE] = WRITE_THREADS,
+                                              [ENV_LANE_CPU] = o->cpu_threads,
+                                              [ENV_LANE_SQL] = SQL_THREADS,
+                                              [LANE_LOOKUP] = 1,
+                                              [LANE_CONFINED] = CONFINED_THREADS,
+                                              [LANE_HTTP] = HTTP_THREADS};
+    int            error = 0;
 
     pthread_mutex_init(&r->mutex, NULL);
     list_init(&r->done);

@@ -68,3 +68,10 @@ void system_dir_each(const char *dir, void (*fn)(void *arg, const char *name), v
     if (n >= 0)
         free(entries);
 }
+
+const char *system_variable(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}

@@ -20,4 +20,7 @@ bool system_dir_find(const char *dir, slice name, char *out, size_t out_size);
  * names. */
 void system_dir_each(const char *dir, void (*fn)(void *arg, const char *name), void *arg);
 
+/* A variable of the process's environment; NULL when it is missing or empty. */
+const char *system_variable(const char *name);
+
 #endif
