@@ -23,7 +23,7 @@ status objstore_open(struct env *env, const struct objstore_access *access, cons
 {
     static const struct objstore_backend *const backends[] = {[SCHEME_DIRECTORY] =
                                                                   &objstore_directory_backend,
-                                                              [SCHEME_S3] = &objstore_sim_backend,
+                                                              [SCHEME_S3] = &objstore_s3_backend,
                                                               [SCHEME_SIM] = &objstore_sim_backend};
     struct arena                               *a = arena_new(env_heap(env), NULL);
     struct objstore                            *s = ARENA_NEW(a, struct objstore);

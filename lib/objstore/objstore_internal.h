@@ -45,7 +45,8 @@ struct objstore_backend {
     status (*list)(struct objstore *s, struct objstore_listing *l);
 };
 
-extern const struct objstore_backend objstore_directory_backend, objstore_sim_backend;
+extern const struct objstore_backend objstore_directory_backend, objstore_s3_backend,
+    objstore_sim_backend;
 
 struct objstore {
     struct env                    *env;

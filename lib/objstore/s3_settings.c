@@ -1,0 +1,150 @@
+#include "objstore/s3_settings.h"
+
+#include "base/ascii.h"
+#include "env/file.h"
+#include "env/system_file.h"
+
+enum { FILE_SIZE_MAX = 256 << 10 };
+
+/* Each role has its own keys. The other settings are shared. */
+static const struct setting {
+    const char *name, *variable, *other_variable;
+    size_t      offset;
+    bool        is_key;
+} settings[] = {
+    {"aws_access_key_id", "ACCESS_KEY_ID", NULL, offsetof(struct s3_settings, key_id), true},
+    {"aws_secret_access_key", "SECRET_ACCESS_KEY", NULL, offsetof(struct s3_settings, secret),
+     true},
+    {"aws_session_token", "SESSION_TOKEN", NULL, offsetof(struct s3_settings, token), true},
+    {"region", "REGION", "AWS_DEFAULT_REGION", offsetof(struct s3_settings, region), false},
+    {"endpoint_url", "ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", offsetof(struct s3_settings, endpoint),
+     false},
+    {"ca_bundle", "CA_BUNDLE", NULL, offsetof(struct s3_settings, ca_file), false},
+};
+
+static const char **value_of(struct s3_settings *s, const struct setting *which)
+{
+    return (const char **)(void *)((char *)s + which->offset);
+}
+
+/* Printable ASCII without blanks and without any of `forbidden`: it goes into a header or a URL. */
+static bool is_word(const char *text, const char *forbidden)
+{
+    for (const char *c = text; c != NULL && *c != '\0'; c++)
+        if ((uint8_t)*c <= ' ' || (uint8_t)*c > '~' || strchr(forbidden, *c) != NULL)
+            return false;
+    return true;
+}
+
+static bool is_endpoint(const char *text)
+{
+    size_t skip = strncmp(text, "https://", 8) == 0 ? 8 : strncmp(text, "http://", 7) == 0 ? 7 : 0;
+
+    return skip > 0 && text[skip] != '\0' && text[skip] != '/' && is_word(text, "@?#\\");
+}
+
+static status complete(struct s3_settings *s, enum objstore_role role)
+{
+    if (s->key_id == NULL || s->secret == NULL) {
+        if (role == OBJSTORE_RETENTION)
+            return status_hint(
+                status_new(ST_CONFIG_ERROR,
+                           "the credentials that may delete backups from S3 are missing"),
+                "Add a section [retention] to the file of --backup-credentials. Without a file, "
+                "set "
+                "LINERA_RETENTION_ACCESS_KEY_ID and LINERA_RETENTION_SECRET_ACCESS_KEY.");
+        return status_hint(status_new(ST_CONFIG_ERROR, "the credentials for S3 are missing"),
+                           "Put aws_access_key_id and aws_secret_access_key into the section "
+                           "[default] of the file of "
+                           "--backup-credentials. Without a file, set AWS_ACCESS_KEY_ID and "
+                           "AWS_SECRET_ACCESS_KEY.");
+    }
+    if (!is_word(s->key_id, "") || !is_word(s->token, ""))
+        return status_new(
+            ST_CONFIG_ERROR,
+            "the key id or session token of S3 has a blank or a character outside ASCII");
+    if (s->region == NULL)
+        s->region = "us-east-1";
+    if (s->region[strspn(
+            s->region, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_")] != '\0')
+        return status_new(ST_CONFIG_ERROR,
+                          "the region of S3 may have only letters, digits, - and _");
+    if (s->endpoint != NULL && !is_endpoint(s->endpoint))
+        return status_new(ST_CONFIG_ERROR, "the endpoint of S3 must be https://host[:port] or "
+                                           "http://host[:port], without a user or a query");
+    return STATUS_OK;
+}
+
+/* Take the text before the first `mark` off *rest; all of it if there is no mark. */
+static slice take_until(slice *rest, char mark)
+{
+    const char *at = memchr(rest->data, mark, rest->size);
+    slice       part = slice_make(rest->data, at != NULL ? (size_t)(at - rest->data) : rest->size);
+
+    *rest = slice_from(*rest, part.size + 1);
+    return ascii_trim(part);
+}
+
+status s3_settings_parse(struct arena *a, slice text, enum objstore_role role,
+                         struct s3_settings *out)
+{
+    slice section = SLICE_LIT("[default]");
+
+    *out = (struct s3_settings){0};
+    for (size_t number = 1; text.size > 0; number++) {
+        slice line = take_until(&text, '\n'), name;
+
+        if (line.size == 0 || line.data[0] == '#' || line.data[0] == ';')
+            continue;
+        if (line.data[0] == '[' && line.data[line.size - 1] == ']') {
+            section = line;
+            continue;
+        }
+        if (memchr(line.data, '=', line.size) == NULL || memchr(line.data, '\0', line.size) != NULL)
+            return status_new(
+                ST_CONFIG_ERROR,
+                "line %zu of the credentials file is neither [section] nor name = value", number);
+        name = take_until(&line, '=');
+        line = ascii_trim(line);
+        for (const struct setting *s = settings; s < settings + ARRAY_LEN(settings); s++)
+            if (line.size > 0 && ascii_eq_any_case(name, s->name) &&
+                slice_eq_cstr(section, s->is_key && role == OBJSTORE_RETENTION ? "[retention]"
+                                                                               : "[default]"))
+                *value_of(out, s) = arena_cstr(a, line);
+    }
+    return complete(out, role);
+}
+
+static status read_variables(struct arena *a, enum objstore_role role, struct s3_settings *out)
+{
+    for (const struct setting *s = settings; s < settings + ARRAY_LEN(settings); s++) {
+        const char *start = s->is_key && role == OBJSTORE_RETENTION ? "LINERA_RETENTION_" : "AWS_";
+        const char *value = system_variable(arena_printf(a, "%s%s", start, s->variable));
+
+        if (value == NULL && s->other_variable != NULL)
+            value = system_variable(s->other_variable);
+        *value_of(out, s) = arena_strdup(a, value);
+    }
+    return complete(out, role);
+}
+
+status s3_settings_read(struct env *env, struct arena *a, const char *file, enum objstore_role role,
+                        struct s3_settings *out)
+{
+    enum env_lane before;
+    slice         text;
+    status        st, refusal;
+
+    if (file == NULL)
+        return read_variables(a, role, out);
+    before = env_set_file_lane(env, ENV_LANE_IO);
+    st = env_file_read_all(env, file, FILE_SIZE_MAX, a, &text);
+    env_set_file_lane(env, before);
+    if (st_ok(st))
+        return s3_settings_parse(a, text, role, out);
+    /* UNDEFINED_FILE would say that an object is missing. */
+    refusal = status_new(ST_CONFIG_ERROR, "could not read the credentials for S3: %s",
+                         status_message(st));
+    st_clear(st);
+    return refusal;
+}

@@ -1,0 +1,20 @@
+/* lib/objstore/s3_settings.h: the keys and the endpoint of S3, from a file or from the environment. */
+#ifndef LINERA_OBJSTORE_S3_SETTINGS_H
+#define LINERA_OBJSTORE_S3_SETTINGS_H
+
+#include "objstore/objstore.h"
+
+struct s3_settings {
+    const char *key_id, *secret, *region;
+    const char *token, *endpoint, *ca_file; /* may be NULL */
+};
+
+/* From `file`, or with NULL from the environment. Texts are in `a`. CONFIG_ERROR, which quotes no
+ * value. */
+status MAY_YIELD s3_settings_read(struct env *env, struct arena *a, const char *file,
+                                  enum objstore_role role, struct s3_settings *out) MUST_CHECK;
+/* The same from the content of a file. */
+status           s3_settings_parse(struct arena *a, slice text, enum objstore_role role,
+                                   struct s3_settings *out) MUST_CHECK;
+
+#endif
