@@ -212,8 +212,8 @@ static status parse_body(struct env *env, struct manifest *m, const struct seal_
                                                   : status_new(ST_CORRUPT, "the body is malformed");
 }
 
-status manifest_open(struct env *env, struct manifest *m, const struct seal_key *key,
-                     struct arena *a)
+status manifest_unseal(struct env *env, struct manifest *m, const struct seal_key *key,
+                       struct arena *a)
 {
     SCOPED(buf) struct buf b;
     struct seal_place      place = {m->header.id, m->salt, SEAL_MANIFEST, m->plain};

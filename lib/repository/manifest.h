@@ -12,7 +12,7 @@ struct manifest {
     uint64_t           salt;
     uint8_t            share[LINK_KEY_SIZE];
     slice              plain, sealed; /* the bytes of header and body */
-    /* After manifest_open(). */
+    /* After manifest_unseal(). */
     slice              extras;
     struct piece      *pieces;
     size_t             piece_count;
@@ -32,8 +32,8 @@ status MAY_YIELD manifest_get(struct objstore *store, const char *name, bool wit
 status           manifest_key(const struct manifest *m, const struct link_secret *secret,
                               struct seal_key *out) MUST_CHECK;
 /* Authenticate the header, and read the body. */
-status MAY_YIELD manifest_open(struct env *env, struct manifest *m, const struct seal_key *key,
-                               struct arena *a) MUST_CHECK;
+status MAY_YIELD manifest_unseal(struct env *env, struct manifest *m, const struct seal_key *key,
+                                 struct arena *a) MUST_CHECK;
 
 /* The error is about an object's bytes or absence: another try gives the same. */
 bool manifest_is_fault(status st);

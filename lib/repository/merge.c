@@ -29,8 +29,8 @@ size_t layer_find(const struct layer *l, slice key)
     return sort_lower_bound(l->extents, l->count, sizeof *l->extents, &key, compare_last_key, NULL);
 }
 
-struct merge *merge_new(struct env *env, struct block_cache *cache, const struct layer *layers,
-                        size_t count, slice start, slice end)
+struct merge *merger_new(struct env *env, struct block_cache *cache, const struct layer *layers,
+                         size_t count, slice start, slice end)
 {
     struct merge *m = heap_must_alloc(env_heap(env), 1, sizeof *m + count * sizeof *m->cursors);
 
@@ -45,7 +45,7 @@ struct merge *merge_new(struct env *env, struct block_cache *cache, const struct
     return m;
 }
 
-void merge_free(struct merge *m)
+void merger_free(struct merge *m)
 {
     for (size_t i = 0; i < m->count; i++)
         extent_reader_free(m->cursors[i].reader);

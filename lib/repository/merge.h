@@ -24,9 +24,9 @@ struct merge;
 
 /* Over the keys of [start, end); an empty end: no upper end. All is borrowed. Holds one block of
  * each layer. */
-struct merge    *merge_new(struct env *env, struct block_cache *cache, const struct layer *layers,
-                           size_t count, slice start, slice end);
-void             merge_free(struct merge *m);
+struct merge    *merger_new(struct env *env, struct block_cache *cache, const struct layer *layers,
+                            size_t count, slice start, slice end);
+void             merger_free(struct merge *m);
 /* *out lives until the next call, and is NULL at the end. */
 status MAY_YIELD merge_next(struct merge *m, const struct version **out) MUST_CHECK;
 

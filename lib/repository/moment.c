@@ -97,7 +97,7 @@ static status open_link(struct opener *o, size_t position, struct arena *a, stru
 
     TRY_RETURN(manifest_get(m->store, name.text, true, a, f));
     TRY_RETURN(find_key(&o->ticket, f, &key));
-    TRY_RETURN(manifest_open(m->env, f, &key, a));
+    TRY_RETURN(manifest_unseal(m->env, f, &key, a));
     if (!is_segment)
         TRY_RETURN(check_backup(o, position - o->segment_count, f));
     if (f->extras.size > 0 && position < o->extras_position) {

@@ -175,7 +175,7 @@ static status verify_manifest(struct verifier *v, const char *name)
         return STATUS_OK;
     }
     TRY_RETURN(st);
-    TRY_RETURN(manifest_open(s->env, &m, &key, a));
+    TRY_RETURN(manifest_unseal(s->env, &m, &key, a));
     return verify_content(v, &m);
 }
 

@@ -155,9 +155,9 @@ status moment_scan(struct moment *m, slice start, slice end, moment_pair_fn *fn,
         return STATUS_OK;
     TRY_RETURN(check_covered(m, start, end));
     s.image = extent_reader_new(m->cache);
-    s.changes = merge_new(m->env, m->cache, m->layers, m->layer_count, start, end);
+    s.changes = merger_new(m->env, m->cache, m->layers, m->layer_count, start, end);
     status st = scan_covers(&s, start);
-    merge_free(s.changes);
+    merger_free(s.changes);
     extent_reader_free(s.image);
     if (status_code(st) != ST_NO_DATA)
         return st;

@@ -96,15 +96,15 @@ static status write_buffer(struct sorter *s, struct piece_writer *w)
 
 static status write_merged(struct sorter *s, struct piece_writer *w)
 {
-    struct merge         *m = merge_new(s->env, s->cache, s->layers + s->run_count - FAN_IN, FAN_IN,
-                                        SLICE_EMPTY, SLICE_EMPTY);
+    struct merge *m = merger_new(s->env, s->cache, s->layers + s->run_count - FAN_IN, FAN_IN,
+                                 SLICE_EMPTY, SLICE_EMPTY);
     const struct version *v;
     status                st;
 
     while (st_ok(st = merge_next(m, &v)) && v != NULL)
         TRY(st, piece_add(w, v->key, v->ts, v->is_tombstone, v->value), done);
 done:
-    merge_free(m);
+    merger_free(m);
     for (size_t i = 0; i < FAN_IN && st_ok(st); i++)
         free_run(s, &s->runs[--s->run_count]);
     return st;
