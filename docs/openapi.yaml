@@ -62,17 +62,9 @@ paths:
     get:
       summary: "Find problems and say what to do."
       description: "The worst come first. Of ranges with the same fault, twenty are listed and the others counted. linera-admin also asks at the HTTP
-        address of each node that seems down. For superusers and members of pg_monitor. Command: linera-admin doctor."
-      responses:
-        "200":
-          description: "Done."
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [version, findings]
-                properties: {version: {type: integer}, findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}}
-        default: {$ref: "#/components/responses/Problem"}
+        address of each node that seems down.\nNotes, such as the lack of a recent backup, do not change the exit code. They go to standard error, and
+        are the member \"notes\" of the answer. For superusers and members of pg_monitor. Command: linera-admin doctor."
+      responses: {"200": {$ref: "#/components/responses/Findings"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/events:
     get:
       summary: "Events of the cluster, the oldest first."
@@ -629,6 +621,439 @@ paths:
         - {$ref: "#/components/parameters/IdempotencyKey"}
       responses:
         "200":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/backups:
+    post:
+      summary: "Back up the cluster, a database or a table."
+      description: "The backup is a job, and outlives this command and its node. The command waits, through the other addresses of --http if a node
+        stops. The answer of the route has the job, and the id that the backup will have.\nAn encrypted store needs a key. Make one with: openssl rand
+        -hex 32 For superusers. Command: linera-admin backup create."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url]
+              properties:
+                url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
+                database: {type: string, description: "Only this database."}
+                table: {type: string, description: "Only this table of that database."}
+                incremental: {type: boolean, description: "Only the changes since the last backup there; full if there is none."}
+                public_key: {type: string, description: "The same with what \"backup public-key\" prints."}
+      responses: {"202": {$ref: "#/components/responses/BackupStarted"}, default: {$ref: "#/components/responses/Problem"}}
+    get:
+      summary: "The backups at a URL, and the times that its archive covers."
+      description: "Needs no key. Exit 5 if a manifest cannot be read or a backup lacks its parent. For superusers. Command: linera-admin backup
+        list."
+      parameters:
+        -
+          name: url
+          in: query
+          required: true
+          description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."
+          schema: {type: string}
+          example: /var/backups/linera
+      responses: {"200": {$ref: "#/components/responses/Backups"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/backups/archive:
+    post:
+      summary: "Ship all changes every few seconds, to restore any moment."
+      description: "Starts a job that runs until \"job cancel\". It begins with a backup of the cluster if the URL has none that it can continue. For
+        superusers. Command: linera-admin backup archive."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url]
+              properties:
+                url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
+                public_key: {type: string, description: "The same with what \"backup public-key\" prints."}
+                interval_us: {type: integer, format: microseconds, minimum: 0, description: "Between two shipments; default: a few seconds."}
+      responses:
+        "202":
+          description: "Done."
+          content:
+            application/json:
+              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/backups/status:
+    get:
+      summary: "The cluster's last backup and its archive, for each URL and scope."
+      description: "This is what the cluster remembers. \"backup list\" looks at the URL itself. For superusers. Command: linera-admin backup status."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, places]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  places:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        url: {type: [string, "null"]}
+                        scope: {type: [string, "null"]}
+                        last_backup: {type: [string, "null"]}
+                        last_time: {type: [string, "null"]}
+                        only_node: {type: [number, "null"]}
+                        proven_time: {type: [string, "null"]}
+                        archive: {type: [string, "null"]}
+                        archive_job: {type: [number, "null"]}
+                        archived_to: {type: [string, "null"]}
+                        archive_lag_us: {type: [integer, "null"]}
+                        problem: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/backups/show:
+    get:
+      summary: "Details of a backup."
+      description: "For superusers. Command: linera-admin backup show."
+      parameters:
+        -
+          name: url
+          in: query
+          required: true
+          description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."
+          schema: {type: string}
+          example: /var/backups/linera
+        - {name: backup, in: query, description: "A backup's id, its first digits, or latest; default: latest.", schema: {type: string}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, backup]
+                properties: {version: {type: integer}, backup: {$ref: "#/components/schemas/Backup"}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/backups/verify:
+    post:
+      summary: "Read every byte of backups, or restore one on trial."
+      description: "With --restore no cluster is needed. The command starts a private linera-node in $TMPDIR or /var/tmp, restores the backup there,
+        compares all indexes with their tables, prints the tables with their rows, and removes the node. The cluster of --http or LINERA_HTTP is told
+        of the proof.\nThere is no time limit unless --timeout is given. For superusers. Command: linera-admin backup verify."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url]
+              properties:
+                url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
+                backup: {type: string, description: "A backup's id, its first digits, or latest; default: all, and with --restore the newest moment."}
+                key: {type: string, format: password, description: "The key of encrypted backups, in 64 hexadecimal digits."}
+      responses: {"200": {$ref: "#/components/responses/BackupVerdict"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/backups/proofs:
+    post:
+      summary: "Record that a backup of this cluster was restored on trial."
+      description: "\"backup verify --restore\" sends this. 409: the backup is of another cluster. For superusers."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url, cluster, time]
+              properties:
+                url: {type: string, description: "The backup's URL."}
+                cluster: {type: string, description: "The backup's cluster."}
+                time: {type: string, description: "The moment that was restored."}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/backups/forget:
+    post:
+      summary: "Remove backups, by their ids or by rules of what to keep."
+      description: "The rules count for each cluster and scope, in UTC, and skip periods without a backup. The newest backup stays, and so does all
+        that a kept backup needs. The files stay until \"backup prune\". Both need the node's credentials for retention. For superusers. Command:
+        linera-admin backup forget."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url]
+              properties:
+                url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
+                backups: {type: array, items: {type: string}, description: "The backups to remove."}
+                keep_last: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the last N backups."}
+                keep_hourly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N hours."}
+                keep_daily: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N days."}
+                keep_weekly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N weeks."}
+                keep_monthly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N months."}
+                keep_yearly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N years."}
+                keep_within_us: {type: integer, format: microseconds, minimum: 0, description: "Keep all backups of this time before the newest."}
+                dry_run: {type: boolean, description: "Only say what would be removed."}
+                prune: {type: boolean, description: "Also remove their files."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, backups]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  backups:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        id: {type: [string, "null"]}
+                        kind: {type: [string, "null"]}
+                        time: {type: [string, "null"]}
+                        scope: {type: [string, "null"]}
+                        kept: {type: [boolean, "null"]}
+                        reason: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/backups/prune:
+    post:
+      summary: "Remove the files that no backup needs."
+      description: "These are the files of forgotten and failed backups, and the archive before the oldest backup. For superusers. Command:
+        linera-admin backup prune."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url]
+              properties:
+                url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
+                dry_run: {type: boolean, description: "Only say what would be removed."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, pruned]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  pruned:
+                    type: object
+                    additionalProperties: true
+                    properties: {objects: {type: [number, "null"]}, size_bytes: {type: [integer, "null"]}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/backup-schedules":
+    post:
+      summary: "Back up at fixed times, and remove old backups."
+      description: "The first backup starts at once. Runs that were missed are made up by a single one, and a failed run is repeated. After each
+        success the --keep rules are applied to all of this cluster's backups of that scope at the URL. Without a rule all stay. For superusers.
+        Command: linera-admin backup schedule create."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name, url, every_us]
+              properties:
+                name: {type: string, description: "Letters, digits, _ and -."}
+                url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
+                every_us: {type: integer, format: microseconds, minimum: 0, description: "Between two backups."}
+                full_every_us:
+                  type: integer
+                  format: microseconds
+                  minimum: 0
+                  description: "Between two full backups; the others are incremental; default: all are full."
+                at: {type: string, description: "Both periods count from this time of a Monday, in UTC; default 00:00."}
+                database: {type: string, description: "Only this database."}
+                table: {type: string, description: "Only this table of that database."}
+                keep_last: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the last N backups."}
+                keep_hourly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N hours."}
+                keep_daily: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N days."}
+                keep_weekly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N weeks."}
+                keep_monthly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N months."}
+                keep_yearly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N years."}
+                keep_within_us: {type: integer, format: microseconds, minimum: 0, description: "Keep all backups of this time before the newest."}
+                public_key: {type: string, description: "The same with what \"backup public-key\" prints."}
+      responses:
+        "201":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, schedule]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  schedule:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      url: {type: [string, "null"]}
+                      scope: {type: [string, "null"]}
+                      every_us: {type: [integer, "null"]}
+                      full_every_us: {type: [integer, "null"]}
+                      at: {type: [string, "null"]}
+                      keep: {type: [string, "null"]}
+                      job: {type: [number, "null"]}
+                      last_success: {type: [string, "null"]}
+                      next: {type: [string, "null"]}
+                      problem: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      summary: "The schedules."
+      description: "The state is waiting, running, failing or paused. For superusers. Command: linera-admin backup schedule list."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, schedules]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  schedules:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        name: {type: [string, "null"]}
+                        state: {type: [string, "null"]}
+                        url: {type: [string, "null"]}
+                        scope: {type: [string, "null"]}
+                        every_us: {type: [integer, "null"]}
+                        full_every_us: {type: [integer, "null"]}
+                        at: {type: [string, "null"]}
+                        keep: {type: [string, "null"]}
+                        job: {type: [number, "null"]}
+                        last_success: {type: [string, "null"]}
+                        next: {type: [string, "null"]}
+                        problem: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/backup-schedules/{name}/pause":
+    post:
+      summary: "Start no backups and remove none; a running one continues."
+      description: "For superusers. Command: linera-admin backup schedule pause."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a schedule.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, schedule]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  schedule:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      url: {type: [string, "null"]}
+                      scope: {type: [string, "null"]}
+                      every_us: {type: [integer, "null"]}
+                      full_every_us: {type: [integer, "null"]}
+                      at: {type: [string, "null"]}
+                      keep: {type: [string, "null"]}
+                      job: {type: [number, "null"]}
+                      last_success: {type: [string, "null"]}
+                      next: {type: [string, "null"]}
+                      problem: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/backup-schedules/{name}/resume":
+    post:
+      summary: "Continue a paused schedule, or retry a failing one now."
+      description: "For superusers. Command: linera-admin backup schedule resume."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a schedule.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, schedule]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  schedule:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      url: {type: [string, "null"]}
+                      scope: {type: [string, "null"]}
+                      every_us: {type: [integer, "null"]}
+                      full_every_us: {type: [integer, "null"]}
+                      at: {type: [string, "null"]}
+                      keep: {type: [string, "null"]}
+                      job: {type: [number, "null"]}
+                      last_success: {type: [string, "null"]}
+                      next: {type: [string, "null"]}
+                      problem: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/backup-schedules/{name}":
+    delete:
+      summary: "Remove a schedule; its backups stay."
+      description: "For superusers. Command: linera-admin backup schedule remove."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a schedule.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/restores:
+    post:
+      summary: "Bring a cluster, a database or a table back from its backups."
+      description: "Without --as-of and --backup it restores the newest moment that the URL has. Nothing is visible until all is restored. The restore
+        is a job, and the command waits as \"backup create\" does. For superusers. Command: linera-admin restore."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url]
+              properties:
+                url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
+                as_of: {type: string, description: "The moment: 2030-01-31T09:00:00Z, -10m, or a commit timestamp."}
+                backup: {type: string, description: "This backup, or latest; with --as-of, the archive that continues it."}
+                database: {type: string, description: "Only this database."}
+                table: {type: string, description: "Only this table of that database."}
+                into: {type: string, description: "A new name for that database or table."}
+                key: {type: string, format: password, description: "The key of encrypted backups, in 64 hexadecimal digits."}
+      responses:
+        "202":
           description: "Done."
           content:
             application/json:
@@ -1688,6 +2113,56 @@ components:
             properties:
               version: {type: integer}
               refusals: {type: array, items: {$ref: "#/components/schemas/Refusal"}}
+    BackupStarted:
+      description: The job has begun.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [version, backup, job]
+            properties:
+              version: {type: integer}
+              backup: {type: object, properties: {id: {type: string}}}
+              job: {$ref: "#/components/schemas/Job"}
+    Backups:
+      description: What the URL has, the oldest first. A member "note" says if another node must be asked.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [version, url, backups, archives, faults]
+            additionalProperties: true
+            properties:
+              version: {type: integer}
+              url: {type: string}
+              backups: {type: array, items: {$ref: "#/components/schemas/Backup"}}
+              archives: {type: array, items: {$ref: "#/components/schemas/Archive"}}
+              faults: {type: array, items: {$ref: "#/components/schemas/BackupFault"}}
+    BackupVerdict:
+      description: What was read, and what is wrong with it.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [version, links, files, size_bytes, faults]
+            additionalProperties: true
+            properties:
+              version: {type: integer}
+              links: {type: integer, description: Backups and segments of the archive.}
+              files: {type: integer}
+              size_bytes: {type: integer}
+              faults: {type: array, items: {$ref: "#/components/schemas/BackupFault"}}
+    Findings:
+      description: The faults, and the notes.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [version, findings, notes]
+            properties:
+              version: {type: integer}
+              findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
+              notes: {type: array, items: {$ref: "#/components/schemas/Finding"}}
     Metrics: {description: Metrics., content: {text/plain: {schema: {type: string}}}}
     Problem:
       description: |
@@ -1739,7 +2214,7 @@ components:
       required: [id, kind, state, node, phase, rows_done, rows_total, created, updated, statement, sqlstate, error, detail]
       properties:
         id: {type: integer}
-        kind: {type: string, enum: [schema change, statistics]}
+        kind: {type: string, description: "Such as schema change, statistics, backup, archive or restore from backup."}
         state: {type: string, enum: [running, paused, reverting, succeeded, failed, cancelled]}
         node: {type: [integer, "null"], description: "That runs the job, or did last."}
         phase: {type: [string, "null"]}
@@ -1751,6 +2226,41 @@ components:
         sqlstate: {type: [string, "null"], description: Of the error that has made the job revert.}
         error: {type: [string, "null"]}
         detail: {type: [string, "null"]}
+        hint: {type: [string, "null"]}
+        warnings: {type: array, items: {type: string}}
+    Backup:
+      type: object
+      properties:
+        id: {type: string, description: 16 hexadecimal digits.}
+        kind: {type: string, enum: [full, incremental]}
+        parent: {type: [string, "null"]}
+        time: {type: string, format: date-time}
+        commit_time: {type: string, description: "The exact time, as AS OF SYSTEM TIME takes it."}
+        scope: {type: string}
+        database: {type: [string, "null"]}
+        table: {type: [string, "null"]}
+        cluster: {type: [string, "null"]}
+        encrypted: {type: boolean}
+        key_id: {type: [string, "null"], description: The same for all backups of one key.}
+        files: {type: integer}
+        size_bytes: {type: integer}
+        raw_bytes: {type: integer, description: Before compression.}
+    Archive:
+      type: object
+      description: Segments without a gap.
+      properties:
+        cluster: {type: [string, "null"]}
+        from: {type: [string, "null"], format: date-time}
+        restorable_from: {type: [string, "null"], format: date-time, description: The time of its oldest backup.}
+        to: {type: string, format: date-time}
+        commit_time: {type: string, description: The exact time of its end.}
+        segments: {type: integer}
+        size_bytes: {type: integer}
+    BackupFault:
+      type: object
+      properties:
+        object: {type: [string, "null"]}
+        message: {type: string}
     Refusal:
       type: object
       required: [id, state, node, time, held_bytes, statement]
@@ -1892,7 +2402,7 @@ components:
     Finding:
       type: object
       properties:
-        severity: {type: string, enum: [error, warning]}
+        severity: {type: string, enum: [error, warning, note]}
         rule: {type: string}
         node: {type: [integer, "null"]}
         range: {type: [integer, "null"]}

@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --by --certs --class --connection-limit --database --format --from --http --lines --node --note --out --outcome --password-file --schema --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
+        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --every --format --from --full-every --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --lines --node --note --out --outcome --password-file --public-key --schema --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,12 +15,14 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node clock statement range job user role cert join-token token key audit upgrade'
+        case ''; set found 'init status doctor recover top events version operations settings node clock statement range job backup restore user role cert join-token token key audit upgrade'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show drain undrain decommission recommission'
         case 'statement/'; set found 'list allow'
         case 'range/'; set found 'list show why split merge move lease scatter check'
         case 'job/'; set found 'list show pause resume cancel'
+        case 'backup/'; set found 'create archive status list show verify forget prune public-key schedule'
+        case 'backup/schedule/'; set found 'create list pause resume remove'
         case 'user/'; set found 'list create alter drop grant revoke'
         case 'role/'; set found 'list create alter drop grant revoke'
         case 'cert/'; set found 'init create-ca create-node create-client list rotate revoke'
@@ -59,6 +61,22 @@ function __linera_admin_words
         case 'job/pause/'; set found ':job list'
         case 'job/resume/'; set found ':job list'
         case 'job/cancel/'; set found ':job list'
+        case 'backup/create/*--key'; set found ':files'
+        case 'backup/create/*-'; set found '--database --table --incremental --key --public-key --detach'
+        case 'backup/archive/*--key'; set found ':files'
+        case 'backup/archive/*-'; set found '--key --public-key --interval'
+        case 'backup/verify/*--key'; set found ':files'
+        case 'backup/verify/*--backup-credentials'; set found ':files'
+        case 'backup/verify/*-'; set found '--key --restore --as-of --backup-credentials'
+        case 'backup/forget/*-'; set found '--keep-last --keep-hourly --keep-daily --keep-weekly --keep-monthly --keep-yearly --keep-within --dry-run --prune'
+        case 'backup/prune/*-'; set found '--dry-run'
+        case 'backup/public-key/*--key'; set found ':files'
+        case 'backup/public-key/*-'; set found '--key'
+        case 'backup/schedule/create/*--key'; set found ':files'
+        case 'backup/schedule/create/*-'; set found '--every --full-every --at --database --table --keep-last --keep-hourly --keep-daily --keep-weekly --keep-monthly --keep-yearly --keep-within --key --public-key'
+        case 'backup/schedule/pause/'; set found ':backup schedule list'
+        case 'backup/schedule/resume/'; set found ':backup schedule list'
+        case 'backup/schedule/remove/'; set found ':backup schedule list'
         case 'user/create/*--password-file'; set found ':files'
         case 'user/create/*-'; set found '--password --password-file --no-password --valid-until --connection-limit'
         case 'user/create/*/'; set found 'login nologin superuser nosuperuser createdb nocreatedb createrole nocreaterole inherit noinherit replication noreplication bypassrls nobypassrls'
@@ -113,6 +131,8 @@ function __linera_admin_words
         case 'init/*-'; set found '--force'
         case 'recover/*-'; set found '--dry-run --yes'
         case 'events/*-'; set found '--follow'
+        case 'restore/*--key'; set found ':files'
+        case 'restore/*-'; set found '--as-of --backup --database --table --into --key --detach'
         case '*--certs'; set found ':files'
         case '*-F' '*--format'; set found 'table csv tsv json ndjson markdown vertical unaligned html'
     end

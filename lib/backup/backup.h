@@ -19,6 +19,7 @@ struct cluster;
 struct metrics;
 struct rpc;
 struct sql_server;
+struct txn;
 struct txn_system;
 
 /* Planted bugs. */
@@ -60,6 +61,9 @@ struct backup_request {
     bool                   is_incremental;
     struct link_public_key key;
     uint64_t keep_history_us; /* pin the backup's time for so long, for the next increment */
+    /* May be NULL. Runs in the transaction that writes the job; its error is backup_start()'s. */
+    status (*with_job)(void *arg, struct txn *t, uint64_t job_id, uint64_t backup_id);
+    void *arg;
 };
 
 status MAY_YIELD backup_start(struct backups *b, const struct backup_request *request,
@@ -86,6 +90,8 @@ struct backup_place {
     hlc_ts             archived_to;      /* the newest time that can be restored from the archive */
     const char        *archive_error;    /* why it stalls; NULL: it does not */
     hlc_ts             gap_from, gap_to; /* its last gap */
+    uint64_t           archive_interval_us;
+    uint64_t           only_node; /* wrote `last` to a directory that not all nodes see; else 0 */
 };
 
 status MAY_YIELD backup_list_places(struct backups *b, struct arena *a, struct backup_place **out,

@@ -21,6 +21,7 @@ struct backups {
     bool                     is_encrypted;
     bool                     tiny_pieces;
     uint32_t                 bugs;
+    struct scheduler        *scheduler;
 };
 
 /* Steps of jobs, for the table in backups.c. `ctx` is the struct backups. */

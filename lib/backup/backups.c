@@ -1,5 +1,6 @@
 /* lib/backup/backups.c: start and end of a node's part in backups. */
 #include "backup/backup_internal.h"
+#include "backup/schedule_internal.h"
 #include "sql/session/session.h"
 
 static const struct job_kind kinds[] = {
@@ -9,6 +10,7 @@ static const struct job_kind kinds[] = {
 status backups_open(struct env *env, const struct backups_options *o, struct backups **out)
 {
     struct backups *b = heap_must_alloc(env_heap(env), 1, sizeof *b);
+    status          st;
 
     *b = (struct backups){.env = env,
                           .txns = o->txns,
@@ -25,14 +27,19 @@ status backups_open(struct env *env, const struct backups_options *o, struct bac
                           .bugs = o->bugs};
     for (const struct job_kind *k = kinds; k->name != NULL; k++)
         job_runner_add_kind(b->jobs, &(struct job_kind){k->name, k->step, b});
-    *out = b;
-    return STATUS_OK;
+    st = scheduler_start(b, &b->scheduler);
+    if (st_ok(st))
+        *out = b;
+    else
+        backups_close(b);
+    return st;
 }
 
 void backups_close(struct backups *b)
 {
     if (b == NULL)
         return;
+    scheduler_stop(b->scheduler);
     for (const struct job_kind *k = kinds; k->name != NULL; k++)
         job_runner_remove_kind(b->jobs, k->name);
     heap_free(b);

@@ -175,6 +175,7 @@ static CURLcode perform(struct control *c, struct exchange *x)
     curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &x->answer);
     curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
     curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)(x->timeout_us / 1000));
+    curl_easy_setopt(c->curl, CURLOPT_TCP_KEEPALIVE, 1L); /* some answers take hours */
     curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(c->curl, CURLOPT_PROXY, ""); /* nodes are near; a proxy would not know them */
     curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, c->error);
@@ -289,6 +290,11 @@ static CURLcode perform_at_current(struct control *c, struct exchange *x)
     return code;
 }
 
+void control_try_another(struct control *c)
+{
+    c->current = (c->current + 1) % c->address_count;
+}
+
 /* From the address that answered last on; the error is that of the last. */
 static status ask_all(struct control *c, struct exchange *x)
 {
@@ -303,7 +309,7 @@ static status ask_all(struct control *c, struct exchange *x)
         st = failure(c, x, code);
         if (status_code(st) != ST_CONNECTION_REFUSED)
             return st;
-        c->current = (c->current + 1) % c->address_count;
+        control_try_another(c);
     }
     return status_hint(status_wrap(st, "the control plane could not be reached"),
                        "is a node running there? --http or LINERA_HTTP says where");

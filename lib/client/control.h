@@ -19,13 +19,16 @@ struct control;
 status control_open(const char *flag, struct control **out) MUST_CHECK;
 void   control_close(struct control *c); /* Accepts NULL. */
 
-/* Send one request and wait for at most `timeout_us`. `body` NULL: none. *out (may be NULL) is then
+/* Send one request and wait for at most `timeout_us` (0: no limit). `body` NULL: none. *out (may be NULL) is then
  * the caller's, to cJSON_Delete(). A problem document comes back as an error with its code, detail
  * and hint. CONNECTION_REFUSED: nobody answers, nothing was done. TIMED_OUT, CONNECTION_FAILURE:
  * a write may have been done or not. INSUFFICIENT_PRIVILEGE, INVALID_AUTHORIZATION: credentials
  * or a certificate were refused. */
 status control_call(struct control *c, const char *method, const char *path, const cJSON *body,
                     uint64_t timeout_us, cJSON **out) MUST_CHECK;
+
+/* Let the next request begin at the next address: the node in use hangs, or stops. */
+void control_try_another(struct control *c);
 
 /* GET a text from a node, "HOST:PORT". */
 status control_text(struct control *c, const char *address, const char *path, uint64_t timeout_us,

@@ -1,5 +1,6 @@
 #include "control/job_watch.h"
 
+#include "backup/backup.h"
 #include "control/patience.h"
 #include "history/erasure.h"
 
@@ -68,7 +69,7 @@ static bool needs_operator(const struct reading *r, const job_record *j, uint64_
 {
     switch (j->state) {
     case JOB_PAUSED:
-        return true;
+        return strcmp(j->kind, ARCHIVE_JOB_KIND) != 0; /* backup_watch.h knows more of those */
     case JOB_RUNNING:
         return is_erasure(j) && is_held_up(j, now_us);
     case JOB_FAILED:

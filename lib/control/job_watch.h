@@ -4,7 +4,7 @@
 
 #include "jobs/job.h"
 
-/* The paused jobs, and the running erasures that are held up. Unless the same work was started
+/* The paused jobs but archives, and the running erasures that are held up. Unless the same work was started
  * again, also jobs that failed within the last hour, and erasures that were cancelled within the
  * last day. All are in `a`.
  * Jobs live in a range, and the doctor must answer without one: if they cannot be

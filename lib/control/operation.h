@@ -95,7 +95,7 @@ enum operation_show {
 
 /* In `path`, `failure` and `confirm`, "{name}" stands for the value of that parameter. */
 struct operation {
-    const char              *verb; /* "node drain": one or two words; NULL: only a route */
+    const char              *verb; /* "node drain": up to three words; NULL: only a route */
     enum http_method         method;
     const char              *path; /* "/api/v1/nodes/{node}/drain"; NULL: only a verb */
     enum operation_privilege privilege;

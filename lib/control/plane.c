@@ -101,8 +101,10 @@ static void guard_and_run(struct call *c)
 static const char *list_objects(const struct call *c)
 {
     static const char *const names[] = {"name", "role", "setting", "table", "schema", "database"};
-    const char              *list = NULL;
+    const char *list = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(c->values, "url"));
 
+    if (c->reply->code >= 300) /* a URL that was refused may have credentials */
+        list = NULL;
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         const char *text =
             cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(c->values, names[i]));

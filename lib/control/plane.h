@@ -33,6 +33,7 @@ struct control_plane {
     /* NEEDS_SQL: NULL until the node has read the catalog, which takes a quorum. */
     struct catalog    *catalog;
     struct sql_server *sql;
+    struct backups    *backups;
 
     bool            is_stopping;    /* /ready answers 503, so that load balancers look elsewhere */
     uint64_t        store_waits_us; /* since when the clock waits for a commit; 0: it does not */

@@ -136,6 +136,8 @@ static const struct {
     {ST_SERIALIZATION, 409, "not possible now"},
     {ST_CANNOT_CHANGE_PARAMETER, 409, "not possible now"},
     {ST_DUPLICATE_OBJECT, 409, "exists already"},
+    {ST_DUPLICATE_DATABASE, 409, "exists already"},
+    {ST_DUPLICATE_TABLE, 409, "exists already"},
     {ST_TOO_MANY_CONNECTIONS, 429, "too many failures"},
     {ST_FEATURE_NOT_SUPPORTED, 501, "not supported"},
     {ST_CONNECTION_FAILURE, 503, "unavailable"},

@@ -125,6 +125,7 @@ static status identify(struct login *l, struct login_attempt *t, const struct ca
 {
     const char *header = r->authorization;
 
+    TRY_RETURN(login_check_admin_only(l, t));
     if (l->options.is_insecure || (header == NULL && t->client.is_administrator)) {
         t->method = l->options.is_insecure ? "insecure" : "admin-cert";
         return STATUS_OK;

@@ -193,11 +193,25 @@ status login_try_rules(struct sql_context *c, struct login_attempt *t,
     return obey_rule(&f);
 }
 
+status login_check_admin_only(const struct login *l, const struct login_attempt *t)
+{
+    if (!l->options.is_admin_only || t->client.is_administrator)
+        return STATUS_OK;
+    return status_new(ST_INVALID_AUTHORIZATION,
+                      "this node runs with --admin-only, and needs an administrator's certificate");
+}
+
 status login_begin(struct login *l, struct login_attempt *t)
 {
     struct finding f = {.attempt = t};
 
     ASSERT(t->asks == AUTH_REJECT);
+    if (l->options.is_admin_only) {
+        TRY_RETURN(login_check_admin_only(l, t));
+        t->asks = AUTH_TRUST;
+        t->method = "admin-cert";
+        return STATUS_OK;
+    }
     if (l->options.is_insecure) {
         t->asks = AUTH_TRUST;
         t->method = "insecure";

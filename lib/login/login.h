@@ -16,6 +16,7 @@ struct tls_info;
 
 struct login_options {
     bool is_insecure;        /* believe every client; no rule applies */
+    bool is_admin_only;      /* believe an administrator's certificate, and nobody else */
     bool has_certificates;   /* so an administrator's certificate can stand in for the ranges */
     struct metrics *metrics; /* borrowed; may be NULL */
     /* This node's copy of the rules, until the caller yields. Only `is_insecure` needs none. */

@@ -74,5 +74,7 @@ status MAY_YIELD account_load_verifier(struct login *l, struct login_attempt *t)
 /* Read the role again. *out: it is the same role with the same password. */
 status MAY_YIELD account_is_unchanged(struct login *l, struct login_attempt *t, bool *out)
     MUST_CHECK;
+/* INVALID_AUTHORIZATION: the node is for administrators only, and the client is none. */
+status login_check_admin_only(const struct login *l, const struct login_attempt *t) MUST_CHECK;
 
 #endif

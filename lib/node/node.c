@@ -302,6 +302,7 @@ static status start_http(void *ctx)
     if (n->login != NULL)
         return STATUS_OK;
     n->login = login_new(n->env, &(struct login_options){.is_insecure = n->options.insecure,
+                                                         .is_admin_only = n->options.admin_only,
                                                          .has_certificates = n->tls != NULL,
                                                          .rules_copy = rules_copy,
                                                          .ctx = n,
@@ -650,6 +651,7 @@ static status start_sql(struct node *n)
     release_port(&n->held_sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     n->control.catalog = n->catalog;
+    n->control.backups = n->backups;
     n->control.sql = n->sql;
     return is_in_memory(n) ? STATUS_OK : spreader_start(&n->control, &n->spreader);
 }

@@ -38,18 +38,19 @@ struct node_options {
     const char *password;      /* for it, unless it has one; may be NULL. For node_start() only. */
     bool        user_is_given; /* by the operator: warn if the first superuser has another name */
     const char *temp_dir;      /* of temporary files of a store in memory; NULL: "/tmp" */
-    struct node_address   sql, http; /* http.host NULL: no HTTP server */
+    struct node_address sql, http; /* http.host NULL: no HTTP server */
     /* Of a store with a directory; a store in memory is a database of its own. */
-    struct node_address   rpc;          /* where other nodes reach this one; host NULL: 127.0.0.1 */
-    bool                  rpc_may_move; /* to a free port, when its own is taken */
-    const char           *join;      /* "host:port,...": nodes of the cluster to join; NULL: none */
-    unsigned              expect;    /* so many new stores found a cluster together; 0: none do */
-    const char           *advertise; /* the name others reach this node by; NULL: rpc.host */
-    const char           *locality;  /* "region=a,zone=b"; may be NULL */
-    bool                  insecure;  /* plain connections without passwords, from any address */
-    bool                  needs_tls; /* also without the next two */
-    const char           *certs;     /* directory; NULL: STORE/certs */
-    const char           *token;     /* a join token or "@FILE"; may be NULL */
+    struct node_address rpc;          /* where other nodes reach this one; host NULL: 127.0.0.1 */
+    bool                rpc_may_move; /* to a free port, when its own is taken */
+    const char         *join;      /* "host:port,...": nodes of the cluster to join; NULL: none */
+    unsigned            expect;    /* so many new stores found a cluster together; 0: none do */
+    const char         *advertise; /* the name others reach this node by; NULL: rpc.host */
+    const char         *locality;  /* "region=a,zone=b"; may be NULL */
+    bool                insecure;  /* plain connections without passwords, from any address */
+    bool admin_only; /* only an administrator's certificate gets in, whatever the rules say */
+    bool needs_tls;  /* also without the next two */
+    const char           *certs;         /* directory; NULL: STORE/certs */
+    const char           *token;         /* a join token or "@FILE"; may be NULL */
     const char *const    *machine_names; /* further names for the node's certificate */
     size_t                machine_name_count;
     struct engine_options engine; /* its sizes (cache_size 0: an eighth of the machine's memory);

@@ -18,7 +18,8 @@ enum { ASK_TIMEOUT_US = 10 * 1000 * 1000 }; /* for what no node has to do anythi
 struct options {
     const char       *http, *certs, *user;
     const char       *format_name;
-    uint64_t          timeout_us; /* for what is to be done */
+    uint64_t          timeout_us;  /* for what is to be done; 0: no limit */
+    bool              has_timeout; /* --timeout was given */
     bool              no_header, wide, asks_password;
     enum table_format format;
     bool              header;
@@ -30,6 +31,8 @@ struct admin {
     cJSON                  *values;  /* its parameters that were given, by name */
     struct control         *control; /* connects when it is first asked */
     struct arena           *arena;
+    uint64_t                read_timeout_us; /* of ask(); 0: no limit */
+    bool                    is_scratch;      /* the node is this program's own, and ends with it */
 };
 
 /* Does it and prints; *exit is 0 unless it sets it. */
@@ -46,6 +49,11 @@ typedef status verb_fn(struct admin *a, int *exit);
 /* This machine may reach nodes that the asked node cannot reach. Turn their findings "node-down"
  * into "cut-off", and withdraw the advice to recover (recover.c). */
 status correct_findings(struct admin *a, const cJSON *findings) MUST_CHECK;
+
+/* Check all replicas and indexes, and add to `findings` what "range check" would print (check.c). */
+status check_everything(struct admin *a, cJSON *findings) MUST_CHECK;
+/* A node takes no relative path as the value "url" (backup.c). */
+void   make_url_absolute(struct admin *a);
 
 /* ---- command.c ---- */
 
@@ -64,7 +72,7 @@ const char        *option_name(struct arena *a, const struct parameter *p);
 const char *describe_usage(struct arena *a, const struct operation *o);
 /* The text of --help: of a verb; without one, of the verbs of a group, or of all if that is NULL. */
 const char *describe_command(struct arena *a, const struct operation *o, const char *group);
-/* Whether the verb has two words, and `group` is the first. */
+/* Whether the verb begins with the words of `group`, and has more. */
 bool        is_in_group(const struct operation *o, const char *group);
 
 /* ---- input.c ---- */
@@ -73,6 +81,24 @@ bool        is_in_group(const struct operation *o, const char *group);
 status read_input(struct arena *a, const char *path, char **out) MUST_CHECK;
 /* The first line of a file. Without a `path`, ask for it twice on the terminal, unseen. */
 status read_secret(struct arena *a, const char *name, const char *path, char **out) MUST_CHECK;
+
+/* ---- job.c ---- */
+
+/* From now on SIGINT, SIGTERM and SIGHUP only set is_interrupted(). */
+void   catch_interrupts(void);
+bool   is_interrupted(void);
+/* They also kill this child; 0: none. */
+void   kill_on_interrupt(int pid);
+/* Show the progress of the member "job" of `document`, and renew it until the job has ended.
+ * CANCELLED: an interrupt. TIMED_OUT only with --timeout. */
+status wait_for_job(struct admin *a, cJSON *document) MUST_CHECK;
+/* Print the warnings of a job. WRONG_STATE says why it has not succeeded. */
+status job_outcome(const cJSON *job) MUST_CHECK;
+
+/* ---- prove.c ---- */
+
+/* "backup verify --restore", after its key was read. */
+verb_fn prove_backup;
 
 /* ---- request.c ---- */
 

@@ -23,7 +23,7 @@ status ask(struct admin *a, cJSON **out, const char *path, ...)
     status  st;
 
     va_start(args, path);
-    st = vask(a, "GET", NULL, ASK_TIMEOUT_US, out, path, args);
+    st = vask(a, "GET", NULL, a->read_timeout_us, out, path, args);
     va_end(args);
     return st;
 }

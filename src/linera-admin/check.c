@@ -97,6 +97,11 @@ static status run_steps(struct admin *a, uint64_t range_id, struct total *t)
     return STATUS_OK;
 }
 
+status check_everything(struct admin *a, cJSON *findings)
+{
+    return run_steps(a, 0, &(struct total){.findings = findings});
+}
+
 static void print_total(struct admin *a, const struct total *t)
 {
     cJSON_AddBoolToObject(t->document, "truncated", t->is_truncated);

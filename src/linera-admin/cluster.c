@@ -123,14 +123,12 @@ static status name_releases(struct admin *a, cJSON *mismatch)
 
 /* For eyes a finding is a line, and what to do about it one below: both are too long for a table.
  */
-static void print_findings(const cJSON *list)
+static void print_findings(FILE *out, const cJSON *list)
 {
     const cJSON *f;
 
-    if (cJSON_GetArraySize(list) == 0)
-        printf("nothing is wrong\n");
-    cJSON_ArrayForEach(f, list) printf("%s: %s\n    %s\n", text_of(f, "severity"),
-                                       text_of(f, "what"), text_of(f, "advice"));
+    cJSON_ArrayForEach(f, list) fprintf(out, "%s: %s\n    %s\n", text_of(f, "severity"),
+                                        text_of(f, "what"), text_of(f, "advice"));
 }
 
 status verb_doctor(struct admin *a, int *exit)
@@ -146,10 +144,15 @@ status verb_doctor(struct admin *a, int *exit)
         if (strcmp(text_of(f, "rule"), "version-mismatch") == 0)
             st_clear(name_releases(a, f));
     }
-    if (a->options.format == TABLE_FORMAT_TABLE)
-        print_findings(list);
-    else
+    if (a->options.format != TABLE_FORMAT_TABLE)
         print_answer(a, findings, exit);
+    else if (cJSON_GetArraySize(list) == 0)
+        printf("nothing is wrong\n");
+    else
+        print_findings(stdout, list);
+    fflush(stdout);
+    if (a->options.format != TABLE_FORMAT_JSON)
+        print_findings(stderr, cJSON_GetObjectItem(findings, "notes"));
     if (cJSON_GetArraySize(list) > 0)
         *exit = CLI_VIOLATION;
     cJSON_Delete(findings);

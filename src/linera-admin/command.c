@@ -9,7 +9,7 @@
 enum { WORDS_MAX = 256, OPTIONS_MAX = 48, TIMEOUT_US = 600 * 1000 * 1000 };
 
 /* Promised, and not in the table yet (docs/limits.md). */
-static const char *const later[] = {"zone", "backup", "restore", "debug", "trace"};
+static const char *const later[] = {"zone", "debug", "trace"};
 
 int report_error(status st)
 {
@@ -74,8 +74,8 @@ struct cli_option *list_options(struct admin *a, const struct operation *operati
         {"no-header", 0, CLI_FLAG, NULL, "leave the names of columns out", NULL, &o->no_header},
         {"wide", 0, CLI_FLAG, NULL, "all columns, even if the terminal is narrower", NULL,
          &o->wide},
-        {"timeout", 0, CLI_DURATION, "TIME", "how long to wait for a change; default 10min", NULL,
-         &o->timeout_us},
+        {"timeout", 0, CLI_DURATION, "TIME",
+         "how long to wait; default 10min, for backups no limit", NULL, &o->timeout_us},
     };
     struct cli_option *all = ARENA_ARRAY(a->arena, struct cli_option, OPTIONS_MAX);
     size_t             count = 0;
@@ -131,7 +131,11 @@ static const char *first_words(struct admin *a, const struct operation *o, char 
 
 static size_t count_words(const char *verb)
 {
-    return strchr(verb, ' ') != NULL ? 2 : 1;
+    size_t count = 1;
+
+    for (; *verb != '\0'; verb++)
+        count += *verb == ' ';
+    return count;
 }
 
 /* "settings get" wins over "settings". */
@@ -144,22 +148,27 @@ static const struct operation *find_operation(struct admin *a, char *const *argv
 
         if (o->verb != NULL &&
             strcmp(o->verb, first_words(a, o, argv, count_words(o->verb))) == 0 &&
-            (found == NULL || count_words(o->verb) > 1))
+            (found == NULL || count_words(o->verb) > count_words(found->verb)))
             found = o;
     }
     return found;
 }
 
-/* NULL: the first word names no group of verbs. */
+static bool is_group(const char *words)
+{
+    for (size_t i = 0; i < control_operation_count; i++) {
+        if (is_in_group(&control_operations[i], words))
+            return true;
+    }
+    return false;
+}
+
+/* NULL: the first words name no group of verbs. */
 static const char *find_group(struct admin *a, char *const *argv)
 {
-    const char *word = first_words(a, NULL, argv, 1);
+    const char *one = first_words(a, NULL, argv, 1), *two = first_words(a, NULL, argv, 2);
 
-    for (size_t i = 0; i < control_operation_count; i++) {
-        if (is_in_group(&control_operations[i], word))
-            return word;
-    }
-    return NULL;
+    return is_group(two) ? two : is_group(one) ? one : NULL;
 }
 
 static status no_such_verb(struct arena *a, const char *const *words, size_t count)
@@ -169,6 +178,8 @@ static status no_such_verb(struct arena *a, const char *const *words, size_t cou
     if (count == 0)
         return status_new(ST_SYNTAX_ERROR, "missing command");
     verb = count > 1 ? arena_printf(a, "%s %s", words[0], words[1]) : words[0];
+    if (count > 2 && is_group(verb))
+        verb = arena_printf(a, "%s %s", verb, words[2]);
     for (size_t i = 0; i < ARRAY_LEN(later); i++) {
         if (strcmp(later[i], verb) == 0 || strcmp(later[i], words[0]) == 0)
             return status_new(ST_FEATURE_NOT_SUPPORTED,
@@ -350,9 +361,12 @@ bool parse_command(struct admin *a, int argc, char **argv, int *exit)
     status                  st;
 
     a->operation = o;
-    a->options.timeout_us = TIMEOUT_US;
+    a->options.timeout_us = UINT64_MAX;
     if (!cli_parse(&cli, argc, argv, &words, &count, exit))
         return false;
+    a->options.has_timeout = a->options.timeout_us != UINT64_MAX;
+    if (!a->options.has_timeout)
+        a->options.timeout_us = TIMEOUT_US;
     choose_format(&a->options);
     st = take_values(a, cli.options, words, count);
     *exit = st_ok(st) ? CLI_DONE : report_error(st);

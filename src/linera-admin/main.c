@@ -38,17 +38,23 @@ static int run(struct admin *a)
     int    exit = CLI_DONE;
     status st = export_credentials(&a->options);
 
+    make_url_absolute(a);
     if (st_ok(st))
         st = control_open(a->options.http, &a->control);
     if (st_ok(st))
         st = verbs[a->operation - control_operations](a, &exit);
     control_close(a->control);
-    return st_ok(st) ? exit : report_error(st);
+    if (st_ok(st))
+        return exit;
+    exit = report_error(st);
+    return is_interrupted() ? CLI_INTERRUPTED : exit;
 }
 
 int main(int argc, char **argv)
 {
-    struct admin a = {.arena = arena_new(NULL, NULL), .values = cJSON_CreateObject()};
+    struct admin a = {.arena = arena_new(NULL, NULL),
+                      .values = cJSON_CreateObject(),
+                      .read_timeout_us = ASK_TIMEOUT_US};
     int          exit;
 
     cli_start();

@@ -47,7 +47,7 @@ struct arguments {
     uint64_t    expect;
     uint64_t    sql_memory, cache, stores, ready_fd, connections;
     uint64_t    max_offset_us, key_timeout_us;
-    bool        insecure, chaos, restart;
+    bool        insecure, admin_only, chaos, restart;
 
     struct cli_list backup_to;
     const char     *backup_credentials;
@@ -376,6 +376,7 @@ static status start(struct server *s)
                                  .expect = (unsigned)a->expect,
                                  .advertise = a->advertise,
                                  .insecure = a->insecure,
+                                 .admin_only = a->admin_only,
                                  .certs = a->certs,
                                  .token = a->token,
                                  .locality = a->locality,
@@ -537,6 +538,8 @@ int main(int argc, char **argv)
          "largest clock difference between nodes (default 250ms)", NULL, &a->max_offset_us},
         {"insecure", 0, CLI_FLAG, NULL,
          "no TLS and no passwords, on any address: for trusted networks", NULL, &a->insecure},
+        {"admin-only", 0, CLI_FLAG, NULL, "let in nothing but an administrator's certificate", NULL,
+         &a->admin_only},
         {"log-level", 0, CLI_CHOICE, "LEVEL", "what is logged on stderr", "debug|info|warn|error",
          &a->log_level},
         {"log-format", 0, CLI_CHOICE, "FORMAT", "how it is logged", "json|text", &a->log_format},
@@ -597,6 +600,8 @@ int main(int argc, char **argv)
         return cli_fail(PROGRAM, status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                                         "--stores above 1 is not supported yet"),
                                              "see docs/limits.md"));
+    if (a->admin_only && a->insecure)
+        return cli_usage_error(PROGRAM, "--admin-only and --insecure exclude each other");
     if (a->key_timeout_us == 0)
         return cli_usage_error(PROGRAM, "--key-timeout must be above 0");
     signal(SIGPIPE, SIG_IGN); /* whoever reads the log or the ready line may go; the node stays */

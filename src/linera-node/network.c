@@ -35,7 +35,7 @@ void network_complete(struct env *env, struct node_options *o, struct machine_na
     bool        listens_everywhere = false;
 
     for (size_t i = 0; i < ARRAY_LEN(hosts); i++) {
-        o->needs_tls |= !o->insecure && !host_is_loopback(hosts[i]);
+        o->needs_tls |= o->admin_only || (!o->insecure && !host_is_loopback(hosts[i]));
         listens_everywhere |= host_is_wildcard(hosts[i]);
     }
     if (o->insecure)

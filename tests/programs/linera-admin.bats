@@ -215,7 +215,7 @@ teardown() {
         [ "$status" -eq 2 ]
         [ "${#stderr_lines[@]}" -eq 1 ]
     done
-    for later in 'zone list' 'backup list'; do
+    for later in 'zone list' 'debug zip'; do
         # shellcheck disable=SC2086 # words
         run --separate-stderr linera-admin $later
         [ "$status" -eq 1 ]
@@ -248,7 +248,7 @@ teardown() {
     crash_report 'select 2'
     linera-admin settings set audit.classes control
     linera-admin token create postgres
-    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs
+    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs notes places schedules
     kill -INT "$psql"
 }
 

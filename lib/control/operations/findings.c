@@ -3,12 +3,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/format.h"
 #include "base/sort.h"
 #include "certs/certs.h"
 #include "cluster/allocator.h"
 #include "cluster/settings.h"
 #include "cluster/store_keys.h"
 #include "cluster/version.h"
+#include "control/backup_watch.h"
 #include "control/call.h"
 #include "control/job_watch.h"
 #include "control/libraries.h"
@@ -38,6 +40,8 @@ enum {
     QUESTIONS_US = 750000,      /* for all nodes to tell their vitals, and whether they encrypt */
     NODE_EXPIRY_S = 21 * DAY_S, /* automatic renewal is overdue by then */
     AUTHORITY_EXPIRY_S = 90 * DAY_S,
+    GAP_SHOWN_S = DAY_S,
+    LATE_S = 600, /* a schedule with a shorter period may be so late */
 };
 
 /* What the rules look at. */
@@ -56,10 +60,12 @@ struct scene {
     size_t                      refusal_count;
     job_record                **jobs;
     size_t                      job_count;
-    const char                 *old_superusers; /* their names; NULL: none, or not known */
-    struct certs_survey         certificates;   /* empty without TLS */
-    bool                        has_gap;        /* between the ranges that were found */
-    bool                        lacks_quorum;   /* one of them does */
+    struct backup_survey        backups;
+    const char                 *lack_of_backups; /* NULL: none, or not known */
+    const char                 *old_superusers;  /* their names; NULL: none, or not known */
+    struct certs_survey         certificates;    /* empty without TLS */
+    bool                        has_gap;         /* between the ranges that were found */
+    bool                        lacks_quorum;    /* one of them does */
 };
 
 struct finding {
@@ -74,6 +80,8 @@ typedef bool store_rule(const struct scene *s, const struct cluster_node *n,
                         const struct store_state *x, struct finding *out);
 typedef bool statement_rule(const struct scene *s, const struct refusal *x, struct finding *out);
 typedef bool job_rule(const struct scene *s, const job_record *j, struct finding *out);
+typedef bool place_rule(const struct scene *s, const struct place_state *x, struct finding *out);
+typedef bool schedule_rule(const struct scene *s, const schedule_record *x, struct finding *out);
 typedef bool index_rule(const struct scene *s, const struct changed_index *x, struct finding *out);
 typedef bool range_rule(const struct scene *s, const struct range_state *r, struct finding *out);
 
@@ -729,6 +737,122 @@ static bool is_erasure_cancelled(const struct scene *s, const job_record *j, str
     return j->state == JOB_CANCELLED;
 }
 
+/* ---- backups ---- */
+
+static const char *time_text(const struct scene *s, uint64_t wall_us)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(s->a)};
+
+    format_time_us(&text, wall_us);
+    return arena_strdup(s->a, buf_cstr(&text));
+}
+
+static uint64_t seconds_since(const struct scene *s, uint64_t wall_us)
+{
+    uint64_t now_us = env_wall_us(s->plane->env);
+
+    return (now_us - MIN(now_us, wall_us)) / 1000000;
+}
+
+static bool has_stalled(const struct scene *s, const struct place_state *x, struct finding *out)
+{
+    if (x->archive != ARCHIVE_STALLED)
+        return false;
+    out->what = arena_printf(s->a, "the archive at %s has stalled: %s", x->place.url,
+                             x->place.archive_error);
+    out->advice =
+        "remove the cause; the archive then continues, with a gap if its history has gone";
+    return true;
+}
+
+static bool lags(const struct scene *s, const struct place_state *x, struct finding *out)
+{
+    out->what = arena_printf(s->a, "the archive at %s is %" PRIu64 " s behind", x->place.url,
+                             x->lag_us / 1000000);
+    out->advice = arena_printf(s->a,
+                               "see linera-admin job show %" PRIu64
+                               "; a large load, or the backup after a gap, takes its time",
+                               x->place.archive_job);
+    return x->archive == ARCHIVE_LAGGING;
+}
+
+static bool is_archive_paused(const struct scene *s, const struct place_state *x,
+                              struct finding *out)
+{
+    out->what = arena_printf(s->a, "the archive at %s is paused", x->place.url);
+    out->advice = arena_printf(s->a,
+                               "if this cluster is to write there: linera-admin job resume %" PRIu64
+                               "; otherwise job cancel %" PRIu64,
+                               x->place.archive_job, x->place.archive_job);
+    return x->archive == ARCHIVE_PAUSED;
+}
+
+/* A gap that has no end yet lasts until its backup is complete. */
+static bool has_archive_gap(const struct scene *s, const struct place_state *x, struct finding *out)
+{
+    const struct backup_place *p = &x->place;
+    bool                       is_open = p->gap_to <= p->gap_from;
+
+    if (p->gap_from == 0 || x->archive == ARCHIVE_NONE ||
+        (!is_open && seconds_since(s, hlc_wall_us(p->gap_to)) > GAP_SHOWN_S))
+        return false;
+    out->what = arena_printf(s->a, "the archive at %s cannot restore the times from %s to %s",
+                             p->url, time_text(s, hlc_wall_us(p->gap_from)),
+                             is_open ? "now" : time_text(s, hlc_wall_us(p->gap_to)));
+    out->advice = "it continues from a new backup; linera-admin events has the cause";
+    return true;
+}
+
+static bool is_failing(const struct scene *s, const schedule_record *x, struct finding *out)
+{
+    const char *name = x->plan->name;
+
+    if (x->is_paused)
+        return false;
+    if (x->error[0] != '\0') {
+        out->what = arena_printf(s->a, "schedule \"%s\" has failed %" PRIu32 " time%s: %s", name,
+                                 x->failures, x->failures == 1 ? "" : "s", x->error);
+        out->advice = arena_printf(
+            s->a, "remove the cause; to retry at once: linera-admin backup schedule resume %s",
+            name);
+        return true;
+    }
+    out->what = arena_printf(s->a, "schedule \"%s\" could not remove old backups: %s", name,
+                             x->retention_error);
+    out->advice = "remove the cause; it tries again after its next backup";
+    return x->retention_error[0] != '\0';
+}
+
+static bool is_late(const struct scene *s, const schedule_record *x, struct finding *out)
+{
+    if (x->is_paused || x->job == 0 || seconds_since(s, x->next_us) < LATE_S)
+        return false;
+    out->what = arena_printf(s->a, "schedule \"%s\" is late: its backup of %s has not ended",
+                             x->plan->name, time_text(s, x->started_us));
+    out->advice = arena_printf(
+        s->a, "see linera-admin job show %" PRIu64 "; if it is only slow, choose a longer period",
+        x->job);
+    return true;
+}
+
+static bool is_schedule_paused(const struct scene *s, const schedule_record *x, struct finding *out)
+{
+    out->what = arena_printf(s->a, "schedule \"%s\" is paused", x->plan->name);
+    out->advice = arena_printf(s->a,
+                               "if this cluster is to write to %s: linera-admin backup schedule "
+                               "resume %s; otherwise remove it",
+                               x->plan->url, x->plan->name);
+    return x->is_paused;
+}
+
+static bool lacks_backups(const struct scene *s, struct finding *out)
+{
+    out->what = s->lack_of_backups;
+    out->advice = "start the nodes with --backup-to, then: linera-admin backup schedule create "
+                  "nightly URL --every 1d";
+    return s->lack_of_backups != NULL;
+}
+
 /* ---- libraries ---- */
 
 static bool has_other_libraries(const struct scene *s, const struct cluster_node *n,
@@ -760,7 +884,8 @@ static bool needs_rebuild(const struct scene *s, const struct changed_index *x, 
 
 /* ---- the table ---- */
 
-/* The worst first: this is the order of the answer. */
+/* The worst first: this is the order of the answer. A note is no fault: it stands in a list of its own,
+ * and does not change the exit code of the doctor. */
 static const struct rule {
     const char     *name, *severity;
     cluster_rule   *of_cluster;
@@ -770,6 +895,8 @@ static const struct rule {
     statement_rule *of_statement;
     job_rule       *of_job;
     index_rule     *of_index;
+    place_rule     *of_place;
+    schedule_rule  *of_schedule;
 } rules[] = {
     {"cluster-waiting", "error", .of_cluster = is_waiting},
     {"old-copy", "error", .of_node = was_copied},
@@ -788,6 +915,7 @@ static const struct rule {
     {"statement-refused", "error", .of_statement = has_crashed},
     {"shape-refused", "error", .of_statement = has_crashed_twice},
     {"insecure", "error", .of_node = is_insecure},
+    {"archive-stalled", "error", .of_place = has_stalled},
     {"statement-suspected", "warning", .of_statement = is_suspected},
     {"out-of-memory", "warning", .of_statement = was_heavy},
     {"slow-disk", "warning", .of_node = has_slow_disk},
@@ -799,6 +927,12 @@ static const struct rule {
     {"old-authority", "warning", .of_cluster = trusts_old_authority},
     {"plain-store", "warning", .of_node = is_not_encrypted},
     {"old-superusers", "warning", .of_cluster = has_old_superusers},
+    {"schedule-failing", "warning", .of_schedule = is_failing},
+    {"schedule-late", "warning", .of_schedule = is_late},
+    {"schedule-paused", "warning", .of_schedule = is_schedule_paused},
+    {"archive-lag", "warning", .of_place = lags},
+    {"archive-paused", "warning", .of_place = is_archive_paused},
+    {"archive-gap", "warning", .of_place = has_archive_gap},
     {"job-paused", "warning", .of_job = is_paused},
     {"job-failed", "warning", .of_job = has_failed},
     {"erasure-waiting", "warning", .of_job = is_erasure_waiting},
@@ -809,6 +943,7 @@ static const struct rule {
     {"library-mismatch", "warning", .of_node = has_other_libraries},
     {"index-outdated", "warning", .of_index = needs_rebuild},
     {"version-mismatch", "warning", .of_node = is_of_another_version},
+    {"no-backup", "note", .of_cluster = lacks_backups},
 };
 
 struct findings {
@@ -1074,6 +1209,21 @@ static void examine_indexes(struct findings *f, size_t rule)
     }
 }
 
+static void examine_backups(struct findings *f, size_t rule)
+{
+    const struct backup_survey *b = &f->scene.backups;
+    struct finding              found = {.rule = rule};
+
+    for (size_t i = 0; rules[rule].of_place != NULL && i < b->place_count; i++) {
+        if (rules[rule].of_place(&f->scene, &b->places[i], &found))
+            keep(f, &found);
+    }
+    for (size_t i = 0; rules[rule].of_schedule != NULL && i < b->schedule_count; i++) {
+        if (rules[rule].of_schedule(&f->scene, b->schedules[i], &found))
+            keep(f, &found);
+    }
+}
+
 static void examine_cluster(struct findings *f, size_t rule)
 {
     struct finding found = {.rule = rule};
@@ -1101,6 +1251,8 @@ static status examine(struct findings *f)
             job_watch_list(scene->plane->env, scene->plane->txns, scene->a, &scene->job_count);
     if (scene->jobs != NULL) /* the ranges answer */
         (void)patience_run(scene->plane->env, read_old_superusers, scene);
+    if (scene->jobs != NULL && backup_watch_survey(scene->plane, scene->a, &scene->backups))
+        scene->lack_of_backups = backup_watch_lack(scene->plane, scene->a, &scene->backups);
     refusals_list(scene->plane->refusals, scene->a, &scene->refusals, &scene->refusal_count);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
         examine_cluster(f, i);
@@ -1109,6 +1261,7 @@ static status examine(struct findings *f)
         examine_statements(f, i);
         examine_jobs(f, i);
         examine_indexes(f, i);
+        examine_backups(f, i);
     }
     count_the_rest(f);
     sort_stable(arena_heap(scene->a), f->list, f->count, sizeof *f->list, compare_findings, NULL);
@@ -1134,9 +1287,11 @@ status serve_findings(struct call *c)
 {
     struct findings f = {.scene = {.a = c->arena, .plane = c->plane}};
     cJSON          *list = cJSON_AddArrayToObject(c->answer, "findings");
+    cJSON          *notes = cJSON_AddArrayToObject(c->answer, "notes");
 
     TRY_RETURN(examine(&f));
     for (size_t i = 0; i < f.count; i++)
-        cJSON_AddItemToArray(list, describe_finding(&f.list[i]));
+        cJSON_AddItemToArray(strcmp(rules[f.list[i].rule].severity, "note") == 0 ? notes : list,
+                             describe_finding(&f.list[i]));
     return STATUS_OK;
 }

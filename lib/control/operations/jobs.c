@@ -1,12 +1,12 @@
 /* The pages of jobs. */
 #include "cluster/membership.h"
-#include "control/call.h"
+#include "control/operations/backup_values.h"
 #include "jobs/job.h"
 
 /* An error may quote a row. */
 static cJSON *describe(const struct call *c, const job_record *j)
 {
-    cJSON *o = cJSON_CreateObject();
+    cJSON *o = cJSON_CreateObject(), *warnings;
     status error = job_error(j);
 
     http_add_number(o, "id", j->id);
@@ -22,6 +22,10 @@ static cJSON *describe(const struct call *c, const job_record *j)
     http_add_text(o, "sqlstate", st_ok(error) ? NULL : status_sqlstate(error));
     http_add_text(o, "error", st_ok(error) || !c->is_admin ? NULL : status_message(error));
     http_add_text(o, "detail", st_ok(error) || !c->is_admin ? NULL : status_fields(error)->detail);
+    http_add_text(o, "hint", st_ok(error) || !c->is_admin ? NULL : status_fields(error)->hint);
+    warnings = cJSON_AddArrayToObject(o, "warnings");
+    for (size_t i = 0; c->is_admin && i < j->n_warnings; i++)
+        cJSON_AddItemToArray(warnings, cJSON_CreateString(j->warnings[i]));
     st_clear(error);
     return o;
 }
@@ -38,13 +42,18 @@ status serve_jobs(struct call *c)
     return STATUS_OK;
 }
 
-status serve_job(struct call *c)
+status answer_job(struct call *c, uint64_t id)
 {
     job_record *j;
 
-    TRY_RETURN(job_get(c->plane->txns, call_number(c, "job", 0), c->arena, &j));
+    TRY_RETURN(job_get(c->plane->txns, id, c->arena, &j));
     cJSON_AddItemToObject(c->answer, "job", describe(c, j));
     return STATUS_OK;
+}
+
+status serve_job(struct call *c)
+{
+    return answer_job(c, call_number(c, "job", 0));
 }
 
 static status give_order(struct call *c, enum job_order order)

@@ -1,0 +1,125 @@
+#include "control/backup_watch.h"
+
+#include "base/format.h"
+#include "cluster/version.h"
+#include "control/patience.h"
+#include "jobs/job.h"
+#include "range/keys.h"
+
+#define SECOND_US UINT64_C(1000000)
+#define LAG_US    (60 * SECOND_US)        /* beyond the archive's interval */
+#define RECENT_US (8 * 86400 * SECOND_US) /* a weekly backup, and a day to make it */
+
+enum { MUCH_DATA = 8 << 20 };
+
+const char *archive_state_name(enum archive_state state)
+{
+    static const char *const names[] = {NULL,      "starting", "current",
+                                        "lagging", "stalled",  "paused"};
+
+    return names[state];
+}
+
+static uint64_t age_us(const struct control_plane *p, hlc_ts ts)
+{
+    uint64_t now_us = env_wall_us(p->env);
+
+    return now_us - MIN(now_us, hlc_wall_us(ts));
+}
+
+static enum archive_state judge_archive(const struct place_state *s, const job_record *j)
+{
+    if (j->state == JOB_PAUSED)
+        return ARCHIVE_PAUSED;
+    if (j->state != JOB_RUNNING)
+        return ARCHIVE_NONE;
+    if (s->place.archive_error != NULL)
+        return ARCHIVE_STALLED;
+    if (s->place.archived_to == 0)
+        return ARCHIVE_STARTING;
+    return s->lag_us > s->place.archive_interval_us + LAG_US ? ARCHIVE_LAGGING : ARCHIVE_CURRENT;
+}
+
+status backup_watch_places(const struct control_plane *p, struct arena *a, struct place_state **out,
+                           size_t *count)
+{
+    struct backup_place *places;
+    job_record         **jobs;
+    size_t               job_count;
+
+    TRY_RETURN(backup_list_places(p->backups, a, &places, count));
+    TRY_RETURN(job_list(p->txns, false, a, &jobs, &job_count));
+    *out = ARENA_ARRAY(a, struct place_state, *count + 1);
+    for (size_t i = 0; i < *count; i++) {
+        struct place_state *s = &(*out)[i];
+
+        *s = (struct place_state){places[i], ARCHIVE_NONE, age_us(p, places[i].archived_to)};
+        for (size_t k = 0; k < job_count; k++) {
+            if (jobs[k]->id == places[i].archive_job)
+                s->archive = judge_archive(s, jobs[k]);
+        }
+    }
+    return STATUS_OK;
+}
+
+struct reading {
+    const struct control_plane *p;
+    struct arena               *a;
+    struct backup_survey        survey;
+    uint64_t                    size;
+};
+
+static status read_survey(void *arg)
+{
+    struct reading       *r = arg;
+    struct backup_survey *s = &r->survey;
+
+    TRY_RETURN(backup_watch_places(r->p, r->a, &s->places, &s->place_count));
+    return schedule_list(r->p->backups, r->a, &s->schedules, &s->schedule_count);
+}
+
+bool backup_watch_survey(const struct control_plane *p, struct arena *a, struct backup_survey *out)
+{
+    struct reading r = {.p = p, .a = a};
+    bool           is_known = p->backups != NULL && gate_is_open(p->txns, GATE_BACKUPS) &&
+                    patience_run(p->env, read_survey, &r);
+
+    *out = is_known ? r.survey : (struct backup_survey){0};
+    return is_known;
+}
+
+static status read_size(void *arg)
+{
+    struct reading *r = arg;
+
+    return txn_system_span_size(r->p->txns, slice_make((const char[]){KEY_SPACE_TABLE}, 1),
+                                slice_make((const char[]){KEY_SPACE_END}, 1), &r->size);
+}
+
+/* A backup of one table does not protect the cluster, but an operator may need only one database. */
+const char *backup_watch_lack(const struct control_plane *p, struct arena *a,
+                              const struct backup_survey *s)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
+    struct reading         r = {.p = p};
+    hlc_ts                 newest = 0;
+
+    for (size_t i = 0; i < s->place_count; i++) {
+        const struct backup_place *place = &s->places[i].place;
+
+        if (place->last.scope.table_oid == 0)
+            newest = MAX(newest, MAX(place->last.to, place->archived_to));
+    }
+    if (p->store == NULL || (newest != 0 && age_us(p, newest) < RECENT_US) ||
+        !patience_run(p->env, read_size, &r) || r.size < MUCH_DATA)
+        return NULL;
+    buf_append_cstr(&text, "the cluster has about ");
+    format_size(&text, r.size);
+    buf_append_cstr(&text,
+                    newest == 0 ? " of data and no backup" : " of data, and its last backup is ");
+    if (newest != 0) {
+        format_duration_us(&text, age_us(p, newest));
+        buf_append_cstr(&text, " old");
+    }
+    return arena_strdup(a, buf_cstr(&text));
+}

@@ -1,0 +1,44 @@
+/* lib/control/backup_watch.h: the state of a cluster's backups, for the doctor and "backup status". */
+#ifndef LINERA_CONTROL_BACKUP_WATCH_H
+#define LINERA_CONTROL_BACKUP_WATCH_H
+
+#include "backup/schedule.h"
+#include "control/plane.h"
+
+enum archive_state {
+    ARCHIVE_NONE,
+    ARCHIVE_STARTING, /* its first backup is not complete */
+    ARCHIVE_CURRENT,
+    ARCHIVE_LAGGING,
+    ARCHIVE_STALLED,
+    ARCHIVE_PAUSED
+};
+
+/* NULL for ARCHIVE_NONE. */
+const char *archive_state_name(enum archive_state state);
+
+struct place_state {
+    struct backup_place place;
+    enum archive_state  archive;
+    uint64_t            lag_us; /* of an archive that has shipped something */
+};
+
+/* In `a`. */
+status MAY_YIELD backup_watch_places(const struct control_plane *p, struct arena *a,
+                                     struct place_state **out, size_t *count) MUST_CHECK;
+
+struct backup_survey {
+    struct place_state *places;
+    schedule_record   **schedules;
+    size_t              place_count, schedule_count;
+};
+
+/* In `a`. False: the ranges did not answer within a second, and *out is empty. */
+bool MAY_YIELD backup_watch_survey(const struct control_plane *p, struct arena *a,
+                                   struct backup_survey *out);
+
+/* A sentence in `a` if the cluster keeps much data on disks, and has no recent backup; else NULL. */
+const char *MAY_YIELD backup_watch_lack(const struct control_plane *p, struct arena *a,
+                                        const struct backup_survey *s);
+
+#endif

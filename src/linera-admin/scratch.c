@@ -1,0 +1,224 @@
+#include "scratch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <libgen.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/random.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <sodium.h>
+
+#include "client/connect.h"
+#include "client/store_key.h"
+
+#define NODE_PROGRAM "linera-node"
+#define SUPERUSER    "linera_scratch"
+#define ANY_PORT     "127.0.0.1:0"
+
+enum { WORDS_MAX = 32, LINE_MAX_SIZE = 8192, OPEN_DIRECTORIES = 16, CANNOT_RUN = 127 };
+
+static status system_error(const char *what)
+{
+    return status_new(ST_IO_ERROR, "could not %s: %s", what, strerror(errno));
+}
+
+static const char *path_in(const struct scratch *s, const char *name)
+{
+    return arena_printf(s->arena, "%s/%s", s->directory, name);
+}
+
+/* The one beside this program is of the same release. */
+static const char *find_program(struct arena *a)
+{
+    char        self[PATH_MAX] = "";
+    const char *beside;
+
+    if (readlink("/proc/self/exe", self, sizeof self - 1) <= 0)
+        return NODE_PROGRAM;
+    beside = arena_printf(a, "%s/" NODE_PROGRAM, dirname(self));
+    return access(beside, X_OK) == 0 ? beside : NODE_PROGRAM;
+}
+
+static void list_words(const struct scratch *s, const char *words[WORDS_MAX])
+{
+    const char *const options[][2] = {{"--store", path_in(s, "store")},
+                                      {"--certs", path_in(s, "certs")},
+                                      {"--user", SUPERUSER},
+                                      {"--sql", ANY_PORT},
+                                      {"--http", ANY_PORT},
+                                      {"--rpc", ANY_PORT},
+                                      {"--log-level", "error"},
+                                      {"--backup-to", s->backup_url},
+                                      {"--backup-credentials", s->credentials_file},
+                                      {"--store-key", s->is_encrypted ? "/dev/stdin" : NULL}};
+    size_t            count = 0;
+
+    words[count++] = find_program(s->arena);
+    words[count++] = "--admin-only";
+    for (size_t i = 0; i < ARRAY_LEN(options); i++) {
+        if (options[i][1] != NULL) {
+            words[count++] = options[i][0];
+            words[count++] = options[i][1];
+        }
+    }
+    words[count] = NULL;
+}
+
+/* In the child. Its own process group keeps the terminal's signals from it. */
+static void become_node(const char *const *words, pid_t parent, int input, int output)
+{
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent || setpgid(0, 0) != 0 ||
+        dup2(input, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0)
+        _exit(CANNOT_RUN);
+    signal(SIGTTOU, SIG_IGN); /* it reports errors to our terminal */
+    unsetenv("NOTIFY_SOCKET");
+    execvp(words[0], (char *const *)(uintptr_t)words);
+    fprintf(stderr, "%s: could not run %s: %s\n", PROGRAM, words[0], strerror(errno));
+    _exit(CANNOT_RUN);
+}
+
+/* A pipe that holds a new store key, and ends. */
+static status pipe_key(int *out)
+{
+    uint8_t key[STORE_KEY_BYTES];
+    char    hex[2 * STORE_KEY_BYTES + 1];
+    int     ends[2];
+    status  st;
+
+    if (getrandom(key, sizeof key, 0) != sizeof key || pipe2(ends, O_CLOEXEC) != 0)
+        return system_error("make a key for the scratch node");
+    sodium_bin2hex(hex, sizeof hex, key, sizeof key);
+    st = write(ends[1], hex, 2 * STORE_KEY_BYTES) > 0 ? STATUS_OK : system_error("write to a pipe");
+    close(ends[1]);
+    *out = ends[0];
+    return st;
+}
+
+/* *line stays empty if the node ends instead. */
+static status spawn(struct scratch *s, char line[LINE_MAX_SIZE])
+{
+    const char *words[WORDS_MAX];
+    pid_t       self = getpid();
+    int         input = -1, output[2] = {-1, -1};
+    size_t      size = 0;
+    ssize_t     n;
+    status      st;
+
+    list_words(s, words);
+    TRY(st, pipe_key(&input), done);
+    TRY(st, pipe2(output, O_CLOEXEC) == 0 ? STATUS_OK : system_error("make a pipe"), done);
+    s->pid = fork();
+    if (s->pid == 0)
+        become_node(words, self, input, output[1]);
+    st = s->pid > 0 ? STATUS_OK : system_error("start the scratch node");
+    close(output[1]);
+    kill_on_interrupt(MAX(s->pid, 0));
+    while (st_ok(st) && !is_interrupted() && strchr(line, '\n') == NULL &&
+           (n = read(output[0], line + size, LINE_MAX_SIZE - 1 - size)) > 0)
+        size += (size_t)n;
+    close(output[0]);
+done:
+    if (input >= 0)
+        close(input);
+    return st;
+}
+
+/* Nothing that is meant for another cluster may reach this one. */
+static void replace_credentials(const struct scratch *s)
+{
+    static const char *const prefixes[] = {"PG", "LINERA_API_TOKEN", PASSWORD_VARIABLE,
+                                           "LINERA_URL"};
+
+    for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
+        for (char **e = environ; *e != NULL;) {
+            if (strncmp(*e, prefixes[i], strlen(prefixes[i])) != 0 || strchr(*e, '=') == NULL) {
+                e++;
+                continue;
+            }
+            unsetenv(arena_cstr(s->arena, slice_make(*e, strcspn(*e, "="))));
+            e = environ;
+        }
+    }
+    setenv(CERTS_VARIABLE, path_in(s, "certs"), 1);
+    setenv(USER_VARIABLE, SUPERUSER, 1);
+}
+
+status scratch_start(struct scratch *s)
+{
+    const char *temp = getenv("TMPDIR");
+    char       *line = arena_zalloc(s->arena, LINE_MAX_SIZE, 1);
+    cJSON      *ready;
+    status      st;
+
+    catch_interrupts();
+    temp = temp != NULL && temp[0] != '\0' ? temp : "/var/tmp"; /* /tmp is often in memory */
+    s->directory = mkdtemp(arena_printf(s->arena, "%s/linera-scratch-XXXXXX", temp));
+    if (s->directory == NULL)
+        return status_hint(system_error(arena_printf(s->arena, "make a directory in %s", temp)),
+                           "set TMPDIR to a directory with room for the data");
+    TRY_RETURN(spawn(s, line));
+    ready = cJSON_Parse(line);
+    if (text_of(ready, "http") == NULL || text_of(ready, "sql") == NULL) {
+        cJSON_Delete(ready);
+        return status_new(ST_WRONG_STATE, "the scratch node did not start");
+    }
+    s->sql_port = arena_strdup(s->arena, strrchr(text_of(ready, "sql"), ':') + 1);
+    replace_credentials(s);
+    st = control_open(arena_printf(s->arena, "https://%s", text_of(ready, "http")), &s->control);
+    cJSON_Delete(ready);
+    return st;
+}
+
+static int remove_entry(const char *path, const struct stat *info, int kind, struct FTW *place)
+{
+    (void)info, (void)kind, (void)place;
+    return remove(path);
+}
+
+void scratch_stop(struct scratch *s)
+{
+    control_close(s->control);
+    kill_on_interrupt(0);
+    if (s->pid > 0) {
+        kill(s->pid, SIGKILL);
+        while (waitpid(s->pid, NULL, 0) < 0 && errno == EINTR) {
+        }
+    }
+    if (s->directory != NULL &&
+        nftw(s->directory, remove_entry, OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS) != 0)
+        fprintf(stderr, "%s: could not remove %s: %s\n", PROGRAM, s->directory, strerror(errno));
+}
+
+/* The settings of a restored database must not change what is counted. */
+status scratch_connect(const struct scratch *s, const char *database, PGconn **out)
+{
+    const char *const names[] = {"host",        "port",    "user",   "dbname",          "sslmode",
+                                 "sslrootcert", "sslcert", "sslkey", "client_encoding", "options",
+                                 NULL};
+    const char *const values[] = {
+        "127.0.0.1",
+        s->sql_port,
+        SUPERUSER,
+        database,
+        "verify-full",
+        path_in(s, "certs/ca.crt"),
+        path_in(s, "certs/client." SUPERUSER ".crt"),
+        path_in(s, "certs/client." SUPERUSER ".key"),
+        "UTF8",
+        "-c statement_timeout=0 -c search_path=pg_catalog -c linera.as_of=",
+        NULL};
+    PGconn *conn = PQconnectdbParams(names, values, 0);
+    status  st = PQstatus(conn) == CONNECTION_OK ? STATUS_OK : connect_failure(conn);
+
+    if (st_ok(st))
+        *out = conn;
+    else
+        PQfinish(conn);
+    return st;
+}
