@@ -2,7 +2,6 @@
  * increments. The changes of all other links go through the sorter now. */
 #include "repository/moment.h"
 
-#include "base/sort.h"
 #include "repository/survey.h"
 #include "repository/task.h"
 #include "repository/ticket.h"
@@ -180,7 +179,7 @@ static status make_covers(struct opener *o)
 
     for (size_t i = 0; hmap_next(&o->images, &position, &bounds, &image); i++)
         images[i] = image;
-    TRY_RETURN(sort_in_turns(o->arena, images, count, sizeof *images, compare_starts, NULL));
+    TRY_RETURN(task_sort(o->moment->env, images, count, sizeof *images, compare_starts));
     while (open > 0 || next < count) {
         if (open == 0)
             at = images[next]->start;
@@ -227,8 +226,8 @@ static status make_layers(struct opener *o)
     const struct layer *sorted;
     size_t              count;
 
-    TRY_RETURN(sort_in_turns(o->arena, o->changes.extents, o->changes.count,
-                             sizeof *o->changes.extents, compare_bounds, NULL));
+    TRY_RETURN(task_sort(o->moment->env, o->changes.extents, o->changes.count,
+                         sizeof *o->changes.extents, compare_bounds));
     for (size_t i = 0; i < o->changes.count; i++) {
         const struct extent *x = o->changes.extents[i];
         struct layer        *l = NULL;

@@ -1,6 +1,5 @@
 #include "repository/sorter.h"
 
-#include "base/sort.h"
 #include "repository/names.h"
 #include "repository/task.h"
 
@@ -84,8 +83,7 @@ static int compare_versions(const void *a, const void *b, UNUSED void *ctx)
 
 static status write_buffer(struct sorter *s, struct piece_writer *w)
 {
-    TRY_RETURN(sort_in_turns(s->bytes, s->versions, s->count, sizeof *s->versions, compare_versions,
-                             NULL));
+    TRY_RETURN(task_sort(s->env, s->versions, s->count, sizeof *s->versions, compare_versions));
     for (const struct version *v = s->versions; v < s->versions + s->count; v++)
         if (v == s->versions || !slice_eq(v->key, v[-1].key))
             TRY_RETURN(piece_add(w, v->key, v->ts, v->is_tombstone, v->value));

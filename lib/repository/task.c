@@ -1,5 +1,6 @@
 #include "repository/task.h"
 
+#include "base/arena.h"
 #include "base/assert.h"
 
 enum { EACH_WIDTH = 8 };
@@ -94,4 +95,28 @@ status task_pause(struct env *env)
     if (env_yield_due(env))
         env_yield(env);
     return env_cancelled(env) ? status_new(ST_CANCELLED, "the operation was cancelled") : STATUS_OK;
+}
+
+/* sort_in_turns() pauses through the account of its arena. */
+struct sort_pool {
+    struct mem_account account;
+    struct env        *env;
+};
+
+static void pause_sort(struct mem_account *account)
+{
+    struct env *env = CONTAINER_OF(account, struct sort_pool, account)->env;
+
+    if (env_yield_due(env))
+        env_yield(env);
+}
+
+status task_sort(struct env *env, void *base, size_t count, size_t size, sort_compare_fn *compare)
+{
+    struct sort_pool pool = {.env = env};
+
+    mem_account_init(&pool.account, NULL, "restore", 0);
+    pool.account.pause = pause_sort;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), &pool.account);
+    return sort_in_turns(a, base, count, size, compare, NULL);
 }

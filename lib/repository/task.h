@@ -2,6 +2,7 @@
 #ifndef LINERA_REPOSITORY_TASK_H
 #define LINERA_REPOSITORY_TASK_H
 
+#include "base/sort.h"
 #include "env/env.h"
 
 typedef status MAY_YIELD task_fn(void *arg);
@@ -31,5 +32,8 @@ status MAY_YIELD task_each(struct env *env, size_t count, task_item_fn *fn, void
 
 /* For long loops: yield if it is time. CANCELLED. */
 status MAY_YIELD task_pause(struct env *env) MUST_CHECK;
+/* A stable sort that yields. */
+status MAY_YIELD task_sort(struct env *env, void *base, size_t count, size_t size,
+                           sort_compare_fn *compare) MUST_CHECK;
 
 #endif
