@@ -17,6 +17,7 @@ struct backups;
 struct catalog;
 struct cluster;
 struct metrics;
+struct ranges;
 struct rpc;
 struct sql_server;
 struct txn;
@@ -33,6 +34,7 @@ struct backups_options {
     struct catalog        *catalog;
     struct sql_server     *sql;
     struct cluster        *cluster;
+    struct ranges         *ranges;
     struct rpc            *rpc;
     struct metrics        *metrics;
     struct objstore_access access;
@@ -57,7 +59,7 @@ struct backup_request {
     const char            *url;
     const char            *database; /* NULL: the cluster */
     const char            *table; /* as SQL writes it, perhaps with a schema; NULL: the database */
-    /* On this cluster's last backup of that scope at the URL. Full if there is none. */
+    /* On this cluster's last backup of that scope at the URL. Full if there is none, or it has another key. */
     bool                   is_incremental;
     struct link_public_key key;
     uint64_t keep_history_us; /* pin the backup's time for so long, for the next increment */
@@ -77,7 +79,8 @@ struct archive_request {
     uint64_t               interval_us; /* 0: the default */
 };
 
-/* Starts a backup of the cluster too, if the URL has none that the archive can continue. */
+/* Starts a backup of the cluster too, if the URL has none that the archive can continue.
+ * OBJECT_IN_USE: the URL has an archive. */
 status MAY_YIELD archive_start(struct backups *b, const struct archive_request *request,
                                uint64_t *job_id) MUST_CHECK;
 

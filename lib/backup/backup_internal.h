@@ -15,15 +15,27 @@ struct backups {
     const struct background *background;
     struct job_runner       *jobs;
     struct cluster          *cluster;
+    struct ranges           *ranges;
     struct rpc              *rpc;
     struct metrics          *metrics;
     struct objstore_access   access;
     bool                     is_encrypted;
     bool                     tiny_pieces;
     uint32_t                 bugs;
+    struct capture          *capture;
     struct scheduler        *scheduler;
 };
 
 /* Steps of jobs, for the table in backups.c. `ctx` is the struct backups. */
+status MAY_YIELD backup_step(void *ctx, struct job_step *s) MUST_CHECK;
+status MAY_YIELD archive_step(void *ctx, struct job_step *s) MUST_CHECK;
+
+/* The writing side (capture.h). Close it also after an error, and when no step runs. */
+status         capture_open(struct backups *b) MUST_CHECK;
+void MAY_YIELD capture_close(struct backups *b);
+
+/* Write a paused archive for an entry of Extras.archives, unless its URL has one. */
+status MAY_YIELD archive_restore(struct backups *b, struct txn *t, struct arena *a, slice request)
+    MUST_CHECK;
 
 #endif

@@ -4,6 +4,8 @@
 #include "sql/session/session.h"
 
 static const struct job_kind kinds[] = {
+    {BACKUP_JOB_KIND, backup_step, NULL},
+    {ARCHIVE_JOB_KIND, archive_step, NULL},
     {NULL, NULL, NULL},
 };
 
@@ -19,6 +21,7 @@ status backups_open(struct env *env, const struct backups_options *o, struct bac
                           .background = sql_server_background(o->sql),
                           .jobs = sql_server_jobs(o->sql),
                           .cluster = o->cluster,
+                          .ranges = o->ranges,
                           .rpc = o->rpc,
                           .metrics = o->metrics,
                           .access = o->access,
@@ -27,7 +30,9 @@ status backups_open(struct env *env, const struct backups_options *o, struct bac
                           .bugs = o->bugs};
     for (const struct job_kind *k = kinds; k->name != NULL; k++)
         job_runner_add_kind(b->jobs, &(struct job_kind){k->name, k->step, b});
-    st = scheduler_start(b, &b->scheduler);
+    st = capture_open(b);
+    if (st_ok(st))
+        st = scheduler_start(b, &b->scheduler);
     if (st_ok(st))
         *out = b;
     else
@@ -42,5 +47,6 @@ void backups_close(struct backups *b)
     scheduler_stop(b->scheduler);
     for (const struct job_kind *k = kinds; k->name != NULL; k++)
         job_runner_remove_kind(b->jobs, k->name);
+    capture_close(b);
     heap_free(b);
 }

@@ -251,6 +251,8 @@ status cluster_check_setting(const struct txn_system *txns, const char *name, co
         TRY_RETURN(gate_require(txns, GATE_AUDIT));
     if (strcmp(name, WINDOW_SETTING) == 0)
         TRY_RETURN(gate_require(txns, GATE_HISTORY));
+    if (strcmp(name, BACKUP_RATE_SETTING) == 0)
+        TRY_RETURN(gate_require(txns, GATE_BACKUPS));
     if (*value == NULL)
         *value = s->default_value;
     return s->check != NULL ? check_text(txns, s, *value) : check_value(s, *value);

@@ -13,6 +13,8 @@
  *
  *  name                  default   least   most         what it is for */
 #define CLUSTER_SETTINGS(X)                                                                        \
+    X(BACKUP_RATE_SETTING, "0", 0, 1 << 20,                                                        \
+      "MiB a second that a node reads for backups; 0: no limit")                                   \
     X(WINDOW_SETTING, "14400000", 0, WINDOW_MS_MAX,                                                \
       "for how long the past stays readable, unless a table or database says otherwise")           \
     X("node.batch_requests", "1", 0, 1, "1: a statement sends its locks and reads in batches")     \
@@ -51,10 +53,11 @@
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
       "MiB a second of a replica's copy on its way to another node")
 
-#define WINDOW_MS_MAX      (UINT64_C(3650) * 24 * 3600 * 1000)
-#define WINDOW_SETTING     "history.gc_window_ms"
-#define SHARDS_SETTING     "range.new_table_shards"
-#define HOST_NAMES_SETTING "http.host_names"
+#define WINDOW_MS_MAX       (UINT64_C(3650) * 24 * 3600 * 1000)
+#define WINDOW_SETTING      "history.gc_window_ms"
+#define BACKUP_RATE_SETTING "backup.rate_mib"
+#define SHARDS_SETTING      "range.new_table_shards"
+#define HOST_NAMES_SETTING  "http.host_names"
 
 /* Settings that are texts; the check of a new value is in settings.c.
  *

@@ -63,7 +63,7 @@ status job_step_end(struct job_step *s, struct txn *t, struct arena *a)
     return job_write(s->runner->env, t, a, s->job);
 }
 
-static bool may_pass(status st)
+bool job_error_may_pass(status st)
 {
     switch (status_code(st)) {
     case ST_SERIALIZATION:
@@ -107,7 +107,7 @@ static uint64_t handle_failure(struct job_step *s, status reason)
     status st;
     bool   is_recorded;
 
-    if (may_pass(reason))
+    if (job_error_may_pass(reason))
         return RETRY_US;
     log_warn_limited(env_log(s->runner->env), &s->runner->warnings, "a step of a job failed",
                      kv_u64("job", s->id), kv_str("sqlstate", status_sqlstate(reason)));

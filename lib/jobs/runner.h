@@ -34,6 +34,9 @@ struct job_kind {
 status MAY_YIELD job_step_begin(struct job_step *s, struct txn *t, struct arena *a) MUST_CHECK;
 status MAY_YIELD job_step_end(struct job_step *s, struct txn *t, struct arena *a) MUST_CHECK;
 
+/* Whether a step that fails so is run again. `st` is borrowed. */
+bool job_error_may_pass(status st);
+
 /* `txns` is borrowed, and `kinds` are copied. On success *out belongs to the caller. */
 status job_runner_start(struct env *env, struct txn_system *txns, const struct job_kind *kinds,
                         size_t kind_count, struct job_runner **out) MUST_CHECK;

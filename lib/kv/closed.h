@@ -31,6 +31,9 @@ typedef hlc_ts kv_lowest_commit_fn(void *ctx);
 /* One listener; NULL removes it. */
 void           kv_on_lowest_commit(struct kv *kv, kv_lowest_commit_fn *fn, void *ctx);
 
+/* The lowest such timestamp of all nodes, as far as this one knows; HLC_TS_MAX: there is none. */
+hlc_ts kv_lowest_hold(const struct kv *kv);
+
 /* The reads that this node has served as a follower, at or below a closed timestamp. */
 uint64_t kv_closed_reads(const struct kv *kv);
 

@@ -91,6 +91,8 @@ status MAY_YIELD local_scan(struct kv_store *store, const struct kv_read *read,
 /* The newest time at which this store's replicas without a lease can answer the spans; with `count` 0,
  * all their keys. HLC_TS_MAX: it has no such replica, or timestamps are not closed. */
 hlc_ts   local_closed_ts(struct kv_store *store, const struct kv_span *spans, size_t count);
+/* As closer_hold_of_others(). */
+hlc_ts   local_hold_of_others(struct kv_store *store);
 /* As kv_closed_reads(), and the switch of struct kv_switches. */
 uint64_t local_follower_reads(const struct kv_store *store);
 void     local_set_closing(struct kv_store *store, bool is_on);

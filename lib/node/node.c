@@ -604,6 +604,8 @@ static status start_backups(struct node *n)
                                 .cluster = n->cluster,
                                 .rpc = n->rpc,
                                 .metrics = n->metrics,
+                                .ranges = n->ranges,
+                                .access = n->options.backup,
                                 .is_encrypted = n->options.engine.store_key != NULL,
                                 .tiny_pieces = n->options.tiny_jobs,
                                 .bugs = n->options.backup_bugs};

@@ -262,18 +262,26 @@ static bool review(struct closer *c, struct replica *r, const struct closer_roun
     return is_wanted || ts != common;
 }
 
-static hlc_ts common_ts(const struct closer *c, const struct closer_round *round)
+hlc_ts closer_hold_of_others(const struct closer *c)
 {
     uint64_t now_us = env_mono_us(c->s->env);
-    hlc_ts   ts = round->hold != 0 ? MIN(round->top, round->hold - 1) : round->top;
+    hlc_ts   lowest = HLC_TS_MAX;
 
     LIST_FOR_EACH (it, &c->partners) {
         const struct partner *p = CONTAINER_OF(it, struct partner, link);
 
         if (p->hold != 0 && now_us - p->heard_us < HOLD_US)
-            ts = MIN(ts, p->hold - 1);
+            lowest = MIN(lowest, p->hold);
     }
-    return MAX(ts, c->ts);
+    return lowest;
+}
+
+static hlc_ts common_ts(const struct closer *c, const struct closer_round *round)
+{
+    hlc_ts ts = round->hold != 0 ? MIN(round->top, round->hold - 1) : round->top;
+    hlc_ts others = closer_hold_of_others(c);
+
+    return MAX(MIN(ts, others - 1), c->ts);
 }
 
 /* A lease ends in a turn of its replica, or when support runs out. The applier may be between two

@@ -48,6 +48,9 @@ struct closer_round {
  * have changed since the last round. Returns the store's time; 0: no promise follows it. */
 hlc_ts closer_run(struct closer *c, const struct closer_round *round);
 
+/* The lowest hold that another node has told this store; HLC_TS_MAX: none. */
+hlc_ts closer_hold_of_others(const struct closer *c);
+
 /* ---- at any replica ---- */
 
 struct closed_range {

@@ -42,6 +42,13 @@ hlc_ts gateway_lowest_commit(const struct kv *kv)
     return kv->lowest_commit != NULL ? kv->lowest_commit(kv->lowest_commit_ctx) : 0;
 }
 
+hlc_ts kv_lowest_hold(const struct kv *kv)
+{
+    hlc_ts own = gateway_lowest_commit(kv);
+
+    return MIN(own != 0 ? own : HLC_TS_MAX, local_hold_of_others(kv->store));
+}
+
 uint64_t kv_closed_reads(const struct kv *kv)
 {
     return local_follower_reads(kv->store);

@@ -1,6 +1,7 @@
 /* Closed timestamps at a store (range/closer.h): the rounds that close them, and the reads that they
  * allow. To a writer a closed timestamp is a read of the whole range. */
 #include "base/assert.h"
+#include "env/request.h"
 #include "kv/borrowed_value.h"
 #include "kv/load.h"
 #include "kv/store/eval_internal.h"
@@ -107,13 +108,13 @@ void local_set_closing(struct kv_store *store, bool is_on)
 /* ---- reads ---- */
 
 /* The leaseholder should close the range although a transaction holds the others back. A time that
- * could not be closed yet shows no such need. */
+ * could not be closed yet shows no such need, and a job can wait for the leaseholder. */
 static void note_demand(struct kv_store *store, slice key, hlc_ts ts, hlc_ts closed)
 {
     uint64_t us = age_us(store, ts);
 
     if (us < store->options.closed_lag_us || (us > RECENT_US && ts <= closed) ||
-        !closing_is_allowed(store))
+        !closing_is_allowed(store) || env_request(store->env).priority == REQUEST_LOW)
         return;
     closer_want(closer_of(store), key);
     if (closed != 0)
@@ -199,6 +200,11 @@ hlc_ts local_closed_ts(struct kv_store *store, const struct kv_span *spans, size
         own->lowest_until_us = env_deadline(store->env, store->options.closed_round_us);
     }
     return own->lowest;
+}
+
+hlc_ts local_hold_of_others(struct kv_store *store)
+{
+    return closer_of(store) != NULL ? closer_hold_of_others(closer_of(store)) : HLC_TS_MAX;
 }
 
 uint64_t local_follower_reads(const struct kv_store *store)

@@ -1,0 +1,460 @@
+/* The job of the archive: one segment after the other, until it is cancelled. No error ends it. */
+#include "backup/capture.h"
+
+#include "backup/contents.pb-c.h"
+#include "cluster/membership.h"
+#include "kv/closed.h"
+#include "txn/past.h"
+
+#define SEGMENT_US_MAX  (300 * CAPTURE_SECOND_US)  /* of a backlog */
+#define DATA_KEY_US     (3600 * CAPTURE_SECOND_US) /* what a stolen store can read of the archive */
+#define INTERVAL_US_MIN (CAPTURE_SECOND_US / 10)
+#define INTERVAL_US_MAX (1800 * CAPTURE_SECOND_US) /* well below the age of a pin */
+
+enum {
+    INTERVAL_US = 2 * 1000 * 1000,
+    /* A segment ends so long ago, or for the sake of a running transaction up to the second. */
+    TRAIL_US = 1000 * 1000,
+    TRAIL_US_MAX = 5 * 1000 * 1000,
+    PAUSE_US_MIN = 100 * 1000,
+    PAUSE_US_MAX = 1000 * 1000,       /* other nodes adopt a job that is silent for longer */
+    PIN_STEP_US = 10 * 1000 * 1000,   /* all nodes read the rules again when a pin moves */
+    BASE_RETRY_US = 60 * 1000 * 1000, /* between two backups that the archive starts */
+};
+
+static hlc_ts span_of(uint64_t us)
+{
+    return hlc_make(us, 0);
+}
+
+/* ---- runs ---- */
+
+static status pin(struct backups *b, struct arena *a, uint64_t job_id, checkpoint_record *c,
+                  bool *is_kept)
+{
+    return capture_pin(b,
+                       &(struct capture_pin_request){capture_pin_name(a, job_id, PIN_OF_JOB),
+                                                     c->pin_ts, c->progress_us + CAPTURE_PIN_US,
+                                                     NULL},
+                       is_kept);
+}
+
+/* `before` is where the archive stood, or NULL. */
+static chain_record *run_at(struct arena *a, const chain_record *before, hlc_ts ts)
+{
+    chain_record *run = ARENA_NEW(a, chain_record);
+
+    linera__capture__chain__init(run);
+    run->to = run->run_from = ts;
+    if (before != NULL)
+        run->gap_from = before->segment != 0 ? before->to : before->gap_from;
+    return run;
+}
+
+static status begin_run_now(struct backups *b, struct arena *a, uint64_t job_id,
+                            checkpoint_record *c, const chain_record *before)
+{
+    hlc_ts now;
+
+    TRY_RETURN(capture_now(b, &now));
+    c->chain = run_at(a, before, now);
+    c->pin_ts = now;
+    c->progress_us = env_wall_us(b->env);
+    c->extras_hash = 0;
+    return pin(b, a, job_id, c, NULL);
+}
+
+/* Continue an earlier archive of the place, or else its last backup, if the history allows. */
+static status begin_first_run(struct backups *b, struct arena *a, uint64_t job_id,
+                              checkpoint_record *c, struct objstore *store)
+{
+    place_record *p;
+    bool          has_backup, is_kept = false;
+
+    TRY_RETURN(place_read(b, c->url, NULL, a, &p));
+    TRY_RETURN(place_has_backup(b, p, store, c->key, &has_backup));
+    c->progress_us = env_wall_us(b->env);
+    if (has_backup) {
+        bool is_later = p->chain != NULL && p->chain->to > p->last->to;
+
+        c->chain = is_later ? p->chain : run_at(a, p->chain, p->last->to);
+        c->pin_ts = c->chain->to;
+        if (c->chain->run_from <= p->last->to &&
+            (!is_later || slice_eq(pb_slice(p->archive_key), pb_slice(c->key))))
+            TRY_RETURN(pin(b, a, job_id, c, &is_kept));
+    }
+    if (is_kept)
+        return STATUS_OK;
+    c->chain = NULL;
+    return begin_run_now(b, a, job_id, c, p->chain);
+}
+
+/* ---- the record of the place ---- */
+
+static bool has_base(const checkpoint_record *c, const place_record *p)
+{
+    return p->last != NULL && p->last->to >= c->chain->run_from;
+}
+
+/* A run is of no use without a backup. *error, in `a`: why it has none. *started may stay NULL. */
+static status ensure_base(struct backups *b, struct txn *t, struct arena *a, checkpoint_record *c,
+                          place_record *p, const char **error, job_record **started)
+{
+    uint64_t now_us = env_wall_us(b->env);
+    hlc_ts   ts = c->chain->to;
+
+    if (has_base(c, p))
+        return STATUS_OK;
+    if (c->base_job != 0) {
+        job_record *j = NULL;
+        status      st = job_get(b->txns, c->base_job, a, &j);
+
+        if (status_code(st) != ST_UNDEFINED_OBJECT)
+            TRY_RETURN(st);
+        st_clear(st);
+        if (j != NULL && !job_has_ended(j))
+            return STATUS_OK;
+        if (j != NULL && j->state != JOB_SUCCEEDED)
+            *error = arena_printf(a, "the archive has no backup to begin with: job %llu is %s",
+                                  (unsigned long long)j->id, job_state_name(j));
+    }
+    if (c->base_job != 0 && now_us < c->base_job_us + BASE_RETRY_US)
+        return STATUS_OK;
+    if (c->chain->segment != 0 || c->link != NULL)
+        TRY_RETURN(capture_now(b, &ts));
+    TRY_RETURN(backup_begin_base(b, t, a, c, ts, p, started));
+    c->base_job = (*started)->id;
+    c->base_job_us = now_us;
+    return STATUS_OK;
+}
+
+static void show_chain(const checkpoint_record *c, place_record *p)
+{
+    p->chain = c->chain;
+    if (c->chain->gap_from != 0) {
+        p->gap_from = c->chain->gap_from;
+        p->gap_to = MAX(c->chain->run_from, c->chain->base_ts);
+    }
+    if (c->chain->base_ts != 0 && c->chain->base_ts <= c->chain->to)
+        p->archived_to = c->chain->to;
+}
+
+/* ---- beginning ---- */
+
+/* With the place locked. */
+static status write_job(struct backups *b, struct txn *t, struct arena *a, checkpoint_record *c,
+                        job_record *j, place_record *p)
+{
+    p->archive_job = j->id;
+    p->archive_key = c->key;
+    p->archive_interval_us = c->interval_us;
+    p->archive_error = arena_strdup(a, "");
+    j->phase = arena_strdup(a, "starting");
+    j->checkpoint = pb_bytes(message_pack(&c->base, a));
+    TRY_RETURN(place_write(t, NULL, p, a));
+    return job_write(b->env, t, a, j);
+}
+
+static status new_job(struct backups *b, struct arena *a, const char *url, job_record **out)
+{
+    return job_new(b->env, b->txns, a, ARCHIVE_JOB_KIND,
+                   slice_cstr(arena_printf(a, "archive to %s", url)), out);
+}
+
+static status check_is_free(const place_record *p)
+{
+    if (p->archive_job == 0)
+        return STATUS_OK;
+    return status_hint(status_new(ST_OBJECT_IN_USE, "job %llu archives to \"%s\" already",
+                                  (unsigned long long)p->archive_job, p->url),
+                       "To change its key or its interval, cancel it first.");
+}
+
+static status commit_job(struct backups *b, struct txn *t, struct arena *a, checkpoint_record *c,
+                         job_record *j, struct objstore *store)
+{
+    place_record *p;
+    job_record   *base = NULL;
+
+    TRY_RETURN(place_lock(t, c->url, NULL, a, &p));
+    TRY_RETURN(check_is_free(p));
+    TRY_RETURN(checkpoint_settle(b, c, store, capture_new_id(b)));
+    TRY_RETURN(begin_first_run(b, a, j->id, c, store));
+    TRY_RETURN(ensure_base(b, t, a, c, p, &(const char *){NULL}, &base));
+    show_chain(c, p);
+    TRY_RETURN(write_job(b, t, a, c, j, p));
+    TRY_RETURN(txn_commit(t));
+    job_runner_run(b->jobs, j);
+    if (base != NULL)
+        job_runner_run(b->jobs, base);
+    return STATUS_OK;
+}
+
+status archive_start(struct backups *b, const struct archive_request *request, uint64_t *job_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    uint64_t           interval_us = request->interval_us != 0 ? request->interval_us : INTERVAL_US;
+    struct objstore   *store;
+    struct txn        *t = NULL;
+    checkpoint_record *c;
+    job_record        *j;
+    status             st;
+
+    if (interval_us < INTERVAL_US_MIN || interval_us > INTERVAL_US_MAX)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "the interval of an archive must be between 100ms and 30m");
+    TRY_RETURN(capture_check_request(b, request->url, &request->key, &store));
+    c = checkpoint_new(b, a, objstore_url(store),
+                       pb_bytes(slice_make(&request->key, sizeof request->key)));
+    c->interval_us = interval_us;
+    TRY(st, new_job(b, a, c->url, &j), done);
+    TRY(st, txn_begin(b->txns, NULL, &t), done);
+    st = commit_job(b, t, a, c, j, store);
+    if (st_ok(st))
+        *job_id = j->id;
+    else if (status_code(st) != ST_OUTCOME_UNKNOWN && c->pin_ts != 0)
+        capture_unpin(b, a, j->id, false);
+done:
+    txn_free(t);
+    objstore_close(store);
+    return st;
+}
+
+status archive_restore(struct backups *b, struct txn *t, struct arena *a, slice request)
+{
+    const Linera__Backup__ArchiveRequest *r;
+    ProtobufCMessage                     *m;
+    checkpoint_record                    *c;
+    place_record                         *p;
+    job_record                           *j;
+
+    TRY_RETURN(message_from_row(&linera__backup__archive_request__descriptor, request,
+                                "the request of an archive", a, &m));
+    r = (Linera__Backup__ArchiveRequest *)m;
+    TRY_RETURN(
+        capture_take_key(r->key, &(struct link_public_key){0}, sizeof(struct link_public_key)));
+    TRY_RETURN(place_lock(t, r->url, NULL, a, &p));
+    if (p->archive_job != 0)
+        return STATUS_OK;
+    c = checkpoint_new(b, a, r->url, r->key);
+    c->interval_us = MIN(MAX(r->interval_us, INTERVAL_US_MIN), INTERVAL_US_MAX);
+    TRY_RETURN(new_job(b, a, c->url, &j));
+    j->state = JOB_PAUSED;
+    return write_job(b, t, a, c, j, p);
+}
+
+/* ---- segments ---- */
+
+/* A SERIALIZABLE transaction that is pushed above its snapshot may fail, so wait a little for it. */
+static status choose_end(struct step *k, hlc_ts *out)
+{
+    hlc_ts now, hold = kv_lowest_hold(txn_system_kv(k->b->txns));
+
+    TRY_RETURN(hlc_now(txn_system_clock(k->b->txns), &now));
+    *out = MAX(MIN(now - span_of(TRAIL_US), hold - 1), now - span_of(TRAIL_US_MAX));
+    return STATUS_OK;
+}
+
+/* Leaves the checkpoint without a link if none is due. */
+static status begin_segment(struct step *k)
+{
+    const chain_record *chain = k->c->chain;
+    hlc_ts              due = chain->to + span_of(k->c->interval_us), to;
+    link_record        *l;
+
+    TRY_RETURN(choose_end(k, &to));
+    if (to < due) {
+        k->s->pause_us =
+            MIN(MAX(hlc_wall_us(due - to), (uint64_t)PAUSE_US_MIN), (uint64_t)PAUSE_US_MAX);
+        return STATUS_OK;
+    }
+    TRY_RETURN(link_new(k->b, k->a, k->c->key, &l));
+    if (k->c->data_key.len == 0 || env_wall_us(k->b->env) >= k->c->data_key_us + DATA_KEY_US) {
+        k->c->data_key = l->data_key;
+        k->c->data_key_us = env_wall_us(k->b->env);
+    }
+    l->data_key = k->c->data_key;
+    l->header->kind = LINK_SEGMENT;
+    l->header->parent = chain->segment;
+    l->header->gap_from = chain->segment == 0 ? chain->gap_from : 0;
+    l->header->from = chain->to;
+    l->header->to = MIN(to, MAX(due, chain->to + span_of(SEGMENT_US_MAX)));
+    k->c->link = l;
+    return STATUS_OK;
+}
+
+/* The base is a part of the manifest's name, so it commits before the manifest is written. */
+static status name_base(struct step *k)
+{
+    link_record  *l = k->c->link;
+    place_record *p;
+
+    k->run->fresh_link = l->header->id;
+    TRY_RETURN(place_read(k->b, k->c->url, NULL, k->a, &p));
+    if (has_base(k->c, p)) {
+        l->header->base_id = p->last->id;
+        l->base_ts = p->last->to;
+    }
+    return STATUS_OK;
+}
+
+static status end_segment(struct step *k)
+{
+    const link_record *l = k->c->link;
+    chain_record      *chain = k->c->chain;
+    uint64_t           hash = k->c->extras_hash;
+    bool               is_first_try = k->run->fresh_link == l->header->id;
+    slice              extras;
+
+    k->run->fresh_link = 0;
+    TRY_RETURN(capture_extras(k->b, true, &hash, k->a, &extras));
+    TRY_RETURN(link_complete(k, extras));
+    TRY_RETURN(link_forget(k));
+    if (chain->base_ts == 0)
+        chain->base_ts = l->base_ts;
+    chain->to = l->header->to;
+    chain->segment = l->header->id;
+    k->c->extras_hash = is_first_try ? hash : 0; /* else the manifest may have older extras */
+    k->s->job->done += l->size;
+    return STATUS_OK;
+}
+
+/* Only to a time that has committed. */
+static status move_pin(struct step *k)
+{
+    checkpoint_record *c = k->c;
+    bool               is_kept;
+
+    if (c->progress_us + CAPTURE_PIN_US <= env_wall_us(k->b->env))
+        return STATUS_OK;
+    if (c->chain->to >= c->pin_ts + span_of(PIN_STEP_US))
+        c->pin_ts = c->chain->to;
+    TRY_RETURN(pin(k->b, k->a, k->s->id, c, &is_kept));
+    if (!is_kept)
+        c->pin_ts = c->chain->to;
+    return STATUS_OK;
+}
+
+static status leave_gap(struct step *k, status why)
+{
+    SCOPED(buf) struct buf from = {.heap = arena_heap(k->a)};
+
+    hlc_print(&from, k->c->chain->to);
+    TRY_RETURN(link_give_up(k, true));
+    TRY_RETURN(begin_run_now(k->b, k->a, k->s->id, k->c, k->c->chain));
+    metric_add(&k->b->capture->metrics.gaps, 1);
+    log_error(env_log(k->b->env), "the archive has a gap, and begins again with a full backup",
+              kv_u64("job", k->s->id), kv_str("from", buf_cstr(&from)), kv_status(why));
+    events_add(cluster_events(k->b->cluster), EVENT_PROBLEM, cluster_self(k->b->cluster), 0,
+               "the archive at %s has a gap from %s: the history is gone; it begins again with a "
+               "full backup",
+               k->c->url, buf_cstr(&from));
+    return STATUS_OK;
+}
+
+static status advance(struct step *k)
+{
+    status why = link_advance(k), st;
+
+    if (st_ok(why) && link_has_all_pieces(k->c->link))
+        return name_base(k);
+    if (!is_lost_history(why))
+        return why;
+    st = leave_gap(k, why);
+    st_clear(why);
+    return st;
+}
+
+/* ---- steps ---- */
+
+static status work(struct step *k)
+{
+    checkpoint_record *c = k->c;
+
+    if (c->chain != NULL)
+        TRY_RETURN(move_pin(k));
+    TRY_RETURN(step_reach_place(k));
+    if (c->chain == NULL)
+        return begin_first_run(k->b, k->a, k->s->id, c, k->run->store);
+    if (c->link != NULL && link_has_all_pieces(c->link))
+        return end_segment(k);
+    if (c->link == NULL)
+        TRY_RETURN(begin_segment(k));
+    return c->link != NULL ? advance(k) : STATUS_OK;
+}
+
+/* `error` NULL: the step has done its work. */
+static status update_place(struct step *k, const char *error)
+{
+    place_record *p;
+    job_record   *started = NULL;
+    slice         before;
+
+    TRY_RETURN(place_lock(k->t, k->c->url, NULL, k->a, &p));
+    before = message_pack(&p->base, k->a);
+    if (error == NULL)
+        TRY_RETURN(ensure_base(k->b, k->t, k->a, k->c, p, &error, &started));
+    if (k->c->chain != NULL)
+        show_chain(k->c, p);
+    p->archive_error = arena_strdup(k->a, error != NULL ? error : "");
+    if (k->c->failing_us == 0)
+        k->s->job->phase =
+            arena_strdup(k->a, has_base(k->c, p) ? "archiving" : "waiting for a full backup");
+    return slice_eq(before, message_pack(&p->base, k->a)) ? STATUS_OK
+                                                          : place_write(k->t, NULL, p, k->a);
+}
+
+/* A later archive continues the chain, so this one must know whether its last manifest exists. */
+static status end(struct step *k)
+{
+    status        st = step_reach_place(k);
+    bool          has_place = st_ok(st), is_certain = true;
+    place_record *p;
+
+    if (st == STATUS_NO_DATA)
+        return STATUS_OK;
+    st_clear(st);
+    if (k->c->link != NULL && link_has_all_pieces(k->c->link)) {
+        st = has_place ? end_segment(k) : STATUS_OK;
+        st_clear(st);
+        is_certain = k->c->link == NULL;
+    }
+    if (k->c->link != NULL)
+        TRY_RETURN(is_certain ? link_give_up(k, has_place) : link_forget(k));
+    TRY_RETURN(place_lock(k->t, k->c->url, NULL, k->a, &p));
+    if (k->c->chain != NULL)
+        show_chain(k->c, p);
+    if (!is_certain)
+        p->chain->run_from = HLC_TS_MAX; /* no backup belongs to it, so nothing continues it */
+    p->archive_job = p->archive_interval_us = 0;
+    p->archive_error = arena_strdup(k->a, "");
+    job_end(k->s->job);
+    return place_write(k->t, NULL, p, k->a);
+}
+
+static status step(struct step *k)
+{
+    const char *error = NULL;
+    status      st;
+
+    if (k->s->job->state == JOB_REVERTING)
+        return end(k);
+    st = work(k);
+    if (st == STATUS_NO_DATA)
+        return STATUS_OK;
+    if (env_cancelled(k->b->env) && !st_ok(st))
+        return st;
+    if (st_ok(st)) {
+        step_note_progress(k);
+    } else {
+        step_note_stall(k, st);
+        error = arena_strdup(k->a, status_message(st));
+    }
+    st_clear(st);
+    return update_place(k, error);
+}
+
+status archive_step(void *backups, struct job_step *s)
+{
+    return step_run(backups, s, step);
+}

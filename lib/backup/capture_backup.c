@@ -1,0 +1,392 @@
+/* The job of a full or incremental backup: one link. */
+#include "backup/capture.h"
+
+#include "cluster/membership.h"
+#include "sql/catalog/catalog.h"
+
+#define PATIENCE_US (3600 * CAPTURE_SECOND_US) /* for a place or a node that is away */
+
+enum { BACKUP_TIMES_MAX = 64 };
+
+static bool is_of_cluster(const header_record *h)
+{
+    return h->database_oid == 0;
+}
+
+/* ---- the scope ---- */
+
+struct search {
+    const struct backup_request *request;
+    header_record               *h;
+    struct arena                *a;
+};
+
+static status find_database(struct sql_context *c, struct arena *a, void *search)
+{
+    struct search              *s = search;
+    const struct database_desc *d;
+
+    (void)a;
+    TRY_RETURN(catalog_database_by_name(c->catalog, s->request->database, &d));
+    if (d == NULL)
+        return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist",
+                          s->request->database);
+    s->h->database_oid = d->oid;
+    s->h->database = arena_strdup(s->a, d->name);
+    return STATUS_OK;
+}
+
+static status take_oid(void *oid, const struct batch *b)
+{
+    *(uint32_t *)oid = (uint32_t)b->columns[0].values[0].i;
+    return STATUS_OK;
+}
+
+static status find_table(struct sql_context *c, struct arena *a, void *search)
+{
+    struct search           *s = search;
+    const struct table_desc *t;
+    struct background_sql    sql = {.text = "SELECT $1::text::regclass::oid",
+                                    .params = &s->request->table,
+                                    .param_count = 1,
+                                    .sink = take_oid,
+                                    .sink_arg = &s->h->table_oid};
+
+    (void)a;
+    TRY_RETURN(background_execute(c, &sql, NULL));
+    t = catalog_peek_table(c->catalog, s->h->table_oid);
+    if (t == NULL || t->kind != RELATION_TABLE || t->is_temporary || t->virtual_table != NULL ||
+        t->database_oid != s->h->database_oid)
+        return status_new(ST_WRONG_OBJECT_TYPE, "cannot back up \"%s\": it is not a stored table",
+                          s->request->table);
+    s->h->table = arena_strdup(s->a, t->name);
+    return STATUS_OK;
+}
+
+static status find_scope(struct backups *b, struct search *s)
+{
+    struct background_options o = {.read_only = true};
+
+    if (s->request->database == NULL && s->request->table != NULL)
+        return status_hint(
+            status_new(ST_INVALID_PARAMETER_VALUE, "a backup of a table needs its database"),
+            "Name it with --database.");
+    if (s->request->database != NULL)
+        TRY_RETURN(background_run(b->background, &o, find_database, s));
+    o.database_oid = s->h->database_oid;
+    return s->request->table != NULL ? background_run(b->background, &o, find_table, s) : STATUS_OK;
+}
+
+/* ---- beginning ---- */
+
+/* The same for all backups of one scope and URL. */
+static slice describe(struct arena *a, const checkpoint_record *c)
+{
+    const header_record *h = c->link->header;
+
+    if (h->table_oid != 0)
+        return slice_cstr(arena_printf(a, "backup of table %s in database %s to %s", h->table,
+                                       h->database, c->url));
+    if (h->database_oid != 0)
+        return slice_cstr(arena_printf(a, "backup of database %s to %s", h->database, c->url));
+    return slice_cstr(arena_printf(a, "backup of the cluster to %s", c->url));
+}
+
+static void note_time(place_record *p, hlc_ts ts, struct arena *a)
+{
+    size_t  kept = MIN(p->n_backup_times, (size_t)BACKUP_TIMES_MAX - 1);
+    hlc_ts *times = ARENA_ARRAY(a, hlc_ts, kept + 1);
+
+    for (size_t i = 0; i < kept; i++)
+        times[i + 1] = p->backup_times[i];
+    times[0] = ts;
+    p->backup_times = times;
+    p->n_backup_times = kept + 1;
+}
+
+/* `only` NULL: all tables. */
+static status pin(struct backups *b, struct arena *a, uint64_t job_id, const header_record *h,
+                  const struct plan *only)
+{
+    struct capture_pin_request r = {capture_pin_name(a, job_id, PIN_OF_JOB), h->to,
+                                    env_wall_us(b->env) + CAPTURE_PIN_US, only};
+
+    TRY_RETURN(capture_pin(b, &r, NULL));
+    r.holder = capture_pin_name(a, job_id, PIN_OF_PARENT);
+    r.ts = h->from;
+    return h->kind == LINK_INCREMENTAL ? capture_pin(b, &r, NULL) : STATUS_OK;
+}
+
+static status write_job(struct backups *b, struct txn *t, struct arena *a, checkpoint_record *c,
+                        job_record *j)
+{
+    j->database_oid = c->link->header->database_oid;
+    j->table_oid = c->link->header->table_oid;
+    j->phase = arena_strdup(a, "starting");
+    j->checkpoint = pb_bytes(message_pack(&c->base, a));
+    return job_write(b->env, t, a, j);
+}
+
+/* The archive's pin has the time until the first step pins it. */
+status backup_begin_base(struct backups *b, struct txn *t, struct arena *a,
+                         const checkpoint_record *archive, hlc_ts ts, place_record *place,
+                         job_record **out)
+{
+    checkpoint_record *c = checkpoint_new(b, a, archive->url, archive->key);
+
+    c->home = archive->home;
+    c->marker = archive->marker;
+    TRY_RETURN(link_new(b, a, c->key, &c->link));
+    c->link->header->from = c->link->header->to = ts;
+    note_time(place, ts, a);
+    TRY_RETURN(job_new(b->env, b->txns, a, BACKUP_JOB_KIND, describe(a, c), out));
+    return write_job(b, t, a, c, *out);
+}
+
+/* The archive's segments name the last backup, so one key must read both. */
+static status check_archive_key(const place_record *p, const checkpoint_record *c)
+{
+    if (p->archive_job == 0 || slice_eq(pb_slice(p->archive_key), pb_slice(c->key)))
+        return STATUS_OK;
+    return status_hint(status_new(ST_INVALID_PARAMETER_VALUE,
+                                  "the archive at \"%s\" has another key than this backup", c->url),
+                       "Use the same key or another URL, or cancel job %llu.",
+                       (unsigned long long)p->archive_job);
+}
+
+static status choose_parent(struct backups *b, struct arena *a,
+                            const struct backup_request *request, checkpoint_record *c,
+                            struct objstore *store)
+{
+    header_record *h = c->link->header;
+    place_record  *p;
+    bool           has_parent = false;
+
+    TRY_RETURN(place_read(b, c->url, h, a, &p));
+    TRY_RETURN(check_archive_key(p, c));
+    if (request->is_incremental)
+        TRY_RETURN(place_has_backup(b, p, store, c->key, &has_parent));
+    if (has_parent) {
+        h->kind = LINK_INCREMENTAL;
+        h->parent = p->last->id;
+        h->from = p->last->to;
+    }
+    return STATUS_OK;
+}
+
+static status commit_job(struct backups *b, struct txn *t, struct arena *a,
+                         const struct backup_request *request, checkpoint_record *c, job_record *j)
+{
+    const header_record *h = c->link->header;
+    place_record        *p;
+
+    if (is_of_cluster(h)) {
+        TRY_RETURN(place_lock(t, c->url, NULL, a, &p));
+        TRY_RETURN(check_archive_key(p, c));
+        note_time(p, h->to, a);
+        TRY_RETURN(place_write(t, NULL, p, a));
+    }
+    TRY_RETURN(write_job(b, t, a, c, j));
+    if (request->with_job != NULL)
+        TRY_RETURN(request->with_job(request->arg, t, j->id, h->id));
+    return txn_commit(t);
+}
+
+static status start_job(struct backups *b, struct arena *a, const struct backup_request *request,
+                        checkpoint_record *c, job_record *j)
+{
+    header_record *h = c->link->header;
+    struct txn    *t;
+    status         st;
+
+    TRY_RETURN(capture_now(b, &h->to));
+    if (h->kind == LINK_FULL)
+        h->from = h->to;
+    TRY_RETURN(pin(b, a, j->id, h, NULL));
+    TRY_RETURN(txn_begin(b->txns, NULL, &t));
+    st = commit_job(b, t, a, request, c, j);
+    txn_free(t);
+    return st;
+}
+
+static status start_in(struct backups *b, struct arena *a, const struct backup_request *request,
+                       struct objstore *store, uint64_t *job_id, uint64_t *backup_id)
+{
+    checkpoint_record *c = checkpoint_new(b, a, objstore_url(store),
+                                          pb_bytes(slice_make(&request->key, sizeof request->key)));
+    job_record        *j;
+    status             st;
+
+    c->keep_history_us = request->keep_history_us;
+    TRY_RETURN(link_new(b, a, c->key, &c->link));
+    TRY_RETURN(find_scope(b, &(struct search){request, c->link->header, a}));
+    TRY_RETURN(choose_parent(b, a, request, c, store));
+    TRY_RETURN(job_new(b->env, b->txns, a, BACKUP_JOB_KIND, describe(a, c), &j));
+    TRY_RETURN(checkpoint_settle(b, c, store, c->link->header->id));
+    st = start_job(b, a, request, c, j);
+    if (!st_ok(st) && status_code(st) != ST_OUTCOME_UNKNOWN) {
+        capture_unpin(b, a, j->id, c->link->header->kind == LINK_INCREMENTAL);
+        st_clear(link_abandon(store, c->marker));
+    }
+    TRY_RETURN(st);
+    job_runner_run(b->jobs, j);
+    *job_id = j->id;
+    *backup_id = c->link->header->id;
+    return STATUS_OK;
+}
+
+status backup_start(struct backups *b, const struct backup_request *request, uint64_t *job_id,
+                    uint64_t *backup_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    struct objstore            *store;
+    status                      st;
+
+    TRY_RETURN(capture_check_request(b, request->url, &request->key, &store));
+    st = start_in(b, a, request, store, job_id, backup_id);
+    objstore_close(store);
+    return st;
+}
+
+/* ---- steps ---- */
+
+/* What a backup of a part pins. */
+static const struct plan *pinned_of(const struct step *k)
+{
+    return is_of_cluster(k->c->link->header) ? NULL : &k->run->plan;
+}
+
+static status write_manifest(struct step *k)
+{
+    const header_record *h = k->c->link->header;
+    slice                extras;
+
+    TRY_RETURN(capture_extras(k->b, is_of_cluster(h), NULL, k->a, &extras));
+    return link_complete(k, extras);
+}
+
+static status keep_history(struct step *k)
+{
+    const header_record *h = k->c->link->header;
+    const char          *holder = arena_printf(k->a, "the next %s", k->s->job->description);
+
+    if (k->c->keep_history_us == 0)
+        return STATUS_OK;
+    return capture_pin(k->b,
+                       &(struct capture_pin_request){holder, h->to,
+                                                     env_wall_us(k->b->env) + k->c->keep_history_us,
+                                                     pinned_of(k)},
+                       NULL);
+}
+
+static status work(struct step *k, bool *is_complete)
+{
+    header_record *h = k->c->link->header;
+
+    TRY_RETURN(step_reach_place(k));
+    if (!link_has_all_pieces(k->c->link) || k->c->keep_history_us != 0)
+        TRY_RETURN(plan_make(k->b, h, &k->run->plan));
+    if (link_has_all_pieces(k->c->link)) {
+        TRY_RETURN(keep_history(k));
+        TRY_RETURN(write_manifest(k));
+        *is_complete = true;
+        return STATUS_OK;
+    }
+    if (k->run->plan.has_lost_history)
+        k->c->link->lost_histories = k->run->plan.count;
+    TRY_RETURN(pin(k->b, k->a, k->s->id, h, pinned_of(k)));
+    return link_advance(k);
+}
+
+static void report_lost_histories(struct step *k)
+{
+    job_record *j = k->s->job;
+
+    if (k->c->link->lost_histories == 0)
+        return;
+    j->warnings = ARENA_NEW(k->a, char *);
+    j->warnings[0] = arena_strdup(k->a, "some tables were copied whole, because their history "
+                                        "since the last backup is gone");
+    j->n_warnings = 1;
+    log_warn(env_log(k->b->env), "an incremental backup has copied tables whose history is gone",
+             kv_u64("job", j->id), kv_u64("spans", k->c->link->lost_histories));
+}
+
+static status end_well(struct step *k)
+{
+    header_record *h = k->c->link->header;
+    bool           has_strangers = link_has_strangers(k);
+    place_record  *p;
+
+    TRY_RETURN(place_lock(k->t, k->c->url, h, k->a, &p));
+    if ((p->last == NULL || p->last->to <= h->to) &&
+        (p->archive_job == 0 || slice_eq(pb_slice(p->archive_key), pb_slice(k->c->key)))) {
+        p->last = h;
+        p->last_key = k->c->key;
+        p->only_node = has_strangers ? cluster_self(k->b->cluster) : 0;
+        TRY_RETURN(place_write(k->t, h, p, k->a));
+    }
+    report_lost_histories(k);
+    k->s->job->phase = arena_strdup(k->a, "");
+    job_end(k->s->job);
+    return link_forget(k);
+}
+
+static status end_badly(struct step *k)
+{
+    status st = step_reach_place(k);
+    bool   has_place = st_ok(st);
+
+    if (st == STATUS_NO_DATA)
+        return STATUS_OK;
+    st_clear(st);
+    TRY_RETURN(link_give_up(k, has_place));
+    job_end(k->s->job);
+    metric_add(&k->b->capture->metrics.failures, k->s->job->state == JOB_FAILED);
+    return STATUS_OK;
+}
+
+static bool may_pass(const struct step *k, status st)
+{
+    if (status_code(st) == ST_WRONG_STATE && link_has_all_pieces(k->c->link))
+        return false; /* the parent is gone */
+    return job_error_may_pass(st) &&
+           (k->c->failing_us == 0 || env_wall_us(k->b->env) < k->c->failing_us + PATIENCE_US);
+}
+
+static status step(struct step *k)
+{
+    job_record *j = k->s->job;
+    bool        is_complete = false;
+    status      st;
+
+    if (k->c->link == NULL)
+        return status_new(ST_CORRUPT, "the checkpoint of a backup is damaged");
+    if (j->state == JOB_REVERTING)
+        return end_badly(k);
+    st = work(k, &is_complete);
+    j->done = k->c->link->size;
+    if (st == STATUS_NO_DATA)
+        return STATUS_OK;
+    if (env_cancelled(k->b->env) && !st_ok(st))
+        return st;
+    if (st_ok(st)) {
+        step_note_progress(k);
+        j->phase = arena_strdup(k->a, "copying");
+    } else if (may_pass(k, st)) {
+        step_note_stall(k, st);
+    } else {
+        if (is_lost_history(st))
+            st = status_hint(status_wrap(st, "the time of the backup is no longer kept"),
+                             "It was paused for too long, or a node lacked room. Start it again.");
+        log_error(env_log(k->b->env), "a backup has failed", kv_u64("job", j->id), kv_status(st));
+        job_revert(j, st, k->a);
+    }
+    st_clear(st);
+    return is_complete ? end_well(k) : STATUS_OK;
+}
+
+status backup_step(void *backups, struct job_step *s)
+{
+    return step_run(backups, s, step);
+}

@@ -1,0 +1,374 @@
+/* One piece: the lives of an order in order of key, until the piece is large or old enough. */
+#include "backup/capture.h"
+
+#include "base/planted.h"
+#include "cluster/settings.h"
+#include "range/keys.h"
+#include "txn/versions.h"
+
+enum {
+    PIECE_US = 2 * 1000 * 1000, /* a job cannot be paused or cancelled during a piece */
+    LOOK_SIZE = 64 << 10,       /* between two looks at the clock */
+    STRAYS_MAX = 2048,          /* versions outside all lives, after which a new scan is cheaper */
+};
+
+struct piece {
+    struct backups      *b;
+    const piece_order   *o;
+    const header_record *h;
+    struct piece_writer *w;
+    piece_result        *result;
+    uint64_t             until_us, size, looked_size;
+    bool                 is_full, has_sections;
+    struct txn          *reader;
+    hlc_ts               reader_ts;
+    /* All keys below `from` are done. So are those of the lives before `at`. */
+    struct buf           from;
+    size_t               at;
+    /* Of changes: whether the life `at` has a section, and its last version. */
+    bool                 is_open;
+    struct buf           last_key;
+    hlc_ts               last_ts;
+    size_t               strays;
+};
+
+status capture_take_key(ProtobufCBinaryData bytes, void *key, size_t size)
+{
+    if (bytes.len != size)
+        return status_new(ST_CORRUPT, "the key of a backup has %zu bytes, expected %zu", bytes.len,
+                          size);
+    memcpy(key, bytes.data, size);
+    return STATUS_OK;
+}
+
+static status use_reader(struct piece *p, hlc_ts ts)
+{
+    if (p->reader != NULL && p->reader_ts == ts)
+        return STATUS_OK;
+    txn_free(p->reader);
+    p->reader = NULL;
+    p->reader_ts = ts;
+    return capture_read_at(p->b, ts, &p->reader);
+}
+
+/* The keys of the life that the piece has yet to write. */
+static struct kv_span rest_of(const struct piece *p, const span_life *l)
+{
+    slice start = pb_slice(l->start), end = pb_slice(l->end), from = buf_slice(&p->from);
+
+    return (struct kv_span){slice_cmp(start, from) > 0 ? start : from,
+                            slice_cmp(end, pb_slice(p->o->end)) < 0 ? end : pb_slice(p->o->end)};
+}
+
+static hlc_ts last_ts_of(const struct piece *p, const span_life *l)
+{
+    return l->last_ts != 0 ? l->last_ts : p->h->to;
+}
+
+static status begin_section(struct piece *p, struct kv_span span, hlc_ts from, hlc_ts to)
+{
+    p->has_sections = true;
+    return piece_begin_section(p->w,
+                               &(struct link_section){span.start, span.end, from, to, from == to});
+}
+
+/* ---- pace ---- */
+
+/* All backups of a node share the rate. The archive has none, because it must keep up. */
+static status pay(struct piece *p, uint64_t size)
+{
+    struct capture *c = p->b->capture;
+    uint64_t        rate = cluster_setting_number(p->b->cluster, BACKUP_RATE_SETTING) << 20;
+    uint64_t        now_us = env_mono_us(p->b->env);
+
+    if (rate == 0 || p->h->kind == LINK_SEGMENT)
+        return STATUS_OK;
+    /* The time between two looks counts, but a long pause gives no credit. */
+    c->rate_due_us = MAX(c->rate_due_us, now_us - MIN(now_us, CAPTURE_SECOND_US / 10)) +
+                     size * CAPTURE_SECOND_US / rate;
+    return c->rate_due_us > now_us ? env_sleep_us(p->b->env, c->rate_due_us - now_us) : STATUS_OK;
+}
+
+static status look(struct piece *p)
+{
+    struct env *env = p->b->env;
+
+    TRY_RETURN(pay(p, p->size - p->looked_size));
+    p->looked_size = p->size;
+    if (env_yield_due(env))
+        env_yield(env);
+    p->is_full = p->is_full || env_mono_us(env) >= p->until_us;
+    return env_cancelled(env) ? status_new(ST_CANCELLED, "the piece was cancelled") : STATUS_OK;
+}
+
+static status add(struct piece *p, slice key, hlc_ts ts, bool is_tombstone, slice value)
+{
+    TRY_RETURN(piece_add(p->w, key, ts, is_tombstone, value));
+    p->size += key.size + value.size;
+    p->is_full = p->is_full || p->size >= p->o->size_max;
+    return p->size - p->looked_size >= LOOK_SIZE ? look(p) : STATUS_OK;
+}
+
+/* ---- a life with an image ---- */
+
+struct image {
+    struct piece *p;
+    struct buf    cut; /* empty: the image has its whole span */
+};
+
+static status take_pair(void *image, slice key, slice value)
+{
+    struct image *m = image;
+
+    if (!m->p->is_full)
+        return add(m->p, key, 0, false, value);
+    buf_set(&m->cut, key);
+    return STATUS_NO_DATA;
+}
+
+static status take_later_version(void *piece, const struct txn_version *v)
+{
+    return v->is_base ? STATUS_OK : add(piece, v->key, v->ts, v->is_tombstone, v->value);
+}
+
+/* The image at `ts`, and the later changes of the same keys. The piece is not full. */
+static status write_image(struct piece *p, const span_life *l, hlc_ts ts)
+{
+    struct kv_span span = rest_of(p, l);
+    struct image   m = {p, {.heap = env_heap(p->b->env)}};
+    status         st;
+
+    TRY(st, use_reader(p, ts), done);
+    TRY(st, begin_section(p, span, ts, ts), done);
+    TRY(st, capture_scan(p->reader, span, take_pair, &m), done);
+    if (m.cut.size > 0) {
+        span.end = buf_slice(&m.cut);
+        piece_cut_section(p->w, span.end);
+    }
+    if (last_ts_of(p, l) > ts) {
+        TRY(st, begin_section(p, span, ts, last_ts_of(p, l)), done);
+        TRY(st, txn_scan_versions(p->reader, &span, 1, last_ts_of(p, l), take_later_version, p),
+            done);
+    }
+    buf_set(&p->from, span.end);
+    p->at += m.cut.size == 0;
+done:
+    buf_deinit(&m.cut);
+    return st;
+}
+
+/* ---- lives with changes only ----
+ * One scan serves many lives, so that idle tables cost nothing. */
+
+static void pass_life(struct piece *p)
+{
+    p->at++;
+    p->is_open = false;
+}
+
+/* End the open section behind its last key. */
+static void cut_changes(struct piece *p)
+{
+    buf_set(&p->from, buf_slice(&p->last_key));
+    buf_put_u8(&p->from, 0);
+    if (slice_cmp(buf_slice(&p->from), rest_of(p, p->o->lives[p->at]).end) < 0) {
+        piece_cut_section(p->w, buf_slice(&p->from));
+        p->is_open = false;
+    } else {
+        pass_life(p);
+    }
+}
+
+/* NO_DATA ends the scan; the piece's position says where it continues. */
+static status take_change(void *piece, const struct txn_version *v)
+{
+    struct piece    *p = piece;
+    bool             is_same = p->is_open && slice_eq(v->key, buf_slice(&p->last_key));
+    const span_life *l;
+
+    if (v->is_base || (is_same && (p->h->kind != LINK_SEGMENT || v->ts >= p->last_ts)))
+        return STATUS_OK;
+    if (p->is_full && p->is_open && !is_same) {
+        cut_changes(p);
+        return STATUS_NO_DATA;
+    }
+    while (slice_cmp(v->key, pb_slice(p->o->lives[p->at]->end)) >= 0)
+        pass_life(p);
+    l = p->o->lives[p->at];
+    if (!p->is_open && slice_cmp(v->key, pb_slice(l->start)) < 0)
+        return ++p->strays < STRAYS_MAX ? STATUS_OK : STATUS_NO_DATA;
+    p->strays = 0;
+    if (v->ts > last_ts_of(p, l))
+        return STATUS_OK;
+    if (!p->is_open)
+        TRY_RETURN(begin_section(p, rest_of(p, l), p->h->from, last_ts_of(p, l)));
+    p->is_open = true;
+    buf_set(&p->last_key, v->key);
+    p->last_ts = v->ts;
+    return add(p, v->key, v->ts, v->is_tombstone, v->value);
+}
+
+/* The lives from `at` up to `behind`. After an error it can be called again. */
+static status scan_changes(struct piece *p, size_t behind)
+{
+    SCOPED(buf) struct buf start = {.heap = env_heap(p->b->env)};
+    struct kv_span         span = {.end = rest_of(p, p->o->lives[behind - 1]).end};
+    hlc_ts                 from = p->h->from;
+    status                 st;
+
+    if (PLANTED((p->b->bugs & BACKUP_BUG_LOST_INCREMENT) != 0))
+        from += (p->h->to - from) / 2;
+    buf_set(&start, p->is_open ? buf_slice(&p->last_key) : rest_of(p, p->o->lives[p->at]).start);
+    span.start = buf_slice(&start);
+    p->strays = 0;
+    TRY_RETURN(use_reader(p, from));
+    st = txn_scan_versions(p->reader, &span, 1, p->h->to, take_change, p);
+    while (st_ok(st) && p->at < behind)
+        pass_life(p);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* A life that has ended before the link's first moment needs nothing. Its storage may be cleared. */
+static bool is_empty(const struct piece *p, const span_life *l)
+{
+    return l->image_ts == 0 && last_ts_of(p, l) <= p->h->from;
+}
+
+/* An increment needs only the state at its end. */
+static status replace_changes(struct piece *p)
+{
+    size_t at = p->at;
+
+    p->result->lost_histories++;
+    if (p->is_open)
+        cut_changes(p);
+    return p->at == at && !p->is_full ? write_image(p, p->o->lives[at], p->h->to) : STATUS_OK;
+}
+
+/* A store refuses a scan if any of its keys has lost history. So narrow it down to one life. */
+static status write_changes(struct piece *p, size_t *width)
+{
+    size_t first = p->at, behind = first;
+    status st;
+
+    while (behind < p->o->n_lives && behind - first < *width &&
+           p->o->lives[behind]->image_ts == 0 && !is_empty(p, p->o->lives[behind]))
+        behind++;
+    st = scan_changes(p, behind);
+    if (!is_lost_history(st)) {
+        *width = 2 * MIN(*width, p->o->n_lives);
+        return st;
+    }
+    if (behind - first == 1 && p->h->kind == LINK_SEGMENT)
+        return st;
+    st_clear(st);
+    *width = MAX((behind - first) / 2, (size_t)1);
+    return behind - first == 1 ? replace_changes(p) : STATUS_OK;
+}
+
+/* ---- the piece ---- */
+
+static status write_lives(struct piece *p)
+{
+    size_t width = p->o->n_lives;
+
+    /* An open section may lack older versions of its last key. */
+    while (p->at < p->o->n_lives && (!p->is_full || p->is_open)) {
+        const span_life *l = p->o->lives[p->at];
+        size_t           at = p->at;
+
+        if (is_empty(p, l))
+            pass_life(p);
+        else
+            TRY_RETURN(l->image_ts != 0 ? write_image(p, l, l->image_ts)
+                                        : write_changes(p, &width));
+        if (p->at > at)
+            TRY_RETURN(look(p));
+    }
+    return STATUS_OK;
+}
+
+static status fill(struct piece *p, piece_tail_fn *tail, void *tail_arg, struct arena *a)
+{
+    struct capture_metrics *m = &p->b->capture->metrics;
+    slice                   receipt;
+
+    TRY_RETURN(write_lives(p));
+    if (p->at < p->o->n_lives)
+        p->result->resume = pb_bytes(arena_copy(a, rest_of(p, p->o->lives[p->at]).start));
+    else if (tail != NULL)
+        TRY_RETURN(tail(tail_arg, p->w, &p->has_sections));
+    if (!p->has_sections)
+        return STATUS_OK;
+    p->result->size = piece_size(p->w);
+    /* Never inline: the receipt is stored under /system, where PURGE would not find its rows. */
+    TRY_RETURN(piece_finish(p->w, false, a, &receipt));
+    p->result->receipt = pb_bytes(receipt);
+    metric_add(&m->bytes, p->result->size);
+    metric_add(&m->pieces, 1);
+    return STATUS_OK;
+}
+
+status piece_write(struct backups *b, struct objstore *store, const piece_order *order,
+                   piece_tail_fn *tail, void *tail_arg, struct arena *a, piece_result **out)
+{
+    struct piece         p = {.b = b,
+                              .o = order,
+                              .h = order->header,
+                              .result = ARENA_NEW(a, piece_result),
+                              .until_us = env_deadline(b->env, PIECE_US)};
+    struct link_data_key key;
+    status               st;
+
+    TRY_RETURN(capture_take_key(order->data_key, &key, sizeof key));
+    linera__capture__piece__init(p.result);
+    buf_init(&p.from, env_heap(b->env));
+    buf_init(&p.last_key, env_heap(b->env));
+    buf_set(&p.from, pb_slice(order->start));
+    p.w = piece_writer_new(b->env, store, p.h->id, &key);
+    st = fill(&p, tail, tail_arg, a);
+    piece_writer_free(p.w);
+    txn_free(p.reader);
+    buf_deinit(&p.from);
+    buf_deinit(&p.last_key);
+    *out = p.result;
+    return st;
+}
+
+/* ---- for other nodes ---- */
+
+status capture_check_marker(struct objstore *store, uint64_t marker)
+{
+    bool found = true;
+
+    if (objstore_is_directory(store))
+        TRY_RETURN(link_find_marker(store, marker, &found));
+    if (found)
+        return STATUS_OK;
+    return status_hint(status_new(ST_UNDEFINED_FILE, "directory \"%s\" lacks the files of the job",
+                                  objstore_url(store)),
+                       "Check that it is mounted, and that nothing has emptied it.");
+}
+
+status piece_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                   struct arena *arena, ProtobufCMessage **answer)
+{
+    struct backups    *b = ctx;
+    const piece_order *order = (const piece_order *)request;
+    struct objstore   *store;
+    piece_result      *result = NULL;
+    status             st;
+
+    (void)from;
+    if (order->header == NULL || order->size_max == 0)
+        return status_new(ST_PROTOCOL_VIOLATION, "the order of a piece is incomplete");
+    fiber_set_priority(fiber_self(b->env), ENV_PRIORITY_SQL);
+    TRY_RETURN(backups_open_store(b, order->url, OBJSTORE_WRITER, &store));
+    st = capture_check_marker(store, order->marker);
+    if (st_ok(st))
+        st = piece_write(b, store, order, NULL, NULL, arena, &result);
+    objstore_close(store);
+    if (st_ok(st))
+        *answer = &result->base;
+    return st;
+}

@@ -1,0 +1,410 @@
+/* Which spans a link has. A span *lives* while a descriptor names it as a public index of a table that
+ * is not temporary. Only then do its versions have the timestamps of their commits. */
+#include "backup/capture.h"
+
+#include "base/sort.h"
+#include "range/keys.h"
+#include "sql/catalog/internal.h"
+#include "txn/versions.h"
+
+/* ---- reading ---- */
+
+struct kv_span capture_system_span(struct arena *a, uint8_t subspace)
+{
+    slice start = arena_copy(a, slice_make((uint8_t[]){KEY_SPACE_SYSTEM, subspace}, 2));
+
+    return (struct kv_span){start, key_prefix_end(a, start)};
+}
+
+status capture_read_at(struct backups *b, hlc_ts ts, struct txn **out)
+{
+    return txn_begin(b->txns, &(struct txn_options){.read_only = true, .as_of = ts}, out);
+}
+
+status capture_scan(struct txn *t, struct kv_span span, capture_pair_fn *fn, void *arg)
+{
+    struct txn_cursor *cursor;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(txn_scan_open(t, &(struct txn_scan){.start = span.start, .end = span.end}, &cursor));
+    while (st_ok(st = txn_cursor_next(cursor, &key, &value)) && st_ok(st = fn(arg, key, value)))
+        continue;
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static struct kv_span table_descriptors(struct arena *a)
+{
+    slice start = arena_copy(
+        a, slice_make((uint8_t[]){KEY_SPACE_SYSTEM, SYSTEM_DESCRIPTORS, OBJECT_TABLE}, 3));
+
+    return (struct kv_span){start, key_prefix_end(a, start)};
+}
+
+/* A span enters or leaves with a commit. */
+struct turn {
+    slice  start;
+    hlc_ts ts;
+    bool   enters;
+};
+
+struct planner {
+    struct backups *b;
+    header_record  *h;
+    struct plan    *p;
+    struct arena   *scratch;
+    size_t          capacity; /* of p->lives */
+    struct turn    *turns;
+    size_t          turn_count, turn_capacity;
+    bool            has_new_sequences;
+    /* The version that the scan has given last. */
+    struct buf      key;
+    struct object  *newer; /* NULL: a tombstone */
+    hlc_ts          newer_ts;
+};
+
+/* Some commits write a descriptor past the timestamp cache, but all write the head. After this read
+ * none can commit at or below the link's end. */
+static status close_catalog(struct planner *r)
+{
+    struct txn *t;
+    slice       value;
+    bool        found;
+    status      st;
+
+    TRY_RETURN(capture_read_at(r->b, r->h->to, &t));
+    st = txn_get(t, catalog_key_head(), r->scratch, &value, &found);
+    txn_free(t);
+    return st;
+}
+
+static bool has_spans(const struct table_desc *t)
+{
+    return t != NULL && t->kind == RELATION_TABLE && !t->is_temporary;
+}
+
+static slice index_prefix(struct arena *a, const struct table_desc *t, const struct index_desc *x)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
+
+    key_append_index(&key, t->storage_id, x->key_id);
+    return arena_copy(a, buf_slice(&key));
+}
+
+static span_life *add_life(struct planner *r, slice start)
+{
+    struct plan *p = r->p;
+    span_life   *l = ARENA_NEW(p->arena, span_life);
+
+    linera__capture__life__init(l);
+    l->start = pb_bytes(start);
+    l->end = pb_bytes(key_prefix_end(p->arena, start));
+    ARENA_GROW(p->arena, p->lives, p->count, r->capacity);
+    return p->lives[p->count++] = l;
+}
+
+static void add_sequence(struct plan *p, const struct table_desc *t)
+{
+    int64_t *increment = ARENA_NEW(p->arena, int64_t);
+
+    *increment = t->sequence.increment;
+    umap_put(&p->sequences, t->storage_id, increment);
+}
+
+static int by_start(const void *a, const void *b, void *ctx)
+{
+    (void)ctx;
+    return slice_cmp(pb_slice((*(span_life *const *)a)->start),
+                     pb_slice((*(span_life *const *)b)->start));
+}
+
+size_t lives_find(span_life *const *lives, size_t count, slice key)
+{
+    size_t low = 0;
+
+    while (low < count) {
+        size_t middle = low + (count - low) / 2;
+
+        if (slice_cmp(pb_slice(lives[middle]->end), key) <= 0)
+            low = middle + 1;
+        else
+            count = middle;
+    }
+    return low;
+}
+
+/* ---- the spans at one time ---- */
+
+static void add_table(struct planner *r, const struct table_desc *t)
+{
+    if (t->is_temporary || (r->h->database_oid != 0 && t->database_oid != r->h->database_oid))
+        return;
+    if (t->kind == RELATION_SEQUENCE)
+        add_sequence(r->p, t);
+    if (!has_spans(t) || (r->h->table_oid != 0 && t->oid != r->h->table_oid))
+        return;
+    if (r->h->table_oid != 0)
+        r->p->table = arena_strdup(r->p->arena, t->name);
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++)
+        if (x->state == INDEX_PUBLIC)
+            add_life(r, index_prefix(r->p->arena, t, x));
+}
+
+static status take_table(void *planner, slice key, slice value)
+{
+    struct planner *r = planner;
+    struct object  *o;
+
+    (void)key;
+    TRY_RETURN(object_decode(env_heap(r->b->env), value, &o));
+    if (o->kind == OBJECT_TABLE)
+        add_table(r, o->table);
+    object_unref(o);
+    if (env_yield_due(r->b->env))
+        env_yield(r->b->env);
+    return STATUS_OK;
+}
+
+static status name_scope(struct planner *r, struct txn *t)
+{
+    SCOPED(buf) struct buf key = {.heap = env_heap(r->b->env)};
+    struct object         *o;
+    slice                  value;
+    bool                   found;
+
+    catalog_key_descriptor(&key, OBJECT_DATABASE, r->h->database_oid);
+    TRY_RETURN(txn_get(t, buf_slice(&key), r->scratch, &value, &found));
+    if (!found)
+        return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" was dropped", r->h->database);
+    if (r->h->table_oid != 0 && r->p->table == NULL)
+        return status_new(ST_UNDEFINED_TABLE, "table \"%s\" was dropped", r->h->table);
+    TRY_RETURN(object_decode(env_heap(r->b->env), value, &o));
+    r->p->database = arena_strdup(r->p->arena, object_name(o));
+    object_unref(o);
+    return STATUS_OK;
+}
+
+static status read_lives(struct planner *r, hlc_ts ts)
+{
+    struct plan *p = r->p;
+    struct txn  *t;
+    status       st;
+
+    plan_deinit(p);
+    p->arena = arena_new(env_heap(r->b->env), NULL);
+    umap_init(&p->sequences, env_heap(r->b->env));
+    TRY_RETURN(capture_read_at(r->b, ts, &t));
+    st = capture_scan(t, table_descriptors(r->scratch), take_table, r);
+    if (st_ok(st) && r->h->database_oid != 0)
+        st = name_scope(r, t);
+    txn_free(t);
+    TRY_RETURN(st);
+    return sort_in_turns(r->scratch, p->lives, p->count, sizeof *p->lives, by_start, NULL);
+}
+
+/* ---- the commits at which spans enter and leave ---- */
+
+static bool has_index(const struct table_desc *t, uint64_t storage_id, uint32_t key_id)
+{
+    for (size_t i = 0; has_spans(t) && t->storage_id == storage_id && i < t->index_count; i++)
+        if (t->indexes[i].key_id == key_id)
+            return t->indexes[i].state == INDEX_PUBLIC;
+    return false;
+}
+
+/* One for each span that `t` has and `other` lacks. */
+static void add_turns(struct planner *r, const struct table_desc *t, const struct table_desc *other,
+                      bool enters)
+{
+    for (size_t i = 0; has_spans(t) && i < t->index_count; i++) {
+        const struct index_desc *x = &t->indexes[i];
+
+        if (x->state != INDEX_PUBLIC || has_index(other, t->storage_id, x->key_id))
+            continue;
+        ARENA_GROW(r->scratch, r->turns, r->turn_count, r->turn_capacity);
+        r->turns[r->turn_count++] =
+            (struct turn){index_prefix(r->scratch, t, x), r->newer_ts, enters};
+    }
+}
+
+/* Compare the last version with the one before it, which takes its place. */
+static void step_back(struct planner *r, struct object *older, hlc_ts older_ts)
+{
+    const struct table_desc *after = r->newer != NULL ? r->newer->table : NULL;
+    const struct table_desc *before = older != NULL ? older->table : NULL;
+
+    if (r->newer_ts > r->h->from) {
+        add_turns(r, after, before, true);
+        add_turns(r, before, after, false);
+    }
+    if (r->newer_ts > r->h->from && r->h->kind == LINK_SEGMENT && after != NULL &&
+        after->kind == RELATION_SEQUENCE && !after->is_temporary) {
+        add_sequence(r->p, after);
+        r->has_new_sequences = true;
+    }
+    object_unref(r->newer);
+    r->newer = older;
+    r->newer_ts = older_ts;
+}
+
+static status take_version(void *planner, const struct txn_version *v)
+{
+    struct planner *r = planner;
+    struct object  *o = NULL;
+
+    if (!slice_eq(v->key, buf_slice(&r->key)))
+        step_back(r, NULL, 0);
+    buf_set(&r->key, v->key);
+    if (!v->is_tombstone)
+        TRY_RETURN(object_decode(env_heap(r->b->env), v->value, &o));
+    if (o != NULL && o->kind != OBJECT_TABLE) {
+        object_unref(o);
+        return status_new(ST_CORRUPT, "the key of a table has another kind of descriptor");
+    }
+    step_back(r, o, v->ts);
+    return STATUS_OK;
+}
+
+static int by_span_and_time(const void *left, const void *right, void *ctx)
+{
+    const struct turn *a = left, *b = right;
+    int                order = slice_cmp(a->start, b->start);
+
+    if (order == 0)
+        order = sort_compare_u64(&a->ts, &b->ts, ctx);
+    return order != 0 ? order : a->enters - b->enters;
+}
+
+static status read_turns(struct planner *r)
+{
+    struct kv_span span = table_descriptors(r->scratch);
+    struct txn    *t;
+    status         st;
+
+    TRY_RETURN(capture_read_at(r->b, r->h->from, &t));
+    st = txn_scan_versions(t, &span, 1, r->h->to, take_version, r);
+    txn_free(t);
+    step_back(r, NULL, 0);
+    TRY_RETURN(st);
+    return sort_in_turns(r->scratch, r->turns, r->turn_count, sizeof *r->turns, by_span_and_time,
+                         NULL);
+}
+
+/* Among the first `count` lives, which are in order. NULL: it has none. */
+static span_life *life_of(const struct plan *p, size_t count, slice start)
+{
+    size_t at = lives_find(p->lives, count, start);
+
+    return at < count && slice_eq(pb_slice(p->lives[at]->start), start) ? p->lives[at] : NULL;
+}
+
+/* ---- backups: the spans at their end ---- */
+
+static status plan_backup(struct planner *r)
+{
+    struct plan *p = r->p;
+    bool         is_whole = r->h->kind == LINK_FULL;
+
+    TRY_RETURN(read_lives(r, r->h->to));
+    if (!is_whole) {
+        status st = read_turns(r);
+
+        is_whole = is_lost_history(st);
+        if (!is_whole)
+            TRY_RETURN(st);
+        st_clear(st);
+        p->has_lost_history = is_whole;
+    }
+    for (size_t i = 0; is_whole && i < p->count; i++)
+        p->lives[i]->image_ts = r->h->to;
+    for (size_t i = 0; !is_whole && i < r->turn_count; i++) {
+        span_life *l = life_of(p, p->count, r->turns[i].start);
+
+        if (l != NULL)
+            l->image_ts = r->h->to;
+    }
+    return STATUS_OK;
+}
+
+/* ---- segments: the spans at their beginning, and those that enter ---- */
+
+/* End the segment before a span comes back. A life that has no time in the segment does not count. */
+static void cut_before_returns(struct planner *r)
+{
+    for (size_t i = 1; i < r->turn_count; i++) {
+        const struct turn *x = &r->turns[i], *before = x - 1;
+
+        if (x->enters && slice_eq(x->start, before->start) && before->ts - 1 > r->h->from)
+            r->h->to = MIN(r->h->to, x->ts - 1);
+    }
+}
+
+static status apply_turns(struct planner *r)
+{
+    struct plan *p = r->p;
+    size_t       old_count = r->capacity = p->count;
+    span_life   *l = NULL;
+
+    for (size_t i = 0; i < r->turn_count; i++) {
+        const struct turn *x = &r->turns[i];
+
+        if (x->ts > r->h->to)
+            continue;
+        if (l == NULL || !slice_eq(pb_slice(l->start), x->start))
+            l = life_of(p, old_count, x->start);
+        if (l == NULL && !x->enters)
+            return status_new(ST_INTERNAL, "span %s has left the catalog, which did not have it",
+                              key_print(r->scratch, x->start));
+        if (l == NULL)
+            l = add_life(r, arena_copy(p->arena, x->start));
+        if (x->enters)
+            l->image_ts = x->ts;
+        l->last_ts = x->enters ? 0 : x->ts - 1;
+    }
+    return sort_in_turns(r->scratch, p->lives, p->count, sizeof *p->lives, by_start, NULL);
+}
+
+static status plan_segment(struct planner *r)
+{
+    struct plan *p = r->p;
+
+    if (p->steady_to != r->h->from)
+        TRY_RETURN(read_lives(r, r->h->from));
+    p->steady_to = 0;
+    TRY_RETURN(read_turns(r));
+    if (r->turn_count == 0) {
+        p->steady_to = r->has_new_sequences ? 0 : r->h->to;
+        return STATUS_OK;
+    }
+    cut_before_returns(r);
+    return apply_turns(r);
+}
+
+status plan_make(struct backups *b, header_record *h, struct plan *p)
+{
+    struct planner r = {.b = b, .h = h, .p = p};
+    status         st;
+
+    if (p->link_id == h->id)
+        return STATUS_OK;
+    p->link_id = 0;
+    r.scratch = arena_new(env_heap(b->env), NULL);
+    buf_init(&r.key, env_heap(b->env));
+    st = close_catalog(&r);
+    if (st_ok(st))
+        st = h->kind == LINK_SEGMENT ? plan_segment(&r) : plan_backup(&r);
+    if (st_ok(st))
+        p->link_id = h->id;
+    buf_deinit(&r.key);
+    arena_free(r.scratch);
+    return st;
+}
+
+void plan_deinit(struct plan *p)
+{
+    if (p->arena != NULL)
+        umap_deinit(&p->sequences);
+    arena_free(p->arena);
+    *p = (struct plan){0};
+}
