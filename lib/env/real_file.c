@@ -388,9 +388,23 @@ void real_io(struct env *env, struct env_io *io, enum env_lane lane)
     env_offload(env, lane, job_for(io, lane), io);
 }
 
-void real_file_close(struct env_file *f)
+static void close_job(void *arg)
 {
+    const struct env_file *f = arg;
+
     /* Data that matters was synced, and the descriptor is gone whatever close() says. */
     (void)close(f->fd);
     descriptors_refill(&real_env(f->env)->descriptors);
+}
+
+void real_file_close(struct env_file *f)
+{
+    struct env *env = f->env;
+
+    /* On a share, close() too waits for the server. */
+    if (pthread_equal(pthread_self(), env->thread) && env->running != NULL &&
+        env->running->trusted_size != 0)
+        real_offload(env, LANE_CONFINED, close_job, f);
+    else
+        close_job(f);
 }

@@ -2,6 +2,7 @@
  * would pay for with memory and at every start. */
 #include <curl/curl.h>
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <strings.h>
 
@@ -13,8 +14,9 @@ enum { POLL_MS = 200, STALL_BYTES_PER_S = 100, TRANSFER_BUFFER_SIZE = 256 << 10 
 
 #define CURL_FUNCTIONS(X)                                                                          \
     X(global_init)                                                                                 \
-    X(easy_init) X(easy_setopt) X(easy_getinfo) X(easy_reset) X(easy_cleanup) X(easy_strerror)     \
-        X(multi_init) X(multi_add_handle) X(multi_remove_handle) X(multi_perform) X(multi_poll)    \
+    X(easy_init)                                                                                   \
+    X(easy_setopt) X(easy_getinfo) X(easy_reset) X(easy_cleanup) X(easy_strerror) X(multi_init)    \
+        X(multi_add_handle) X(multi_remove_handle) X(multi_perform) X(multi_poll)                  \
             X(multi_info_read) X(multi_cleanup) X(slist_append) X(slist_free_all)
 
 /* Written once, under `load_once`. */
@@ -125,6 +127,13 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
     return line.size;
 }
 
+/* Key commands must not inherit a connection. */
+static int on_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)arg, (void)purpose;
+    return fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 ? CURL_SOCKOPT_OK : CURL_SOCKOPT_ERROR;
+}
+
 /* An option that this libcurl lacks fails the request: some of them are guards. */
 #define SET(option, value)                                                                         \
     (t->result = t->result != CURLE_OK                                                             \
@@ -145,6 +154,7 @@ static void set_guards(struct transfer *t)
     SET(NETRC, (long)CURL_NETRC_IGNORED);
     SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     SET(NOSIGNAL, 1L);
+    SET(SOCKOPTFUNCTION, on_socket);
     SET(CONNECTTIMEOUT, (long)r->stall_s);
     SET(LOW_SPEED_TIME, (long)r->stall_s);
     SET(LOW_SPEED_LIMIT, (long)STALL_BYTES_PER_S);

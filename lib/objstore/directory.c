@@ -6,7 +6,7 @@
 #include "env/confined.h"
 #include "objstore/objstore_internal.h"
 
-enum { READ_SIZE = 8 << 20 };
+enum { READ_SIZE = 8 << 20, PUT_TRIES = 5 };
 
 static const uint64_t TEMPORARY_AGE_MAX_US = 24 * 3600 * (uint64_t)1000000;
 
@@ -149,17 +149,22 @@ static status put_file(const struct visit *v, const char *path, slice data)
     return synced;
 }
 
+/* Retention may remove the folder between two steps, because it is empty. If the error stays, a part
+ * of the path is no directory. */
 static status directory_put(struct objstore *s, const char *name, slice data)
 {
     SCOPED(visit) struct visit v = visit_begin(s);
-    status                     st = put_file(&v, path_of(&v, name), data), again;
+    status                     st = STATUS_OK, final;
 
-    if (status_code(st) != ST_UNDEFINED_FILE)
-        return st;
-    /* Retention may have removed the folder just now, because it was empty. */
-    again = status_new(ST_CONNECTION_FAILURE, "%s", status_message(st));
+    for (int i = 0; i < PUT_TRIES; i++) {
+        st_clear(st);
+        st = put_file(&v, path_of(&v, name), data);
+        if (status_code(st) != ST_UNDEFINED_FILE)
+            return st;
+    }
+    final = status_new(ST_IO_ERROR, "%s", status_message(st));
     st_clear(st);
-    return again;
+    return final;
 }
 
 /* ---- get ---- */

@@ -67,6 +67,7 @@ add_s3_user() { # NAME ACTIONS
 } >/dev/null
 
 # start_s3_proxy [CERTIFICATE KEY]: one more proxy; sets S3_PROXY_PORT.
+# shellcheck disable=SC2120 # tests pass the arguments
 start_s3_proxy() {
     local fifo=$S3_DIR/port.$RANDOM
     mkfifo "$fifo"

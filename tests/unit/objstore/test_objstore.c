@@ -213,6 +213,7 @@ static void links_body(struct env *env, void *arg)
     struct buf       got = {0};
 
     assert_st_ok(objstore_put(s, "own", SLICE_LIT("x")));
+    assert_st_code(objstore_put(s, "own/new", SLICE_LIT("x")), ST_IO_ERROR);
     assert_st_code(objstore_put(s, "out/new", SLICE_LIT("x")), ST_INSUFFICIENT_PRIVILEGE);
     assert_st_code(objstore_put(s, "out/sub/new", SLICE_LIT("x")), ST_INSUFFICIENT_PRIVILEGE);
     assert_st_code(objstore_put(s, "file", SLICE_LIT("x")), ST_INSUFFICIENT_PRIVILEGE);
