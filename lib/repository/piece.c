@@ -204,8 +204,7 @@ status entries_next(struct entries *e)
     e->is_tombstone = value_code == 0;
     e->rest = s;
     if ((!e->has_begun && slice_cmp(e->key, x->start) < 0) ||
-        (x->is_image ? s.size == 0 && slice_cmp(e->key, x->end) >= 0
-                     : slice_cmp(e->key, x->end) > 0))
+        slice_cmp(e->key, x->end) >= (x->is_image ? 0 : 1))
         return bad_entry(x, "a key is outside its extent");
     e->has_begun = true;
     return STATUS_OK;

@@ -1,5 +1,6 @@
 /* Which links make a moment. A backup and a segment belong together only if a segment of the same
- * line names the backup, or a child of the backup, as its base: times alone prove nothing. */
+ * line names the backup, or a child of the backup, as its base, or if the line begins at the backup's
+ * very timestamp. That a backup's time lies within a segment proves nothing. */
 #include "base/ascii.h"
 #include "repository/reader.h"
 #include "repository/repository.h"
@@ -151,17 +152,14 @@ struct line {
     uint64_t             broken;      /* a base that is missing or not whole */
 };
 
-static void study_base(const struct resolver *r, const struct segment *g, hlc_ts time,
-                       struct line *line)
+static void study_base(const struct resolver *r, const struct backup *b, const struct segment *root,
+                       hlc_ts time, struct line *line)
 {
-    const struct backup *b = survey_backup(r->survey, g->name.base);
-    uint64_t             wanted = r->request->backup_id;
+    uint64_t wanted = r->request->backup_id;
 
-    if (b == NULL || !st_ok(b->problem) || (!b->is_whole && b->header.to >= g->root->name.from))
-        line->broken = g->name.base;
     for (; b != NULL; b = b->parent) {
         line->has_request |= b->header.id == wanted;
-        if (!survey_is_base(b, g->root) || b->header.to > time)
+        if (!survey_is_base(b, root) || b->header.to > time)
             continue;
         if (line->base == NULL || b->header.id == wanted ||
             (line->base->header.id != wanted && b->header.to > line->base->header.to))
@@ -177,6 +175,7 @@ static status study_line(const struct resolver *r, const struct segment *at, hlc
     uint64_t             base = 0;
 
     *line = (struct line){.has_request = r->request->backup_id == 0};
+    study_base(r, survey_first_base(s, at->root), at->root, time, line);
     memset(r->is_kin, 0, s->segment_count);
     r->is_kin[position] = true;
     for (size_t i = position + 1; i < s->segment_count; i++)
@@ -192,7 +191,10 @@ static status study_line(const struct resolver *r, const struct segment *at, hlc
         if (g->name.base == base || g->name.base == 0)
             continue;
         base = g->name.base;
-        study_base(r, g, time, line);
+        const struct backup *b = survey_backup(s, base);
+        if (b == NULL || !st_ok(b->problem) || (!b->is_whole && b->header.to >= g->root->name.from))
+            line->broken = base;
+        study_base(r, b, g->root, time, line);
         TRY_RETURN(task_pause(s->env));
     }
     return task_pause(s->env);
@@ -266,6 +268,15 @@ static status not_covered(const struct resolver *r, hlc_ts time)
     return with_offers(r, st);
 }
 
+static hlc_ts last_end_in_microsecond(const struct survey *s, hlc_ts time)
+{
+    hlc_ts end = 0;
+
+    for (size_t i = 0; i < s->segment_count && s->segments[i].name.to < time; i++)
+        end = s->segments[i].name.to;
+    return hlc_wall_us(end) == hlc_wall_us(time) ? end : 0;
+}
+
 static status choose_at(const struct resolver *r, hlc_ts time, struct choice *out)
 {
     struct choice exact = {0};
@@ -275,7 +286,9 @@ static status choose_at(const struct resolver *r, hlc_ts time, struct choice *ou
         TRY_RETURN(choose_in_archive(r, time, out));
     if (out->backup == NULL)
         *out = exact;
-    /* People see the time of a backup without its logical part. */
+    /* People see the times of backups and of the archive's end without their logical parts. */
+    if (out->backup == NULL && last_end_in_microsecond(r->survey, time) != 0)
+        TRY_RETURN(choose_in_archive(r, last_end_in_microsecond(r->survey, time), out));
     if (out->backup == NULL)
         TRY_RETURN(choose_backup_at(r, time, ~HLC_LOGICAL_MAX, out));
     if (out->backup != NULL)

@@ -266,6 +266,22 @@ bool survey_is_base(const struct backup *b, const struct segment *root)
            b->header.cluster == root->name.cluster && b->header.to >= root->name.from;
 }
 
+const struct backup *survey_first_base(const struct survey *s, const struct segment *root)
+{
+    for (size_t i = 0; i < s->backup_count && root->name.parent == 0; i++)
+        if (s->backups[i].header.to == root->name.from && survey_is_base(&s->backups[i], root))
+            return &s->backups[i];
+    return NULL;
+}
+
+static void note_base(struct archive_run *r, const struct backup *b, const struct segment *root)
+{
+    for (; b != NULL; b = b->parent)
+        if (survey_is_base(b, root) && b->header.to <= r->to &&
+            (r->restorable_from == 0 || b->header.to < r->restorable_from))
+            r->restorable_from = b->header.to;
+}
+
 static status describe_run(const struct survey *s, const struct segment *tip, struct archive_run *r)
 {
     uint64_t base = 0;
@@ -274,16 +290,14 @@ static status describe_run(const struct survey *s, const struct segment *tip, st
                               .cluster = tip->name.cluster,
                               .from = tip->root->name.from,
                               .to = tip->name.to};
+    note_base(r, survey_first_base(s, tip->root), tip->root);
     for (const struct segment *g = tip; g != NULL; g = g->parent) {
         r->segment_count++;
         r->stored_size += g->manifest_size + g->name.files_size;
         if (g->name.base == base)
             continue;
         base = g->name.base;
-        for (const struct backup *b = survey_backup(s, base); b != NULL; b = b->parent)
-            if (survey_is_base(b, tip->root) && b->header.to <= r->to &&
-                (r->restorable_from == 0 || b->header.to < r->restorable_from))
-                r->restorable_from = b->header.to;
+        note_base(r, survey_backup(s, base), tip->root);
         TRY_RETURN(task_pause(s->env));
     }
     return STATUS_OK;

@@ -43,14 +43,16 @@ status MAY_YIELD survey_backups(struct survey *s) MUST_CHECK;
 status MAY_YIELD survey_segments(struct survey *s, hlc_ts from, hlc_ts to) MUST_CHECK;
 
 /* NULL: there is none. It may be damaged. */
-struct backup  *survey_backup(const struct survey *s, uint64_t id);
-struct segment *survey_segment(const struct survey *s, hlc_ts to, uint64_t id);
+struct backup       *survey_backup(const struct survey *s, uint64_t id);
+struct segment      *survey_segment(const struct survey *s, hlc_ts to, uint64_t id);
 /* The error of the first damaged manifest, or OK. */
-status          survey_check_readable(const struct survey *s) MUST_CHECK;
+status               survey_check_readable(const struct survey *s) MUST_CHECK;
 /* Why the backup is not whole, or OK. */
-status          survey_check_whole(const struct survey *s, const struct backup *b) MUST_CHECK;
+status               survey_check_whole(const struct survey *s, const struct backup *b) MUST_CHECK;
 /* Whether the segments of `root`'s run can bring the backup to a later time. */
-bool            survey_is_base(const struct backup *b, const struct segment *root);
+bool                 survey_is_base(const struct backup *b, const struct segment *root);
+/* The backup at whose very time a first segment begins; NULL: there is none. */
+const struct backup *survey_first_base(const struct survey *s, const struct segment *root);
 
 struct archive_run;
 status MAY_YIELD survey_runs(const struct survey *s, struct arena *a, struct archive_run **runs,

@@ -257,6 +257,11 @@ static void run_model(struct repo *r)
     check_retention(m);
 }
 
+static void unnamed_base(UNUSED void **state)
+{
+    repo_run(22, run_model);
+}
+
 static void every_time(UNUSED void **state)
 {
     unsigned long long seed, to;
@@ -269,6 +274,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("every time of a random history reads back, also after pruning", every_time),
+        T("the backup at which an archive begins is a base, even if no segment names it",
+          unnamed_base),
     };
 
     return cmocka_run_group_tests_name("repository model", tests, NULL, NULL);

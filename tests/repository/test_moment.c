@@ -34,6 +34,9 @@ REPO_TEST(shown_time)
 {
     repo_link(r, (struct link_header){.id = 1, .from = AT(10) + 3, .to = AT(10) + 3}, "a=1");
     assert_string_equal(READ(.as_of = AT(10)), "a=1");
+    repo_link(r, (struct link_header){2, LINK_SEGMENT, .from = AT(10) + 3, .to = AT(20) + 3},
+              "a=2");
+    assert_string_equal(READ(.as_of = AT(20) + HLC_LOGICAL_MAX), "a=2");
 }
 
 REPO_TEST(missing_segment)
@@ -57,7 +60,7 @@ REPO_TEST(gap)
     repo_link(r, first, "e=7");
     assert_string_equal(NEWEST(), "a=2 c=4");
     repo_full(r, 2, 60, "d=6");
-    assert_string_equal(NEWEST(), "d=6");
+    assert_string_equal(NEWEST(), "d=6 e=7");
     repo_segment(r, 0x22, 0x21, 2, 70, 80, "");
     assert_string_equal(NEWEST(), "d=6 e=7");
     assert_has(READ(.as_of = AT(50)), "covers 1970-01-01T00:00:50");
@@ -377,7 +380,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a segment is restored on a base that only later segments name", late_base),
-        T("a backup is found by its time without the logical part", shown_time),
+        T("a backup and the archive's end are found by the time that people see", shown_time),
         T("a missing segment fails the newest moment, and earlier times restore", missing_segment),
         T("a time in a gap is refused, and a run may wait for its backup", gap),
         T("a run that overlaps the one that its cluster remembers is no fork", begun_again),
