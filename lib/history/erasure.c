@@ -311,6 +311,11 @@ status erasure_step(void *erasures, struct job_step *step)
 
 /* ---- copies ---- */
 
+status erasure_hold_window(struct txn *t)
+{
+    return records_lock_cluster_window(t, LOCK_SHARE, &(uint64_t){0});
+}
+
 status erasure_check_copy(struct txn_system *s, const uint64_t *storage_ids, size_t count,
                           hlc_ts ts)
 {

@@ -52,6 +52,9 @@ void MAY_YIELD erasures_stop(struct erasures *e);
 /* For struct job_kind; `erasures` may be NULL, and the job is then left to another node. */
 status MAY_YIELD erasure_step(void *erasures, struct job_step *step) MUST_CHECK;
 
+/* The cluster's window cannot become 0 until `t` ends. That is the one end of a past that changes no
+ * descriptor. */
+status MAY_YIELD erasure_hold_window(struct txn *t) MUST_CHECK;
 /* For work that has copied these storages at `ts` under a pin, before it commits the copy.
  * INVALID_PARAMETER_VALUE: a transaction that has committed before the call has ended that past. */
 status MAY_YIELD erasure_check_copy(struct txn_system *s, const uint64_t *storage_ids, size_t count,

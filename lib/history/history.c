@@ -132,6 +132,16 @@ hlc_ts history_oldest(struct txn_system *s, uint64_t storage_id)
     return h != NULL ? rules_oldest(h->rules, storage_id, now) : now;
 }
 
+bool history_is_short(struct txn_system *s, hlc_ts ts)
+{
+    const struct history_node *h = history_of(s);
+
+    for (size_t i = 1; h != NULL && i < h->rules->count; i++)
+        if (history_oldest(s, h->rules->sorted[i]->id) > ts)
+            return true;
+    return false;
+}
+
 status history_check(struct txn_system *s, uint64_t storage_id, hlc_ts ts)
 {
     hlc_ts oldest;

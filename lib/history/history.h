@@ -28,6 +28,8 @@ status MAY_YIELD history_follow(struct txn_system *s, uint64_t catalog_version) 
 
 /* The oldest time at which users may read the storage; the present if it has no history. */
 hlc_ts   history_oldest(struct txn_system *s, uint64_t storage_id);
+/* Whether any storage's history_oldest() is above `ts`. */
+bool     history_is_short(struct txn_system *s, hlc_ts ts);
 /* INVALID_PARAMETER_VALUE, which names history_oldest(): `ts` is older. WRONG_STATE: the gate. */
 status   history_check(struct txn_system *s, uint64_t storage_id, hlc_ts ts) MUST_CHECK;
 /* The window that is set for the storage, or else the cluster's. The catalog has the longest. */
@@ -43,6 +45,8 @@ uint64_t history_shrunk_window_us(struct txn_system *s);
  * and the catalog readable at that time until `t` ends, and `t` holds back no other storage. So call
  * it for every storage that `t` reads; a repeated call passes. Sends nothing and never yields. */
 status history_hold(struct txn *t, uint64_t storage_id) MUST_CHECK;
+/* The time of `t` is this moment, and nothing is held yet: history_hold() asks for no window. */
+status history_hold_present(struct txn *t) MUST_CHECK;
 
 /* ---- pins: the same for work that outlives a transaction or its node ---- */
 
@@ -60,7 +64,8 @@ struct history_pin {
 
 /* Make or renew the holder's pin, in a transaction of its own. Cheap enough for every step of a job:
  * it writes only when `until_us` has moved by more than the time that is left. A time of the last
- * seconds can be pinned even if the window is 0, so history_check() a time that a user has given.
+ * seconds can be pinned even if the window is 0, so history_check() a time that a user has given. So
+ * can a time that another pin keeps, or this holder's: a pin can move forward outside the window.
  * INVALID_PARAMETER_VALUE: the time is gone. DISK_FULL: the pin had to give way; remove it. */
 status MAY_YIELD    history_pin(struct txn_system *s, const struct history_pin *pin) MUST_CHECK;
 /* No error if there is none. */

@@ -71,7 +71,10 @@ struct new_floor {
 status MAY_YIELD records_put_floor(struct txn *t, struct new_floor f) MUST_CHECK;
 status MAY_YIELD records_remove_floor(struct txn *t, const struct floor *f) MUST_CHECK;
 
-status MAY_YIELD records_put_pin(struct txn *t, const struct history_pin *pin) MUST_CHECK;
+/* The pin inherits the proof of the version that it replaces, as far as that covers it. `checked` not
+ * 0: the caller has proved the version of that time. */
+status MAY_YIELD records_put_pin(struct txn *t, const struct history_pin *pin, hlc_ts checked)
+    MUST_CHECK;
 /* `written` not 0: only if that is the version. */
 status MAY_YIELD records_remove_pin(struct txn *t, const char *holder, hlc_ts written) MUST_CHECK;
 

@@ -68,8 +68,10 @@ static status check_pin(const struct rules *r, const struct history_pin *pin, hl
 
 static status put_pin(struct history_node *h, struct txn *t, const void *pin)
 {
+    const struct pin *p = pin;
+
     (void)h;
-    return records_put_pin(t, pin);
+    return records_put_pin(t, &p->pin, p->written);
 }
 
 static status remove_pin(struct history_node *h, struct txn *t, const void *holder)
@@ -78,25 +80,30 @@ static status remove_pin(struct history_node *h, struct txn *t, const void *hold
     return records_remove_pin(t, holder, 0);
 }
 
+/* Stores know a pin only from its commit on, and that may have been late. A second write tells others
+ * that it was not. */
+static status prove_pin(struct history_node *h, const struct history_pin *pin, hlc_ts commit_ts)
+{
+    const struct pin *same = find_same(h->rules, pin);
+
+    if (same != NULL && pin_is_proved(same))
+        return same->pin.is_broken ? gave_way(pin) : STATUS_OK;
+    /* After a lost answer, commit_ts is only an upper bound. */
+    commit_ts = same != NULL ? same->written : commit_ts;
+    TRY_RETURN(check_pin(h->rules, pin, commit_ts));
+    return history_transact(h, put_pin, &(struct pin){.pin = *pin, .written = commit_ts}, NULL);
+}
+
 static status write_pin(struct history_node *h, const struct history_pin *pin)
 {
-    const struct pin *same;
-    uint64_t          kept_us;
-    hlc_ts            commit_ts;
-    status            st;
+    hlc_ts commit_ts;
+    status st;
 
     TRY_RETURN(history_refresh(h->o.txns));
     TRY_RETURN(check_pin(h->rules, pin, history_now(h)));
-    same = find_same(h->rules, pin);
-    kept_us = same != NULL ? same->pin.until_us : 0;
-    TRY_RETURN(history_transact(h, put_pin, pin, &commit_ts));
-    /* After a lost answer, commit_ts is only an upper bound. The check would then take this pin for
-     * an earlier one that protects the same time. */
-    same = find_same(h->rules, pin);
-    commit_ts = same != NULL ? same->written : commit_ts;
-    /* Stores know the pin only from its commit on, and that may have been late. */
-    st = hlc_wall_us(commit_ts) < kept_us ? STATUS_OK : check_pin(h->rules, pin, commit_ts);
-    if (!st_ok(st))
+    TRY_RETURN(history_transact(h, put_pin, &(struct pin){.pin = *pin}, &commit_ts));
+    st = prove_pin(h, pin, commit_ts);
+    if (status_code(st) == ST_INVALID_PARAMETER_VALUE || status_code(st) == ST_DISK_FULL)
         st_clear(history_transact(h, remove_pin, pin->holder, NULL));
     return st;
 }
@@ -118,8 +125,9 @@ status history_pin(struct txn_system *s, const struct history_pin *pin)
     same = find_same(h->rules, pin);
     if (same != NULL && same->pin.is_broken)
         return gave_way(pin);
-    return same != NULL && lasts(h, same->pin.until_us, pin->until_us) ? STATUS_OK
-                                                                       : write_pin(h, pin);
+    if (same != NULL && pin_is_proved(same) && lasts(h, same->pin.until_us, pin->until_us))
+        return STATUS_OK;
+    return write_pin(h, pin);
 }
 
 status history_unpin(struct txn_system *s, const char *holder)
@@ -170,6 +178,7 @@ struct reader {
     bool                 has_pin;      /* perhaps; then only the keeper frees the reader */
     size_t               pinned_count; /* of the storages */
     uint64_t             pinned_until_us;
+    bool                 is_of_present;
     bool                 is_long;       /* the keeper has met it before */
     bool                 has_given_way; /* and an event has said so */
     bool                 has_ended;
@@ -256,10 +265,24 @@ status history_hold(struct txn *t, uint64_t storage_id)
             return history_check(h->o.txns, storage_id, r->ts); /* its hold has given way */
         return r->ts >= ended ? STATUS_OK : retention_refusal(ended);
     }
-    TRY_RETURN(history_check(h->o.txns, storage_id, txn_as_of(t)));
+    if (r == NULL || !r->is_of_present || r->ts < rules_floor(h->rules, storage_id, FLOOR_END))
+        TRY_RETURN(history_check(h->o.txns, storage_id, txn_as_of(t)));
     if (r == NULL)
         TRY_RETURN(reader_new(h, t, &r));
     umap_put(&r->storages, storage_id, r);
+    return STATUS_OK;
+}
+
+status history_hold_present(struct txn *t)
+{
+    struct history_node *h = history_of(txn_system_of(t));
+    struct reader       *r;
+
+    if (h == NULL)
+        return gate_require(txn_system_of(t), GATE_HISTORY);
+    TRY_RETURN(reader_new(h, t, &r));
+    r->is_of_present = true;
+    umap_put(&r->storages, HISTORY_CATALOG, r);
     return STATUS_OK;
 }
 
@@ -332,7 +355,7 @@ static status write_changes(struct history_node *h, struct txn *t, const void *c
     (void)h;
     for (const struct change *c = changes; c->reader != NULL; c++)
         TRY_RETURN(c->removes ? records_remove_pin(t, c->pin.holder, 0)
-                              : records_put_pin(t, &c->pin));
+                              : records_put_pin(t, &c->pin, 0));
     return STATUS_OK;
 }
 

@@ -123,20 +123,29 @@ struct reading {
     hlc_ts               ts;
 };
 
-static status take_pin(struct reading *r, const struct kv_row *row)
+/* All but the holder and has_ended; in `a`. */
+static status decode_pin(slice value, hlc_ts written, struct arena *a, struct pin *out)
 {
     Linera__History__Pin *m;
 
-    TRY_RETURN(DECODE(pin, row->value, r->rules->arena, &m));
+    TRY_RETURN(DECODE(pin, value, a, &m));
     for (size_t i = 0; i < m->n_storage_ids; i++)
         if (m->storage_ids[i] > HISTORY_ALL_TABLES)
             return damaged();
-    rules_add_pin(r->rules,
-                  &(struct pin){.pin = {arena_cstr(r->rules->arena, slice_from(row->key, 2)), m->ts,
-                                        m->storage_ids, m->n_storage_ids, m->until_us, false},
-                                .written = row->ts,
-                                .has_ended = m->until_us < hlc_wall_us(r->ts) ||
-                                             PLANTED(r->h->o.ignores_pins)});
+    *out = (struct pin){.pin = {NULL, m->ts, m->storage_ids, m->n_storage_ids, m->until_us, false},
+                        .written = written,
+                        .kept_until_us = m->kept_until_us};
+    return STATUS_OK;
+}
+
+static status take_pin(struct reading *r, const struct kv_row *row)
+{
+    struct pin p;
+
+    TRY_RETURN(decode_pin(row->value, row->ts, r->rules->arena, &p));
+    p.pin.holder = arena_cstr(r->rules->arena, slice_from(row->key, 2));
+    p.has_ended = p.pin.until_us < hlc_wall_us(r->ts) || PLANTED(r->h->o.ignores_pins);
+    rules_add_pin(r->rules, &p);
     return STATUS_OK;
 }
 
@@ -286,17 +295,26 @@ status records_remove_floor(struct txn *t, const struct floor *f)
         t, key_of(a, SYSTEM_RULE, (uint64_t[]){f->storage_id, f->txn_id, f->kind}, 3), SLICE_EMPTY);
 }
 
-status records_put_pin(struct txn *t, const struct history_pin *pin)
+status records_put_pin(struct txn *t, const struct history_pin *pin, hlc_ts checked)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     Linera__History__Pin        m = LINERA__HISTORY__PIN__INIT;
+    slice                       key = pin_key(a, pin->holder);
+    struct txn_stored           stored;
+    struct pin                  old;
 
     ASSERT(pin->ts != 0);
+    TRY_RETURN(txn_lock_read(t, key, LOCK_UPDATE, LOCK_WAIT, a, &stored));
+    if (stored.found) {
+        TRY_RETURN(decode_pin(stored.value, stored.ts, a, &old));
+        if ((stored.ts == checked || pin_is_proved(&old)) && pin_covers(&old.pin, pin))
+            m.kept_until_us = old.pin.until_us;
+    }
     m.ts = pin->ts;
     m.storage_ids = (uint64_t *)(uintptr_t)pin->storage_ids;
     m.n_storage_ids = pin->storage_count;
     m.until_us = pin->until_us;
-    return txn_overwrite(t, pin_key(a, pin->holder), message_pack(&m.base, a));
+    return txn_overwrite(t, key, message_pack(&m.base, a));
 }
 
 status records_remove_pin(struct txn *t, const char *holder, hlc_ts written)

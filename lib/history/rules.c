@@ -285,11 +285,26 @@ bool rules_break_pin(const struct rules *r, const struct history_pin *pin)
     return rules_have_lost(r, HISTORY_CATALOG, pin->ts);
 }
 
+bool pin_is_proved(const struct pin *p)
+{
+    return ts_before(p->written, RETENTION_GRACE_US) <= p->pin.ts ||
+           hlc_wall_us(p->written) < p->kept_until_us;
+}
+
+bool pin_covers(const struct history_pin *p, const struct history_pin *other)
+{
+    for (size_t i = 0; i < other->storage_count; i++)
+        if ((i >= p->storage_count || p->storage_ids[i] != other->storage_ids[i]) &&
+            !has_storage(p, other->storage_ids[i]))
+            return false;
+    return p->ts <= other->ts;
+}
+
 bool rules_keep(const struct rules *r, uint64_t storage_id, hlc_ts ts, hlc_ts before)
 {
     for (const struct pin *p = r->pins; p < r->pins + r->pin_count; p++)
         if (p->written < before && p->pin.until_us > hlc_wall_us(before) && p->pin.ts <= ts &&
-            has_storage(&p->pin, storage_id))
+            pin_is_proved(p) && has_storage(&p->pin, storage_id))
             return true;
     return false;
 }

@@ -34,6 +34,7 @@ struct floor {
 struct pin {
     struct history_pin pin;
     hlc_ts             written;
+    uint64_t           kept_until_us; /* see pin_is_proved() */
     bool               has_ended;
 };
 
@@ -94,8 +95,13 @@ hlc_ts rules_threshold(const struct rules *r, uint64_t storage_id, hlc_ts read_t
 bool   rules_have_lost(const struct rules *r, uint64_t storage_id, hlc_ts ts);
 /* Whether versions are gone, or may go, that the pin was to keep. */
 bool   rules_break_pin(const struct rules *r, const struct history_pin *pin);
-/* Whether a pin of the storage keeps it readable at `ts`. Only pins that were written below `before`
- * count. */
+/* Whether stores have known the pin before they could collect above its time. Any other pin holds
+ * thresholds back too, but what it names may be gone. */
+bool   pin_is_proved(const struct pin *p);
+/* Whether `p` keeps all that `other` names. */
+bool   pin_covers(const struct history_pin *p, const struct history_pin *other);
+/* Whether a pin of the storage keeps it readable at `ts`. Only proved pins that were written below
+ * `before` count. */
 bool   rules_keep(const struct rules *r, uint64_t storage_id, hlc_ts ts, hlc_ts before);
 
 /* Whether the floor says nothing that the other rules do not say. */

@@ -107,7 +107,8 @@ static status check_copy(struct txn_system *txns, const struct guarded_copy *x)
 }
 
 /* Every PURGE changes a descriptor, so the head's lock orders it before the check or after the commit.
- * The pin must last until the check: the floor that a PURGE leaves may go with it. */
+ * The lock on the cluster's window does the same for a window of 0. The pin must last until the check:
+ * the floor that a PURGE leaves may go with it. */
 status catalog_confirm_copy(struct catalog_view *v, status st)
 {
     const struct guarded_copy *x = v->copy;
@@ -116,6 +117,8 @@ status catalog_confirm_copy(struct catalog_view *v, status st)
     if (x == NULL)
         return st;
     v->copy = NULL;
+    if (st_ok(st))
+        st = erasure_hold_window(v->txn);
     if (st_ok(st))
         st = check_copy(v->catalog->txns, x);
     was = env_set_cancellable(v->catalog->env, false);
