@@ -66,6 +66,20 @@ SQL
     answers <<<"select count(*) from t as of system time $T => 3"
 }
 
+@test "with_max_staleness() reads the present if a table has no past" {
+    changed_table
+    local bounded="as of system time with_max_staleness('1h')"
+    q "create table brief with (gc_window = '0') as table t; create view shown as table brief"
+    answers <<SQL
+insert into brief values (1) ;; select count(*) from brief $bounded ;; select count(*) from t, shown $bounded => 2 2
+prepare p as select count(*) from brief $bounded where k > \$1 ;; execute p (0) ;; execute p (1)            => 2 1
+copy (select min(k) from brief $bounded) to stdout                                                          => 1
+begin ;; declare c cursor for select min(k) from brief $bounded ;; delete from brief ;; fetch c             => 1
+SQL
+    linera-admin --http "127.0.0.1:$HTTP_PORT" settings set history.gc_window_ms 0
+    answers <<<"select count(*) from t $bounded ;; select count(*) from brief $bounded => 1 2"
+}
+
 @test "a store of febc419 has no past until the upgrade is finalized, and none from before it" {
     zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -
     start_node "$BATS_TEST_TMPDIR/store"
@@ -112,10 +126,17 @@ SQL
     answers <<SQL
 $one ;; set local linera.as_of = '$T' ;; $count ;; set linera.as_of = '$T' ;; $count ;; reset linera.as_of => 3 3 25001
 $one ;; $count ;; set local linera.as_of = '$T'                                                        => 1 25001
+set linera.as_of = '$T' ;; $one ;; $count ;; reset all ;; rollback ;; $count                           => 3 25001 3
+$one ;; $count ;; reset all ;; $count                                                                  => 1 1
+$one ;; savepoint s ;; set local linera.as_of = '$T' ;; rollback to s ;; $count                        => 25001 1
+begin isolation level read committed ;; savepoint s ;; set linera.as_of = '$T' ;; $count ;; rollback to s ;; $count => 3 1
 begin isolation level read committed ;; $count ;; set local linera.as_of = '$T' ;; $count              => 1 3
 set linera.as_of = '$T' ;; $one ;; $count ;; set linera.read_after = '$later'                          => 3 25001
 begin as of system time $T ;; set local linera.read_after = '$T' ;; $count ;; set local linera.read_after = '$later' => 3 25001
 insert into t values (8) ;; discard all ;; select current_setting('linera.last_commit_ts') = ''        => t
+SQL
+    PGOPTIONS='-c linera.as_of=-1us' answers <<SQL
+$one ;; $count ;; \! PGOPTIONS= psql -Xqc 'insert into t values (7)' ;; reset all ;; $count => 2 2
 SQL
     [[ $(q "table t except select * from t as of system time $T" 2>&1) == *'applies to both sides of EXCEPT'* ]]
 }

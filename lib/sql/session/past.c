@@ -6,6 +6,7 @@
 #include "history/history.h"
 #include "hlc/lost.h"
 #include "kv/closed.h"
+#include "sql/bind/authorize.h"
 #include "sql/catalog/history/past.h"
 #include "sql/func/implement.h"
 #include "sql/parse/own_syntax.h"
@@ -111,23 +112,36 @@ static bool is_new_value(const struct sql_session *s, const char *value)
     return s->setting && s->txn != NULL && value[0] != '\0';
 }
 
-/* Whether SET comes too late to change the time of a block that promises one snapshot. */
+/* Whether the block promises one snapshot, and takes its time from the setting. */
+static bool has_one_time(const struct sql_session *s)
+{
+    return s->block == BLOCK_EXPLICIT && s->txn != NULL && s->past.of_block == NULL &&
+           txn_isolation(s->txn) != TXN_READ_COMMITTED;
+}
+
 static bool is_time_fixed(const struct sql_session *s)
 {
-    return s->setting && s->block == BLOCK_EXPLICIT && s->context.queried &&
-           s->past.of_block == NULL && txn_isolation(s->txn) != TXN_READ_COMMITTED;
+    return s->context.queried && has_one_time(s);
+}
+
+/* A value that is set behind a savepoint could be rolled back after a query. */
+status past_check_as_of(const struct sql_session *s, const char *value)
+{
+    if ((!s->context.queried && s->savepoints == NULL) || !has_one_time(s) ||
+        strcmp(value, settings_get(s->settings, SETTING_AS_OF)) == 0)
+        return STATUS_OK;
+    return status_new(ST_ACTIVE_TRANSACTION,
+                      "linera.as_of must be set before any query or savepoint of a REPEATABLE READ "
+                      "or SERIALIZABLE transaction");
 }
 
 status past_apply_as_of(struct sql_session *s, const char *value)
 {
     hlc_ts ts;
 
+    TRY_RETURN(past_check_as_of(s, value));
     if (is_time_fixed(s))
-        return strcmp(value, settings_get(s->settings, SETTING_AS_OF)) == 0
-                   ? STATUS_OK
-                   : status_new(ST_ACTIVE_TRANSACTION,
-                                "linera.as_of must be set before any query of a REPEATABLE READ "
-                                "or SERIALIZABLE transaction");
+        return STATUS_OK;
     if (is_new_value(s, value)) {
         TRY_RETURN(gate_require(s->server->txns, GATE_HISTORY));
         TRY_RETURN(time_of_setting(s, value, &ts));
@@ -152,13 +166,14 @@ status past_apply_read_after(struct sql_session *s, const char *value)
         TRY_RETURN(gate_require(s->server->txns, GATE_HISTORY));
         TRY_RETURN(system_time_of_value(&s->context, s->scratch, OID_TEXT, v, &ts));
     }
-    if ((s->setting && s->past.of_block != NULL && s->past.of_block->ts < ts) ||
-        (is_time_fixed(s) && s->past.of_setting != NULL && s->past.of_setting->ts < ts))
+    if (s->setting &&
+        ((s->past.of_block != NULL && s->past.of_block->ts < ts) ||
+         (is_time_fixed(s) && s->past.of_setting != NULL && s->past.of_setting->ts < ts)))
         return status_hint(status_new(ST_ACTIVE_TRANSACTION,
                                       "this transaction reads a time before linera.read_after"),
                            "Set it before BEGIN.");
     s->past.read_after = ts;
-    if (s->past.of_setting != NULL && s->past.of_setting->ts < ts)
+    if (s->past.of_setting != NULL && s->past.of_setting->ts < ts && !is_time_fixed(s))
         replace(&s->past.of_setting, NULL);
     return STATUS_OK;
 }
@@ -261,6 +276,62 @@ static void warn_of_except(struct sql_session *s, const PgQuery__Node *node)
                     "linera_changes() lists what has changed between two times."));
 }
 
+/* ---- a time that only has a bound ---- */
+
+static bool is_bounded(const PgQuery__Node *time)
+{
+    const PgQuery__FuncCall *f = time->func_call;
+
+    return time->node_case == PG_QUERY__NODE__NODE_FUNC_CALL &&
+           strcmp(f->funcname[f->n_funcname - 1]->string->sval, "with_max_staleness") == 0;
+}
+
+/* Whether the tables of the query have the entered time. One that cannot be bound may have. */
+static bool tables_have_time(struct sql_session *s, const PgQuery__Node *node, slice text,
+                             const struct runner *r)
+{
+    SCOPED(arena) struct arena  *a = arena_new(s->heap, &s->account);
+    const struct statement_kind *k = statement_kind(node);
+    struct bind_params           params = system_time_params(a, r);
+    struct query                *q;
+    bool                         have = true;
+    status                       st;
+
+    node = k->id == STATEMENT_COPY_TO ? node->copy_stmt->query
+           : k->query != NULL         ? k->query(node)
+                                      : node;
+    if (node == NULL || !statement_is(node, STATEMENT_SELECT))
+        return true;
+    st = bind_statement(&s->context, a, node, text.data, &params, &q);
+    if (st_ok(st))
+        st = query_authorize(&s->context, a, q);
+    for (size_t i = 0; st_ok(st) && have && i < q->access->count; i++) {
+        uint64_t storage_id = q->access->relations[i].past_storage_id;
+
+        have =
+            storage_id == 0 || history_oldest(s->server->txns, storage_id) <= s->past.entered->ts;
+    }
+    st_clear(st);
+    return have;
+}
+
+/* The present is within every bound. The second binding is paid only while some past is that short. */
+static status enter_bounded(struct sql_session *s, const PgQuery__Node *node, slice text,
+                            const struct runner *params, hlc_ts ts)
+{
+    status st = enter_at(s, ts);
+
+    if (st_ok(st)
+            ? !history_is_short(s->server->txns, ts) || tables_have_time(s, node, text, params)
+            : status_code(st) != ST_INVALID_PARAMETER_VALUE)
+        return st;
+    st_clear(st);
+    past_switch(s, NULL);
+    return enter_at(s, 0);
+}
+
+/* ---- entering ---- */
+
 static status enter_reading(struct sql_session *s, const PgQuery__Node *node, slice text,
                             const struct runner *params)
 {
@@ -272,7 +343,8 @@ static status enter_reading(struct sql_session *s, const PgQuery__Node *node, sl
     past_switch(s, NULL);
     TRY_RETURN(system_time_eval_after(&s->context, s->scratch, own_syntax_of(node)->time, text.data,
                                       params, s->past.read_after, &ts));
-    return enter_at(s, ts);
+    return is_bounded(own_syntax_of(node)->time) ? enter_bounded(s, node, text, params, ts)
+                                                 : enter_at(s, ts);
 }
 
 status past_enter(struct sql_session *s, const PgQuery__Node *node, slice text,
@@ -285,12 +357,7 @@ status past_enter(struct sql_session *s, const PgQuery__Node *node, slice text,
 
 status past_enter_unbound(struct sql_session *s, const PgQuery__Node *node, slice text)
 {
-    hlc_ts now;
-
-    if (LIKELY(!past_has_params(node)))
-        return past_enter(s, node, text, NULL);
-    TRY_RETURN(hlc_now(txn_system_clock(s->server->txns), &now));
-    return enter_at(s, now);
+    return LIKELY(!past_has_params(node)) ? past_enter(s, node, text, NULL) : enter_at(s, 0);
 }
 
 static bool writes(const struct statement_kind *k, const PgQuery__Node *node)

@@ -62,6 +62,8 @@ status MAY_YIELD past_promise(struct sql_session *s, struct prepared *p) MUST_CH
 
 /* ---- settings ---- */
 
+/* ACTIVE_TRANSACTION: it is too late to give linera.as_of this value. */
+status           past_check_as_of(const struct sql_session *s, const char *value) MUST_CHECK;
 status MAY_YIELD past_apply_as_of(struct sql_session *s, const char *value) MUST_CHECK;
 status MAY_YIELD past_apply_read_after(struct sql_session *s, const char *value) MUST_CHECK;
 /* A job or a lost twin has committed for the session, at a time that this node's clock has passed. */

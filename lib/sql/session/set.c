@@ -92,6 +92,7 @@ status utility_set(struct sql_session *s, struct utility_call *u)
         TRY_RETURN(transaction_set_options(s, stmt->args, stmt->n_args, false));
         return past_set_transaction(s, u->node, u->text);
     case PG_QUERY__VARIABLE_SET_KIND__VAR_RESET_ALL:
+        TRY_RETURN(past_check_as_of(s, settings_get_reset(s->settings, SETTING_AS_OF)));
         settings_reset_all(s->settings);
         return STATUS_OK;
     default:

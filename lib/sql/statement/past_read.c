@@ -5,6 +5,7 @@
 #include "history/history.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/past.h"
+#include "txn/past.h"
 
 status past_read_open(struct sql_context *c, hlc_ts ts, struct past_read **out)
 {
@@ -18,10 +19,12 @@ status past_read_open(struct sql_context *c, hlc_ts ts, struct past_read **out)
     TRY_RETURN(gate_require(txns, GATE_HISTORY));
     TRY_RETURN(catalog_view_prove(present));
     TRY_RETURN(history_follow(txns, catalog_lasting_version(present)));
+    if (ts == 0)
+        TRY_RETURN(hlc_now(txn_system_clock(txns), &options.as_of));
     p = heap_must_alloc(env_heap(c->env), 1, sizeof *p);
-    *p = (struct past_read){.references = 1, .ts = ts};
+    *p = (struct past_read){.references = 1, .ts = options.as_of};
     TRY(st, txn_begin(txns, &options, &p->txn), fail);
-    TRY(st, history_hold(p->txn, HISTORY_CATALOG), fail);
+    TRY(st, ts == 0 ? history_hold_present(p->txn) : history_hold(p->txn, HISTORY_CATALOG), fail);
     TRY(st, catalog_view_open(catalog_view_catalog(present), p->txn, c->database_oid, &p->view),
         fail);
     *out = p;

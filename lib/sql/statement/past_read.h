@@ -14,8 +14,9 @@ struct past_read {
     struct catalog_view *view; /* call catalog_view_follow() before each statement uses it */
 };
 
-/* `ts` is not in the future (system_time.h). *out has one reference, and keeps the catalog of that
- * time. Call history_hold() with its transaction for each table before reading it; a runner does so.
+/* `ts` is not in the future (system_time.h); 0: this moment, which is inside every window. *out has one
+ * reference, and keeps the catalog of that time. Call history_hold() with its transaction for each table
+ * before reading it; a runner does so.
  * INVALID_PARAMETER_VALUE: the time has left the window. WRONG_STATE: the upgrade is not finalized. */
 status MAY_YIELD past_read_open(struct sql_context *c, hlc_ts ts, struct past_read **out)
     MUST_CHECK;

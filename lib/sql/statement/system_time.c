@@ -138,16 +138,19 @@ static struct bind_params params_of(struct arena *a, const struct prepared *p)
     return params;
 }
 
+struct bind_params system_time_params(struct arena *a, const struct runner *r)
+{
+    return r != NULL && r->param_count > 0 ? params_of(a, r->statement) : (struct bind_params){0};
+}
+
 status system_time_eval_after(struct sql_context *c, struct arena *a, const PgQuery__Node *time,
                               const char *text, const struct runner *r, hlc_ts after, hlc_ts *out)
 {
-    struct bind_params params = {0};
+    struct bind_params params = system_time_params(a, r);
     struct expr       *e;
     datum              v;
     bool               null;
 
-    if (r != NULL && r->param_count > 0)
-        params = params_of(a, r->statement);
     params.fixed = true;
     TRY_RETURN(bind_time_clause(c, a, time, text, &params, &e));
     TRY_RETURN(params.count > 0

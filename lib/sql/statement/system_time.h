@@ -7,6 +7,7 @@
 #define LINERA_SQL_STATEMENT_SYSTEM_TIME_H
 
 #include "hlc/hlc.h"
+#include "sql/bind/bind.h"
 #include "sql/statement/runner.h"
 
 /* `type` is text, interval, timestamptz or numeric. *out is not 0 and not above this node's clock. An
@@ -29,9 +30,11 @@ status MAY_YIELD system_time_eval_after(struct sql_context *c, struct arena *a,
                                         const struct runner *params, hlc_ts after, hlc_ts *out)
     MUST_CHECK;
 
+/* The types of the runner's parameters, in `a`, for the binder. Accepts NULL. */
+struct bind_params system_time_params(struct arena *a, const struct runner *r);
 /* Decide the types of those parameters of `p` that `time` uses. */
-status MAY_YIELD system_time_find_params(struct sql_context *c, struct prepared *p,
-                                         const PgQuery__Node *time) MUST_CHECK;
+status MAY_YIELD   system_time_find_params(struct sql_context *c, struct prepared *p,
+                                           const PgQuery__Node *time) MUST_CHECK;
 
 /* "2026-01-02 03:04:05.678901+00" in the session's zone and style, for messages; in `a`. */
 const char *system_time_text(const struct sql_context *c, struct arena *a, hlc_ts ts);
