@@ -5,6 +5,7 @@
 #include "sql/catalog/rule.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/uses.h"
+#include "sql/ddl/rule.h"
 #include "sql/ddl/undo.h"
 #include "sql/statement/system_time.h"
 
@@ -42,8 +43,8 @@ void era_override(const struct ddl *d, struct era *e, struct descriptor x)
     umap_put(&e->known, (uint64_t)x.kind << 32 | x.oid, kept);
 }
 
-status era_get(const struct ddl *d, struct era *e, enum object_kind kind, uint32_t oid,
-               struct descriptor *out)
+static status read_known(const struct ddl *d, struct era *e, enum object_kind kind, uint32_t oid,
+                         struct descriptor *out)
 {
     const struct descriptor *known = umap_get(&e->known, (uint64_t)kind << 32 | oid);
 
@@ -54,6 +55,48 @@ status era_get(const struct ddl *d, struct era *e, enum object_kind kind, uint32
     TRY_RETURN(catalog_read(d->v, e->reader, kind, oid, out));
     era_override(d, e, (struct descriptor){kind, oid, {out->any}});
     return sql_turn(d->c);
+}
+
+/* A rule of version 0.2.0 gets the constraints that had those names in its era. */
+static status add_constraints(const struct ddl *d, struct era *e, struct rule_desc *r)
+{
+    for (size_t i = 0; i < r->definition.depends_count; i++) {
+        const struct relation_dependency *x = &r->definition.depends[i];
+        struct descriptor                 target;
+
+        if (x->column != 0 || x->table_oid < OID_FIRST_USER)
+            continue;
+        TRY_RETURN(read_known(d, e, OBJECT_TABLE, x->table_oid, &target));
+        if (target.any != NULL)
+            rule_add_named_constraints(d, r, target.table);
+    }
+    return STATUS_OK;
+}
+
+static status renew_rules(const struct ddl *d, struct era *e, const struct table_desc **t)
+{
+    struct table_desc *copy = ARENA_NEW(d->a, struct table_desc);
+    struct rule_desc  *rules = ARENA_ARRAY(d->a, struct rule_desc, (*t)->rule_count);
+
+    *copy = **t;
+    for (size_t i = 0; i < copy->rule_count; i++) {
+        rules[i] = copy->rules[i];
+        if (rule_lacks_constraints(&rules[i]))
+            TRY_RETURN(add_constraints(d, e, &rules[i]));
+    }
+    copy->rules = rules;
+    *t = copy;
+    return STATUS_OK;
+}
+
+status era_get(const struct ddl *d, struct era *e, enum object_kind kind, uint32_t oid,
+               struct descriptor *out)
+{
+    TRY_RETURN(read_known(d, e, kind, oid, out));
+    for (size_t i = 0; kind == OBJECT_TABLE && out->any != NULL && i < out->table->rule_count; i++)
+        if (rule_lacks_constraints(&out->table->rules[i]))
+            return renew_rules(d, e, &out->table);
+    return STATUS_OK;
 }
 
 static bool may_be_needed(enum object_kind kind)

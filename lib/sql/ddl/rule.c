@@ -5,6 +5,7 @@
 #include "sql/catalog/search.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/view.h"
+#include "sql/types/keywords.h"
 
 static const char VIEW_RULE[] = "_RETURN";
 
@@ -165,9 +166,33 @@ status rule_switch(const struct ddl *d, struct table_desc *t, const PgQuery__Alt
 
 /* ---- constraints that rules name ---- */
 
-static bool lacks_constraints(const struct rule_desc *r)
+bool rule_lacks_constraints(const struct rule_desc *r)
 {
     return !rule_has_constraint(r, 0) && strstr(r->definition.text, " ON CONSTRAINT ") != NULL;
+}
+
+void rule_add_named_constraints(const struct ddl *d, struct rule_desc *r,
+                                const struct table_desc *t)
+{
+    struct stored_query *q = &r->definition;
+
+    for (size_t i = 0; i < t->constraint_count; i++) {
+        const struct constraint_desc *c = &t->constraints[i];
+        SCOPED(buf) struct buf        words = {.heap = arena_heap(d->a)};
+        struct view_source           *all;
+
+        buf_append_cstr(&words, " ON CONSTRAINT ");
+        reg_quote_identifier(slice_cstr(c->name), &words);
+        buf_append_cstr(&words, " DO ");
+        if (!constraint_owns_index(c->kind) || strstr(q->text, buf_cstr(&words)) == NULL)
+            continue;
+        all = ARENA_ARRAY(d->a, struct view_source, q->source_count + 1);
+        for (size_t k = 0; k < q->source_count; k++)
+            all[k] = q->sources[k];
+        all[q->source_count++] =
+            (struct view_source){.oid = c->oid, .schema = RULE_CONSTRAINT_SCHEMA, .name = c->name};
+        q->sources = all;
+    }
 }
 
 /* A rule whose key is gone already stays as it is. */
@@ -189,7 +214,7 @@ static status add_constraints(const struct ddl *d, const struct table_desc *t, s
 status rule_needs_constraint(const struct ddl *d, const struct table_desc *t, struct rule_desc r,
                              uint32_t constraint, bool *out)
 {
-    if (lacks_constraints(&r))
+    if (rule_lacks_constraints(&r))
         TRY_RETURN(add_constraints(d, t, &r));
     *out = rule_has_constraint(&r, constraint);
     return STATUS_OK;
@@ -217,7 +242,7 @@ status rules_keep_constraints(const struct ddl *d, uint32_t table)
 
         for (const struct rule_desc *r = t->rules; r < t->rules + t->rule_count; r++)
             if (t->database_oid == catalog_view_database(d->v) && rule_reads(r, table, 0) &&
-                lacks_constraints(r))
+                rule_lacks_constraints(r))
                 TRY_RETURN(keep_constraints(d, t->oid, r->oid));
     }
     return STATUS_OK;
