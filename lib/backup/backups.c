@@ -6,6 +6,7 @@
 static const struct job_kind kinds[] = {
     {BACKUP_JOB_KIND, backup_step, NULL},
     {ARCHIVE_JOB_KIND, archive_step, NULL},
+    {RECOVER_JOB_KIND, recover_step, NULL},
     {NULL, NULL, NULL},
 };
 
@@ -28,6 +29,7 @@ status backups_open(struct env *env, const struct backups_options *o, struct bac
                           .is_encrypted = o->is_encrypted,
                           .tiny_pieces = o->tiny_pieces,
                           .bugs = o->bugs};
+    umap_init(&b->recover_sources, env_heap(env));
     for (const struct job_kind *k = kinds; k->name != NULL; k++)
         job_runner_add_kind(b->jobs, &(struct job_kind){k->name, k->step, b});
     st = capture_open(b);
@@ -48,5 +50,6 @@ void backups_close(struct backups *b)
     for (const struct job_kind *k = kinds; k->name != NULL; k++)
         job_runner_remove_kind(b->jobs, k->name);
     capture_close(b);
+    recover_close(b);
     heap_free(b);
 }

@@ -110,6 +110,28 @@ status bearer_create(struct sql_context *c, struct arena *a, struct bearer *b, c
     return txn_put(c->txn, key_of(a, b->id), buf_slice(&value));
 }
 
+status bearer_restore(struct sql_context *c, struct arena *a, slice key, slice value,
+                      bearer_heir_fn *heir, void *arg)
+{
+    SCOPED(buf) struct buf copy = {.heap = arena_heap(a)};
+    slice                  existing;
+    uint32_t               role;
+    bool                   found;
+
+    if (!slice_starts_with(key, key_of(a, "")))
+        return STATUS_NO_DATA;
+    if (value.size < AT_NOTE || value.data[0] != FORMAT_VERSION)
+        return status_new(ST_CORRUPT, "a token of the backup has an unknown format");
+    role = heir(arg, get_u32le(value.data + AT_ROLE));
+    key = key_of(a, id_of(a, value.data + AT_HASH));
+    TRY_RETURN(txn_get(c->txn, key, a, &existing, &found));
+    if (found || role == 0 || env_wall_us(c->env) >= get_u64le(value.data + AT_EXPIRES))
+        return STATUS_OK;
+    buf_append_slice(&copy, value);
+    put_u32le(copy.data + AT_ROLE, role);
+    return txn_put(c->txn, key, buf_slice(&copy));
+}
+
 status bearer_revoke(struct sql_context *c, struct arena *a, const char *id)
 {
     slice key = key_of(a, id), value;

@@ -14,7 +14,7 @@
  *     proves that under the lease. */
 #include "base/sort.h"
 #include "kv/leaseholder.h"
-#include "sql/catalog/history/adopt.h"
+#include "sql/catalog/history/foreign.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/sequence.pb-c.h"
 
@@ -233,6 +233,15 @@ status sequence_position_then(struct catalog_view *v, struct txn *reader,
     if (was_set != NULL)
         *was_set = then.sets != now.sets;
     return st;
+}
+
+status foreign_decode_position(slice stored, struct sequence_position *out)
+{
+    struct stored s = {0};
+
+    TRY_RETURN(decode(stored, &s));
+    *out = s.position;
+    return STATUS_OK;
 }
 
 status sequence_put_position(struct catalog_view *v, const struct table_desc *sequence,

@@ -18,27 +18,19 @@ struct copier {
     size_t                      count;
     uint64_t                    filled_storage; /* of objects[0]; 0: its rows must be copied */
     struct umap                 by_oid;         /* relations and types -> struct descriptor * */
-    struct umap                 ids;            /* id_key() -> the new id */
+    struct umap                 ids;            /* reference_key() -> the new id */
     struct umap                 roles;          /* that are held */
-    uint64_t                   *defined;        /* id_key() of each id that the objects define */
+    uint64_t                   *defined; /* reference_key() of each id that the objects define */
     size_t                      defined_count, defined_capacity;
     uint32_t                    first; /* of the new ids */
 };
 
 /* ---- ids ---- */
 
-/* Keys sort as their ids do. */
-static uint64_t id_key(enum reference_kind kind, uint32_t id)
-{
-    bool is_object = kind == REFERENCE_OWN || kind == REFERENCE_LINK;
-
-    return (uint64_t)id << 8 | (is_object ? REFERENCE_OBJECT : kind);
-}
-
 static void define(struct copier *k, enum reference_kind kind, uint32_t id)
 {
     ARENA_GROW(k->a, k->defined, k->defined_count, k->defined_capacity);
-    k->defined[k->defined_count++] = id_key(kind, id);
+    k->defined[k->defined_count++] = reference_key(kind, id);
 }
 
 static uint32_t note_defined(struct references *r, enum reference_kind kind, uint32_t id)
@@ -52,7 +44,7 @@ static uint32_t translate(struct references *r, enum reference_kind kind, uint32
 {
     const struct copier *k = CONTAINER_OF(r, struct copier, r);
     uint32_t             base = type_oid_is_user(id) ? id % OID_ARRAY_OFFSET : id;
-    uint32_t new = (uint32_t)(uintptr_t)umap_get(&k->ids, id_key(kind, base));
+    uint32_t new = (uint32_t)(uintptr_t)umap_get(&k->ids, reference_key(kind, base));
 
     return new != 0 ? new + (id - base) : id;
 }
@@ -69,7 +61,7 @@ static status draw_ids(struct copier *k)
     k->r.visit = note_defined;
     for (const struct descriptor *d = k->objects; d < k->objects + k->count; d++) {
         if (d->kind == OBJECT_SCHEMA || d->kind == OBJECT_DATABASE)
-            define(k, d->kind == OBJECT_SCHEMA ? REFERENCE_SCHEMA : REFERENCE_DATABASE, d->oid);
+            define(k, reference_to(d->kind), d->oid);
         else if (d->kind != OBJECT_STATISTICS)
             TRY_RETURN(references_walk(&k->r, arena_heap(k->a), *d, NULL));
         TRY_RETURN(sql_turn(k->c));
@@ -80,7 +72,8 @@ static status draw_ids(struct copier *k)
     for (size_t i = 0; i < k->defined_count; i++)
         umap_put(&k->ids, k->defined[i], (void *)(uintptr_t)(k->first + i));
     if (k->filled_storage != 0)
-        umap_put(&k->ids, id_key(REFERENCE_STORAGE, (uint32_t)k->objects[0].table->storage_id),
+        umap_put(&k->ids,
+                 reference_key(REFERENCE_STORAGE, (uint32_t)k->objects[0].table->storage_id),
                  (void *)(uintptr_t)k->filled_storage);
     k->r.visit = translate;
     return STATUS_OK;
@@ -88,11 +81,7 @@ static status draw_ids(struct copier *k)
 
 static uint32_t new_oid(struct copier *k, const struct descriptor *d)
 {
-    return translate(&k->r,
-                     d->kind == OBJECT_SCHEMA     ? REFERENCE_SCHEMA
-                     : d->kind == OBJECT_DATABASE ? REFERENCE_DATABASE
-                                                  : REFERENCE_OBJECT,
-                     d->oid);
+    return translate(&k->r, reference_to(d->kind), d->oid);
 }
 
 /* ---- descriptors ---- */
@@ -239,10 +228,7 @@ static status copy_data(struct copier *k, const struct descriptor *d)
         return STATUS_OK;
     if (to->storage_id == k->filled_storage)
         return refuse_own_row_type(from, to);
-    if (table_holds_ids(to))
-        return rows_translate(k->c, &k->r, k->source, from, to);
-    return copier_copy_piece(k->c, k->a, k->source, from, to->storage_id,
-                             &(struct copier_piece){0});
+    return copier_copy_rows(k->c, k->a, &k->r, k->source, from, to, &(struct copier_piece){0});
 }
 
 /* The new ids follow each other, so one span has all new storage. */

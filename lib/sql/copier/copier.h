@@ -31,6 +31,11 @@ struct copier_source copier_source_of(struct copier_snapshot *s);
 /* The table in `a`, without the parts that its job has not finished. */
 struct table_desc *copier_finished_table(struct arena *a, const struct table_desc *t);
 
+/* Whether a copy changes the values of the type, or some in the rows or keys of the table. */
+struct type;
+bool type_holds_ids(const struct type *t);
+bool table_holds_ids(const struct table_desc *t);
+
 /* Copy the objects with their data. Statistics must have their tables among them. The descriptors are
  * borrowed. copies[i], in `a`, is the new OID of objects[i]; `copies` may be NULL. */
 status MAY_YIELD copier_copy(struct sql_context *c, struct arena *a,
@@ -45,7 +50,7 @@ struct copier_piece {
     uint32_t key_id;
     slice    key; /* behind the prefix of the index; in the arena */
     /* Results. */
-    uint64_t rows;
+    uint64_t rows, size; /* `size`: bytes of the source */
     bool     is_last;
 };
 
@@ -55,6 +60,11 @@ status MAY_YIELD copier_copy_piece(struct sql_context *c, struct arena *a,
                                    const struct copier_source *source,
                                    const struct table_desc *from, uint64_t storage_id,
                                    struct copier_piece *p) MUST_CHECK;
+/* The same for `to`, which is `from` with the ids that `r` gives. If its values hold ids, they get the
+ * new ones and the index entries are computed again. The context's view has `to` with all that it needs. */
+status MAY_YIELD copier_copy_rows(struct sql_context *c, struct arena *a, struct references *r,
+                                  const struct copier_source *source, const struct table_desc *from,
+                                  const struct table_desc *to, struct copier_piece *p) MUST_CHECK;
 /* As copier_copy() for a table, objects[0], whose rows are in `storage_id` already, and for objects
  * without rows. FEATURE_NOT_SUPPORTED: an index holds the table's own row type. */
 status MAY_YIELD copier_copy_around(struct sql_context *c, struct arena *a,

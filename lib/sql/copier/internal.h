@@ -21,17 +21,8 @@ char *constant_walk(struct references *r, struct arena *a, uint32_t type, const 
 
 /* Whether the values of a built-in type are OIDs that a copy changes, and of which kind. */
 bool             type_is_reference(uint32_t type, enum reference_kind *kind);
-bool             type_holds_ids(const struct type *t);
 /* Replace the ids in *v, in `a`. `t` is its type in the copy; the old types need not exist. */
 status MAY_YIELD value_walk(struct sql_context *c, struct references *r, struct arena *a,
                             const struct type *t, datum *v) MUST_CHECK;
-
-/* ---- rows.c ---- */
-
-bool             table_holds_ids(const struct table_desc *t);
-/* Copy all rows of a table that holds ids, and compute its index entries again. */
-status MAY_YIELD rows_translate(struct sql_context *c, struct references *r,
-                                const struct copier_source *source, const struct table_desc *from,
-                                const struct table_desc *to) MUST_CHECK;
 
 #endif

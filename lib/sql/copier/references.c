@@ -180,18 +180,28 @@ static status walk_message(const struct walk *w, ProtobufCMessage *m)
     return STATUS_OK;
 }
 
+status references_rewrite(struct references *r, struct arena *a, slice stored, slice *out)
+{
+    ProtobufCMessage *m;
+
+    TRY_RETURN(
+        message_from_row(&linera__catalog__descriptor__descriptor, stored, "a descriptor", a, &m));
+    TRY_RETURN(walk_message(&(struct walk){r, a}, m));
+    if (out != NULL)
+        *out = message_pack(m, a);
+    return STATUS_OK;
+}
+
 status references_walk(struct references *r, struct heap *heap, struct descriptor d,
                        struct object **out)
 {
     SCOPED(arena) struct arena *a = arena_new(heap, NULL);
     SCOPED(buf) struct buf      stored = {.heap = heap};
-    ProtobufCMessage           *m;
+    slice                       rewritten;
 
     object_encode(d.kind, d.oid, 1, d.any, &stored);
-    TRY_RETURN(message_from_row(&linera__catalog__descriptor__descriptor, buf_slice(&stored),
-                                "a descriptor", a, &m));
-    TRY_RETURN(walk_message(&(struct walk){r, a}, m));
-    return out != NULL ? object_decode(heap, message_pack(m, a), out) : STATUS_OK;
+    TRY_RETURN(references_rewrite(r, a, buf_slice(&stored), out != NULL ? &rewritten : NULL));
+    return out != NULL ? object_decode(heap, rewritten, out) : STATUS_OK;
 }
 
 /* ---- roles ---- */

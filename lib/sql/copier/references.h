@@ -14,21 +14,48 @@ enum reference_kind {
     REFERENCE_DATABASE,
     REFERENCE_ROLE,
     REFERENCE_STORAGE,
+    REFERENCE_ROLE_VALUE, /* a regrole, which may outlive its role */
 };
 
-/* Neither function yields. */
+/* No function yields. */
 struct references {
     /* Called for each id but 0. Returns the id that takes its place. */
     uint32_t (*visit)(struct references *r, enum reference_kind kind, uint32_t id);
     /* The relation or type with that OID, to read constants of its type. May be NULL, or find
      * nothing: the ids inside such constants are then not visited. */
     struct descriptor (*find)(struct references *r, uint32_t oid);
+    /* Release 0.1.0 has stored constants of regclass as names. The id behind one, which is then
+     * visited. May be NULL, or return 0: the name stays. */
+    uint32_t (*find_name)(struct references *r, const char *name);
 };
 
 /* Visit all ids of `d`. *out (may be NULL) is the caller's: the descriptor with the ids that were
  * returned. FEATURE_NOT_SUPPORTED: a newer node has stored a field that this one does not know. */
 status references_walk(struct references *r, struct heap *heap, struct descriptor d,
                        struct object **out) MUST_CHECK;
+
+/* The same from stored form to stored form, in `a`. `out` may be NULL. CORRUPT. */
+status references_rewrite(struct references *r, struct arena *a, slice stored, slice *out)
+    MUST_CHECK;
+
+/* For maps of ids: the kinds that name the same thing get the same key. Keys sort as their ids do. */
+static inline uint64_t reference_key(enum reference_kind kind, uint32_t id)
+{
+    bool is_object = kind == REFERENCE_OWN || kind == REFERENCE_LINK;
+
+    return (uint64_t)id << 8 | (is_object                      ? REFERENCE_OBJECT
+                                : kind == REFERENCE_ROLE_VALUE ? REFERENCE_ROLE
+                                                               : kind);
+}
+
+/* The kind by which others name an object of this kind. */
+static inline enum reference_kind reference_to(enum object_kind kind)
+{
+    return kind == OBJECT_SCHEMA     ? REFERENCE_SCHEMA
+           : kind == OBJECT_DATABASE ? REFERENCE_DATABASE
+           : kind == OBJECT_ROLE     ? REFERENCE_ROLE
+                                     : REFERENCE_OBJECT;
+}
 
 /* Keep each role that `d` names from being dropped. `held` has the roles that earlier calls have
  * held. SERIALIZATION: one has been dropped. */

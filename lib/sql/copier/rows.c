@@ -3,7 +3,7 @@
 #include "env/env.h"
 #include "range/keys.h"
 #include "sql/copier/internal.h"
-#include "sql/table/table.h"
+#include "sql/table/table_feed.h"
 
 enum {
     PAIRS_PER_TURN = 64,
@@ -95,6 +95,7 @@ status copier_copy_piece(struct sql_context *c, struct arena *a, const struct co
         p->key = SLICE_EMPTY;
     }
     p->is_last = p->key_id == 0;
+    p->size = x.size;
     buf_deinit(&x.key);
     return st;
 }
@@ -114,14 +115,17 @@ bool table_holds_ids(const struct table_desc *t)
 }
 
 struct translation {
-    struct sql_context        *c;
-    struct references         *r;
-    struct arena              *scratch;
-    const struct table_layout *layout;
-    struct table              *table;
-    struct table_row           row;
-    size_t                     old_prefix_size;
-    struct buf                 key;
+    struct sql_context         *c;
+    struct references          *r;
+    const struct copier_source *source;
+    struct copier_piece        *piece;
+    struct arena               *a, *scratch;
+    const struct table_layout  *layout;
+    struct table_row            row;
+    slice                       old_prefix;
+    struct buf                  key;
+    table_row_fn               *put;
+    void                       *put_arg;
 };
 
 /* The copy's layout reads the old bytes too. A column behind those that the row knows (table.h) gets
@@ -130,53 +134,81 @@ static status translate_row(void *arg, slice key, slice value)
 {
     struct translation        *x = arg;
     const struct table_layout *l = x->layout;
+    slice                      row_key = slice_from(key, x->old_prefix.size), rest = value;
     uint64_t                   known = 0;
+    status                     st;
 
     arena_reset(x->scratch);
     buf_set(&x->key, l->indexes[0].prefix);
-    buf_append_slice(&x->key, slice_from(key, x->old_prefix_size));
+    buf_append_slice(&x->key, row_key);
     TRY_RETURN(table_decode_entry(l, &l->indexes[0], x->scratch, buf_slice(&x->key), value, NULL,
                                   &x->row));
-    (void)take_varint(&value, &known);
+    (void)take_varint(&rest, &known);
     for (size_t i = 0; i < MIN(known, l->column_count); i++)
         if (!x->row.nulls[i])
             TRY_RETURN(value_walk(x->c, x->r, x->scratch, l->types[i], &x->row.values[i]));
-    x->row.key = SLICE_EMPTY;
-    TRY_RETURN(table_insert(x->table, &x->row));
-    return sql_turn(x->c);
+    st = x->put(x->put_arg, &x->row, x->scratch);
+    if (st == STATUS_NO_DATA) {
+        x->piece->key = arena_copy(x->a, row_key);
+        x->piece->is_last = false;
+    }
+    TRY_RETURN(st);
+    x->piece->size += row_key.size + value.size;
+    return ++x->piece->rows % PAIRS_PER_TURN == 0 ? sql_turn(x->c) : STATUS_OK;
 }
 
-static status translate_rows(struct translation *x, struct arena *a,
-                             const struct copier_source *source, const struct table_desc *from,
+static status feed_rows(void *arg, table_row_fn *put, void *put_arg)
+{
+    struct translation    *x = arg;
+    SCOPED(buf) struct buf start = {.heap = arena_heap(x->a)}, end = {.heap = arena_heap(x->a)};
+
+    x->put = put;
+    x->put_arg = put_arg;
+    x->piece->is_last = true;
+    buf_append_slice(&start, x->old_prefix);
+    buf_append_slice(&start, x->piece->key);
+    key_append_prefix_end(&end, x->old_prefix);
+    return x->source->scan(x->source->arg, buf_slice(&start), buf_slice(&end), translate_row, x);
+}
+
+static status translate_rows(struct translation *x, const struct table_desc *from,
                              const struct table_desc *to)
 {
-    slice prefix = index_prefix(a, from->storage_id, from->indexes[0].key_id);
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->a), x->c->account);
+    struct copier_piece        *p = x->piece;
+    struct table               *table;
+    status                      st;
 
-    x->old_prefix_size = prefix.size;
+    x->old_prefix = index_prefix(a, from->storage_id, from->indexes[0].key_id);
     TRY_RETURN(table_layout_new(x->c, a, to, &x->layout));
-    TRY_RETURN(table_open(x->c, a, x->layout, &x->table));
+    TRY_RETURN(table_open(x->c, a, x->layout, &table));
     table_row_init(x->layout, a, &x->row);
-    return source->scan(source->arg, prefix, key_prefix_end(a, prefix), translate_row, x);
+    p->rows = p->size = 0;
+    do
+        st = table_fill_from(table, p->size_max != 0 ? p->size_max : table_piece_size(x->c),
+                             feed_rows, x);
+    while (st_ok(st) && p->size_max == 0 && !p->is_last);
+    table_close(table);
+    return st;
 }
 
 /* The expressions of indexes are the owner's, and name objects of the copy's database. */
-status rows_translate(struct sql_context *c, struct references *r,
-                      const struct copier_source *source, const struct table_desc *from,
-                      const struct table_desc *to)
+status copier_copy_rows(struct sql_context *c, struct arena *a, struct references *r,
+                        const struct copier_source *source, const struct table_desc *from,
+                        const struct table_desc *to, struct copier_piece *p)
 {
-    struct heap                *heap = env_heap(c->env);
-    SCOPED(arena) struct arena *a = arena_new(heap, c->account);
-    SCOPED(arena) struct arena *scratch = arena_new(heap, c->account);
-    struct translation          x = {.c = c, .r = r, .scratch = scratch, .key.heap = heap};
+    if (!table_holds_ids(to))
+        return copier_copy_piece(c, a, source, from, to->storage_id, p);
+    SCOPED(arena) struct arena *scratch = arena_new(arena_heap(a), c->account);
+    struct translation          x = {c, r, source, p, a, scratch, .key.heap = arena_heap(a)};
     uint32_t                    database = catalog_view_enter(c->catalog, to->database_oid);
     uint32_t                    user_oid = c->user_oid;
     const char                 *user = c->user;
     status                      st;
 
     c->user_oid = to->owner_oid;
-    c->user = catalog_peek_role(c->catalog, to->owner_oid)->name;
-    st = translate_rows(&x, a, source, from, to);
-    table_close(x.table);
+    c->user = arena_strdup(a, catalog_peek_role(c->catalog, to->owner_oid)->name);
+    st = translate_rows(&x, from, to);
     buf_deinit(&x.key);
     c->user_oid = user_oid;
     c->user = user;

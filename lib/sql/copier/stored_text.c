@@ -38,6 +38,15 @@ static void put_id(const struct rewriting *x, enum reference_kind kind, slice te
                references_visit(x->r, kind, (uint32_t)strtoul(digits, NULL, 10)));
 }
 
+static slice number_of_name(const struct rewriting *x, slice text)
+{
+    uint32_t oid = x->r->find_name != NULL && text.size > 0 && !ascii_is_digit(text.data[0])
+                       ? x->r->find_name(x->r, arena_cstr(x->a, text))
+                       : 0;
+
+    return oid != 0 ? slice_cstr(arena_printf(x->a, "%u", oid)) : text;
+}
+
 /* One element, field or bound without its quotes, up to one of `ends`. */
 static slice take_item(struct arena *a, slice *text, const char *ends)
 {
@@ -124,6 +133,8 @@ static void put_constant(const struct rewriting *x, uint32_t type, slice text, u
     }
     if (depth > DEPTH_MAX)
         buf_append_slice(out, text);
+    else if (type == OID_REGCLASS)
+        put_id(x, REFERENCE_OBJECT, number_of_name(x, text), out);
     else if (type_is_reference(type, &kind))
         put_id(x, kind, text, out);
     else if (element_of(type) != 0)

@@ -10,8 +10,10 @@
 
 bool type_is_reference(uint32_t type, enum reference_kind *kind)
 {
-    *kind = type == OID_REGNAMESPACE ? REFERENCE_SCHEMA : REFERENCE_OBJECT;
-    return type == OID_REGCLASS || type == OID_REGTYPE || type == OID_REGNAMESPACE ||
+    *kind = type == OID_REGNAMESPACE ? REFERENCE_SCHEMA
+            : type == OID_REGROLE    ? REFERENCE_ROLE_VALUE
+                                     : REFERENCE_OBJECT;
+    return *kind != REFERENCE_OBJECT || type == OID_REGCLASS || type == OID_REGTYPE ||
            type == OID_REGCOLLATION || type == OID_REGCONFIG || type == OID_REGDICTIONARY;
 }
 

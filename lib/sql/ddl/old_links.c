@@ -86,6 +86,51 @@ status claim_index_names(const struct ddl *d, struct table_desc *t, const struct
     return STATUS_OK;
 }
 
+const char *part_name_for_copy(struct arena *a, const char *table, const char *copy,
+                               const char *name)
+{
+    size_t size = strlen(table);
+
+    if (strncmp(name, table, size) == 0 && name[size] == '_')
+        name += size + 1;
+    return object_name_make(a, copy, name, NULL);
+}
+
+/* The one name of a table that its own texts hold is of its whole row. */
+status table_follow_name(const struct ddl *d, uint32_t oid, const char *old_name)
+{
+    struct table_desc *t = table_desc_copy(d->a, catalog_peek_table(d->v, oid), 0);
+    struct table_desc *before = table_desc_copy(d->a, t, 0);
+
+    if (ddl_equal(t->name, old_name))
+        return STATUS_OK;
+    before->name = old_name;
+    TRY_RETURN(rename_texts(d, before, t));
+    return catalog_put_table(d->v, t);
+}
+
+/* ---- sequences ---- */
+
+bool position_is_ahead(const struct sequence_desc *q, struct sequence_position x,
+                       struct sequence_position y)
+{
+    if (x.last == y.last)
+        return x.is_called && !y.is_called;
+    return (x.last > y.last) == (q->increment > 0);
+}
+
+status sequence_move(const struct ddl *d, const struct table_desc *sequence,
+                     struct sequence_position to)
+{
+    struct table_desc *s = table_desc_copy(d->a, sequence, 0);
+    uint32_t           storage;
+
+    TRY_RETURN(catalog_new_oid(d->v, &storage));
+    s->storage_id = storage;
+    TRY_RETURN(sequence_put_position(d->v, s, to));
+    return catalog_put_table(d->v, s);
+}
+
 /* ---- foreign keys ---- */
 
 static bool has_columns(const struct table_desc *t, const int16_t *numbers, size_t count)

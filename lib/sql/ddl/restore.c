@@ -81,17 +81,9 @@ static struct table_desc *draft_table(const struct restore *r, const struct tabl
     return t;
 }
 
-/* The one name of a table that its own texts hold is of its whole row. */
 static status follow_name(const struct restore *r, uint32_t oid)
 {
-    struct table_desc *t = table_desc_copy(r->d->a, catalog_peek_table(r->d->v, oid), 0);
-    struct table_desc *before = table_desc_copy(r->d->a, t, 0);
-
-    if (ddl_equal(t->name, r->then->name))
-        return STATUS_OK;
-    before->name = r->then->name;
-    TRY_RETURN(rename_texts(r->d, before, t));
-    return catalog_put_table(r->d->v, t);
+    return table_follow_name(r->d, oid, r->then->name);
 }
 
 /* The sequence of that time, if the table owned it; else NULL. */
@@ -176,14 +168,6 @@ static status revive_sequence(struct restore *r, const struct table_desc *t, uin
     return catalog_adopt(d->v, (struct descriptor){OBJECT_TABLE, oid, {s}}, ADOPT_AGAIN);
 }
 
-static bool is_ahead(const struct sequence_desc *q, struct sequence_position x,
-                     struct sequence_position y)
-{
-    if (x.last == y.last)
-        return x.is_called && !y.is_called;
-    return (x.last > y.last) == (q->increment > 0);
-}
-
 /* RESTART or setval() may have taken the sequence behind the values of the old rows. */
 static status is_behind(struct restore *r, const struct table_desc *now,
                         struct sequence_position *then, bool *out)
@@ -201,7 +185,7 @@ static status is_behind(struct restore *r, const struct table_desc *now,
         return STATUS_OK;
     TRY_RETURN(sequence_ask_position(catalog_view_catalog(r->d->v), now, &position));
     then->last = MAX(now->sequence.min, MIN(then->last, now->sequence.max));
-    *out = is_ahead(&now->sequence, *then, position);
+    *out = position_is_ahead(&now->sequence, *then, position);
     return STATUS_OK;
 }
 
@@ -210,8 +194,6 @@ static status advance_sequence(struct restore *r, const struct table_desc *now)
 {
     const struct ddl        *d = r->d;
     struct sequence_position position;
-    struct table_desc       *s;
-    uint32_t                 storage;
     bool                     must_move;
 
     TRY_RETURN(is_behind(r, now, &position, &must_move));
@@ -223,11 +205,7 @@ static status advance_sequence(struct restore *r, const struct table_desc *now)
         is_behind(r, now, &position, &must_move)); /* check_needs() has kept it from a drop */
     if (!must_move)
         return STATUS_OK;
-    s = table_desc_copy(d->a, now, 0);
-    TRY_RETURN(catalog_new_oid(d->v, &storage));
-    s->storage_id = storage;
-    TRY_RETURN(sequence_put_position(d->v, s, position));
-    return catalog_put_table(d->v, s);
+    return sequence_move(d, now, position);
 }
 
 /* OWNED BY is the sequence's word, so it is today's. */
@@ -475,14 +453,9 @@ static bool policies_fit(const struct table_desc *then, const struct table_desc 
     return true;
 }
 
-/* "orders_pkey" becomes "orders_before_pkey". */
 static const char *name_for_copy(const struct restore *r, const char *name)
 {
-    size_t size = strlen(r->then->name);
-
-    if (strncmp(name, r->then->name, size) == 0 && name[size] == '_')
-        name += size + 1;
-    return object_name_make(r->d->a, r->plan->name, name, NULL);
+    return part_name_for_copy(r->d->a, r->then->name, r->plan->name, name);
 }
 
 static status claim_for_copy(const struct restore *r, struct table_desc *t)

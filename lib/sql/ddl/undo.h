@@ -76,6 +76,19 @@ status MAY_YIELD claim_free_name(const struct ddl *d, enum object_kind kind, uin
 status MAY_YIELD claim_index_names(const struct ddl *d, struct table_desc *t,
                                    const struct table_desc *own) MUST_CHECK;
 
+/* The name of an index or a sequence in a copy of its table: "orders_pkey" becomes "before_pkey". */
+const char      *part_name_for_copy(struct arena *a, const char *table, const char *copy,
+                                    const char *name);
+/* The table has been put with texts that call it `old_name`. */
+status MAY_YIELD table_follow_name(const struct ddl *d, uint32_t oid, const char *old_name)
+    MUST_CHECK;
+
+bool             position_is_ahead(const struct sequence_desc *q, struct sequence_position x,
+                                   struct sequence_position y);
+/* Give a sequence that is held for a change new storage, which ends the values that sessions have cached. */
+status MAY_YIELD sequence_move(const struct ddl *d, const struct table_desc *sequence,
+                               struct sequence_position to) MUST_CHECK;
+
 /* Have `key` of `child` use the index of `parent` that suits it. INVALID_FOREIGN_KEY,
  * DATATYPE_MISMATCH: columns or the index are gone, or have other types. */
 status           foreign_key_refit(const struct ddl *d, const struct table_desc *child,

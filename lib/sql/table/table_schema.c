@@ -8,6 +8,7 @@
 #include "sql/table/disclose.h"
 #include "sql/table/entry_batch.h"
 #include "sql/table/table_build.h"
+#include "sql/table/table_feed.h"
 #include "sql/table/table_internal.h"
 #include "sql/table/table_shards.h"
 
@@ -83,6 +84,8 @@ struct filling {
     size_t                   first, end; /* positions of the indexes */
     struct entry_batch      *batches;    /* by position */
     size_t                   size, size_max;
+    table_feed_fn           *feed; /* NULL: the rows are those of `from` */
+    void                    *feed_arg;
 };
 
 size_t table_piece_size(const struct sql_context *c)
@@ -210,7 +213,8 @@ static status fill(struct filling *f, const bool *wanted, struct table_piece *p)
     for (size_t i = f->first; i < f->end; i++)
         f->batches[i] =
             (struct entry_batch){.arena = a, .prefix_size = f->to->layout->indexes[i].prefix.size};
-    TRY_RETURN(table_read_piece(f->from, p, wanted, gather_row, f));
+    TRY_RETURN(f->feed != NULL ? f->feed(f->feed_arg, gather_row, f)
+                               : table_read_piece(f->from, p, wanted, gather_row, f));
     p->entries = 0;
     for (size_t i = f->first; i < f->end; i++) {
         TRY_RETURN(write_batch(f, i));
@@ -237,6 +241,27 @@ status table_fill_copy(struct table *t, const struct table_copy *copy, size_t si
                         .size_max = size_max};
 
     return fill(&f, NULL, p);
+}
+
+static status keep_row(void *arg, const struct table_row *row, struct arena *a,
+                       struct table_row *out)
+{
+    (void)arg;
+    (void)a;
+    *out = *row;
+    return STATUS_OK;
+}
+
+status table_fill_from(struct table *t, size_t size_max, table_feed_fn *feed, void *arg)
+{
+    struct filling f = {.to = t,
+                        .copy = &(struct table_copy){t, keep_row, NULL},
+                        .end = t->layout->index_count,
+                        .size_max = size_max,
+                        .feed = feed,
+                        .feed_arg = arg};
+
+    return fill(&f, NULL, &(struct table_piece){0});
 }
 
 status table_backfill_index(struct sql_context *c, const struct table_desc *desc,

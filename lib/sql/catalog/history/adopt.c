@@ -1,6 +1,7 @@
 /* Reading descriptors past the cache. change.c has catalog_adopt(). */
 #include "sql/catalog/history/adopt.h"
 
+#include "sql/catalog/history/foreign.h"
 #include "sql/catalog/history/past_internal.h"
 #include "sql/catalog/statistics.h"
 
@@ -40,6 +41,35 @@ status catalog_read(struct catalog_view *v, struct txn *reader, enum object_kind
     catalog_key_descriptor(&key, kind, oid);
     TRY_RETURN(txn_get(reader, buf_slice(&key), a, &value, &found));
     return found ? catalog_decode(v, value, out) : STATUS_OK;
+}
+
+/* ---- foreign.h ---- */
+
+uint32_t catalog_find_name(const struct catalog_view *v, enum object_kind kind, uint32_t parent,
+                           const char *name)
+{
+    return view_find_name(v, kind, parent, name);
+}
+
+bool foreign_parse_key(slice key, enum object_kind *kind, uint32_t *oid)
+{
+    return catalog_key_is_descriptor(key, kind, oid);
+}
+
+slice foreign_descriptors_prefix(struct arena *a)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
+
+    catalog_key_all_descriptors(&key);
+    return arena_copy(a, buf_slice(&key));
+}
+
+slice foreign_positions_prefix(struct arena *a)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
+
+    catalog_key_sequence(&key, 0); /* the number 0 is one byte */
+    return arena_copy(a, slice_make(key.data, key.size - 1));
 }
 
 /* ---- the contents of a database ---- */

@@ -11,6 +11,7 @@
 #include "sql/catalog/stored/encode_named.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/builtin/virtual.h"
+#include "sql/catalog/history/foreign.h"
 #include "sql/catalog/stored/encode_access.h"
 #include "sql/catalog/stored/encode_groups.h"
 #include "sql/catalog/stored/encode_query.h"
@@ -658,7 +659,6 @@ static status decode_into(struct arena *a, slice bytes, struct object **out)
         TRY_RETURN(table_desc_check(o->table));
     if (text_or_null(object_name(o)) == NULL)
         return status_new(ST_CORRUPT, "descriptor %u has no name", o->oid);
-    object_announce_type(o);
     *out = o;
     return STATUS_OK;
 }
@@ -685,9 +685,20 @@ status object_decode(struct heap *heap, slice bytes, struct object **out)
     struct arena *a = arena_new(heap, NULL);
     status        st = decode_into(a, bytes, out);
 
-    if (!st_ok(st))
+    if (st_ok(st))
+        object_announce_type(*out);
+    else
         arena_free(a);
     return st;
+}
+
+status foreign_decode(struct arena *a, slice stored, struct descriptor *out)
+{
+    struct object *o = NULL;
+
+    TRY_RETURN(decode_into(a, stored, &o));
+    *out = descriptor_of(o);
+    return STATUS_OK;
 }
 
 /* ---- objects ---- */

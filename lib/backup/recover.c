@@ -1,0 +1,393 @@
+/* lib/backup/recover.c: a restore from a backup: its start, and the steps of its job.
+ *
+ *     copy a piece ... -> publish -> change the cluster's settings -> succeeded
+ *     before publishing, after an error or a cancel: clear the rows -> failed, cancelled
+ *
+ * sql/ddl/recovery/recovery.h does the work on the catalog. */
+#include "backup/recover.h"
+
+#include "cluster/membership.h"
+#include "cluster/version.h"
+#include "hlc/time_text.h"
+#include "range/keys.h"
+#include "range/pb.h"
+#include "rpc/message.h"
+#include "sql/table/table_build.h"
+
+enum {
+    SYSTEM_ORDER = 0x54, /* <job id>. Formats: docs/formats.md */
+    /* Each replica applies a piece before the commits that follow it. */
+    LOGGED_PIECE_SIZE = 1 << 20,
+    TINY_PIECE_SIZE = 400,
+    AWAY_PAUSE_US = 1000 * 1000,
+    /* How long publishing keeps others waiting behind its requests for locks: longer each time. */
+    LOCK_WAIT_US = 50 * 1000,
+    LOCK_WAIT_MAX_US = 2000 * 1000,
+    START_LOCK_WAIT_US = 10 * 1000 * 1000,
+};
+
+/* ---- records ---- */
+
+static slice order_key(struct arena *a, uint64_t job)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
+
+    key_append_system(&key);
+    buf_put_u8(&key, SYSTEM_ORDER);
+    buf_put_ordered_u64(&key, job);
+    return arena_copy(a, buf_slice(&key));
+}
+
+static status read_order(struct txn *t, struct arena *a, uint64_t job, recover_order **out)
+{
+    ProtobufCMessage *m;
+    slice             value;
+    bool              found;
+
+    TRY_RETURN(txn_get(t, order_key(a, job), a, &value, &found));
+    if (!found)
+        return status_new(ST_CORRUPT, "the order of job %llu is missing", (unsigned long long)job);
+    TRY_RETURN(message_from_row(&linera__backup__recover_order__descriptor, value,
+                                "the order of a restore", a, &m));
+    *out = (recover_order *)m;
+    return STATUS_OK;
+}
+
+static struct recovery_plan plan_of(const recover_progress *p)
+{
+    return (struct recovery_plan){p->first_id, p->id_count,      p->fingerprint, p->table,
+                                  p->key_id,   pb_slice(p->key), p->has_rows};
+}
+
+static void note_plan(recover_progress *p, const struct recovery_plan *plan)
+{
+    p->first_id = plan->first_id;
+    p->id_count = plan->id_count;
+    p->fingerprint = plan->fingerprint;
+    p->table = plan->table;
+    p->key_id = plan->key_id;
+    p->key = pb_bytes(plan->key);
+    p->has_rows = plan->has_rows;
+}
+
+/* ---- sources that stay open between steps ---- */
+
+static void keep_source(struct backups *b, uint64_t job, struct recover_source *s)
+{
+    recover_source_close(umap_put(&b->recover_sources, job, s));
+}
+
+void recover_close(struct backups *b)
+{
+    uint64_t job;
+    void    *s;
+
+    for (size_t pos = 0; umap_next(&b->recover_sources, &pos, &job, &s);)
+        recover_source_close(s);
+    umap_deinit(&b->recover_sources);
+}
+
+/* ---- the start ---- */
+
+struct starting {
+    struct backups        *b;
+    recover_order          order;
+    struct recover_source *source;
+    uint64_t               size;
+    job_record             job; /* without its texts */
+};
+
+static status make_job(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct starting     *x = arg;
+    struct recovery_plan plan;
+    recover_progress     progress;
+    job_record          *job;
+    const char          *text =
+        arena_printf(a, "restore %s from %s /* %s */", recovery_subject(x->source->recovery),
+                     x->order.url, hlc_to_text(a, moment_time(x->source->moment)));
+
+    TRY_RETURN(recovery_begin(x->source->recovery, c, a, &plan));
+    TRY_RETURN(job_new(c->env, x->b->txns, a, RECOVER_JOB_KIND, slice_cstr(text), &job));
+    linera__backup__recover_progress__init(&progress);
+    note_plan(&progress, &plan);
+    progress.witness = job->node;
+    job->phase = arena_strdup(a, "copying rows");
+    job->total = x->size;
+    job->checkpoint = pb_bytes(message_pack(&progress.base, a));
+    x->job = (job_record){.id = job->id, .kind = x->job.kind, .node = job->node};
+    TRY_RETURN(txn_put(c->txn, order_key(a, job->id), message_pack(&x->order.base, a)));
+    return job_write(c->env, c->txn, a, job);
+}
+
+static char *or_empty(struct arena *a, const char *text)
+{
+    return arena_strdup(a, text != NULL ? text : "");
+}
+
+static status start(struct starting *x, struct arena *a, const struct recover_request *q)
+{
+    const char *const names[] = {q->moment.database, q->moment.table, q->into};
+    struct backups   *b = x->b;
+    struct objstore  *store;
+    slice             ticket;
+    status            st;
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (names[i] != NULL && names[i][0] == '\0')
+            return status_new(ST_INVALID_PARAMETER_VALUE, "a name cannot be empty");
+    TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
+    TRY_RETURN(backups_open_store(b, q->url, OBJSTORE_WRITER, &store));
+    st = moment_resolve(b->env, store, &q->moment, a, &ticket);
+    if (!st_ok(st)) {
+        objstore_close(store);
+        return st;
+    }
+    linera__backup__recover_order__init(&x->order);
+    x->order.url = arena_strdup(a, objstore_url(store));
+    x->order.ticket = pb_bytes(ticket);
+    x->order.database = or_empty(a, q->moment.database);
+    x->order.table = or_empty(a, q->moment.table);
+    x->order.into = or_empty(a, q->into);
+    x->order.role = or_empty(a, q->role);
+    TRY_RETURN(recover_source_open(b, store, &x->order, &x->source));
+    x->size = recover_source_size(x->source, a);
+    TRY_RETURN(recover_check_room(b, x->source, x->size));
+    return background_run(b->background,
+                          &(struct background_options){.isolation = TXN_READ_COMMITTED,
+                                                       .lock_timeout_us = START_LOCK_WAIT_US},
+                          make_job, x);
+}
+
+status recover_start(struct backups *b, const struct recover_request *request, uint64_t *job_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    struct starting             x = {.b = b, .job.kind = arena_strdup(a, RECOVER_JOB_KIND)};
+    status                      st = start(&x, a, request);
+
+    if (!st_ok(st)) {
+        recover_source_close(x.source);
+        return st;
+    }
+    keep_source(b, x.job.id, x.source);
+    job_runner_run(b->jobs, &x.job);
+    *job_id = x.job.id;
+    return STATUS_OK;
+}
+
+/* ---- the steps ---- */
+
+struct stepping {
+    struct backups        *b;
+    struct job_step       *step;
+    struct recover_source *source; /* NULL: it is not open */
+    bool                   has_ended;
+    /* Of one attempt. */
+    struct sql_context    *c;
+    struct arena          *a;
+    job_record            *job;
+    recover_progress      *progress;
+};
+
+static void set_phase(struct stepping *x, const char *phase)
+{
+    x->job->phase = arena_strdup(x->a, phase);
+}
+
+static status end(struct stepping *x)
+{
+    set_phase(x, "");
+    job_end(x->job);
+    x->has_ended = true;
+    return STATUS_OK;
+}
+
+/* Takes `why`. The checkpoint stays as it was. */
+static void wait_for_backup(struct stepping *x, status why)
+{
+    set_phase(x, arena_printf(x->a, "waiting for the backup: %s", status_message(why)));
+    x->step->pause_us = AWAY_PAUSE_US;
+    st_clear(why);
+}
+
+/* The next live node in a circle; it may be this one. */
+static uint64_t next_node(const struct cluster *c)
+{
+    struct cluster_node n = {.id = cluster_self(c)};
+
+    while ((cluster_next_node(c, n.id, &n) || cluster_next_node(c, 0, &n)) &&
+           n.id != cluster_self(c) && !n.live)
+        continue;
+    return n.id;
+}
+
+/* Another node may see another directory under the path, or have other prefixes and credentials. So
+ * only the node that has last read the backup can tell that it is damaged. Others pass the job on. */
+static status open_source(struct stepping *x)
+{
+    struct objstore *store;
+    recover_order   *order;
+    status           st;
+
+    TRY_RETURN(read_order(x->c->txn, x->a, x->job->id, &order));
+    st = backups_open_store(x->b, order->url, OBJSTORE_WRITER, &store);
+    if (st_ok(st))
+        st = recover_source_open(x->b, store, order, &x->source);
+    if (st_ok(st))
+        return STATUS_OK;
+    recover_source_close(x->source);
+    x->source = NULL;
+    if (status_code(st) == ST_CANCELLED ||
+        (status_code(st) != ST_CONNECTION_FAILURE && x->progress->witness == x->job->node))
+        return st;
+    if (status_code(st) != ST_CONNECTION_FAILURE)
+        x->job->node = next_node(x->b->cluster);
+    wait_for_backup(x, st);
+    return STATUS_OK;
+}
+
+static status copy_piece(struct stepping *x)
+{
+    struct recovery_plan plan = plan_of(x->progress);
+    uint64_t             size;
+    bool                 bypasses_log = false;
+
+    if (!x->b->tiny_pieces)
+        TRY_RETURN(txn_expect_bulk(x->c->txn, &bypasses_log));
+    TRY_RETURN(recovery_copy(x->source->recovery, x->c, x->a, &plan,
+                             x->b->tiny_pieces ? TINY_PIECE_SIZE
+                             : bypasses_log    ? table_piece_size(x->c)
+                                               : LOGGED_PIECE_SIZE,
+                             &size));
+    note_plan(x->progress, &plan);
+    x->job->done += size;
+    x->job->total = plan.has_rows ? x->job->done : MAX(x->job->total, x->job->done);
+    x->step->gives_way = !bypasses_log && !x->step->is_quiet;
+    set_phase(x, plan.has_rows ? "publishing" : "copying rows");
+    return STATUS_OK;
+}
+
+static status publish_all(struct stepping *x)
+{
+    struct recovery_plan     plan = plan_of(x->progress);
+    struct recovery_warnings warnings = {0};
+    recover_order           *order;
+
+    TRY_RETURN(read_order(x->c->txn, x->a, x->job->id, &order));
+    TRY_RETURN(recovery_publish(x->source->recovery, x->c, x->a, &plan, order->role, &warnings));
+    if (recovery_is_of_cluster(x->source->recovery))
+        TRY_RETURN(recover_extras(x->b, x->c, x->a, x->source, x->progress));
+    TRY_RETURN(txn_delete(x->c->txn, order_key(x->a, x->job->id)));
+    x->job->warnings = warnings.texts;
+    x->job->n_warnings = warnings.count;
+    x->progress->is_published = true;
+    set_phase(x, "changing settings");
+    return x->progress->n_settings == 0 ? end(x) : STATUS_OK;
+}
+
+static status publish(struct stepping *x)
+{
+    uint64_t wait_us =
+        MIN((x->progress->attempts + UINT64_C(1)) * LOCK_WAIT_US, (uint64_t)LOCK_WAIT_MAX_US);
+    txn_savepoint_id start;
+    status           st;
+
+    TRY_RETURN(txn_savepoint(x->c->txn, &start));
+    txn_set_lock_timeout(x->c->txn, wait_us);
+    st = publish_all(x);
+    if (status_code(st) != ST_LOCK_NOT_AVAILABLE)
+        return st;
+    st_clear(st);
+    x->progress->attempts++;
+    x->step->pause_us = MIN(4 * wait_us, (uint64_t)LOCK_WAIT_MAX_US);
+    set_phase(x, "waiting for locks");
+    return txn_rollback_to(x->c->txn, start);
+}
+
+/* The objects are there, so an order to cancel has come too late. */
+static status finish(struct stepping *x)
+{
+    struct recovery_warnings warnings = {x->job->warnings, x->job->n_warnings};
+
+    TRY_RETURN(recover_settings(x->b, x->a, x->progress, &warnings));
+    x->job->warnings = warnings.texts;
+    x->job->n_warnings = warnings.count;
+    x->job->error.len = 0;
+    return end(x);
+}
+
+static status undo(struct stepping *x)
+{
+    struct recovery_plan plan = plan_of(x->progress);
+
+    TRY_RETURN(recovery_clear(x->c->txn, x->a, &plan));
+    TRY_RETURN(txn_delete(x->c->txn, order_key(x->a, x->job->id)));
+    return end(x);
+}
+
+static status advance(struct stepping *x)
+{
+    if (x->progress->is_published)
+        return finish(x);
+    if (x->job->state == JOB_REVERTING)
+        return undo(x);
+    if (x->source == NULL)
+        TRY_RETURN(open_source(x));
+    if (x->source == NULL)
+        return STATUS_OK;
+    x->progress->witness = x->job->node;
+    return x->progress->has_rows ? publish(x) : copy_piece(x);
+}
+
+static status step_in(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct stepping  *x = arg;
+    ProtobufCMessage *m;
+
+    TRY_RETURN(job_step_begin(x->step, c->txn, a));
+    *x = (struct stepping){x->b, x->step, x->source, .c = c, .a = a, .job = x->step->job};
+    TRY_RETURN(message_from_row(&linera__backup__recover_progress__descriptor,
+                                pb_slice(x->job->checkpoint), "the checkpoint of a restore", a,
+                                &m));
+    x->progress = (recover_progress *)m;
+    TRY_RETURN(advance(x));
+    x->job->checkpoint = pb_bytes(message_pack(m, a));
+    return job_step_end(x->step, c->txn, a);
+}
+
+struct absence {
+    struct stepping *x;
+    status           why;
+};
+
+static status note_absence(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct absence *n = arg;
+
+    TRY_RETURN(job_step_begin(n->x->step, c->txn, a));
+    n->x->a = a;
+    n->x->job = n->x->step->job;
+    wait_for_backup(n->x, status_copy(n->why));
+    return job_step_end(n->x->step, c->txn, a);
+}
+
+status recover_step(void *ctx, struct job_step *step)
+{
+    struct backups           *b = ctx;
+    struct background_options o = {.isolation = TXN_READ_COMMITTED};
+    struct stepping           x = {b, step, .source = umap_remove(&b->recover_sources, step->id)};
+    status                    st = background_run(b->background, &o, step_in, &x);
+
+    if (status_code(st) == ST_CONNECTION_FAILURE && x.source != NULL && x.source->is_away) {
+        struct absence n = {&x, st};
+
+        st = background_run(b->background, &o, note_absence, &n);
+        st_clear(n.why);
+    }
+    if (x.source == NULL || st == STATUS_NO_DATA || (st_ok(st) && x.has_ended) ||
+        env_cancelled(b->env))
+        recover_source_close(x.source);
+    else
+        keep_source(b, step->id, x.source);
+    return st;
+}

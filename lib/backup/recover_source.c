@@ -1,0 +1,106 @@
+/* lib/backup/recover_source.c: a moment of a repository as the source of a restore. */
+#include "backup/recover.h"
+#include "cluster/settings.h"
+#include "range/keys.h"
+#include "range/pb.h"
+
+struct visit {
+    copier_pair_fn *fn;
+    void           *arg;
+    bool            has_failed;
+};
+
+static status visit_pair(void *arg, slice key, slice value)
+{
+    struct visit *v = arg;
+    status        st = v->fn(v->arg, key, value);
+
+    v->has_failed = !st_ok(st);
+    return st;
+}
+
+static status scan(void *arg, slice start, slice end, copier_pair_fn *fn, void *fn_arg)
+{
+    struct recover_source *s = arg;
+    struct visit           v = {fn, fn_arg, false};
+    status                 st = moment_scan(s->moment, start, end, visit_pair, &v);
+
+    s->is_away = !v.has_failed && status_code(st) == ST_CONNECTION_FAILURE;
+    return st;
+}
+
+static const char *or_null(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
+status recover_source_open(struct backups *b, struct objstore *store, const recover_order *order,
+                           struct recover_source **out)
+{
+    struct recover_source  *s = *out = heap_must_alloc(env_heap(b->env), 1, sizeof *s);
+    struct moment_options   options = {.temp_dir = b->background->temp_dir};
+    struct recovery_request request = {or_null(order->database), or_null(order->table),
+                                       .into = or_null(order->into)};
+
+    *s = (struct recover_source){.store = store};
+    TRY_RETURN(moment_open(b->env, store, pb_slice(order->ticket), &options, &s->moment));
+    TRY_RETURN(moment_check_files(s->moment));
+    request.only_database_oid = moment_backup(s->moment)->scope.database_oid;
+    request.only_table_oid = moment_backup(s->moment)->scope.table_oid;
+    return recovery_open(b->env, &(struct copier_source){.scan = scan, .arg = s}, &request,
+                         &s->recovery);
+}
+
+void recover_source_close(struct recover_source *s)
+{
+    if (s == NULL)
+        return;
+    recovery_close(s->recovery);
+    moment_close(s->moment);
+    objstore_close(s->store);
+    heap_free(s);
+}
+
+uint64_t recover_source_size(const struct recover_source *s, struct arena *a)
+{
+    SCOPED(buf) struct buf   start = {.heap = arena_heap(a)}, end = {.heap = arena_heap(a)};
+    const struct table_desc *t;
+    uint64_t                 size = 0;
+
+    for (size_t i = 0; (t = recovery_table(s->recovery, i)) != NULL; i++) {
+        buf_reset(&start);
+        buf_reset(&end);
+        key_append_table(&start, t->storage_id);
+        key_append_table(&end, t->storage_id + 1);
+        size += moment_size(s->moment, buf_slice(&start), buf_slice(&end));
+    }
+    return size;
+}
+
+/* A lower bound, so that nothing is refused that fits: a store compresses no better than a backup. */
+status recover_check_room(struct backups *b, const struct recover_source *s, uint64_t size)
+{
+    const struct link_header *h = moment_backup(s->moment);
+    double share = h->raw_size > h->stored_size ? (double)h->stored_size / (double)h->raw_size : 1;
+    uint64_t            nodes = 0, available = 0, needed;
+    struct cluster_node n = {0};
+
+    while (cluster_next_node(b->cluster, n.id, &n)) {
+        if (n.state != NODE_ACTIVE && n.state != NODE_DRAINING)
+            continue;
+        if (n.load.capacity == 0) /* it has not told yet */
+            return STATUS_OK;
+        nodes++;
+        available += n.load.available;
+    }
+    needed = (uint64_t)((double)size * share) *
+             MIN(nodes, cluster_setting_number(b->cluster, "range.replicas"));
+    if (needed <= available)
+        return STATUS_OK;
+    return status_hint(status_new(ST_DISK_FULL,
+                                  "cannot restore %s: it needs at least %llu MiB, the nodes have "
+                                  "%llu MiB",
+                                  recovery_subject(s->recovery), (unsigned long long)(needed >> 20),
+                                  (unsigned long long)(available >> 20)),
+                       "Add nodes or disk space.");
+}

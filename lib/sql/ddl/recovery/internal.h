@@ -1,0 +1,144 @@
+/* lib/sql/ddl/recovery/internal.h: what the files of this folder share. */
+#ifndef LINERA_SQL_DDL_RECOVERY_INTERNAL_H
+#define LINERA_SQL_DDL_RECOVERY_INTERNAL_H
+
+#include "sql/catalog/history/foreign.h"
+#include "sql/ddl/named.h"
+#include "sql/ddl/recovery/recovery.h"
+#include "sql/ddl/undo.h"
+
+enum recovery_scope { SCOPE_CLUSTER, SCOPE_DATABASE, SCOPE_TABLE };
+
+enum item_use {
+    ITEM_UNUSED,   /* only values may name it */
+    ITEM_BROUGHT,  /* it is put; over its match, if it is a database or a schema */
+    ITEM_EXISTING, /* its match stands for it */
+};
+
+/* One descriptor of the source. */
+struct item {
+    struct descriptor old;        /* a table has only its finished parts */
+    slice             statistics; /* in stored form; empty: none */
+    bool              is_own;     /* the table of SCOPE_TABLE, or a part of it: never matched */
+
+    /* Of the plan. */
+    uint32_t      match; /* the OID that has its name here; 0: none */
+    enum item_use use;
+    struct descriptor new; /* with new ids, unless it is unused */
+    bool is_row_type;      /* values of it are stored or computed */
+    bool is_mentioned;     /* a role that a brought object names */
+    bool is_stronger;      /* a role whose match has more power */
+};
+
+struct recovery {
+    struct env          *env;
+    struct arena        *a;
+    struct copier_source source;
+    enum recovery_scope  scope;
+    const char          *subject;
+    struct item         *items; /* roles, databases, schemas, then the rest */
+    size_t               item_count;
+    struct umap          by_old;    /* reference_key() -> struct item * */
+    struct hmap          by_name;   /* kind, old parent, name -> struct item * */
+    struct umap          positions; /* old storage id -> struct sequence_position * */
+    struct item        **tables;    /* those with rows to copy, in order of storage */
+    size_t               table_count;
+    struct item         *database, *table; /* as far as the scope has them */
+    const char          *into_database, *into_schema, *into_table; /* NULL: the old name */
+    uint64_t            *defined; /* reference_key() of each id that the items define, sorted */
+    size_t               defined_count;
+
+    /* The plan. */
+    struct arena     *plan_arena;
+    struct references references; /* from old ids to new ones */
+    struct umap       ids;        /* reference_key() -> the new id */
+    struct umap       by_new;     /* reference_key() -> struct item *, unless it is unused */
+    uint32_t          first_id;   /* 0: there is no plan */
+    uint64_t          fingerprint;
+    bool              keeps_unknown_ids; /* while rows are copied */
+    bool              notes_roles;       /* sets `is_mentioned` */
+    bool              stores_roles;      /* a column is a regrole */
+};
+
+/* ---- source.c ---- */
+
+/* NULL: the source has none. An array or a row type gives its element or relation. */
+struct item *item_by_old(const struct recovery *r, enum reference_kind kind, uint32_t id);
+struct item *item_by_name(const struct recovery *r, enum object_kind kind, uint32_t parent,
+                          const char *name);
+const char  *descriptor_name(struct descriptor x);
+/* The schema or database that the name is unique in; 0: none. */
+uint32_t     descriptor_parent(struct descriptor x);
+
+static inline enum reference_kind parent_kind(struct descriptor x)
+{
+    return x.kind == OBJECT_SCHEMA || x.kind == OBJECT_EXTENSION ? REFERENCE_DATABASE
+                                                                 : REFERENCE_SCHEMA;
+}
+
+static inline bool has_rows(struct descriptor x)
+{
+    return x.kind == OBJECT_TABLE && x.table->kind == RELATION_TABLE;
+}
+
+/* For `find` and `find_name` of struct references. */
+struct descriptor source_find(const struct recovery *r, uint32_t oid);
+uint32_t          source_find_relation(const struct recovery *r, const char *name);
+
+/* Call `fn` for each id that `x` names, be they old or new. */
+typedef void id_fn(void *arg, enum reference_kind kind, uint32_t id);
+status       source_list_ids(const struct recovery *r, struct descriptor x, bool is_old, id_fn *fn,
+                             void *arg) MUST_CHECK;
+
+/* ---- check.c ---- */
+
+status backup_damaged(struct descriptor x, const char *what) MUST_CHECK;
+/* Whether the old descriptor has what code takes for granted of its neighbours. */
+status check_item(const struct recovery *r, const struct item *it) MUST_CHECK;
+/* The same for the types of a new one, once it has been put with all that it needs. */
+status check_types(struct descriptor x) MUST_CHECK;
+
+/* ---- plan.c ---- */
+
+/* Match the names of today, hold the matches that are used, and translate the descriptors.
+ * OBJECT_IN_USE: `plan` has another fingerprint, unless that is 0. */
+status MAY_YIELD plan_follow(struct recovery *r, const struct ddl *d,
+                             const struct recovery_plan *plan) MUST_CHECK;
+uint32_t         plan_new_id(struct recovery *r, enum reference_kind kind, uint32_t old);
+
+/* ---- needs.c: for SCOPE_TABLE ---- */
+
+/* Set `use` of what the table needs. UNDEFINED_TABLE: a relation is missing here. */
+status MAY_YIELD needs_find(struct recovery *r, const struct ddl *d) MUST_CHECK;
+/* DATATYPE_MISMATCH: an existing object cannot stand for the old one. */
+status           needs_check_fit(const struct recovery *r, const struct ddl *d) MUST_CHECK;
+
+/* ---- publish.c ---- */
+
+/* Put a brought object, which `x` is or replaces. */
+status MAY_YIELD publish_object(struct recovery *r, const struct ddl *d, const struct item *it,
+                                struct descriptor x) MUST_CHECK;
+status MAY_YIELD publish_database(struct recovery *r, const struct ddl *d, const struct item *it)
+    MUST_CHECK;
+/* Its position at the time of the source. */
+struct sequence_position old_position(const struct recovery *r, const struct table_desc *old);
+
+/* ---- roles.c ---- */
+
+/* Before the other objects, and after them. */
+status MAY_YIELD   roles_publish(struct recovery *r, const struct ddl *d) MUST_CHECK;
+status MAY_YIELD   roles_publish_settings(struct recovery *r, const struct ddl *d) MUST_CHECK;
+/* Built-in objects belong to the bootstrap role, whatever its name is. Default privileges need their
+ * schema. */
+struct acl_entries roles_mend_entries(struct recovery *r, const struct ddl *d,
+                                      struct acl_entries entries);
+
+/* ---- table.c: for SCOPE_TABLE ---- */
+
+/* Put the brought objects under names that are free. */
+status MAY_YIELD table_publish(struct recovery *r, const struct ddl *d) MUST_CHECK;
+/* Then join the table to its neighbours. A rehearsal has no rows. */
+status MAY_YIELD table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
+    MUST_CHECK;
+
+#endif

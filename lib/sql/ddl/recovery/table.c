@@ -1,0 +1,231 @@
+/* A single table finds its place in an existing database: names, sequences and foreign keys. */
+#include "sql/ddl/recovery/internal.h"
+
+/* ---- names ---- */
+
+static const char *table_name(const struct recovery *r)
+{
+    return r->into_table != NULL ? r->into_table : r->table->old.table->name;
+}
+
+static const char *part_name(const struct recovery *r, const struct ddl *d, const char *name)
+{
+    const char *old = r->table->old.table->name;
+
+    return ddl_equal(old, table_name(r)) ? name
+                                         : part_name_for_copy(d->a, old, table_name(r), name);
+}
+
+static status place_table(const struct recovery *r, const struct ddl *d, struct table_desc *t)
+{
+    size_t kept = 0;
+    bool   is_taken;
+
+    t->name = table_name(r);
+    TRY_RETURN(ddl_claim_relation(d, catalog_peek_schema(d->v, t->schema_oid), t->name, &is_taken));
+    if (is_taken)
+        return status_hint(
+            status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", t->name),
+            "Drop it, or restore the table under another name.");
+    TRY_RETURN(type_claim_name(d, t->schema_oid, t->name));
+    for (size_t i = t->constraint_count; i-- > 0;) /* table_settle() adds them again */
+        if (t->constraints[i].kind == CONSTRAINT_FOREIGN &&
+            t->constraints[i].ref_table_oid != t->oid)
+            draft_remove_constraint(t, i);
+    for (size_t i = 0; i < t->inbound_count; i++)
+        if (t->inbound[i].table_oid == t->oid)
+            t->inbound[kept++] = t->inbound[i];
+    t->inbound_count = kept;
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->indexes[i].oid != 0)
+            t->indexes[i].name = part_name(r, d, t->indexes[i].name);
+    return claim_index_names(d, t, NULL);
+}
+
+static status publish_own(struct recovery *r, const struct ddl *d, const struct item *it,
+                          uint32_t schema)
+{
+    struct descriptor x = it->new;
+
+    if (x.kind == OBJECT_TABLE) {
+        struct table_desc *t = table_desc_copy(d->a, x.table, 0);
+
+        x.table = t;
+        t->schema_oid = schema != 0 ? schema : t->schema_oid;
+        TRY_RETURN(it == r->table ? place_table(r, d, t)
+                                  : claim_free_name(d, x.kind, t->schema_oid,
+                                                    part_name(r, d, t->name), &t->name));
+    } else {
+        struct named_desc *n = ARENA_NEW(d->a, struct named_desc);
+
+        *n = *x.named;
+        x.named = n;
+        n->schema_oid = schema != 0 ? schema : n->schema_oid;
+        TRY_RETURN(claim_free_name(d, x.kind, n->schema_oid, part_name(r, d, n->name), &n->name));
+    }
+    return publish_object(r, d, it, x);
+}
+
+static status publish_needed(struct recovery *r, const struct ddl *d, const struct item *it)
+{
+    struct descriptor x = it->new;
+    uint32_t          taken;
+
+    if (x.kind == OBJECT_TYPE || (x.kind == OBJECT_TABLE && relation_row_type(x.table) != 0))
+        TRY_RETURN(type_claim_name(d, descriptor_parent(x), descriptor_name(x)));
+    TRY_RETURN(catalog_claim_name(d->v, x.kind, descriptor_parent(x), descriptor_name(x), &taken));
+    if (taken != 0)
+        return status_new(ST_DUPLICATE_OBJECT,
+                          "cannot restore %s: it needs %s, whose name is taken", r->subject,
+                          descriptor_label(d, x));
+    if (x.kind == OBJECT_TABLE) {
+        struct table_desc *t = table_desc_copy(d->a, x.table, 0);
+
+        t->sequence.owner_table_oid = 0;
+        t->sequence.owner_column = 0;
+        x.table = t;
+    }
+    return publish_object(r, d, it, x);
+}
+
+static status find_new_schema(const struct recovery *r, const struct ddl *d, uint32_t *oid)
+{
+    *oid = catalog_find_name(d->v, OBJECT_SCHEMA, r->database->new.oid, r->into_schema);
+    if (*oid == 0 || catalog_peek_schema(d->v, *oid)->is_temporary)
+        return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", r->into_schema);
+    return ddl_hold_schema(d, *oid, r->into_schema);
+}
+
+status table_publish(struct recovery *r, const struct ddl *d)
+{
+    const struct item *end = r->items + r->item_count;
+    uint32_t           schema = 0;
+
+    for (const struct item *it = r->items; it < end; it++)
+        if (it->use == ITEM_BROUGHT && !it->is_own)
+            TRY_RETURN(it == r->database ? publish_database(r, d, it) : publish_needed(r, d, it));
+    if (r->into_schema != NULL)
+        TRY_RETURN(find_new_schema(r, d, &schema));
+    TRY_RETURN(publish_own(r, d, r->table, schema));
+    for (const struct item *it = r->items; it < end; it++)
+        if (it->is_own && it != r->table)
+            TRY_RETURN(publish_own(r, d, it, schema));
+    return STATUS_OK;
+}
+
+/* ---- sequences ---- */
+
+static status is_behind(const struct ddl *d, const struct table_desc *now,
+                        struct sequence_position *then, bool *out)
+{
+    struct sequence_position position;
+
+    then->last = MAX(now->sequence.min, MIN(then->last, now->sequence.max));
+    TRY_RETURN(sequence_ask_position(catalog_view_catalog(d->v), now, &position));
+    *out = !now->sequence.cycle && position_is_ahead(&now->sequence, *then, position);
+    return STATUS_OK;
+}
+
+/* A sequence that stands for an old one must not give the values of the old rows again. */
+static status advance(const struct recovery *r, const struct ddl *d, const struct item *it)
+{
+    struct sequence_position then = old_position(r, it->old.table);
+    const struct table_desc *now;
+    bool                     must_move;
+
+    TRY_RETURN(catalog_hold_by_oid(d->v, it->match, HOLD_READ, &now)); /* the plan holds it */
+    TRY_RETURN(is_behind(d, now, &then, &must_move));
+    if (!must_move)
+        return STATUS_OK;
+    TRY_RETURN(catalog_table_by_oid_for_change(d->v, it->match, &now));
+    TRY_RETURN(is_behind(d, now, &then, &must_move));
+    return must_move ? sequence_move(d, now, then) : STATUS_OK;
+}
+
+/* ---- foreign keys ---- */
+
+/* The table that has the parent's name may have its columns in other places. */
+static status find_columns(const struct ddl *d, const struct item *parent,
+                           struct constraint_desc *key)
+{
+    const struct table_desc *now = parent != NULL ? catalog_peek_table(d->v, parent->match) : NULL;
+
+    if (now == NULL || now->kind != RELATION_TABLE || relation_is_materialized(now) ||
+        !has_rows(parent->old))
+        return status_new(ST_UNDEFINED_TABLE, "the table that it references does not exist");
+    for (size_t i = 0; i < key->column_count; i++) {
+        const char               *name = parent->old.table->columns[key->ref_columns[i] - 1].name;
+        const struct column_desc *c = table_column_by_name(now, name);
+
+        if (c == NULL)
+            return status_new(ST_UNDEFINED_COLUMN, "table \"%s\" has no column \"%s\"", now->name,
+                              name);
+        key->ref_columns[i] = c->number;
+    }
+    return STATUS_OK;
+}
+
+static status link_and_prove(const struct recovery *r, const struct ddl *d,
+                             struct constraint_desc key, status *misfit)
+{
+    txn_savepoint_id start;
+    status           st;
+
+    TRY_RETURN(txn_savepoint(d->c->txn, &start));
+    TRY_RETURN(foreign_key_put_back(d, r->table->new.oid, key, false, misfit));
+    st = st_ok(*misfit) ? foreign_key_prove(d, r->table->new.oid, key.oid) : STATUS_OK;
+    if (status_code(st) == ST_FOREIGN_KEY_VIOLATION) {
+        *misfit = st;
+        st = txn_rollback_to(d->c->txn, start);
+    }
+    return st_ok(st) ? txn_release(d->c->txn, start) : st;
+}
+
+static status link_parent(const struct recovery *r, const struct ddl *d, size_t position)
+{
+    struct constraint_desc key = r->table->new.table->constraints[position];
+    uint32_t               old_parent = r->table->old.table->constraints[position].ref_table_oid;
+    status misfit = find_columns(d, item_by_old(r, REFERENCE_OBJECT, old_parent), &key);
+    status st = st_ok(misfit) ? link_and_prove(r, d, key, &misfit) : STATUS_OK;
+
+    if (st_ok(st) && !st_ok(misfit))
+        ddl_warning(d, status_new(ST_SUCCESS, "foreign key \"%s\" is left out: %s", key.name,
+                                  status_code(misfit) == ST_FOREIGN_KEY_VIOLATION
+                                      ? "a row references a row that is missing"
+                                      : status_message(misfit)));
+    st_clear(misfit);
+    return st;
+}
+
+static void tell_children(const struct recovery *r, const struct ddl *d)
+{
+    const struct table_desc *t = r->table->old.table;
+
+    for (const struct inbound_fk *x = t->inbound; x < t->inbound + t->inbound_count; x++) {
+        const struct table_desc *child = source_find(r, x->table_oid).table;
+
+        if (x->table_oid != t->oid && r->into_table == NULL)
+            ddl_warning(d, status_new(ST_SUCCESS, "foreign key \"%s\" of table \"%s\" is left out",
+                                      table_constraint_by_oid(child, x->constraint_oid)->name,
+                                      child->name));
+    }
+}
+
+status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
+{
+    const struct table_desc *t = r->table->new.table;
+
+    TRY_RETURN(table_follow_name(d, t->oid, t->name));
+    if (is_rehearsal)
+        return STATUS_OK;
+    for (size_t i = 0; i < t->constraint_count; i++)
+        if (t->constraints[i].kind == CONSTRAINT_FOREIGN &&
+            t->constraints[i].ref_table_oid != t->oid)
+            TRY_RETURN(link_parent(r, d, i));
+    tell_children(r, d);
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++)
+        if (it->use == ITEM_EXISTING && it->old.kind == OBJECT_TABLE &&
+            it->old.table->kind == RELATION_SEQUENCE)
+            TRY_RETURN(advance(r, d, it));
+    return STATUS_OK;
+}

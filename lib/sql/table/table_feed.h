@@ -1,0 +1,14 @@
+/* lib/sql/table/table_feed.h: filling private storage with rows that come from outside of the store. */
+#ifndef LINERA_SQL_TABLE_TABLE_FEED_H
+#define LINERA_SQL_TABLE_TABLE_FEED_H
+
+#include "sql/table/table_build.h"
+
+/* Call `put` for rows, until it returns NO_DATA for one that it has not taken. Then succeed. */
+typedef status MAY_YIELD table_feed_fn(void *arg, table_row_fn *put, void *put_arg);
+
+/* As table_fill_copy(), for the rows of `feed`. They keep their row ids, and no key is checked. */
+status MAY_YIELD table_fill_from(struct table *t, size_t size_max, table_feed_fn *feed, void *arg)
+    MUST_CHECK;
+
+#endif

@@ -1,0 +1,192 @@
+#!/usr/bin/env bats
+# linera-admin restore: what comes back from a backup, under which names and rights, and what is refused.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+load restore
+
+setup() { export LINERA_CLUSTER; }
+
+load_objects() { # DATABASE FILE...
+    local name
+    q "create database $1"
+    for name in "${@:2}"; do
+        psql -X -q -v ON_ERROR_STOP=1 -d "$1" -f "$ROOT/tests/programs/sql/$name.sql" >/dev/null 2>"$BATS_TEST_TMPDIR/err" ||
+            { cat "$BATS_TEST_TMPDIR/err"; return 1; }
+    done
+}
+
+# The objects of every-id.sql find each other, and their indexes have the keys that queries compute.
+works() {
+    [ "$(in_db "$1" "insert into ids.target (mood) values (null); insert into ids.holder (key, moods) values ('(3,sad,ids.log,)', '{fine}');
+        set enable_seqscan = off; refresh materialized view ids.kept;
+        select (select count(*) from ids.holder where key = '(2,glad,ids.holder,\"{{sad},{calm}}\")'::ids.pair and later_relation = 'ids.holder'::regclass),
+            (select count(*) from ids.holder where relation = 'ids.target'::regclass and pairs[1].relation = relation and 'fine'::ids.mood <@ span),
+            (select count(*) from ids.glad), (table ids.log)")" = '1|2|6|calm' ]
+    admin range check >/dev/null
+    in_db "$1" 'drop schema ids, words, shop, "Odd Name", public cascade'
+}
+
+@test "every kind of object comes back beside its original and in a new cluster, and needs nothing of the old ids" {
+    needs_psql_15
+    new_node
+    load_objects every every-object text-objects every-id
+    dump every >"$BATS_TEST_TMPDIR/before"
+    admin backup create "$BACKUPS/all"
+    admin backup create "$BACKUPS/one" --database every
+    admin restore "$BACKUPS/one" --into beside
+    q 'drop database every'
+    dump beside | diff -u "$BATS_TEST_TMPDIR/before" -
+    works beside
+
+    new_node
+    load_objects other every-id # the old ids mean other things here
+    dump other >"$BATS_TEST_TMPDIR/other"
+    admin restore "$BACKUPS/all"
+    dump every | diff -u "$BATS_TEST_TMPDIR/before" -
+    dump other | diff -u "$BATS_TEST_TMPDIR/other" -
+    works every
+    [ "$(q "select role_name from linera_catalog.ddl_log where command = 'RESTORE FROM BACKUP'")" = postgres ]
+}
+
+@test "a cluster comes back with roles, settings, tokens, jobs and paused schedules, and its operator stays in" {
+    local token
+    new_node --user founder
+    PGUSER=founder q "create role staff; create role ann login password 'secret' in role staff, pg_monitor; create role boss login; grant boss to ann;
+        alter role ann set work_mem = '7MB'; alter role ann in database postgres set search_path = mine; alter role all set timezone = 'Asia/Tokyo';
+        alter database postgres set lock_timeout = '3s'; alter default privileges grant select on tables to staff;
+        revoke execute on function pg_sleep(float8) from public; grant set on parameter work_mem to staff;
+        create table t (id serial primary key, who regrole); insert into t (who) values ('ann'), ('founder'); grant insert on t to ann"
+    token=$(admin token create ann -F json | jq -r .token.token)
+    admin token create boss
+    admin settings set history.gc_window_ms 7200000
+    admin settings set range.pin_leases 1
+    admin settings set range.merge_kib 100
+    admin backup schedule create nightly "$BACKUPS/nightly" --every 1d
+    until_true 30 [ -n "$(admin backup list "$BACKUPS/nightly" -F json | jq '.backups[]')" -o true ]
+    admin backup create "$BACKUPS/first" --database postgres
+    admin backup create "$BACKUPS/all"
+
+    new_node
+    q 'create role boss login superuser'
+    admin settings set range.merge_kib 200
+    coproc EARLY { psql -X -q -At 3>&-; }
+    echo 'select 1;' >&"${EARLY[1]}" && read -r -u "${EARLY[0]}"
+    run -0 admin restore "$BACKUPS/all"
+    [[ $output == *'role "boss" exists'*'"ann" does not become a member of role "boss"'*'"range.merge_kib" is not restored'*'"range.pin_leases" is not'* ]]
+    echo "insert into t (who) values ('boss') returning id > 2;" >&"${EARLY[1]}" && read -r -u "${EARLY[0]}"
+    echo '\q' >&"${EARLY[1]}"
+    [ "$REPLY" = t ]
+    [ "$(q "select string_agg(who::text, ' ' order by id), (select tableowner from pg_tables where tablename = 't') from t")" = 'ann founder boss|founder' ]
+    [ "$(PGUSER=ann q "select current_setting('work_mem'), current_setting('search_path'), current_setting('timezone'), current_setting('lock_timeout'),
+        pg_has_role('pg_monitor', 'usage'), pg_has_role('boss', 'member'), has_table_privilege('public.t', 'select'),
+        has_function_privilege('pg_sleep(float8)', 'execute'), has_parameter_privilege('work_mem', 'set')")" = '7MB|mine|Asia/Tokyo|3s|t|f|t|f|t' ]
+    [ "$(q "select rolpassword like 'SCRAM%', (select count(*) from pg_default_acl) from pg_authid where rolname = 'ann'")" = 't|1' ]
+    [ "$(admin token list -F json | jq -r '[.tokens[].role] | join(" ")')" = ann ]
+    [ -n "$token" ]
+    [ "$(admin settings list -F json | jq -r '[.settings[] | select(.name | test("gc_window|merge_kib|pin_leases")).value] | join(" ")')" = '7200000 200 0' ]
+    [[ $(admin backup schedule list) == *nightly*paused* ]]
+    [ "$(q "select state from linera_catalog.jobs where description like '%/first%'")" = succeeded ]
+    refused 'database "postgres" already exists, and has' "$BACKUPS/all"
+}
+
+@test "a table comes back with what it needs: matched by name, brought along, or refused" {
+    new_node
+    load_objects every every-id
+    dump every -t ids.holder >"$BATS_TEST_TMPDIR/before"
+    admin backup create "$BACKUPS/all"
+    admin backup create "$BACKUPS/simple" --database every --table ids.simple
+    refused 'relation "simple" already exists' "$BACKUPS/simple"
+    refused 'the backup has no table ids.target' "$BACKUPS/simple" --table ids.target
+    admin restore "$BACKUPS/simple" --into public.again
+    [ "$(in_db every "select count(*), (select string_agg(conname, ' ' order by conname) from pg_constraint where conrelid = 'again'::regclass)
+        from again join ids.simple using (mood, word)")" = '2|again_pkey again_word_key simple_target_fkey' ]
+    in_db every 'drop table ids.holder cascade'
+    admin restore "$BACKUPS/all" --table ids.holder
+    dump every -t ids.holder | diff -u "$BATS_TEST_TMPDIR/before" -
+
+    new_node
+    refused 'it needs table "target", which does not exist' "$BACKUPS/all" --table holder
+    refused 'database "nowhere" does not exist' "$BACKUPS/all" --table ids.log --into nowhere.ids.log
+    refused 'schema "nowhere" does not exist' "$BACKUPS/all" --table ids.log --into postgres.nowhere.log
+    q "create schema ids; create type ids.mood as enum ('glad', 'calm', 'fine', 'sad')"
+    refused 'it needs type "mood", which lacks a label' "$BACKUPS/all" --table ids.log --into postgres.ids.log
+    admin restore "$BACKUPS/all" --table ids.log
+    admin restore "$BACKUPS/all" --table ids.target
+    admin restore "$BACKUPS/all" --database every --table holder
+    dump every -t ids.holder | diff -u "$BATS_TEST_TMPDIR/before" -
+    [ "$(in_db every "select string_agg(extname, ' ' order by extname) from pg_extension")" = 'hstore pg_trgm plpgsql' ]
+    in_db every "delete from ids.target where id = 2"
+    run -0 admin restore "$BACKUPS/simple"
+    [[ $output == *'foreign key "simple_target_fkey" is left out: a row references a row that is missing'* ]]
+    admin range check >/dev/null
+    in_db every 'drop schema ids cascade'
+}
+
+@test "a restore of a part widens no access, and no sequence gives a value that a row has" {
+    local time
+    new_node
+    q "create role owner; create role reader; create role stays; create sequence shared;
+        create table kept (id serial primary key, n bigint unique default nextval('shared'), g int generated always as identity unique);
+        insert into kept select from generate_series(1, 100); grant select on kept to reader, stays;
+        alter table kept enable row level security; create policy p on kept to reader using (true);
+        create table orphan as select 1 v; alter table orphan owner to owner; grant select on orphan to public"
+    admin backup create "$BACKUPS/all"
+    refused 'the backup has no database "none"' "$BACKUPS/all" --database none
+    refused 'a cluster cannot get a new name' "$BACKUPS/all" --into other
+
+    new_node
+    q 'create role stays login; create sequence shared'
+    time=$(q 'select clock_timestamp()')
+    run -0 admin restore "$BACKUPS/all" --database postgres --table kept
+    [[ $output == *'role "reader" does not exist'* ]]
+    q 'insert into kept select from generate_series(1, 100)'
+    [ "$(PGUSER=stays q 'select count(*) from kept')" = 0 ]
+    refute q "select from kept as of system time '$time'"
+    admin restore "$BACKUPS/all" --database postgres --into copy
+    [ "$(in_db copy "select tableowner, has_table_privilege('stays', 'orphan', 'select') from pg_tables where tablename = 'orphan'")" = 'postgres|f' ]
+    [ "$(q "select count(*) from pg_roles where rolname in ('owner', 'reader')")" = 0 ]
+}
+
+@test "the next incremental backup has the rows of a restore" {
+    new_node
+    q 'create table t as select generate_series(1, 1000) v'
+    admin backup create "$BACKUPS/all"
+    admin restore "$BACKUPS/all" --table t --into u
+    admin backup create "$BACKUPS/all" --incremental
+    new_node
+    admin restore "$BACKUPS/all"
+    [ "$(q 'select sum(v) from u')" = 500500 ]
+}
+
+at() { linera-admin --http "$(field_of "$1" http)" "${@:2}"; }
+job_is() { at "$1" job show "$2" -F json | jq -e --arg text "$3" '.job | "\(.state) \(.phase)" | test($text)' >/dev/null; }
+
+# An open write of the referenced table keeps both restores from publishing.
+@test "a restore outlives its node, waits for a node that sees the backup, and leaves nothing when it is cancelled" {
+    local job cancelled
+    three_nodes
+    BACKUPS=$LINERA_CLUSTER/backups
+    on 1 "create type mood as enum ('sad', 'glad'); create table child (k int references t, moods mood[], pad text); create index on child (moods);
+        insert into child select i % 100 + 1, '{glad}', repeat(md5(i::text), 30) from generate_series(1, 5000) i" 60s
+    at 1 backup create "$BACKUPS/all"
+    connect WRITER 3
+    say WRITER 'begin; insert into t values (0)'
+    cancelled=$(at 2 restore "$BACKUPS/all" --table child --into never --detach -F json | jq .job.id)
+    job=$(at 1 restore "$BACKUPS/all" --table child --into copy --detach -F json | jq .job.id)
+    until_true 60 job_is 2 "$cancelled" 'waiting for locks'
+    at 2 job cancel "$cancelled"
+    until_true 60 job_is 2 "$cancelled" cancelled
+
+    mv "$BACKUPS/all" "$BACKUPS/elsewhere"
+    linera-cluster kill 1 --dir "$LINERA_CLUSTER"
+    until_true 60 job_is 2 "$job" 'running waiting for the backup'
+    [ "$(on 2 "select count(*) from pg_class where relname ~ '^(copy|never)'" 60s)" = 0 ]
+    mv "$BACKUPS/elsewhere" "$BACKUPS/all"
+    say WRITER rollback
+    until_true 60 job_is 2 "$job" succeeded
+    [ "$(on 3 "set enable_seqscan = off; select count(*), count(distinct pad) from copy where moods = '{glad}'" 60s)" = '5000|5000' ]
+    linera-cluster stop --dir "$LINERA_CLUSTER"
+    linera-dump store "$LINERA_CLUSTER/n2" --keys | head
+}
