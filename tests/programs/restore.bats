@@ -32,6 +32,8 @@ works() {
     needs_psql_15
     new_node
     load_objects every every-object text-objects every-id
+    in_db every "create table thin (k int, span ids.moods, mood ids.mood, v int); insert into thin values (1, '[sad,glad)', 'calm', 2);
+        alter table thin drop span, drop mood; create table spans as select array['[sad,glad)'::ids.moods] v"
     dump every >"$BATS_TEST_TMPDIR/before"
     admin backup create "$BACKUPS/all"
     admin backup create "$BACKUPS/one" --database every
@@ -51,20 +53,19 @@ works() {
 }
 
 @test "a cluster comes back with roles, settings, tokens, jobs and paused schedules, and its operator stays in" {
-    local token
     new_node --user founder
     PGUSER=founder q "create role staff; create role ann login password 'secret' in role staff, pg_monitor; create role boss login; grant boss to ann;
         alter role ann set work_mem = '7MB'; alter role ann in database postgres set search_path = mine; alter role all set timezone = 'Asia/Tokyo';
         alter database postgres set lock_timeout = '3s'; alter default privileges grant select on tables to staff;
         revoke execute on function pg_sleep(float8) from public; grant set on parameter work_mem to staff;
         create table t (id serial primary key, who regrole); insert into t (who) values ('ann'), ('founder'); grant insert on t to ann"
-    token=$(admin token create ann -F json | jq -r .token.token)
+    admin token create ann
     admin token create boss
     admin settings set history.gc_window_ms 7200000
     admin settings set range.pin_leases 1
     admin settings set range.merge_kib 100
     admin backup schedule create nightly "$BACKUPS/nightly" --every 1d
-    until_true 30 [ -n "$(admin backup list "$BACKUPS/nightly" -F json | jq '.backups[]')" -o true ]
+    admin backup archive "$BACKUPS/log"
     admin backup create "$BACKUPS/first" --database postgres
     admin backup create "$BACKUPS/all"
 
@@ -84,10 +85,10 @@ works() {
         has_function_privilege('pg_sleep(float8)', 'execute'), has_parameter_privilege('work_mem', 'set')")" = '7MB|mine|Asia/Tokyo|3s|t|f|t|f|t' ]
     [ "$(q "select rolpassword like 'SCRAM%', (select count(*) from pg_default_acl) from pg_authid where rolname = 'ann'")" = 't|1' ]
     [ "$(admin token list -F json | jq -r '[.tokens[].role] | join(" ")')" = ann ]
-    [ -n "$token" ]
-    [ "$(admin settings list -F json | jq -r '[.settings[] | select(.name | test("gc_window|merge_kib|pin_leases")).value] | join(" ")')" = '7200000 200 0' ]
+    [ "$(admin settings -F json | jq -r '[.settings[] | select(.name | test("gc_window|merge_kib|pin_leases")).value] | join(" ")')" = '7200000 200 0' ]
     [[ $(admin backup schedule list) == *nightly*paused* ]]
     [ "$(q "select state from linera_catalog.jobs where description like '%/first%'")" = succeeded ]
+    [ "$(q "select state from linera_catalog.jobs where kind = 'archive'")" = paused ]
     refused 'database "postgres" already exists, and has' "$BACKUPS/all"
 }
 
@@ -98,7 +99,7 @@ works() {
     admin backup create "$BACKUPS/all"
     admin backup create "$BACKUPS/simple" --database every --table ids.simple
     refused 'relation "simple" already exists' "$BACKUPS/simple"
-    refused 'the backup has no table ids.target' "$BACKUPS/simple" --table ids.target
+    refused 'the backup has no table ids.none' "$BACKUPS/all" --table ids.none
     admin restore "$BACKUPS/simple" --into public.again
     [ "$(in_db every "select count(*), (select string_agg(conname, ' ' order by conname) from pg_constraint where conrelid = 'again'::regclass)
         from again join ids.simple using (mood, word)")" = '2|again_pkey again_word_key simple_target_fkey' ]

@@ -121,6 +121,7 @@ struct translation {
     struct copier_piece        *piece;
     struct arena               *a, *scratch;
     const struct table_layout  *layout;
+    struct table_layout         old_layout; /* the same, but its types take old ids */
     struct table_row            row;
     slice                       old_prefix;
     struct buf                  key;
@@ -141,8 +142,8 @@ static status translate_row(void *arg, slice key, slice value)
     arena_reset(x->scratch);
     buf_set(&x->key, l->indexes[0].prefix);
     buf_append_slice(&x->key, row_key);
-    TRY_RETURN(table_decode_entry(l, &l->indexes[0], x->scratch, buf_slice(&x->key), value, NULL,
-                                  &x->row));
+    TRY_RETURN(table_decode_entry(&x->old_layout, &l->indexes[0], x->scratch, buf_slice(&x->key),
+                                  value, NULL, &x->row));
     (void)take_varint(&rest, &known);
     for (size_t i = 0; i < MIN(known, l->column_count); i++)
         if (!x->row.nulls[i])
@@ -183,6 +184,10 @@ static status translate_rows(struct translation *x, const struct table_desc *fro
     TRY_RETURN(table_layout_new(x->c, a, to, &x->layout));
     TRY_RETURN(table_open(x->c, a, x->layout, &table));
     table_row_init(x->layout, a, &x->row);
+    x->old_layout = *x->layout;
+    x->old_layout.types = ARENA_ARRAY(a, const struct type *, to->column_count + 1);
+    for (size_t i = 0; i < to->column_count; i++)
+        x->old_layout.types[i] = type_before_walk(x->layout->types[i], ARENA_NEW(a, struct type));
     p->rows = p->size = 0;
     do
         st = table_fill_from(table, p->size_max != 0 ? p->size_max : table_piece_size(x->c),

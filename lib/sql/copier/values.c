@@ -30,6 +30,16 @@ bool type_holds_ids(const struct type *t)
            type_is_reference(inner != 0 ? inner : t->oid, &kind);
 }
 
+/* The check of a range looks its subtype up by the OID in the value. value_walk() checks afterwards. */
+const struct type *type_before_walk(const struct type *t, struct type *room)
+{
+    if (!type_holds_ids(t) || type_base(t)->is_sound == NULL)
+        return t;
+    *room = *type_base(t);
+    room->is_sound = NULL;
+    return room;
+}
+
 static status damaged(const struct type *t)
 {
     return status_new(ST_CORRUPT, "a stored value of type %s is damaged", t->sql_name);
@@ -71,9 +81,10 @@ struct moving {
 
 static status move_value(struct moving *m, const struct type *t)
 {
-    datum v;
+    struct type room;
+    datum       v;
 
-    TRY_RETURN(type_value_decode(t, &m->in, &v));
+    TRY_RETURN(type_value_decode(type_before_walk(t, &room), &m->in, &v));
     TRY_RETURN(value_walk(m->c, m->r, m->a, t, &v));
     type_value_encode(t, v, &m->out);
     return STATUS_OK;
@@ -152,5 +163,5 @@ status value_walk(struct sql_context *c, struct references *r, struct arena *a,
     if (st_ok(st))
         st = arena_try_copy(a, buf_slice(&m.out), &v->s);
     buf_deinit(&m.out);
-    return st;
+    return !st_ok(st) || type_value_is_sound(t, *v) ? st : damaged(t);
 }
