@@ -19,10 +19,10 @@ enum {
     /* Each replica applies a piece before the commits that follow it. */
     LOGGED_PIECE_SIZE = 1 << 20,
     TINY_PIECE_SIZE = 400,
-    AWAY_PAUSE_US = 1000 * 1000,
+    PAUSE_US = 500 * 1000, /* a job that stands still for longer is soon adopted */
     /* How long publishing keeps others waiting behind its requests for locks: longer each time. */
     LOCK_WAIT_US = 50 * 1000,
-    LOCK_WAIT_MAX_US = 2000 * 1000,
+    LOCK_WAIT_MAX_US = 1000 * 1000,
     START_LOCK_WAIT_US = 10 * 1000 * 1000,
 };
 
@@ -206,7 +206,7 @@ static status end(struct stepping *x)
 static void wait_for_backup(struct stepping *x, status why)
 {
     set_phase(x, arena_printf(x->a, "waiting for the backup: %s", status_message(why)));
-    x->step->pause_us = AWAY_PAUSE_US;
+    x->step->pause_us = PAUSE_US;
     st_clear(why);
 }
 
@@ -299,7 +299,7 @@ static status publish(struct stepping *x)
         return st;
     st_clear(st);
     x->progress->attempts++;
-    x->step->pause_us = MIN(4 * wait_us, (uint64_t)LOCK_WAIT_MAX_US);
+    x->step->pause_us = MIN(4 * wait_us, (uint64_t)PAUSE_US);
     set_phase(x, "waiting for locks");
     return txn_rollback_to(x->c->txn, start);
 }

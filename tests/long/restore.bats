@@ -21,7 +21,7 @@ open_old() {
 # move ARCHIVE [FLAG...]
 move() {
     open_old "$@"
-    admin job list -F ndjson | jq 'select(.state == "paused").id' | while read -r job; do admin job resume "$job"; done
+    admin job list -F ndjson | jq 'select(.state == "paused").id' | while read -r job; do admin job resume "$job" >/dev/null; done
     until_true 120 has_no_open_job
     head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n' >"$BATS_TEST_TMPDIR/key"
     chmod 600 "$BATS_TEST_TMPDIR/key"
@@ -29,6 +29,7 @@ move() {
     admin backup create "$BACKUPS/all" --key "$BATS_TEST_TMPDIR/key"
     new_node
     rm -r "$BATS_TEST_TMPDIR/old"
+    q 'alter database template1 is_template false' && q 'drop database template1' # these releases had none
     admin restore "$BACKUPS/all" --key "$BATS_TEST_TMPDIR/key"
     pg_dumpall | comparable | diff -u "$BATS_TEST_TMPDIR/before" -
 }

@@ -87,7 +87,7 @@ works() {
     [ "$(admin token list -F json | jq -r '[.tokens[].role] | join(" ")')" = ann ]
     [ "$(admin settings -F json | jq -r '[.settings[] | select(.name | test("gc_window|merge_kib|pin_leases")).value] | join(" ")')" = '7200000 200 0' ]
     [[ $(admin backup schedule list) == *nightly*paused* ]]
-    [ "$(q "select state from linera_catalog.jobs where description like '%/first%'")" = succeeded ]
+    [ "$(q "select state from linera_catalog.jobs where statement like '%/first%'")" = succeeded ]
     [ "$(q "select state from linera_catalog.jobs where kind = 'archive'")" = paused ]
     refused 'database "postgres" already exists, and has' "$BACKUPS/all"
 }
@@ -162,11 +162,12 @@ works() {
 }
 
 at() { linera-admin --http "$(field_of "$1" http)" "${@:2}"; }
+count_keys() { at 2 range check 2>&1 | grep -oP '\d+(?= keys)'; }
 job_is() { at "$1" job show "$2" -F json | jq -e --arg text "$3" '.job | "\(.state) \(.phase)" | test($text)' >/dev/null; }
 
 # An open write of the referenced table keeps both restores from publishing.
 @test "a restore outlives its node, waits for a node that sees the backup, and leaves nothing when it is cancelled" {
-    local job cancelled
+    local job cancelled keys
     three_nodes
     BACKUPS=$LINERA_CLUSTER/backups
     on 1 "create type mood as enum ('sad', 'glad'); create table child (k int references t, moods mood[], pad text); create index on child (moods);
@@ -175,11 +176,14 @@ job_is() { at "$1" job show "$2" -F json | jq -e --arg text "$3" '.job | "\(.sta
     connect WRITER 3
     say WRITER 'begin; insert into t values (0)'
     cancelled=$(at 2 restore "$BACKUPS/all" --table child --into never --detach -F json | jq .job.id)
-    job=$(at 1 restore "$BACKUPS/all" --table child --into copy --detach -F json | jq .job.id)
     until_true 60 job_is 2 "$cancelled" 'waiting for locks'
+    keys=$(count_keys)
     at 2 job cancel "$cancelled"
     until_true 60 job_is 2 "$cancelled" cancelled
+    [ "$(count_keys)" -lt $((keys - 9000)) ]
 
+    job=$(at 1 restore "$BACKUPS/all" --table child --into copy --detach -F json | jq .job.id)
+    until_true 60 job_is 2 "$job" 'waiting for locks'
     mv "$BACKUPS/all" "$BACKUPS/elsewhere"
     linera-cluster kill 1 --dir "$LINERA_CLUSTER"
     until_true 60 job_is 2 "$job" 'running waiting for the backup'
@@ -188,6 +192,4 @@ job_is() { at "$1" job show "$2" -F json | jq -e --arg text "$3" '.job | "\(.sta
     say WRITER rollback
     until_true 60 job_is 2 "$job" succeeded
     [ "$(on 3 "set enable_seqscan = off; select count(*), count(distinct pad) from copy where moods = '{glad}'" 60s)" = '5000|5000' ]
-    linera-cluster stop --dir "$LINERA_CLUSTER"
-    linera-dump store "$LINERA_CLUSTER/n2" --keys | head
 }
