@@ -92,6 +92,7 @@ struct backup_place {
     uint64_t           archive_job;      /* 0: none */
     hlc_ts             archived_to;      /* the newest time that can be restored from the archive */
     const char        *archive_error;    /* why it stalls; NULL: it does not */
+    bool               has_failed_step;  /* else `archive_error` only says that it is behind */
     hlc_ts             gap_from, gap_to; /* its last gap */
     uint64_t           archive_interval_us;
     uint64_t           only_node; /* wrote `last` to a directory that not all nodes see; else 0 */

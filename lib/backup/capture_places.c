@@ -213,6 +213,7 @@ status backup_list_places(struct backups *b, struct arena *a, struct backup_plac
             .archive_job = p->archive_job,
             .archive_interval_us = p->archive_interval_us,
             .archived_to = p->archived_to,
+            .has_failed_step = p->archive_error[0] != '\0',
             .archive_error = archive_error_of(b, p, a),
             .gap_from = p->gap_from,
             .gap_to = p->gap_to};

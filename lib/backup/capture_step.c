@@ -215,6 +215,7 @@ void step_note_stall(struct step *k, status why)
     job_record *j = k->s->job;
 
     j->phase = arena_printf(k->a, "stalled: %s", status_message(why));
+    j->is_held_up = true;
     k->s->pause_us = STALL_PAUSE_US;
     metric_add(&k->b->capture->metrics.stalls, 1);
     if (k->c->failing_us == 0)
@@ -234,6 +235,7 @@ void step_note_progress(struct step *k)
     if (k->run->is_stalled)
         log_info(env_log(k->b->env), "a job continues", kv_u64("job", k->s->id));
     k->run->is_stalled = false;
+    k->s->job->is_held_up = false;
     k->c->failing_us = 0;
     k->c->progress_us = env_wall_us(k->b->env);
 }

@@ -7,7 +7,6 @@
 #include "range/keys.h"
 
 #define SECOND_US UINT64_C(1000000)
-#define LAG_US    (60 * SECOND_US)        /* beyond the archive's interval */
 #define RECENT_US (8 * 86400 * SECOND_US) /* a weekly backup, and a day to make it */
 
 enum { MUCH_DATA = 8 << 20 };
@@ -34,10 +33,8 @@ static enum archive_state judge_archive(const struct place_state *s, const job_r
     if (j->state != JOB_RUNNING)
         return ARCHIVE_NONE;
     if (s->place.archive_error != NULL)
-        return ARCHIVE_STALLED;
-    if (s->place.archived_to == 0)
-        return ARCHIVE_STARTING;
-    return s->lag_us > s->place.archive_interval_us + LAG_US ? ARCHIVE_LAGGING : ARCHIVE_CURRENT;
+        return s->place.has_failed_step ? ARCHIVE_STALLED : ARCHIVE_LAGGING;
+    return s->place.archived_to == 0 ? ARCHIVE_STARTING : ARCHIVE_CURRENT;
 }
 
 status backup_watch_places(const struct control_plane *p, struct arena *a, struct place_state **out,

@@ -20,7 +20,7 @@ const char *archive_state_name(enum archive_state state);
 struct place_state {
     struct backup_place place;
     enum archive_state  archive;
-    uint64_t            lag_us; /* of an archive that has shipped something */
+    uint64_t            lag_us; /* of an archive that has written something */
 };
 
 /* In `a`. */

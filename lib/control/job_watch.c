@@ -3,6 +3,7 @@
 #include "backup/backup.h"
 #include "control/patience.h"
 #include "history/erasure.h"
+#include "sql/ddl/ddl.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -35,17 +36,19 @@ static bool is_erasure(const job_record *j)
     return strcmp(j->kind, ERASURE_JOB_KIND) == 0;
 }
 
-/* A restore has its time in a comment behind the statement. Any erasure of a table reaches all that
- * an earlier one has left of it. */
+/* Any erasure of a table reaches all that an earlier one has left of it. The description of a
+ * restore ends with its time in a comment, and the next attempt may choose another time. */
 static bool is_same_work(const job_record *a, const job_record *b)
 {
-    const char *comment = strstr(a->description, " /* ");
-    size_t      size =
-        comment != NULL ? (size_t)(comment - a->description) + 1 : strlen(a->description) + 1;
+    const char *time = strstr(a->description, " /* ");
 
-    if (is_erasure(a) && a->table_oid != 0)
-        return is_erasure(b) && a->table_oid == b->table_oid;
-    return strncmp(a->description, b->description, size) == 0;
+    if (strcmp(a->kind, b->kind) != 0)
+        return false;
+    if ((is_erasure(a) || strcmp(a->kind, RESTORE_JOB_KIND) == 0) && a->table_oid != 0)
+        return a->table_oid == b->table_oid;
+    if (strcmp(a->kind, RECOVER_JOB_KIND) == 0 && time != NULL)
+        return strncmp(a->description, b->description, (size_t)(time - a->description) + 3) == 0;
+    return strcmp(a->description, b->description) == 0;
 }
 
 static bool was_repeated(const struct reading *r, const job_record *j)
@@ -57,21 +60,15 @@ static bool was_repeated(const struct reading *r, const job_record *j)
     return false;
 }
 
-/* Pins, absent nodes and errors need an operator at once. The other steps take some seconds. */
-static bool is_held_up(const job_record *j, uint64_t now_us)
-{
-    return strstr(j->phase, "waiting for the pin") != NULL ||
-           strstr(j->phase, "does not answer") != NULL || strstr(j->phase, "retrying") != NULL ||
-           is_older(j->created_us, SLOW_ERASURE_S, now_us);
-}
-
 static bool needs_operator(const struct reading *r, const job_record *j, uint64_t now_us)
 {
+    if (strcmp(j->kind, ARCHIVE_JOB_KIND) == 0 && !job_has_ended(j))
+        return false;
     switch (j->state) {
     case JOB_PAUSED:
-        return strcmp(j->kind, ARCHIVE_JOB_KIND) != 0; /* backup_watch.h knows more of those */
+        return true;
     case JOB_RUNNING:
-        return is_erasure(j) && is_held_up(j, now_us);
+        return j->is_held_up || (is_erasure(j) && is_older(j->created_us, SLOW_ERASURE_S, now_us));
     case JOB_FAILED:
         return !is_older(j->updated_us, FAILURE_SHOWN_S, now_us) && !was_repeated(r, j);
     case JOB_CANCELLED:

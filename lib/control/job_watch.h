@@ -4,9 +4,9 @@
 
 #include "jobs/job.h"
 
-/* The paused jobs but archives, and the running erasures that are held up. Unless the same work was started
- * again, also jobs that failed within the last hour, and erasures that were cancelled within the
- * last day. All are in `a`.
+/* The jobs that are paused or held up, and slow erasures; backup_watch.h has the archives. Unless the
+ * same work was started again, also jobs that failed within the last hour, and erasures that were
+ * cancelled within the last day. All are in `a`.
  * Jobs live in a range, and the doctor must answer without one: if they cannot be
  * read within a second, the result is NULL. */
 job_record **MAY_YIELD job_watch_list(struct env *env, struct txn_system *txns, struct arena *a,

@@ -103,8 +103,9 @@ struct round {
     size_t                    reasons;
 };
 
-static void add_reason(struct round *r, const char *reason)
+static void add_reason(struct round *r, bool needs_operator, const char *reason)
 {
+    r->step->job->is_held_up |= needs_operator;
     if (r->reasons++ < NAMED_MAX)
         buf_printf(&r->phase, "%s%s", r->phase.size > 0 ? "; " : "", reason);
 }
@@ -146,7 +147,7 @@ static void name_pins(struct round *r)
         while (i < p->storage_count && !is_erased(r, p->storage_ids[i]))
             i++;
         if (i < p->storage_count && p->ts < r->question.ts && !p->is_broken)
-            add_reason(r, arena_printf(r->a, "waiting for the pin of %s", p->holder));
+            add_reason(r, true, arena_printf(r->a, "waiting for the pin of %s", p->holder));
     }
 }
 
@@ -159,7 +160,7 @@ static status name_retired(struct round *r)
     TRY_RETURN(history_list_retired(r->e->o.txns, r->a, &retired, &count));
     for (size_t i = 0; i < count; i++) {
         if (retired[i].ts <= r->question.ts && is_erased(r, retired[i].storage_id)) {
-            add_reason(r, "waiting until dropped storage is cleared");
+            add_reason(r, false, "waiting until dropped storage is cleared");
             break;
         }
     }
@@ -213,8 +214,9 @@ static void ask_nodes(struct round *r)
     fan_out(r->e->env, "erasure", ask_node, all, count, sizeof *all);
     for (size_t i = 0; i < count; i++) {
         if (all[i].answer == NULL)
-            add_reason(r, arena_printf(r->a, "waiting for node %llu, which does not answer",
-                                       (unsigned long long)ids[i]));
+            add_reason(r, true,
+                       arena_printf(r->a, "waiting for node %llu, which does not answer",
+                                    (unsigned long long)ids[i]));
     }
     r->found.all_have_settled = r->reasons == 0;
     r->step->pause_us = r->reasons == 0 ? PAUSE_US : LONG_PAUSE_US;
@@ -228,7 +230,8 @@ static void ask_nodes(struct round *r)
         epochs[2 * i] = ids[i];
         epochs[2 * i + 1] = m->epoch;
         if (m->step[0] != '\0')
-            add_reason(r, arena_printf(r->a, "node %llu: %s", (unsigned long long)ids[i], m->step));
+            add_reason(r, m->is_failing,
+                       arena_printf(r->a, "node %llu: %s", (unsigned long long)ids[i], m->step));
     }
     if (are_done)
         r->found.epochs = key_hash(slice_make(epochs, 2 * count * sizeof *epochs)) | 1;
@@ -243,6 +246,7 @@ static status run_round(struct round *r, const struct txn_stored *order, bool *i
                                 "the order of an erasure", r->a, &m));
     TRY_RETURN(message_from_row(&linera__erasure__round__descriptor, pb_slice(j->checkpoint),
                                 "the checkpoint of an erasure", r->a, &before));
+    j->is_held_up = false;
     r->question.job_id = j->id;
     r->question.ts = order->ts;
     r->question.order = (Linera__Erasure__Order *)m;

@@ -110,6 +110,7 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
     linera__erasure__answer__init(m);
     m->has_settled = report.has_settled;
     m->is_done = report.is_done;
+    m->is_failing = report.is_failing;
     m->epoch = report.epoch;
     m->step = arena_strdup(a, report.step != NULL ? report.step : "");
     m->nodes = erasures_list_nodes(ctx, a, &m->n_nodes);

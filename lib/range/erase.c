@@ -37,6 +37,7 @@ struct eraser {
     struct fiber    *fiber;
     struct env_cond  wake;
     struct buf       step;
+    bool             is_failing;  /* the last pass has */
     const char      *engine_step; /* takes the place of `step`, unless NULL */
     struct log_limit warnings;
 };
@@ -345,7 +346,8 @@ static void eraser_main(struct env *env, void *arg)
             continue;
         }
         st = run_pass(&p);
-        if (!st_ok(st) && !env_cancelled(env))
+        e->is_failing = !st_ok(st) && !env_cancelled(env);
+        if (e->is_failing)
             note_failure(e, st);
         st_clear(st);
         st_clear(env_sleep_us(env, REST_US));
@@ -433,6 +435,7 @@ void eraser_ask(struct eraser *e, const struct erase_order *order, struct arena 
     *out = (struct erase_report){.has_settled = x->has_settled, .epoch = x->epoch};
     if (is_due(x)) {
         env_signal(e->s->env, &e->wake);
+        out->is_failing = e->is_failing;
         out->step = e->engine_step != NULL ? e->engine_step : arena_strdup(a, buf_cstr(&e->step));
     } else if (snapshots_expect_state(e->s)) {
         out->step = "receiving a snapshot";

@@ -31,7 +31,7 @@ struct erase_order {
 };
 
 struct erase_report {
-    bool        has_settled, is_done;
+    bool        has_settled, is_done, is_failing;
     uint64_t    epoch; /* equal in two reports: no erased version has arrived in between */
     const char *step;  /* for people, unless is_done; NULL: it waits only for other stores */
 };

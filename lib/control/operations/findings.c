@@ -18,7 +18,7 @@
 #include "control/refusals.h"
 #include "control/state.h"
 #include "env/file.h"
-#include "history/history.h"
+#include "history/erasure.h"
 #include "kv/fan_out.h"
 #include "rpc/vitals.h"
 #include "sql/catalog/catalog.h"
@@ -720,7 +720,15 @@ static bool is_erasure_waiting(const struct scene *s, const job_record *j, struc
     out->what = arena_printf(s->a, "job %" PRIu64 " has not erased its data yet%s%s", j->id,
                              j->phase[0] != '\0' ? ": " : "", j->phase);
     out->advice = "see \"Erasing\" in the manual of history for what each phase needs";
-    return j->state == JOB_RUNNING;
+    return j->state == JOB_RUNNING && strcmp(j->kind, ERASURE_JOB_KIND) == 0;
+}
+
+static bool is_backup_stalled(const struct scene *s, const job_record *j, struct finding *out)
+{
+    out->what = arena_printf(s->a, "job %" PRIu64 " (%s) is %s", j->id, j->kind, j->phase);
+    out->advice = arena_printf(
+        s->a, "remove the cause, and it continues; or: linera-admin job cancel %" PRIu64, j->id);
+    return j->state == JOB_RUNNING && strcmp(j->kind, ERASURE_JOB_KIND) != 0;
 }
 
 static bool is_erasure_cancelled(const struct scene *s, const job_record *j, struct finding *out)
@@ -767,13 +775,11 @@ static bool has_stalled(const struct scene *s, const struct place_state *x, stru
 
 static bool lags(const struct scene *s, const struct place_state *x, struct finding *out)
 {
-    out->what = arena_printf(s->a, "the archive at %s is %" PRIu64 " s behind", x->place.url,
-                             x->lag_us / 1000000);
-    out->advice = arena_printf(s->a,
-                               "see linera-admin job show %" PRIu64
-                               "; a large load, or the backup after a gap, takes its time",
-                               x->place.archive_job);
-    return x->archive == ARCHIVE_LAGGING;
+    if (x->archive != ARCHIVE_LAGGING)
+        return false;
+    out->what = arena_printf(s->a, "at %s %s", x->place.url, x->place.archive_error);
+    out->advice = "a large load or a backlog takes its time; otherwise look at the job's node";
+    return true;
 }
 
 static bool is_archive_paused(const struct scene *s, const struct place_state *x,
@@ -927,6 +933,7 @@ static const struct rule {
     {"old-authority", "warning", .of_cluster = trusts_old_authority},
     {"plain-store", "warning", .of_node = is_not_encrypted},
     {"old-superusers", "warning", .of_cluster = has_old_superusers},
+    {"backup-stalled", "warning", .of_job = is_backup_stalled},
     {"schedule-failing", "warning", .of_schedule = is_failing},
     {"schedule-late", "warning", .of_schedule = is_late},
     {"schedule-paused", "warning", .of_schedule = is_schedule_paused},
