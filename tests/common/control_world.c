@@ -70,6 +70,7 @@ struct control_node *control_world_add(struct control_world *w, const char *stor
                               .max_clock_offset_us = 250 * 1000,
                               .connections_max = 10,
                               .bugs = w->bugs,
+                              .backup = w->backup,
                               .on_store_stopped = stay_up,
                               .on_expelled = stay_up};
     n->machine = sim_add_node(w->sim, n->name, node_main, n);
@@ -168,7 +169,7 @@ const char *control_node_ask(struct control_node *n, slice request, const char *
 
 void control_node_insist(struct control_node *n, const char *request)
 {
-    for (int i = 0; strncmp(control_node_ask(n, slice_cstr(request), NULL), "200", 3) != 0; i++) {
+    for (int i = 0; control_node_ask(n, slice_cstr(request), NULL)[0] != '2'; i++) {
         ASSERT(i < 300);
         sim_run_us(n->sim, 100 * 1000);
     }

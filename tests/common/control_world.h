@@ -19,10 +19,11 @@ struct control_node {
 };
 
 struct control_world {
-    struct sim         *sim;
-    struct control_node nodes[CONTROL_NODES_MAX + 1]; /* by node id */
-    int                 count;
-    uint32_t            bugs; /* planted in the nodes that are added */
+    struct sim            *sim;
+    struct control_node    nodes[CONTROL_NODES_MAX + 1]; /* by node id */
+    int                    count;
+    uint32_t               bugs;   /* planted in the nodes that are added */
+    struct objstore_access backup; /* of those nodes */
 };
 
 /* Without nodes. */

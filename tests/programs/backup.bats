@@ -1,0 +1,213 @@
+#!/usr/bin/env bats
+# linera-admin backup and restore as an operator uses them, with a directory. tests/long/backup-verbs.bats has what takes longer.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load backup-verbs
+
+@test "full and incremental backups are listed, shown, verified, and restored into another cluster" {
+    new_node
+    make_shop
+    full=$(linera-admin backup create backups/a --incremental | cut -f 1)
+    shop 'delete from orders where id > 4000'
+    second=$(create --incremental)
+    [ "$(kinds)" = 'full incremental' ]
+    [ "$(json '.backup | .id + " " + .parent + " " + .scope' backup show "$URL")" = "$second $full cluster" ]
+    [ "$(json .backup.id backup show "$URL" "${full:0:8}")" = "$full" ]
+    [ "$(json '.places[] | .url + " " + .last_backup' backup status)" = "$URL $second" ]
+    fails 0 'no faults' backup verify "$URL"
+    job=$(linera-admin backup create "$URL-2" --database shop --table orders --detach | cut -f 1)
+    soon has succeeded json .job.state job show "$job"
+    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" "url=$URL" \
+        archives faults warnings notes findings schedules sessions refusals tokens entries
+
+    new_node
+    [ "$(json .job.state restore "$URL")" = succeeded ]
+    [ "$(shop 'select count(*) from orders')" = 4000 ]
+    fails 1 'exists' restore "$URL" --database shop
+    linera-admin restore "$URL" --backup "$full" --database shop --table orders --into before
+    linera-admin restore "$URL-2" --database shop --table orders --into again
+    [ "$(shop 'select (select count(*) from before), count(*) from again')" = '5000|4000' ]
+}
+
+@test "the archive restores a time in each of its forms, and the doctor names it when it stalls or is paused" {
+    new_node
+    make_shop
+    job=$(json .job.id backup archive "$URL" --interval 100ms)
+    soon has current json '.places[0].archive' backup status
+    exact=$(shop 'delete from orders where id > 10' && q 'select linera_hlc()')
+    time=$(q 'select now()')
+    shop 'drop table orders'
+    soon is_archived "$(q 'select linera_hlc()')"
+    [ "$(json '.archives | length' backup list "$URL")" = 1 ]
+    [[ $(rules) != *job* && $(rules) != *archive* ]]
+    linera-admin restore "$URL" --as-of "$exact" --database shop --table orders
+    linera-admin restore "$URL" --as-of "$time" --database shop --into shop2
+    [ "$(shop 'select count(*) from orders') $(PGDATABASE=shop2 q 'select count(*) from orders')" = '10 10' ]
+    [ "$(json '.tables[] | select(.table == "public.orders").rows' backup verify "$URL" --restore --as-of "$exact")" = 10 ]
+    fails 1 'cannot restore' restore "$URL" --as-of -1d --database shop --into shop3
+    fails 1 'with its zone' restore "$URL" --as-of '2030-01-31 09:00'
+
+    linera-admin job pause "$job"
+    [ "$(rules)" = archive-paused ]
+    mv "$URL" moved && touch "$URL"
+    linera-admin job resume "$job"
+    soon has archive-stalled rules
+    rm "$URL" && mv moved "$URL"
+    soon has '' rules
+    linera-admin job cancel "$job"
+    [ "$(json '.places[0].archive' backup status)" = null ]
+}
+
+@test "forget keeps what kept backups need, and prune frees the rest" {
+    new_node
+    make_shop
+    first=$(create)
+    create --incremental
+    create
+    shop 'delete from orders where id = 1'
+    create --incremental
+    fails 1 'either the ids' backup forget "$URL"
+    fails 1 'either the ids' backup forget "$URL" "$first" --keep-last 1
+    fails 1 'need' backup forget "$URL" "$first"
+    fails 0 'would forget 2 backups' backup forget "$URL" --keep-last 1 --dry-run --prune
+    fails 0 'forgot 2 backups' backup forget "$URL" --keep-daily 1
+    [ "$(kinds)" = 'full incremental' ]
+    size=$(json .pruned.size_bytes backup prune "$URL" --dry-run)
+    [ "$size" -gt 0 ]
+    [ "$(json .pruned.size_bytes backup prune "$URL")" = "$size" ]
+    fails 0 'forgot 1 backup, and freed' backup forget "$URL" latest --prune
+    [ "$(json .pruned.objects backup prune "$URL")" = 0 ]
+    fails 0 'no faults' backup verify "$URL"
+}
+
+@test "an encrypted store needs a key, which stays with the operator; a wrong key is named" {
+    openssl rand -hex 32 >other
+    new_node store --store-key other --log-level debug
+    linera-admin settings set audit.classes control
+    make_shop
+    fails 1 'key' backup create "$URL"
+    fails 1 'key' backup archive "$URL"
+    fails 1 'key' backup schedule create s "$URL" --every 1d
+    fails 1 'cannot read the backup key' backup create "$URL" --key "$(<key)"
+    [[ $stderr != *"$(<key)"* ]]
+    fails 1 'not the half of any key' backup create "$URL" --public-key "$(printf '%064d' 0)"
+    create --public-key "$(linera-admin backup public-key --key key)"
+    create --incremental --key '|cat key'
+    [ "$(json '[.backups[] | select(.encrypted).kind] | join(" ")' backup list "$URL")" = 'full incremental' ]
+    fails 1 'key' restore "$URL" --database shop --into copy
+    fails 1 'wrong key' restore "$URL" --database shop --into copy --key other
+    fails 5 'wrong key' backup verify "$URL" --key other
+    fails 1 'wrong key' backup verify "$URL" --key other --restore
+    fails 0 'no faults' backup verify "$URL" --key key
+    fails 0 'no faults' backup verify "$URL" --key key --restore
+    linera-admin restore "$URL" --database shop --into copy --key key
+    fails 1 '' backup create 's3://id:hunter2@backups/a' --key key
+    { linera-admin audit tail -F json; linera-admin job list -F json; linera-admin events; echo "$stderr"; } >told
+    grep -q "backup create.*$URL\|$URL.*backup create" told
+    refute grep -r -e "$(<key)" -e hunter2 told node.err backups
+    refute grep -r "$(q "select md5('1')")" backups
+}
+
+@test "a flipped byte and a missing file are named by verify, by its trial, and by restore" {
+    new_node
+    make_shop
+    create
+    file=$(largest_file)
+    python3 -c 'import sys; f = open(sys.argv[1], "r+b"); b = f.read(1000)[-1]; f.seek(999); f.write(bytes([b ^ 1]))' "$file"
+    for _ in flipped missing; do
+        fails 5 "${file##*/}" backup verify "$URL"
+        fails 5 "${file##*/}" backup verify "$URL" --restore
+        fails 1 "${file##*/}" restore "$URL" --database shop --into copy
+        rm -f "$file"
+    done
+    [ "$(q "select count(*) from pg_database where datname = 'copy'")" = 0 ]
+    [ "$(json '.places[0].proven_time' backup status)" = null ]
+    [ -z "$(ls scratch)" ]
+}
+
+@test "other places, other roles and wrong words are refused" {
+    new_node
+    mkdir outside && ln -s ../outside backups/link
+    for verb in 'backup create' 'backup archive' 'backup list' 'backup show' 'backup verify' 'backup prune' restore; do
+        # shellcheck disable=SC2086 # words
+        fails 4 '--backup-to' $verb "$PWD/outside"
+    done
+    fails 4 '--backup-to' backup schedule create s "$PWD/backups2" --every 1d
+    fails 1 '..' backup create "$PWD/backups/../outside"
+    run ! linera-admin backup create "$PWD/backups/link/a"
+    [ -z "$(ls outside)" ]
+    fails 1 'there is no backup' backup verify "$URL"
+    fails 1 'there is no backup' backup show "$URL"
+    fails 1 'no backup' restore "$URL"
+    fails 1 'does not exist' backup create "$URL" --database nothing
+    fails 1 '--database' backup create "$URL" --table t
+    fails 2 'the usage is "backup create URL"' backup create
+    fails 2 'there is no "backup schedule stop"' backup schedule stop s
+    fails 2 'needs --every' backup schedule create s "$URL"
+    fails 2 'need --restore' backup verify "$URL" --as-of -1s
+    fails 1 'multiple' backup schedule create s "$URL" --every 7h --full-every 1d
+    fails 1 'time of day' backup schedule create s "$URL" --every 1d --at 24:00
+    fails 1 'letters' backup schedule create 'a b' "$URL" --every 1d
+    fails 1 'does not exist' backup schedule pause s
+    [[ $(linera-admin backup schedule --help) == *'backup schedule pause NAME'* ]]
+
+    q 'create role watcher login in role pg_monitor'
+    linera-admin operations -F json | jq -r '.operations[] | select(.path // "" | test("backup|restore")) | .method + " " + .path' >routes
+    [ "$(wc -l <routes)" -ge 15 ]
+    while read -r method path; do
+        [ "$(curl -s -u watcher: -X "$method" "$LINERA_HTTP${path/\{name\}/s}" | jq .status)" = 403 ]
+    done <routes
+}
+
+@test "verify --restore needs no cluster, tells one of its proof, and leaves nothing behind" {
+    new_node
+    make_shop
+    create --database shop
+    refute grep proven < <(curl -s "$LINERA_HTTP/metrics")
+    [ "$(linera-admin backup verify "$URL" --restore)" = $'shop\tpublic.empty\t0\nshop\tpublic.orders\t5000' ]
+    [ "$(json '.places[0] | .proven_time == .last_time' backup status)" = true ]
+    curl -s "$LINERA_HTTP/metrics" | grep '^linera_backup_proven_age_seconds [0-9]'
+    create --database shop --table orders
+    new_node
+    fails 0 'of another cluster' backup verify "$URL" --restore
+    end_node
+    unset LINERA_HTTP
+    [ "$(json '[.recorded, .tables[].rows] | join(" ")' backup verify "$URL" --restore)" = 'false 5000' ]
+    [ -z "$(ls scratch)" ]
+}
+
+@test "a signal ends the scratch node and removes its directory" {
+    mkfifo credentials # the node waits at it
+    linera-admin backup verify s3://backups/a --restore --backup-credentials credentials 3>&- &
+    local admin=$! code=0
+    soon compgen -G 'scratch/*'
+    soon pgrep -P "$admin" >child
+    [ "$(stat -c %a scratch/*)" = 700 ]
+    kill -TERM "$admin"
+    wait "$admin" || code=$?
+    [ "$code" -eq 130 ]
+    [ ! -e "/proc/$(<child)" ]
+    [ -z "$(ls scratch)" ]
+}
+
+@test "a node with --admin-only lets in no other user of its machine" {
+    start_node store --admin-only
+    run ! q 'select 1'
+    [[ $output == *"administrator's certificate"* ]]
+    for scheme in http https; do
+        [ "$(curl -s --cacert store/certs/ca.crt -u postgres: "$scheme://127.0.0.1:$HTTP_PORT/api/v1/jobs" | jq .status)" = 401 ]
+    done
+    linera-admin job list --http "127.0.0.1:$HTTP_PORT" --certs store/certs
+}
+
+@test "the doctor notes data without a backup, and keeps its exit code" {
+    new_node store
+    linera-admin settings set range.replicas 1
+    [ "$(json '.notes | length' doctor)" = 0 ]
+    q "create table big as select i, (select string_agg(md5((i + k)::text), '') from generate_series(1, 30) k) from generate_series(1, 12000) i"
+    run -0 --separate-stderr linera-admin doctor
+    [[ -z $output && $stderr == 'note: the cluster has about '*' of data and no backup'* ]]
+    create
+    [ "$(json '.notes | length' doctor)" = 0 ]
+}
