@@ -662,7 +662,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Backups"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/backups/archive:
     post:
-      summary: "Ship all changes every few seconds, to restore any moment."
+      summary: "Write all changes there every few seconds, to restore any moment."
       description: "Starts a job that runs until \"job cancel\". It begins with a backup of the cluster if the URL has none that it can continue. For
         superusers. Command: linera-admin backup archive."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
@@ -676,7 +676,7 @@ paths:
               properties:
                 url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
                 public_key: {type: string, description: "The same with what \"backup public-key\" prints."}
-                interval_us: {type: integer, format: microseconds, minimum: 0, description: "Between two shipments; default: a few seconds."}
+                interval_us: {type: integer, format: microseconds, minimum: 0, description: "Between two writes; default: a few seconds."}
       responses:
         "202":
           description: "Done."
