@@ -117,9 +117,11 @@ OTHER_SRC := $(filter-out %/target_lmdb.c %/target_rocksdb.c,$(wildcard tests/be
 other-objects: $(OTHER_SRC:%.c=$(OUT)/%.o)
 .PHONY: other-objects
 
+# Of two functions with one name in an archive, the linker may take either in silence.
 $(LIB): $(LIB_OBJ)
 	@mkdir -p $(@D)
 	@rm -f $@
+	@nm -gP $(LIB_OBJ) 2>/dev/null | awk '$$2 == "T" && seen[$$1]++ { print $$1 " is defined twice"; bad = 1 } END { exit bad }' >&2
 	@$(AR) rcs $@ $(LIB_OBJ)
 
 $(OUT)/%.o: %.c | $(GEN_HDR)

@@ -86,7 +86,8 @@ struct plan {
 };
 
 /* *out lives in `a`. */
-status MAY_YIELD plan_make(struct history_node *h, const struct survey *s, const struct need *need,
-                           struct arena *a, struct plan *out) MUST_CHECK;
+status MAY_YIELD pressure_plan(struct history_node *h, const struct survey *s,
+                               const struct need *need, struct arena *a, struct plan *out)
+    MUST_CHECK;
 
 #endif

@@ -227,8 +227,8 @@ static bool is_dire(const struct planner *p, const struct need *need)
     return need->dire > 0 && p->freed + NEGLIGIBLE_SIZE < need->dire;
 }
 
-status plan_make(struct history_node *h, const struct survey *s, const struct need *need,
-                 struct arena *a, struct plan *out)
+status pressure_plan(struct history_node *h, const struct survey *s, const struct need *need,
+                     struct arena *a, struct plan *out)
 {
     struct planner p = {.h = h,
                         .s = s,
