@@ -205,7 +205,8 @@ static status end(struct stepping *x)
 /* Takes `why`. The checkpoint stays as it was. */
 static void wait_for_backup(struct stepping *x, status why)
 {
-    set_phase(x, arena_printf(x->a, "waiting for the backup: %s", status_message(why)));
+    set_phase(x, arena_printf(x->a, "stalled: %s", status_message(why)));
+    x->job->is_held_up = true;
     x->step->pause_us = PAUSE_US;
     st_clear(why);
 }
@@ -301,6 +302,7 @@ static status publish(struct stepping *x)
     x->progress->attempts++;
     x->step->pause_us = MIN(4 * wait_us, (uint64_t)PAUSE_US);
     set_phase(x, "waiting for locks");
+    x->job->is_held_up = wait_us == LOCK_WAIT_MAX_US; /* after about twenty seconds */
     return txn_rollback_to(x->c->txn, start);
 }
 
@@ -350,6 +352,7 @@ static status step_in(struct sql_context *c, struct arena *a, void *arg)
                                 pb_slice(x->job->checkpoint), "the checkpoint of a restore", a,
                                 &m));
     x->progress = (recover_progress *)m;
+    x->job->is_held_up = false;
     TRY_RETURN(advance(x));
     x->job->checkpoint = pb_bytes(message_pack(m, a));
     return job_step_end(x->step, c->txn, a);

@@ -2,7 +2,7 @@
  * (docs/design/20-backups.md, "Restore").
  *
  * A recovery holds only what can be computed again, so another node continues with a new one and the
- * same plan. The source is foreign input: DATA_CORRUPTED. Each context is a superuser's, without a
+ * same plan. The source is foreign input: CORRUPT. Each context is a superuser's, without a
  * database, at READ COMMITTED. */
 #ifndef LINERA_SQL_DDL_RECOVERY_H
 #define LINERA_SQL_DDL_RECOVERY_H
