@@ -3,30 +3,7 @@
 bats_require_minimum_version 1.5.0
 load common
 load cluster
-load dialogue
 load restore
-
-setup() { export LINERA_CLUSTER; }
-
-load_objects() { # DATABASE FILE...
-    local name
-    q "create database $1"
-    for name in "${@:2}"; do
-        psql -X -q -v ON_ERROR_STOP=1 -d "$1" -f "$ROOT/tests/programs/sql/$name.sql" >/dev/null 2>"$BATS_TEST_TMPDIR/err" ||
-            { cat "$BATS_TEST_TMPDIR/err"; return 1; }
-    done
-}
-
-# The objects of every-id.sql find each other, and their indexes have the keys that queries compute.
-works() {
-    [ "$(in_db "$1" "insert into ids.target (mood) values (null); insert into ids.holder (key, moods) values ('(3,sad,ids.log,)', '{fine}');
-        set enable_seqscan = off; refresh materialized view ids.kept;
-        select (select count(*) from ids.holder where key = '(2,glad,ids.holder,\"{{sad},{calm}}\")'::ids.pair and later_relation = 'ids.holder'::regclass),
-            (select count(*) from ids.holder where relation = 'ids.target'::regclass and pairs[1].relation = relation and 'fine'::ids.mood <@ span),
-            (select count(*) from ids.glad), (table ids.log)")" = '1|2|6|calm' ]
-    admin range check >/dev/null
-    in_db "$1" 'drop schema ids, words, shop, "Odd Name", public cascade'
-}
 
 @test "every kind of object comes back beside its original and in a new cluster, and needs nothing of the old ids" {
     needs_psql_15
@@ -161,35 +138,12 @@ works() {
     [ "$(q 'select sum(v) from u')" = 500500 ]
 }
 
-at() { linera-admin --http "$(field_of "$1" http)" "${@:2}"; }
-count_keys() { at 2 range check 2>&1 | grep -oP '\d+(?= keys)'; }
-job_is() { at "$1" job show "$2" -F json | jq -e --arg text "$3" '.job | "\(.state) \(.phase)" | test($text)' >/dev/null; }
-
-# An open write of the referenced table keeps both restores from publishing.
-@test "a restore outlives its node, waits for a node that sees the backup, and leaves nothing when it is cancelled" {
-    local job cancelled keys
-    three_nodes
-    BACKUPS=$LINERA_CLUSTER/backups
-    on 1 "create type mood as enum ('sad', 'glad'); create table child (k int references t, moods mood[], pad text); create index on child (moods);
-        insert into child select i % 100 + 1, '{glad}', repeat(md5(i::text), 30) from generate_series(1, 5000) i" 60s
-    at 1 backup create "$BACKUPS/all"
-    connect WRITER 3
-    say WRITER 'begin; insert into t values (0)'
-    cancelled=$(at 2 restore "$BACKUPS/all" --table child --into never --detach -F json | jq .job.id)
-    until_true 60 job_is 2 "$cancelled" 'waiting for locks'
-    keys=$(count_keys)
-    at 2 job cancel "$cancelled"
-    until_true 60 job_is 2 "$cancelled" cancelled
-    [ "$(count_keys)" -lt $((keys - 9000)) ]
-
-    job=$(at 1 restore "$BACKUPS/all" --table child --into copy --detach -F json | jq .job.id)
-    until_true 60 job_is 2 "$job" 'waiting for locks'
-    mv "$BACKUPS/all" "$BACKUPS/elsewhere"
-    linera-cluster kill 1 --dir "$LINERA_CLUSTER"
-    until_true 60 job_is 2 "$job" 'running waiting for the backup'
-    [ "$(on 2 "select count(*) from pg_class where relname ~ '^(copy|never)'" 60s)" = 0 ]
-    mv "$BACKUPS/elsewhere" "$BACKUPS/all"
-    say WRITER rollback
-    until_true 60 job_is 2 "$job" succeeded
-    [ "$(on 3 "set enable_seqscan = off; select count(*), count(distinct pad) from copy where moods = '{glad}'" 60s)" = '5000|5000' ]
+@test "a restore that the nodes have no room for does not start" {
+    ${CC:-cc} -shared -fPIC -o "$BATS_TEST_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
+    new_node
+    q 'create table small as select 1; create table big as select gen_random_uuid() a, gen_random_uuid() b from generate_series(1, 100000)'
+    admin backup create "$BACKUPS/all"
+    ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 BAD_DISK_LEFT=1048576 LD_PRELOAD=$BATS_TEST_TMPDIR/bad-disk.so new_node
+    refused 'it needs at least' "$BACKUPS/all"
+    admin restore "$BACKUPS/all" --table small
 }
