@@ -560,7 +560,8 @@ paths:
     get:
       summary: "Schema changes and other long work, open ones first."
       description: "The last 1,000 jobs that have ended follow. The state is running, paused, reverting, succeeded, failed or cancelled. Another node
-        continues a job whose node has stopped. For superusers and members of pg_monitor. Command: linera-admin job list."
+        continues a job whose node has stopped. Backups and their restores count bytes in place of rows. For superusers and members of pg_monitor.
+        Command: linera-admin job list."
       responses:
         "200":
           description: "Done."
@@ -2218,7 +2219,7 @@ components:
         state: {type: string, enum: [running, paused, reverting, succeeded, failed, cancelled]}
         node: {type: [integer, "null"], description: "That runs the job, or did last."}
         phase: {type: [string, "null"]}
-        rows_done: {type: integer}
+        rows_done: {type: integer, description: Backups and their restores count bytes.}
         rows_total: {type: [integer, "null"], description: An estimate from the table's statistics.}
         created: {type: string, format: date-time}
         updated: {type: string, format: date-time}

@@ -228,6 +228,8 @@ static status read_word(struct admin *a, const struct parameter *p, const char *
     } else if (parameter_is_number(p)) {
         int64_t number;
 
+        if (p->kind == PARAMETER_ID && p->max != 0 && strcmp(word, "0") == 0)
+            return refuse_word(a, p, "a number above 0", word);
         if (!parameter_parse_number(p, word, &number))
             return refuse_word(a, p,
                                p->max != 0 ? arena_printf(a->arena, "a number up to %llu",

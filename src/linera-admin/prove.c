@@ -23,6 +23,7 @@ struct target {
     const char *backup, *as_of; /* one at least */
     const char *cluster, *database, *table;
     hlc_ts      ts;
+    bool        is_part; /* of a URL that also has backups of a cluster */
 };
 
 struct proof {
@@ -81,7 +82,35 @@ static void aim_at(struct proof *p, hlc_ts ts)
     p->target.as_of = hlc_to_text(p->a->arena, ts);
 }
 
-/* The end of an archive, if that is newer than the latest backup. */
+/* NULL: the listing has none. */
+static const char *newest_of_cluster(const cJSON *listing)
+{
+    const cJSON *b;
+    const char  *id = NULL;
+
+    cJSON_ArrayForEach(b, cJSON_GetObjectItem(listing, "backups"))
+    {
+        if (text_of(b, "database") == NULL)
+            id = text_of(b, "id");
+    }
+    return id;
+}
+
+static status choose_named(struct proof *p, const char *url, const char *name)
+{
+    cJSON *answer;
+
+    TRY_RETURN(choose_backup(p, url, name));
+    if (p->target.database == NULL)
+        return STATUS_OK;
+    TRY_RETURN(ask(p->a, &answer, "/api/v1/backups?url=%s", url));
+    p->target.is_part = newest_of_cluster(answer) != NULL;
+    cJSON_Delete(answer);
+    return STATUS_OK;
+}
+
+/* As a restore chooses: a cluster's backup before any other, and the end of an archive if that is
+ * newer. */
 static status choose_newest(struct proof *p, const char *url)
 {
     cJSON       *answer;
@@ -92,7 +121,8 @@ static status choose_newest(struct proof *p, const char *url)
         add_fault(p, text_of(x, "object"), text_of(x, "message"));
     x = cJSON_GetObjectItem(answer, "faults")->child;
     if (x == NULL) {
-        status st = choose_backup(p, url, "latest");
+        const char *id = newest_of_cluster(answer);
+        status      st = choose_backup(p, url, id != NULL ? id : "latest");
 
         if (!st_ok(st)) {
             cJSON_Delete(answer);
@@ -115,7 +145,7 @@ static status choose(struct proof *p, hlc_ts as_of)
 {
     const char *url = escaped(p->a, p->node.backup_url), *name = text_of(p->a->values, "backup");
 
-    TRY_RETURN(name != NULL ? choose_backup(p, url, name) : choose_newest(p, url));
+    TRY_RETURN(name != NULL ? choose_named(p, url, name) : choose_newest(p, url));
     if (as_of != 0 && name == NULL)
         p->target.backup = NULL;
     if (as_of != 0)
@@ -260,13 +290,14 @@ static status try_in_scratch(struct proof *p, hlc_ts as_of)
 
 /* ---- the result ---- */
 
-/* The proof stands also if the cluster cannot be told. */
+/* The proof stands also if the cluster cannot be told. The cluster keeps one proof for each URL,
+ * which a single table must not renew. */
 static void tell_cluster(struct proof *p)
 {
     cJSON *body;
     status st;
 
-    if (p->a->options.http == NULL && getenv("LINERA_HTTP") == NULL)
+    if (p->target.is_part || (p->a->options.http == NULL && getenv("LINERA_HTTP") == NULL))
         return;
     body = cJSON_CreateObject();
     add_given(body, "url", p->node.backup_url);

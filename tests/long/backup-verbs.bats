@@ -3,10 +3,18 @@
 bats_require_minimum_version 1.5.0
 load ../programs/common
 load ../programs/cluster
-load ../programs/backup-verbs
+load ../programs/dumps
+load ../programs/backup-verbs # its fails() replaces that of dumps
 load ../programs/s3
 
-teardown() { stop_s3; end_all; }
+teardown() { stop_s3; stop_postgres; end_all; }
+
+# runbook SECTION [TIME]: its commands, with this test's files. ONLY is a pattern that selects lines.
+runbook() {
+    sed -n "/^## $1/,/^## /s/^    //p" "$ROOT/docs/runbook.md" | grep -Ee "${ONLY:-}" |
+        sed "s|/etc/linera/s3|${S3_WRITER_ONLY:-}|; s|/etc/linera/||g; s|2030-01-31T09:41:00Z|${2:-}|" >commands
+    [ -s commands ] && bash -eo pipefail commands
+}
 
 @test "a schedule backs up, keeps what it should, reports a failure, and comes back paused" {
     new_node store
@@ -65,20 +73,61 @@ teardown() { stop_s3; end_all; }
     [ "$(cut -f 2,4 created)" = $'full\tcluster' ]
 }
 
-@test "examples/nightly-backup and the commands of the runbook do what they say" {
+@test "examples/nightly-backup proves each backup, and removes nothing after a failed proof" {
     new_node
     make_shop
+    "$ROOT/examples/nightly-backup" "$URL-plain" | grep $'orders\t5000'
+    create --key key
+    create --key key
     "$ROOT/examples/nightly-backup" "$URL" key | grep $'orders\t5000'
+    [[ $(kinds) == 'full incremental' || $(kinds) == full ]] # the latter on Sundays
+    create --key key
+    before=$(json '.backups | length' backup list "$URL")
+    TMPDIR=$PWD/missing run ! "$ROOT/examples/nightly-backup" "$URL" key
+    [ "$(json '.backups | length' backup list "$URL")" = $((before + 1)) ]
+}
 
-    # runbook SECTION: its commands, with this test's places.
-    runbook() {
-        sed -n "/^## $1/,/^## /s/^    //p" "$ROOT/docs/runbook.md" | grep -v '^linera-node' |
-            sed "s|s3://backups|$PWD/backups|g; s|/etc/linera/||g; s|2030-01-31T09:41:00Z|${2:-}|" >commands
-        [ -s commands ] && bash -e commands
-    }
+@test "a proof is of the cluster's backup, also if a table's is newer" {
+    new_node
+    make_shop
+    create
+    table=$(create --database shop --table orders)
+    [ "$(json '[.recorded, .tables[].table] | join(" ")' backup verify "$URL" "$table" --restore)" = 'false public.orders' ]
+    [ "$(json '[.recorded, .tables[].table] | join(" ")' backup verify "$URL" --restore)" = 'true public.empty public.orders' ]
+}
+
+@test "the doctor names a failed restore until it is repeated, at whatever time" {
+    new_node
+    make_shop
+    shop "insert into orders (note) select md5(i::text) from generate_series(5001, 30000) i" # the start of a restore reads only the catalog
+    sound=$(create)
+    create
+    file=$(find "$URL" -type f -printf '%s %p\n' | grep -v "$sound" | sort -n | tail -1 | cut -d ' ' -f 2)
+    printf 'damage' | dd of="$file" bs=1 seek=$(($(stat -c %s "$file") / 2)) conv=notrunc status=none
+    fails 1 'has failed' restore "$URL" --database shop --into copy
+    [ "$(rules)" = job-failed ]
+    linera-admin restore "$URL" --backup "$sound" --database shop --into copy
+    [ -z "$(rules)" ]
+}
+
+@test "the runbook moves a database from and to PostgreSQL" {
+    TMPDIR=$BATS_TMPDIR start_postgres
+    new_node
+    in_postgres q 'create database old'
+    in_postgres q 'create database new'
+    in_postgres run_sql -d old -f "$ROOT/examples/northwind.sql"
+    POSTGRES="postgresql:///old?host=$PG_DIR&port=5432" ONLY='CREATE|pg_dump' runbook 'Move from and to'
+    POSTGRES="postgresql:///new?host=$PG_DIR&port=5432" ONLY='--for' runbook 'Move from and to'
+    diff <(in_postgres dump old | sort) <(in_postgres dump new | sort)
+}
+
+@test "the runbook's commands for backups do what they say" {
+    start_s3
+    needs_s3
+    new_node mem: --backup-to s3://backups --backup-credentials "$S3_CREDENTIALS"
+    make_shop
     runbook 'Choose a schedule'
     soon has current json '.places[] | select(.url | endswith("/main")).archive' backup status
-    URL=$PWD/backups/main
     runbook 'Prove a backup'
     then=$(q 'select linera_hlc()')
     shop 'delete from orders where id > 10'
@@ -86,14 +135,14 @@ teardown() { stop_s3; end_all; }
     soon is_archived "$deleted"
     runbook 'Bring back one table' "$then"
     [ "$(shop 'select count(*) from orders_before')" = 5000 ]
-    new_node
+    new_node mem: --backup-to s3://backups --backup-credentials "$S3_CREDENTIALS"
     runbook 'Restore a lost cluster'
     [ "$(shop 'select count(*) from orders')" = 10 ]
     [[ $(json '.schedules[0].state' backup schedule list) != paused ]]
     soon has current json '.places[0].archive' backup status
 }
 
-@test "with keys of S3 that cannot delete, rules of retention are refused at once, and a trial restore works" {
+@test "with keys of S3 that cannot delete, retention is refused at once and all else works; its own keys remove backups" {
     start_s3
     needs_s3
     URL=s3://backups/a
@@ -107,6 +156,9 @@ teardown() { stop_s3; end_all; }
     fails 0 $'orders\t5000' backup verify "$URL" --restore --key key --backup-credentials "$S3_WRITER_ONLY"
     new_node mem: --backup-to s3://backups --backup-credentials "$S3_CREDENTIALS"
     fails 0 'forgot 1 backup, and freed' backup forget "$URL" --keep-last 1 --prune
+    old=$(create)
+    linera-admin backup schedule create s "$URL" --every 1d --keep-last 1
+    soon refute linera-admin backup show "$URL" "$old"
 }
 
 @test "a terminal shows the progress, and then the backup" {

@@ -45,7 +45,7 @@ load backup-verbs
     linera-admin restore "$URL" --as-of "$time" --database shop --into shop2
     [ "$(shop 'select count(*) from orders') $(PGDATABASE=shop2 q 'select count(*) from orders')" = '10 10' ]
     [ "$(json '.tables[] | select(.table == "public.orders").rows' backup verify "$URL" --restore --as-of "$exact")" = 10 ]
-    fails 1 'cannot restore' restore "$URL" --as-of -1d --database shop --into shop3
+    fails 1 'These can be restored: any time from' restore "$URL" --as-of -1d --database shop --into shop3
     fails 1 'with its zone' restore "$URL" --as-of '2030-01-31 09:00'
 
     linera-admin job pause "$job"
@@ -139,6 +139,8 @@ load backup-verbs
     [ -z "$(ls outside)" ]
     fails 1 'there is no backup' backup verify "$URL"
     fails 1 'there is no backup' backup show "$URL"
+    fails 1 'there is no backup' backup forget "$URL" --keep-last 1
+    fails 2 'above 0' backup forget "$URL" --keep-last 0
     fails 1 'no backup' restore "$URL"
     fails 1 'does not exist' backup create "$URL" --database nothing
     fails 1 '--database' backup create "$URL" --table t

@@ -153,6 +153,19 @@ static const char *name_other_node(const struct visit *v)
     return NULL;
 }
 
+/* A problem document has no place for an error's detail, so the hint carries it. */
+static status complete_hint(struct call *c, status st, const char *advice)
+{
+    const char *detail = status_fields(st)->detail;
+    const char *hint = advice != NULL ? advice : status_fields(st)->hint;
+
+    if (detail == NULL)
+        return advice != NULL ? status_hint(st, "%s", advice) : st;
+    hint =
+        arena_printf(c->arena, "%s%s%s", detail, hint != NULL ? " " : "", hint != NULL ? hint : "");
+    return status_hint(st, "%s", hint);
+}
+
 static status visit(struct call *c, enum objstore_role role, status (*fn)(struct visit *))
 {
     struct visit v = {.c = c, .env = c->plane->env};
@@ -166,7 +179,7 @@ static status visit(struct call *c, enum objstore_role role, status (*fn)(struct
     objstore_close(v.store);
     if (advice != NULL && st_ok(st))
         http_add_text(c->answer, "note", advice);
-    return advice != NULL && !st_ok(st) ? status_hint(st, "%s", advice) : st;
+    return st_ok(st) ? st : complete_hint(c, st, advice);
 }
 
 static status read_contents(struct visit *v)
@@ -346,6 +359,8 @@ static status forget(struct visit *v)
                           "give either the ids of backups, or rules such as --keep-daily 7");
     cJSON_ArrayForEach(name, names) TRY_RETURN(find_id(v, name->valuestring, &ids[r.id_count++]));
     TRY_RETURN(repository_forget(v->env, v->store, &r, c->arena, &decisions, &count));
+    if (count == 0) /* with a wrong URL, old backups would pile up unnoticed */
+        return no_backup(v);
     for (size_t i = 0; i < count; i++) {
         cJSON *o = describe_backup(c, &decisions[i].backup);
 

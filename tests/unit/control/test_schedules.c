@@ -1,9 +1,11 @@
 /* Schedules of backups and the doctor's view of them, in simulated clusters. */
 #include "base/arena.h"
 #include "objstore/sim.h"
+#include "range/keys.h"
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
 #include "tests/unit/env/sim_crashes.h"
+#include "txn/txn.h"
 
 #define SECOND_US UINT64_C(1000000)
 #define SCHEDULES "GET /api/v1/backup-schedules"
@@ -158,6 +160,40 @@ static void lags_and_gaps_are_named(void **state)
     end(w);
 }
 
+static void write_much_data(struct env *env, void *arg)
+{
+    static char          value[64 << 10];
+    struct control_node *n = arg;
+
+    for (int i = 0; i < 160; i++) {
+        const char  key[] = {KEY_SPACE_TABLE, 100, (char)i};
+        struct txn *t;
+
+        env_random(env, value, sizeof value);
+        assert_st_ok(txn_begin(node_txns(n->node), NULL, &t));
+        assert_st_ok(txn_put(t, slice_make(key, sizeof key), slice_make(value, sizeof value)));
+        assert_st_ok(txn_commit(t));
+        txn_free(t);
+    }
+}
+
+static void an_old_backup_is_noted(void **state)
+{
+    struct control_world *w = world(1);
+    struct control_node  *n = &w->nodes[1];
+
+    (void)state;
+    assert_st_ok(env_spawn(sim_node_env(n->machine), "writer", write_much_data, n, NULL));
+    await(n, FINDINGS, "and no backup", 1);
+    control_node_insist(n, "POST /api/v1/backups\n{\"url\":\"sim://a\"}");
+    await(n, FINDINGS, "no-backup", 0);
+    sim_crash(n->machine, SIM_KILL);
+    sim_run_us(w->sim, 9 * 86400 * SECOND_US);
+    control_node_restart(n);
+    await(n, FINDINGS, "its last backup is 9", 1);
+    end(w);
+}
+
 static void the_node_with_the_directory_is_named(void **state)
 {
     struct control_world *w = world(3);
@@ -183,6 +219,7 @@ int main(void)
           failures_are_named_and_retried),
         T("a backup that stalls is named, and later its schedule", stalled_backups_are_named),
         T("the doctor names an archive that lags, and its gap", lags_and_gaps_are_named),
+        T("the doctor notes data whose last backup is old", an_old_backup_is_noted),
         T("a node without the directory names the one that has it",
           the_node_with_the_directory_is_named),
     };
