@@ -280,16 +280,18 @@ static hlc_ts last_end_in_microsecond(const struct survey *s, hlc_ts time)
 static status choose_at(const struct resolver *r, hlc_ts time, struct choice *out)
 {
     struct choice exact = {0};
+    bool          is_rounded = hlc_logical(time) == HLC_LOGICAL_MAX;
 
     TRY_RETURN(choose_backup_at(r, time, HLC_TS_MAX, &exact));
     if (exact.backup == NULL || !exact.backup->is_whole)
         TRY_RETURN(choose_in_archive(r, time, out));
     if (out->backup == NULL)
         *out = exact;
-    /* People see the times of backups and of the archive's end without their logical parts. */
-    if (out->backup == NULL && last_end_in_microsecond(r->survey, time) != 0)
+    /* People see the times of backups and of the archive's end without their logical parts, and such a
+     * time includes its whole microsecond. An exact time must not bring the commits that follow it. */
+    if (out->backup == NULL && is_rounded && last_end_in_microsecond(r->survey, time) != 0)
         TRY_RETURN(choose_in_archive(r, last_end_in_microsecond(r->survey, time), out));
-    if (out->backup == NULL)
+    if (out->backup == NULL && is_rounded)
         TRY_RETURN(choose_backup_at(r, time, ~HLC_LOGICAL_MAX, out));
     if (out->backup != NULL)
         return STATUS_OK;

@@ -33,10 +33,12 @@ REPO_TEST(late_base)
 REPO_TEST(shown_time)
 {
     repo_link(r, (struct link_header){.id = 1, .from = AT(10) + 3, .to = AT(10) + 3}, "a=1");
-    assert_string_equal(READ(.as_of = AT(10)), "a=1");
+    assert_string_equal(READ(.as_of = AT(10) + HLC_LOGICAL_MAX), "a=1");
+    assert_has(READ(.as_of = AT(10) + 2), "INVALID_PARAMETER_VALUE"); /* just before a commit */
     repo_link(r, (struct link_header){2, LINK_SEGMENT, .from = AT(10) + 3, .to = AT(20) + 3},
               "a=2");
     assert_string_equal(READ(.as_of = AT(20) + HLC_LOGICAL_MAX), "a=2");
+    assert_has(READ(.as_of = AT(20) + 4), "INVALID_PARAMETER_VALUE");
 }
 
 REPO_TEST(missing_segment)
