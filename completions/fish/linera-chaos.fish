@@ -32,6 +32,7 @@ complete -c linera-chaos -n '__fish_seen_subcommand_from inject' -l by -x -d 'ho
 complete -c linera-chaos -n '__fish_seen_subcommand_from inject' -l jitter -x -d 'up to so much more'
 complete -c linera-chaos -n '__fish_seen_subcommand_from inject' -l percent -x -d 'of all messages'
 complete -c linera-chaos -n '__fish_seen_subcommand_from history' -l to -x -a 'edn ndjson' -d format
+complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s w -l workload -x -a backup -d 'what clients do'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l seeds -x -d 'a range, as 1..100'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s n -l nodes -x -d 'how many'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l minutes -x -d 'of simulated time'

@@ -34,7 +34,7 @@ static void disconnect(struct fiber_client *c)
 /* Half of the connections speak the simple protocol. */
 static status send_statement(struct fiber_client *c, const char *sql)
 {
-    if (c->client.process % 2 == 0 || strchr(sql, ';') != NULL)
+    if (c->client.process % 2 == 0 || strchr(sql, ';') != NULL || strncmp(sql, "copy ", 5) == 0)
         return pg_query(c->pg, sql);
     if (c->s->changes_schemas && strncmp(sql, "select list ", 12) == 0)
         return pg_execute_prepared(c->pg, sql);
@@ -49,17 +49,23 @@ static bool has_flawed_store(const struct simulation *s)
     return false;
 }
 
-static void check_answer(struct fiber_client *c, const char *sql)
+bool simulation_excuses(const struct simulation *s, const char *sqlstate, const char *message)
 {
     static const char of_faults[] = "40001 40P01 40003 08001 08006 08007 53100 57P01 57P03 58030";
-    const char       *sqlstate = pg_sqlstate(c->pg), *first = pg_value(c->pg, 0, 0);
+
+    return strstr(of_faults, sqlstate) != NULL ||
+           (strcmp(sqlstate, "XX001") == 0 && has_flawed_store(s)) ||
+           strstr(message, "ahead of the wall clock") != NULL;
+}
+
+static void check_answer(struct fiber_client *c, const char *sql)
+{
+    const char *sqlstate = pg_sqlstate(c->pg), *first = pg_value(c->pg, 0, 0);
 
     simulation_say(c->s, "client %zu at n%d: %s -> %s %s", client_number(&c->client),
                    c->client.target + 1, sql, sqlstate != NULL ? pg_message(c->pg) : pg_tag(c->pg),
                    first != NULL ? first : "");
-    if (sqlstate == NULL || strstr(of_faults, sqlstate) != NULL ||
-        (strcmp(sqlstate, "XX001") == 0 && has_flawed_store(c->s)) ||
-        strstr(pg_message(c->pg), "ahead of the wall clock") != NULL ||
+    if (sqlstate == NULL || simulation_excuses(c->s, sqlstate, pg_message(c->pg)) ||
         (c->expected != NULL && strstr(c->expected, sqlstate) != NULL))
         return;
     simulation_fail(c->s, "unexpected error %s (%s): %s", sqlstate, pg_message(c->pg), sql);
@@ -166,6 +172,17 @@ size_t client_number(struct client *c)
 void client_sleep(struct client *c, uint64_t us)
 {
     st_clear(env_sleep_us(fiber_client(c)->env, us));
+}
+
+struct env *client_env(struct client *c)
+{
+    return fiber_client(c)->env;
+}
+
+void client_set_copy_rows(struct client *c, slice rows)
+{
+    if (fiber_client(c)->pg != NULL)
+        pg_set_copy_rows(fiber_client(c)->pg, rows);
 }
 
 void client_hang_up(struct client *c)

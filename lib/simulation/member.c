@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "range/closer.h"
+#include "simulation/backup.h"
 #include "simulation/eager.h"
 #include "simulation/simulation_internal.h"
 #include "txn/txn.h"
@@ -10,8 +11,10 @@
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS, PROBE_MAX_US = 400 * MS };
 
-static const char *const names[SIMULATION_NODES_MAX] = {"n1", "n2", "n3", "n4",
-                                                        "n5", "n6", "n7", "n8"};
+enum { STRANGER = SIMULATION_NODES_MAX + 1, LOAD_BUFFER_SIZE = 1500 };
+
+static const char *const names[STRANGER] = {"n1", "n2", "n3", "n4",   "n5",
+                                            "n6", "n7", "n8", "fresh"};
 
 bool member_serves(const struct member *m)
 {
@@ -146,7 +149,8 @@ static status start(struct member *m, struct env *env)
         .eager_loans = m->s->o.seed % 2 == 0,
         .bugs = m->s->o.bugs,
         .ignores_pins = (m->s->o.own_bugs & SIMULATION_BUG_IGNORES_PINS) != 0,
-        .on_apply = past_hear,
+        .backup_bugs = m->s->o.backup_bugs,
+        .on_apply = m->number != STRANGER ? past_hear : NULL,
         .on_apply_ctx = m->s->past,
         .on_store_stopped = on_store_stopped,
         .on_expelled = on_expelled,
@@ -154,6 +158,8 @@ static status start(struct member *m, struct env *env)
         .on_store_stopped_ctx = m,
     };
 
+    if (m->s->drill != NULL)
+        o.backup = m->s->drill->access;
     return node_start(env, &o, &m->node);
 }
 
@@ -173,11 +179,16 @@ static void node_main(struct env *env, void *arg)
     status         st;
 
     m->s->result->starts++;
+    m->lives++;
     m->shipped = m->shipped_lost = 0;
     m->node = NULL;
     open_log(m, env);
     st = start(m, env);
+    if (st_ok(st) && m->number == STRANGER)
+        return;
     if (st_ok(st)) {
+        if (m->s->drill != NULL && m->s->o.seed % 4 != 0) /* loads are large transactions */
+            txn_system_set_buffer_size(node_txns(m->node), LOAD_BUFFER_SIZE);
         if (m->s->o.seed % 8 == 3) /* every transaction is larger than its buffer */
             txn_system_set_buffer_size(node_txns(m->node), 1);
         if ((m->s->o.own_bugs & SIMULATION_BUG_CLOSED_EARLY) != 0)
@@ -249,4 +260,10 @@ void member_add(struct simulation *s)
 
     *m = (struct member){.s = s, .number = s->member_count, .founds = s->member_count == 1};
     m->machine = sim_add_node(s->sim, names[m->number - 1], node_main, m);
+}
+
+void member_add_stranger(struct simulation *s, struct member *m)
+{
+    *m = (struct member){.s = s, .number = STRANGER, .founds = true};
+    m->machine = sim_add_node(s->sim, member_name(m), node_main, m);
 }

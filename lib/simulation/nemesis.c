@@ -157,9 +157,10 @@ static void cut_star(struct simulation *s)
 
 static void partition(struct simulation *s)
 {
-    size_t n = s->member_count, one = below(s, n), other = (one + 1 + below(s, n - 1)) % n;
+    size_t n = s->member_count, one = below(s, n);
+    size_t other = (one + 1 + below(s, MAX(n - 1, (size_t)1))) % n;
 
-    switch (below(s, 6)) {
+    switch (n > 1 ? below(s, 6) : 5) {
     case 0:
         cut_halves(s, false);
         break;
@@ -254,6 +255,7 @@ static void fail_disk(struct simulation *s)
     struct sim_disk_faults once = m->disk;
     uint64_t               kind = below(s, 3), at = 1 + below(s, 100);
 
+    s->had_disk_error = true;
     once.sync_eio_at = kind == 0 ? at : 0;
     once.write_eio_at = kind == 1 ? at : 0;
     once.read_eio_at = kind == 2 ? at : 0;

@@ -242,22 +242,36 @@ const char *pg_value(const struct pg_client *c, size_t row, size_t column)
 
 /* ---- connections ---- */
 
-static status start_up(struct pg_client *c)
+static status start_up(struct pg_client *c, const char *database)
 {
     size_t at = begin(c, 0);
+    status st;
 
     buf_put_u32be(&c->out, PROTOCOL);
     put_text(c, "user");
     put_text(c, "postgres");
+    if (database != NULL) {
+        put_text(c, "database");
+        put_text(c, database);
+    }
     buf_put_u8(&c->out, 0);
     end(c, at);
     TRY_RETURN(send_out(c));
-    TRY_RETURN(take_result(c));
-    return c->failed ? status_new(ST_CONNECTION_REFUSED, "%s", c->message) : STATUS_OK;
+    st = take_result(c);
+    if (!c->failed)
+        return st;
+    st_clear(st); /* the server hangs up after a refusal */
+    return status_new(ST_CONNECTION_REFUSED, "%s", c->message);
 }
 
 status pg_connect(struct env *env, const char *host, uint16_t port, uint64_t timeout_us,
                   struct pg_client **out)
+{
+    return pg_connect_to(env, host, port, NULL, timeout_us, out);
+}
+
+status pg_connect_to(struct env *env, const char *host, uint16_t port, const char *database,
+                     uint64_t timeout_us, struct pg_client **out)
 {
     struct heap      *heap = env_heap(env);
     struct pg_client *c;
@@ -275,7 +289,7 @@ status pg_connect(struct env *env, const char *host, uint16_t port, uint64_t tim
     buf_init(&c->cells, heap);
     buf_init(&c->rows, heap);
     buf_init(&c->notifications, heap);
-    st = start_up(c);
+    st = start_up(c, database);
     if (!st_ok(st)) {
         pg_close(c);
         return st;

@@ -13,8 +13,12 @@ struct pg_client;
  * CONNECTION_REFUSED. On success *out is the caller's. */
 status MAY_YIELD pg_connect(struct env *env, const char *host, uint16_t port, uint64_t timeout_us,
                             struct pg_client **out) MUST_CHECK;
+/* The same with another database. */
+status MAY_YIELD pg_connect_to(struct env *env, const char *host, uint16_t port,
+                               const char *database, uint64_t timeout_us, struct pg_client **out)
+    MUST_CHECK;
 /* Close without a farewell, as a process that dies. Accepts NULL. */
-void             pg_close(struct pg_client *c);
+void pg_close(struct pg_client *c);
 
 /* Run `sql` by the simple protocol and take everything up to ReadyForQuery. An error of the server
  * is a result, see pg_sqlstate(); a status is the connection's end: only pg_close() makes sense. */

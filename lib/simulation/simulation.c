@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "check/check.h"
+#include "simulation/backup.h"
 #include "simulation/eager.h"
-#include "simulation/schema.h"
 
 enum {
     FOUND_US = 30 * SECOND_US, /* for a cluster to be there */
@@ -149,7 +149,8 @@ static bool run(struct simulation *s)
     s->load_over = true;
     eager_end(s);
     return await(s, all_is_well, HEAL_US, "not all nodes and clients come back to life") &&
-           read_and_verify(s) && (!s->o.disaster || survive_disaster(s));
+           (s->drill == NULL || drill_finish(s)) && read_and_verify(s) &&
+           (!s->o.disaster || survive_disaster(s));
 }
 
 /* ---- the verdict ---- */
@@ -206,14 +207,21 @@ static void shelf_main(struct env *env, void *arg)
 
 static const struct workload *find_schema_workload(const char *name)
 {
-    return strcmp(name, workload_catalog.name) == 0  ? &workload_catalog
-           : strcmp(name, workload_online.name) == 0 ? &workload_online
-                                                     : NULL;
+    static const struct workload *const all[] = {&workload_catalog, &workload_online,
+                                                 &workload_backup};
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (strcmp(name, all[i]->name) == 0)
+            return all[i];
+    return NULL;
 }
 
 static void set_defaults(struct simulation *s, const struct simulation_options *o)
 {
     s->o = *o;
+    if (o->workload != NULL && strcmp(o->workload, workload_backup.name) == 0)
+        drill_set_defaults(&s->o);
+    o = &s->o;
     s->o.nodes = o->nodes != 0 ? o->nodes : sim_rand_below(s->sim, 3) == 0 ? 5 : 3;
     s->o.clients = o->clients != 0 ? o->clients : 5;
     s->client_count = s->o.clients + SIMULATION_NODES_MAX;
@@ -236,6 +244,15 @@ static void sum_up(struct simulation *s)
     r->ok = s->work.ok;
     r->refused = s->work.failed;
     r->unknown = s->work.unknown;
+    if (s->drill != NULL) {
+        buf_printf(s->report, "%zu nodes, backup: %llu restores compared, %llu faults, %.0f s\n",
+                   s->o.nodes,
+                   (unsigned long long)(r->exercised[EXERCISE_WITH_KEY] +
+                                        r->exercised[EXERCISE_WITHOUT_KEY]),
+                   (unsigned long long)(r->faults + r->exercised[EXERCISE_STORE_FAULT]),
+                   (double)r->us / SECOND_US);
+        return;
+    }
     buf_printf(
         s->report,
         "%zu nodes, %s: %llu ok, %llu failed, %llu unknown, %llu shipped, %llu of them lost%s%s\n",
@@ -259,6 +276,8 @@ void simulation_run(const struct simulation_options *options, struct buf *report
     umap_init(&s.changes, NULL);
     s.past = past_new(members_stores, &s);
     set_defaults(&s, options);
+    if (s.workload == &workload_backup)
+        drill_start(&s);
     for (size_t i = 0; i < s.o.nodes; i++)
         member_add(&s);
     members_watch(&s);
@@ -273,6 +292,7 @@ void simulation_run(const struct simulation_options *options, struct buf *report
         buf_append_slice(history, buf_slice(&s.history));
     clients_free(&s);
     sim_free(s.sim);
+    drill_free(s.drill);
     past_free(s.past);
     umap_deinit(&s.leaders);
     umap_deinit(&s.changes);

@@ -46,20 +46,70 @@ enum simulation_fault {
 
 const char *simulation_fault_name(enum simulation_fault f);
 
+/* What the workload "backup" counts. A change in bulk counts if a restore that was compared has crossed
+ * it between two links. Its cancels follow it in this list. */
+#define SIMULATION_EXERCISES(X)                                                                    \
+    X(FROM_FULL, "restores of a full backup")                                                      \
+    X(FROM_INCREMENT, "restores of an increment")                                                  \
+    X(FROM_ARCHIVE, "restores of an archived time")                                                \
+    X(OF_CLUSTER, "restores of a cluster")                                                         \
+    X(OF_DATABASE, "restores of a database")                                                       \
+    X(OF_TABLE, "restores of a table")                                                             \
+    X(WITH_KEY, "restores with a key")                                                             \
+    X(WITHOUT_KEY, "restores without a key")                                                       \
+    X(STORE_FAULT, "requests that the object store has failed")                                    \
+    X(DATABASE_BACKUP, "restores from the backup of a database")                                   \
+    X(TABLE_BACKUP, "restores from the backup of a table")                                         \
+    X(GAP_REFUSED, "times in a gap that were refused")                                             \
+    X(BACKUP_CANCELLED, "backups cancelled")                                                       \
+    X(FORGOTTEN, "backups forgotten")                                                              \
+    X(PRUNED, "objects pruned")                                                                    \
+    X(PAST_ENDED, "PURGE or a short window")                                                       \
+    X(LOAD, "CREATE TABLE AS or COPY")                                                             \
+    X(LOAD_CANCELLED, "CREATE TABLE AS or COPY, cancelled")                                        \
+    X(INDEX, "index builds")                                                                       \
+    X(INDEX_CANCELLED, "index builds, cancelled")                                                  \
+    X(REWRITE, "rewrites")                                                                         \
+    X(REWRITE_CANCELLED, "rewrites, cancelled")                                                    \
+    X(TRUNCATE, "TRUNCATE")                                                                        \
+    X(TRUNCATE_CANCELLED, "TRUNCATE, cancelled")                                                   \
+    X(DROP, "DROP")                                                                                \
+    X(DROP_CANCELLED, "DROP, cancelled")                                                           \
+    X(UNDROP, "UNDROP")                                                                            \
+    X(UNDROP_CANCELLED, "UNDROP, cancelled")                                                       \
+    X(RESTORE_TABLE, "RESTORE TABLE")                                                              \
+    X(RESTORE_TABLE_CANCELLED, "RESTORE TABLE, cancelled")                                         \
+    X(TEMPLATE, "TEMPLATE")                                                                        \
+    X(TEMPLATE_CANCELLED, "TEMPLATE, cancelled")                                                   \
+    X(RESTORE, "restores between two links")                                                       \
+    X(RESTORE_CANCELLED, "restores between two links, cancelled")
+
+enum simulation_exercise {
+#define X(name, text) EXERCISE_##name,
+    SIMULATION_EXERCISES(X)
+#undef X
+        EXERCISE_COUNT,
+    EXERCISE_RARE = EXERCISE_DATABASE_BACKUP, /* from here on, a few seeds may miss them */
+};
+
+const char *simulation_exercise_name(enum simulation_exercise x);
+
 /* Planted bugs beside those of node_options.bugs. */
 enum { SIMULATION_BUG_CLOSED_EARLY = 1 << 0, SIMULATION_BUG_IGNORES_PINS = 1 << 1 };
 
 /* Zeroes mean the default. */
 struct simulation_options {
     uint64_t    seed;
-    size_t      nodes;    /* 3 or 5, as the seed has it */
-    const char *workload; /* of check/workload.h, "catalog" or "online"; NULL: by the seed */
-    uint64_t    clients;  /* 5 */
-    uint64_t    load_us;  /* for how long clients work while things break; 20 s */
-    uint32_t    faults;   /* bits by enum simulation_fault */
-    uint32_t    bugs;     /* planted ones; see node_options.bugs */
-    uint32_t    own_bugs; /* SIMULATION_BUG_... */
-    bool        disaster; /* in the end two stores are lost at once, and given up */
+    size_t      nodes; /* 3 or 5, as the seed has it */
+    /* Of check/workload.h, "catalog", "online", or "backup" with its own defaults. */
+    const char *workload;    /* NULL: by the seed */
+    uint64_t    clients;     /* 5 */
+    uint64_t    load_us;     /* for how long clients work while things break; 20 s */
+    uint32_t    faults;      /* bits by enum simulation_fault */
+    uint32_t    bugs;        /* planted ones; see node_options.bugs */
+    uint32_t    own_bugs;    /* SIMULATION_BUG_... */
+    uint32_t    backup_bugs; /* of backup/backup.h */
+    bool        disaster;    /* in the end two stores are lost at once, and given up */
     /* A line of some node's log, or of what is done to the cluster; NULL: nobody reads them. */
     void (*trace)(void *ctx, const char *line, size_t size);
     void *trace_ctx;
@@ -78,6 +128,7 @@ struct simulation_result {
     uint64_t    jobs;                  /* that have run */
     uint64_t    shipped, shipped_lost; /* transactions, as struct sql_counters has them */
     uint64_t    old_copies;            /* that were refused ten times */
+    uint64_t    exercised[EXERCISE_COUNT];
 };
 
 /* Whether the cluster's window may become 0. That starts an erasure, which takes minutes. */

@@ -21,6 +21,7 @@ struct member {
     size_t                 number;     /* from 1; its node may have another one */
     struct node           *node;       /* NULL: it is down, or starting */
     uint64_t               id;         /* its node's; 0: it has not joined yet */
+    unsigned               lives;      /* of its process */
     bool                   founds;     /* the cluster */
     bool                   is_refused; /* by the cluster, or by the node: a new store is needed */
     bool                   is_flawed;  /* a bit of the store is wrong */
@@ -42,6 +43,7 @@ struct window_pin {
     hlc_ts   ts; /* 0: there is none */
 };
 
+struct drill;
 struct fiber_client;
 
 struct simulation {
@@ -57,6 +59,7 @@ struct simulation {
     /* Clients. */
     const struct workload *workload;
     bool                   changes_schemas; /* it is one of schema.h */
+    struct drill          *drill;           /* of backup.h; NULL: it is another workload */
     struct sim_node       *machine;         /* where they all are */
     struct buf             history;
     struct recorder        recorder;
@@ -85,7 +88,7 @@ struct simulation {
 
     struct window_pin pins[2];
     unsigned          pin_count; /* ever */
-    bool              had_full_disk;
+    bool              had_full_disk, had_disk_error, had_flaw;
 };
 
 /* Something is wrong. */
@@ -101,6 +104,8 @@ void simulation_spawn(struct env *env, const char *name, env_fn *fn, void *arg);
 
 /* A machine that is up and starts its node. */
 void           member_add(struct simulation *s);
+/* The same for a cluster of its own, which the nemesis does not know. Nobody restarts it. */
+void           member_add_stranger(struct simulation *s, struct member *m);
 const char    *member_name(const struct member *m);
 /* Whether its node serves. */
 bool           member_serves(const struct member *m);
@@ -145,10 +150,16 @@ void clients_start(struct simulation *s);
 void clients_read_all(struct simulation *s);
 void clients_free(struct simulation *s);
 
+/* Whether a conflict or a fault explains such an error. */
+bool simulation_excuses(const struct simulation *s, const char *sqlstate, const char *message);
+
 /* For the workloads of schema.h. */
 struct simulation *client_simulation(struct client *c);
 size_t             client_number(struct client *c); /* from 0 */
 void MAY_YIELD     client_sleep(struct client *c, uint64_t us);
+struct env        *client_env(struct client *c);
+/* As pg_set_copy_rows(). */
+void               client_set_copy_rows(struct client *c, slice rows);
 void               client_hang_up(struct client *c);
 /* The SQLSTATEs that the rest of the operation may get, beside those of conflicts and faults. Any
  * other fails the simulation. `sqlstates` is borrowed. */

@@ -346,7 +346,7 @@ void store_flaw(struct simulation *s)
     simulation_say(s, "a bit flips at %llu of %llu bytes of \"%s\" of %s",
                    (unsigned long long)offset, (unsigned long long)size, path, member_name(m));
     st_clear(sim_disk_flip(m->machine, path, offset, (int)sim_rand_below(s->sim, 8)));
-    m->is_flawed = true;
+    m->is_flawed = s->had_flaw = true;
     m->notice_us = sim_now_us(s->sim) + sim_rand_below(s->sim, NOTICE_US);
     sim_after_us(s->sim, m->notice_us - sim_now_us(s->sim), replace_flawed, m);
 }

@@ -233,6 +233,6 @@ static void visit_main(struct env *env, void *member)
 
 void window_begin(struct member *m, struct env *env)
 {
-    if (m->s->o.seed % 5 != 0) /* the others keep the default window */
+    if (m->s->o.seed % 5 != 0 && m->s->drill == NULL) /* the others keep their windows */
         simulation_spawn(env, "user of the window", visit_main, m);
 }

@@ -13,7 +13,9 @@
 #include "check/check.h"
 #include "simulation/simulation.h"
 
-enum { JOBS_MAX = 1024, NODES_MIN = 1, MINUTE_US = 60 * 1000 * 1000 };
+enum { JOBS_MAX = 1024, NODES_MIN = 1, NODES_USUAL = 3, MINUTE_US = 60 * 1000 * 1000 };
+
+#define NOT_GIVEN UINT64_MAX
 
 struct job {
     pid_t    pid; /* 0: none */
@@ -87,8 +89,11 @@ static void tell_replay(const struct batch *b, uint64_t seed)
     SCOPED(buf) struct buf           line = {0};
 
     shell_put_word(&line, program_invocation_name);
-    buf_printf(&line, " sim --seed %llu --nodes %zu --minutes %llu", (unsigned long long)seed,
-               (size_t)o->nodes, (unsigned long long)(o->load_us / MINUTE_US));
+    buf_printf(&line, " sim --seed %llu", (unsigned long long)seed);
+    if (o->nodes != 0)
+        buf_printf(&line, " --nodes %zu", o->nodes);
+    if (o->load_us != 0)
+        buf_printf(&line, " --minutes %llu", (unsigned long long)(o->load_us / MINUTE_US));
     if (o->workload != NULL)
         buf_printf(&line, " --workload %s", o->workload);
     for (size_t i = 0; i < b->faults.count; i++)
@@ -194,16 +199,16 @@ static bool take_seeds(const char *text, struct batch *b)
 int sim_main(int argc, char **argv)
 {
     static struct batch     b;
-    uint64_t                seed = 1, nodes = 3, minutes = 1;
+    uint64_t                seed = 1, nodes = NOT_GIVEN, minutes = NOT_GIVEN;
     const char             *seeds = NULL;
     const struct cli_option table[] = {
         {"seed", 0, CLI_NUMBER, "N", "the same seed is the same run; default 1", NULL, &seed},
         {"seeds", 0, CLI_TEXT, "A..B", "one after the other", NULL, &seeds},
-        {"nodes", 'n', CLI_NUMBER, "N", "default 3", NULL, &nodes},
-        {"minutes", 0, CLI_NUMBER, "M", "of simulated time in which things break; default 1", NULL,
-         &minutes},
+        {"nodes", 'n', CLI_NUMBER, "N", "default 3; for backup: as the seed has it", NULL, &nodes},
+        {"minutes", 0, CLI_NUMBER, "M",
+         "of simulated time in which things break; default 1, for backup 6 s", NULL, &minutes},
         {"workload", 'w', CLI_CHOICE, "MODEL", "what clients do; default: as the seed has it",
-         CHECK_MODELS, &b.options.workload},
+         CHECK_MODELS "|backup", &b.options.workload},
         {"faults", 'f', CLI_LIST, "FAULT", "only this one; may be repeated; default all", NULL,
          &b.faults},
         {"jobs", 'j', CLI_NUMBER, "N", "seeds at a time; default 1", NULL, &b.jobs},
@@ -224,12 +229,20 @@ int sim_main(int argc, char **argv)
         return cli_usage_error(PROGRAM, "--seeds takes a range as 1..100, not \"%s\"", seeds);
     if (!take_faults(&b.faults, &b.options.faults))
         return refuse_fault();
-    if (nodes < NODES_MIN || nodes > SIMULATION_NODES_MAX || b.jobs < 1 || b.jobs > JOBS_MAX)
+    if ((nodes != NOT_GIVEN && (nodes < NODES_MIN || nodes > SIMULATION_NODES_MAX)) || b.jobs < 1 ||
+        b.jobs > JOBS_MAX)
         return cli_usage_error(PROGRAM, "--nodes is from %d to %d, --jobs from 1 to %d", NODES_MIN,
                                SIMULATION_NODES_MAX, JOBS_MAX);
     if (b.trace != NULL && b.to > b.from)
         return cli_usage_error(PROGRAM, "--trace is for one --seed");
-    b.options.nodes = nodes;
-    b.options.load_us = minutes * MINUTE_US;
+    if (b.options.workload == NULL ||
+        strcmp(b.options.workload, "backup") != 0) { /* it has its own */
+        b.options.nodes = NODES_USUAL;
+        b.options.load_us = MINUTE_US;
+    }
+    if (nodes != NOT_GIVEN)
+        b.options.nodes = nodes;
+    if (minutes != NOT_GIVEN)
+        b.options.load_us = minutes * MINUTE_US;
     return run_all(&b);
 }

@@ -289,6 +289,11 @@ END
     [[ "$output" == *'--faults is one of kill, '* ]]
 }
 
+@test "sim compares restores with AS OF" {
+    run -0 linera-chaos sim --seed 4 --workload backup
+    [[ "$output" =~ ^'seed 4 ok '.*' backup: '[1-9][0-9]*' restores compared' ]]
+}
+
 @test "a seed that a signal ends prints the command that replays it" {
     run -5 --separate-stderr prlimit --cpu=1 --core=0 linera-chaos sim --seeds 7..7 --minutes 600 --workload bank --faults kill
     [[ "$output" == "seed 7 FAILED: the process ended by signal"* ]]
