@@ -147,3 +147,26 @@ load restore
     refused 'it needs at least' "$BACKUPS/all"
     admin restore "$BACKUPS/all" --table small
 }
+
+@test "a backup in format 1 is whole, and restores at each of its moments" {
+    local url=$BACKUPS/repository key=(--key "$BACKUPS/key") sums='select count(*), sum(v), (table gone) from ledger'
+    new_node
+    zstd -dqc "$COMPAT/backup-1/backup.tar.zst" | tar -C "$BACKUPS" -xf -
+    [ "$(admin backup list "$url" -F json | jq -r '[(.backups | map(.kind) | sort[]), (.archives | length), (.faults | length)] | join(" ")')" = \
+        'full incremental 1 0' ]
+    admin backup verify "$url" "${key[@]}"
+    drop_template
+    admin restore "$url" "${key[@]}"
+    prints backup-1/check.out backup-1/check.sql
+    [ "$(admin token list -F json | jq -r '[.tokens[].role] | join(" ")')" = alice ]
+    [ "$(admin settings -F json | jq -r '.settings[] | select(.name == "history.gc_window_ms").value')" = 7200000 ]
+    [[ $(admin backup schedule list) == *nightly*paused* ]]
+    [ "$(q "select count(*) filter (where state = 'failed'), min(state) filter (where kind = 'archive') from linera_catalog.jobs")" = '1|paused' ]
+    q 'drop database later'
+    passes_checks_of_1f179565
+
+    admin restore "$url" "${key[@]}" --database later --into at_full --backup "$(<"$BACKUPS/full")"
+    admin restore "$url" "${key[@]}" --database later --into at_increment --backup "$(<"$BACKUPS/increment")"
+    admin restore "$url" "${key[@]}" --database later --into at_time --as-of "$(<"$BACKUPS/time")"
+    [ "$(in_db at_full "$sums") $(in_db at_increment "$sums") $(in_db at_time "$sums")" = '1000|1000|1 900|1200|1 900|2100|1' ]
+}
