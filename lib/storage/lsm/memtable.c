@@ -119,11 +119,39 @@ static slice spaced(char *room, enum lsm_space space, slice key)
     return slice_make(room, key.size + 1);
 }
 
+static size_t area_of(slice key)
+{
+    size_t first = key.size > 0 ? (uint8_t)key.data[0] : 0;
+    size_t second = key.size > 1 ? (uint8_t)key.data[1] : 0;
+
+    return MIN(first << 8 | second, (size_t)MEMTABLE_AREAS - 1);
+}
+
+static bool is_data_key(slice key)
+{
+    return key.size > 0 && key.data[0] == (char)LSM_SPACE_DATA;
+}
+
+bool memtable_may_have_since(const struct memtable *m, slice start, slice end, hlc_ts ts)
+{
+    size_t last = is_data_key(end) ? area_of(slice_from(end, 1)) : MEMTABLE_AREAS - 1;
+
+    if (ts == 0 || !is_data_key(start))
+        return true;
+    for (size_t i = area_of(slice_from(start, 1)); i <= last; i++)
+        if (m->ts_max[i] >= ts)
+            return true;
+    return false;
+}
+
 static void put(struct memtable *m, enum lsm_space space, const struct batch_op *op, uint32_t flags)
 {
     char room[KEY_ROOM];
 
     if (space == LSM_SPACE_DATA) {
+        hlc_ts *ts_max = &m->ts_max[area_of(op->key)];
+
+        *ts_max = MAX(*ts_max, op->ts);
         m->ts_min = MIN(m->ts_min, op->ts);
         m->has_cleared = m->has_cleared || (flags & PAGE_CLEARED) != 0;
     }

@@ -21,6 +21,9 @@ struct clear_set {
     struct buf        keys; /* what the items point at */
 };
 
+/* By the first two bytes of a key. The last area has all higher keys. */
+enum { MEMTABLE_AREAS = 8 << 8 };
+
 struct memtable {
     struct heap      *heap;
     uint32_t          refs; /* the engine's list, and views */
@@ -31,6 +34,7 @@ struct memtable {
     struct umap       applied;     /* range id -> uint64_t index, on the heap */
     hlc_ts            ts_min;      /* of entries with versions there ever were; HLC_TS_MAX: none */
     bool              has_cleared; /* there were CLEARED entries among them */
+    hlc_ts            ts_max[MEMTABLE_AREAS];       /* of the same entries */
     uint64_t          sequence_first, sequence_end; /* log records in it: the engine's to set */
 };
 
@@ -48,6 +52,9 @@ size_t memtable_size(const struct memtable *m);
 size_t memtable_memory(const struct memtable *m);
 /* Nothing was applied that a table would have to hold: applied indexes do not count. */
 bool   memtable_is_empty(const struct memtable *m);
+
+/* False: it has no version at or above `ts` in [start, end). The keys have their space. */
+bool memtable_may_have_since(const struct memtable *m, slice start, slice end, hlc_ts ts);
 
 /* A memtable as it stood at some moment. */
 struct memtable_view {

@@ -257,10 +257,14 @@ struct collector {
 
 static void add_memtable(struct collector *k, const struct memtable_view *v)
 {
-    if (v->root.newest == NULL && v->clears == NULL)
+    const struct lsm_interest *w = &k->wanted;
+    bool in_time = memtable_may_have_since(v->memtable, w->start, w->end, w->ts_min);
+
+    if ((v->root.newest == NULL || !in_time) && v->clears == NULL)
         return;
     k->sources[k->count++] =
-        (struct merge_source){.cursor = memtable_cursor_open(v, k->wanted.after, k->lsm->heap),
+        (struct merge_source){.cursor = in_time ? memtable_cursor_open(v, w->after, k->lsm->heap)
+                                                : nothing_open(k->lsm->heap),
                               .clears = v->clears != NULL ? v->clears->items : NULL,
                               .clear_count = v->clears != NULL ? v->clears->count : 0};
 }
