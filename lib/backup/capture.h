@@ -179,7 +179,7 @@ struct step {
 
 typedef status MAY_YIELD step_fn(struct step *k);
 
-/* Run `fn` in a step, and commit its checkpoint. Removes the job's pins when it has ended. */
+/* Run `fn` in a step, and commit its checkpoint. The last step removes the job's pins. */
 status MAY_YIELD step_run(struct backups *b, struct job_step *s, step_fn *fn) MUST_CHECK;
 /* Open run->store. NO_DATA: this node cannot use the place, and has given the job back to its home.
  * CONNECTION_FAILURE also while the home is away. */
@@ -214,8 +214,8 @@ struct capture_pin_request {
 status MAY_YIELD capture_pin(struct backups *b, const struct capture_pin_request *r, bool *is_kept)
     MUST_CHECK;
 
-/* A pin that cannot be removed expires. */
-void MAY_YIELD capture_unpin(struct backups *b, struct arena *a, uint64_t job_id, bool has_parent);
+status MAY_YIELD capture_unpin(struct backups *b, struct arena *a, uint64_t job_id, bool has_parent)
+    MUST_CHECK;
 
 /* ---- capture_link.c ---- */
 

@@ -133,7 +133,7 @@ static void show_chain(const checkpoint_record *c, place_record *p)
     p->chain = c->chain;
     if (c->chain->gap_from != 0) {
         p->gap_from = c->chain->gap_from;
-        p->gap_to = MAX(c->chain->run_from, c->chain->base_ts);
+        p->gap_to = c->chain->base_ts; /* 0 while the gap is open */
     }
     if (c->chain->base_ts != 0 && c->chain->base_ts <= c->chain->to)
         p->archived_to = c->chain->to;
@@ -213,7 +213,7 @@ status archive_start(struct backups *b, const struct archive_request *request, u
     if (st_ok(st))
         *job_id = j->id;
     else if (status_code(st) != ST_OUTCOME_UNKNOWN && c->pin_ts != 0)
-        capture_unpin(b, a, j->id, false);
+        st_clear(capture_unpin(b, a, j->id, false));
 done:
     txn_free(t);
     objstore_close(store);
@@ -298,17 +298,22 @@ static status name_base(struct step *k)
     return STATUS_OK;
 }
 
-static status end_segment(struct step *k)
+/* *is_lost (may be NULL): the segment can never be completed, because its files are gone. */
+static status end_segment(struct step *k, bool *is_lost)
 {
     const link_record *l = k->c->link;
     chain_record      *chain = k->c->chain;
     uint64_t           hash = k->c->extras_hash;
     bool               is_first_try = k->run->fresh_link == l->header->id;
     slice              extras;
+    status             st;
 
     k->run->fresh_link = 0;
     TRY_RETURN(capture_extras(k->b, true, &hash, k->a, &extras));
-    TRY_RETURN(link_complete(k, extras));
+    st = link_complete(k, extras);
+    if (is_lost != NULL)
+        *is_lost = status_code(st) == ST_UNDEFINED_FILE || status_code(st) == ST_CORRUPT;
+    TRY_RETURN(st);
     TRY_RETURN(link_forget(k));
     if (chain->base_ts == 0)
         chain->base_ts = l->base_ts;
@@ -335,34 +340,53 @@ static status move_pin(struct step *k)
     return STATUS_OK;
 }
 
-static status leave_gap(struct step *k, status why)
+static status begin_again(struct step *k)
+{
+    /* Only gaps that follow each other wait for their backup. */
+    if (k->c->chain->gap_from == 0)
+        k->c->base_job_us = 0;
+    TRY_RETURN(link_give_up(k, true));
+    return begin_run_now(k->b, k->a, k->s->id, k->c, k->c->chain);
+}
+
+/* Takes `why`. */
+static status leave_gap(struct step *k, status why, const char *cause)
 {
     SCOPED(buf) struct buf from = {.heap = arena_heap(k->a)};
 
     hlc_print(&from, k->c->chain->to);
-    TRY_RETURN(link_give_up(k, true));
-    TRY_RETURN(begin_run_now(k->b, k->a, k->s->id, k->c, k->c->chain));
     metric_add(&k->b->capture->metrics.gaps, 1);
     log_error(env_log(k->b->env), "the archive has a gap, and begins again with a full backup",
               kv_u64("job", k->s->id), kv_str("from", buf_cstr(&from)), kv_status(why));
     events_add(cluster_events(k->b->cluster), EVENT_PROBLEM, cluster_self(k->b->cluster), 0,
-               "the archive at %s has a gap from %s: the history is gone; it begins again with a "
-               "full backup",
-               k->c->url, buf_cstr(&from));
-    return STATUS_OK;
+               "the archive at %s has a gap from %s: %s; it begins again with a full backup",
+               k->c->url, buf_cstr(&from), cause);
+    st_clear(why);
+    return begin_again(k);
 }
 
 static status advance(struct step *k)
 {
-    status why = link_advance(k), st;
+    status st = link_advance(k);
 
-    if (st_ok(why) && link_has_all_pieces(k->c->link))
+    if (st_ok(st) && link_has_all_pieces(k->c->link))
         return name_base(k);
-    if (!is_lost_history(why))
-        return why;
-    st = leave_gap(k, why);
-    st_clear(why);
-    return st;
+    return is_lost_history(st) ? leave_gap(k, st, "the history is gone") : st;
+}
+
+/* An earlier try may have written the manifest. A second segment for the same time would be a fork. */
+static status finish(struct step *k)
+{
+    bool   is_lost = false;
+    status st = end_segment(k, &is_lost), away;
+
+    if (!is_lost)
+        return st;
+    away = capture_check_marker(k->run->store, k->c->marker); /* then the files may come back */
+    if (st_ok(away))
+        return leave_gap(k, st, "files of its last segment are gone");
+    st_clear(st);
+    return away;
 }
 
 /* ---- steps ---- */
@@ -377,7 +401,7 @@ static status work(struct step *k)
     if (c->chain == NULL)
         return begin_first_run(k->b, k->a, k->s->id, c, k->run->store);
     if (c->link != NULL && link_has_all_pieces(c->link))
-        return end_segment(k);
+        return finish(k);
     if (c->link == NULL)
         TRY_RETURN(begin_segment(k));
     return c->link != NULL ? advance(k) : STATUS_OK;
@@ -415,7 +439,7 @@ static status end(struct step *k)
         return STATUS_OK;
     st_clear(st);
     if (k->c->link != NULL && link_has_all_pieces(k->c->link)) {
-        st = has_place ? end_segment(k) : STATUS_OK;
+        st = has_place ? end_segment(k, NULL) : STATUS_OK;
         st_clear(st);
         is_certain = k->c->link == NULL;
     }

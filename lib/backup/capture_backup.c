@@ -2,6 +2,7 @@
 #include "backup/capture.h"
 
 #include "cluster/membership.h"
+#include "history/erasure.h"
 #include "sql/catalog/catalog.h"
 
 #define PATIENCE_US (3600 * CAPTURE_SECOND_US) /* for a place or a node that is away */
@@ -225,7 +226,7 @@ static status start_in(struct backups *b, struct arena *a, const struct backup_r
     TRY_RETURN(checkpoint_settle(b, c, store, c->link->header->id));
     st = start_job(b, a, request, c, j);
     if (!st_ok(st) && status_code(st) != ST_OUTCOME_UNKNOWN) {
-        capture_unpin(b, a, j->id, c->link->header->kind == LINK_INCREMENTAL);
+        st_clear(capture_unpin(b, a, j->id, c->link->header->kind == LINK_INCREMENTAL));
         st_clear(link_abandon(store, c->marker));
     }
     TRY_RETURN(st);
@@ -268,7 +269,7 @@ static status write_manifest(struct step *k)
 static status keep_history(struct step *k)
 {
     const header_record *h = k->c->link->header;
-    const char          *holder = arena_printf(k->a, "the next %s", k->s->job->description);
+    const char          *holder = arena_printf(k->a, ERASURE_WEAK_PIN "%s", k->s->job->description);
 
     if (k->c->keep_history_us == 0)
         return STATUS_OK;

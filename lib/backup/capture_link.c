@@ -22,6 +22,7 @@ enum {
     SHUN_US = 60 * 1000 * 1000,
     PIECES_PER_NODE = 2,
     PIECES_MAX = 16,
+    PIECE_LOAD_US = 200 * 1000, /* a piece under way counts as so much work a second */
     RANGES_LISTED = 256,
     LANE_LIVES_MAX = 4096,
 };
@@ -248,26 +249,26 @@ static lane_record *take_lane(struct round *r)
     return lane;
 }
 
-/* The replica with the fewest pieces under way, and then with the least other work. */
+/* The replica with the least to do. Its lasting load has little of the backup's own. */
 static uint64_t choose_node(const struct round *r, const lane_record *lane)
 {
     const struct cluster *c = r->k->b->cluster;
-    uint64_t              best = cluster_self(c), best_pieces = UINT64_MAX, best_cpu_us = 0;
+    uint64_t              best = cluster_self(c), best_load_us = UINT64_MAX;
 
     for (size_t i = 0; i < lane->n_nodes; i++) {
         struct cluster_node n;
-        uint64_t            pieces = 0;
+        uint64_t            load_us;
 
         if (!cluster_node(c, lane->nodes[i], &n) || !n.live || n.state != NODE_ACTIVE ||
             umap_has(&r->k->run->shunned, n.id))
             continue;
+        load_us = n.load.lasting_cpu_us;
         for (size_t w = 0; w < r->worker_count; w++)
-            pieces += r->workers[w].node == n.id;
-        if (pieces > best_pieces || (pieces == best_pieces && n.load.cpu_us >= best_cpu_us))
-            continue;
-        best = n.id;
-        best_pieces = pieces;
-        best_cpu_us = n.load.cpu_us;
+            load_us += r->workers[w].node == n.id ? PIECE_LOAD_US : 0;
+        if (load_us < best_load_us) {
+            best = n.id;
+            best_load_us = load_us;
+        }
     }
     return best;
 }

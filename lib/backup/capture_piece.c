@@ -18,7 +18,8 @@ struct piece {
     const header_record *h;
     struct piece_writer *w;
     piece_result        *result;
-    uint64_t             until_us, size, looked_size;
+    uint64_t             until_us, size;
+    uint64_t             unpaid_size; /* read since the last look */
     bool                 is_full, has_sections;
     struct txn          *reader;
     hlc_ts               reader_ts;
@@ -93,12 +94,19 @@ static status look(struct piece *p)
 {
     struct env *env = p->b->env;
 
-    TRY_RETURN(pay(p, p->size - p->looked_size));
-    p->looked_size = p->size;
+    TRY_RETURN(pay(p, p->unpaid_size));
+    p->unpaid_size = 0;
     if (env_yield_due(env))
         env_yield(env);
     p->is_full = p->is_full || env_mono_us(env) >= p->until_us;
     return env_cancelled(env) ? status_new(ST_CANCELLED, "the piece was cancelled") : STATUS_OK;
+}
+
+/* Versions that are left out count too: a hot row may have millions. */
+static status note_read(struct piece *p, slice key, slice value)
+{
+    p->unpaid_size += key.size + value.size;
+    return p->unpaid_size >= LOOK_SIZE ? look(p) : STATUS_OK;
 }
 
 static status add(struct piece *p, slice key, hlc_ts ts, bool is_tombstone, slice value)
@@ -106,7 +114,7 @@ static status add(struct piece *p, slice key, hlc_ts ts, bool is_tombstone, slic
     TRY_RETURN(piece_add(p->w, key, ts, is_tombstone, value));
     p->size += key.size + value.size;
     p->is_full = p->is_full || p->size >= p->o->size_max;
-    return p->size - p->looked_size >= LOOK_SIZE ? look(p) : STATUS_OK;
+    return note_read(p, key, value);
 }
 
 /* ---- a life with an image ---- */
@@ -187,7 +195,7 @@ static status take_change(void *piece, const struct txn_version *v)
     const span_life *l;
 
     if (v->is_base || (is_same && (p->h->kind != LINK_SEGMENT || v->ts >= p->last_ts)))
-        return STATUS_OK;
+        return note_read(p, v->key, v->value);
     if (p->is_full && p->is_open && !is_same) {
         cut_changes(p);
         return STATUS_NO_DATA;

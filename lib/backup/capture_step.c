@@ -171,11 +171,11 @@ status capture_pin(struct backups *b, const struct capture_pin_request *r, bool 
     return STATUS_OK;
 }
 
-void capture_unpin(struct backups *b, struct arena *a, uint64_t job_id, bool has_parent)
+status capture_unpin(struct backups *b, struct arena *a, uint64_t job_id, bool has_parent)
 {
-    st_clear(history_unpin(b->txns, capture_pin_name(a, job_id, PIN_OF_JOB)));
-    if (has_parent)
-        st_clear(history_unpin(b->txns, capture_pin_name(a, job_id, PIN_OF_PARENT)));
+    TRY_RETURN(history_unpin(b->txns, capture_pin_name(a, job_id, PIN_OF_JOB)));
+    return has_parent ? history_unpin(b->txns, capture_pin_name(a, job_id, PIN_OF_PARENT))
+                      : STATUS_OK;
 }
 
 /* ---- steps ---- */
@@ -256,10 +256,10 @@ static status step_in(struct step *k, step_fn *fn)
     TRY_RETURN(fn(k));
     k->s->job->checkpoint = pb_bytes(message_pack(&k->c->base, k->a));
     TRY_RETURN(job_step_end(k->s, k->t, k->a));
-    TRY_RETURN(txn_commit(k->t));
+    /* Before the commit, so that a crash leaves no pin. A last step needs none if it is repeated. */
     if (job_has_ended(k->s->job))
-        capture_unpin(k->b, k->a, k->s->id, has_parent);
-    return STATUS_OK;
+        TRY_RETURN(capture_unpin(k->b, k->a, k->s->id, has_parent));
+    return txn_commit(k->t);
 }
 
 status step_run(struct backups *b, struct job_step *s, step_fn *fn)

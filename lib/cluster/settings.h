@@ -13,7 +13,7 @@
  *
  *  name                  default   least   most         what it is for */
 #define CLUSTER_SETTINGS(X)                                                                        \
-    X(BACKUP_RATE_SETTING, "0", 0, 1 << 20,                                                        \
+    X(BACKUP_RATE_SETTING, "256", 0, 1 << 20,                                                      \
       "MiB a second that a node reads for backups; 0: no limit")                                   \
     X(WINDOW_SETTING, "14400000", 0, WINDOW_MS_MAX,                                                \
       "for how long the past stays readable, unless a table or database says otherwise")           \

@@ -136,7 +136,7 @@ static bool is_erased(const struct round *r, uint64_t storage_id)
     return storage_id == HISTORY_ALL_TABLES || has_id(o->storage_ids, o->n_storage_ids, storage_id);
 }
 
-static void name_pins(struct round *r)
+static status name_pins(struct round *r)
 {
     size_t                    count;
     const struct history_pin *pins = history_list_pins(r->e->o.txns, r->a, &count);
@@ -146,9 +146,14 @@ static void name_pins(struct round *r)
 
         while (i < p->storage_count && !is_erased(r, p->storage_ids[i]))
             i++;
-        if (i < p->storage_count && p->ts < r->question.ts && !p->is_broken)
+        if (i == p->storage_count || p->ts >= r->question.ts)
+            continue;
+        if (strncmp(p->holder, ERASURE_WEAK_PIN, strlen(ERASURE_WEAK_PIN)) == 0)
+            TRY_RETURN(history_unpin(r->e->o.txns, p->holder));
+        else if (!p->is_broken)
             add_reason(r, true, arena_printf(r->a, "waiting for the pin of %s", p->holder));
     }
+    return STATUS_OK;
 }
 
 /* Its keys are live until they are cleared. */
@@ -253,7 +258,7 @@ static status run_round(struct round *r, const struct txn_stored *order, bool *i
     r->question.all_have_settled = ((Linera__Erasure__Round *)before)->all_have_settled;
     r->step->pause_us = LONG_PAUSE_US;
     TRY_RETURN(history_refresh(r->e->o.txns));
-    name_pins(r);
+    TRY_RETURN(name_pins(r));
     TRY_RETURN(name_retired(r));
     if (r->reasons == 0)
         ask_nodes(r);

@@ -7,6 +7,8 @@
 #include "jobs/runner.h"
 
 #define ERASURE_JOB_KIND "erasure"
+/* A pin whose holder begins so only saves later work. An erasure removes it. */
+#define ERASURE_WEAK_PIN "the next "
 
 struct erasure_order {
     const char *description;             /* is stored, so it must have no value of a row */
