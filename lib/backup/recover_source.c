@@ -1,8 +1,10 @@
 /* lib/backup/recover_source.c: a moment of a repository as the source of a restore. */
 #include "backup/recover.h"
+#include "backup/contents.h"
 #include "cluster/settings.h"
 #include "range/keys.h"
 #include "range/pb.h"
+#include "rpc/version.h"
 
 struct visit {
     copier_pair_fn *fn;
@@ -44,6 +46,8 @@ status recover_source_open(struct backups *b, struct objstore *store, const reco
 
     *s = (struct recover_source){.store = store};
     TRY_RETURN(moment_open(b->env, store, pb_slice(order->ticket), &options, &s->moment));
+    TRY_RETURN(contents_check_version(env_heap(b->env), moment_extras(s->moment),
+                                      rpc_active_version(b->rpc)));
     TRY_RETURN(moment_check_files(s->moment));
     request.only_database_oid = moment_backup(s->moment)->scope.database_oid;
     request.only_table_oid = moment_backup(s->moment)->scope.table_oid;

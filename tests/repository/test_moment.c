@@ -1,6 +1,9 @@
 /* Which links make a moment, and what damage and keys do. */
 #include "tests/common/repository_world.h"
 
+#include "backup/contents.h"
+#include "base/crc32c.h"
+
 #define READ(...) repo_read(r, (struct moment_request){__VA_ARGS__})
 #define NEWEST()  READ(.as_of = 0)
 
@@ -291,6 +294,29 @@ REPO_TEST(hot_key)
     }
 }
 
+REPO_TEST(later_versions)
+{
+    SCOPED(buf) struct buf b = {0};
+    const char            *name = "backups/0000000000000002";
+
+    repo_full(r, 1, 10, "a=1");
+    buf_append_cstr(&b, "LINERABK");
+    buf_put_u32le(&b, 2);
+    buf_put_u32le(&b, 20);
+    buf_put_u32le(&b, crc32c(0, b.data, b.size));
+    assert_st_ok(objstore_put(r->store, name, buf_slice(&b)));
+    assert_has(READ(.backup_id = 2), "FEATURE_NOT_SUPPORTED");
+    assert_has(NEWEST(), "has format version 2, this release reads version 1");
+    assert_has(repo_faults(r), "has format version 2");
+    assert_string_equal(READ(.backup_id = 1), "a=1");
+
+    slice extras = SLICE_LIT("\x08\x04"); /* cluster_version = 4 */
+    assert_st_ok(contents_check_version(NULL, extras, 4));
+    status st = contents_check_version(NULL, extras, 3);
+    assert_string_equal(status_message(st), "the backup has cluster version 4, maximum is 3");
+    st_clear(st);
+}
+
 REPO_TEST(largest_row)
 {
     enum { SIZE = 64 << 20 };
@@ -395,6 +421,7 @@ int main(void)
         T("a wrong key, a missing key and a link without encryption are refused", keys),
         T("a link is finished once, and only if it can be restored", finishing),
         T("the versions of one key may fill several files", hot_key),
+        T("a later format or cluster version is refused, and not passed over", later_versions),
         T("the largest key and value come back", largest_row),
         T("thousands of small spans cost one request", tiny_spans),
         T("listing and choosing do not read every segment", long_archive),
