@@ -4,12 +4,13 @@
 #include <string.h>
 #include <time.h>
 
+#include "admin.h"
 #include "base/format.h"
 #include "client/connect.h"
+#include "client/scratch.h"
 #include "hlc/time_text.h"
 #include "http/reply.h"
 #include "objstore/objstore.h"
-#include "scratch.h"
 
 static const struct answer_column table_columns[] = {
     COLUMN("Database", "database", TEXT),
@@ -268,14 +269,19 @@ static status try_in_scratch(struct proof *p, hlc_ts as_of)
     struct control *cluster = a->control;
     status          st;
 
-    signal(SIGPIPE, SIG_IGN); /* it would leave the directory behind */
-    st = scratch_start(&p->node);
+    signal(SIGPIPE, SIG_IGN); /* an interrupt kills the node, and calls to it must fail */
+    catch_interrupts();
+    st = scratch_open(&p->node);
+    if (st_ok(st))
+        st = scratch_start(&p->node);
+    kill_on_interrupt(MAX(p->node.pid, 0));
     a->control = p->node.control;
     a->is_scratch = true;
-    if (st_ok(st))
+    if (st_ok(st) && !is_interrupted())
         st = try_restore(p, as_of);
     a->control = cluster;
-    scratch_stop(&p->node);
+    kill_on_interrupt(0);
+    scratch_close(&p->node);
     signal(SIGPIPE, SIG_DFL);
     if (is_interrupted()) {
         st_clear(st);
@@ -343,7 +349,8 @@ static status read_as_of(const struct admin *a, hlc_ts *out)
 status prove_backup(struct admin *a, int *exit)
 {
     struct proof p = {.a = a,
-                      .node = {.arena = a->arena,
+                      .node = {.program = PROGRAM,
+                               .arena = a->arena,
                                .backup_url = text_of(a->values, "url"),
                                .credentials_file = text_of(a->values, "credentials"),
                                .is_encrypted = text_of(a->values, "key") != NULL}};

@@ -1,10 +1,12 @@
-#include "scratch.h"
+#include "client/scratch.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <libgen.h>
+#include <limits.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -49,7 +51,7 @@ static void list_words(const struct scratch *s, const char *words[WORDS_MAX])
 {
     const char *const options[][2] = {{"--store", path_in(s, "store")},
                                       {"--certs", path_in(s, "certs")},
-                                      {"--user", SUPERUSER},
+                                      {"--user", s->superuser},
                                       {"--sql", ANY_PORT},
                                       {"--http", ANY_PORT},
                                       {"--rpc", ANY_PORT},
@@ -71,15 +73,17 @@ static void list_words(const struct scratch *s, const char *words[WORDS_MAX])
 }
 
 /* In the child. Its own process group keeps the terminal's signals from it. */
-static void become_node(const char *const *words, pid_t parent, int input, int output)
+static void become_node(const struct scratch *s, const char *const *words, pid_t parent, int input,
+                        int output)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent || setpgid(0, 0) != 0 ||
-        dup2(input, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0)
+        dup2(input, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
+        fcntl(s->lifeline, F_SETFD, 0) != 0)
         _exit(CANNOT_RUN);
     signal(SIGTTOU, SIG_IGN); /* it reports errors to our terminal */
     unsetenv("NOTIFY_SOCKET");
     execvp(words[0], (char *const *)(uintptr_t)words);
-    fprintf(stderr, "%s: could not run %s: %s\n", PROGRAM, words[0], strerror(errno));
+    fprintf(stderr, "%s: could not run %s: %s\n", s->program, words[0], strerror(errno));
     _exit(CANNOT_RUN);
 }
 
@@ -100,7 +104,7 @@ static status pipe_key(int *out)
     return st;
 }
 
-/* *line stays empty if the node ends instead. */
+/* *line stays empty if the node ends instead, or a signal is caught. */
 static status spawn(struct scratch *s, char line[LINE_MAX_SIZE])
 {
     const char *words[WORDS_MAX];
@@ -115,11 +119,10 @@ static status spawn(struct scratch *s, char line[LINE_MAX_SIZE])
     TRY(st, pipe2(output, O_CLOEXEC) == 0 ? STATUS_OK : system_error("make a pipe"), done);
     s->pid = fork();
     if (s->pid == 0)
-        become_node(words, self, input, output[1]);
+        become_node(s, words, self, input, output[1]);
     st = s->pid > 0 ? STATUS_OK : system_error("start the scratch node");
     close(output[1]);
-    kill_on_interrupt(MAX(s->pid, 0));
-    while (st_ok(st) && !is_interrupted() && strchr(line, '\n') == NULL &&
+    while (st_ok(st) && strchr(line, '\n') == NULL &&
            (n = read(output[0], line + size, LINE_MAX_SIZE - 1 - size)) > 0)
         size += (size_t)n;
     close(output[0]);
@@ -146,33 +149,7 @@ static void replace_credentials(const struct scratch *s)
         }
     }
     setenv(CERTS_VARIABLE, path_in(s, "certs"), 1);
-    setenv(USER_VARIABLE, SUPERUSER, 1);
-}
-
-status scratch_start(struct scratch *s)
-{
-    const char *temp = getenv("TMPDIR");
-    char       *line = arena_zalloc(s->arena, LINE_MAX_SIZE, 1);
-    cJSON      *ready;
-    status      st;
-
-    catch_interrupts();
-    temp = temp != NULL && temp[0] != '\0' ? temp : "/var/tmp"; /* /tmp is often in memory */
-    s->directory = mkdtemp(arena_printf(s->arena, "%s/linera-scratch-XXXXXX", temp));
-    if (s->directory == NULL)
-        return status_hint(system_error(arena_printf(s->arena, "make a directory in %s", temp)),
-                           "set TMPDIR to a directory with room for the data");
-    TRY_RETURN(spawn(s, line));
-    ready = cJSON_Parse(line);
-    if (text_of(ready, "http") == NULL || text_of(ready, "sql") == NULL) {
-        cJSON_Delete(ready);
-        return status_new(ST_WRONG_STATE, "the scratch node did not start");
-    }
-    s->sql_port = arena_strdup(s->arena, strrchr(text_of(ready, "sql"), ':') + 1);
-    replace_credentials(s);
-    st = control_open(arena_printf(s->arena, "https://%s", text_of(ready, "http")), &s->control);
-    cJSON_Delete(ready);
-    return st;
+    setenv(USER_VARIABLE, s->superuser, 1);
 }
 
 static int remove_entry(const char *path, const struct stat *info, int kind, struct FTW *place)
@@ -181,18 +158,107 @@ static int remove_entry(const char *path, const struct stat *info, int kind, str
     return remove(path);
 }
 
-void scratch_stop(struct scratch *s)
+static void remove_directory(const struct scratch *s)
+{
+    if (nftw(s->directory, remove_entry, OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS) != 0)
+        dprintf(STDERR_FILENO, "%s: could not remove %s: %s\n", s->program, s->directory,
+                strerror(errno));
+}
+
+/* In a child, with all signals blocked. The pipe ends when the program and the node have, even by
+ * SIGKILL. A session of its own keeps it alive when their process group is killed. */
+static void become_janitor(const struct scratch *s, const int ends[2])
+{
+    char byte;
+
+    setsid();
+    close(ends[1]);
+    close(STDIN_FILENO);
+    close(STDOUT_FILENO);
+    while (read(ends[0], &byte, 1) < 0 && errno == EINTR) {
+    }
+    remove_directory(s);
+    _exit(0);
+}
+
+static status make_directory(struct scratch *s, const int ends[2])
+{
+    const char *temp = getenv("TMPDIR");
+    char        real[PATH_MAX];
+
+    temp = temp != NULL && temp[0] != '\0' ? temp : "/var/tmp"; /* /tmp is often in memory */
+    if (realpath(temp, real) != NULL)
+        s->directory = mkdtemp(arena_printf(s->arena, "%s/linera-scratch-XXXXXX", real));
+    if (s->directory == NULL)
+        return status_hint(system_error(arena_printf(s->arena, "make a directory in %s", temp)),
+                           "set TMPDIR to a directory with room for the data");
+    s->janitor = fork();
+    if (s->janitor == 0)
+        become_janitor(s, ends);
+    if (s->janitor > 0)
+        return STATUS_OK;
+    status st = system_error("start a process");
+    remove_directory(s);
+    return st;
+}
+
+status scratch_open(struct scratch *s)
+{
+    sigset_t all, before;
+    int      ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return system_error("make a pipe");
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    status st = make_directory(s, ends);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    close(ends[0]);
+    s->lifeline = ends[1];
+    if (!st_ok(st))
+        close(ends[1]);
+    return st;
+}
+
+status scratch_start(struct scratch *s)
+{
+    char *line = arena_zalloc(s->arena, LINE_MAX_SIZE, 1);
+
+    s->superuser = s->superuser != NULL ? s->superuser : SUPERUSER;
+    TRY_RETURN(spawn(s, line));
+    cJSON      *ready = cJSON_Parse(line);
+    const char *http = cJSON_GetStringValue(cJSON_GetObjectItem(ready, "http"));
+    const char *sql = cJSON_GetStringValue(cJSON_GetObjectItem(ready, "sql"));
+    status      st;
+
+    if (http == NULL || sql == NULL) {
+        st = status_new(ST_WRONG_STATE, "the scratch node did not start");
+    } else {
+        s->sql_port = arena_strdup(s->arena, strrchr(sql, ':') + 1);
+        replace_credentials(s);
+        st = control_open(arena_printf(s->arena, "https://%s", http), &s->control);
+    }
+    cJSON_Delete(ready);
+    return st;
+}
+
+static void wait_for(pid_t pid)
+{
+    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) {
+    }
+}
+
+void scratch_close(struct scratch *s)
 {
     control_close(s->control);
-    kill_on_interrupt(0);
     if (s->pid > 0) {
         kill(s->pid, SIGKILL);
-        while (waitpid(s->pid, NULL, 0) < 0 && errno == EINTR) {
-        }
+        wait_for(s->pid);
     }
-    if (s->directory != NULL &&
-        nftw(s->directory, remove_entry, OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS) != 0)
-        fprintf(stderr, "%s: could not remove %s: %s\n", PROGRAM, s->directory, strerror(errno));
+    if (s->janitor > 0) {
+        close(s->lifeline);
+        wait_for(s->janitor);
+    }
 }
 
 /* The settings of a restored database must not change what is counted. */
@@ -204,12 +270,12 @@ status scratch_connect(const struct scratch *s, const char *database, PGconn **o
     const char *const values[] = {
         "127.0.0.1",
         s->sql_port,
-        SUPERUSER,
+        s->superuser,
         database,
         "verify-full",
         path_in(s, "certs/ca.crt"),
-        path_in(s, "certs/client." SUPERUSER ".crt"),
-        path_in(s, "certs/client." SUPERUSER ".key"),
+        arena_printf(s->arena, "%s/certs/client.%s.crt", s->directory, s->superuser),
+        arena_printf(s->arena, "%s/certs/client.%s.key", s->directory, s->superuser),
         "UTF8",
         "-c statement_timeout=0 -c search_path=pg_catalog -c linera.as_of=",
         NULL};
