@@ -61,7 +61,7 @@ static bool take_month(struct scan *s, int *out)
 /* ---- the day ---- */
 
 /* The sizes of the three parts tell where the year is. */
-static bool place_year(struct date *d, const int digits[3], enum date_order with_year_last)
+static bool place_year(struct date *d, const int digits[3], enum part_order with_year_last)
 {
     if (digits[0] == 0 || digits[1] == 0 || digits[2] == 0)
         return false;
@@ -222,7 +222,7 @@ struct day {
     int year, month, day;
 };
 
-static struct day day_in(const struct date *d, enum date_order order)
+static struct day day_in(const struct date *d, enum part_order order)
 {
     const int *p = d->parts;
 
@@ -238,7 +238,7 @@ static struct day day_in(const struct date *d, enum date_order order)
     return day;
 }
 
-bool date_fits(const struct date *d, enum date_order order)
+bool date_fits(const struct date *d, enum part_order order)
 {
     static const int days[] = {0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
     struct day       x = day_in(d, order);
@@ -257,7 +257,7 @@ static void put_pair(struct buf *out, char before, int value)
     buf_put_u8(out, (uint8_t)('0' + value % 10));
 }
 
-void date_put(const struct date *d, enum date_order order, struct buf *out)
+void date_put(const struct date *d, enum part_order order, struct buf *out)
 {
     struct day x = day_in(d, order);
 

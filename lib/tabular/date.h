@@ -5,13 +5,13 @@
 
 #include "base/buf.h"
 
-enum date_order { ORDER_UNKNOWN, ORDER_DMY, ORDER_MDY, ORDER_YMD };
+enum part_order { ORDER_UNKNOWN, ORDER_DMY, ORDER_MDY, ORDER_YMD };
 #define DATE_ORDERS "dmy|mdy|ymd"
 
 /* Slices borrow from the text that was read. */
 struct date {
     int             parts[3]; /* as written; a month's name is its number */
-    enum date_order fixed;    /* what its form shows; ORDER_UNKNOWN: only the values can tell */
+    enum part_order fixed;    /* what its form shows; ORDER_UNKNOWN: only the values can tell */
     bool            has_short_year, has_month_name, is_bc;
     bool            is_iso; /* the server reads the text as it stands */
     bool            has_time;
@@ -29,8 +29,8 @@ bool date_is_clock(slice text);
 
 /* Whether it is a day of the calendar in this order, or in its fixed one. A year of two digits is
  * one from 1969 to 2068, as in POSIX. */
-bool date_fits(const struct date *d, enum date_order order);
+bool date_fits(const struct date *d, enum part_order order);
 /* Append it as ISO 8601, in an order that fits. */
-void date_put(const struct date *d, enum date_order order, struct buf *out);
+void date_put(const struct date *d, enum part_order order, struct buf *out);
 
 #endif

@@ -163,7 +163,7 @@ static uint32_t observe_number(struct field *f)
     return facts | (is_json && facts != 0 ? BIT(FACT_NUMBER) : 0);
 }
 
-static uint32_t find_order(struct value *v, enum date_order given)
+static uint32_t find_order(struct value *v, enum part_order given)
 {
     const struct date *d = &v->date;
 
@@ -410,7 +410,7 @@ static status choose_mark(struct field *f, const struct evidence *others, bool p
     return STATUS_OK;
 }
 
-static status choose_order(struct field *f, const struct evidence *others, enum date_order *out)
+static status choose_order(struct field *f, const struct evidence *others, enum part_order *out)
 {
     if (has(f, FACT_SHORT_YEAR))
         return undecided(f, &f->examples[FACT_SHORT_YEAR], "has a year of two digits",
@@ -435,7 +435,7 @@ status fields_decide(struct field *const *fields, size_t count, bool point_is_us
         struct field   *f = fields[i];
         enum role       role = choose_type(f, 0)->role;
         char            mark = 0;
-        enum date_order order = ORDER_UNKNOWN;
+        enum part_order order = ORDER_UNKNOWN;
 
         if (is_number_role(role))
             TRY_RETURN(choose_mark(f, &marks, point_is_usual, &mark));

@@ -68,7 +68,7 @@ struct value {
     bool               has_two_marks; /* `number` is the reading with a point */
     struct number      number;
     struct date        date;
-    enum date_order    order; /* that fits; ORDER_UNKNOWN: the field's */
+    enum part_order    order; /* that fits; ORDER_UNKNOWN: the field's */
 };
 
 struct field {
@@ -85,7 +85,7 @@ struct field {
     /* The reading. Mark and order are set once a value needs them. */
     const struct target  *type;
     char                  mark;
-    enum date_order       order;
+    enum part_order       order;
     const struct example *mark_proof, *order_proof; /* if another field has decided */
 };
 

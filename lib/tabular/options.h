@@ -55,7 +55,7 @@ struct import_options {
 
     /* Its values. */
     char            decimal_mark;
-    enum date_order date_order;
+    enum part_order date_order;
     struct words    nulls, ignored;
 
     /* The table: all its columns if it exists, or else those whose types the user has chosen. */

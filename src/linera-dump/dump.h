@@ -5,6 +5,7 @@
 #ifndef LINERA_DUMP_H
 #define LINERA_DUMP_H
 
+#include "backup_options.h"
 #include "base/arena.h"
 #include "client/cli.h"
 #include "env/env.h"
@@ -27,6 +28,8 @@ struct dump_options {
     hlc_ts            since, until; /* [since, until); until 0: no bound */
     enum table_format format;
     bool              header;
+
+    struct backup_options backup;
 };
 
 struct dump {
@@ -49,6 +52,7 @@ dump_fn dump_log_records, dump_log_operations, dump_log_segments, dump_log_verif
 dump_fn dump_sst_entries, dump_sst_blocks, dump_sst_clears, dump_sst_properties, dump_sst_verify;
 dump_fn dump_manifest_tables, dump_manifest_edits, dump_manifest_state, dump_manifest_verify;
 dump_fn dump_store_files, dump_store_verify, dump_store_rebuild;
+dump_fn dump_backups, dump_backup_archives, dump_backup_tables;
 dump_fn dump_ranges; /* shows them, or verifies them */
 
 /* ---- main.c ---- */

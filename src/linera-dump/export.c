@@ -212,16 +212,22 @@ static status run(struct export_run *e)
 int transfer_export(const struct transfer_options *o, enum file_format format)
 {
     SCOPED(arena) struct arena *arena = arena_new(NULL, NULL);
-    struct export_run           e = {
-                  .options = o, .format = format, .arena = arena, .snapshot = {.options = o, .arena = arena}};
+    struct stage                stage;
+    struct export_run           e = {.options = &stage.options,
+                                     .format = format,
+                                     .arena = arena,
+                                     .snapshot = {.options = &stage.options, .arena = arena}};
 
     if (!jobs_init(&e.jobs, o))
         return CLI_USAGE;
     if (o->output == NULL && o->tables.count != 1)
         return cli_usage_error(
             PROGRAM, "name one table with --table, or a directory for several with --output");
-    status st = run(&e);
+    status st = stage_begin(&stage, o, true, &e.jobs.count);
+    if (st_ok(st))
+        st = run(&e);
     jobs_deinit(&e.jobs);
+    stage_end(&stage);
     for (size_t i = 0; i < e.task_count; i++)
         if (e.tasks[i].has_file)
             unlink(e.tasks[i].partial);

@@ -106,11 +106,11 @@ static status put_record(void *ctx, const struct log_record *r, uint64_t offset)
 
 status dump_log_records(struct dump *d)
 {
-    static const struct column columns[] = {{"sequence", TABLE_NUMBER}, {"segment", TABLE_NUMBER},
-                                            {"offset", TABLE_NUMBER},   {"type", TABLE_TEXT},
-                                            {"content", TABLE_TEXT},    {"size", TABLE_NUMBER},
-                                            {"synced", TABLE_NUMBER}};
-    const struct log_visitor   v = {.ctx = d, .record = put_record};
+    static const struct heading columns[] = {{"sequence", TABLE_NUMBER}, {"segment", TABLE_NUMBER},
+                                             {"offset", TABLE_NUMBER},   {"type", TABLE_TEXT},
+                                             {"content", TABLE_TEXT},    {"size", TABLE_NUMBER},
+                                             {"synced", TABLE_NUMBER}};
+    const struct log_visitor    v = {.ctx = d, .record = put_record};
 
     if (dump_has_bounds(d)) /* records have no keys, what they hold has */
         return dump_log_operations(d);
@@ -297,7 +297,7 @@ static status put_batch(void *ctx, const struct log_record *last, struct log_pla
 
 status dump_log_operations(struct dump *d)
 {
-    static const struct column columns[] = {
+    static const struct heading columns[] = {
         {"sequence", TABLE_NUMBER},   {"segment", TABLE_NUMBER}, {"content", TABLE_TEXT},
         {"operation", TABLE_TEXT},    {"key", TABLE_TEXT},       {"columns", TABLE_TEXT},
         {"end", TABLE_TEXT},          {"ts", TABLE_NUMBER},      {"time", TABLE_TEXT},
@@ -347,15 +347,15 @@ static status put_segments(struct dump *d, const struct log_scan *s)
 
 status dump_log_segments(struct dump *d)
 {
-    static const struct column columns[] = {{"number", TABLE_NUMBER},
-                                            {"size", TABLE_NUMBER},
-                                            {"state", TABLE_TEXT},
-                                            {"first_sequence", TABLE_NUMBER},
-                                            {"previous_segment", TABLE_NUMBER},
-                                            {"kept", TABLE_NUMBER}};
-    const struct log_visitor   v = {.ctx = d};
-    struct log_scan            s;
-    status                     st;
+    static const struct heading columns[] = {{"number", TABLE_NUMBER},
+                                             {"size", TABLE_NUMBER},
+                                             {"state", TABLE_TEXT},
+                                             {"first_sequence", TABLE_NUMBER},
+                                             {"previous_segment", TABLE_NUMBER},
+                                             {"kept", TABLE_NUMBER}};
+    const struct log_visitor    v = {.ctx = d};
+    struct log_scan             s;
+    status                      st;
 
     if (!dump_is_dir(d))
         return status_hint(status_new(ST_CONFIG_ERROR, "\"%s\" is one segment", d->options.path),

@@ -3,7 +3,7 @@
  *
  * main.c has the verbs and the run; log.c, sst.c, manifest.c and store.c one kind of file each;
  * range.c the replicas; files.c finds and opens files, text.c writes and reads keys and times,
- * rows.c prints. transfer.h has the verbs that talk to a server. */
+ * rows.c prints. transfer.h has the verbs that talk to a server, and backup.h reads backups. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -43,11 +43,16 @@ static const struct verb {
      dump_manifest_verify},
     {"range", {{"replicas", dump_ranges}}, dump_ranges},
     {"store", {{"files", dump_store_files}}, dump_store_verify},
+    {"backup",
+     {{"backups", dump_backups},
+      {"archives", dump_backup_archives},
+      {"tables", dump_backup_tables}},
+     NULL},
 };
 
 /* The verbs that an option can go with. */
 enum { FOR_STORE = BIT(0), FOR_IMPORT = BIT(1), FOR_CSV = BIT(2), FOR_NDJSON = BIT(3) };
-enum { FOR_SQL = BIT(4), FOR_SCHEMA = BIT(5), FOR_RESTORE = BIT(6) };
+enum { FOR_SQL = BIT(4), FOR_SCHEMA = BIT(5), FOR_RESTORE = BIT(6), FOR_BACKUP = BIT(7) };
 enum { FOR_ROWS = FOR_CSV | FOR_NDJSON | FOR_SQL, FOR_EXPORT = FOR_ROWS | FOR_SCHEMA };
 enum { FOR_SERVER = FOR_IMPORT | FOR_EXPORT | FOR_RESTORE };
 
@@ -204,9 +209,12 @@ static bool take_words(struct run *run, const struct texts *t, const char **word
         cli_usage_error(PROGRAM, "%s of which file or directory?", v->name);
     } else if (v->verify == dump_ranges && (t->since != NULL || t->until != NULL)) {
         cli_usage_error(PROGRAM, "ranges have no times for --since and --until");
+    } else if ((run->dump.options.backup.as_of != NULL || run->dump.options.backup.id != NULL) &&
+               (t->show == NULL || strcmp(t->show, "tables") != 0)) {
+        cli_usage_error(PROGRAM, "--as-of and --backup-id need --show tables");
     } else if ((run->fn = choose(v, t->show, &run->dump.options)) != NULL &&
                parse_bounds(&run->dump, t)) {
-        run->dump.options.path = words[1];
+        run->dump.options.path = run->dump.options.backup.url = words[1];
         choose_format(&run->dump.options, t);
         return true;
     }
@@ -221,6 +229,7 @@ static unsigned kind_of_verb(const char *name)
            : strcmp(name, "sql") == 0     ? FOR_SQL
            : strcmp(name, "schema") == 0  ? FOR_SCHEMA
            : strcmp(name, "restore") == 0 ? FOR_RESTORE
+           : strcmp(name, "backup") == 0  ? FOR_BACKUP
            : find_verb(name) != NULL      ? FOR_STORE
                                           : 0;
 }
@@ -244,6 +253,14 @@ static int run_transfer(unsigned verb, struct transfer_options *x, const char **
 {
     const char *argument = count > 1 ? words[1] : NULL;
 
+    if (x->backup.url == NULL &&
+        (x->backup.id != NULL || x->backup.key != NULL || x->backup.credentials != NULL))
+        return cli_usage_error(PROGRAM,
+                               "--backup-id, --key and --backup-credentials need --backup");
+    if (x->backup.url != NULL && (x->url != NULL || x->diff))
+        return cli_usage_error(PROGRAM, "--url and --diff do not go with --backup");
+    if (x->backup.url != NULL)
+        x->as_of = NULL; /* it chooses the moment of the backup */
     if (x->diff)
         return count == 3 ? transfer_diff(x, words[1], words[2])
                           : cli_usage_error(PROGRAM, "--diff takes two databases or files");
@@ -257,6 +274,8 @@ static int run_transfer(unsigned verb, struct transfer_options *x, const char **
         return cli_usage_error(PROGRAM, "the database is named twice");
     if (argument != NULL)
         x->database = argument;
+    if (x->backup.url != NULL && x->database != NULL && connect_is_url(x->database))
+        return cli_usage_error(PROGRAM, "with --backup the database is a name, not a URL");
     if (verb == FOR_SQL || verb == FOR_SCHEMA)
         return transfer_sql(x, verb == FOR_SQL);
     return transfer_export(x, verb == FOR_CSV ? FILE_CSV : FILE_NDJSON);
@@ -282,9 +301,23 @@ static const struct verb_option verb_options[] = {
     {FOR_ROWS,
      {"where", 0, CLI_TEXT, "CONDITION", "sql, csv, ndjson: only these rows of each table", NULL,
       &given.transfer.where}},
-    {FOR_EXPORT,
-     {"as-of", 0, CLI_TEXT, "TIME", "sql, schema, csv, ndjson: read this time, such as -10m", NULL,
+    {FOR_EXPORT | FOR_BACKUP,
+     {"as-of", 0, CLI_TEXT, "TIME",
+      "sql, schema, csv, ndjson, backup: read this time, such as -10m", NULL,
       &given.transfer.as_of}},
+    {FOR_EXPORT,
+     {"backup", 0, CLI_TEXT, "URL",
+      "sql, schema, csv, ndjson: read the backups there, not a server", NULL,
+      &given.transfer.backup.url}},
+    {FOR_EXPORT | FOR_BACKUP,
+     {"backup-id", 0, CLI_TEXT, "ID", "this backup; default: the newest moment", NULL,
+      &given.transfer.backup.id}},
+    {FOR_EXPORT | FOR_BACKUP,
+     {"key", 0, CLI_TEXT, "FILE", "key of encrypted backups; '|COMMAND' prints it", NULL,
+      &given.transfer.backup.key}},
+    {FOR_EXPORT | FOR_BACKUP,
+     {"backup-credentials", 0, CLI_TEXT, "FILE", "the keys of S3; default: the AWS_ variables",
+      NULL, &given.transfer.backup.credentials}},
     {FOR_EXPORT,
      {"output", 'o', CLI_TEXT, "PATH",
       "sql, schema: write this file; csv, ndjson: a file for each table there", NULL,
@@ -357,10 +390,11 @@ static const struct verb_option verb_options[] = {
     {FOR_IMPORT,
      {"max-row", 0, CLI_SIZE, "SIZE", "import: the longest row; default 16MiB", NULL,
       &given.transfer.max_row}},
-    {FOR_STORE,
+    {FOR_STORE | FOR_BACKUP,
      {"show", 's', CLI_TEXT, "WHAT",
       "log: records, operations, segments; sst: entries, blocks, clears, properties; manifest: "
-      "tables, edits, state; range: replicas; store: files; the first is the default",
+      "tables, edits, state; range: replicas; store: files; backup: backups, archives, tables; the "
+      "first is the default",
       NULL, &given.texts.show}},
     {FOR_STORE,
      {"verify", 0, CLI_FLAG, NULL, "check everything; exit 5 when something is wrong", NULL,
@@ -380,11 +414,11 @@ static const struct verb_option verb_options[] = {
       &given.store.key}},
     {FOR_STORE,
      {"values", 0, CLI_FLAG, NULL, "print values too, in hexadecimal", NULL, &given.store.values}},
-    {FOR_STORE | FOR_IMPORT,
+    {FOR_STORE | FOR_BACKUP | FOR_IMPORT,
      {"format", 'F', CLI_CHOICE, "FORMAT",
       "how to print; default table, in a pipe tsv; import: what the file is", TABLE_FORMATS,
       &given.texts.format}},
-    {FOR_STORE | FOR_IMPORT | FOR_CSV,
+    {FOR_STORE | FOR_BACKUP | FOR_IMPORT | FOR_CSV,
      {"no-header", 0, CLI_FLAG, NULL, "leave the names of columns out; import: the file has none",
       NULL, &given.texts.no_header}},
 };
@@ -397,6 +431,8 @@ static bool parse(int argc, char **argv, struct run *run, int *code)
          PROGRAM,
          "import FILE|- [options]\n"
           "       " PROGRAM " sql|schema|csv|ndjson [DATABASE] [options]\n"
+          "       " PROGRAM " sql|schema|csv|ndjson [DATABASE] --backup URL [options]\n"
+          "       " PROGRAM " backup URL [options]\n"
           "       " PROGRAM " schema --diff A B [options]\n"
           "       " PROGRAM " restore [FILE|-] [options]\n"
           "       " PROGRAM " log|sst|manifest|range|store PATH [options]",
@@ -421,7 +457,9 @@ static bool parse(int argc, char **argv, struct run *run, int *code)
             return false;
         }
     }
+    given.transfer.backup.as_of = given.transfer.as_of;
     run->dump.options = given.store;
+    run->dump.options.backup = given.transfer.backup;
     if ((verb & FOR_SERVER) == 0)
         return take_words(run, &given.texts, words, count, code);
     given.transfer.format = given.texts.format;

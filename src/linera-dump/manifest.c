@@ -74,7 +74,7 @@ static status put_tables(struct dump *d, const struct version_set *set)
 
 status dump_manifest_tables(struct dump *d)
 {
-    static const struct column columns[] = {
+    static const struct heading columns[] = {
         {"level", TABLE_NUMBER},  {"number", TABLE_NUMBER},     {"size", TABLE_NUMBER},
         {"least", TABLE_TEXT},    {"greatest", TABLE_TEXT},     {"entries", TABLE_NUMBER},
         {"keys", TABLE_NUMBER},   {"tombstones", TABLE_NUMBER}, {"cleared", TABLE_NUMBER},
@@ -132,11 +132,11 @@ static status put_state(struct dump *d, const struct version_set *set)
 
 status dump_manifest_state(struct dump *d)
 {
-    static const struct column columns[] = {{"what", TABLE_TEXT},
-                                            {"range", TABLE_NUMBER},
-                                            {"start", TABLE_TEXT},
-                                            {"end", TABLE_TEXT},
-                                            {"value", TABLE_NUMBER}};
+    static const struct heading columns[] = {{"what", TABLE_TEXT},
+                                             {"range", TABLE_NUMBER},
+                                             {"start", TABLE_TEXT},
+                                             {"end", TABLE_TEXT},
+                                             {"value", TABLE_NUMBER}};
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns));
     return show_set(d, put_state);
@@ -241,7 +241,7 @@ static status put_edit(void *ctx, uint64_t offset, const struct manifest_record 
 
 status dump_manifest_edits(struct dump *d)
 {
-    static const struct column columns[] = {
+    static const struct heading columns[] = {
         {"edit", TABLE_NUMBER}, {"offset", TABLE_NUMBER}, {"synced", TABLE_NUMBER},
         {"action", TABLE_TEXT}, {"level", TABLE_NUMBER},  {"number", TABLE_NUMBER},
         {"least", TABLE_TEXT},  {"greatest", TABLE_TEXT}, {"value", TABLE_NUMBER}};

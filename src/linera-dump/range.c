@@ -549,7 +549,7 @@ static status survey(struct survey *s)
 
 status dump_ranges(struct dump *d)
 {
-    static const struct column columns[] = {
+    static const struct heading columns[] = {
         {"id", TABLE_NUMBER},         {"start", TABLE_TEXT},    {"end", TABLE_TEXT},
         {"generation", TABLE_NUMBER}, {"replicas", TABLE_TEXT}, {"state", TABLE_TEXT},
         {"term", TABLE_NUMBER},       {"stored", TABLE_NUMBER}, {"committed", TABLE_NUMBER},

@@ -16,7 +16,7 @@ void rows_deinit(struct rows *r)
     heap_free(r->cells);
 }
 
-void rows_columns(struct rows *r, const struct column *columns, size_t count)
+void rows_columns(struct rows *r, const struct heading *columns, size_t count)
 {
     ASSERT(r->columns == NULL || r->columns == columns);
     r->columns = columns;

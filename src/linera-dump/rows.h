@@ -10,25 +10,25 @@
 
 enum { ROWS_MAX = 1000000 };
 
-struct column {
+struct heading {
     const char     *name;
     enum table_kind kind;
 };
 
 struct rows {
-    const struct column *columns;
-    int                  column_count, cell_count; /* of the row being made */
-    struct arena        *arena;                    /* of the cells */
-    const char         **cells;
-    size_t               count, capacity; /* of rows held */
-    struct table_style   style;
+    const struct heading *columns;
+    int                   column_count, cell_count; /* of the row being made */
+    struct arena         *arena;                    /* of the cells */
+    const char          **cells;
+    size_t                count, capacity; /* of rows held */
+    struct table_style    style;
 };
 
 /* `heap` may be NULL. */
 void rows_init(struct rows *r, struct heap *heap, enum table_format format, bool header);
 void rows_deinit(struct rows *r);
 /* Before the first row. `columns` must live on. */
-void rows_columns(struct rows *r, const struct column *columns, size_t count);
+void rows_columns(struct rows *r, const struct heading *columns, size_t count);
 
 /* The cells of a row, in order. Texts are copied; NULL is null. */
 void   rows_text(struct rows *r, const char *text);

@@ -88,6 +88,8 @@ static status survey(struct snapshot *s, PGconn *conn, bool *is_same)
 static status begin(struct sql_run *r)
 {
     TRY_RETURN(server_connect(r->snapshot.options, &r->jobs.conns[0]));
+    if (r->snapshot.options->prelude != NULL)
+        TRY_RETURN(connect_query(r->jobs.conns[0], r->snapshot.options->prelude, NULL));
     TRY_RETURN(connect_query(
         r->jobs.conns[0], "SET standard_conforming_strings = on; SET quote_all_identifiers = off",
         NULL));
@@ -268,7 +270,8 @@ static status dump(const struct transfer_options *o, size_t job_count, bool with
 
 int transfer_sql(const struct transfer_options *o, bool with_rows)
 {
-    struct jobs jobs;
+    struct jobs  jobs;
+    struct stage stage;
 
     if (!jobs_init(&jobs, o))
         return CLI_USAGE;
@@ -276,7 +279,10 @@ int transfer_sql(const struct transfer_options *o, bool with_rows)
         return cli_usage_error(PROGRAM,
                                "--roles does not go with --as-of: nobody may read past passwords");
     setbuf(stdout, NULL); /* pieces are large */
-    status st = dump(o, jobs.count, with_rows, o->output == NULL ? stdout : NULL);
+    status st = stage_begin(&stage, o, with_rows, &jobs.count);
+    if (st_ok(st))
+        st = dump(&stage.options, jobs.count, with_rows, o->output == NULL ? stdout : NULL);
+    stage_end(&stage);
     clearerr(stdout); /* a failed write is in `st` */
     return st_ok(st) ? CLI_DONE : cli_fail(PROGRAM, st);
 }

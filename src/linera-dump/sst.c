@@ -68,11 +68,11 @@ static status put_entry(void *ctx, const struct lsm_entry *e, uint64_t value_siz
 
 status dump_sst_entries(struct dump *d)
 {
-    static const struct column columns[] = {{"key", TABLE_TEXT},  {"columns", TABLE_TEXT},
-                                            {"ts", TABLE_NUMBER}, {"time", TABLE_TEXT},
-                                            {"kind", TABLE_TEXT}, {"value_size", TABLE_NUMBER},
-                                            {"value", TABLE_TEXT}};
-    struct table_walk          w = {.entry = put_entry, .skip_values = !d->options.values};
+    static const struct heading columns[] = {{"key", TABLE_TEXT},  {"columns", TABLE_TEXT},
+                                             {"ts", TABLE_NUMBER}, {"time", TABLE_TEXT},
+                                             {"kind", TABLE_TEXT}, {"value_size", TABLE_NUMBER},
+                                             {"value", TABLE_TEXT}};
+    struct table_walk           w = {.entry = put_entry, .skip_values = !d->options.values};
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns) - !d->options.values);
     return walk_path(d, &w);
@@ -98,11 +98,11 @@ static status put_block(void *ctx, const struct table_block *b)
 
 status dump_sst_blocks(struct dump *d)
 {
-    static const struct column columns[] = {{"kind", TABLE_TEXT},       {"level", TABLE_NUMBER},
-                                            {"offset", TABLE_NUMBER},   {"size", TABLE_NUMBER},
-                                            {"raw_size", TABLE_NUMBER}, {"entries", TABLE_NUMBER},
-                                            {"least", TABLE_TEXT},      {"greatest", TABLE_TEXT}};
-    struct table_walk          w = {.block = put_block};
+    static const struct heading columns[] = {{"kind", TABLE_TEXT},       {"level", TABLE_NUMBER},
+                                             {"offset", TABLE_NUMBER},   {"size", TABLE_NUMBER},
+                                             {"raw_size", TABLE_NUMBER}, {"entries", TABLE_NUMBER},
+                                             {"least", TABLE_TEXT},      {"greatest", TABLE_TEXT}};
+    struct table_walk           w = {.block = put_block};
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns));
     return walk_path(d, &w);
@@ -127,9 +127,9 @@ static status put_clears(struct dump *d, struct lsm_table *t)
 
 status dump_sst_clears(struct dump *d)
 {
-    static const struct column columns[] = {{"start", TABLE_TEXT}, {"end", TABLE_TEXT}};
-    struct lsm_table          *t;
-    status                     st;
+    static const struct heading columns[] = {{"start", TABLE_TEXT}, {"end", TABLE_TEXT}};
+    struct lsm_table           *t;
+    status                      st;
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns));
     st = dump_open_table(d, d->options.path, &t);
@@ -187,9 +187,9 @@ static status put_properties(struct dump *d, const struct table_properties *p)
 
 status dump_sst_properties(struct dump *d)
 {
-    static const struct column columns[] = {{"property", TABLE_TEXT}, {"value", TABLE_TEXT}};
-    struct lsm_table          *t;
-    status                     st;
+    static const struct heading columns[] = {{"property", TABLE_TEXT}, {"value", TABLE_TEXT}};
+    struct lsm_table           *t;
+    status                      st;
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns));
     st = dump_open_table(d, d->options.path, &t);
@@ -261,11 +261,11 @@ status dump_check_table(struct dump *d, const char *path, const struct table_met
 
 void dump_verified_columns(struct dump *d)
 {
-    static const struct column columns[] = {{"file", TABLE_TEXT},
-                                            {"kind", TABLE_TEXT},
-                                            {"size", TABLE_NUMBER},
-                                            {"entries", TABLE_NUMBER},
-                                            {"faults", TABLE_NUMBER}};
+    static const struct heading columns[] = {{"file", TABLE_TEXT},
+                                             {"kind", TABLE_TEXT},
+                                             {"size", TABLE_NUMBER},
+                                             {"entries", TABLE_NUMBER},
+                                             {"faults", TABLE_NUMBER}};
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns));
 }

@@ -122,10 +122,10 @@ static status put_files(struct store *s)
 
 status dump_store_files(struct dump *d)
 {
-    static const struct column columns[] = {{"file", TABLE_TEXT},    {"kind", TABLE_TEXT},
-                                            {"size", TABLE_NUMBER},  {"state", TABLE_TEXT},
-                                            {"level", TABLE_NUMBER}, {"entries", TABLE_NUMBER},
-                                            {"least", TABLE_TEXT},   {"greatest", TABLE_TEXT}};
+    static const struct heading columns[] = {{"file", TABLE_TEXT},    {"kind", TABLE_TEXT},
+                                             {"size", TABLE_NUMBER},  {"state", TABLE_TEXT},
+                                             {"level", TABLE_NUMBER}, {"entries", TABLE_NUMBER},
+                                             {"least", TABLE_TEXT},   {"greatest", TABLE_TEXT}};
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns));
     return with_store(d, put_files);

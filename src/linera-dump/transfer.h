@@ -4,8 +4,10 @@
 
 #include <stdatomic.h>
 
+#include "backup_options.h"
 #include "client/cli.h"
 #include "client/connect.h"
+#include "client/scratch.h"
 #include "tabular/import.h"
 #include "tabular/writer.h"
 
@@ -25,6 +27,9 @@ struct transfer_options {
 
     const char *where, *as_of, *output, *jobs, *target;
     bool        roles, diff;
+
+    struct backup_options backup;
+    const char *prelude; /* set by stage_begin(): statements for the first connection, or NULL */
 };
 
 /* These return the exit code. */
@@ -116,6 +121,20 @@ struct snapshot {
 status snapshot_begin(struct snapshot *s, PGconn *conn) MUST_CHECK;
 /* Connect further jobs, at most one for each task, to the snapshot of the first. */
 status snapshot_share(const struct snapshot *s, struct jobs *j, size_t task_count) MUST_CHECK;
+
+/* ---- stage.c ---- */
+
+/* The server that a dump reads. With --backup it is a scratch node. */
+struct stage {
+    struct transfer_options options; /* to use in place of the given ones */
+    struct scratch          node;
+};
+
+/* With --backup, restore what the options can read. May lower *job_count. Call stage_end() also after
+ * an error. */
+status stage_begin(struct stage *s, const struct transfer_options *o, bool with_rows,
+                   size_t *job_count) MUST_CHECK;
+void   stage_end(struct stage *s);
 
 /* ---- source.c ---- */
 

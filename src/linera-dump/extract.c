@@ -1,0 +1,186 @@
+/* The part of a backup that one dump needs, as a backup of its own. Its scope is the cluster, so that
+ * a restore creates the roles, and keeps all that refers to other tables. */
+#include <sodium.h>
+
+#include "backup.h"
+#include "base/ascii.h"
+#include "range/keys.h"
+#include "repository/writer.h"
+#include "transfer.h"
+
+enum { LINK_ID = 1, CUT_NAME_SIZE_MIN = 60 };
+
+struct extraction {
+    struct extract      *x;
+    struct opened_backup from;
+    struct piece_writer *writer;
+    uint32_t             database_oid;
+    bool                 needs_all_rows; /* of the database */
+};
+
+/* ---- which rows are needed ---- */
+
+static bool is_in_word(char c)
+{
+    return ascii_is_letter(c) || ascii_is_digit(c) || c == '_';
+}
+
+/* A false "yes" only costs time. A name may have been cut, and SQL may spell it with escapes. */
+static bool mentions(const char *text, const char *name)
+{
+    size_t size = strlen(name);
+
+    if (size == 0 || strcasestr(text, "u&\"") != NULL ||
+        (strchr(name, '"') != NULL && strchr(text, '"') != NULL))
+        return true;
+    for (const char *at = text; (at = strcasestr(at, name)) != NULL; at++)
+        if ((at == text || !is_in_word(at[-1])) &&
+            (!is_in_word(at[size]) || size >= CUT_NAME_SIZE_MIN))
+            return true;
+    return false;
+}
+
+static bool is_mentioned(const struct transfer_options *o, const struct table_desc *t)
+{
+    for (size_t i = 0; i < o->tables.count; i++)
+        if (mentions(o->tables.items[i], t->name))
+            return true;
+    return o->where != NULL && mentions(o->where, t->name);
+}
+
+static status choose_database(struct extraction *e)
+{
+    const struct link_scope *scope = &moment_backup(e->from.moment)->scope;
+    const char              *name = e->x->options->database;
+
+    e->database_oid = name == NULL ? scope->database_oid : 0;
+    for (size_t i = 0; i < e->from.count; i++) {
+        struct descriptor d = e->from.descriptors[i];
+
+        if (d.kind == OBJECT_DATABASE && name != NULL && strcmp(d.database->name, name) == 0)
+            e->database_oid = d.oid;
+        if (d.kind == OBJECT_ROLE && d.oid == OID_ROLE_BOOTSTRAP)
+            e->x->founder = d.role;
+    }
+    e->x->database = backup_name(&e->from, OBJECT_DATABASE, e->database_oid);
+    if (e->x->database[0] != '\0')
+        return STATUS_OK;
+    return status_hint(
+        name != NULL ? status_new(ST_UNDEFINED_DATABASE, "the backup has no database \"%s\"", name)
+                     : status_new(ST_INVALID_PARAMETER_VALUE, "name one of the backup's databases"),
+        "\"" PROGRAM " backup URL --show tables\" lists them");
+}
+
+static status choose_rows(struct extraction *e)
+{
+    const struct link_scope *scope = &moment_backup(e->from.moment)->scope;
+    struct extract          *x = e->x;
+
+    if (x->options->roles && scope->database_oid != 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "--roles needs a backup of the cluster");
+    e->needs_all_rows = x->options->tables.count == 0;
+    for (size_t i = 0; i < e->from.count; i++) {
+        if (e->from.descriptors[i].kind != OBJECT_TABLE)
+            continue;
+        const struct table_desc *t = e->from.descriptors[i].table;
+        const char              *schema = backup_name(&e->from, OBJECT_SCHEMA, t->schema_oid);
+
+        if (t->oid == scope->table_oid)
+            x->only_table = relation_sql(x->arena, &(struct relation){schema, .name = t->name});
+        if (t->database_oid != e->database_oid || !is_mentioned(x->options, t))
+            continue;
+        e->needs_all_rows |= t->kind == RELATION_VIEW;
+        if (x->with_rows && scope->table_oid != 0 && t->oid != scope->table_oid &&
+            (t->kind == RELATION_VIEW || t->kind == RELATION_TABLE))
+            return status_hint(status_new(ST_UNDEFINED_TABLE, "the backup has no rows of \"%s.%s\"",
+                                          schema, t->name),
+                               "it is a backup of one table; --backup-id chooses another");
+    }
+    return STATUS_OK;
+}
+
+/* ---- copying ---- */
+
+static status copy_pair(void *writer, slice key, slice value)
+{
+    return piece_add(writer, key, 0, false, value);
+}
+
+static status put_image(struct extraction *e, slice prefix, bool with_keys)
+{
+    hlc_ts              time = moment_time(e->from.moment);
+    struct link_section s = {prefix, key_prefix_end(e->x->arena, prefix), time, time, true};
+
+    TRY_RETURN(piece_begin_section(e->writer, &s));
+    return with_keys ? moment_scan(e->from.moment, s.start, s.end, copy_pair, e->writer)
+                     : STATUS_OK;
+}
+
+static status put_table(struct extraction *e, const struct table_desc *t)
+{
+    SCOPED(buf) struct buf prefix = {0};
+    bool                   with_rows = e->x->with_rows && t->database_oid == e->database_oid &&
+                     backup_has_rows(&e->from, t) &&
+                     (e->needs_all_rows || is_mentioned(e->x->options, t));
+
+    for (size_t i = 0; t->kind == RELATION_TABLE && i < t->index_count; i++) {
+        buf_reset(&prefix);
+        key_append_index(&prefix, t->storage_id, t->indexes[i].key_id);
+        if (t->indexes[i].state == INDEX_PUBLIC)
+            TRY_RETURN(put_image(e, buf_slice(&prefix), with_rows));
+    }
+    return STATUS_OK;
+}
+
+/* The copy of an encrypted backup gets a key that is written nowhere. */
+static struct link_data_key make_key(struct env *env, struct extract *x)
+{
+    struct link_secret     secret;
+    struct link_public_key owner = {0};
+
+    if (x->options->backup.key != NULL) {
+        env_random(env, &secret, sizeof secret);
+        owner = link_public_key_of(&secret);
+        x->key = sodium_bin2hex(arena_alloc(x->arena, 2 * LINK_KEY_SIZE + 1), 2 * LINK_KEY_SIZE + 1,
+                                secret.bytes, LINK_KEY_SIZE);
+    }
+    return link_data_key_new(env, &owner);
+}
+
+static status put_link(struct extraction *e, struct objstore *store)
+{
+    struct env          *env = e->from.env;
+    struct arena        *a = e->x->arena;
+    hlc_ts               time = moment_time(e->from.moment);
+    struct link_header   header = {LINK_ID, LINK_FULL, .from = time, .to = time, .cluster = 1};
+    struct link_data_key key = make_key(env, e->x);
+    slice                receipt;
+
+    e->writer = piece_writer_new(env, store, LINK_ID, &key);
+    TRY_RETURN(put_image(e, foreign_descriptors_prefix(a), true));
+    TRY_RETURN(put_image(e, foreign_positions_prefix(a), true));
+    for (size_t i = 0; i < e->from.count; i++)
+        if (e->from.descriptors[i].kind == OBJECT_TABLE)
+            TRY_RETURN(put_table(e, e->from.descriptors[i].table));
+    TRY_RETURN(piece_finish(e->writer, false, a, &receipt));
+    return link_finish(env, store, &header, &key, &receipt, 1, SLICE_EMPTY);
+}
+
+status extract_write(struct env *env, struct extract *x)
+{
+    struct objstore_access access = {.allows_all = true};
+    struct extraction      e = {.x = x, .from = {.env = env, .arena = x->arena}};
+    struct objstore       *store = NULL;
+    status                 st;
+
+    TRY(st, backup_open(&e.from, &x->options->backup, x->options->database, x->temp_dir), done);
+    TRY(st, choose_database(&e), done);
+    TRY(st, choose_rows(&e), done);
+    TRY(st, objstore_open(env, &access, x->url, NULL, &store), done);
+    st = put_link(&e, store);
+done:
+    piece_writer_free(e.writer);
+    objstore_close(store);
+    backup_close(&e.from);
+    return st;
+}
