@@ -16,7 +16,7 @@
 #include "sql/write/foreign_key_internal.h"
 #include "sql/types/user.h"
 
-enum { EVENTS_KEPT = 1000 };
+enum { EVENTS_KEPT = 1000, SEARCHES_MAX = 10000 };
 
 /* ---- the two sides ---- */
 
@@ -720,13 +720,28 @@ static bool reveal_vanished(struct write_session *s)
     return true;
 }
 
+/* Each new search needs another commit to the same key. But a damaged row, which does not have the
+ * key that leads to it, seems to vanish every time. */
+static status count_search(const struct fk_event *e, int *searches)
+{
+    if (++*searches <= SEARCHES_MAX)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_CORRUPT, "could not check foreign key \"%s\": a row does not match its index",
+                   e->constraint->name),
+        "Run \"linera-admin range check\".");
+}
+
 /* A check looks at one row, and at all only if that has ceased to point at the parent. */
 static status visit_children(struct write_session *s, struct write_target *child,
                              struct fk_event *e)
 {
+    int searches = 0;
+
     for (bool all = fk_changes_children(e);; all = true) {
         struct found_rows rows = {0};
 
+        TRY_RETURN(count_search(e, &searches));
         TRY_RETURN(fk_find_children(s, child, e, all, &rows));
         if (rows.count == 0)
             return STATUS_OK;
@@ -760,9 +775,10 @@ static status run_event(struct write_session *s, struct fk_event *e)
 /* A check fails only on a current view. */
 status fk_run(struct write_session *s, struct fk_event *e)
 {
-    for (;;) {
+    for (int searches = 0;;) {
         status st;
 
+        TRY_RETURN(count_search(e, &searches));
         s->has_vanished = false;
         st = run_event(s, e);
         if (status_code(st) != ST_FOREIGN_KEY_VIOLATION ||
