@@ -393,8 +393,7 @@ static const struct verb_option verb_options[] = {
     {FOR_STORE | FOR_BACKUP,
      {"show", 's', CLI_TEXT, "WHAT",
       "log: records, operations, segments; sst: entries, blocks, clears, properties; manifest: "
-      "tables, edits, state; range: replicas; store: files; backup: backups, archives, tables; the "
-      "first is the default",
+      "tables, edits, state; backup: backups, archives, tables; default: the first",
       NULL, &given.texts.show}},
     {FOR_STORE,
      {"verify", 0, CLI_FLAG, NULL, "check everything; exit 5 when something is wrong", NULL,
