@@ -5,8 +5,10 @@ load ../programs/common
 load ../programs/cluster
 load ../programs/dialogue
 load ../programs/restore
+load ../programs/s3
 
 setup() { export LINERA_CLUSTER; }
+teardown() { stop_s3; end_all; }
 
 has_no_open_job() { [ "$(q "select count(*) from linera_catalog.jobs where state in ('running', 'paused', 'reverting')")" = 0 ]; }
 
@@ -193,13 +195,16 @@ progress() {
 
 @test "a lone node that is killed after each piece continues its restore, and shows nothing before the end" {
     local job rows state=running now total visible before=0 kills=0 end
-    local contents='select (select sum(hashtext(t::text)) from plain t), (select sum(hashtext(t::text)) from with_ids t)'
+    local contents='select (select sum(hashtext(t::text)) from plain t), (select sum(hashtext(t::text)) from with_ids t),
+        (select sum(hashtext(t::text)) from half t)'
     new_node
     q 'create database big'
     in_db big "create type mood as enum ('sad', 'glad'); create table plain (k int primary key, v text);
         create table with_ids (k mood[], n int, v text, primary key (k, n));
         insert into plain select i, repeat(md5(i::text), 30) from generate_series(1, 100000) i; create index on plain (left(v, 9));
-        insert into with_ids select array[(enum_range(null::mood))[k % 2 + 1]], k, v from plain; create unique index on with_ids (n)"
+        insert into with_ids select array[(enum_range(null::mood))[k % 2 + 1]], k, v from plain; create unique index on with_ids (n);
+        create table half (k int primary key, m mood[], v text); create index on half (v); create index on half (m);
+        insert into half select k, '{sad}', v from plain"
     rows=$(in_db big "$contents")
     admin backup create "$BACKUPS/all"
     new_node
@@ -219,6 +224,28 @@ progress() {
     [ "$kills" -ge 2 ]
     [ "$(in_db big "$contents")" = "$rows" ]
     admin range check
+}
+
+has_begun() { [ "$(q "select rows_done > 0 from linera_catalog.jobs where id = $1")" = t ]; }
+has_succeeded() { [[ $(progress "$1") == succeeded* ]]; }
+is_stalled() { [[ $(admin doctor) == *"job $1 ("*') is stalled: '* ]]; }
+
+@test "the doctor names a restore whose object store goes away between two pieces" {
+    local job place
+    needs_s3
+    start_s3
+    place=(--backup-to s3://backups --backup-credentials "$S3_WRITER_ONLY")
+    new_node "${place[@]}"
+    q 'create table t as select i, repeat(md5(i::text), 30) v from generate_series(1, 300000) i'
+    admin backup create s3://backups/all
+    new_node "${place[@]}"
+    job=$(admin restore s3://backups/all --detach -F json | jq .job.id)
+    until_true 60 has_begun "$job"
+    s3_fault away
+    until_true 60 is_stalled "$job"
+    s3_fault none
+    until_true 120 has_succeeded "$job"
+    [ "$(q 'select count(distinct i) from t')" = 300000 ]
 }
 
 at() { linera-admin --http "$(field_of "$1" http)" "${@:2}"; }
@@ -254,4 +281,18 @@ has_finding() { at "$1" doctor -F json | jq -e --arg rule "$2" 'any(.findings[];
     say WRITER rollback
     until_true 60 job_is 2 "$job" succeeded
     [ "$(on 3 "set enable_seqscan = off; select count(*), count(distinct pad) from copy where moods = '{glad}'" 60s)" = '5000|5000' ]
+}
+
+@test "the doctor names a restore that an open transaction holds up" {
+    local job
+    three_nodes
+    on 1 'create table child (k int references t)'
+    at 1 backup create "$LINERA_CLUSTER/backups/all"
+    connect WRITER 3
+    say WRITER 'begin; insert into t values (0)'
+    job=$(at 1 restore "$LINERA_CLUSTER/backups/all" --table child --into copy --detach -F json | jq .job.id)
+    until_true 120 has_finding 2 backup-stalled
+    say WRITER rollback
+    until_true 60 job_is 2 "$job" succeeded
+    refute has_finding 2 backup-stalled
 }

@@ -127,6 +127,19 @@ load restore
     [ "$(q "select count(*) from pg_roles where rolname in ('owner', 'reader')")" = 0 ]
 }
 
+@test "an index that depends on no id is copied, although its expression fails today" {
+    new_node
+    q "create type mood as enum ('sad'); create domain small as int; create table t (k int primary key, moods mood[], v int);
+        create index on t ((v::small)); create index on t (v) include (moods); insert into t values (1, '{sad}', 9);
+        alter domain small add check (value < 5) not valid"
+    admin backup create "$BACKUPS/all"
+    new_node
+    admin restore "$BACKUPS/all"
+    q 'alter domain small drop constraint small_check'
+    [ "$(q 'set enable_seqscan = off; select moods from t where v::small = 9 union all select moods from t where v = 9' | xargs)" = '{sad} {sad}' ]
+    admin range check >/dev/null
+}
+
 @test "the next incremental backup has the rows of a restore" {
     new_node
     q 'create table t as select generate_series(1, 1000) v'

@@ -188,13 +188,66 @@ static status translate_rows(struct translation *x, const struct table_desc *fro
     x->old_layout.types = ARENA_ARRAY(a, const struct type *, to->column_count + 1);
     for (size_t i = 0; i < to->column_count; i++)
         x->old_layout.types[i] = type_before_walk(x->layout->types[i], ARENA_NEW(a, struct type));
-    p->rows = p->size = 0;
     do
         st = table_fill_from(table, p->size_max != 0 ? p->size_max : table_piece_size(x->c),
                              feed_rows, x);
     while (st_ok(st) && p->size_max == 0 && !p->is_last);
     table_close(table);
     return st;
+}
+
+static bool is_free_of_ids(struct expr **e, void *ctx)
+{
+    return *e == NULL || (!type_holds_ids(type_by_oid((*e)->type)) &&
+                          expr_walk_children(*e, is_free_of_ids, ctx));
+}
+
+static bool index_depends_on_ids(const struct table_layout *l, struct index_layout *ix)
+{
+    bool depends = !is_free_of_ids(&ix->predicate, NULL);
+
+    for (size_t i = 0; i < ix->part_count; i++)
+        depends |=
+            type_holds_ids(ix->parts[i].type) || !is_free_of_ids(&ix->parts[i].expression, NULL);
+    for (size_t i = 0; i < ix->desc->include_count; i++)
+        depends |= type_holds_ids(l->types[ix->desc->include[i] - 1]);
+    return depends;
+}
+
+/* Only the entries that depend on ids are computed again. An expression may give another result today,
+ * or fail. So the other indexes are copied as they are, after the rows: p->key_id is 0 until then. */
+static status copy_with_ids(struct translation *x, const struct table_desc *from,
+                            const struct table_desc *to)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->a), x->c->account);
+    struct table_desc           computed = *to, plain = *from;
+    struct copier_piece        *p = x->piece, rest = *p;
+    const struct table_layout  *l;
+    bool                        is_in_row_key;
+
+    TRY_RETURN(table_layout_new(x->c, a, to, &l));
+    is_in_row_key = index_depends_on_ids(l, &l->indexes[0]);
+    computed.indexes = ARENA_ARRAY(a, struct index_desc, to->index_count);
+    plain.indexes = ARENA_ARRAY(a, struct index_desc, to->index_count);
+    computed.index_count = plain.index_count = 0;
+    for (size_t i = 0; i < to->index_count; i++) {
+        bool is_computed = i == 0 || is_in_row_key || index_depends_on_ids(l, &l->indexes[i]);
+        struct table_desc *t = is_computed ? &computed : &plain;
+
+        t->indexes[t->index_count++] = to->indexes[i];
+    }
+    p->rows = p->size = 0;
+    if (p->key_id == 0) {
+        TRY_RETURN(translate_rows(x, from, &computed));
+        if (!p->is_last)
+            return STATUS_OK;
+        rest.key = SLICE_EMPTY;
+        rest.size_max = p->size_max == 0 ? 0 : p->size < p->size_max ? p->size_max - p->size : 1;
+    }
+    TRY_RETURN(copier_copy_piece(x->c, x->a, x->source, &plain, to->storage_id, &rest));
+    *p = (struct copier_piece){p->size_max, rest.key_id,         rest.key,
+                               p->rows,     p->size + rest.size, rest.is_last};
+    return STATUS_OK;
 }
 
 /* The expressions of indexes are the owner's, and name objects of the copy's database. */
@@ -213,7 +266,7 @@ status copier_copy_rows(struct sql_context *c, struct arena *a, struct reference
 
     c->user_oid = to->owner_oid;
     c->user = arena_strdup(a, catalog_peek_role(c->catalog, to->owner_oid)->name);
-    st = translate_rows(&x, from, to);
+    st = copy_with_ids(&x, from, to);
     buf_deinit(&x.key);
     c->user_oid = user_oid;
     c->user = user;
