@@ -80,6 +80,9 @@ static void judge_backup(struct drill *d, const struct backup_request *request,
 {
     if (status_code(j->error) == ST_UNDEFINED_TABLE && request->table != NULL)
         return; /* it was dropped after the look-up of its name, before the backup's time */
+    if (status_code(j->error) == ST_INVALID_PARAMETER_VALUE && d->s->had_full_disk &&
+        strstr(status_message(j->error), "no longer kept") != NULL)
+        return; /* its pin has given way to a lack of room */
     if (j->state == JOB_CANCELLED && was_cancelled)
         drill_count(d, EXERCISE_BACKUP_CANCELLED);
     else if (j->state != JOB_SUCCEEDED && !drill_excuses_job(d, j->error))
