@@ -61,7 +61,8 @@ status MAY_YIELD copier_copy_piece(struct sql_context *c, struct arena *a,
                                    const struct table_desc *from, uint64_t storage_id,
                                    struct copier_piece *p) MUST_CHECK;
 /* The same for `to`, which is `from` with the ids that `r` gives. If its values hold ids, they get the
- * new ones and the index entries are computed again. The context's view has `to` with all that it needs. */
+ * new ones and the index entries that depend on them are computed again.
+ * The context's view has `to` with all that it needs. */
 status MAY_YIELD copier_copy_rows(struct sql_context *c, struct arena *a, struct references *r,
                                   const struct copier_source *source, const struct table_desc *from,
                                   const struct table_desc *to, struct copier_piece *p) MUST_CHECK;
