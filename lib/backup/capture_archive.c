@@ -480,5 +480,16 @@ static status step(struct step *k)
 
 status archive_step(void *backups, struct job_step *s)
 {
-    return step_run(backups, s, step);
+    struct backups *b = backups;
+    status          st = step_run(b, s, step);
+
+    if (st_ok(st) || st == STATUS_NO_DATA || job_error_may_pass(st))
+        return st;
+    /* The step could not record its error, and the runner would end the job for it. */
+    log_warn(env_log(b->env), "a step of the archive has failed, and is repeated",
+             kv_u64("job", s->id), kv_status(st));
+    metric_add(&b->capture->metrics.stalls, 1);
+    s->pause_us = PAUSE_US_MAX;
+    st_clear(st);
+    return STATUS_OK;
 }
