@@ -62,7 +62,9 @@ struct backup_request {
     /* On this cluster's last backup of that scope at the URL. Full if there is none, or it has another key. */
     bool                   is_incremental;
     struct link_public_key key;
-    uint64_t keep_history_us; /* pin the backup's time for so long, for the next increment */
+    /* Pin the backup's time for so long, for the next increment of that schedule; 0: do not. */
+    uint64_t               keep_history_us;
+    const char            *schedule;
     /* May be NULL. Runs in the transaction that writes the job; its error is backup_start()'s. */
     status (*with_job)(void *arg, struct txn *t, uint64_t job_id, uint64_t backup_id);
     void *arg;

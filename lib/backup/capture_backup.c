@@ -1,8 +1,8 @@
 /* The job of a full or incremental backup: one link. */
 #include "backup/capture.h"
 
+#include "backup/schedule_internal.h"
 #include "cluster/membership.h"
-#include "history/erasure.h"
 #include "sql/catalog/catalog.h"
 
 #define PATIENCE_US (3600 * CAPTURE_SECOND_US) /* for a place or a node that is away */
@@ -219,6 +219,8 @@ static status start_in(struct backups *b, struct arena *a, const struct backup_r
     status             st;
 
     c->keep_history_us = request->keep_history_us;
+    if (c->keep_history_us != 0)
+        c->schedule = arena_strdup(a, request->schedule);
     TRY_RETURN(link_new(b, a, c->key, &c->link));
     TRY_RETURN(find_scope(b, &(struct search){request, c->link->header, a}));
     TRY_RETURN(choose_parent(b, a, request, c, store));
@@ -268,16 +270,13 @@ static status write_manifest(struct step *k)
 
 static status keep_history(struct step *k)
 {
-    const header_record *h = k->c->link->header;
-    const char          *holder = arena_printf(k->a, ERASURE_WEAK_PIN "%s", k->s->job->description);
+    struct capture_pin_request r = {schedule_pin_name(k->a, k->c->schedule), k->c->link->header->to,
+                                    env_wall_us(k->b->env) + k->c->keep_history_us, pinned_of(k)};
 
     if (k->c->keep_history_us == 0)
         return STATUS_OK;
-    return capture_pin(k->b,
-                       &(struct capture_pin_request){holder, h->to,
-                                                     env_wall_us(k->b->env) + k->c->keep_history_us,
-                                                     pinned_of(k)},
-                       NULL);
+    TRY_RETURN(capture_pin(k->b, &r, NULL));
+    return schedule_unpin_if_removed(k->b, k->c->schedule);
 }
 
 static status work(struct step *k, bool *is_complete)

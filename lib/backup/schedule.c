@@ -9,6 +9,8 @@
 #include "base/ascii.h"
 #include "cluster/membership.h"
 #include "cluster/version.h"
+#include "history/erasure.h"
+#include "history/history.h"
 #include "rpc/message.h"
 
 #define PROOFS_START SCHEDULES_END
@@ -205,6 +207,24 @@ status schedule_update(struct backups *b, const schedule_record *s)
     return transact(update, &(struct work){.b = b, .a = a, .changed = s});
 }
 
+const char *schedule_pin_name(struct arena *a, const char *name)
+{
+    return arena_printf(a, ERASURE_WEAK_PIN "backup of schedule %s", name);
+}
+
+static status find(struct txn *t, struct work *w)
+{
+    return lock_record(t, w->a, w->name, &w->record);
+}
+
+status schedule_unpin_if_removed(struct backups *b, const char *name)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    status                      st = transact(find, &(struct work){.b = b, .a = a, .name = name});
+
+    return st == STATUS_NO_DATA ? history_unpin(b->txns, schedule_pin_name(a, name)) : st;
+}
+
 static status carry_out(struct txn *t, struct work *w)
 {
     status           st = lock_record(t, w->a, w->name, &w->record);
@@ -231,6 +251,8 @@ status schedule_order(struct backups *b, const char *name, enum schedule_order o
     struct work w = {.b = b, .a = a, .name = name, .order = order};
 
     TRY_RETURN(transact(carry_out, &w));
+    if (order == SCHEDULE_REMOVE) /* the schedule is gone, and a pin that stays ends by itself */
+        st_clear(schedule_unpin_if_removed(b, name));
     scheduler_wake(b->scheduler);
     *out = w.record;
     return STATUS_OK;
@@ -302,6 +324,7 @@ static status start_backup(struct backups *b, struct arena *a, schedule_record *
                                      .database = p->database[0] != '\0' ? p->database : NULL,
                                      .table = p->table[0] != '\0' ? p->table : NULL,
                                      .keep_history_us = history_to_keep_us(p),
+                                     .schedule = p->name,
                                      .with_job = note_job,
                                      .arg = &start};
     uint64_t              job_id, backup_id;

@@ -12,6 +12,11 @@ status MAY_YIELD schedule_update(struct backups *b, const schedule_record *s) MU
 /* Start the backup that is due, and note it in the record, in one transaction. NO_DATA as above. */
 status MAY_YIELD schedule_start_backup(struct backups *b, const schedule_record *s) MUST_CHECK;
 
+/* The holder of the pin that keeps history from one backup of a schedule to the next. */
+const char      *schedule_pin_name(struct arena *a, const char *name);
+/* Called after a removal and after pinning: whichever of the two comes last sees the other. */
+status MAY_YIELD schedule_unpin_if_removed(struct backups *b, const char *name) MUST_CHECK;
+
 /* ---- schedule_run.c ---- */
 
 /* On success *out belongs to the caller. */

@@ -73,6 +73,15 @@ runbook() {
     [ "$(cut -f 2,4 created)" = $'full\tcluster' ]
 }
 
+@test "a schedule holds history for its next increment until it is removed" {
+    holds() { q "select count(*) from linera_catalog.gc_holds where holder like '%schedule hourly'"; }
+    new_node store
+    linera-admin backup schedule create hourly "$URL" --every 1h --full-every 1d
+    soon has 1 holds
+    linera-admin backup schedule remove hourly
+    soon has 0 holds
+}
+
 @test "examples/nightly-backup proves each backup, and removes nothing after a failed proof" {
     new_node
     make_shop
