@@ -262,6 +262,15 @@ static status step_in(struct step *k, step_fn *fn)
     return txn_commit(k->t);
 }
 
+/* A node that has stood still may have pinned after another node had adopted and ended its job. */
+static status remove_late_pins(struct backups *b, struct arena *a, uint64_t job_id)
+{
+    job_record *j;
+
+    TRY_RETURN(job_get(b->txns, job_id, a, &j));
+    return job_has_ended(j) ? capture_unpin(b, a, job_id, true) : STATUS_OK;
+}
+
 status step_run(struct backups *b, struct job_step *s, step_fn *fn)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
@@ -271,8 +280,10 @@ status step_run(struct backups *b, struct job_step *s, step_fn *fn)
     TRY_RETURN(txn_begin(b->txns, &(struct txn_options){.isolation = TXN_READ_COMMITTED}, &k.t));
     st = step_in(&k, fn);
     txn_free(k.t);
-    if (st == STATUS_NO_DATA)
+    if (st == STATUS_NO_DATA) {
         run_free(umap_remove(&b->capture->runs, s->id));
+        st_clear(remove_late_pins(b, a, s->id)); /* else they end by their age */
+    }
     /* A full store is the time at which a backup is needed most. */
     if (status_code(st) != ST_DISK_FULL || k.c == NULL)
         return st;

@@ -10,7 +10,7 @@ struct restoring {
     const struct state       *then;
     hlc_ts                    ts, base_ts; /* base_ts: of the full backup that it begins with */
     const struct link_header *backup;      /* NULL: a time of the archive */
-    bool                      is_in_gap;
+    bool                      is_in_gap, is_before_backups; /* the latter: the place had none */
     const char               *label;
     uint64_t                  job_id;
     bool                      is_unknown; /* whether its job exists */
@@ -68,6 +68,7 @@ static bool pick_time(struct drill *d, struct env *env, const struct repository_
     }
     r->request.moment.as_of = r->base_ts = r->ts;
     r->is_in_gap = !is_archived(all, r->ts);
+    r->is_before_backups = all->backup_count == 0;
     for (const struct link_header *x = all->backups; x < all->backups + all->backup_count; x++)
         if (x->scope.database_oid == 0 && x->to <= r->ts)
             r->base_ts = base_of(all, x);
@@ -242,7 +243,8 @@ static bool begin(struct drill *d, struct env *env, struct member *m, struct res
                    st_ok(st) ? "begun" : status_message(st));
     if (st_ok(st))
         return true;
-    if (r->is_in_gap && status_code(st) == ST_INVALID_PARAMETER_VALUE) {
+    if (r->is_in_gap && (status_code(st) == ST_INVALID_PARAMETER_VALUE ||
+                         (r->is_before_backups && status_code(st) == ST_UNDEFINED_OBJECT))) {
         drill_count(d, EXERCISE_GAP_REFUSED);
         st_clear(st);
         return false;
