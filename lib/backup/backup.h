@@ -103,6 +103,11 @@ struct backup_place {
 status MAY_YIELD backup_list_places(struct backups *b, struct arena *a, struct backup_place **out,
                                     size_t *count) MUST_CHECK;
 
+/* Call it after repository_forget(), so that no forgotten backup counts as the last one. */
+status MAY_YIELD backup_note_forgotten(struct backups *b, const char *url,
+                                       const struct forget_decision *decisions, size_t count)
+    MUST_CHECK;
+
 /* ---- restore ---- */
 
 struct recover_request {

@@ -145,9 +145,20 @@ status MAY_YIELD place_write(struct txn *t, const header_record *scope, const pl
                              struct arena *a) MUST_CHECK;
 status MAY_YIELD places_read_all(struct txn *t, struct arena *a, place_record ***out, size_t *count)
     MUST_CHECK;
-/* Whether the place's last backup has that key, and is still in the repository. */
+/* Whether the place's last backup has that key, and the repository has all that it needs. */
 status MAY_YIELD place_has_backup(struct backups *b, const place_record *p, struct objstore *store,
                                   ProtobufCBinaryData key, bool *out) MUST_CHECK;
+
+/* Take p->last out of the stored record, in a transaction of its own. */
+status MAY_YIELD place_drop_last(struct backups *b, const place_record *p, struct arena *a)
+    MUST_CHECK;
+
+/* The repository answers, and lacks a backup or a part of it. */
+static inline bool is_lost_backup(status st)
+{
+    return status_code(st) == ST_UNDEFINED_OBJECT || status_code(st) == ST_UNDEFINED_FILE ||
+           status_code(st) == ST_CORRUPT;
+}
 
 /* A fiber that keeps the gauges up to date. */
 env_fn places_gauge;

@@ -130,6 +130,8 @@ static status ensure_base(struct backups *b, struct txn *t, struct arena *a, che
 
 static void show_chain(const checkpoint_record *c, place_record *p)
 {
+    if (!has_base(c, p))
+        c->chain->base_ts = 0; /* the backup may have been lost or forgotten */
     p->chain = c->chain;
     if (c->chain->gap_from != 0) {
         p->gap_from = c->chain->gap_from;
@@ -255,6 +257,25 @@ static status choose_end(struct step *k, hlc_ts *out)
     return STATUS_OK;
 }
 
+/* A bucket may be emptied, and another cluster may forget the backup. ensure_base() replaces it. */
+static status check_base(struct step *k)
+{
+    place_record *p;
+    status        st;
+
+    TRY_RETURN(place_read(k->b, k->c->url, NULL, k->a, &p));
+    if (!has_base(k->c, p))
+        return STATUS_OK;
+    st = repository_find(k->b->env, k->run->store, p->last->id, k->a, &(struct link_header){0});
+    if (!is_lost_backup(st))
+        return st;
+    events_add(cluster_events(k->b->cluster), EVENT_PROBLEM, cluster_self(k->b->cluster), 0,
+               "the archive at %s has lost its last backup, and makes a full one: %s", k->c->url,
+               status_message(st));
+    st_clear(st);
+    return place_drop_last(k->b, p, k->a);
+}
+
 /* Leaves the checkpoint without a link if none is due. */
 static status begin_segment(struct step *k)
 {
@@ -268,6 +289,7 @@ static status begin_segment(struct step *k)
             MIN(MAX(hlc_wall_us(due - to), (uint64_t)PAUSE_US_MIN), (uint64_t)PAUSE_US_MAX);
         return STATUS_OK;
     }
+    TRY_RETURN(check_base(k));
     TRY_RETURN(link_new(k->b, k->a, k->c->key, &l));
     if (k->c->data_key.len == 0 || env_wall_us(k->b->env) >= k->c->data_key_us + DATA_KEY_US) {
         k->c->data_key = l->data_key;

@@ -129,11 +129,40 @@ status place_has_backup(struct backups *b, const place_record *p, struct objstor
     if (p->last == NULL || !slice_eq(pb_slice(p->last_key), pb_slice(key)))
         return STATUS_OK;
     st = repository_find(b->env, store, p->last->id, a, &found);
+    if (st_ok(st))
+        st = repository_check_chain(b->env, store, p->last->id);
     *out = st_ok(st) && found.to == p->last->to && found.key_id == p->last->key_id;
-    if (status_code(st) != ST_UNDEFINED_OBJECT && status_code(st) != ST_CORRUPT)
+    if (!is_lost_backup(st))
         return st;
+    events_add(cluster_events(b->cluster), EVENT_PROBLEM, cluster_self(b->cluster), 0,
+               "the last backup at %s cannot be continued, so a full one is made: %s", p->url,
+               status_message(st));
     st_clear(st);
     return STATUS_OK;
+}
+
+static status drop_last(struct txn *t, const char *url, const header_record *last, struct arena *a)
+{
+    place_record *p;
+
+    TRY_RETURN(place_lock(t, url, last, a, &p));
+    if (p->last == NULL || p->last->id != last->id)
+        return STATUS_OK;
+    p->last = NULL;
+    p->only_node = p->archived_to = 0;
+    TRY_RETURN(place_write(t, last, p, a));
+    return txn_commit(t);
+}
+
+status place_drop_last(struct backups *b, const place_record *p, struct arena *a)
+{
+    struct txn *t;
+    status      st;
+
+    TRY_RETURN(txn_begin(b->txns, &(struct txn_options){.isolation = TXN_READ_COMMITTED}, &t));
+    st = drop_last(t, p->url, p->last, a);
+    txn_free(t);
+    return st;
 }
 
 /* ---- for operators ---- */
@@ -217,6 +246,26 @@ status backup_list_places(struct backups *b, struct arena *a, struct backup_plac
             .archive_error = archive_error_of(b, p, a),
             .gap_from = p->gap_from,
             .gap_to = p->gap_to};
+    }
+    return STATUS_OK;
+}
+
+status backup_note_forgotten(struct backups *b, const char *url,
+                             const struct forget_decision *decisions, size_t count)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    place_record              **places;
+    size_t                      all;
+
+    TRY_RETURN(read_places(b, a, &places, &all));
+    for (size_t i = 0; i < all; i++) {
+        const place_record *p = places[i];
+
+        if (p->last == NULL || strcmp(p->url, url) != 0)
+            continue;
+        for (const struct forget_decision *d = decisions; d < decisions + count; d++)
+            if (!d->is_kept && d->backup.id == p->last->id)
+                TRY_RETURN(place_drop_last(b, p, a));
     }
     return STATUS_OK;
 }

@@ -71,11 +71,18 @@ void capture_close(struct backups *b)
 
 /* ---- beginning a job ---- */
 
+static bool lacks_key(const struct backups *b, slice key)
+{
+    static const struct link_public_key none;
+
+    return b->is_encrypted && slice_eq(key, slice_make(&none, sizeof none));
+}
+
 status capture_check_request(struct backups *b, const char *url, const struct link_public_key *key,
                              struct objstore **store)
 {
     TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
-    if (b->is_encrypted && memcmp(key, &(struct link_public_key){0}, sizeof *key) == 0)
+    if (lacks_key(b, slice_make(key, sizeof *key)))
         return status_hint(status_new(ST_INVALID_PARAMETER_VALUE,
                                       "the store is encrypted, so its backups need a key"),
                            "Give one with --key.");
@@ -182,6 +189,10 @@ status capture_unpin(struct backups *b, struct arena *a, uint64_t job_id, bool h
 
 static status open_place(struct step *k)
 {
+    /* A restored archive has no home yet, and was started by another cluster's rules. */
+    if (k->c->home == 0 && lacks_key(k->b, pb_slice(k->c->key)))
+        return status_new(ST_WRONG_STATE, "the store is encrypted, and the archive has no key: "
+                                          "cancel it, and start one with --key");
     if (k->run->store == NULL)
         TRY_RETURN(backups_open_store(k->b, k->c->url, OBJSTORE_WRITER, &k->run->store));
     if (k->c->home == 0)

@@ -6,6 +6,8 @@
  * sql/ddl/recovery/recovery.h does the work on the catalog. */
 #include "backup/recover.h"
 
+#include "base/codec.h"
+#include "base/format.h"
 #include "cluster/membership.h"
 #include "cluster/version.h"
 #include "hlc/time_text.h"
@@ -125,20 +127,34 @@ static char *or_empty(struct arena *a, const char *text)
     return arena_strdup(a, text != NULL ? text : "");
 }
 
+/* The object may have been dropped before that moment, or be in another backup. */
+static status name_moment(status st, const struct moment *m, struct arena *a)
+{
+    SCOPED(buf) struct buf time = {.heap = arena_heap(a)};
+
+    format_time_us(&time, hlc_wall_us(moment_time(m)));
+    return status_hint(st,
+                       "That is as of %s, from backup %016llx. Choose another moment with --as-of "
+                       "or --backup.",
+                       buf_cstr(&time), (unsigned long long)moment_backup(m)->id);
+}
+
 static status start(struct starting *x, struct arena *a, const struct recover_request *q)
 {
-    const char *const names[] = {q->moment.database, q->moment.table, q->into};
-    struct backups   *b = x->b;
-    struct objstore  *store;
-    slice             ticket;
-    status            st;
+    const char *const     names[] = {q->moment.database, q->moment.table, q->into};
+    struct backups       *b = x->b;
+    struct moment_request moment = q->moment;
+    struct objstore      *store;
+    slice                 ticket;
+    status                st;
 
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
         if (names[i] != NULL && names[i][0] == '\0')
             return status_new(ST_INVALID_PARAMETER_VALUE, "a name cannot be empty");
     TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
     TRY_RETURN(backups_open_store(b, q->url, OBJSTORE_WRITER, &store));
-    st = moment_resolve(b->env, store, &q->moment, a, &ticket);
+    moment.into_cluster = get_u64be(cluster_id(b->cluster));
+    st = moment_resolve(b->env, store, &moment, a, &ticket);
     if (!st_ok(st)) {
         objstore_close(store);
         return st;
@@ -150,7 +166,10 @@ static status start(struct starting *x, struct arena *a, const struct recover_re
     x->order.table = or_empty(a, q->moment.table);
     x->order.into = or_empty(a, q->into);
     x->order.role = or_empty(a, q->role);
-    TRY_RETURN(recover_source_open(b, store, &x->order, &x->source));
+    st = recover_source_open(b, store, &x->order, &x->source);
+    if (status_code(st) == ST_UNDEFINED_TABLE || status_code(st) == ST_UNDEFINED_DATABASE)
+        return name_moment(st, x->source->moment, a);
+    TRY_RETURN(st);
     x->size = recover_source_size(x->source, a);
     TRY_RETURN(recover_check_room(b, x->source, x->size));
     return background_run(b->background,

@@ -112,3 +112,25 @@ bool seal_key_of_reader(const struct link_secret *secret, const uint8_t share[LI
     sodium_memzero(private_key, sizeof private_key);
     return is_agreed;
 }
+
+struct link_key_text link_public_key_text(const struct link_public_key *key)
+{
+    struct link_key_text t;
+    uint8_t              bytes[2 * LINK_KEY_SIZE];
+
+    memcpy(bytes, key->bytes, LINK_KEY_SIZE);
+    derive(bytes + LINK_KEY_SIZE, "linera backup key text", key->bytes, LINK_KEY_SIZE);
+    sodium_bin2hex(t.text, sizeof t.text, bytes, sizeof t.text / 2);
+    return t;
+}
+
+bool link_public_key_parse(const char *text, struct link_public_key *out)
+{
+    struct link_key_text expected;
+
+    if (strlen(text) != sizeof expected.text - 1 ||
+        sodium_hex2bin(out->bytes, LINK_KEY_SIZE, text, 2 * LINK_KEY_SIZE, NULL, NULL, NULL) != 0)
+        return false;
+    expected = link_public_key_text(out);
+    return strcmp(text, expected.text) == 0;
+}

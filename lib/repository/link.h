@@ -33,6 +33,14 @@ struct link_data_key   link_data_key_new(struct env *env, const struct link_publ
 /* The `key_id` of the links that are written with this key. */
 uint64_t               link_key_id(const struct link_public_key *owner);
 
+/* The text of a public key ends in check digits. Nobody could read a backup that was written with a
+ * mistyped key, or with the secret in its place. */
+struct link_key_text {
+    char text[2 * (LINK_KEY_SIZE + 4) + 1];
+};
+struct link_key_text link_public_key_text(const struct link_public_key *key);
+bool                 link_public_key_parse(const char *text, struct link_public_key *out);
+
 /* The numbers are stored. */
 enum link_kind { LINK_FULL, LINK_INCREMENTAL, LINK_SEGMENT };
 

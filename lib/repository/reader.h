@@ -11,6 +11,7 @@ struct moment_request {
     const char *database;  /* only backups whose scope may have it */
     const char *table;
     const struct link_secret *secret;
+    uint64_t                  into_cluster; /* that restores; 0: none */
 };
 
 /* Choose the links. *ticket, in `a`, has their names and data keys, but not the secret; a job may

@@ -96,6 +96,59 @@ status repository_find(UNUSED struct env *env, struct objstore *store, uint64_t 
     return st;
 }
 
+/* ---- checking without a key ---- */
+
+struct chain {
+    struct objstore *store;
+    struct backup  **backups;
+};
+
+struct file_count {
+    struct name marker;
+    uint64_t    count;
+};
+
+static status count_file(void *arg, const struct objstore_entry *e)
+{
+    struct file_count *files = arg;
+
+    files->count += strcmp(e->name, files->marker.text) != 0;
+    return STATUS_OK;
+}
+
+/* The names of the files are sealed. A piece that was written twice can hide a loss. */
+static status check_file_count(void *arg, size_t position)
+{
+    const struct chain       *c = arg;
+    const struct link_header *h = &c->backups[position]->header;
+    struct name               folder = name_of_folder(h->id);
+    struct file_count         files = {.marker = name_of_marker(h->id)};
+
+    if (h->file_count > 0)
+        TRY_RETURN(objstore_list(c->store, folder.text, NULL, count_file, &files));
+    if (files.count >= h->file_count)
+        return STATUS_OK;
+    return status_new(ST_UNDEFINED_FILE, "files of backup " ID_FORMAT " are missing", h->id);
+}
+
+status repository_check_chain(struct env *env, struct objstore *store, uint64_t id)
+{
+    SCOPED(survey) struct survey s;
+    struct chain                 c = {.store = store};
+    struct backup               *b;
+    size_t                       count = 0;
+
+    survey_init(&s, env, store);
+    TRY_RETURN(survey_backups(&s));
+    if ((b = survey_backup(&s, id)) == NULL)
+        return survey_no_such_backup(store, id);
+    TRY_RETURN(survey_check_whole(&s, b));
+    c.backups = ARENA_ARRAY(s.arena, struct backup *, s.backup_count);
+    for (; b != NULL; b = b->parent)
+        c.backups[count++] = b;
+    return task_each(env, count, check_file_count, &c);
+}
+
 /* ---- verifying ---- */
 
 enum { VERIFY_AHEAD_BLOCKS = 4 };

@@ -33,6 +33,11 @@ status MAY_YIELD repository_list(struct env *env, struct objstore *store, struct
 status MAY_YIELD repository_find(struct env *env, struct objstore *store, uint64_t id,
                                  struct arena *a, struct link_header *out) MUST_CHECK;
 
+/* Whether that backup and those it needs have their manifests, and as many files as these say. It
+ * reads no file. UNDEFINED_OBJECT, UNDEFINED_FILE, CORRUPT. */
+status MAY_YIELD repository_check_chain(struct env *env, struct objstore *store, uint64_t id)
+    MUST_CHECK;
+
 struct repository_verdict {
     uint64_t                 links, files, stored_size;
     struct repository_fault *faults;

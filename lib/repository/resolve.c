@@ -372,6 +372,21 @@ static bool has_rival(const struct resolver *r, const struct choice *c)
     return others_end > born;
 }
 
+/* A cluster that replaces a lost one may have backed itself up while it was still empty. */
+static bool hides_predecessor(const struct resolver *r, const struct choice *c)
+{
+    const struct survey *s = r->survey;
+    uint64_t             cluster = c->backup->header.cluster;
+
+    if (cluster != r->request->into_cluster || !scope_is_cluster(&c->backup->header.scope) ||
+        r->request->database != NULL || r->request->table != NULL)
+        return false;
+    for (size_t i = 0; i < s->backup_count; i++)
+        if (r->is_eligible[i] && s->backups[i].header.cluster != cluster)
+            return true;
+    return false;
+}
+
 static status choose_newest(const struct resolver *r, struct choice *out)
 {
     const struct survey *s = r->survey;
@@ -383,6 +398,8 @@ static status choose_newest(const struct resolver *r, struct choice *out)
         if (r->is_eligible[i])
             *out = (struct choice){.backup = &s->backups[i], .time = s->backups[i].header.to};
     TRY_RETURN(choose_archive_end(r, out));
+    if (hides_predecessor(r, out))
+        return ambiguous(r, "clusters, and the newest backup is of this one");
     return has_rival(r, out) ? ambiguous(r, "timelines") : STATUS_OK;
 }
 

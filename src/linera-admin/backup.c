@@ -52,8 +52,11 @@ static status load_key(struct admin *a)
         return status_new(ST_INTERNAL, "could not start libsodium");
     TRY_RETURN(backup_key_read(source, secret.bytes));
     half = link_public_key_of(&secret);
-    sodium_bin2hex(hex, sizeof hex, reads ? secret.bytes : half.bytes, LINK_KEY_SIZE);
-    cJSON_AddStringToObject(a->values, reads ? "key" : "public_key", hex);
+    sodium_bin2hex(hex, sizeof hex, secret.bytes, LINK_KEY_SIZE);
+    if (reads)
+        cJSON_AddStringToObject(a->values, "key", hex);
+    else
+        cJSON_AddStringToObject(a->values, "public_key", link_public_key_text(&half).text);
     sodium_memzero(&secret, sizeof secret);
     sodium_memzero(hex, sizeof hex);
     return STATUS_OK;
@@ -190,8 +193,9 @@ status verb_backup_verify(struct admin *a, int *exit)
     if (faults > 0 || !is_for_eyes(a))
         print_answer(a, answer, exit);
     fflush(stdout);
-    fprintf(stderr, "read %.0f manifests and %.0f files, %s: ", number_of(answer, "links"),
-            number_of(answer, "files"), size_text(a, answer));
+    fprintf(stderr, "read %.0f manifest%s and %.0f file%s, %s: ", number_of(answer, "links"),
+            number_of(answer, "links") == 1 ? "" : "s", number_of(answer, "files"),
+            number_of(answer, "files") == 1 ? "" : "s", size_text(a, answer));
     fprintf(stderr,
             faults == 0   ? "no faults\n"
             : faults == 1 ? "%d fault\n"

@@ -162,6 +162,23 @@ static void add_given(cJSON *o, const char *name, const char *text)
         cJSON_AddStringToObject(o, name, text);
 }
 
+/* A backup has the bare name of its table, and a restore takes it as SQL writes it. */
+static const char *quoted(struct arena *a, const char *name)
+{
+    SCOPED(buf) struct buf b = {0};
+
+    if (name == NULL)
+        return NULL;
+    buf_put_u8(&b, '"');
+    for (; *name != '\0'; name++) {
+        if (*name == '"')
+            buf_put_u8(&b, '"');
+        buf_put_u8(&b, (uint8_t)*name);
+    }
+    buf_put_u8(&b, '"');
+    return arena_strdup(a, buf_cstr(&b));
+}
+
 static status restore(struct proof *p)
 {
     cJSON       *body = cJSON_CreateObject(), *answer;
@@ -173,7 +190,7 @@ static status restore(struct proof *p)
     add_given(body, "backup", p->target.backup);
     add_given(body, "as_of", p->target.as_of);
     add_given(body, "database", p->target.database);
-    add_given(body, "table", p->target.table);
+    add_given(body, "table", quoted(p->a->arena, p->target.table));
     TRY_RETURN(ask_to(p->a, "POST", body, &answer, "/api/v1/restores"));
     st = wait_for_job(p->a, answer);
     job = cJSON_GetObjectItem(answer, "job");

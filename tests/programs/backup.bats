@@ -59,6 +59,68 @@ load backup-verbs
     [ "$(json '.places[0].archive' backup status)" = null ]
 }
 
+@test "a backup that is forgotten or lost does not count, and the archive replaces it" {
+    new_node
+    make_shop
+    linera-admin backup forget "$URL" "$(create)"
+    [ "$(json '.places | length' backup status)" = 0 ]
+
+    first=$(create)
+    linera-admin backup archive "$URL" --interval 100ms
+    soon has current json '.places[0].archive' backup status
+    rm "$URL/backups/$first" # as another cluster's forget does, or a bucket's expiry rule
+    soon has full kinds
+    shop 'delete from orders where id > 10'
+    soon is_archived "$(q 'select linera_hlc()')"
+    linera-admin restore "$URL" --database shop --into shop2
+    [ "$(PGDATABASE=shop2 q 'select count(*) from orders')" = 10 ]
+    fails 0 'has lost its last backup' events
+}
+
+@test "an increment does not build on a chain that lacks a file or a manifest" {
+    new_node
+    make_shop
+    for lost in 'data/ID/*-0' backups/ID; do
+        full=$(create)
+        [ "$(json .backup.kind backup create "$URL" --incremental)" = incremental ]
+        # shellcheck disable=SC2086 # it is a pattern
+        rm "$URL"/${lost/ID/$full}
+        [ "$(json .backup.kind backup create "$URL" --incremental)" = full ]
+    done
+    fails 0 'cannot be continued' events
+}
+
+@test "an archive whose directory is lost for good starts again, as the doctor says" {
+    new_node
+    make_shop
+    job=$(json .job.id backup archive "$URL" --interval 100ms)
+    soon has current json '.places[0].archive' backup status
+    mv "$URL" lost
+    soon has archive-stalled rules
+    fails 5 "job cancel $job" doctor
+    linera-admin job cancel "$job"
+    soon has cancelled json .job.state job show "$job"
+    linera-admin backup archive "$URL" --interval 100ms
+    soon is_archived "$(q 'select linera_hlc()')"
+    linera-admin restore "$URL" --database shop --into shop2
+}
+
+@test "a new cluster's backup of itself does not hide the lost cluster, and a missing table names the moment" {
+    new_node
+    make_shop
+    old=$(create)
+    new_node
+    create
+    fails 1 'the newest backup is of this one' restore "$URL"
+    fails 1 'Choose another moment' restore "$URL" --database shop
+    linera-admin restore "$URL" --backup "$old"
+    [ "$(shop 'select count(*) from orders')" = 5000 ]
+
+    shop 'create table "Or""d.ers" (k int)'
+    linera-admin backup create "$URL-2" --database shop --table '"Or""d.ers"'
+    fails 0 'no faults' backup verify "$URL-2" --restore
+}
+
 @test "forget keeps what kept backups need, and prune frees the rest" {
     new_node
     make_shop
@@ -92,7 +154,10 @@ load backup-verbs
     fails 1 'cannot read the backup key' backup create "$URL" --key "$(<key)"
     [[ $stderr != *"$(<key)"* ]]
     fails 1 'not the half of any key' backup create "$URL" --public-key "$(printf '%064d' 0)"
-    create --public-key "$(linera-admin backup public-key --key key)"
+    half=$(linera-admin backup public-key --key key)
+    fails 1 'not the key itself' backup create "$URL" --public-key "$(<key)"
+    fails 1 'not the half of any key' backup create "$URL" --public-key "$(tr 0-9a-f 1-9a-f0 <<<"${half:0:1}")${half:1}"
+    create --public-key "$half"
     create --incremental --key '|cat key'
     [ "$(json '[.backups[] | select(.encrypted).kind] | join(" ")' backup list "$URL")" = 'full incremental' ]
     fails 1 'key' restore "$URL" --database shop --into copy
@@ -107,6 +172,22 @@ load backup-verbs
     grep -q "backup create.*$URL\|$URL.*backup create" told
     refute grep -r -e "$(<key)" -e hunter2 told node.err backups
     refute grep -r "$(q "select md5('1')")" backups
+}
+
+@test "an archive without a key writes nothing after a restore into an encrypted store" {
+    new_node
+    linera-admin backup archive "$URL" --interval 100ms
+    soon has current json '.places[0].archive' backup status
+    new_node store --store-key key
+    linera-admin restore "$URL"
+    find "$URL" | sort >before
+    job=$(json '.places[0].archive_job' backup status)
+    linera-admin job resume "$job"
+    soon has stalled json '.places[0].archive' backup status
+    fails 5 'has no key' doctor
+    linera-admin job cancel "$job"
+    soon has cancelled json .job.state job show "$job"
+    find "$URL" | sort | diff before -
 }
 
 @test "a flipped byte and a missing file are named by verify, by its trial, and by restore" {

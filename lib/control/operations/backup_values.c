@@ -23,12 +23,14 @@ status read_public_key(const struct call *c, struct link_public_key *out)
     *out = (struct link_public_key){0};
     if (call_text(c, "public_key") == NULL)
         return STATUS_OK;
-    TRY_RETURN(read_key(c, "public_key", out->bytes));
     /* Zeroes would mean no encryption, and nothing can be sealed for another point of low order. */
-    if (crypto_scalarmult(product, (const uint8_t[crypto_scalarmult_SCALARBYTES]){1}, out->bytes) !=
-        0)
-        return status_new(ST_INVALID_PARAMETER_VALUE, "\"public_key\" is not the half of any key");
-    return STATUS_OK;
+    if (link_public_key_parse(call_text(c, "public_key"), out) &&
+        crypto_scalarmult(product, (const uint8_t[crypto_scalarmult_SCALARBYTES]){1}, out->bytes) ==
+            0)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_INVALID_PARAMETER_VALUE, "\"public_key\" is not the half of any key"),
+        "Give what \"linera-admin backup public-key\" prints, not the key itself.");
 }
 
 status read_secret_key(const struct call *c, struct link_secret **out)

@@ -361,6 +361,10 @@ static status forget(struct visit *v)
     TRY_RETURN(repository_forget(v->env, v->store, &r, c->arena, &decisions, &count));
     if (count == 0) /* with a wrong URL, old backups would pile up unnoticed */
         return no_backup(v);
+    if (!r.is_dry_run)
+        TRY_RETURN(status_wrap(
+            backup_note_forgotten(c->plane->backups, objstore_url(v->store), decisions, count),
+            "they are forgotten, but the cluster could not record it"));
     for (size_t i = 0; i < count; i++) {
         cJSON *o = describe_backup(c, &decisions[i].backup);
 

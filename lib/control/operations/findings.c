@@ -768,8 +768,11 @@ static bool has_stalled(const struct scene *s, const struct place_state *x, stru
         return false;
     out->what = arena_printf(s->a, "the archive at %s has stalled: %s", x->place.url,
                              x->place.archive_error);
-    out->advice =
-        "remove the cause; the archive then continues, with a gap if its history has gone";
+    out->advice = arena_printf(
+        s->a,
+        "remove the cause; the archive then continues, with a gap if its history has gone. If its "
+        "files are lost for good: linera-admin job cancel %llu, and start the archive again",
+        (unsigned long long)x->place.archive_job);
     return true;
 }
 
