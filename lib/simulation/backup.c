@@ -61,7 +61,8 @@ void drill_excuse(struct drill *d, const char *what, status st)
 
 bool drill_excuses_job(const struct drill *d, status st)
 {
-    bool is_of_disk = !st_ok(st) && strstr(status_message(st), "\"store/") != NULL;
+    bool is_of_disk = !st_ok(st) && (strstr(status_message(st), "\"store/") != NULL ||
+                                     strstr(status_message(st), "\"store\"") != NULL);
 
     switch (status_code(st)) {
     case ST_DISK_FULL:
