@@ -723,7 +723,7 @@ static status commit_writes(struct txn *t)
 {
     struct txn_stats *stats = &t->system->stats;
     struct kv_commit  c = {
-         .ts = t->read_ts == 0 ? 0 : MAX(t->read_ts, t->floor_ts),
+         .ts = t->read_ts == 0 ? 0 : MAX(t->read_ts, MAX(t->floor_ts, t->system->floor_ts)),
          .read_ts = t->read_ts,
          .encode = encode,
          .encode_arg = t,
@@ -752,6 +752,16 @@ static status commit_writes(struct txn *t)
     DASSERT(c.ts >= t->read_ts); /* an answer of another node's, so not in release */
     t->commit_ts = c.ts;
     return STATUS_OK;
+}
+
+void txn_commit_after(struct txn *t, hlc_ts ts)
+{
+    t->floor_ts = MAX(t->floor_ts, ts + 1);
+}
+
+void txn_all_commit_after(struct txn_system *s, hlc_ts ts)
+{
+    s->floor_ts = MAX(s->floor_ts, ts + 1);
 }
 
 status txn_commit_after_now(struct txn *t)

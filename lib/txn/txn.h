@@ -352,6 +352,10 @@ status           txn_release(struct txn *t, txn_savepoint_id savepoint) MUST_CHE
 
 /* ---- end ---- */
 
+/* Commit above `ts`, also if the snapshot is older: one transaction, or all that this node commits
+ * from now on. `ts` is a time that this node has seen. */
+void             txn_commit_after(struct txn *t, hlc_ts ts);
+void             txn_all_commit_after(struct txn_system *s, hlc_ts ts);
 /* Commit at a timestamp above all that this node has seen so far. */
 status MAY_YIELD txn_commit_after_now(struct txn *t) MUST_CHECK;
 /* OK: committed and durable. OUTCOME_UNKNOWN (08007): perhaps. Anything else: rolled

@@ -20,6 +20,7 @@ struct txn_system {
     struct list          cursors; /* closed cursors, kept likewise */
     size_t               cursor_count;
     uint64_t             id_base, id_last; /* txn_system_next_id() */
+    hlc_ts               floor_ts;         /* txn_all_commit_after() */
     bool                 uncertainty;
     size_t               buffer_size; /* of a transaction's writes in memory; 0: no limit */
     uint64_t             write_rate, paced_us; /* pace.c */

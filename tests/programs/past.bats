@@ -23,6 +23,18 @@ messages() {
 print(*wire.Client("127.0.0.1", int(os.environ["PGPORT"])).ask(*sys.argv[1:]), sep="; ")' "$@"
 }
 
+@test "a transaction with an old snapshot commits after the change of schema that its rows need" {
+    start_node
+    q "create type mood as enum ('a'); create domain small as int constraint below check (value < 5); create table other (k int)"
+    for change in "alter type mood add value 'b' => 'b', 1, 1" "alter domain small drop constraint below => 'a', 9, 1" \
+        "alter table t alter n drop not null => 'a', 1, null"; do
+        q 'drop table if exists t; create table t (m mood, s small, n int not null)'
+        committed=$(session "begin ;; select from other ;; \\! psql -XqAt -c \"${change% =>*}\" -c 'show linera.last_commit_ts' ;; \
+            insert into t values (${change#*=>}) ;; commit ;; show linera.last_commit_ts")
+        [[ $committed =~ ^[0-9.]+\ [0-9.]+$ && ${committed% *} < ${committed#* } ]] || { echo "$change: $committed"; false; }
+    done
+}
+
 @test "a time is an exact value, a timestamp, an interval or an expression" {
     changed_table
     local stamp

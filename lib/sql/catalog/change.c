@@ -36,7 +36,7 @@ static bool find_index_ts(const struct object *before, uint32_t key_id, hlc_ts *
     return false;
 }
 
-void object_date_storage(struct object *o, const struct object *before, hlc_ts ts)
+static void date_storage(struct object *o, const struct object *before, hlc_ts ts)
 {
     if (o->kind != OBJECT_TABLE || o->version == 1)
         return;
@@ -51,6 +51,15 @@ void object_date_storage(struct object *o, const struct object *before, hlc_ts t
             o->index_ts[i] = ts;
         o->storage_ts = MAX(o->storage_ts, o->index_ts[i]);
     }
+}
+
+void catalog_date(struct catalog *c, struct object *o, const struct object *before, hlc_ts ts)
+{
+    o->since = ts;
+    /* Writers hold no types. Yet a row with a new label must not be older than the label. */
+    if (o->kind == OBJECT_TYPE && before != NULL)
+        txn_all_commit_after(c->txns, ts);
+    date_storage(o, before, ts);
 }
 
 static void publish(struct catalog_view *v)
@@ -70,7 +79,7 @@ static void publish(struct catalog_view *v)
         struct object       *before = umap_get(&c->objects, key);
 
         if (change->object != NULL && (before != NULL || object_was_adopted_again(change->object)))
-            object_date_storage(change->object, before, txn_commit_ts(v->txn));
+            catalog_date(c, change->object, before, txn_commit_ts(v->txn));
         catalog_install(c, change->kind, change->oid,
                         change->object != NULL ? object_ref(change->object) : NULL);
     }

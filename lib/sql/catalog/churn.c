@@ -17,7 +17,8 @@ static void replace_by_copy(struct catalog *c, const struct object *o)
         st_clear(st);
         return;
     }
-    object_date_storage(copy, o, 0);
+    catalog_date(c, copy, o, 0);
+    copy->since = o->since;
     catalog_install(c, o->kind, o->oid, copy);
     c->version = ++c->version_last;
 }

@@ -325,6 +325,8 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
         return STATUS_OK;
     if (hold >= HOLD_EXTEND && has_foreign_job(v, o))
         return catalog_concurrent_change(o->table);
+    if (hold >= HOLD_WRITE) /* else the past would have rows that its descriptor does not allow */
+        txn_commit_after(v->txn, o->since);
     if (hold <= HOLD_WRITE)
         *out = o = without_young_indexes(v, o);
     TRY_RETURN(note_hold(v, key, o, hold));

@@ -201,9 +201,9 @@ void MAY_YIELD hot_keys_close(struct catalog *c);
 
 /* change.c: have the view hear of its transaction's end, and of rollbacks to savepoints. */
 status view_hook(struct catalog_view *v) MUST_CHECK;
-/* Date the indexes of a version that was committed at or before `ts`. `before` is the last version
+/* Date a version that was committed at or before `ts`, and its indexes. `before` is the last version
  * that this node knew; NULL: none. */
-void   object_date_storage(struct object *o, const struct object *before, hlc_ts ts);
+void   catalog_date(struct catalog *c, struct object *o, const struct object *before, hlc_ts ts);
 
 /* lease.c: have the cache hold all that was committed before the call. Under a lease this only
  * reads the clock. TIMED_OUT: the deadline (0: none) has passed. */

@@ -36,6 +36,7 @@ struct object {
     enum object_kind kind;
     uint32_t         oid;
     uint64_t         version;
+    uint64_t         since; /* at or after the commit of this version; 0: it is a table's first */
     /* Tables: from which snapshot on each index is complete, and the latest of these times. NULL
      * and 0: all are as old as the table. Set once, when the version is published. */
     uint64_t        *index_ts;

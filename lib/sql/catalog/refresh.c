@@ -87,7 +87,7 @@ static void install(struct catalog *c, struct reading *r, hlc_ts ts)
             (r->is_all && o != NULL && before != NULL && before->version == o->version))
             continue;
         if (o != NULL)
-            object_date_storage(object_ref(o), before, ts);
+            catalog_date(c, object_ref(o), before, ts);
         catalog_install(c, (enum object_kind)(key >> 32), (uint32_t)key, o);
         c->version = ++c->version_last;
     }
