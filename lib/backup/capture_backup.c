@@ -61,6 +61,7 @@ static status find_table(struct sql_context *c, struct arena *a, void *search)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot back up \"%s\": it is not a stored table",
                           s->request->table);
     s->h->table = arena_strdup(s->a, t->name);
+    s->h->schema = arena_strdup(s->a, catalog_peek_schema(c->catalog, t->schema_oid)->name);
     return STATUS_OK;
 }
 

@@ -74,12 +74,19 @@ static bool is_in_scope(struct writing *x, const struct object *o)
     }
 }
 
-/* A restore of a part only matches roles by their names. */
+/* A restore of a part only matches roles by their names. Their settings in a database belong to it. */
 static status add_role(struct writing *x, slice key, const struct object *o)
 {
     SCOPED(buf) struct buf value = {.heap = env_heap(x->b->env)};
     struct role_desc       role = {.oid = o->oid, .name = o->role->name, .connection_limit = -1};
+    const struct stored_settings *all = &o->role->settings;
+    SCOPED(arena) struct arena   *a = arena_new(env_heap(x->b->env), NULL);
+    struct stored_setting        *kept = ARENA_ARRAY(a, struct stored_setting, all->count + 1);
 
+    for (size_t i = 0; x->h->table_oid == 0 && i < all->count; i++)
+        if (all->items[i].database_oid == x->h->database_oid)
+            kept[role.settings.count++] = all->items[i];
+    role.settings.items = kept;
     object_encode(OBJECT_ROLE, o->oid, o->version, &role, &value);
     return add(x, key, 0, false, buf_slice(&value));
 }

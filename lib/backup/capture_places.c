@@ -13,21 +13,22 @@ enum {
 
 struct link_header header_of(const struct backups *b, const header_record *h)
 {
-    return (struct link_header){.id = h->id,
-                                .kind = (enum link_kind)h->kind,
-                                .parent = h->parent,
-                                .from = h->from,
-                                .to = h->to,
-                                .cluster = get_u64be(cluster_id(b->cluster)),
-                                .scope = {h->database_oid, h->table_oid,
-                                          h->database_oid != 0 ? h->database : NULL,
-                                          h->table_oid != 0 ? h->table : NULL},
-                                .base = h->base_id,
-                                .gap_from = h->gap_from,
-                                .key_id = h->key_id,
-                                .file_count = h->file_count,
-                                .stored_size = h->stored_size,
-                                .raw_size = h->raw_size};
+    return (struct link_header){
+        .id = h->id,
+        .kind = (enum link_kind)h->kind,
+        .parent = h->parent,
+        .from = h->from,
+        .to = h->to,
+        .cluster = get_u64be(cluster_id(b->cluster)),
+        .scope = {h->database_oid, h->table_oid, h->database_oid != 0 ? h->database : NULL,
+                  h->table_oid != 0 ? h->table : NULL,
+                  h->table_oid != 0 && h->schema[0] != '\0' ? h->schema : NULL},
+        .base = h->base_id,
+        .gap_from = h->gap_from,
+        .key_id = h->key_id,
+        .file_count = h->file_count,
+        .stored_size = h->stored_size,
+        .raw_size = h->raw_size};
 }
 
 /* ---- records ---- */

@@ -48,6 +48,7 @@ enum link_kind { LINK_FULL, LINK_INCREMENTAL, LINK_SEGMENT };
 struct link_scope {
     uint32_t    database_oid, table_oid;
     const char *database, *table;
+    const char *schema; /* of the table; NULL: not known */
 };
 
 /* The plain part of a manifest. Ids are random and not 0; people see 16 hex digits. */

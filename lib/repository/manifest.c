@@ -73,6 +73,8 @@ status manifest_encode(struct env *env, const struct link_header *h, const struc
     buf_append(out, key->share, LINK_KEY_SIZE);
     put_name(out, h->scope.database);
     put_name(out, h->scope.table);
+    if (h->scope.schema != NULL)
+        put_name(out, h->scope.schema);
     put_u32le(out->data + 12, (uint32_t)out->size + CHECKSUM_SIZE);
     buf_put_u32le(out, crc32c(0, out->data, out->size));
     if (out->size > HEADER_SIZE_MAX)
@@ -120,7 +122,7 @@ static bool take_fields(struct manifest *m, struct arena *a)
     memcpy(m->share, at + 8, LINK_KEY_SIZE);
     slice s = slice_make(m->plain.data + FIXED_SIZE, m->plain.size - FIXED_SIZE - CHECKSUM_SIZE);
     return take_name(&s, a, &h->scope.database) && take_name(&s, a, &h->scope.table) &&
-           s.size == 0 && is_consistent(h);
+           (s.size == 0 || take_name(&s, a, &h->scope.schema)) && s.size == 0 && is_consistent(h);
 }
 
 static status parse_header(struct manifest *m, slice bytes, struct arena *a)

@@ -47,7 +47,23 @@ static bool is_same_name(const char *a, const char *b)
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
 
-static bool may_have(const struct link_scope *scope, const struct moment_request *q)
+static bool has_schema(const char *name)
+{
+    bool is_quoted = false;
+
+    for (; *name != '\0' && (is_quoted || *name != '.'); name++)
+        is_quoted ^= *name == '"';
+    return *name == '.';
+}
+
+static const char *table_name(struct arena *a, const struct link_scope *scope)
+{
+    return scope->schema != NULL ? arena_printf(a, "%s.%s", scope->schema, scope->table)
+                                 : scope->table;
+}
+
+static bool may_have(struct arena *a, const struct link_scope *scope,
+                     const struct moment_request *q)
 {
     if (scope_is_cluster(scope))
         return true;
@@ -55,15 +71,16 @@ static bool may_have(const struct link_scope *scope, const struct moment_request
         return false;
     if (scope->table == NULL)
         return true;
-    return q->table != NULL ? may_be_same_table(scope->table, q->table) : q->database == NULL;
+    return q->table != NULL ? may_be_same_table(table_name(a, scope), q->table)
+                            : q->database == NULL;
 }
 
-static void print_scope(struct buf *b, const struct link_scope *scope)
+static void print_scope(struct buf *b, struct arena *a, const struct link_scope *scope)
 {
     if (scope_is_cluster(scope))
         buf_append_cstr(b, "the cluster");
     if (scope->table != NULL)
-        buf_printf(b, "table %s of ", scope->table);
+        buf_printf(b, "table %s of ", table_name(a, scope));
     if (scope->database != NULL)
         buf_printf(b, "database %s", scope->database);
 }
@@ -95,7 +112,7 @@ static status with_offers(const struct resolver *r, status st)
             continue;
         buf_printf(&b, "%s%s (backup " ID_FORMAT " of ", shown++ ? "; " : "", survey_time(s, h->to),
                    h->id);
-        print_scope(&b, &h->scope);
+        print_scope(&b, s->arena, &h->scope);
         buf_put_u8(&b, ')');
     }
     if (shown == 0)
@@ -119,13 +136,14 @@ static status find_eligible(struct resolver *r)
     for (size_t i = 0; i < s->backup_count; i++) {
         const struct link_scope *scope = &s->backups[i].header.scope;
 
-        r->is_eligible[i] = may_have(scope, r->request);
+        r->is_eligible[i] = may_have(s->arena, scope, r->request);
         if (!r->is_eligible[i])
             continue;
         first = first != NULL ? first : scope;
         has_cluster |= scope_is_cluster(scope);
         has_several |= !is_same_name(scope->database, first->database) ||
-                       (r->request->table == NULL && !is_same_name(scope->table, first->table));
+                       (r->request->table == NULL && (!is_same_name(scope->table, first->table) ||
+                                                      !is_same_name(scope->schema, first->schema)));
     }
     if (first == NULL) {
         TRY_RETURN(survey_check_readable(s));
@@ -372,19 +390,82 @@ static bool has_rival(const struct resolver *r, const struct choice *c)
     return others_end > born;
 }
 
-/* A cluster that replaces a lost one may have backed itself up while it was still empty. */
-static bool hides_predecessor(const struct resolver *r, const struct choice *c)
+/* A cluster that replaces a lost one may have backed itself up while it was still empty, and no link
+ * tells that from one that was restored. Only a cluster that asks for a part of itself is not in doubt. */
+static bool may_hide_predecessor(const struct resolver *r, const struct choice *c)
 {
     const struct survey *s = r->survey;
     uint64_t             cluster = c->backup->header.cluster;
 
-    if (cluster != r->request->into_cluster || !scope_is_cluster(&c->backup->header.scope) ||
-        r->request->database != NULL || r->request->table != NULL)
+    if (cluster == r->request->into_cluster &&
+        (!scope_is_cluster(&c->backup->header.scope) || r->request->database != NULL ||
+         r->request->table != NULL))
         return false;
     for (size_t i = 0; i < s->backup_count; i++)
         if (r->is_eligible[i] && s->backups[i].header.cluster != cluster)
             return true;
     return false;
+}
+
+/* Names the newest backup of each cluster, and its archive if that goes further. */
+static status several_clusters(const struct resolver *r)
+{
+    const struct survey   *s = r->survey;
+    SCOPED(buf) struct buf b = {.heap = env_heap(s->env)};
+    uint64_t               shown[OFFERS_MAX];
+    struct archive_run    *runs;
+    size_t                 run_count, count = 0;
+
+    TRY_RETURN(survey_runs(s, s->arena, &runs, &run_count));
+    for (size_t i = s->backup_count; i-- > 0 && count < OFFERS_MAX;) {
+        const struct link_header *h = &s->backups[i].header;
+        size_t                    at = 0;
+
+        while (at < count && shown[at] != h->cluster)
+            at++;
+        if (!r->is_eligible[i] || at < count)
+            continue;
+        shown[count++] = h->cluster;
+        buf_printf(&b, "%sCluster " ID_FORMAT "%s has backup " ID_FORMAT " of %s",
+                   count > 1 ? " " : "", h->cluster,
+                   h->cluster == r->request->into_cluster ? " (this one)" : "", h->id,
+                   survey_time(s, h->to));
+        for (const struct archive_run *x = runs; x < runs + run_count; x++)
+            if (x->cluster == h->cluster && x->restorable_from != 0 && x->to > h->to)
+                buf_printf(&b, ", and archive " ID_FORMAT " until %s", x->id,
+                           survey_time(s, x->to));
+        buf_put_u8(&b, '.');
+    }
+    status st = status_new(ST_INVALID_PARAMETER_VALUE, "\"%s\" has backups of several clusters",
+                           objstore_url(s->store));
+    return status_hint(
+        st,
+        "%s Give a time with --as-of, or one of these ids: restore --backup ID, backup "
+        "verify URL ID, linera-dump --backup-id ID.",
+        buf_cstr(&b));
+}
+
+/* A name without a schema must mean one table. In a backup of more than a table, "public" comes first. */
+static status check_one_schema(const struct resolver *r)
+{
+    const struct survey *s = r->survey;
+    const char          *table = r->request->table, *first = NULL;
+
+    for (size_t i = 0; table != NULL && !has_schema(table) && i < s->backup_count; i++) {
+        const struct link_scope *scope = &s->backups[i].header.scope;
+        const char              *schema = scope->table != NULL ? scope->schema : "public";
+
+        if (!r->is_eligible[i] || schema == NULL)
+            continue;
+        if (first != NULL && !is_same_name(first, schema))
+            return status_hint(
+                status_new(ST_INVALID_PARAMETER_VALUE,
+                           "table %s in \"%s\" may be that of schema \"%s\" or \"%s\"", table,
+                           objstore_url(s->store), first, schema),
+                "Name the table with its schema.");
+        first = schema;
+    }
+    return STATUS_OK;
 }
 
 static status choose_newest(const struct resolver *r, struct choice *out)
@@ -398,8 +479,9 @@ static status choose_newest(const struct resolver *r, struct choice *out)
         if (r->is_eligible[i])
             *out = (struct choice){.backup = &s->backups[i], .time = s->backups[i].header.to};
     TRY_RETURN(choose_archive_end(r, out));
-    if (hides_predecessor(r, out))
-        return ambiguous(r, "clusters, and the newest backup is of this one");
+    TRY_RETURN(check_one_schema(r));
+    if (may_hide_predecessor(r, out))
+        return several_clusters(r);
     return has_rival(r, out) ? ambiguous(r, "timelines") : STATUS_OK;
 }
 

@@ -49,6 +49,7 @@ struct link_header survey_copy_header(struct arena *a, const struct link_header 
 
     copy.scope.database = arena_strdup(a, h->scope.database);
     copy.scope.table = arena_strdup(a, h->scope.table);
+    copy.scope.schema = arena_strdup(a, h->scope.schema);
     return copy;
 }
 

@@ -31,7 +31,8 @@ struct proof {
     struct admin  *a;
     struct scratch node;
     struct target  target;
-    cJSON         *document, *faults, *tables;
+    bool   is_in_doubt; /* the URL may have several timelines: the restore chooses, or refuses */
+    cJSON *document, *faults, *tables;
 };
 
 static void add_fault(struct proof *p, const char *object, const char *message)
@@ -97,6 +98,18 @@ static const char *newest_of_cluster(const cJSON *listing)
     return id;
 }
 
+static bool may_have_timelines(const cJSON *listing)
+{
+    const cJSON *backups = cJSON_GetObjectItem(listing, "backups"), *b;
+
+    cJSON_ArrayForEach(b, backups)
+    {
+        if (strcmp(text_of(b, "cluster"), text_of(backups->child, "cluster")) != 0)
+            return true;
+    }
+    return cJSON_GetArraySize(cJSON_GetObjectItem(listing, "archives")) > 1;
+}
+
 static status choose_named(struct proof *p, const char *url, const char *name)
 {
     cJSON *answer;
@@ -120,6 +133,7 @@ static status choose_newest(struct proof *p, const char *url)
     TRY_RETURN(ask(p->a, &answer, "/api/v1/backups?url=%s", url));
     cJSON_ArrayForEach(x, cJSON_GetObjectItem(answer, "faults"))
         add_fault(p, text_of(x, "object"), text_of(x, "message"));
+    p->is_in_doubt = may_have_timelines(answer);
     x = cJSON_GetObjectItem(answer, "faults")->child;
     if (x == NULL) {
         const char *id = newest_of_cluster(answer);
@@ -151,6 +165,7 @@ static status choose(struct proof *p, hlc_ts as_of)
         p->target.backup = NULL;
     if (as_of != 0)
         aim_at(p, as_of);
+    p->is_in_doubt &= as_of == 0;
     return STATUS_OK;
 }
 
@@ -179,6 +194,21 @@ static const char *quoted(struct arena *a, const char *name)
     return arena_strdup(a, buf_cstr(&b));
 }
 
+/* The job's text ends with the restored time, in a comment. It may be newer than the listing. */
+static void note_moment(struct proof *p, const char *text)
+{
+    const char *at = text != NULL ? strrchr(text, '/') : NULL;
+    hlc_ts      ts;
+
+    while (at != NULL && at > text && strncmp(at, "/* ", 3) != 0)
+        at--;
+    if (at == NULL || at == text || !hlc_from_text(slice_make(at + 3, strcspn(at + 3, " ")), &ts) ||
+        ts == p->target.ts)
+        return;
+    p->target.backup = NULL;
+    aim_at(p, ts);
+}
+
 static status restore(struct proof *p)
 {
     cJSON       *body = cJSON_CreateObject(), *answer;
@@ -187,13 +217,15 @@ static status restore(struct proof *p)
 
     add_given(body, "url", p->node.backup_url);
     add_given(body, "key", text_of(p->a->values, "key"));
-    add_given(body, "backup", p->target.backup);
-    add_given(body, "as_of", p->target.as_of);
+    add_given(body, "backup", p->is_in_doubt ? NULL : p->target.backup);
+    add_given(body, "as_of", p->is_in_doubt ? NULL : p->target.as_of);
     add_given(body, "database", p->target.database);
     add_given(body, "table", quoted(p->a->arena, p->target.table));
     TRY_RETURN(ask_to(p->a, "POST", body, &answer, "/api/v1/restores"));
     st = wait_for_job(p->a, answer);
     job = cJSON_GetObjectItem(answer, "job");
+    if (p->is_in_doubt)
+        note_moment(p, text_of(job, "statement"));
     if (st_ok(st))
         st = job_outcome(job);
     if (!st_ok(st) && text_of(job, "sqlstate") != NULL && text_of(job, "error") != NULL) {

@@ -218,7 +218,7 @@ static void run_fiber(struct env *env, void *arg)
         {2, LINK_INCREMENTAL, 1, 10, 20, .cluster = 1},
         {3, LINK_SEGMENT, 0, 10, 30, .cluster = 1, .base = 1},
         {4, LINK_SEGMENT, 3, 30, 50, .cluster = 1, .base = 2},
-        {5, LINK_FULL, 0, 40, 40, .cluster = 1, .scope = {5, 6, "shop", "public.items"}},
+        {5, LINK_FULL, 0, 40, 40, .cluster = 1, .scope = {5, 6, "shop", "items", "public"}},
     };
     struct run            *r = arg;
     struct objstore_access access = {.allows_all = true, .sim = r->objects};

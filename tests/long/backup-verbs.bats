@@ -176,3 +176,67 @@ runbook() {
     run -0 expect -c "set stty_init {rows 24 columns 120}; set timeout 60; spawn linera-admin backup create $URL; expect eof"
     [[ $output == *'job '[0-9]*': '*Kind*full*cluster* ]]
 }
+
+@test "nothing chooses between two clusters unasked" {
+    new_node
+    make_shop
+    old=$(create)
+    new_node
+    new=$(create)
+    new_node
+    fails 1 'several clusters' restore "$URL"
+    fails 1 "backup $new" restore "$URL"
+    fails 1 "backup $old" backup verify "$URL" --restore
+    run ! linera-dump sql --backup "$URL"
+    echo "$output" | grep "backup $old"
+    fails 0 $'orders\t5000' backup verify "$URL" "$old" --restore
+    linera-admin restore "$URL" --backup "$old"
+    create
+    linera-admin restore "$URL" --database shop --into shop2
+}
+
+@test "a database comes back with the settings of roles that exist, and a missing owner is not called dropped" {
+    new_node
+    make_shop
+    shop "create role bob; create role ann; alter table empty owner to ann; alter role ann in database shop set work_mem = '2MB';
+          alter role bob in database shop set work_mem = '3MB'; alter role bob in database postgres set work_mem = '5MB';
+          alter role bob set work_mem = '7MB'"
+    create --database shop
+    new_node
+    q 'create role bob'
+    fails 0 'the owner of table "empty" does not exist here' restore "$URL" --database shop --into shop2
+    [ "$(q "select datname || ' ' || setrole::regrole::text || ' ' || setconfig::text
+            from pg_db_role_setting left join pg_database d on d.oid = setdatabase")" = 'shop2 bob {work_mem=3MB}' ]
+    [ "$(q 'select count(*) from pg_db_role_setting')" = 1 ]
+}
+
+@test "tables of one name in two schemas share a URL" {
+    new_node
+    q 'create database shop'
+    shop 'create schema x; create table p as select 1 k; create table x.p as select 2 k'
+    create --database shop --table public.p
+    create --database shop --table x.p
+    shop 'drop table p, x.p'
+    fails 1 'with its schema' restore "$URL" --database shop --table p
+    fails 1 'table x.p of database shop' restore "$URL"
+    linera-admin restore "$URL" --database shop --table public.p
+    linera-admin restore "$URL" --database shop --table x.p
+    [ "$(shop 'select a.k * 10 + b.k from public.p a, x.p b')" = 12 ]
+}
+
+@test "verify --restore proves the later of two archives of one cluster" {
+    new_node
+    make_shop
+    for rows in 20 10; do
+        job=$(json .job.id backup archive "$URL" --interval 100ms)
+        soon has current json '.places[0].archive' backup status
+        shop "delete from orders where id > $rows"
+        soon is_archived "$(q 'select linera_hlc()')"
+        linera-admin job cancel "$job"
+        soon has cancelled json .job.state job show "$job"
+        mv "$URL" "run$rows" # so that the next archive cannot continue this one
+    done
+    cp -r run20 "$URL" && cp -r run10/. "$URL"
+    [ "$(json '.archives | length' backup list "$URL")" = 2 ]
+    fails 0 $'orders\t10' backup verify "$URL" --restore
+}

@@ -111,7 +111,7 @@ load backup-verbs
     old=$(create)
     new_node
     create
-    fails 1 'the newest backup is of this one' restore "$URL"
+    fails 1 '(this one) has backup' restore "$URL"
     fails 1 'Choose another moment' restore "$URL" --database shop
     linera-admin restore "$URL" --backup "$old"
     [ "$(shop 'select count(*) from orders')" = 5000 ]

@@ -106,9 +106,10 @@ REPO_TEST(two_clusters)
 {
     write_archive(r);
     repo_link(r, (struct link_header){.id = 2, .cluster = 2, .from = AT(50), .to = AT(50)}, "x=1");
-    assert_string_equal(NEWEST(), "x=1");
+    assert_has(NEWEST(), "several clusters");
+    assert_string_equal(READ(.backup_id = 2), "x=1");
     repo_segment(r, 0x14, 0x13, 1, 40, 60, "");
-    assert_has(NEWEST(), "several timelines");
+    assert_has(NEWEST(), "several clusters");
     assert_string_equal(READ(.as_of = AT(55)), "a=2 c=4");
 }
 
@@ -120,9 +121,9 @@ static void write_scope(struct repo *r, uint64_t id, struct link_scope scope, co
 
 REPO_TEST(scopes)
 {
-    write_scope(r, 2, (struct link_scope){5, 0, "shop", NULL}, "a=shop");
+    write_scope(r, 2, (struct link_scope){5, 0, "shop", NULL, NULL}, "a=shop");
     assert_string_equal(NEWEST(), "a=shop");
-    write_scope(r, 3, (struct link_scope){5, 6, "shop", "public.\"Items\""}, "a=items");
+    write_scope(r, 3, (struct link_scope){5, 6, "shop", "public.\"Items\"", NULL}, "a=items");
     assert_has(NEWEST(), "table public.\"Items\" of database shop");
     assert_string_equal(READ(.database = "shop"), "a=shop");
     assert_string_equal(READ(.database = "shop", .table = "\"Items\""), "a=items");
@@ -413,7 +414,7 @@ int main(void)
         T("a time in a gap is refused, and a run may wait for its backup", gap),
         T("a run that overlaps the one that its cluster remembers is no fork", begun_again),
         T("the timelines of a copied store are never mixed", fork_of_a_store),
-        T("a successor is the newest, and two living clusters are ambiguous", two_clusters),
+        T("of two clusters, only an id or a time chooses one", two_clusters),
         T("a request gets the newest backup whose scope has it", scopes),
         T("a missing parent, file or span is named", missing_objects),
         T("every flipped byte is named", flips_plain),

@@ -73,7 +73,7 @@ REPO_TEST(rules)
 
 REPO_TEST(groups)
 {
-    struct link_header shop = {.id = 1, .cluster = 1, .scope = {5, 0, "shop", NULL}};
+    struct link_header shop = {.id = 1, .cluster = 1, .scope = {5, 0, "shop", NULL, NULL}};
 
     for (; shop.id <= 2; shop.id++) {
         shop.from = shop.to = AT(shop.id);

@@ -57,7 +57,7 @@ const struct acl *rights_mend_list(const struct ddl *d, const struct acl *acl)
 
 /* Returns whether the object has lost its owner. */
 static bool mend_owned(const struct ddl *d, struct descriptor x, enum acl_kind kind,
-                       struct heirs *h, uint32_t *owner, const struct acl **acl)
+                       struct heirs *h, uint32_t *owner, const struct acl **acl, bool is_foreign)
 {
     struct acl_item all = {d->c->user_oid, d->c->user_oid, acl_kind_privileges(kind)};
 
@@ -66,9 +66,9 @@ static bool mend_owned(const struct ddl *d, struct descriptor x, enum acl_kind k
         return false;
     }
     ddl_warning(d, status_new(ST_SUCCESS,
-                              "the owner of %s has been dropped: it belongs to \"%s\", and has no "
-                              "grants",
-                              descriptor_label(d, x), d->c->user));
+                              "the owner of %s %s: it belongs to \"%s\", and has no grants",
+                              descriptor_label(d, x),
+                              is_foreign ? "does not exist here" : "has been dropped", d->c->user));
     *owner = d->c->user_oid;
     *acl = x.kind == OBJECT_SCHEMA || x.kind == OBJECT_DATABASE || *acl != NULL
                ? acl_add(d->a, NULL, all)
@@ -85,7 +85,8 @@ void rights_reset(struct table_desc *t, uint32_t owner)
 }
 
 /* A policy names at least one role. The bootstrap role is above all policies, so it stands for nobody. */
-void rights_mend_policy(const struct ddl *d, const char *table, struct policy_desc *p)
+static void mend_policy(const struct ddl *d, const char *table, struct policy_desc *p,
+                        bool is_foreign)
 {
     uint32_t *roles = ARENA_ARRAY(d->a, uint32_t, p->role_count);
     size_t    count = 0;
@@ -95,29 +96,34 @@ void rights_mend_policy(const struct ddl *d, const char *table, struct policy_de
             roles[count++] = p->roles[i];
     if (count == 0) {
         roles[count++] = p->is_restrictive ? OID_ROLE_PUBLIC : OID_ROLE_BOOTSTRAP;
-        ddl_warning(d,
-                    status_new(ST_SUCCESS,
-                               "the roles of policy \"%s\" on table \"%s\" have been dropped: it "
-                               "applies to %s",
-                               p->name, table,
-                               p->is_restrictive ? "everybody" : "the bootstrap superuser"));
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "the roles of policy \"%s\" on table \"%s\" %s: it applies to %s",
+                                  p->name, table,
+                                  is_foreign ? "do not exist here" : "have been dropped",
+                                  p->is_restrictive ? "everybody" : "the bootstrap superuser"));
     }
     p->roles = roles;
     p->role_count = count;
 }
 
-static const struct table_desc *mend_table(const struct ddl *d, struct descriptor x)
+void rights_mend_policy(const struct ddl *d, const char *table, struct policy_desc *p)
+{
+    mend_policy(d, table, p, false);
+}
+
+static const struct table_desc *mend_table(const struct ddl *d, struct descriptor x,
+                                           bool is_foreign)
 {
     struct table_desc *t = table_desc_copy(d->a, x.table, 0);
     struct heirs       h = {0};
 
-    if (mend_owned(d, x, acl_kind_of(t), &h, &t->owner_oid, &t->acl))
+    if (mend_owned(d, x, acl_kind_of(t), &h, &t->owner_oid, &t->acl, is_foreign))
         rights_reset(t, t->owner_oid);
     t->type_acl = mend(d, &(struct heirs){0}, t->type_acl, t->owner_oid);
     for (size_t i = 0; i < t->column_count; i++)
         t->columns[i].acl = mend(d, &h, t->columns[i].acl, t->owner_oid);
     for (size_t i = 0; i < t->policy_count; i++)
-        rights_mend_policy(d, t->name, &t->policies[i]);
+        mend_policy(d, t->name, &t->policies[i], is_foreign);
     return t;
 }
 
@@ -133,30 +139,30 @@ static struct acl_entries mend_entries(const struct ddl *d, struct acl_entries o
     return (struct acl_entries){count, items};
 }
 
-void rights_drop_gone_roles(const struct ddl *d, struct descriptor *x)
+void rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_foreign)
 {
     struct heirs h = {0};
 
     if (x->kind == OBJECT_TABLE) {
-        x->table = mend_table(d, *x);
+        x->table = mend_table(d, *x, is_foreign);
     } else if (x->kind == OBJECT_SCHEMA) {
         struct schema_desc *s = ARENA_NEW(d->a, struct schema_desc);
 
         *s = *x->schema;
-        (void)mend_owned(d, *x, ACL_ON_SCHEMA, &h, &s->owner_oid, &s->acl);
+        (void)mend_owned(d, *x, ACL_ON_SCHEMA, &h, &s->owner_oid, &s->acl, is_foreign);
         x->schema = s;
     } else if (x->kind == OBJECT_DATABASE) {
         struct database_desc *b = ARENA_NEW(d->a, struct database_desc);
 
         *b = *x->database;
-        (void)mend_owned(d, *x, ACL_ON_DATABASE, &h, &b->owner_oid, &b->acl);
+        (void)mend_owned(d, *x, ACL_ON_DATABASE, &h, &b->owner_oid, &b->acl, is_foreign);
         b->entries = mend_entries(d, b->entries);
         x->database = b;
     } else if (object_kind_is_named(x->kind)) {
         struct named_desc *n = ARENA_NEW(d->a, struct named_desc);
 
         *n = *x->named;
-        (void)mend_owned(d, *x, ACL_ON_TYPE, &h, &n->owner_oid, &n->acl);
+        (void)mend_owned(d, *x, ACL_ON_TYPE, &h, &n->owner_oid, &n->acl, is_foreign);
         x->named = n;
     }
 }

@@ -215,7 +215,7 @@ static status mend_rights(const struct copying *k, bool is_past)
     for (struct descriptor *x = k->objects; x < k->objects + k->count; x++) {
         if (is_past && x->kind == OBJECT_TABLE)
             TRY_RETURN(narrow(k, x, &narrowed));
-        rights_drop_gone_roles(d, x);
+        rights_drop_gone_roles(d, x, false);
         TRY_RETURN(sql_turn(d->c));
     }
     if (narrowed > 0)
