@@ -261,26 +261,27 @@ has_finding() { at "$1" doctor -F json | jq -e --arg rule "$2" 'any(.findings[];
     on 1 "create type mood as enum ('sad', 'glad'); create table child (k int references t, moods mood[], pad text); create index on child (moods);
         insert into child select i % 100 + 1, '{glad}', repeat(md5(i::text), 30) from generate_series(1, 5000) i" 60s
     at 1 backup create "$BACKUPS/all"
+    on 1 'drop table child' 60s
     connect WRITER 3
     say WRITER 'begin; insert into t values (0)'
-    cancelled=$(at 2 restore "$BACKUPS/all" --table child --into never --detach -F json | jq .job.id)
+    cancelled=$(at 2 restore "$BACKUPS/all" --table child --detach -F json | jq .job.id)
     until_true 60 job_is 2 "$cancelled" 'waiting for locks'
     keys=$(count_keys)
     at 2 job cancel "$cancelled"
     until_true 60 job_is 2 "$cancelled" cancelled
     [ "$(count_keys)" -lt $((keys - 9000)) ]
 
-    job=$(at 1 restore "$BACKUPS/all" --table child --into copy --detach -F json | jq .job.id)
+    job=$(at 1 restore "$BACKUPS/all" --table child --detach -F json | jq .job.id)
     until_true 60 job_is 2 "$job" 'waiting for locks'
     mv "$BACKUPS/all" "$BACKUPS/elsewhere"
     linera-cluster kill 1 --dir "$LINERA_CLUSTER"
     until_true 60 job_is 2 "$job" 'running stalled: '
     until_true 60 has_finding 2 backup-stalled
-    [ "$(on 2 "select count(*) from pg_class where relname ~ '^(copy|never)'" 60s)" = 0 ]
+    [ "$(on 2 "select count(*) from pg_class where relname ~ '^child'" 60s)" = 0 ]
     mv "$BACKUPS/elsewhere" "$BACKUPS/all"
     say WRITER rollback
     until_true 60 job_is 2 "$job" succeeded
-    [ "$(on 3 "set enable_seqscan = off; select count(*), count(distinct pad) from copy where moods = '{glad}'" 60s)" = '5000|5000' ]
+    [ "$(on 3 "set enable_seqscan = off; select count(*), count(distinct pad) from child where moods = '{glad}'" 60s)" = '5000|5000' ]
 }
 
 @test "the doctor names a restore that an open transaction holds up" {
@@ -288,9 +289,10 @@ has_finding() { at "$1" doctor -F json | jq -e --arg rule "$2" 'any(.findings[];
     three_nodes
     on 1 'create table child (k int references t)'
     at 1 backup create "$LINERA_CLUSTER/backups/all"
+    on 1 'drop table child' 60s
     connect WRITER 3
     say WRITER 'begin; insert into t values (0)'
-    job=$(at 1 restore "$LINERA_CLUSTER/backups/all" --table child --into copy --detach -F json | jq .job.id)
+    job=$(at 1 restore "$LINERA_CLUSTER/backups/all" --table child --detach -F json | jq .job.id)
     until_true 120 has_finding 2 backup-stalled
     say WRITER rollback
     until_true 60 job_is 2 "$job" succeeded

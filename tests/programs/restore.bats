@@ -77,9 +77,12 @@ load restore
     admin backup create "$BACKUPS/simple" --database every --table ids.simple
     refused 'relation "simple" already exists' "$BACKUPS/simple"
     refused 'the backup has no table ids.none' "$BACKUPS/all" --table ids.none
-    admin restore "$BACKUPS/simple" --into public.again
+    run -0 admin restore "$BACKUPS/simple" --into public.again
+    [[ $output == *'foreign key "simple_target_fkey" is left out: the table has another name now'* ]]
+    run -0 admin restore "$BACKUPS/simple" --into public.simple
+    [[ $output == *'"simple_target_fkey" is left out'* ]]
     [ "$(in_db every "select count(*), (select string_agg(conname, ' ' order by conname) from pg_constraint where conrelid = 'again'::regclass)
-        from again join ids.simple using (mood, word)")" = '2|again_pkey again_word_key simple_target_fkey' ]
+        from again join ids.simple using (mood, word)")" = '2|again_pkey again_word_key' ]
     in_db every 'drop table ids.holder cascade'
     admin restore "$BACKUPS/all" --table ids.holder
     dump every -t ids.holder | diff -u "$BATS_TEST_TMPDIR/before" -

@@ -181,12 +181,25 @@ static status link_and_prove(const struct recovery *r, const struct ddl *d,
     return st_ok(st) ? txn_release(d->c->txn, start) : st;
 }
 
+/* A copy stays apart from the tables in use. Their deletes would cascade into it, or fail on it. */
+static bool is_copy(const struct recovery *r)
+{
+    const struct table_desc *old = r->table->old.table;
+    const struct item       *schema = item_by_old(r, REFERENCE_SCHEMA, old->schema_oid);
+
+    return !ddl_equal(old->name, table_name(r)) ||
+           (r->into_schema != NULL &&
+            (schema == NULL || !ddl_equal(r->into_schema, schema->old.schema->name)));
+}
+
 static status link_parent(const struct recovery *r, const struct ddl *d, size_t position)
 {
     struct constraint_desc key = r->table->new.table->constraints[position];
     uint32_t               old_parent = r->table->old.table->constraints[position].ref_table_oid;
-    status misfit = find_columns(d, item_by_old(r, REFERENCE_OBJECT, old_parent), &key);
-    status st = st_ok(misfit) ? link_and_prove(r, d, key, &misfit) : STATUS_OK;
+    status                 misfit = is_copy(r)
+                                        ? status_new(ST_WRONG_STATE, "the table has another name now")
+                                        : find_columns(d, item_by_old(r, REFERENCE_OBJECT, old_parent), &key);
+    status                 st = st_ok(misfit) ? link_and_prove(r, d, key, &misfit) : STATUS_OK;
 
     if (st_ok(st) && !st_ok(misfit))
         ddl_warning(d, status_new(ST_SUCCESS, "foreign key \"%s\" is left out: %s", key.name,
