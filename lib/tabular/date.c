@@ -216,6 +216,16 @@ bool date_is_clock(slice text)
            s.at == s.end;
 }
 
+bool date_read_time(slice text, struct date *out)
+{
+    struct scan s = {text.data, text.data + text.size};
+    bool        has_seconds;
+
+    *out = (struct date){.has_time = true};
+    return take_clock(&s, out, &has_seconds) && take_half_day(&s, out) && take_zone(&s, out) &&
+           s.at == s.end;
+}
+
 /* ---- orders ---- */
 
 struct day {

@@ -26,6 +26,8 @@ bool date_read(slice text, struct date *out);
 bool date_read_compact(slice text, struct date *out);
 /* Whether `text` is a time of day alone, with seconds: 14:30:00. */
 bool date_is_clock(slice text);
+/* A time alone, in any spelling that may follow a date. The day of *out is not set. */
+bool date_read_time(slice text, struct date *out);
 
 /* Whether it is a day of the calendar in this order, or in its fixed one. A year of two digits is
  * one from 1969 to 2068, as in POSIX. */

@@ -539,6 +539,33 @@ static const char *write_date(struct field *f, struct buf *out)
     return NULL;
 }
 
+/* The server would drop a date, a zone and digits without a word. */
+static const char *write_time(struct field *f, struct buf *out)
+{
+    slice       text = f->value.text;
+    bool        keeps_zone = f->type->role == ROLE_TIMETZ;
+    struct date d;
+
+    copy_text_put(out, text);
+    if (date_read(text, &d))
+        return "has a date, which a time would lose";
+    if (!date_read_time(text, &d)) {
+        bool is_midnight = slice_eq_cstr(text, "24:00:00") || slice_eq_cstr(text, "24:00");
+
+        /* Names of zones are the server's. */
+        return is_midnight || (keeps_zone && memchr(text.data, ':', MIN(text.size, 3)) != NULL)
+                   ? NULL
+                   : "is not a time in a known form";
+    }
+    if (!keeps_zone && has_other_digit_than_zero(d.zone))
+        return "has a time zone, which a time would lose";
+    remark(f, REMARK_UTC, !keeps_zone && d.zone.size > 0);
+    remark(f, REMARK_NO_ZONE, keeps_zone && d.zone.size == 0);
+    remark(f, REMARK_ROUNDED,
+           has_other_digit_than_zero(slice_from(d.fraction, (size_t)f->type->digits)));
+    return NULL;
+}
+
 static const char *write_array(const struct cell *c, struct arena *scratch, struct buf *out)
 {
     SCOPED(buf) struct buf text = {0};
@@ -573,6 +600,8 @@ const char *field_write(struct field *f, struct arena *scratch, struct buf *out)
         fault = write_number(f, out);
     else if (is_date_role(role))
         fault = write_date(f, out);
+    else if (role == ROLE_TIME || role == ROLE_TIMETZ)
+        fault = write_time(f, out);
     else if (role == ROLE_ARRAY && c->kind == CELL_NESTED && c->raw.data[0] == '[')
         fault = write_array(c, scratch, out);
     else if (role == ROLE_JSON && c->kind == CELL_STRING)

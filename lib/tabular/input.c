@@ -10,6 +10,7 @@
 #include "tabular/unpack.h"
 
 enum { WINDOW_SIZE = 256 << 10, CONTEXT_SIZE = 64, EXAMPLE_SIZE = 24, GROWTH_MAX = 4 };
+enum { TAR_MAGIC_AT = 257 };
 
 struct input {
     struct unpacker *unpacker;
@@ -88,6 +89,9 @@ static status refuse_other_formats(slice start)
         if (slice_starts_with(start, slice_cstr(formats[i][0])))
             return status_hint(status_new(ST_BAD_COPY_FILE, "the file is %s", formats[i][1]), "%s",
                                formats[i][2]);
+    if (slice_starts_with(slice_from(start, TAR_MAGIC_AT), SLICE_LIT("ustar")) &&
+        start.data[TAR_MAGIC_AT - 1] == '\0')
+        return status_hint(status_new(ST_BAD_COPY_FILE, "the file is a tar archive"), "unpack it");
     return STATUS_OK;
 }
 
@@ -156,11 +160,14 @@ static status choose_encoding(struct input *in)
     in->is_guess = is_sure;
     if (is_sure)
         return use_encoding(in, guess);
+    /* The detector says windows-1252 also for words that are nonsense in it. */
     return status_hint(status_new(ST_CHARACTER_NOT_IN_REPERTOIRE,
                                   "the text is not UTF-8, and its encoding is unclear"),
-                       "name it with --encoding, %s",
-                       guess == NULL ? "such as windows-1250, windows-1251, GB18030, CP932 or CP949"
-                                     : guess);
+                       "name it with --encoding, such as %s",
+                       guess == NULL || strcmp(guess, CHARSET_WESTERN) == 0
+                           ? "windows-1252, windows-1250, windows-1251, CP850, MACINTOSH, GB18030, "
+                             "CP932 or CP949"
+                           : guess);
 }
 
 static void pass_on(struct input *in, size_t size, struct buf *text)

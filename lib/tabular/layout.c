@@ -3,6 +3,9 @@
  * cells, against those below them, tell whether it is a header. */
 #include "tabular/layout.h"
 
+#include <ctype.h>
+#include <inttypes.h>
+
 #include "tabular/field.h"
 #include "tabular/text.h"
 
@@ -251,6 +254,8 @@ struct vote {
     size_t typed, periods; /* cells that are values; those of them that are years or dates */
     size_t above_typed;    /* texts on top of columns of numbers or dates */
     size_t lone_periods;   /* years or dates on top of other numbers */
+    size_t keys;           /* addresses and UUIDs on top of more of them */
+    size_t gaps;           /* missing values on top of columns of numbers or dates */
     size_t bare_below, needless_quotes;
     bool   has_second_header;
 };
@@ -267,8 +272,29 @@ bool names_target(const struct import_options *o, struct arena *scratch, slice n
     return false;
 }
 
+static bool is_uuid(slice text)
+{
+    static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+
+    for (size_t i = 0; i < MIN(text.size, strlen(form)); i++)
+        if (form[i] == '-' ? text.data[i] != '-' : !isxdigit((uint8_t)text.data[i]))
+            return false;
+    return text.size == strlen(form);
+}
+
+/* A text that hardly names a column: a UUID, a URL, or an address of mail. */
+static bool is_key(slice text)
+{
+    text = text_trim(text);
+    if (text.size == 0 || memchr(text.data, ' ', text.size) != NULL)
+        return false;
+    const char *at = memchr(text.data + 1, '@', text.size - 1);
+    return is_uuid(text) || memmem(text.data, text.size, "://", 3) != NULL ||
+           (at != NULL && memchr(at, '.', text.size - (size_t)(at - text.data)) != NULL);
+}
+
 struct tally {
-    unsigned  typed, periods, texts;
+    unsigned  typed, periods, texts, keys;
     enum look first; /* of the row behind the candidate */
 };
 
@@ -289,6 +315,7 @@ static void tally_rows(struct sniffer *s, size_t from, struct tally *columns, st
             columns[c].typed += look >= LOOK_TYPED;
             columns[c].periods += look == LOOK_PERIOD;
             columns[c].texts += look == LOOK_TEXT;
+            columns[c].keys += is_key(s->record.cells[c].text);
             if (i == from)
                 columns[c].first = look;
         }
@@ -326,6 +353,10 @@ static struct vote vote_on(struct sniffer *s, size_t position)
         v.periods += look == LOOK_PERIOD;
         v.lone_periods += look == LOOK_PERIOD && columns[c].typed > 0 && columns[c].periods == 0;
         v.above_typed += look == LOOK_TEXT && columns[c].typed > columns[c].texts;
+        v.keys += columns[c].keys > 0 && is_key(s->record.cells[c].text);
+        /* The column of row numbers has no name in files of R and pandas. */
+        v.gaps += look == LOOK_EMPTY && columns[c].typed > columns[c].texts &&
+                  (c > 0 || !cell_is_blank(&s->record.cells[c]));
         arena_reset(keys);
         v.known += names_target(s->options, keys, s->record.cells[c].text);
     }
@@ -340,9 +371,11 @@ static enum header_choice judge(const struct sniffer *s, const struct shape *row
 
     if (s->options->header != HEADER_FIND)
         return s->options->header;
-    if (v->typed == 0 || 2 * v->known > row->filled ||
-        (row->quoted == row->count && v->bare_below > 0))
+    if (2 * v->known > row->filled || (row->quoted == row->count && v->bare_below > 0))
         return HEADER_PRESENT;
+    if (v->typed == 0)
+        return v->known + v->above_typed == 0 && v->keys + v->gaps > 0 ? HEADER_FIND
+                                                                       : HEADER_PRESENT;
     if (v->above_typed > 0)
         return v->periods == v->typed ? HEADER_PRESENT : HEADER_FIND;
     return could_be_periods ? HEADER_FIND : HEADER_ABSENT;
@@ -387,6 +420,20 @@ static bool is_all_quoted(const struct trial *t, size_t from)
     return true;
 }
 
+/* "name" above "Lee, Ann": the row without a separator may be the header of a single column. */
+static bool could_be_one_column(const struct sniffer *s, size_t top, const struct vote *v)
+{
+    const struct trial *t = &s->best;
+
+    if (top == 0 || s->options->separator != 0 || s->options->has_skip || t->width == 1 ||
+        v->above_typed > 0 || v->known > 0 || t->rows[top].quoted > 0)
+        return false;
+    for (size_t i = 0; i < top; i++)
+        if (t->rows[i].count > 1)
+            return false;
+    return !is_remark(t, &t->rows[top - 1]);
+}
+
 static status find_table(struct sniffer *s, struct layout *out)
 {
     const struct trial *t = &s->best;
@@ -413,6 +460,12 @@ static status find_table(struct sniffer *s, struct layout *out)
     if (choice == HEADER_FIND)
         return status_hint(status_new(ST_BAD_COPY_FILE, "the first row could be a header, or data"),
                            "--header or --no-header decides");
+    if (could_be_one_column(s, top, &v))
+        return status_hint(
+            status_new(ST_BAD_COPY_FILE,
+                       "the first row could be a title, or the header of one column"),
+            "--skip %" PRIu64 " or --separator none decides",
+            text_count_line_ends(slice_make(s->sample.data, row->start)));
     out->start = row->start;
     out->has_header = choice == HEADER_PRESENT;
     out->width = out->has_header ? width_under(t, top) : row->count;

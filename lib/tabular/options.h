@@ -19,6 +19,8 @@ enum role {
     ROLE_DATE,
     ROLE_TIMESTAMP,
     ROLE_TIMESTAMPTZ,
+    ROLE_TIME,
+    ROLE_TIMETZ,
     ROLE_JSON,
     ROLE_ARRAY,
 };

@@ -258,8 +258,23 @@ static const char *check_width(struct reader *r, struct record *row)
                         row->count == 1 ? "" : "s", width, hint);
 }
 
+/* What Markdown, psql and sqlcmd draw below the header. */
+static bool is_rule(const struct reader *r, slice raw)
+{
+    if (r->rows > 0 || !r->layout.has_header || r->layout.is_exact ||
+        r->options->header != HEADER_FIND || memmem(raw.data, raw.size, "---", 3) == NULL)
+        return false;
+    for (size_t i = 0; i < raw.size; i++)
+        if (raw.data[i] != r->layout.dialect.separator && strchr("-+|: ", raw.data[i]) == NULL)
+            return false;
+    return true;
+}
+
 static const char *check_row(struct reader *r, struct record *row)
 {
+    if (is_rule(r, row->raw))
+        return "the row is the rule of a table that is drawn for reading; export it as CSV, or "
+               "with --header the row is data";
     if (r->rows == 0 && r->layout.has_second_header)
         return "the row looks like units or a second header; with --header it is data";
     if (is_total(r, row))

@@ -1,6 +1,7 @@
 /* linera-dump import: options, the table, the commit and the report. lib/tabular reads the file. */
 #include "transfer.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -179,6 +180,32 @@ static status keep_dot_in_name(struct import *im, const char *stem)
     return st;
 }
 
+/* An export calls the file of the table "a.b" a%2Eb.csv. The name counts only if that table exists. */
+static status find_exported(struct import *im, const char *stem)
+{
+    SCOPED(buf) struct buf name = {0};
+    struct relation        table;
+
+    for (const char *p = stem; *p != '\0'; p++) {
+        if (*p == '%' && isxdigit((uint8_t)p[1]) && isxdigit((uint8_t)p[2])) {
+            buf_put_u8(&name, (uint8_t)strtol((char[]){p[1], p[2], '\0'}, NULL, 16));
+            if ((uint8_t)name.data[name.size - 1] >= 0x80 || name.data[name.size - 1] == '"' ||
+                name.data[name.size - 1] == '\0')
+                return STATUS_OK; /* no export writes that */
+            p += 2;
+        } else if (*p == '.' || *p == '"') {
+            buf_append_cstr(&name, *p == '.' ? "\".\"" : "\"\"");
+        } else {
+            buf_put_u8(&name, (uint8_t)*p);
+        }
+    }
+    TRY_RETURN(relation_find(im->load.conn, im->arena,
+                             arena_printf(im->arena, "\"%s\"", buf_cstr(&name)), &table));
+    if (table.oid != NULL)
+        im->table = table;
+    return STATUS_OK;
+}
+
 static status find_table(struct import *im)
 {
     const struct cli_list *tables = &im->given->tables;
@@ -191,6 +218,8 @@ static status find_table(struct import *im)
         return status_hint(status_new(ST_INVALID_NAME, "the table has no name"),
                            "--table names it");
     TRY_RETURN(relation_find(im->load.conn, im->arena, name, &im->table));
+    if (tables->count == 0 && im->table.oid == NULL && strchr(name, '%') != NULL)
+        TRY_RETURN(find_exported(im, name));
     if (tables->count == 0 && im->table.oid == NULL && im->table.schema != NULL)
         TRY_RETURN(keep_dot_in_name(im, name));
     im->options.time_zone = arena_strdup(im->arena, PQparameterStatus(im->load.conn, "TimeZone"));

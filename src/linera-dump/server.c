@@ -216,6 +216,8 @@ static const struct known_type {
     {"date", ROLE_DATE, DIGITS_ANY, AS_STRING},
     {"timestamp", ROLE_TIMESTAMP, 6, AS_TIMESTAMP},
     {"timestamptz", ROLE_TIMESTAMPTZ, 6, AS_TIMESTAMP},
+    {"time", ROLE_TIME, 6, AS_STRING},
+    {"timetz", ROLE_TIMETZ, 6, AS_STRING},
     {"json", ROLE_JSON, DIGITS_ANY, AS_JSON},
     {"jsonb", ROLE_JSON, DIGITS_ANY, AS_JSON},
     {"uuid", ROLE_OTHER, DIGITS_ANY, AS_STRING},
@@ -246,7 +248,7 @@ static struct target target_at(const PGresult *result, int row, const char *type
         t.role = ROLE_OTHER;
     if (modifier != NULL && t.role == ROLE_NUMERIC)
         t.digits = scale != NULL ? (int)strtol(scale + 1, NULL, 10) : 0;
-    if (modifier != NULL && (t.role == ROLE_TIMESTAMP || t.role == ROLE_TIMESTAMPTZ))
+    if (modifier != NULL && t.role >= ROLE_TIMESTAMP && t.role <= ROLE_TIMETZ)
         t.digits = (int)strtol(modifier + 1, NULL, 10);
     return t;
 }

@@ -138,6 +138,22 @@ static void layouts(void **state)
         READ("Ann,2023\nBo,2024\n", "column1 text,column2 bigint/Ann|2023/Bo|2024/", AS_IS),
         REFUSED("land,2023,2024\nPeru,1,2\n", "--header or --no-header", AS_IS),
         REFUSED("x,1\n2,3\n4,5\n", "--header or --no-header", AS_IS),
+        REFUSED("name\nLee, Ann\nDoe, Bo\n", "--skip 1 or --separator none", AS_IS),
+        REFUSED("name\nCher\nLee, Ann\nDoe, Bo\n", "--skip 2 or --separator none", AS_IS),
+        READ("name\nLee, Ann\n", "name text/Lee, Ann/", WITH(.separator = CSV_NO_SEPARATOR)),
+        READ("People\n\na,b\nx,y\nz,w\n", "a text,b text/x|y/z|w/", .says = "as a title"),
+        READ("Sales\nid,name,price\n1,Ann,1.5\n2,Bo,22.25\n", CLEAN, .says = "as a title"),
+        REFUSED("a@example.org\nb@example.org\n", "--header or --no-header", AS_IS),
+        REFUSED("x,https://example.org/a\ny,https://example.org/b\n", "--no-header", AS_IS),
+        REFUSED("a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11\nB0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11\n",
+                "--header or --no-header", AS_IS),
+        READ("mail\nb@example.org\n", "mail text/b@example.org/", AS_IS),
+        REFUSED("Ann,NA\nBo,2\n", "--header or --no-header", AS_IS),
+        REFUSED("Ann,x,\nBo,y,2\n", "--header or --no-header", AS_IS),
+        READ(",a\n0,x\n", "column1 bigint,a text/0|x/", AS_IS),
+        REFUSED("| a | b |\n|---|--:|\n| 1 | 2 |\n", "line 2: the row is the rule", AS_IS),
+        REFUSED(" a | b\n---+---\n 1 | x\n 2 | y\n", "line 2: the row is the rule", AS_IS),
+        READ("a,b\n---,---\n", "a text,b text/---|---/", WITH(.header = HEADER_PRESENT)),
         REFUSED("Sales\n1,2\n3,4\n", "--skip", AS_IS),
         READ(",a\n0,5\n1,6\n", "column1 bigint,a bigint/0|5/1|6/", AS_IS),
         READ("name\nAnn\nBo;Cy\nDi\n", "name text/Ann/Bo;Cy/Di/", .says = "one column"),
@@ -182,6 +198,9 @@ static void cells(void **state)
 
     (void)state;
     CHECK(examples);
+    char tar[512] = "a.csv";
+    strcpy(tar + 257, "ustar");
+    check_bytes(slice_make(tar, sizeof tar), &(struct example)REFUSED("tar", "tar archive", AS_IS));
     check_bytes(SLICE_LIT("a,b\n1,x\0\n"),
                 &(struct example)REFUSED("zero", "line 2: the row has a zero byte", AS_IS));
 }
@@ -270,6 +289,11 @@ static const struct target people[] = {
     {.name = "seen", .type = "ts", .role = ROLE_TIMESTAMP, .digits = 6},
 };
 
+static const struct target clocks[] = {
+    {.name = "t", .type = "time(0)", .role = ROLE_TIME},
+    {.name = "z", .type = "timetz", .role = ROLE_TIMETZ, .digits = 6},
+};
+
 static void existing_table(void **state)
 {
     static const char *const    extra[] = {"EXTRA"};
@@ -290,6 +314,12 @@ static void existing_table(void **state)
         REFUSED("id,born,\n1,,x\n", "has values, but no name", WITH(INTO(people))),
         REFUSED("1,2\n", "2 columns and no header", WITH(INTO(people))),
         REFUSED("id\n1.5\n", "is not a whole number", WITH(INTO(people))),
+        READ("t\n2:30 PM\n24:00:00\n10:00:00.7\n", "t time(0)/2:30 PM/24:00:00/10:00:00.7/",
+             WITH(INTO(clocks)), .says = "is rounded"),
+        READ("z\n10:00+02\n10:00 EST\n", "z timetz/10:00+02/10:00 EST/", WITH(INTO(clocks))),
+        REFUSED("t\n10:00+02\n", "zone, which a time would lose", WITH(INTO(clocks))),
+        REFUSED("t\n10:00 EST\n", "is not a time", WITH(INTO(clocks))),
+        REFUSED("z\n2024-01-01 10:00Z\n", "date, which a time would lose", WITH(INTO(clocks))),
         REFUSED("born\n45322\n", "is not a date", WITH(INTO(people))),
         REFUSED("born\n2024-01-01 10:00\n", "which a date would lose", WITH(INTO(people))),
         REFUSED("seen\n2024-01-01 10:00+02\n", "which a timestamp would lose", WITH(INTO(people))),
@@ -381,6 +411,8 @@ static void encodings(void **state)
     check_bytes(
         SLICE_LIT("a\ncaf\xe9\n"),
         &(struct example)READ("guess", "a text/café/", .says = "a guess that gives \"café\""));
+    check_bytes(SLICE_LIT("name,n\nM\x81ller,1\nK\x94ln,2\n"),
+                &(struct example)REFUSED("DOS", "CP850", AS_IS));
     check_bytes(SLICE_LIT("a\näöü\ncaf\xe9\n"),
                 &(struct example)REFUSED("mixed", "line 3: the byte 0xe9", AS_IS));
     check_bytes(SLICE_LIT("\xff\xfe"
