@@ -9,7 +9,8 @@
 #include "base/ascii.h"
 #include "schema/scan.h"
 
-#define PG_DUMP_HEADER "-- PostgreSQL database dump"
+#define PG_DUMP_HEADER  "-- PostgreSQL database dump"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 enum { STATEMENT_SIZE_MAX = 256 << 20 };
 
@@ -26,12 +27,15 @@ static status fault(uint64_t line, const char *text)
 
 static status not_a_dump(void)
 {
-    return status_hint(status_new(ST_SYNTAX_ERROR, "the input does not begin like a dump in SQL"),
-                       "unpack a compressed dump through a pipe; linera-sql runs other scripts");
+    return status_hint(
+        status_new(ST_SYNTAX_ERROR, "the input does not begin like a dump in SQL"),
+        "pg_restore reads pg_dump's other formats, and linera-sql runs other scripts");
 }
 
 static status cut_short(const struct script *s)
 {
+    if (s->line == 0)
+        return status_new(ST_SYNTAX_ERROR, "the input is empty");
     return s->has_header ? fault(s->line, "the dump is cut short") : not_a_dump();
 }
 
@@ -44,6 +48,8 @@ static status read_line(struct script *s)
         return status_new(ST_IO_ERROR, "could not read the dump: %s", strerror(errno));
     s->rest = slice_make(s->input, (size_t)MAX(size, 0));
     s->line += size > 0;
+    if (s->line == 1 && slice_starts_with(s->rest, SLICE_LIT(BYTE_ORDER_MARK)))
+        s->rest = slice_from(s->rest, strlen(BYTE_ORDER_MARK));
     if (size > 0 && memchr(s->input, '\0', (size_t)size) != NULL)
         return s->has_header ? fault(s->line, "the dump has a zero byte") : not_a_dump();
     return STATUS_OK;

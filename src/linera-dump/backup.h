@@ -40,6 +40,7 @@ struct extract {
     bool                           with_rows;
 
     const char             *database;
+    const char             *time;       /* of the moment */
     const char             *only_table; /* as SQL writes it; NULL: the backup has all */
     const struct role_desc *founder;    /* the bootstrap role; NULL: it is missing */
     const char             *key;        /* in hexadecimal; NULL: not encrypted */

@@ -151,6 +151,10 @@ static status add_task(struct export_run *e, PGconn *conn, const struct relation
         if (strcmp(e->tasks[i].table, t.table) == 0)
             return STATUS_OK;
     TRY_RETURN(relation_columns(conn, e->arena, r, &columns));
+    if (columns.count == 0 && o->tables.count == 0) {
+        fprintf(stderr, PROGRAM ": %s is left out: it has no columns\n", t.table);
+        return STATUS_OK;
+    }
     if (columns.count == 0)
         return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED, "%s has no columns", t.table),
                            "--table chooses others");
@@ -223,6 +227,11 @@ int transfer_export(const struct transfer_options *o, enum file_format format)
     if (o->output == NULL && o->tables.count != 1)
         return cli_usage_error(
             PROGRAM, "name one table with --table, or a directory for several with --output");
+    if (o->output != NULL && access(o->output, F_OK) != 0 &&
+        (has_extension(o->output, ".csv") || has_extension(o->output, ".ndjson") ||
+         has_extension(o->output, ".jsonl") || has_extension(o->output, ".json")))
+        return cli_usage_error(PROGRAM,
+                               "--output names a directory; one table goes to standard output");
     status st = stage_begin(&stage, o, true, &e.jobs.count);
     if (st_ok(st))
         st = run(&e);

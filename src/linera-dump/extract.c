@@ -4,6 +4,7 @@
 
 #include "backup.h"
 #include "base/ascii.h"
+#include "dump.h"
 #include "range/keys.h"
 #include "repository/writer.h"
 #include "transfer.h"
@@ -174,6 +175,7 @@ status extract_write(struct env *env, struct extract *x)
     status                 st;
 
     TRY(st, backup_open(&e.from, &x->options->backup, x->options->database, x->temp_dir), done);
+    x->time = dump_time_us(x->arena, hlc_wall_us(moment_time(e.from.moment)));
     TRY(st, choose_database(&e), done);
     TRY(st, choose_rows(&e), done);
     TRY(st, objstore_open(env, &access, x->url, NULL, &store), done);

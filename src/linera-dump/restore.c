@@ -17,6 +17,7 @@
 #include <xxhash.h>
 
 #include "schema/script.h"
+#include "tabular/unpack.h"
 
 #define STEPS "linera_restore.steps"
 #define BEGIN "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE"
@@ -31,6 +32,14 @@ struct step {
     struct statement *statements; /* the first one says how the step runs */
     size_t            count, capacity;
     struct buf        rows;
+};
+
+/* The dump as a stream, whether it is plain, gzip or zstd. */
+struct packed {
+    struct byte_source bytes;
+    FILE              *file;
+    struct unpacker   *unpacker;
+    status             failure; /* which the stream can report only as EIO */
 };
 
 struct restore {
@@ -50,6 +59,38 @@ struct restore {
 };
 
 /* ---- reading ---- */
+
+static status read_packed(struct byte_source *bytes, void *to, size_t size, size_t *got)
+{
+    FILE *file = CONTAINER_OF(bytes, struct packed, bytes)->file;
+
+    *got = fread(to, 1, size, file);
+    if (!ferror(file))
+        return STATUS_OK;
+    bool   is_directory = errno == EISDIR;
+    status st = status_new(ST_IO_ERROR, "could not read the dump: %s", strerror(errno));
+    return is_directory ? status_hint(st, "pg_restore reads a directory of pg_dump, and "
+                                          "\"linera-admin restore\" a backup")
+                        : st;
+}
+
+static ssize_t read_unpacked(void *cookie, char *to, size_t size)
+{
+    struct packed *p = cookie;
+    size_t         got = 0;
+
+    if (st_ok(p->failure))
+        p->failure = unpacker_read(p->unpacker, to, size, &got);
+    errno = EIO;
+    return st_ok(p->failure) ? (ssize_t)got : -1;
+}
+
+static status open_unpacked(struct packed *p, FILE **out)
+{
+    TRY_RETURN(unpacker_open(&p->bytes, &p->unpacker));
+    *out = fopencookie(p, "r", (cookie_io_functions_t){.read = read_unpacked});
+    return *out != NULL ? STATUS_OK : STATUS_OOM;
+}
 
 static bool runs_in_parallel(enum statement_kind kind)
 {
@@ -115,12 +156,15 @@ static status at_line(status st, uint64_t line)
     return status_wrap(st, "line %" PRIu64, line);
 }
 
-static status run_statement(PGconn *conn, const struct statement *x)
+/* Adds the rows of an INSERT to *rows. */
+static status run_statement(PGconn *conn, const struct statement *x, uint64_t *rows)
 {
     PGresult *result;
     status    st = STATUS_OK;
 
     TRY_RETURN(at_line(server_query(conn, x->text, NULL, &result), x->line));
+    if (slice_starts_with(slice_cstr(PQcmdStatus(result)), SLICE_LIT("INSERT ")))
+        *rows += strtoull(PQcmdTuples(result), NULL, 10);
     for (int i = 0; x->kind == STATEMENT_GENERATOR && st_ok(st) && i < PQntuples(result); i++)
         st = at_line(
             server_query(conn, PQnfields(result) > 0 ? PQgetvalue(result, i, 0) : "", NULL, NULL),
@@ -133,7 +177,7 @@ static status run_copy(PGconn *conn, const struct step *s, uint64_t *rows)
 {
     const struct statement *x = s->statements;
 
-    TRY_RETURN(run_statement(conn, x));
+    TRY_RETURN(run_statement(conn, x, rows));
     for (slice rest = buf_slice(&s->rows); rest.size > 0; rest = slice_from(rest, SEND_SIZE))
         if (PQputCopyData(conn, rest.data, (int)MIN(rest.size, (size_t)SEND_SIZE)) != 1)
             break; /* the result has the reason */
@@ -193,7 +237,8 @@ static status try_step(struct restore *r, PGconn *conn, const struct step *s)
 
     TRY_RETURN(record_step(conn, s, &is_done));
     for (size_t i = 0; i < s->count && !is_done; i++)
-        TRY_RETURN(is_copy ? run_copy(conn, s, &rows) : run_statement(conn, &s->statements[i]));
+        TRY_RETURN(is_copy ? run_copy(conn, s, &rows)
+                           : run_statement(conn, &s->statements[i], &rows));
     TRY_RETURN(at_line(connect_query(conn, "COMMIT", NULL), s->statements[0].line));
     r->rows += rows;
     r->skipped += is_done;
@@ -224,7 +269,7 @@ static status run_step(struct restore *r, PGconn *conn, const struct step *s)
 static status run_setting(struct restore *r, const struct statement *x)
 {
     for (size_t i = 0; i < r->jobs.count; i++) {
-        TRY_RETURN(run_statement(r->jobs.conns[i], x));
+        TRY_RETURN(run_statement(r->jobs.conns[i], x, &(uint64_t){0}));
         const char *value = PQparameterStatus(r->jobs.conns[i], "standard_conforming_strings");
         if (value != NULL && strcmp(value, "on") != 0)
             return at_line(
@@ -302,9 +347,12 @@ static status give_up(PGconn *conn, status st)
     if (status_code(st) == ST_UNDEFINED_OBJECT && strstr(status_message(st), ": role \"") != NULL)
         return status_hint(st,
                            "create the role and run the same command again, or dump with --roles");
+    if (status_code(st) == ST_FEATURE_NOT_SUPPORTED && status_fields(st)->hint == NULL)
+        return status_hint(
+            st, "remove that from the dump or its source, and restore into an empty database");
     return is_empty || status_fields(st)->hint != NULL
                ? st
-               : status_hint(st, "the same command continues the restore");
+               : status_hint(st, "the same command continues the restore, given the same dump");
 }
 
 static status restore(struct restore *r, const struct transfer_options *o)
@@ -339,16 +387,26 @@ int transfer_restore(const struct transfer_options *o, const char *path)
 
     if (!jobs_init(&r.jobs, o))
         return CLI_USAGE;
-    r.script.file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    if (r.script.file == NULL)
+    struct packed in = {.bytes.read = read_packed,
+                        .file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re")};
+    if (in.file == NULL)
         return cli_fail(PROGRAM,
                         status_new(errno == EACCES ? ST_INSUFFICIENT_PRIVILEGE : ST_IO_ERROR,
                                    "could not open \"%s\": %s", path, strerror(errno)));
-    if (isatty(fileno(r.script.file)))
+    if (isatty(fileno(in.file)))
         return cli_usage_error(PROGRAM, "restore which file? - is standard input");
-    status st = restore(&r, o);
+    status st = open_unpacked(&in, &r.script.file);
+    if (st_ok(st)) {
+        st = restore(&r, o);
+        fclose(r.script.file);
+    }
+    if (!st_ok(in.failure)) {
+        st_clear(st);
+        st = in.failure;
+    }
     jobs_deinit(&r.jobs);
     script_deinit(&r.script);
-    fclose(r.script.file);
+    unpacker_close(in.unpacker);
+    fclose(in.file);
     return st_ok(st) ? CLI_DONE : cli_fail(PROGRAM, st);
 }

@@ -33,6 +33,13 @@ static const char *temporary_directory(void)
     return directory != NULL && *directory != '\0' ? directory : "/var/tmp";
 }
 
+bool has_extension(const char *path, const char *extension)
+{
+    const char *dot = strrchr(path, '.');
+
+    return dot != NULL && strcmp(dot, extension) == 0;
+}
+
 int open_temporary(void)
 {
     SCOPED(buf) struct buf path = {0};

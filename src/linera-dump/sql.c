@@ -2,7 +2,7 @@
  *
  * Jobs write pieces of whole rows to the same stream. A piece of another table than the one before
  * ends the open COPY and begins its own, so no job waits for a table to end, and nothing is spooled.
- * Comments and commands of psql never have a user's text. */
+ * Comments and commands of psql never have a text from the database. */
 #include "transfer.h"
 
 #include <errno.h>
@@ -207,15 +207,27 @@ static status put_data(struct sql_run *r)
 
 /* ---- the script ---- */
 
+/* By this line a restore tells dumps apart. */
+static status put_time(struct sql_run *r)
+{
+    const struct transfer_options *o = r->snapshot.options;
+
+    TRY_RETURN(put_value(r, "SELECT '-- Written at ' || pg_catalog.clock_timestamp()", NULL));
+    if (o->backup_time != NULL)
+        TRY_RETURN(put(r, slice_cstr(arena_printf(r->snapshot.arena, ", from a backup of %s",
+                                                  o->backup_time))));
+    else if (o->as_of != NULL && strpbrk(o->as_of, "\r\n") == NULL)
+        TRY_RETURN(put(r, slice_cstr(arena_printf(r->snapshot.arena, ", as of %s", o->as_of))));
+    return put(r, SLICE_LIT("\n"));
+}
+
 static status put_script(struct sql_run *r)
 {
     bool with_rows = !r->snapshot.needs_no_rows;
 
     TRY_RETURN(put(r, SLICE_LIT(SCRIPT_HEADER "\n")));
-    /* By this line a restore tells dumps apart. The same schema always has the same script. */
-    if (with_rows)
-        TRY_RETURN(put_value(
-            r, "SELECT E'-- Written at ' || pg_catalog.clock_timestamp() || E'\\n'", NULL));
+    if (with_rows) /* the same schema always has the same script */
+        TRY_RETURN(put_time(r));
     /* After a COPY that has failed, psql would run the rows as SQL. */
     TRY_RETURN(put(r, SLICE_LIT(SCRIPT_GUARD "\n")));
     TRY_RETURN(put(r, SLICE_LIT(settings)));
@@ -278,6 +290,9 @@ int transfer_sql(const struct transfer_options *o, bool with_rows)
     if (o->roles && o->as_of != NULL)
         return cli_usage_error(PROGRAM,
                                "--roles does not go with --as-of: nobody may read past passwords");
+    if (o->output != NULL && (has_extension(o->output, ".gz") || has_extension(o->output, ".zst")))
+        return cli_usage_error(PROGRAM,
+                               "--output does not compress: pipe the dump through gzip or zstd");
     setbuf(stdout, NULL); /* pieces are large */
     status st = stage_begin(&stage, o, with_rows, &jobs.count);
     if (st_ok(st))
@@ -291,10 +306,8 @@ int transfer_sql(const struct transfer_options *o, bool with_rows)
 
 static bool is_file(const char *name)
 {
-    const char *extension = strrchr(name, '.');
-
-    return !connect_is_url(name) && (strcmp(name, "-") == 0 || strchr(name, '/') != NULL ||
-                                     (extension != NULL && strcmp(extension, ".sql") == 0));
+    return !connect_is_url(name) &&
+           (strcmp(name, "-") == 0 || strchr(name, '/') != NULL || has_extension(name, ".sql"));
 }
 
 static status read_side(struct arena *a, struct transfer_options *o, const char *name,
@@ -313,6 +326,8 @@ static status read_side(struct arena *a, struct transfer_options *o, const char 
         o->database = name;
         st = dump(o, 1, false, file);
         fclose(file);
+        if (!st_ok(st) && !connect_is_url(name) && access(name, F_OK) == 0)
+            st = status_hint(st, "./%s names the file", name);
         if (!st_ok(st))
             goto done;
         file = fmemopen(text, size, "r");

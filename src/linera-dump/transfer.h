@@ -30,6 +30,7 @@ struct transfer_options {
 
     struct backup_options backup;
     const char *prelude; /* set by stage_begin(): statements for the first connection, or NULL */
+    const char *backup_time; /* likewise: the moment that was restored, or NULL */
 };
 
 /* These return the exit code. */
@@ -144,6 +145,9 @@ status source_open(const char *path, struct byte_source **out) MUST_CHECK;
 void   source_close(struct byte_source *source);
 /* Whether `fd` is the regular file that the source reads. */
 bool   source_is_file(struct byte_source *source, int fd);
+
+/* `extension` has its dot. */
+bool has_extension(const char *path, const char *extension);
 
 /* A file without a name in TMPDIR, or else /var/tmp, which is rarely memory. -1: see errno. */
 int  open_temporary(void);

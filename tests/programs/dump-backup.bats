@@ -59,6 +59,8 @@ refused() { # CODE TEXT ARGUMENT...
     [ "$(cut -f 2,4 list | xargs)" = 'full shop incremental shop' ]
     [ "$(linera-dump backup "$URL" --show tables | cut -f 3 | xargs)" = 'orders empty items times' ]
     [ "$(linera-dump csv --backup "$URL" -t items --as-of "$(head -1 list | cut -f 3)" | xargs)" = 'o 7' ]
+    linera-dump sql --backup "$URL" --backup-id "$first" >first.sql
+    grep -qF ", from a backup of $(head -1 list | cut -f 3)" first.sql
     refused 1 'the backup has no database "nope"' csv nope --backup "$URL" -t items --backup-id "$first"
     refused 1 '--roles needs a backup of the cluster' sql --roles --backup "$URL"
     refused 2 'need --backup' sql --key key

@@ -62,6 +62,13 @@ NOTES
     PGUSER=reader fails 4 'row-level security' sql --table t
 }
 
+@test "a dump of the past names its moment" {
+    local moment
+    moment=$(q 'select clock_timestamp()')
+    linera-dump sql --as-of "$moment" >past.sql
+    [[ $(sed -n 2p past.sql) == "-- Written at "*", as of $moment" ]]
+}
+
 @test "after kill -9 a second restore completes the first, and takes no other dump" {
     q "create table a as select i, repeat('a', 2000) as pad from generate_series(1, 3500) i; create table b as table a;
         create index on a (i); create index on a ((-i)); create index on b (i)"
@@ -91,8 +98,11 @@ NOTES
     pg_dump >good.sql
     local row
     row=$(grep -n '^2' good.sql | cut -d: -f1)
-    fails 1 'does not begin like a dump' restore -d copy </dev/null
-    gzip <good.sql | fails 1 'does not begin like a dump' restore -d copy
+    fails 1 'the input is empty' restore -d copy </dev/null
+    pg_dump -Fc | fails 1 'pg_restore reads' restore -d copy
+    fails 1 'pg_restore reads' restore -d copy .
+    gzip <good.sql | head -c 200 | fails 1 'the gzip stream is cut short' restore -d copy
+    sed 's/^CREATE TABLE/CREATE TABLE p (n int) PARTITION BY RANGE (n); &/' good.sql | fails 1 'remove that from the dump' restore -d copy
     sed 's/^CREATE TABLE/\\! touch ran\n&/' good.sql | fails 1 'commands of psql are not run' restore -d copy
     sed 's/^CREATE TABLE/COMMIT; &/' good.sql | fails 1 'cannot begin or end transactions' restore -d copy
     sed 's/^2/x/' good.sql | fails 1 "line $row: invalid input syntax" restore -d copy
@@ -101,6 +111,12 @@ NOTES
     linera-dump restore -d copy good.sql
     diff <(dump postgres) <(dump copy)
     [ ! -e ran ]
+    q 'create database packed'
+    { printf '\xef\xbb\xbf' && pg_dump --inserts; } | gzip | fails 0 'restored 2 rows' restore -d packed
+    diff <(dump postgres) <(dump packed)
+    fails 2 'does not compress' sql --output all.sql.gz
+    cp good.sql good.dump
+    fails 3 './good.dump names the file' schema --diff good.dump postgres
 }
 
 @test "schema --diff compares databases and files, and exits with 5 when they differ" {

@@ -40,7 +40,11 @@ tables() { q "select string_agg(relname, ' ' order by 1) from pg_class where rel
     dump import "it's; a.b.csv" --table u --type 'select=int); create table y (a int'
     [ "$status" -eq 1 ]
     q 'create table "../up" (a int)'
-    linera-dump csv --output out
+    q 'create table bare (); insert into "../up" values (1)'
+    dump csv --output out
+    [[ $stderr == *'"bare" is left out: it has no columns'* ]]
+    linera-dump import out/%2E%2E%2Fup.csv
+    [ "$(q 'select count(*) from "../up"')" = 2 ]
     [ "$(LC_ALL=C ls -A out)" = $'%2E%2E%2Fup.csv\nS.t.csv\nit\'s; a%2Eb.csv' ]
 }
 
@@ -203,7 +207,7 @@ SQL
 @test "wrong usage of import, csv and ndjson is one line, exit 2" {
     for words in import 'import -' 'import a -t x -t y' 'import a --where x' 'import a --header --no-header' 'import a --separator ab' \
         'import a --encoding none' 'import a --skip x' 'import a --type x' 'import a --format html' 'import a --verify' csv 'csv -t a -t b' \
-        'csv -t a --jobs 0' 'csv x -d y -t a' 'ndjson -t a --escape-formulas' 'sst a --table t'; do
+        'csv -t a -o a.csv' 'csv -t a --jobs 0' 'csv x -d y -t a' 'ndjson -t a --escape-formulas' 'sst a --table t'; do
         read -ra arguments <<<"$words"
         dump "${arguments[@]}"
         [[ $status -eq 2 && ${#stderr_lines[@]} -eq 1 ]] || { echo "$words: $status $stderr"; return 1; }
