@@ -57,7 +57,7 @@ static void put_name(struct buf *out, const char *name)
 status manifest_encode(struct env *env, const struct link_header *h, const struct seal_key *key,
                        slice body, struct buf *out)
 {
-    uint64_t        kind = h->kind, salt;
+    uint64_t        kind = h->kind, salt = 0;
     const uint64_t *numbers[NUMBER_COUNT] = NUMBERS(*h, kind, salt);
 
     if (!is_consistent(h))
@@ -106,7 +106,7 @@ static bool take_name(slice *s, struct arena *a, const char **out)
 static bool take_fields(struct manifest *m, struct arena *a)
 {
     struct link_header *h = &m->header;
-    uint64_t            kind;
+    uint64_t            kind = 0;
     uint64_t           *numbers[NUMBER_COUNT] = NUMBERS(*h, kind, m->salt);
     const char         *at = m->plain.data + PREAMBLE_SIZE;
 
@@ -219,7 +219,7 @@ status manifest_unseal(struct env *env, struct manifest *m, const struct seal_ke
 {
     SCOPED(buf) struct buf b;
     struct seal_place      place = {m->header.id, m->salt, SEAL_MANIFEST, m->plain};
-    slice                  body;
+    slice                  body = SLICE_EMPTY;
 
     buf_init(&b, env_heap(env));
     status st = unseal(env, key, &place, m->sealed, PIECE_DESCRIPTION_SIZE_MAX, &b);

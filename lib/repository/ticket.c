@@ -22,7 +22,7 @@ slice moment_ticket_encode(const struct moment_ticket *t, struct arena *a)
 
 status moment_ticket_decode(slice bytes, struct arena *a, struct moment_ticket *out)
 {
-    uint64_t  version, backups, keys;
+    uint64_t  version = 0, backups = 0, keys = 0;
     uint64_t *numbers[] = {&version, &out->time, &out->backup_time, &out->segment, &out->segment_to,
                            &backups, &keys};
     bool      is_valid = true;

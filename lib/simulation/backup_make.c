@@ -60,7 +60,7 @@ static status start_backup(struct env *env, struct node *node, void *order)
 /* Its time may leave the window before somebody restores it. */
 static void find_backup(struct drill *d, struct env *env, uint64_t id)
 {
-    struct link_header header;
+    struct link_header header = {0};
     struct objstore   *store = NULL;
     status             st = open_place(d, env, OBJSTORE_WRITER, &store);
 
