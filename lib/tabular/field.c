@@ -504,13 +504,29 @@ static bool has_other_digit_than_zero(slice text)
 }
 
 /* The server reads what has only one meaning: infinity, and ISO dates with the name of a zone. */
-static bool is_left_to_server(const struct field *f, slice text)
+static bool is_left_to_server(enum role role, slice text)
 {
     struct date d;
 
     return ascii_eq_any_case(text, "infinity") || ascii_eq_any_case(text, "-infinity") ||
-           (f->type->role == ROLE_TIMESTAMPTZ && text.size > 10 &&
+           (role == ROLE_TIMESTAMPTZ && text.size > 10 &&
             date_read(slice_make(text.data, 10), &d) && d.is_iso);
+}
+
+static const char no_date[] = "is not a date in a known form";
+
+static const char *check_date(struct field *f, enum role role, const struct date *d)
+{
+    if (role == ROLE_DATE &&
+        (d->hour + d->minute + d->second > 0 || has_other_digit_than_zero(d->fraction)))
+        return "has a time, which a date would lose";
+    if (role == ROLE_TIMESTAMP && has_other_digit_than_zero(d->zone))
+        return "has a time zone, which a timestamp would lose";
+    remark(f, REMARK_UTC, role == ROLE_TIMESTAMP && d->zone.size > 0);
+    remark(f, REMARK_NO_ZONE, role == ROLE_TIMESTAMPTZ && d->zone.size == 0);
+    remark(f, REMARK_ROUNDED,
+           has_other_digit_than_zero(slice_from(d->fraction, (size_t)f->type->digits)));
+    return NULL;
 }
 
 static const char *write_date(struct field *f, struct buf *out)
@@ -521,17 +537,11 @@ static const char *write_date(struct field *f, struct buf *out)
 
     if (v->kind != VALUE_DATE) {
         copy_text_put(out, v->text);
-        return is_left_to_server(f, v->text) ? NULL : "is not a date in a known form";
+        return is_left_to_server(role, v->text) ? NULL : no_date;
     }
-    if (role == ROLE_DATE &&
-        (d->hour + d->minute + d->second > 0 || has_other_digit_than_zero(d->fraction)))
-        return "has a time, which a date would lose";
-    if (role == ROLE_TIMESTAMP && has_other_digit_than_zero(d->zone))
-        return "has a time zone, which a timestamp would lose";
-    remark(f, REMARK_UTC, role == ROLE_TIMESTAMP && d->zone.size > 0);
-    remark(f, REMARK_NO_ZONE, role == ROLE_TIMESTAMPTZ && d->zone.size == 0);
-    remark(f, REMARK_ROUNDED,
-           has_other_digit_than_zero(slice_from(d->fraction, (size_t)f->type->digits)));
+    const char *fault = check_date(f, role, d);
+    if (fault != NULL)
+        return fault;
     if (d->is_iso)
         buf_append_slice(out, v->text);
     else
@@ -540,13 +550,11 @@ static const char *write_date(struct field *f, struct buf *out)
 }
 
 /* The server would drop a date, a zone and digits without a word. */
-static const char *write_time(struct field *f, struct buf *out)
+static const char *check_time(struct field *f, enum role role, slice text)
 {
-    slice       text = f->value.text;
-    bool        keeps_zone = f->type->role == ROLE_TIMETZ;
+    bool        keeps_zone = role == ROLE_TIMETZ;
     struct date d;
 
-    copy_text_put(out, text);
     if (date_read(text, &d))
         return "has a date, which a time would lose";
     if (!date_read_time(text, &d)) {
@@ -566,14 +574,76 @@ static const char *write_time(struct field *f, struct buf *out)
     return NULL;
 }
 
-static const char *write_array(const struct cell *c, struct arena *scratch, struct buf *out)
+static const char *write_time(struct field *f, struct buf *out)
+{
+    copy_text_put(out, f->value.text);
+    return check_time(f, f->type->role, f->value.text);
+}
+
+static const char *check_element(struct field *f, slice text)
+{
+    enum role   role = f->type->inner;
+    struct date d;
+
+    if (text.size == 0 || ascii_eq_any_case(text, "null") || ascii_eq_any_case(text, "empty"))
+        return NULL;
+    if (!is_date_role(role))
+        return check_time(f, role, text);
+    if (date_read(text, &d) || date_read_compact(text, &d))
+        return check_date(f, role, &d);
+    return is_left_to_server(role, text) ? NULL : no_date;
+}
+
+static bool is_one_of(char c, const char *set)
+{
+    return c != '\0' && strchr(set, c) != NULL;
+}
+
+/* Checks the dates or times in the text of an array, range or multirange. The syntax is left to the
+ * server. Each level of quoting doubles the escapes, so the recursion stays shallow. */
+static const char *check_elements(struct field *f, slice text)
+{
+    SCOPED(buf) struct buf element = {0};
+    const char            *fault = NULL;
+    bool                   is_quoted = false;
+
+    text = ascii_trim(text);
+    if (text.size == 0 || !is_one_of(text.data[0], "{[("))
+        return check_element(f, text);
+
+    const char *bounds_end = memchr(text.data, '=', text.size); /* [0:1]={a,b} */
+    size_t i = text.data[0] == '[' && bounds_end != NULL ? (size_t)(bounds_end - text.data) + 1 : 0;
+    for (; i < text.size && fault == NULL; i++) {
+        char c = text.data[i];
+
+        if (i + 1 < text.size &&
+            (c == '\\' || (is_quoted && c == '"' && text.data[i + 1] == '"'))) {
+            buf_put_u8(&element, (uint8_t)text.data[++i]);
+        } else if (c == '"') {
+            is_quoted = !is_quoted;
+        } else if (is_quoted || !is_one_of(c, "{}[](),")) {
+            buf_put_u8(&element, (uint8_t)c);
+        } else if (element.size > 0) {
+            fault = check_elements(f, buf_slice(&element));
+            element.size = 0;
+        }
+    }
+    return fault;
+}
+
+static const char *write_for_server(struct field *f, slice text, struct buf *out)
+{
+    copy_text_put(out, text);
+    return f->type->inner != ROLE_TEXT ? check_elements(f, text) : NULL;
+}
+
+static const char *write_array(struct field *f, struct arena *scratch, struct buf *out)
 {
     SCOPED(buf) struct buf text = {0};
 
-    if (json_to_sql_array(c->raw, scratch, &text) != NULL)
+    if (json_to_sql_array(f->value.cell->raw, scratch, &text) != NULL)
         return "has a string that text cannot hold";
-    copy_text_put(out, buf_slice(&text));
-    return NULL;
+    return write_for_server(f, buf_slice(&text), out);
 }
 
 static bool is_written_as_null(struct field *f)
@@ -603,11 +673,11 @@ const char *field_write(struct field *f, struct arena *scratch, struct buf *out)
     else if (role == ROLE_TIME || role == ROLE_TIMETZ)
         fault = write_time(f, out);
     else if (role == ROLE_ARRAY && c->kind == CELL_NESTED && c->raw.data[0] == '[')
-        fault = write_array(c, scratch, out);
+        fault = write_array(f, scratch, out);
     else if (role == ROLE_JSON && c->kind == CELL_STRING)
         copy_text_put(out, c->raw);
     else
-        copy_text_put(out, role == ROLE_OTHER ? f->value.text : c->text);
+        fault = write_for_server(f, role == ROLE_OTHER ? f->value.text : c->text, out);
     if (fault == NULL)
         return NULL;
     return arena_printf(scratch, "column %s: %s %s", f->name, text_shown(scratch, c->text), fault);

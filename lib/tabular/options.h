@@ -33,6 +33,8 @@ struct target {
     enum role   role;
     int         digits; /* that it keeps: behind the decimal mark, or for ROLE_FLOAT in all */
     bool        is_generated, has_sequence;
+    /* For an array or range of dates or times: their role, and `digits` is theirs. Else ROLE_TEXT. */
+    enum role   inner;
 };
 
 enum file_format { FILE_UNKNOWN, FILE_CSV, FILE_JSON, FILE_NDJSON };

@@ -176,15 +176,25 @@ status relation_list(PGconn *conn, struct arena *a, struct relation **out, size_
 /* ---- types ---- */
 
 /* For each row (position, name, type, modifier, generated, sequence) of `seed`: the type below all
- * domains, and its element type if it is an array. */
+ * domains, its element type if it is an array, and the type of the dates or times within it. */
 #define BASE_TYPES(seed)                                                                           \
     "WITH RECURSIVE c(n, name, type, mod, generated, counted) AS (" seed " UNION ALL "             \
     "SELECT n, name, typbasetype, typtypmod, generated, counted "                                  \
-    "FROM c JOIN pg_catalog.pg_type t ON t.oid = c.type WHERE typtype = 'd') "                     \
+    "FROM c JOIN pg_catalog.pg_type t ON t.oid = c.type WHERE typtype = 'd'), "                    \
+    "inside(n, type, mod) AS (SELECT n, type, mod FROM c "                                         \
+    "JOIN pg_catalog.pg_type t ON t.oid = c.type WHERE typtype <> 'd' UNION ALL "                  \
+    "SELECT n, CASE typtype WHEN 'd' THEN typbasetype ELSE coalesce(rngsubtype, typelem) END, "    \
+    "CASE typtype WHEN 'd' THEN typtypmod ELSE mod END "                                           \
+    "FROM inside i JOIN pg_catalog.pg_type t ON t.oid = i.type "                                   \
+    "LEFT JOIN pg_catalog.pg_range ON t.oid IN (rngtypid, rngmultitypid) "                         \
+    "WHERE typtype IN ('d', 'm', 'r') OR typcategory = 'A') "                                      \
     "SELECT name, generated, counted, pg_catalog.format_type(t.oid, mod), t.typcategory, "         \
     "CASE WHEN t.oid < 16384 THEN t.typname END, e.typdelim = ',', "                               \
-    "CASE WHEN e.oid < 16384 THEN e.typname END FROM c JOIN pg_catalog.pg_type t ON t.oid = "      \
-    "c.type "                                                                                      \
+    "CASE WHEN e.oid < 16384 THEN e.typname END, inner_name, inner_mod "                           \
+    "FROM c JOIN pg_catalog.pg_type t ON t.oid = c.type "                                          \
+    "LEFT JOIN (SELECT n AS inner_n, typname AS inner_name, mod AS inner_mod FROM inside i "       \
+    "JOIN pg_catalog.pg_type t ON t.oid = i.type WHERE t.oid < 16384 AND typcategory = 'D') d "    \
+    "ON inner_n = n "                                                                              \
     "LEFT JOIN pg_catalog.pg_type e ON e.oid = t.typelem AND e.typarray = t.oid "                  \
     "WHERE t.typtype <> 'd' ORDER BY n"
 
@@ -196,7 +206,9 @@ enum {
     AT_CATEGORY,
     AT_BUILT_IN,
     AT_IS_ARRAY,
-    AT_ELEMENT
+    AT_ELEMENT,
+    AT_INNER,
+    AT_INNER_MODIFIER
 };
 
 static const struct known_type {
@@ -248,7 +260,14 @@ static struct target target_at(const PGresult *result, int row, const char *type
         t.role = ROLE_OTHER;
     if (modifier != NULL && t.role == ROLE_NUMERIC)
         t.digits = scale != NULL ? (int)strtol(scale + 1, NULL, 10) : 0;
-    if (modifier != NULL && t.role >= ROLE_TIMESTAMP && t.role <= ROLE_TIMETZ)
+    if ((t.role == ROLE_ARRAY || t.role == ROLE_OTHER) && !PQgetisnull(result, row, AT_INNER)) {
+        int digits = (int)strtol(PQgetvalue(result, row, AT_INNER_MODIFIER), NULL, 10);
+
+        known = known_type(PQgetvalue(result, row, AT_INNER));
+        t.inner = known.role;
+        t.digits = digits >= 0 ? digits : known.digits;
+    }
+    if (modifier != NULL && known.role >= ROLE_TIMESTAMP && known.role <= ROLE_TIMETZ)
         t.digits = (int)strtol(modifier + 1, NULL, 10);
     return t;
 }

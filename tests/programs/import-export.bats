@@ -48,6 +48,30 @@ tables() { q "select string_agg(relname, ' ' order by 1) from pg_class where rel
     [ "$(LC_ALL=C ls -A out)" = $'%2E%2E%2Fup.csv\nS.t.csv\nit\'s; a%2Eb.csv' ]
 }
 
+@test "dates and times within arrays and ranges lose no zone and no time" {
+    q 'create domain day as date; create type hours as range (subtype = time)'
+    q 'create table t (a timestamp(0)[], r tsrange, d day[], c time[], m datemultirange, n tsrange[], h hours, z timestamptz[])'
+    local pair
+    for pair in 'a {2024-01-01 10:00+05}' 'a [0:1]={NULL,"2024-01-01 10:00+05"}' 'r [2024-01-01,"2024-01-02 10:00+05")' \
+        'd {{2024-01-01},{2024-01-01 10:00}}' 'c {10:00+02}' 'c {2024-01-01 10:00}' 'm {[2024-01-01,2024-01-02),[2024-02-01 10:00,)}' \
+        'n {"[\"2024-01-01 10:00+05\",)"}' 'h (,10:00+02]'; do
+        dump import - --table t --separator none --header <<<"${pair/ /$'\n'}"
+        [[ $status -eq 1 && $stderr == *'would lose'* ]] || { echo "$pair: $status $stderr"; return 1; }
+    done
+    dump import - --table t <<<'{"a": ["2024-01-01T10:00+05:00"]}'
+    [[ $status -eq 1 && $stderr == *'would lose'* ]]
+    dump import - --table t <<<'{"a": ["2024-01-01 10:00 EST"]}'
+    [[ $status -eq 1 && $stderr == *'is not a date'* ]]
+    dump import - --table t <<<'{"a": ["2024-01-01 10:00:00.7", null]}'
+    [[ $status -eq 0 && $stderr == *'is rounded'* ]]
+
+    q "insert into t values ('[0:1]={infinity,0044-03-15 10:00 BC}', 'empty', '{}', '{24:00,NULL}', '{[2024-01-01,)}',
+        array[tsrange('2024-01-01 10:00', null)], '[10:00,11:00)', '{2024-01-01 10:00+05}')"
+    q 'create table u (like t)'
+    linera-dump csv --table t | linera-dump import - --table u
+    [ "$(q 'select * from u order by a')" = "$(q 'select * from t order by a')" ]
+}
+
 @test "import is all or nothing, and names the line of the file" {
     q 'create table t (id int primary key, note varchar(5))'
     printf 'ID,Note\n1,"a\nb"\n\n2,ok\n1,again\n' >t.csv
