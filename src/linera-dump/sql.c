@@ -85,9 +85,27 @@ static status survey(struct snapshot *s, PGconn *conn, bool *is_same)
     return connect_query(conn, "RESET TimeZone; RESET search_path", NULL);
 }
 
+/* Equal schemas would differ: PostgreSQL has its own built-in privileges and comments. */
+static status refuse_other_server(PGconn *conn)
+{
+    PGresult *result;
+
+    TRY_RETURN(server_query(conn, "SELECT pg_catalog.version()", NULL, &result));
+    bool is_ours = PQntuples(result) == 1 && strstr(PQgetvalue(result, 0, 0), "LineraDB") != NULL;
+    PQclear(result);
+    if (is_ours)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED,
+                   "cannot compare database \"%s\": its server is not LineraDB", PQdb(conn)),
+        "restore its pg_dump --schema-only into a new database of LineraDB, and compare with that");
+}
+
 static status begin(struct sql_run *r)
 {
     TRY_RETURN(server_connect(r->snapshot.options, &r->jobs.conns[0]));
+    if (r->snapshot.options->diff)
+        TRY_RETURN(refuse_other_server(r->jobs.conns[0]));
     if (r->snapshot.options->prelude != NULL)
         TRY_RETURN(connect_query(r->jobs.conns[0], r->snapshot.options->prelude, NULL));
     TRY_RETURN(connect_query(

@@ -96,6 +96,20 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
     done
 }
 
+@test "schema --diff refuses a PostgreSQL, and its advice works" {
+    start_node
+    start_postgres
+    local schema='create extension btree_gist; create table t (id int primary key, day date)'
+    local theirs="postgresql://postgres@/postgres?host=$PG_DIR&port=5432"
+    run_sql -d "$theirs" -c "$schema"
+    fails 1 'its server is not LineraDB; restore its pg_dump --schema-only' schema --diff "$theirs" postgres
+    fails 1 'its server is not LineraDB' schema --diff postgres "$theirs"
+    q 'create database copy'
+    pg_dump --schema-only --no-owner "$theirs" | linera-dump restore --database copy
+    run -5 linera-dump schema --diff postgres copy
+    [[ $output == *'+CREATE TABLE public.t ('* ]]
+}
+
 @test "jobs dump one moment while rows move between tables" {
     start_node
     q 'create table a as select generate_series(1, 5000) as i; create table b (i int)'
