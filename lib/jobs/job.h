@@ -41,9 +41,9 @@ status MAY_YIELD job_write(struct env *env, struct txn *t, struct arena *a, job_
 status MAY_YIELD job_restore(struct txn_system *s, struct txn *t, struct arena *a, slice key,
                              slice value) MUST_CHECK;
 /* Have the job undo its work; `reason` is borrowed. Does nothing to a job that is reverting. */
-void job_revert(job_record *j, status reason, struct arena *a);
+void             job_revert(job_record *j, status reason, struct arena *a);
 /* The last step has run: a running job has succeeded, a reverting one has failed or is cancelled. */
-void job_end(job_record *j);
+void             job_end(job_record *j);
 
 /* ---- each in a transaction of its own; results are in `a` ---- */
 
