@@ -4,7 +4,6 @@
 #include "backup/schedule_internal.h"
 
 #include "base/metrics.h"
-#include "base/sentence.h"
 #include "cluster/membership.h"
 
 #define SECOND_US    UINT64_C(1000000)
@@ -69,7 +68,8 @@ static char *describe_error(struct arena *a, status st)
 {
     const char *hint = status_fields(st)->hint;
 
-    return arena_printf(a, "%s" CLAUSE_FORMAT, status_message(st), CLAUSE(hint));
+    return arena_printf(a, "%s%s%s", status_message(st), hint != NULL ? "; " : "",
+                        hint != NULL ? hint : "");
 }
 
 /* Frees `reason`. An operator who cancels a backup does not want it again at once. */

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/format.h"
-#include "base/sentence.h"
 #include "base/version.h"
 
 const char *cli_system_user(void)
@@ -76,7 +75,8 @@ int cli_fail(const char *program, status st)
     const char *hint = status_fields(st)->hint;
     int         code = exit_code_of(st);
 
-    fprintf(stderr, "%s: %s" CLAUSE_FORMAT "\n", program, status_message(st), CLAUSE(hint));
+    fprintf(stderr, "%s: %s%s%s\n", program, status_message(st), hint != NULL ? "; " : "",
+            hint != NULL ? hint : "");
     st_clear(st);
     return code;
 }

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "admin.h"
-#include "base/sentence.h"
 
 enum {
     PAUSE_MIN_US = 10 * 1000,
@@ -146,8 +145,9 @@ status job_outcome(const cJSON *job)
         return STATUS_OK;
     if (is_in_state(job, "cancelled"))
         return status_new(ST_WRONG_STATE, "job %.0f was cancelled", number_of(job, "id"));
-    st = status_new(ST_WRONG_STATE, "job %.0f has failed: %s" CLAUSE_FORMAT, number_of(job, "id"),
-                    error != NULL ? error : "", CLAUSE(detail));
+    st = status_new(ST_WRONG_STATE, "job %.0f has failed: %s%s%s", number_of(job, "id"),
+                    error != NULL ? error : "", detail != NULL ? "; " : "",
+                    detail != NULL ? detail : "");
     return text_of(job, "hint") != NULL ? status_hint(st, "%s", text_of(job, "hint")) : st;
 }
 

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/sentence.h"
 #include "dump.h"
 #include "env/file.h"
 #include "storage/store_files.h"
@@ -81,7 +80,7 @@ void dump_fault(struct dump *d, slice least, slice greatest, status error)
     if (least.size > 0 || greatest.size > 0)
         fprintf(stderr, "; keys %s to %s", least.size > 0 ? dump_key(d->arena, least) : "the first",
                 greatest.size > 0 ? dump_key(d->arena, greatest) : "the last");
-    fprintf(stderr, CLAUSE_FORMAT "\n", CLAUSE(hint));
+    fprintf(stderr, "%s%s\n", hint != NULL ? "; " : "", hint != NULL ? hint : "");
     if (d->faults == FAULTS_SHOWN)
         fprintf(stderr, "%s: further faults are counted only\n", PROGRAM);
 }

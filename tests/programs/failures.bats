@@ -153,7 +153,7 @@ EOF
     [[ "$(says quorum-lost)" == *'if those are lost for good: linera-admin recover' ]]
     run linera-admin recover 2 3 --yes
     [ "$status" -eq 1 ]
-    [[ "$output" == *'may be there still; stop it for good first'* ]]
+    [[ "$output" == *'may be there still; Stop it for good first'* ]]
     recovers() { read -rt 0.5 <> <(:) || linera-admin recover 2 3 --yes; }
     until_true 20 recovers
     wait $!

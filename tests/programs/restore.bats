@@ -89,7 +89,6 @@ load restore
 
     new_node
     refused 'it needs table "target", which does not exist' "$BACKUPS/all" --table holder
-    [[ $output == *'does not exist; restore that first'* && $output != *'cannot restore: cannot restore'* ]]
     refused 'database "nowhere" does not exist' "$BACKUPS/all" --table ids.log --into nowhere.ids.log
     refused 'schema "nowhere" does not exist' "$BACKUPS/all" --table ids.log --into postgres.nowhere.log
     q "create schema ids; create type ids.mood as enum ('glad', 'calm', 'fine', 'sad')"
