@@ -73,7 +73,8 @@ struct simulation {
     struct sim_node *shelf;
     struct member   *copied; /* NULL: nobody */
     uint64_t         copied_id;
-    uint64_t copy_passes_us; /* for the original, with a node that has heard nothing later */
+    bool             copied_alone; /* the cluster had no other node then */
+    uint64_t copy_passes_us;       /* for the original, with a node that has heard nothing later */
 
     bool   mischief_over;
     size_t splits;

@@ -210,7 +210,8 @@ static void put_back(struct sim *sim, void *simulation)
     struct member     *m = s->copied;
     bool               is_known = true;
 
-    if (s->mischief_over || m->id != s->copied_id) {
+    /* The copy of a lone node knows nobody to ask, and is a cluster by itself (docs/runbook.md). */
+    if (s->mischief_over || m->id != s->copied_id || (s->copied_alone && s->member_count > 1)) {
         s->copied = NULL;
         return;
     }
@@ -239,6 +240,7 @@ void store_copy(struct simulation *s)
     sim_disk_copy(s->shelf, m->machine);
     s->copied = m;
     s->copied_id = m->id;
+    s->copied_alone = s->member_count == 1;
     now_us = env_wall_us(sim_node_env(m->machine));
     s->copy_passes_us = MAX(now_us + AHEAD_US, node_clock_bound_us(m->node));
     simulation_say(s, "the disk of %s is copied, and passes for the original for %llu us",
