@@ -326,6 +326,37 @@ static void repeated_set(void **state)
     world_close(&w);
 }
 
+/* Whoever holds the sequence's key may wait for the split, as a large commit does. */
+static void split_under_lock(struct env *env, void *arg)
+{
+    struct cluster_node   *n = arg;
+    struct world          *w = world_of(n);
+    SCOPED(buf) struct buf key = {.heap = env_heap(env)};
+    struct txn            *t;
+
+    take(env, n);
+    catalog_key_sequence(&key, w->desc.storage_id);
+    assert_st_ok(txn_begin(w->catalogs[n->id].txns, NULL, &t));
+    assert_st_ok(txn_lock(t, buf_slice(&key), LOCK_UPDATE, LOCK_WAIT, NULL));
+    assert_st_ok(store_split(n->store, RANGE_FIRST, SLICE_LIT("\x7f"), 2));
+    txn_free(t);
+    take(env, n);
+    w->stopped = true;
+}
+
+static void split_goes_on(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_open(&w, 1, SCENE_QUIET, 0);
+    assert_st_ok(env_spawn(w.c.nodes[1].env, "client", split_under_lock, &w.c.nodes[1], NULL));
+    (void)sim_run_us(w.c.sim, 10 * SECOND_US);
+    assert_true(w.stopped);
+    assert_null(w.wrong);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -335,6 +366,7 @@ int main(void)
         T("a planted lease that lasts too long is noticed", planted),
         T("sessions that arrive during a request share the next one", batches),
         T("a malformed setval() is refused, and a repeated one does nothing", repeated_set),
+        T("a split does not wait for ever for a sequence whose key is held", split_goes_on),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

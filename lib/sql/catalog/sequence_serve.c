@@ -382,6 +382,7 @@ struct giving {
     uint64_t       *storage_ids;
     size_t          count, next;
     uint64_t        deadline_us;
+    struct fiber   *fibers[GIVE_BACK_FIBERS];
 };
 
 static status give_back(struct catalog *c, uint64_t storage_id)
@@ -405,11 +406,23 @@ static void giving_main(struct env *env, void *arg)
         st_clear(give_back(g->c, g->storage_ids[g->next++])); /* an error costs only a gap */
 }
 
+/* A write may wait for the latch of a large commit, which waits until this hand-over has ended. */
+static void giving_timer(struct env *env, void *arg)
+{
+    struct giving *g = arg;
+
+    st_clear(env_sleep_us(env, GIVE_BACK_US));
+    for (size_t i = 0; i < ARRAY_LEN(g->fibers); i++) {
+        if (g->fibers[i] != NULL)
+            fiber_cancel(g->fibers[i]);
+    }
+}
+
 /* Store the true positions of the sequences in a range; 0: in all whose leases are here. */
 static void give_back_all(struct catalog *c, uint64_t range_id)
 {
     struct giving g = {.c = c, .deadline_us = env_deadline(c->env, GIVE_BACK_US)};
-    struct fiber *fibers[GIVE_BACK_FIBERS] = {0};
+    struct fiber *timer = NULL;
     size_t        pos = 0;
     uint64_t      id;
     void         *r;
@@ -420,11 +433,18 @@ static void give_back_all(struct catalog *c, uint64_t range_id)
             g.storage_ids[g.count++] = id;
     }
     sort_stable(c->heap, g.storage_ids, g.count, sizeof id, sort_compare_u64, NULL);
-    for (size_t i = 0; i < MIN(g.count, ARRAY_LEN(fibers)); i++)
-        st_clear(env_spawn(c->env, "sequences", giving_main, &g, &fibers[i]));
-    for (size_t i = 0; i < ARRAY_LEN(fibers); i++) {
-        if (fibers[i] != NULL)
-            fiber_join(fibers[i]);
+    if (g.count > 0)
+        st_clear(env_spawn(c->env, "sequences timer", giving_timer, &g, &timer));
+    for (size_t i = 0; timer != NULL && i < MIN(g.count, ARRAY_LEN(g.fibers)); i++)
+        st_clear(env_spawn(c->env, "sequences", giving_main, &g, &g.fibers[i]));
+    for (size_t i = 0; i < ARRAY_LEN(g.fibers); i++) {
+        if (g.fibers[i] != NULL)
+            fiber_join(g.fibers[i]);
+        g.fibers[i] = NULL;
+    }
+    if (timer != NULL) {
+        fiber_cancel(timer);
+        fiber_join(timer);
     }
     heap_free(g.storage_ids);
 }
