@@ -229,7 +229,8 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     until grep -q -m1 '"ok"' "$BATS_TEST_TMPDIR/history"; do kill -0 $clients; done # they are at work
     find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
         -print | grep sst
-    linera-admin range lease 1 --to 2 # now it is the one that reads
+    # Now it is the one that reads, unless its own clients have met the damage already and its replica is gone.
+    linera-admin range lease 1 --to 2 || grep -q 'the store is damaged' "$LINERA_CLUSTER/n2.log"
     [ "$(papers 1)" = "$whole" ]
     until_true 20 began_anew
     await_replicas
