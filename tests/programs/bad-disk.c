@@ -120,9 +120,9 @@ int statvfs(const char *path, struct statvfs *out)
     return result;
 }
 
-int open(const char *path, int flags, ...)
+int openat(int dir, const char *path, int flags, ...)
 {
-    __extension__ int (*real)(const char *, int, ...) = dlsym(RTLD_NEXT, "open");
+    __extension__ int (*real)(int, const char *, int, ...) = dlsym(RTLD_NEXT, "openat");
     mode_t  mode = 0;
     va_list args;
 
@@ -134,15 +134,27 @@ int open(const char *path, int flags, ...)
         errno = EROFS;
         return -1;
     }
-    return real(path, flags, mode);
+    return real(dir, path, flags, mode);
 }
 
-int mkdir(const char *path, mode_t mode)
+int open(const char *path, int flags, ...)
 {
-    __extension__ int (*real)(const char *, mode_t) = dlsym(RTLD_NEXT, "mkdir");
+    mode_t  mode = 0;
+    va_list args;
+
+    va_start(args, flags);
+    if (flags & O_CREAT)
+        mode = va_arg(args, mode_t);
+    va_end(args);
+    return openat(AT_FDCWD, path, flags, mode);
+}
+
+int mkdirat(int dir, const char *path, mode_t mode)
+{
+    __extension__ int (*real)(int, const char *, mode_t) = dlsym(RTLD_NEXT, "mkdirat");
 
     if (!is_read_only(path))
-        return real(path, mode);
+        return real(dir, path, mode);
     errno = EROFS;
     return -1;
 }
