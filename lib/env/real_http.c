@@ -12,13 +12,12 @@
 
 enum { POLL_MS = 200, STALL_BYTES_PER_S = 100, TRANSFER_BUFFER_SIZE = 256 << 10 };
 
-#define CURL_FUNCTIONS(X)                                                                          \
-    X(global_init)                                                                                 \
-    X(easy_init)                                                                                   \
-    X(easy_setopt)                                                                                 \
-    X(easy_getinfo) X(easy_reset) X(easy_cleanup) X(easy_strerror) X(multi_init)                   \
-        X(multi_add_handle) X(multi_remove_handle) X(multi_perform) X(multi_poll)                  \
-            X(multi_info_read) X(multi_cleanup) X(slist_append) X(slist_free_all)
+// clang-format off
+#define CURL_FUNCTIONS(X) \
+    X(global_init) X(easy_init) X(easy_setopt) X(easy_getinfo) X(easy_reset) X(easy_cleanup) X(easy_strerror) \
+    X(multi_init) X(multi_add_handle) X(multi_remove_handle) X(multi_perform) X(multi_poll) X(multi_info_read) \
+    X(multi_cleanup) X(slist_append) X(slist_free_all)
+// clang-format on
 
 /* Written once, under `load_once`. */
 static struct {
