@@ -221,6 +221,8 @@ int test_run_group(const char *name, const struct CMUnitTest *tests, size_t coun
                                          (void *)(uintptr_t)&tests[i]};
     if (getenv("LINERA_TEST") != NULL)
         cmocka_set_test_filter(getenv("LINERA_TEST"));
+    if (getenv("LINERA_SKIP") != NULL)
+        cmocka_set_skip_filter(getenv("LINERA_SKIP"));
 #ifdef LINERA_ASAN
     __sanitizer_set_death_callback(tell_if_open);
 #endif
