@@ -137,6 +137,7 @@ struct request {
     uint64_t       id;
     bool           all;
     enum job_order order;
+    bool           may_have_ended;
     job_record   **jobs;
     size_t         count;
 };
@@ -218,6 +219,8 @@ static status carry_out(struct txn *t, struct request *r)
     j = *r->jobs;
     if (r->order == JOB_CANCEL && (j->state == JOB_REVERTING || j->state == JOB_CANCELLED))
         return STATUS_OK;
+    if (r->may_have_ended && job_has_ended(j))
+        return STATUS_OK;
     if (j->state != JOB_RUNNING && j->state != JOB_PAUSED)
         return status_new(ST_WRONG_STATE, "cannot %s job %llu: its state is \"%s\"",
                           verbs[r->order], (unsigned long long)r->id, job_state_name(j));
@@ -236,4 +239,15 @@ status job_order(struct env *env, struct txn_system *s, uint64_t id, enum job_or
 {
     return transact(s, carry_out,
                     &(struct request){.env = env, .a = a, .id = id, .order = order, .jobs = out});
+}
+
+status job_cancel_unless_ended(struct env *env, struct txn_system *s, uint64_t id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    job_record                 *j;
+
+    return transact(
+        s, carry_out,
+        &(struct request){
+            .env = env, .a = a, .id = id, .order = JOB_CANCEL, .may_have_ended = true, .jobs = &j});
 }

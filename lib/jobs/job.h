@@ -59,5 +59,9 @@ enum job_order { JOB_PAUSE, JOB_RESUME, JOB_CANCEL };
  * UNDEFINED_OBJECT. WRONG_STATE: it is too late for the order. */
 status MAY_YIELD job_order(struct env *env, struct txn_system *s, uint64_t id, enum job_order order,
                            struct arena *a, job_record **out) MUST_CHECK;
+/* OK also if it is too late. Callers cannot tell that from WRONG_STATE, which a clock that was set back
+ * gives too. */
+status MAY_YIELD job_cancel_unless_ended(struct env *env, struct txn_system *s, uint64_t id)
+    MUST_CHECK;
 
 #endif

@@ -371,16 +371,9 @@ status job_runner_wait(struct job_runner *r, uint64_t id, status *outcome)
 
 status job_runner_cancel(struct job_runner *r, uint64_t id)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
-    const struct known_job     *k = umap_get(&r->known, id);
-    job_record                 *j;
-    status                      st;
+    const struct known_job *k = umap_get(&r->known, id);
 
     if (k != NULL && k->fiber != NULL)
         fiber_cancel(k->fiber);
-    st = job_order(r->env, r->txns, id, JOB_CANCEL, a, &j);
-    if (status_code(st) != ST_WRONG_STATE)
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return job_cancel_unless_ended(r->env, r->txns, id);
 }

@@ -153,11 +153,7 @@ static status look_at_job(struct env *env, struct node *node, void *look)
     job_record                 *record;
 
     if (j->cancels) {
-        status st = job_order(env, node_txns(node), j->id, JOB_CANCEL, a, &record);
-
-        if (!st_ok(st) && status_code(st) != ST_WRONG_STATE)
-            return st;
-        st_clear(st);
+        TRY_RETURN(job_cancel_unless_ended(env, node_txns(node), j->id));
         j->cancels = false;
     }
     TRY_RETURN(job_get(node_txns(node), j->id, a, &record));
