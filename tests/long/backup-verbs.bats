@@ -125,7 +125,7 @@ runbook() {
     in_postgres q 'create database old'
     in_postgres q 'create database new'
     in_postgres run_sql -d old -f "$ROOT/examples/northwind.sql"
-    POSTGRES="postgresql:///old?host=$PG_DIR&port=5432" ONLY='CREATE|pg_dump' runbook 'Move from and to'
+    POSTGRES="postgresql:///old?host=$PG_DIR&port=5432" ONLY='CREATE|shop.sql' runbook 'Move from and to'
     POSTGRES="postgresql:///new?host=$PG_DIR&port=5432" ONLY='--for' runbook 'Move from and to'
     diff <(in_postgres dump old | sort) <(in_postgres dump new | sort)
 }

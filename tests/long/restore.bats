@@ -156,11 +156,13 @@ await_archive() { until_true 60 is_archived "$(q 'select linera_hlc()')"; }
     admin job resume "$(q "select id from linera_catalog.jobs where kind = 'archive'")"
     await_archive
     in_db shop 'delete from t where id > 2'
+    times+=("$(q 'select linera_hlc()')")
     await_archive
 
     new_node
     admin restore "$BACKUPS/log" --backup latest --database shop3
-    admin restore "$BACKUPS/log" --database shop
+    refused 'several clusters' "$BACKUPS/log" --database shop
+    admin restore "$BACKUPS/log" --database shop --as-of "${times[-1]}"
     [ "$(in_db shop 'select count(*) from t')" = 2 ]
 }
 
