@@ -290,3 +290,14 @@ is_true() { [ "$(on 1 "select $1" 60s)" = t ]; }
     linera-chaos inject kill 3
     linera-admin events --http "http://$(field_of 1 http)" | grep -F 'RESTORE TABLE public.t by'
 }
+
+@test "the copy of a sequence is behind a row that has committed before its nextval() wrote" {
+    local time
+    start_node
+    q 'create table other (a int); create table late (id serial primary key)'
+    time=$(psql -X -q -At -c begin -c 'table other' -c 'insert into late default values' -c commit -c 'show linera.last_commit_ts')
+    q "restore table late to system time $time as copy"
+    q "create database twin template postgres as of system time $time"
+    [ "$(q 'insert into copy default values; select count(*) from copy')" = 2 ]
+    [ "$(PGDATABASE=twin q 'insert into late default values; select count(*) from late')" = 2 ]
+}

@@ -235,6 +235,30 @@ status sequence_position_then(struct catalog_view *v, struct txn *reader,
     return st;
 }
 
+bool position_is_ahead(const struct sequence_desc *q, struct sequence_position x,
+                       struct sequence_position y)
+{
+    if (x.last == y.last)
+        return x.is_called && !y.is_called;
+    return (x.last > y.last) == (q->increment > 0);
+}
+
+/* A transaction can commit below the version that its nextval() wrote, however long before. */
+status sequence_position_for_copy(struct catalog_view *v, struct txn *reader,
+                                  const struct table_desc *sequence, struct sequence_position *out)
+{
+    struct sequence_position now;
+    bool                     was_set;
+
+    TRY_RETURN(sequence_position_then(v, reader, sequence, out, &was_set));
+    if (was_set || sequence->sequence.cycle)
+        return STATUS_OK;
+    TRY_RETURN(sequence_ask_position(v->catalog, sequence, &now));
+    if (position_is_ahead(&sequence->sequence, now, *out))
+        *out = now;
+    return STATUS_OK;
+}
+
 status foreign_decode_position(slice stored, struct sequence_position *out)
 {
     struct stored s = {0};

@@ -21,7 +21,7 @@ static status position(void *arg, const struct table_desc *sequence, struct sequ
 {
     const struct copier_snapshot *s = arg;
 
-    return sequence_position_then(s->view, s->reader, sequence, out, NULL);
+    return sequence_position_for_copy(s->view, s->reader, sequence, out);
 }
 
 struct copier_source copier_source_of(struct copier_snapshot *s)

@@ -111,14 +111,6 @@ status table_follow_name(const struct ddl *d, uint32_t oid, const char *old_name
 
 /* ---- sequences ---- */
 
-bool position_is_ahead(const struct sequence_desc *q, struct sequence_position x,
-                       struct sequence_position y)
-{
-    if (x.last == y.last)
-        return x.is_called && !y.is_called;
-    return (x.last > y.last) == (q->increment > 0);
-}
-
 status sequence_move(const struct ddl *d, const struct table_desc *sequence,
                      struct sequence_position to)
 {

@@ -163,7 +163,7 @@ static status revive_sequence(struct restore *r, const struct table_desc *t, uin
     TRY_RETURN(claim_free_name(d, OBJECT_TABLE, s->schema_oid, s->name, &s->name));
     TRY_RETURN(catalog_new_oid(d->v, &storage));
     s->storage_id = storage;
-    TRY_RETURN(sequence_position_then(d->v, r->era.reader, old, &position, NULL));
+    TRY_RETURN(sequence_position_for_copy(d->v, r->era.reader, old, &position));
     TRY_RETURN(sequence_put_position(d->v, s, position));
     return catalog_adopt(d->v, (struct descriptor){OBJECT_TABLE, oid, {s}}, ADOPT_AGAIN);
 }

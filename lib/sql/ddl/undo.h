@@ -84,8 +84,6 @@ const char      *part_name_for_copy(struct arena *a, const char *table, const ch
 status MAY_YIELD table_follow_name(const struct ddl *d, uint32_t oid, const char *old_name)
     MUST_CHECK;
 
-bool             position_is_ahead(const struct sequence_desc *q, struct sequence_position x,
-                                   struct sequence_position y);
 /* Give a sequence that is held for a change new storage, which ends the values that sessions have cached. */
 status MAY_YIELD sequence_move(const struct ddl *d, const struct table_desc *sequence,
                                struct sequence_position to) MUST_CHECK;

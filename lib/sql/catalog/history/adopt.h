@@ -62,6 +62,12 @@ uint32_t catalog_view_enter(struct catalog_view *v, uint32_t database);
 status MAY_YIELD sequence_position_then(struct catalog_view *v, struct txn *reader,
                                         const struct table_desc  *sequence,
                                         struct sequence_position *out, bool *was_set) MUST_CHECK;
+/* A position behind the values of all rows that `reader` sees: today's, unless it was set since. */
+status MAY_YIELD sequence_position_for_copy(struct catalog_view *v, struct txn *reader,
+                                            const struct table_desc  *sequence,
+                                            struct sequence_position *out) MUST_CHECK;
+bool             position_is_ahead(const struct sequence_desc *q, struct sequence_position x,
+                                   struct sequence_position y);
 /* Give new storage its position, in the view's transaction. */
 status MAY_YIELD sequence_put_position(struct catalog_view *v, const struct table_desc *sequence,
                                        struct sequence_position p) MUST_CHECK;
