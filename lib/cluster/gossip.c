@@ -4,6 +4,7 @@
 
 #include "base/version.h"
 #include "cluster/cluster_internal.h"
+#include "rpc/distance.h"
 #include "cluster/settings.h"
 
 enum {
@@ -206,6 +207,7 @@ static void apply_node(struct cluster *c, const struct member *m)
         return;
     }
     rpc_note_life(c->options.rpc, m->id, m->record->incarnation, m->record->clock);
+    rpc_set_locality(c->options.rpc, m->id, m->record->locality);
     rpc_set_address(c->options.rpc, m->id, m->record->host, (uint16_t)m->record->port);
 }
 
@@ -435,6 +437,7 @@ void gossip_put_self(struct cluster *c)
     n.sql_address = text(o->sql_address);
     n.http_address = text(o->http_address);
     n.locality = text(o->locality);
+    rpc_set_locality(o->rpc, c->node_id, o->locality);
     n.version = text(o->version);
     n.draining = c->draining;
     n.started_us = m != NULL && m->record->incarnation == c->incarnation ? m->record->started_us

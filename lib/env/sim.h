@@ -106,8 +106,17 @@ void sim_heal(struct sim *s);
 /* Latency of one link; 0, 0: the default again. */
 void sim_link_latency(struct sim_node *from, struct sim_node *to, uint64_t min_us, uint64_t max_us);
 void sim_link_bandwidth(struct sim_node *from, struct sim_node *to, uint64_t bytes_per_s);
+/* What a link between regions adds to its latency. A lost segment comes one round trip later, at least
+ * 200 ms, and may be lost again. Streams over such a link have a window of 4 MiB. */
+struct sim_distance {
+    uint64_t us, jitter_us;
+    uint32_t loss_ppm;
+};
+void     sim_link_distance(struct sim_node *from, struct sim_node *to, struct sim_distance d);
+/* Bytes that were ever written to the link. */
+uint64_t sim_link_bytes(const struct sim_node *from, const struct sim_node *to);
 /* Reset every connection between two nodes. */
-void sim_reset_conns(struct sim_node *a, struct sim_node *b);
+void     sim_reset_conns(struct sim_node *a, struct sim_node *b);
 
 /* ---- faults of disks ---- */
 

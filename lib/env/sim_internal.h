@@ -17,6 +17,9 @@ struct sim_event {
 struct sim_link {
     bool     cut;
     uint64_t latency_min_us, latency_max_us, bytes_per_s; /* zeroes: the world's */
+    uint64_t bytes;
+
+    struct sim_distance distance;
 };
 
 enum { SIM_NODES_MAX = 256 };

@@ -16,6 +16,7 @@
 
 enum {
     WINDOW = 64 << 10,
+    FAR_WINDOW = 4 << 20, /* TCP widens its window with the round trip */
     BACKLOG_MAX = 512,
     RETRY_US = 200000,
     RETRY_MAX_US = 5000000,
@@ -89,6 +90,20 @@ static bool end_lives(const struct sim_conn *c)
 
 /* ---- links ---- */
 
+static uint64_t distance_us(struct prng *rng, const struct sim_distance *d)
+{
+    uint64_t us = d->us + (d->jitter_us > 0 ? prng_below(rng, d->jitter_us + 1) : 0);
+
+    while (d->loss_ppm > 0 && prng_below(rng, 1000000) < d->loss_ppm)
+        us += MAX(2 * d->us, (uint64_t)RETRY_US);
+    return us;
+}
+
+static uint64_t window_of(const struct sim_conn *c)
+{
+    return c->node->links[other_end(c)->node->number].distance.us > 0 ? FAR_WINDOW : WINDOW;
+}
+
 static uint64_t link_latency_us(struct sim_node *from, const struct sim_node *to)
 {
     const struct sim_link    *l = &from->links[to->number];
@@ -102,7 +117,7 @@ static uint64_t link_latency_us(struct sim_node *from, const struct sim_node *to
                                 : sim_between(rng, o->latency_min_us, o->latency_max_us);
     if (o->loss_ppm > 0 && prng_below(rng, 1000000) < o->loss_ppm)
         us += RETRY_US;
-    return us;
+    return us + distance_us(rng, &l->distance);
 }
 
 static uint64_t link_transfer_us(const struct sim_node *from, const struct sim_node *to, size_t n)
@@ -221,6 +236,7 @@ static void send_segment(struct sim_conn *c, const char *data, size_t size, bool
     uint64_t         start_us = MAX(s->now_us + link_latency_us(c->node, to), c->last_delivery_us);
 
     seg->deliver_us = start_us + link_transfer_us(c->node, to, size);
+    c->node->links[to->number].bytes += size;
     seg->fin = fin;
     seg->size = size;
     if (size > 0)
@@ -546,7 +562,7 @@ ptrdiff_t sim_write(struct conn *base, const slice *parts, size_t count)
 {
     struct sim_conn *c = sim_conn(base);
     struct prng     *rng = &c->stream->sim->rng;
-    size_t           room = WINDOW - (size_t)MIN(c->in_flight, (uint64_t)WINDOW), n, split;
+    size_t           room = window_of(c) - MIN(c->in_flight, window_of(c)), n, split;
     struct buf       bytes;
 
     if (c->error != 0 || c->fin_sent)
@@ -572,7 +588,7 @@ bool sim_ready(struct conn *base, bool writing)
     if (c->error != 0)
         return true;
     if (writing)
-        return c->in_flight < WINDOW;
+        return c->in_flight < window_of(c);
     return c->received.size > c->received_at || c->fin_received;
 }
 
@@ -703,6 +719,17 @@ void sim_link_latency(struct sim_node *from, struct sim_node *to, uint64_t min_u
 void sim_link_bandwidth(struct sim_node *from, struct sim_node *to, uint64_t bytes_per_s)
 {
     from->links[to->number].bytes_per_s = bytes_per_s;
+}
+
+void sim_link_distance(struct sim_node *from, struct sim_node *to, struct sim_distance d)
+{
+    ASSERT(d.loss_ppm < 1000000);
+    from->links[to->number].distance = d;
+}
+
+uint64_t sim_link_bytes(const struct sim_node *from, const struct sim_node *to)
+{
+    return from->links[to->number].bytes;
 }
 
 void sim_reset_conns(struct sim_node *a, struct sim_node *b)

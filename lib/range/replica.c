@@ -239,6 +239,7 @@ static void note_status(struct replica *r)
     if (st.role != r->role || st.term != r->term || st.leader != r->leader) {
         if (st.role == RAFT_LEADER && r->role != RAFT_LEADER)
             metric_add(&s->metrics.elections, 1);
+        s->elections += st.was_elected && r->role != RAFT_LEADER;
         if (st.role != RAFT_LEADER || st.term != r->term)
             proposals_orphan(r);
         log_debug(env_log(s->env), "a range has another leader or term",

@@ -167,6 +167,11 @@ bool store_has_failed(const struct store *s)
     return s->is_stopped;
 }
 
+uint64_t store_elections(const struct store *s)
+{
+    return s->elections;
+}
+
 void store_abdicate(struct store *s)
 {
     s->abdicates = true;

@@ -65,6 +65,9 @@ void MAY_YIELD   store_close(struct store *s, bool hand_over);
 /* The store as the evaluator sees it; lives as long as the store. */
 struct replicator *store_replicator(struct store *s);
 
+/* Elections that its replicas have won without a transfer or a split. */
+uint64_t store_elections(const struct store *s);
+
 /* ---- ranges ---- */
 
 /* What is known here of one range. Slices are borrowed until the caller yields. */

@@ -204,6 +204,7 @@ struct store {
     size_t           found;         /* where the last key was */
     uint64_t         splitting_off; /* a range that is being made; messages for it are too early */
     uint64_t         versions;
+    uint64_t         elections;    /* store_elections() */
     uint64_t         lease_serial; /* raised when all leases must be checked again */
 
     struct list     dirty, ticking, applying;

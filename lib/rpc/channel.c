@@ -684,6 +684,7 @@ static status take_pong(struct channel *ch, const struct frame *f, slice payload
     if (ch->node == NULL || ch->class == RPC_CLASS_SNAPSHOT) /* bulk is in the way of that one */
         return STATUS_OK;
     then_us = env_wall_us(env) - round_trip_us / 2;
+    distance_note(ch->node, f->call, now_us);
     ch->node->measured = true;
     ch->node->round_trip_us = round_trip_us;
     ch->node->clock_offset_us = (int64_t)(((Rpc__Clock *)message)->wall_us - then_us);

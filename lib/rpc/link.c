@@ -46,6 +46,7 @@ void node_unref(struct node *n)
         env_cond_deinit(&n->links[i].wake);
     }
     heap_free(n->host);
+    heap_free(n->region);
     heap_free(n);
 }
 
@@ -94,6 +95,8 @@ void node_note_life(struct node *n, uint64_t incarnation)
     }
     guests_stop(n->rpc, n->id, incarnation);
     n->incarnation = incarnation;
+    if (incarnation == UINT64_MAX)
+        distance_review(n->rpc);
     rpc_tell_state(n->rpc, &peer, false);
 }
 

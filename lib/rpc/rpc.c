@@ -95,6 +95,7 @@ static void rpc_free(struct rpc *r)
     env_cond_deinit(&r->changed);
     message_types_deinit(&r->types);
     umap_deinit(&r->nodes);
+    heap_free(r->region);
     heap_free(r);
 }
 
@@ -210,6 +211,7 @@ void rpc_forget(struct rpc *r, uint64_t node_id)
     if (n == NULL)
         return;
     n->forgotten = true;
+    distance_review(r);
     node_interrupt(n);
     node_unref(n);
 }

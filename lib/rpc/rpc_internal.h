@@ -11,6 +11,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "env/net.h"
+#include "rpc/distance.h"
 #include "rpc/frame.h"
 #include "rpc/message.h"
 #include "rpc/rpc.h"
@@ -104,7 +105,9 @@ struct rpc {
     void                 *faults_ctx;
     rpc_refused_fn       *on_refused;
     void                 *on_refused_ctx;
-    struct umap           nodes; /* id to struct node */
+    struct umap           nodes;       /* id to struct node */
+    char                 *region;      /* of this node; may be NULL */
+    uint64_t              farthest_us; /* rpc_farthest_us() */
     struct list           guests;
     size_t                guest_count;
     struct list           visits;                 /* calls to addresses */
@@ -290,6 +293,13 @@ struct link {
     struct env_cond changed, wake;
 };
 
+/* The last measurements of distance.c. */
+struct round_trips {
+    uint64_t us[4], least_us;
+    size_t   count;             /* ever */
+    uint64_t sent_us, taken_us; /* of the ping that began the newest */
+};
+
 struct node {
     struct rpc *rpc;
     uint64_t    id;
@@ -306,6 +316,9 @@ struct node {
     bool        measured;
     uint64_t    round_trip_us;
     int64_t     clock_offset_us;
+
+    struct round_trips trips;
+    char              *region; /* may be NULL */
 };
 
 struct node *node_get_or_add(struct rpc *r, uint64_t id);
@@ -323,6 +336,15 @@ void             link_want(struct link *l);
 struct channel  *link_channel(const struct link *l);
 /* Wait for the attempt under way. CONNECTION_REFUSED with the reason. */
 status MAY_YIELD link_await(struct link *l, uint64_t deadline_us, struct channel **out) MUST_CHECK;
+
+/* ---- distance.c ---- */
+
+/* As rpc_distance_us(), of a round trip. */
+uint64_t distance_of(uint64_t round_trip_us);
+/* A ping was answered. */
+void     distance_note(struct node *n, uint64_t sent_us, uint64_t now_us);
+/* A node was forgotten or expelled. */
+void     distance_review(struct rpc *r);
 
 /* ---- guests, listeners, users ---- */
 

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "range/closer.h"
+#include "range/store.h"
 #include "simulation/backup.h"
 #include "simulation/eager.h"
 #include "simulation/simulation_internal.h"
@@ -13,8 +14,8 @@ enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS, PROBE_MAX_US = 400 * MS };
 
 enum { STRANGER = SIMULATION_NODES_MAX + 1, LOAD_BUFFER_SIZE = 1500 };
 
-static const char *const names[STRANGER] = {"n1", "n2", "n3", "n4",   "n5",
-                                            "n6", "n7", "n8", "fresh"};
+static const char *const names[STRANGER] = {"n1", "n2", "n3",  "n4",  "n5",  "n6",   "n7",
+                                            "n8", "n9", "n10", "n11", "n12", "fresh"};
 
 bool member_serves(const struct member *m)
 {
@@ -137,6 +138,7 @@ static status start(struct member *m, struct env *env)
         .sql = {.host = member_name(m), .port = SIMULATION_SQL_PORT},
         .rpc = {.host = member_name(m), .port = SIMULATION_RPC_PORT},
         .join = join_list(m),
+        .locality = m->locality[0] != '\0' ? m->locality : NULL,
         .engine = {.memtable_size = 64 << 10,
                    .cache_size = 64 << 10,
                    .table_size = 32 << 10,
@@ -146,7 +148,7 @@ static status start(struct member *m, struct env *env)
         .connections_max = 50,
         .insecure = true,
         .tiny_jobs = m->s->changes_schemas,
-        .eager_loans = m->s->o.seed % 2 == 0,
+        .eager_loans = m->s->o.seed % 2 == 0 && !m->s->is_by_hand,
         .bugs = m->s->o.bugs,
         .ignores_pins = (m->s->o.own_bugs & SIMULATION_BUG_IGNORES_PINS) != 0,
         .backup_bugs = m->s->o.backup_bugs,
@@ -180,10 +182,14 @@ static void node_main(struct env *env, void *arg)
 
     m->s->result->starts++;
     m->lives++;
-    m->shipped = m->shipped_lost = 0;
+    m->shipped = m->shipped_lost = m->elections = 0;
     m->node = NULL;
     open_log(m, env);
     st = start(m, env);
+    if (st_ok(st) && m->s->is_by_hand) {
+        store_note_start(m);
+        return;
+    }
     if (st_ok(st) && m->number == STRANGER)
         return;
     if (st_ok(st)) {
@@ -212,8 +218,9 @@ static void restart(struct sim *sim, void *arg)
 {
     struct member *m = arg;
 
-    (void)sim;
     m->is_restarting = false;
+    if (sim_now_us(sim) < m->down_until_us)
+        return;
     m->node = NULL; /* it may have ended by itself, at a file operation */
     if (m->is_refused && store_note_refusal(m))
         store_replace(m);
@@ -221,10 +228,14 @@ static void restart(struct sim *sim, void *arg)
     sim_restart(m->machine);
 }
 
-static void count_shipped(struct member *m)
+static void count_work(struct member *m)
 {
     struct sql_counters now;
+    uint64_t            elections = store_elections(node_store(m->node));
 
+    if (m->s->tables_made)
+        m->s->result->elections += elections - m->elections;
+    m->elections = elections;
     sql_server_counters(node_sql(m->node), &now);
     m->s->result->shipped += now.shipped - m->shipped;
     m->s->result->shipped_lost += now.shipped_lost - m->shipped_lost;
@@ -240,8 +251,8 @@ static void watch(struct sim *sim, void *arg)
         struct member *m = &s->members[i];
 
         if (member_serves(m))
-            count_shipped(m);
-        if (sim_node_is_up(m->machine) || m->is_restarting)
+            count_work(m);
+        if (sim_node_is_up(m->machine) || m->is_restarting || sim_now_us(sim) < m->down_until_us)
             continue;
         m->is_restarting = true;
         sim_after_us(sim, sim_rand_below(sim, RESTART_MAX_US), restart, m);
@@ -260,6 +271,7 @@ void member_add(struct simulation *s)
 
     *m = (struct member){.s = s, .number = s->member_count, .founds = s->member_count == 1};
     m->machine = sim_add_node(s->sim, names[m->number - 1], node_main, m);
+    region_take_member(m);
 }
 
 void member_add_stranger(struct simulation *s, struct member *m)

@@ -270,16 +270,28 @@ static void fail_disk(struct simulation *s)
 /* ---- what there is ---- */
 
 static void (*const inject[SIMULATION_FAULT_COUNT])(struct simulation *s) = {
-    [SIMULATION_KILL] = kill_process,       [SIMULATION_POWER] = cut_power,
-    [SIMULATION_BLACKOUT] = black_out,      [SIMULATION_PAUSE] = stand_still,
-    [SIMULATION_PARTITION] = partition,     [SIMULATION_LATENCY] = slow_link,
-    [SIMULATION_RESET] = reset_connections, [SIMULATION_CLOCK] = disturb_clock,
-    [SIMULATION_DISK_SLOW] = slow_disk,     [SIMULATION_DISK_FULL] = fill_disk,
-    [SIMULATION_DISK_ERROR] = fail_disk,    [SIMULATION_LEASE] = change_lease,
-    [SIMULATION_SPLIT] = change_bounds,     [SIMULATION_MOVE] = change_replicas,
-    [SIMULATION_ROT] = store_flaw,          [SIMULATION_LOSS] = store_lose,
-    [SIMULATION_OLD] = store_copy,          [SIMULATION_JOIN] = store_join,
+    [SIMULATION_KILL] = kill_process,
+    [SIMULATION_POWER] = cut_power,
+    [SIMULATION_BLACKOUT] = black_out,
+    [SIMULATION_PAUSE] = stand_still,
+    [SIMULATION_PARTITION] = partition,
+    [SIMULATION_LATENCY] = slow_link,
+    [SIMULATION_RESET] = reset_connections,
+    [SIMULATION_CLOCK] = disturb_clock,
+    [SIMULATION_DISK_SLOW] = slow_disk,
+    [SIMULATION_DISK_FULL] = fill_disk,
+    [SIMULATION_DISK_ERROR] = fail_disk,
+    [SIMULATION_LEASE] = change_lease,
+    [SIMULATION_SPLIT] = change_bounds,
+    [SIMULATION_MOVE] = change_replicas,
+    [SIMULATION_ROT] = store_flaw,
+    [SIMULATION_LOSS] = store_lose,
+    [SIMULATION_OLD] = store_copy,
+    [SIMULATION_JOIN] = store_join,
     [SIMULATION_LEAVE] = store_leave,
+    [SIMULATION_REGION_KILL] = region_kill_any,
+    [SIMULATION_REGION_CUT] = region_cut_any,
+    [SIMULATION_REGION_SLOW] = region_slow_any,
 };
 
 static const char *const names[] = {
@@ -302,6 +314,7 @@ static void mend_disk(struct member *m)
 static void mend_links(struct simulation *s)
 {
     sim_heal(s->sim);
+    regions_mend(s);
     for (size_t i = 0; i < s->member_count; i++) {
         for (size_t j = 0; j < s->member_count; j++)
             sim_link_latency(s->members[i].machine, s->members[j].machine, 0, 0);
@@ -330,7 +343,7 @@ static void inject_something(struct simulation *s)
     uint64_t f;
 
     do
-        f = below(s, SIMULATION_FAULT_COUNT);
+        f = below(s, s->o.topology != NULL ? SIMULATION_FAULT_COUNT : SIMULATION_LOCAL_FAULT_COUNT);
     while ((s->o.faults & 1u << f) == 0);
     s->result->faults++;
     inject[f](s);

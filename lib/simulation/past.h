@@ -12,7 +12,7 @@
 
 struct past;
 
-enum { PAST_STORES_MAX = 8 };
+enum { PAST_STORES_MAX = 12 };
 
 /* Lists the stores that are open now, and returns their number. */
 typedef size_t past_stores_fn(void *ctx, struct store *out[PAST_STORES_MAX]);

@@ -222,9 +222,14 @@ static void set_defaults(struct simulation *s, const struct simulation_options *
     if (o->workload != NULL && strcmp(o->workload, workload_backup.name) == 0)
         drill_set_defaults(&s->o);
     o = &s->o;
-    s->o.nodes = o->nodes != 0 ? o->nodes : sim_rand_below(s->sim, 3) == 0 ? 5 : 3;
+    if (o->topology != NULL)
+        s->o.nodes = topology_nodes(o->topology);
+    else
+        s->o.faults &= (1u << SIMULATION_LOCAL_FAULT_COUNT) - 1;
+    if (s->o.nodes == 0)
+        s->o.nodes = sim_rand_below(s->sim, 3) == 0 ? 5 : 3;
     s->o.clients = o->clients != 0 ? o->clients : 5;
-    s->client_count = s->o.clients + SIMULATION_NODES_MAX;
+    s->client_count = s->o.clients + simulation_nodes_max(s);
     s->o.load_us = o->load_us != 0 ? o->load_us : 20 * SECOND_US;
     if (o->workload == NULL)
         s->o.workload = workloads[sim_rand_below(s->sim, ARRAY_LEN(workloads))];
@@ -253,6 +258,9 @@ static void sum_up(struct simulation *s)
                    (double)r->us / SECOND_US);
         return;
     }
+    if (s->o.topology != NULL)
+        buf_printf(s->report, "%zu regions, %llu elections, ", s->o.topology->region_count,
+                   (unsigned long long)r->elections);
     buf_printf(
         s->report,
         "%zu nodes, %s: %llu ok, %llu failed, %llu unknown, %llu shipped, %llu of them lost%s%s\n",
@@ -262,25 +270,43 @@ static void sum_up(struct simulation *s)
         s->work.first_error[0] != '\0' ? "; first error: " : "", s->work.first_error);
 }
 
+void simulation_init(struct simulation *s, const struct simulation_options *options,
+                     struct buf *report, struct simulation_result *out)
+{
+    *s = (struct simulation){.arena = arena_new(NULL, NULL),
+                             .sim = sim_new(options->seed, NULL),
+                             .report = report,
+                             .result = out};
+    *out = (struct simulation_result){0};
+    buf_init(&s->history, NULL);
+    umap_init(&s->leaders, NULL);
+    umap_init(&s->changes, NULL);
+    s->past = past_new(members_stores, s);
+    set_defaults(s, options);
+    if (s->workload == &workload_backup)
+        drill_start(s);
+    for (size_t i = 0; i < s->o.nodes; i++)
+        member_add(s);
+    members_watch(s);
+}
+
+void simulation_deinit(struct simulation *s)
+{
+    sim_free(s->sim);
+    drill_free(s->drill);
+    past_free(s->past);
+    umap_deinit(&s->leaders);
+    umap_deinit(&s->changes);
+    buf_deinit(&s->history);
+    arena_free(s->arena);
+}
+
 void simulation_run(const struct simulation_options *options, struct buf *report,
                     struct buf *history, struct simulation_result *out)
 {
-    struct simulation s = {.arena = arena_new(NULL, NULL),
-                           .sim = sim_new(options->seed, NULL),
-                           .report = report,
-                           .result = out};
+    struct simulation s;
 
-    *out = (struct simulation_result){0};
-    buf_init(&s.history, NULL);
-    umap_init(&s.leaders, NULL);
-    umap_init(&s.changes, NULL);
-    s.past = past_new(members_stores, &s);
-    set_defaults(&s, options);
-    if (s.workload == &workload_backup)
-        drill_start(&s);
-    for (size_t i = 0; i < s.o.nodes; i++)
-        member_add(&s);
-    members_watch(&s);
+    simulation_init(&s, options, report, out);
     stores_tend(&s);
     clients_start(&s);
     s.shelf = sim_add_node(s.sim, "shelf", shelf_main, NULL);
@@ -291,11 +317,5 @@ void simulation_run(const struct simulation_options *options, struct buf *report
     if (history != NULL)
         buf_append_slice(history, buf_slice(&s.history));
     clients_free(&s);
-    sim_free(s.sim);
-    drill_free(s.drill);
-    past_free(s.past);
-    umap_deinit(&s.leaders);
-    umap_deinit(&s.changes);
-    buf_deinit(&s.history);
-    arena_free(s.arena);
+    simulation_deinit(&s);
 }

@@ -12,8 +12,10 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "simulation/topology.h"
 
-enum { SIMULATION_NODES_MAX = 8 };
+/* The first: without a topology. */
+enum { SIMULATION_LOCAL_NODES_MAX = 8, SIMULATION_NODES_MAX = TOPOLOGY_NODES_MAX };
 
 /*  name       text         what is done */
 #define SIMULATION_FAULTS(X)                                                                       \
@@ -35,7 +37,10 @@ enum { SIMULATION_NODES_MAX = 8 };
     X(LOSS, "disk-loss", "a machine comes back with an empty disk")                                \
     X(OLD, "disk-old", "a machine comes back with an old copy of its disk, several times")         \
     X(JOIN, "join", "a machine comes, and its node joins")                                         \
-    X(LEAVE, "leave", "a node is decommissioned, and its machine begins anew")
+    X(LEAVE, "leave", "a node is decommissioned, and its machine begins anew")                     \
+    X(REGION_KILL, "region-kill", "a region loses its power for up to five seconds")               \
+    X(REGION_CUT, "region-cut", "a region is cut off from the others")                             \
+    X(REGION_SLOW, "region-slow", "the round trips to a region take up to 200 ms more")
 
 enum simulation_fault {
 #define X(name, text, what) SIMULATION_##name,
@@ -43,6 +48,9 @@ enum simulation_fault {
 #undef X
         SIMULATION_FAULT_COUNT
 };
+
+/* The faults before these need no topology. */
+enum { SIMULATION_LOCAL_FAULT_COUNT = SIMULATION_REGION_KILL };
 
 const char *simulation_fault_name(enum simulation_fault f);
 
@@ -112,9 +120,11 @@ struct simulation_options {
     bool        disaster;    /* in the end two stores are lost at once, and given up */
     /* A line of some node's log, or of what is done to the cluster; NULL: nobody reads them. */
     void (*trace)(void *ctx, const char *line, size_t size);
-    void *trace_ctx;
+    void                  *trace_ctx;
     /* Faults continue beyond load_us until an old copy of a disk has been refused ten times. */
-    bool  awaits_old_copy;
+    bool                   awaits_old_copy;
+    /* Borrowed. It decides the number of nodes. NULL: all are near, and have no locality. */
+    const struct topology *topology;
 };
 
 struct simulation_result {
@@ -127,6 +137,7 @@ struct simulation_result {
     uint64_t    starts;                /* of nodes */
     uint64_t    jobs;                  /* that have run */
     uint64_t    shipped, shipped_lost; /* transactions, as struct sql_counters has them */
+    uint64_t    elections;             /* after the tables were made, but for handed-over leases */
     uint64_t    old_copies;            /* that were refused ten times */
     uint64_t    exercised[EXERCISE_COUNT];
 };

@@ -34,6 +34,10 @@ struct member {
     struct sim_disk_faults disk;                  /* that last */
     uint64_t               led[32];               /* some of its keys in simulation.leaders */
     char                   join[SIMULATION_NODES_MAX * 16];
+    size_t                 region;
+    char                   locality[TOPOLOGY_NAME_MAX + 16];
+    uint64_t               down_until_us; /* nobody starts it before */
+    uint64_t               elections;     /* as `shipped` */
 };
 
 /* A pin that was made, and that any node may use or remove. */
@@ -76,6 +80,9 @@ struct simulation {
     bool             copied_alone; /* the cluster had no other node then */
     uint64_t copy_passes_us;       /* for the original, with a node that has heard nothing later */
 
+    uint64_t slower_us[TOPOLOGY_REGIONS_MAX]; /* region_slow() */
+
+    bool   is_by_hand; /* lab.h: nodes have their default settings, and no load */
     bool   mischief_over;
     size_t splits;
     size_t wrong; /* things that were */
@@ -91,6 +98,16 @@ struct simulation {
     unsigned          pin_count; /* ever */
     bool              had_full_disk, had_disk_error, had_flaw;
 };
+
+/* A world whose machines are about to start their nodes; and its end. */
+void simulation_init(struct simulation *s, const struct simulation_options *options,
+                     struct buf *report, struct simulation_result *out);
+void simulation_deinit(struct simulation *s);
+
+static inline size_t simulation_nodes_max(const struct simulation *s)
+{
+    return s->o.topology != NULL ? SIMULATION_NODES_MAX : SIMULATION_LOCAL_NODES_MAX;
+}
 
 /* Something is wrong. */
 void simulation_fail(struct simulation *s, const char *format, ...) PRINTF(2, 3);
@@ -174,6 +191,20 @@ void nemesis_start(struct simulation *s);
 void nemesis_see(struct simulation *s, const struct member *leader, const struct range_desc *d);
 /* Mend everything, and break nothing more. */
 void nemesis_stop(struct simulation *s);
+
+/* ---- regions.c; without a topology only the first two may be called */
+
+/* Give a new machine its region and its links. */
+void region_take_member(struct member *m);
+/* Undo region_kill() and region_slow(). */
+void regions_mend(struct simulation *s);
+void region_kill(struct simulation *s, size_t region, uint64_t for_us);
+void region_cut(struct simulation *s, size_t region);
+void region_slow(struct simulation *s, size_t region, uint64_t us);
+/* The same by chance. */
+void region_kill_any(struct simulation *s);
+void region_cut_any(struct simulation *s);
+void region_slow_any(struct simulation *s);
 
 /* ---- changes.c */
 

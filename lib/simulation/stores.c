@@ -370,7 +370,7 @@ void stores_replace_flawed(struct simulation *s)
 
 void store_join(struct simulation *s)
 {
-    if (s->member_count >= MIN(s->o.nodes + MORE_MEMBERS, (size_t)SIMULATION_NODES_MAX))
+    if (s->member_count >= MIN(s->o.nodes + MORE_MEMBERS, simulation_nodes_max(s)))
         return;
     member_add(s);
     simulation_say(s, "%s is new", member_name(&s->members[s->member_count - 1]));

@@ -14,6 +14,7 @@
 #include "simulation/simulation.h"
 
 enum { JOBS_MAX = 1024, NODES_MIN = 1, NODES_USUAL = 3, MINUTE_US = 60 * 1000 * 1000 };
+enum { TOPOLOGY_SIZE_MAX = 64 << 10 };
 
 #define NOT_GIVEN UINT64_MAX
 
@@ -24,7 +25,8 @@ struct job {
 
 struct batch {
     struct simulation_options options;
-    const char               *trace;
+    const char               *trace, *topology_path;
+    struct topology           topology;
     struct cli_list           faults;
     uint64_t                  from, to, jobs;
     struct job                running[JOBS_MAX];
@@ -90,8 +92,12 @@ static void tell_replay(const struct batch *b, uint64_t seed)
 
     shell_put_word(&line, program_invocation_name);
     buf_printf(&line, " sim --seed %llu", (unsigned long long)seed);
-    if (o->nodes != 0)
+    if (o->topology != NULL) {
+        buf_append_cstr(&line, " --topology ");
+        shell_put_word(&line, b->topology_path);
+    } else if (o->nodes != 0) {
         buf_printf(&line, " --nodes %zu", o->nodes);
+    }
     if (o->load_us != 0)
         buf_printf(&line, " --minutes %llu", (unsigned long long)(o->load_us / MINUTE_US));
     if (o->workload != NULL)
@@ -196,6 +202,25 @@ static bool take_seeds(const char *text, struct batch *b)
     return true;
 }
 
+static status read_topology(struct batch *b)
+{
+    static char text[TOPOLOGY_SIZE_MAX + 1];
+    FILE       *f = fopen(b->topology_path, "r");
+    size_t      size = f != NULL ? fread(text, 1, sizeof text, f) : 0;
+    status      st = STATUS_OK;
+
+    if (f == NULL || ferror(f))
+        st = status_new(ST_SYSTEM_ERROR, "%s", strerror(errno));
+    else if (size > TOPOLOGY_SIZE_MAX)
+        st = status_new(ST_LIMIT_EXCEEDED, "maximum is %d bytes", TOPOLOGY_SIZE_MAX);
+    else
+        st = topology_parse(slice_make(text, size), &b->topology);
+    if (f != NULL)
+        fclose(f);
+    b->options.topology = &b->topology;
+    return status_wrap(st, "cannot read the topology \"%s\"", b->topology_path);
+}
+
 int sim_main(int argc, char **argv)
 {
     static struct batch     b;
@@ -205,6 +230,8 @@ int sim_main(int argc, char **argv)
         {"seed", 0, CLI_NUMBER, "N", "the same seed is the same run; default 1", NULL, &seed},
         {"seeds", 0, CLI_TEXT, "A..B", "one after the other", NULL, &seeds},
         {"nodes", 'n', CLI_NUMBER, "N", "default 3; for backup: as the seed has it", NULL, &nodes},
+        {"topology", 0, CLI_TEXT, "FILE", "regions, their nodes, and the distances between them",
+         NULL, &b.topology_path},
         {"minutes", 0, CLI_NUMBER, "M",
          "of simulated time in which things break; default 1, for backup 6 s", NULL, &minutes},
         {"workload", 'w', CLI_CHOICE, "MODEL", "what clients do; default: as the seed has it",
@@ -220,6 +247,7 @@ int sim_main(int argc, char **argv)
     const char     **positional;
     size_t           count;
     int              code;
+    status           st;
 
     b.jobs = 1;
     if (!cli_parse(&cli, argc, argv, &positional, &count, &code))
@@ -229,12 +257,20 @@ int sim_main(int argc, char **argv)
         return cli_usage_error(PROGRAM, "--seeds takes a range as 1..100, not \"%s\"", seeds);
     if (!take_faults(&b.faults, &b.options.faults))
         return refuse_fault();
-    if ((nodes != NOT_GIVEN && (nodes < NODES_MIN || nodes > SIMULATION_NODES_MAX)) || b.jobs < 1 ||
+    if (b.topology_path != NULL && nodes != NOT_GIVEN)
+        return cli_usage_error(PROGRAM, "--topology has the number of nodes; leave --nodes out");
+    if (b.topology_path == NULL && b.faults.count > 0 &&
+        b.options.faults >> SIMULATION_LOCAL_FAULT_COUNT != 0)
+        return cli_usage_error(PROGRAM, "the faults of a region need --topology");
+    if ((nodes != NOT_GIVEN && (nodes < NODES_MIN || nodes > SIMULATION_LOCAL_NODES_MAX)) || b.jobs < 1 ||
         b.jobs > JOBS_MAX)
         return cli_usage_error(PROGRAM, "--nodes is from %d to %d, --jobs from 1 to %d", NODES_MIN,
-                               SIMULATION_NODES_MAX, JOBS_MAX);
+                               SIMULATION_LOCAL_NODES_MAX, JOBS_MAX);
     if (b.trace != NULL && b.to > b.from)
         return cli_usage_error(PROGRAM, "--trace is for one --seed");
+    st = b.topology_path != NULL ? read_topology(&b) : STATUS_OK;
+    if (!st_ok(st))
+        return cli_fail(PROGRAM, st);
     if (b.options.workload == NULL ||
         strcmp(b.options.workload, "backup") != 0) { /* it has its own */
         b.options.nodes = NODES_USUAL;

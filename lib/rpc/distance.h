@@ -1,0 +1,37 @@
+/* lib/rpc/distance.h: how far away other nodes are (docs/design/21-distance.md).
+ *
+ * Times come from the pings of connections. They fall at once, rise within four seconds, and stay
+ * when a node is gone. All functions accept NULL for `r`, and none yields. */
+#ifndef LINERA_RPC_DISTANCE_H
+#define LINERA_RPC_DISTANCE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct rpc;
+
+enum {
+    RPC_NEAR_US = 10 * 1000,           /* a node with a shorter round trip is near */
+    RPC_DISTANCE_MAX_US = 1000 * 1000, /* a longer one counts as this */
+};
+
+/* The network's round trip to the node, without queues and losses. 0: this node itself, or never
+ * measured. */
+uint64_t rpc_round_trip_us(const struct rpc *r, uint64_t node_id);
+/* The same for a far node, and 0 for a near one. Add a multiple to a time that must follow the
+ * distance: a local cluster then keeps that time. */
+uint64_t rpc_distance_us(const struct rpc *r, uint64_t node_id);
+/* The highest distance of a node that was not expelled. Costs no search. */
+uint64_t rpc_farthest_us(const struct rpc *r);
+
+/* Tell the locality of a node, this one included; "" or NULL: it has none. Its region is the tier
+ * "region", or else the first one. */
+void        rpc_set_locality(struct rpc *r, uint64_t node_id, const char *locality);
+/* "": not known. Borrowed until the caller yields. */
+const char *rpc_region(const struct rpc *r, uint64_t node_id);
+/* Whether both nodes name the same region. */
+bool        rpc_share_region(const struct rpc *r, uint64_t a, uint64_t b);
+/* Whether that node and this one name different regions. Where one names none: whether it is far. */
+bool        rpc_is_in_other_region(const struct rpc *r, uint64_t node_id);
+
+#endif
