@@ -206,7 +206,7 @@ static bool find_zone(struct time_zones *z, slice name, char path[NAME_SIZE * 2]
 
 /* ---- finding ---- */
 
-static void data_of_rule(struct time_zones *z, const struct zone_rule *rule, struct zone_data *out)
+static void data_of_rule(struct time_zones *z, const struct posix_rule *rule, struct zone_data *out)
 {
     *out = (struct zone_data){.type_count = 1, .has_rule = true, .rule = *rule};
     out->types = heap_must_alloc(z->heap, 1, sizeof *out->types);
@@ -216,11 +216,11 @@ static void data_of_rule(struct time_zones *z, const struct zone_rule *rule, str
 
 status time_zone_find_named(struct time_zones *z, slice name, const struct time_zone **out)
 {
-    char             key_text[NAME_SIZE + 1], path[NAME_SIZE * 2], upper[NAME_SIZE];
-    slice            key;
-    struct zone_rule rule;
-    struct zone_data data;
-    const char      *spelling;
+    char              key_text[NAME_SIZE + 1], path[NAME_SIZE * 2], upper[NAME_SIZE];
+    slice             key;
+    struct posix_rule rule;
+    struct zone_data  data;
+    const char       *spelling;
 
     if (name.size == 0 || name.size >= NAME_SIZE || memchr(name.data, '\0', name.size) != NULL)
         return unknown_zone(name);
@@ -241,7 +241,7 @@ status time_zone_find_named(struct time_zones *z, slice name, const struct time_
         upper[i] = (char)(name.data[i] >= 'a' && name.data[i] <= 'z' ? name.data[i] & ~0x20
                                                                      : name.data[i]);
     upper[name.size] = '\0';
-    if (!zone_rule_parse(slice_make(upper, name.size), &rule))
+    if (!posix_rule_parse(slice_make(upper, name.size), &rule))
         return hmap_count(&z->links) > 0
                    ? unknown_zone(name)
                    : status_hint(unknown_zone(name),
@@ -361,7 +361,7 @@ status time_zone_find_abbreviated(struct time_zones *z, slice name, const struct
 {
     struct time_abbreviation a;
     struct zone_data         data;
-    struct zone_rule         rule = {.has_daylight = false};
+    struct posix_rule        rule = {.has_daylight = false};
     char                     key_text[NAME_SIZE + 1];
     slice                    key;
 
@@ -426,7 +426,7 @@ static int32_t offset_at(const struct zone_data *d, int64_t unix_s, const char *
     const struct zone_type *t;
 
     if (n == d->change_count && d->has_rule) {
-        bool daylight = zone_rule_is_daylight(&d->rule, unix_s);
+        bool daylight = posix_rule_is_daylight(&d->rule, unix_s);
 
         if (abbreviation != NULL)
             *abbreviation = daylight ? d->rule.daylight : d->rule.standard;
@@ -487,7 +487,7 @@ bool time_zone_is_daylight_at(const struct time_zone *tz, int64_t utc_us)
         return false;
     n = changes_before(d, unix_s);
     return n == d->change_count && d->has_rule
-               ? zone_rule_is_daylight(&d->rule, unix_s)
+               ? posix_rule_is_daylight(&d->rule, unix_s)
                : d->types[n > 0 ? d->change_type[n - 1] : 0].is_daylight;
 }
 
@@ -499,7 +499,7 @@ static bool next_change(const struct zone_data *d, int64_t unix_s, int64_t *chan
         *change_s = d->change_s[n];
         return true;
     }
-    return d->has_rule && zone_rule_next_change(&d->rule, unix_s, change_s);
+    return d->has_rule && posix_rule_next_change(&d->rule, unix_s, change_s);
 }
 
 /* The first change after the day before decides. A local time that is before it by the offset

@@ -87,7 +87,7 @@ static bool take_rule(slice rest, struct zone_data *out)
         return false;
     rest = slice_make(rest.data + 1, (size_t)(end - rest.data) - 1);
     out->has_rule = rest.size > 0;
-    return rest.size == 0 || zone_rule_parse(rest, &out->rule);
+    return rest.size == 0 || posix_rule_parse(rest, &out->rule);
 }
 
 bool zone_file_parse(slice file, struct heap *heap, struct zone_data *out)
@@ -128,13 +128,13 @@ static void *grown(struct heap *heap, void *old, size_t count, size_t count_new,
 
 void zone_data_extend(struct zone_data *z, struct heap *heap, int64_t until_s)
 {
-    const struct zone_rule *r = &z->rule;
+    const struct posix_rule *r = &z->rule;
     int64_t from = z->change_count > 0 ? z->change_s[z->change_count - 1] : INT64_C(0), at = from;
     size_t  more = 0, standard = z->type_count, daylight = standard + 1;
 
     if (!z->has_rule || !r->has_daylight || daylight >= FILE_TYPES_MAX)
         return;
-    while (zone_rule_next_change(r, at, &at) && at < until_s)
+    while (posix_rule_next_change(r, at, &at) && at < until_s)
         more++;
     z->types = grown(heap, z->types, z->type_count, z->type_count + 2, sizeof *z->types);
     z->types[standard] = (struct zone_type){.east_s = r->standard_s};
@@ -146,10 +146,10 @@ void zone_data_extend(struct zone_data *z, struct heap *heap, int64_t until_s)
         grown(heap, z->change_s, z->change_count, z->change_count + more + 1, sizeof *z->change_s);
     z->change_type = grown(heap, z->change_type, z->change_count, z->change_count + more + 1,
                            sizeof *z->change_type);
-    for (at = from; more > 0 && zone_rule_next_change(r, at, &at); more--) {
+    for (at = from; more > 0 && posix_rule_next_change(r, at, &at); more--) {
         z->change_s[z->change_count] = at;
         z->change_type[z->change_count++] =
-            (uint8_t)(zone_rule_is_daylight(r, at) ? daylight : standard);
+            (uint8_t)(posix_rule_is_daylight(r, at) ? daylight : standard);
     }
 }
 

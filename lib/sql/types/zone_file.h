@@ -4,7 +4,7 @@
 #define LINERA_SQL_TYPES_ZONE_FILE_H
 
 #include "base/heap.h"
-#include "sql/types/zone_rule.h"
+#include "sql/types/posix_rule.h"
 
 struct zone_type {
     int32_t east_s;
@@ -20,7 +20,7 @@ struct zone_data {
     uint8_t          *change_type;
     struct zone_type *types;
     bool              has_rule;
-    struct zone_rule  rule;
+    struct posix_rule rule;
     bool              has_leap_seconds;
 };
 

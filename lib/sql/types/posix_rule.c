@@ -1,4 +1,4 @@
-#include "sql/types/zone_rule.h"
+#include "sql/types/posix_rule.h"
 
 #include <string.h>
 
@@ -86,12 +86,12 @@ static bool take_change(slice *text, struct zone_change *out)
     return !read_char(text, '/') || take_time(text, &out->time_s);
 }
 
-bool zone_rule_parse(slice text, struct zone_rule *out)
+bool posix_rule_parse(slice text, struct posix_rule *out)
 {
     static const char united_states[] = ",M3.2.0,M11.1.0";
     int32_t           west_s;
 
-    *out = (struct zone_rule){.has_daylight = false};
+    *out = (struct posix_rule){.has_daylight = false};
     if (!take_abbreviation(&text, out->standard) || text.size == 0 || !take_time(&text, &west_s))
         return false;
     out->standard_s = -west_s;
@@ -152,7 +152,7 @@ static int64_t year_of(int64_t unix_s)
 
 /* Of the changes around an instant the last at or before it decides. Years are taken in order, so
  * that where the end of one year's summer is the begin of the next one's, summer goes on. */
-bool zone_rule_is_daylight(const struct zone_rule *r, int64_t unix_s)
+bool posix_rule_is_daylight(const struct posix_rule *r, int64_t unix_s)
 {
     int64_t last = INT64_MIN, year = year_of(unix_s);
     bool    daylight = false;
@@ -171,7 +171,7 @@ bool zone_rule_is_daylight(const struct zone_rule *r, int64_t unix_s)
     return daylight;
 }
 
-bool zone_rule_next_change(const struct zone_rule *r, int64_t unix_s, int64_t *change_s)
+bool posix_rule_next_change(const struct posix_rule *r, int64_t unix_s, int64_t *change_s)
 {
     int64_t year = year_of(unix_s);
 

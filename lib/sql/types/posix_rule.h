@@ -1,8 +1,8 @@
-/* lib/sql/types/zone_rule.h: a time zone as a rule for every year, written as the TZ variable of
+/* lib/sql/types/posix_rule.h: a time zone as a rule for every year, written as the TZ variable of
  * POSIX: "CET-1CEST,M3.5.0,M10.5.0/3". The last line of a tzdata file is one, and users may give
  * one in place of a name. Offsets in the text count to the west of Greenwich, here to the east. */
-#ifndef LINERA_SQL_TYPES_ZONE_RULE_H
-#define LINERA_SQL_TYPES_ZONE_RULE_H
+#ifndef LINERA_SQL_TYPES_POSIX_RULE_H
+#define LINERA_SQL_TYPES_POSIX_RULE_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,7 +22,7 @@ struct zone_change {
     int32_t time_s; /* on the clock before the change; may be negative or beyond a day */
 };
 
-struct zone_rule {
+struct posix_rule {
     char               standard[ZONE_ABBREVIATION_SIZE], daylight[ZONE_ABBREVIATION_SIZE];
     int32_t            standard_s, daylight_s; /* east of UTC */
     bool               has_daylight;
@@ -31,12 +31,12 @@ struct zone_rule {
 
 /* Daylight saving time without a rule follows the United States', as in PostgreSQL. An empty
  * abbreviation is allowed ("+3"), a text without an offset is not. */
-bool zone_rule_parse(slice text, struct zone_rule *out);
+bool posix_rule_parse(slice text, struct posix_rule *out);
 
 /* Whether daylight saving time holds at an instant (Unix time). */
-bool zone_rule_is_daylight(const struct zone_rule *r, int64_t unix_s);
+bool posix_rule_is_daylight(const struct posix_rule *r, int64_t unix_s);
 
 /* The first change after an instant; false when there is none. */
-bool zone_rule_next_change(const struct zone_rule *r, int64_t unix_s, int64_t *change_s);
+bool posix_rule_next_change(const struct posix_rule *r, int64_t unix_s, int64_t *change_s);
 
 #endif
