@@ -2381,7 +2381,7 @@ components:
       properties:
         node: {type: integer}
         id: {type: integer}
-        type: {type: string, enum: [voter, learner, incoming, outgoing]}
+        type: {type: string, enum: [voter, learner, incoming, outgoing, non-voter]}
         match: {type: [integer, "null"], description: "Up to where its log is the leader's."}
         live: {type: boolean}
     Event:

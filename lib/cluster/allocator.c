@@ -5,6 +5,7 @@
 #include "base/hmap.h"
 #include "base/sort.h"
 #include "cluster/allocator_internal.h"
+#include "cluster/zone_fit.h"
 
 enum {
     REPLICAS_WANTED = 3,
@@ -109,7 +110,8 @@ const struct allocator_node *allocator_best_home(const struct allocator_input *i
             continue;
         c = allocator_crowd(in, n, leaving);
         rank = allocator_rank(in, n, n->ranges);
-        if (best == NULL || c < best_crowd || (c == best_crowd && rank < best_rank)) {
+        if ((best == NULL || c < best_crowd || (c == best_crowd && rank < best_rank)) &&
+            zone_allows_swap(in, leaving, n)) {
             best = n;
             best_crowd = c;
             best_rank = rank;
@@ -127,8 +129,8 @@ size_t allocator_voters(size_t wanted, size_t nodes)
 
 /* ---- the rules ---- */
 
-static struct allocator_decision change_replicas(const struct allocator_input *in, uint64_t from,
-                                                 uint64_t to, const char *reason)
+struct allocator_decision allocator_change_replicas(const struct allocator_input *in, uint64_t from,
+                                                    uint64_t to, const char *reason)
 {
     return (struct allocator_decision){.action = ALLOCATOR_CHANGE_REPLICAS,
                                        .from = from,
@@ -140,6 +142,18 @@ static struct allocator_decision change_replicas(const struct allocator_input *i
                                        .reason = reason};
 }
 
+struct allocator_decision allocator_move_lease(const struct allocator_input *in, uint64_t to,
+                                               const char *reason)
+{
+    return (struct allocator_decision){.action = ALLOCATOR_MOVE_LEASE,
+                                       .from = in->leaseholder,
+                                       .to = to,
+                                       .move = {.lease = true,
+                                                .cpu_us = in->load.lease_cpu_us,
+                                                .lasting_cpu_us = in->load.lasting_cpu_us},
+                                       .reason = reason};
+}
+
 static bool drop_learner(const struct allocator_input *in, struct allocator_decision *out)
 {
     for (size_t i = 0; i < in->range->replica_count; i++) {
@@ -147,7 +161,8 @@ static bool drop_learner(const struct allocator_input *in, struct allocator_deci
 
         if (r->type != REPLICA_LEARNER)
             continue;
-        *out = change_replicas(in, r->node_id, 0, "the node that was adding it has stopped");
+        *out =
+            allocator_change_replicas(in, r->node_id, 0, "the node that was adding it has stopped");
         return true;
     }
     return false;
@@ -203,9 +218,9 @@ static bool substitute(const struct allocator_input *in, struct allocator_decisi
         /* The leaseholder's goes when its lease has gone, to the replica that comes now. */
         if (home == NULL && (!enough || !is_burden(in, n) || id == in->leaseholder))
             continue;
-        *out =
-            change_replicas(in, id != in->leaseholder ? id : 0, home != NULL ? home->id : 0,
-                            n != NULL && n->leaving ? "the node is to leave" : "the node is dead");
+        *out = allocator_change_replicas(
+            in, id != in->leaseholder ? id : 0, home != NULL ? home->id : 0,
+            n != NULL && n->leaving ? "the node is to leave" : "the node is dead");
         return true;
     }
     return false;
@@ -244,7 +259,7 @@ static bool fit_number(const struct allocator_input *in, struct allocator_decisi
     uint64_t                     gone;
 
     if (have < want && (home = allocator_best_home(in, 0)) != NULL) {
-        *out = change_replicas(in, 0, home->id, "the range has too few replicas");
+        *out = allocator_change_replicas(in, 0, home->id, "the range has too few replicas");
         return true;
     }
     /* Not below what survives a failure because nodes are away for a while: only what is a burden,
@@ -254,11 +269,22 @@ static bool fit_number(const struct allocator_input *in, struct allocator_decisi
     if (!is_burden(in, find_node(in, gone)) &&
         have <= allocator_voters(in->replicas_wanted, SIZE_MAX))
         return false;
-    *out = change_replicas(in, gone, 0, "the range has too many replicas");
+    *out = allocator_change_replicas(in, gone, 0, "the range has too many replicas");
     return true;
 }
 
-/* The voter's node with the fewest leases, other than the leaseholder's; one with room, if any. */
+/* First a node with room, then one that the zone rule prefers, then the one with fewer leases. */
+static bool suits_lease_better(const struct allocator_input *in, const struct allocator_node *x,
+                               const struct allocator_node *y)
+{
+    if (has_no_room(x) != has_no_room(y))
+        return has_no_room(y);
+    if (zone_lease_rank(in, x) != zone_lease_rank(in, y))
+        return zone_lease_rank(in, x) < zone_lease_rank(in, y);
+    return x->leases < y->leases;
+}
+
+/* A voter's node, other than the leaseholder's. */
 static const struct allocator_node *next_leaseholder(const struct allocator_input *in)
 {
     const struct allocator_node *best = NULL;
@@ -266,10 +292,10 @@ static const struct allocator_node *next_leaseholder(const struct allocator_inpu
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct allocator_node *n = find_node(in, in->range->replicas[i].node_id);
 
-        if (n == NULL || n->id == in->leaseholder || !n->live || n->draining || n->leaving)
+        if (n == NULL || n->id == in->leaseholder || !n->live || n->draining || n->leaving ||
+            !allocator_votes(in, n->id))
             continue;
-        if (best == NULL || has_no_room(n) < has_no_room(best) ||
-            (has_no_room(n) == has_no_room(best) && n->leases < best->leases))
+        if (best == NULL || suits_lease_better(in, n, best))
             best = n;
     }
     return best;
@@ -289,13 +315,7 @@ static bool rescue_lease(const struct allocator_input *in, struct allocator_deci
         reason = "the leaseholder's disk is full";
     else
         return false;
-    *out = (struct allocator_decision){.action = ALLOCATOR_MOVE_LEASE,
-                                       .from = holder->id,
-                                       .to = next->id,
-                                       .move = {.lease = true,
-                                                .cpu_us = in->load.lease_cpu_us,
-                                                .lasting_cpu_us = in->load.lasting_cpu_us},
-                                       .reason = reason};
+    *out = allocator_move_lease(in, next->id, reason);
     return true;
 }
 
@@ -304,7 +324,7 @@ bool allocator_has_absent_replica(const struct allocator_input *in)
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct allocator_node *n = find_node(in, in->range->replicas[i].node_id);
 
-        if (n == NULL || !n->live)
+        if ((n == NULL || !n->live) && in->range->replicas[i].type != REPLICA_NON_VOTER)
             return true;
     }
     return false;
@@ -313,11 +333,18 @@ bool allocator_has_absent_replica(const struct allocator_input *in)
 /* What the replicas lack that no rule can give them now; NULL: nothing. */
 static const char *name_shortage(const struct allocator_input *in)
 {
-    if (sound_replicas(in) < allocator_voters(in->replicas_wanted, SIZE_MAX))
+    if (!zone_governs(in) && sound_replicas(in) < allocator_voters(in->replicas_wanted, SIZE_MAX))
         return "the range has too few replicas, and too few nodes can take one";
     if (allocator_has_absent_replica(in))
         return "a replica's node is silent; it is replaced after node.dead_after_ms";
     return NULL;
+}
+
+static bool repair_replicas(const struct allocator_input *in, struct allocator_decision *out)
+{
+    if (in->has_border)
+        return false;
+    return zone_governs(in) ? zone_decide(in, out) : substitute(in, out) || fit_number(in, out);
 }
 
 struct allocator_decision allocator_decide(const struct allocator_input *in)
@@ -329,9 +356,10 @@ struct allocator_decision allocator_decide(const struct allocator_input *in)
         out.why_replicas = out.why_lease = "a change of the range is under way";
         return out;
     }
-    if (drop_learner(in, &out) || rescue_lease(in, &out) || substitute(in, &out) ||
-        fit_number(in, &out)) {
+    if (drop_learner(in, &out) || rescue_lease(in, &out) || repair_replicas(in, &out)) {
         out.why_replicas = out.why_lease = "the range is being repaired";
+    } else if (in->has_border) {
+        out.why_replicas = out.why_lease = "its keys have different zone rules: it is split first";
     } else {
         balance_decide(in, &out);
         if ((shortage = name_shortage(in)) != NULL)

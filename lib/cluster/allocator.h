@@ -11,6 +11,8 @@
  *     none is taken away before another is there.
  *  4. A range has as many voters as are wanted, as far as there are nodes; but an odd number, since
  *     an even one survives no more failures than one less.
+ * For a range with a zone rule, zone_fit.h takes the place of rules 3 and 4, and no improvement may
+ * take the range further from that rule.
  * These are improvements (balance.c, docs/design/08-cluster.md):
  *  5. The lease goes to the node that leases are pinned to.
  *  6. Replicas move to other failure domains.
@@ -23,6 +25,7 @@
 #ifndef LINERA_CLUSTER_ALLOCATOR_H
 #define LINERA_CLUSTER_ALLOCATOR_H
 
+#include "cluster/zone_rule.h"
 #include "range/descriptor.h"
 
 enum { ALLOCATOR_NODES_MAX = 1024 };
@@ -81,6 +84,9 @@ struct allocator_input {
     const struct allocator_node *nodes;       /* in order of id */
     size_t                       node_count;
     size_t                       replicas_wanted; /* 0: 3 */
+    const struct zone_rule      *rule;            /* of its first key; NULL: none */
+    bool                         has_border;      /* other keys have another: it is to be split */
+    unsigned                     lagging; /* a bit for each replica whose log is far behind */
     struct allocator_policy      policy;
     struct allocator_load        load;
 };
@@ -115,6 +121,7 @@ struct allocator_move {
 struct allocator_decision {
     enum allocator_action action;
     uint64_t              from, to;
+    bool                  adds_non_voter; /* else `to` votes, also if it is a non-voter now */
     struct allocator_move move;
     /* For people; static. The last two say why these move or stay, and are never NULL. */
     const char           *reason, *why_replicas, *why_lease;

@@ -1,4 +1,4 @@
-/* lib/cluster/allocator_internal.h: what allocator.c and balance.c share. */
+/* lib/cluster/allocator_internal.h: what allocator.c, balance.c and zone_fit.c share. */
 #ifndef LINERA_CLUSTER_ALLOCATOR_INTERNAL_H
 #define LINERA_CLUSTER_ALLOCATOR_INTERNAL_H
 
@@ -21,11 +21,26 @@ static inline bool is_active(const struct allocator_node *n)
     return n != NULL && n->live && !n->dead && !n->draining && !n->leaving;
 }
 
+/* Whether the node has a replica that votes. */
+static inline bool allocator_votes(const struct allocator_input *in, uint64_t id)
+{
+    const struct replica_desc *r = range_desc_on_node(in->range, id);
+
+    return r != NULL && replica_type_votes(r->type);
+}
+
 /* ---- allocator.c ---- */
+
+/* Decisions with MOTIVE_NEED. */
+struct allocator_decision allocator_change_replicas(const struct allocator_input *in, uint64_t from,
+                                                    uint64_t to, const char *reason);
+struct allocator_decision allocator_move_lease(const struct allocator_input *in, uint64_t to,
+                                               const char *reason);
 
 /* How much of its disk the node would use with `more` bytes. */
 uint64_t allocator_fill_percent(const struct allocator_node *n, uint64_t more);
 bool     allocator_can_take(const struct allocator_input *in, const struct allocator_node *n);
+/* Non-voters do not count. */
 bool     allocator_has_absent_replica(const struct allocator_input *in);
 /* How much of its locality the node shares with the other replicas, but for that on `leaving`. */
 size_t   allocator_crowd(const struct allocator_input *in, const struct allocator_node *n,

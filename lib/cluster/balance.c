@@ -1,5 +1,6 @@
 /* The allocator's rules from 5 on: moves that a range can do without. */
 #include "cluster/allocator_internal.h"
+#include "cluster/zone_fit.h"
 
 enum {
     ABOVE_PERCENT = 115,   /* of the mean CPU: the node is overloaded */
@@ -219,7 +220,8 @@ static const struct allocator_node *follower_at(const struct allocator_input *in
 static bool keeps_domains(const struct allocator_input *in, const struct allocator_node *from,
                           const struct allocator_node *to)
 {
-    return allocator_crowd(in, to, from->id) <= allocator_crowd(in, from, from->id);
+    return allocator_crowd(in, to, from->id) <= allocator_crowd(in, from, from->id) &&
+           zone_allows_swap(in, from->id, to);
 }
 
 /* The busiest follower whose place `to` can take; NULL: none. */
@@ -233,7 +235,8 @@ static const struct allocator_node *make_way(const struct allocator_input *in,
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct allocator_node *n = follower_at(in, i);
 
-        if (n != NULL && keeps_domains(in, n, to) && (best == NULL || n->cpu_us > best->cpu_us))
+        if (n != NULL && allocator_votes(in, n->id) && keeps_domains(in, n, to) &&
+            (best == NULL || n->cpu_us > best->cpu_us))
             best = n;
     }
     return best;
@@ -245,11 +248,14 @@ static bool suits(const struct allocator_input *in, const struct allocator_move 
     if (!is_active(to) || to == from || has_no_room(to) ||
         !allocator_is_worth(&in->policy, m, from, to))
         return false;
+    if (m->lease && zone_lease_rank(in, to) > zone_lease_rank(in, from))
+        return false;
     if (!m->replica)
-        return range_desc_on_node(in->range, to->id) != NULL;
+        return allocator_votes(in, to->id);
     if (!allocator_can_take(in, to) || allocator_has_absent_replica(in))
         return false;
-    return m->lease ? in->range->replica_count == 1 || make_way(in, to) != NULL
+    return m->lease ? (in->range->replica_count == 1 && zone_allows_swap(in, from->id, to)) ||
+                          make_way(in, to) != NULL
                     : keeps_domains(in, from, to);
 }
 
@@ -289,6 +295,7 @@ static bool decide(const struct allocator_input *in, const struct allocator_move
     out->action = m->replica ? ALLOCATOR_CHANGE_REPLICAS : ALLOCATOR_MOVE_LEASE;
     out->from = from->id;
     out->to = to->id;
+    out->adds_non_voter = m->replica && !allocator_votes(in, from->id);
     out->move = *m;
     out->reason = reason;
     return true;

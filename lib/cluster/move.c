@@ -4,16 +4,20 @@
 enum { CALM_WINDOWS = 4 * LOAD_WINDOWS }; /* after which a range's earlier moves are forgotten */
 
 /* The lease of a range's only replica comes with the new replica. */
-static status carry_out(struct placement *p, uint64_t range_id, const struct allocator_decision *d)
+static status carry_out(struct placement *p, uint64_t range_id, const struct allocator_decision *d,
+                        const char *rule)
 {
-    struct replica_change change = {
-        .add = &d->to, .remove = &d->from, .add_count = d->to != 0, .remove_count = d->from != 0};
-    bool is_replaced = d->move.replica && d->from == p->self;
+    struct replica_change change = {.add = &d->to,
+                                    .remove = &d->from,
+                                    .add_count = d->to != 0,
+                                    .remove_count = d->from != 0,
+                                    .adds_non_voters = d->adds_non_voter};
+    bool                  is_replaced = d->move.replica && d->from == p->self;
 
     if (is_replaced)
         offer_past(p, range_id, d->to);
     if (d->move.replica)
-        TRY_RETURN(store_change_replicas(p->o.store, range_id, &change));
+        TRY_RETURN(placement_change_replicas(p, range_id, &change, rule));
     if (!d->move.lease || is_replaced)
         return STATUS_OK;
     offer_past(p, range_id, d->to);
@@ -47,7 +51,7 @@ status move_range(struct placement *p, struct note *n, const struct allocator_de
         n->moved_us = now_us;
     }
     placement_set_text(p, &n->last, text);
-    st = carry_out(p, n->id, d);
+    st = carry_out(p, n->id, d, arena_strdup(a, n->rule));
     if (st_ok(st)) {
         n->has_come = false;
         tell(p, n->id, d, text);

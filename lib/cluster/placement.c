@@ -28,6 +28,7 @@ enum {
     TIE_SAMPLES = 8,
     TIE_WINDOWS = 2, /* that a tie outlasts its evidence */
     BYTES_PER_US = 128,
+    LAG_ENTRIES = 1024,
 };
 
 #define X(...) METRIC_DESC(struct placement_metrics, __VA_ARGS__)
@@ -227,6 +228,7 @@ static void note_free(struct note *n)
 {
     heap_free(n->last);
     heap_free(n->advice);
+    heap_free(n->rule);
     heap_free(n);
 }
 
@@ -475,9 +477,36 @@ void placement_add_load(const struct placement *p, const struct load_sum *s,
     out->writes += s->writes;
 }
 
+/* A lease that goes to such a replica would serve nobody until it has caught up. */
+static unsigned find_lagging(const struct placement *p, const struct range_info *info)
+{
+    struct raft_peer peers[RAFT_MEMBERS_MAX];
+    size_t           count = store_range_peers(p->o.store, info->desc->id, peers, ARRAY_LEN(peers));
+    unsigned         bits = 0;
+
+    for (const struct raft_peer *x = peers; x < peers + count; x++) {
+        const struct replica_desc *r = range_desc_replica(info->desc, x->id);
+
+        if (r != NULL && (x->snapshot || x->match + LAG_ENTRIES < info->raft.commit ||
+                          !store_supports(p->o.store, r->node_id)))
+            bits |= 1U << (r - info->desc->replicas);
+    }
+    return bits;
+}
+
+struct allocator_input placement_survey(struct placement *p)
+{
+    read_nodes(p);
+    return (struct allocator_input){
+        .nodes = p->nodes, .node_count = p->node_count, .replicas_wanted = p->settings.replicas};
+}
+
 struct allocator_input placement_input(struct placement *p, const struct note *n,
                                        const struct range_info *info)
 {
+    size_t                  count;
+    const struct zone_span *zone = placement_spans(p, info->desc->start, info->desc->end, &count);
+
     (void)placement_node(p, p->self);
     return (struct allocator_input){.range = info->desc,
                                     .leaseholder = p->self,
@@ -487,6 +516,9 @@ struct allocator_input placement_input(struct placement *p, const struct note *n
                                     .nodes = p->nodes,
                                     .node_count = p->node_count,
                                     .replicas_wanted = p->settings.replicas,
+                                    .rule = zone->rule,
+                                    .has_border = count > 1,
+                                    .lagging = zone->rule != NULL ? find_lagging(p, info) : 0,
                                     .policy = p->policy,
                                     .load = n->load};
 }
@@ -573,6 +605,7 @@ struct placement *placement_open(struct env *env, const struct placement_options
     kv_set_load(options->kv, p->load);
     metrics_add(options->metrics, metric_descs, ARRAY_LEN(metric_descs), &p->metrics, NULL);
     placement_look(p);
+    placement_serve_zones(p, true);
     return p;
 }
 
@@ -583,6 +616,7 @@ void placement_close(struct placement *p)
 
     if (p == NULL)
         return;
+    placement_serve_zones(p, false);
     metrics_remove(p->o.metrics, &p->metrics);
     kv_set_load(p->o.kv, NULL);
     for (size_t at = 0; umap_next(&p->notes, &at, &id, &note);)

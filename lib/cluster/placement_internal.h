@@ -26,12 +26,14 @@ struct note {
     uint64_t told_until_us; /* another store has told them: the lease is expected until then */
     bool     has_come; /* its last move brought the lease here, and was not one of a follower */
 
+    char *rule; /* the zone rule behind the last decision; NULL: any will do */
+
     struct load_sum       sum;
     struct allocator_load load;
     uint64_t              sized_us, weighed_us, tied_us;
 
     /* No attempt before these times. */
-    uint64_t move_us, cut_us, halve_us, merge_us, warn_us;
+    uint64_t move_us, border_us, cut_us, halve_us, merge_us, warn_us;
     uint64_t merge_misses;
     bool     was_small;  /* when `why_split` was said */
     bool     is_by_hand; /* it begins where an operator has split */
@@ -146,6 +148,11 @@ void MAY_YIELD offer_withdraw(struct placement *p, uint64_t range_id,
 /* Tell the node the range's load and past: it may get the lease. */
 void MAY_YIELD offer_past(struct placement *p, uint64_t range_id, uint64_t node_id);
 
+/* ---- zones_guard.c ---- */
+
+/* Begin or end to answer zones_await(). */
+void MAY_YIELD placement_serve_zones(struct placement *p, bool serves);
+
 /* ---- move.c ---- */
 
 /* Carry out the decision, and record it in the note, which must be busy. */
@@ -161,9 +168,16 @@ bool MAY_YIELD tenants_shed(struct placement *p, struct txn_system *txns);
 
 /* ---- reshape.c ---- */
 
-enum reshaping { RESHAPE_NOTHING, RESHAPE_CUT, RESHAPE_HALVE, RESHAPE_WARN, RESHAPE_MERGE };
+enum reshaping {
+    RESHAPE_NOTHING,
+    RESHAPE_BORDER,
+    RESHAPE_CUT,
+    RESHAPE_HALVE,
+    RESHAPE_WARN,
+    RESHAPE_MERGE
+};
 
-/* What is worth a closer look: a split by size, one by load, ascending keys, a merge. Sets the
+/* What is worth a closer look: a split by zone rules, size or load, ascending keys, a merge. Sets the
  * note's reasons. */
 enum reshaping   reshape_decide(struct placement *p, struct note *n, const struct range_desc *d);
 /* n->why_split, unless the range has become large since. */

@@ -7,6 +7,7 @@
 #include "cluster/ranges.pb-c.h"
 #include "cluster/scatter.h"
 #include "cluster/settings.h"
+#include "cluster/zone_fit.h"
 #include "env/request.h"
 #include "range/keys.h"
 
@@ -377,13 +378,30 @@ static size_t known_nodes(const struct ranges *r)
     return count;
 }
 
-static status check_copies(const struct range_state *s, size_t wanted)
+/* A range with a zone rule has enough when the allocator has no voter to add. */
+static size_t voters_by_rule(struct ranges *r, const struct range_state *s, size_t voters,
+                             size_t wanted)
+{
+    struct allocator_input    in = placement_survey(r->placement);
+    struct allocator_decision d = {0};
+
+    in.range = &s->desc;
+    in.leaseholder = s->leaseholder;
+    in.rule = placement_spans(r->placement, s->desc.start, s->desc.end, &(size_t){0})->rule;
+    if (in.rule == NULL)
+        return wanted;
+    return voters + (zone_decide(&in, &d) && d.move.replica && d.from == 0 && !d.adds_non_voter);
+}
+
+static status check_copies(struct ranges *r, const struct range_state *s, size_t wanted)
 {
     const struct range_desc *d = &s->desc;
     size_t                   voters = 0;
 
     for (size_t i = 0; i < d->replica_count; i++)
         voters += d->replicas[i].type == REPLICA_VOTER;
+    if (r->placement != NULL)
+        wanted = voters_by_rule(r, s, voters, wanted);
     if (voters >= wanted && s->is_settling)
         return status_new(ST_WRONG_STATE, "range %llu is still changing its replicas",
                           (unsigned long long)d->id);
@@ -408,7 +426,7 @@ status ranges_check_copies(struct ranges *r, size_t nodes)
         TRY_RETURN(
             ranges_list(r, a, buf_slice(&from), SLICE_EMPTY, COPIES_AT_ONCE, &states, &count));
         for (size_t i = 0; i < count; i++)
-            TRY_RETURN(check_copies(&states[i], wanted));
+            TRY_RETURN(check_copies(r, &states[i], wanted));
         if (count == 0)
             return status_new(ST_WRONG_STATE, "no range answers");
         buf_reset(&from);
@@ -421,28 +439,40 @@ status ranges_check_copies(struct ranges *r, size_t nodes)
 
 static status merge_here(struct ranges *r, uint64_t range_id, uint64_t right_id)
 {
+    struct range_info info;
+
+    if (store_range(r->store, range_id, &info))
+        TRY_RETURN(placement_check_merge(r->placement, info.desc->end));
     TRY_RETURN(store_merge(r->store, range_id, right_id));
     events_add(cluster_events(r->cluster), EVENT_RANGE_MERGED, cluster_self(r->cluster), range_id,
                "it has taken over range %llu", (unsigned long long)right_id);
     return STATUS_OK;
 }
 
+/* The new replica has the role of the one that it replaces. */
+static status move_here(struct ranges *r, uint64_t range_id, const Cluster__RangeMove *m)
+{
+    struct replica_change change = {
+        .add = &m->to, .remove = &m->from, .add_count = m->to != 0, .remove_count = m->from != 0};
+    struct range_info          info;
+    const struct replica_desc *from = NULL;
+
+    placement_hold(r->placement, range_id, m->to);
+    if (store_range(r->store, range_id, &info))
+        from = range_desc_on_node(info.desc, m->from);
+    change.adds_non_voters = from != NULL && from->type == REPLICA_NON_VOTER;
+    return placement_change_replicas(r->placement, range_id, &change, NULL);
+}
+
 static status change_here(struct ranges *r, const Cluster__RangeRequest *q)
 {
-    struct replica_change change = {0};
-
     switch (q->what_case) {
     case CLUSTER__RANGE_REQUEST__WHAT_SPLIT:
         return store_split(r->store, q->range_id, as_slice(q->split->key), q->split->new_id);
     case CLUSTER__RANGE_REQUEST__WHAT_MERGE:
         return merge_here(r, q->range_id, q->merge->right_id);
     case CLUSTER__RANGE_REQUEST__WHAT_MOVE:
-        placement_hold(r->placement, q->range_id, q->move->to);
-        change = (struct replica_change){.add = &q->move->to,
-                                         .remove = &q->move->from,
-                                         .add_count = q->move->to != 0,
-                                         .remove_count = q->move->from != 0};
-        return store_change_replicas(r->store, q->range_id, &change);
+        return move_here(r, q->range_id, q->move);
     case CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO:
         placement_hold(r->placement, q->range_id, 0);
         return store_transfer_lease(r->store, q->range_id, q->lease_to);
@@ -558,24 +588,39 @@ status ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to)
 
 /* ---- bringing a range to given nodes, which are those of `goal` ---- */
 
-/* The node of a replica of `d` that has none of `other`, and is not `except`; 0: there is none. */
-static uint64_t node_apart(const struct range_desc *d, const struct range_desc *other,
-                           uint64_t except)
+static bool has_role(const struct range_desc *d, uint64_t node, bool is_non_voter)
+{
+    const struct replica_desc *r = range_desc_on_node(d, node);
+
+    return r != NULL && (r->type == REPLICA_NON_VOTER) == is_non_voter;
+}
+
+/* A node that has that role in `d` and not in `other`, and is not `except`; 0: there is none. */
+static uint64_t node_in_role(const struct range_desc *d, const struct range_desc *other,
+                             uint64_t except, bool is_non_voter)
 {
     for (size_t i = 0; i < d->replica_count; i++) {
         uint64_t node = d->replicas[i].node_id;
 
-        if (node != except && range_desc_on_node(other, node) == NULL)
+        if (node != except && has_role(d, node, is_non_voter) &&
+            !has_role(other, node, is_non_voter))
             return node;
     }
     return 0;
+}
+
+static uint64_t node_apart(const struct range_desc *d, const struct range_desc *other,
+                           uint64_t except)
+{
+    return node_in_role(d, other, except, false);
 }
 
 static bool has_arrived(const struct range_state *s, const struct range_desc *goal,
                         uint64_t leaseholder)
 {
     return s->leaseholder == leaseholder && node_apart(&s->desc, goal, 0) == 0 &&
-           node_apart(goal, &s->desc, 0) == 0;
+           node_apart(goal, &s->desc, 0) == 0 && node_in_role(&s->desc, goal, 0, true) == 0 &&
+           node_in_role(goal, &s->desc, 0, true) == 0;
 }
 
 /* One step. A replica goes to the future leaseholder first, and the lease follows: then a
@@ -586,11 +631,18 @@ static status approach(struct ranges *r, const struct range_state *s, const stru
 {
     uint64_t from = node_apart(&s->desc, goal, s->leaseholder), to = node_apart(goal, &s->desc, 0);
 
-    if (range_desc_on_node(&s->desc, leaseholder) == NULL)
+    if (!has_role(&s->desc, leaseholder, false))
         return ranges_move(r, s->desc.id, from != 0 ? from : node_apart(&s->desc, goal, 0),
                            leaseholder);
     if (s->leaseholder != leaseholder)
         return ranges_transfer_lease(r, s->desc.id, leaseholder);
+    if (from == 0 && to == 0) {
+        from = node_in_role(&s->desc, goal, 0, true);
+        to = node_in_role(goal, &s->desc, 0, true);
+        if (from == 0) /* the allocator adds one */
+            return status_new(ST_OBJECT_IN_USE, "range %llu lacks a non-voter",
+                              (unsigned long long)s->desc.id);
+    }
     if (to == 0)
         return status_new(ST_OBJECT_IN_USE, "range %llu has more replicas than its left neighbour",
                           (unsigned long long)s->desc.id);
@@ -644,6 +696,8 @@ status ranges_merge(struct ranges *r, uint64_t range_id, uint64_t right_id)
 
         TRY_RETURN(find_neighbours(r, a, range_id, right_id, &left, &right));
         right_id = right->desc.id;
+        if (r->placement != NULL)
+            TRY_RETURN(placement_check_merge(r->placement, left.desc.end));
         if (has_arrived(right, &left.desc, left.leaseholder))
             return merge_there(r, range_id, right_id);
         TRY_RETURN(approach(r, right, &left.desc, left.leaseholder));
@@ -779,6 +833,19 @@ static void settle_replicas(struct range_desc *d)
     d->replica_count = kept;
 }
 
+/* The allocator would take back most of what a plan does to such a range. */
+static bool has_places(const struct ranges *r, const struct range_desc *d)
+{
+    const struct zone_rule *rule =
+        r->placement != NULL ? placement_spans(r->placement, d->start, d->end, &(size_t){0})->rule
+                             : NULL;
+
+    return rule != NULL &&
+           (zone_rule_has_musts(rule) || rule->survive > SURVIVE_NODE ||
+            rule->voters_in.count + rule->replicas_in.count + rule->leases.count > 0 ||
+            zone_rule_voters(rule, 1) < zone_rule_replicas(rule, 1));
+}
+
 static void scatter_main(struct env *env, void *arg)
 {
     struct scattering *s = arg;
@@ -832,10 +899,12 @@ status ranges_scatter(struct ranges *r, slice start, slice end, uint64_t *change
     st = ranges_list(r, a, start, end, SCATTER_MAX, &states, &count);
     if (st_ok(st)) {
         s->plans = heap_must_alloc(env_heap(r->env), count + 1, sizeof *s->plans);
-        s->count = count;
-        for (size_t i = 0; i < count; i++)
+        for (size_t i = 0; i < count; i++) {
             settle_replicas(&states[i].desc);
-        *changes = scatter_make_plans(states, count, nodes, staying_nodes(r, nodes), s->plans);
+            if (!has_places(r, &states[i].desc))
+                states[s->count++] = states[i];
+        }
+        *changes = scatter_make_plans(states, s->count, nodes, staying_nodes(r, nodes), s->plans);
         st = env_spawn_service(r->env, "scatter", scatter_main, s, &r->scatterer);
     }
     if (st_ok(st))

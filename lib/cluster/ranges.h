@@ -72,7 +72,8 @@ status MAY_YIELD ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint
  * neighbour that is meant; 0: whichever it is. WRONG_STATE: it has no such neighbour. */
 status MAY_YIELD ranges_merge(struct ranges *r, uint64_t range_id, uint64_t right_id) MUST_CHECK;
 
-/* Spread the ranges with keys in [start, end) over the nodes that are up and stay (scatter.h).
+/* Spread the ranges with keys in [start, end) over the nodes that are up and stay (scatter.h). Those
+ * whose zone rule names places are left to the allocator.
  * *changes: how many that takes; they are made in the background. WRONG_STATE: others are still
  * being spread. */
 status MAY_YIELD ranges_scatter(struct ranges *r, slice start, slice end, uint64_t *changes)

@@ -2,6 +2,7 @@
 
 #include "cluster/placement_internal.h"
 #include "cluster/settings.h"
+#include "cluster/zones.h"
 
 enum {
     ALONE_US = 5 * 1000 * 1000, /* between two looks of a node that measures nothing */
@@ -197,6 +198,10 @@ static struct allocator_decision decide(struct placement *p, struct note *n,
     placement_weigh(p, n, info->desc);
     in = placement_input(p, n, info);
     d = allocator_decide(&in);
+    if (d.move.replica)
+        placement_set_text(
+            p, &n->rule,
+            placement_spans(p, info->desc->start, info->desc->end, &(size_t){0})->text);
     n->why_replicas = d.why_replicas;
     n->why_lease = d.why_lease;
     return d;
@@ -264,12 +269,13 @@ static bool tend_range(struct repair *r, struct note *n, const struct range_info
 
     if (n->is_busy || info->is_changing || range_desc_is_joint(info->desc))
         return true;
-    if (!is_urgent(&d) || (what == RESHAPE_CUT && info->desc->replica_count == 1)) {
+    if (is_urgent(&d) ? what == RESHAPE_CUT && info->desc->replica_count == 1
+                      : what != RESHAPE_BORDER) {
         improve_range(r, n, &d, what);
         return true;
     }
     if ((t = free_repair_lane(r)) != NULL)
-        start_task(t, n, &d, RESHAPE_NOTHING);
+        start_task(t, n, &d, is_urgent(&d) ? RESHAPE_NOTHING : what);
     return t != NULL;
 }
 
@@ -457,6 +463,11 @@ static void on_change(void *ctx, uint64_t node_id, const char *setting)
     wake(ctx);
 }
 
+static void on_zones(void *ctx)
+{
+    wake(ctx);
+}
+
 static void repair_free(struct repair *r)
 {
     env_cond_deinit(&r->wake);
@@ -481,6 +492,8 @@ status repair_start(struct env *env, const struct repair_options *options, struc
         return st;
     }
     cluster_on_change(r->p->o.cluster, on_change, r);
+    if (r->p->o.zones != NULL)
+        zones_listen(r->p->o.zones, on_zones, r);
     *out = r;
     return STATUS_OK;
 }
@@ -504,5 +517,7 @@ void repair_stop(struct repair *r)
     for (size_t i = 0; i < LANE_COUNT; i++)
         end_task(&r->lanes[i]);
     cluster_off_change(r->p->o.cluster, r);
+    if (r->p->o.zones != NULL)
+        zones_unlisten(r->p->o.zones, r);
     repair_free(r);
 }

@@ -10,6 +10,7 @@ enum {
     WARN_WINDOWS = 6,
     MERGE_DOUBLINGS_MAX = 6,
     BELOW_SIZE = 16,
+    BORDER_RETRY_US = 200 * 1000,
 };
 
 /* One look at one range. */
@@ -72,6 +73,8 @@ static const char *spare_merge(const struct placement *p, const struct note *n,
         return "range.merge_kib is 0";
     if (d->start.size == 0)
         return "it is the first range; the next one may merge into it";
+    if (slice_eq(placement_spans(p, d->start, d->end, &(size_t){0})->start, d->start))
+        return "its left neighbour has another zone rule";
     if (n->is_by_hand)
         return "an operator has split it off";
     if (n->load.bytes >= merge_limit(&p->settings))
@@ -88,12 +91,16 @@ enum reshaping reshape_decide(struct placement *p, struct note *n, const struct 
     bool                             is_large = is_too_large(s, n->load.bytes);
     bool                             is_hot = n->load.lease_cpu_us > p->policy.busy_cpu_us / 2;
     const char                      *no_halving, *no_merge;
+    size_t                           zone_count;
 
     if (!p->is_active) {
         n->why_split = n->why_merge =
             p->node_count > 1 ? "the upgrade is not finalized" : "the cluster has only one node";
         return RESHAPE_NOTHING;
     }
+    (void)placement_spans(p, d->start, d->end, &zone_count);
+    if (zone_count > 1)
+        return now_us >= n->border_us ? RESHAPE_BORDER : RESHAPE_NOTHING;
     no_halving = spare_halving(p, n);
     no_merge = spare_merge(p, n, d);
     if (no_halving != NULL && !is_large) {
@@ -160,7 +167,8 @@ static status split(const struct look *l, slice key, const char *reason)
     uint64_t          id = p->spare_id;
     status            st;
 
-    ASSERT(may_be_bound(l, key));
+    ASSERT(slice_cmp(key, l->d.start) > 0);
+    ASSERT(range_desc_has(&l->d, key));
     p->spare_id = 0;
     if (id == 0)
         TRY_RETURN(range_id_new(l->txns, true, &id));
@@ -206,6 +214,21 @@ status reshape_split_at(struct placement *p, struct txn_system *txns, slice key,
     l.n->is_busy = true;
     st = split(&l, key, reason);
     l.n->is_busy = false;
+    return st;
+}
+
+/* At the middle border, so that both halves can continue at once. */
+static status split_at_border(const struct look *l)
+{
+    size_t                  count;
+    const struct zone_span *spans = placement_spans(l->p, l->d.start, l->d.end, &count);
+    status                  st = STATUS_OK;
+
+    if (count > 1)
+        st = split(l, arena_copy(l->a, spans[count / 2].start),
+                   "its keys have different zone rules");
+    if (!st_ok(st))
+        l->n->border_us = env_deadline(l->p->env, BORDER_RETRY_US);
     return st;
 }
 
@@ -408,6 +431,8 @@ static status look_closer(const struct look *l, enum reshaping what)
     uint64_t    window_us = l->p->settings.window_us;
 
     switch (what) {
+    case RESHAPE_BORDER:
+        return split_at_border(l);
     case RESHAPE_CUT:
         l->n->cut_us = env_deadline(env, window_us);
         return cut(l);
@@ -434,7 +459,7 @@ void reshape(struct placement *p, struct ranges *ranges, struct txn_system *txns
     status                      st;
 
     if (!store_range(p->o.store, n->id, &info) || !info.leaseholder ||
-        info.desc->generation != n->generation)
+        (info.desc->generation != n->generation && what != RESHAPE_BORDER))
         return;
     set_range(&l, info.desc);
     l.samples = placement_samples(p, a, &l.d, &l.count);

@@ -44,6 +44,13 @@ static status check_host_names(struct arena *a, const char *value)
     return STATUS_OK;
 }
 
+static status check_zone(struct arena *a, const char *value)
+{
+    struct zone_rule rule;
+
+    return zone_rule_parse(a, value, &rule);
+}
+
 static status check_audit_classes(struct arena *a, const char *value)
 {
     (void)a;
@@ -253,6 +260,8 @@ status cluster_check_setting(const struct txn_system *txns, const char *name, co
         TRY_RETURN(gate_require(txns, GATE_HISTORY));
     if (strcmp(name, BACKUP_RATE_SETTING) == 0)
         TRY_RETURN(gate_require(txns, GATE_BACKUPS));
+    if (strcmp(name, ZONE_SETTING) == 0)
+        TRY_RETURN(gate_require(txns, GATE_ZONES));
     if (*value == NULL)
         *value = s->default_value;
     return s->check != NULL ? check_text(txns, s, *value) : check_value(s, *value);

@@ -6,6 +6,7 @@
 #include "auth/name_map.h"
 #include "auth/rules.h"
 #include "cluster/membership.h"
+#include "cluster/zone_rule.h"
 #include "txn/txn.h"
 
 /* `least` and `most` are what makes sense: nodes are heard once a second, a range has 8 replicas at
@@ -66,7 +67,8 @@
     X(NAME_MAP_SETTING, "", check_name_map,                                                        \
       "which certificate is which role, as in pg_ident.conf")                                      \
     X(RULES_SETTING, RULES_DEFAULT, check_rules, "who may log in and how, as in pg_hba.conf")      \
-    X(HOST_NAMES_SETTING, "", check_host_names, "further names of the control plane, with commas")
+    X(HOST_NAMES_SETTING, "", check_host_names, "further names of the control plane, with commas") \
+    X(ZONE_SETTING, "", check_zone, "the zone rule of the cluster: see linera-admin zone")
 
 struct cluster_setting_info {
     const char *name, *default_value;

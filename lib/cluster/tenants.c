@@ -236,6 +236,7 @@ static status send_piece(const struct plan *t, const struct piece *c, uint64_t t
     d.reason = t->why->move;
     d.move.lease = lease;
     d.move.motive = lease ? MOTIVE_LOAD : MOTIVE_NEED; /* the range rests for one move, not two */
+    placement_set_text(p, &n->rule, NULL);
     n->is_busy = true;
     st = move_range(p, n, &d);
     n->is_busy = false;

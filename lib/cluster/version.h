@@ -46,7 +46,8 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(TABLE_FORMAT_3, 3, "tables that keep history apart")                                         \
     X(HELD_RECORDS, 3, "one record for all latches that outlive a lease")                          \
     X(CLOSED_TIMESTAMPS, 3, "reads of the past at followers")                                      \
-    X(BACKUPS, 3, "backups")
+    X(BACKUPS, 3, "backups")                                                                       \
+    X(ZONES, 3, "regions and zone rules")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

@@ -11,6 +11,7 @@
 #include "cluster/membership.h"
 #include "cluster/recovery.h"
 #include "cluster/repair.h"
+#include "cluster/zones.h"
 #include "cluster/settings.h"
 #include "cluster/store_keys.h"
 #include "control/faults.h"
@@ -419,7 +420,8 @@ static status start_transactions(struct node *n)
     TRY_RETURN(kv_open(n->env, &o, &n->kv));
     kv_register_metrics(n->kv, n->metrics);
     TRY_RETURN(txn_system_new(n->env, n->clock, n->kv, &n->txns));
-    return start_history(n);
+    TRY_RETURN(start_history(n));
+    return zones_open(n->env, n->txns, n->cluster, &n->zones);
 }
 
 /* Node 1 has founded the cluster; the counter under /system has how many have come since. */
@@ -452,6 +454,7 @@ static status look_after_cluster(struct node *n)
                                   .kv = n->kv,
                                   .engine = n->engine,
                                   .metrics = n->metrics,
+                                  .zones = n->zones,
                                   .on_ascending = on_ascending,
                                   .ctx = n};
     struct repair_options    o = {0};
@@ -859,6 +862,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     if (n->txns != NULL)
         txn_system_on_system_write(n->txns, NULL, NULL);
     catalog_close(n->catalog);
+    zones_close(n->zones);
     history_close(n->history);
     txn_system_free(n->txns);
     kv_close(n->kv);

@@ -46,6 +46,7 @@ struct node {
     struct kv           *kv;
     struct txn_system   *txns;
     struct history_node *history;
+    struct zones        *zones;
     struct erasures     *erasures;
     struct placement    *placement;
     struct repair       *repair;

@@ -59,14 +59,17 @@ status rebuild_note_peers(struct env *env, const char *path, const struct cluste
 
 static bool can_miss(struct store *s, const struct range_desc *d, uint64_t self)
 {
-    size_t others = 0;
+    size_t voters = 0, others = 0;
 
     for (size_t i = 0; i < d->replica_count; i++) {
+        if (d->replicas[i].type == REPLICA_NON_VOTER)
+            continue;
         if (d->replicas[i].type != REPLICA_VOTER) /* it is being changed */
             return false;
+        voters++;
         others += d->replicas[i].node_id != self && store_supports(s, d->replicas[i].node_id);
     }
-    return others > d->replica_count / 2;
+    return others > voters / 2;
 }
 
 bool rebuild_is_safe(struct store *s, uint64_t self)

@@ -49,7 +49,7 @@ static bool take_replica(slice *bytes, const struct range_desc *d, struct replic
     slice type;
 
     if (!take_varint(bytes, &out->node_id) || !take_varint(bytes, &out->replica_id) ||
-        !take_bytes(bytes, 1, &type) || (uint8_t)type.data[0] > REPLICA_OUTGOING)
+        !take_bytes(bytes, 1, &type) || (uint8_t)type.data[0] > REPLICA_NON_VOTER)
         return false;
     out->type = (enum replica_type)type.data[0];
     return out->node_id != 0 && out->replica_id != 0 && out->replica_id < d->next_replica_id;
@@ -170,7 +170,7 @@ void range_desc_conf(const struct range_desc *d, struct raft_conf *out)
             out->voters[out->voter_count++] = r->replica_id;
         if (is_joint && (r->type == REPLICA_VOTER || r->type == REPLICA_OUTGOING))
             out->outgoing[out->outgoing_count++] = r->replica_id;
-        if (r->type == REPLICA_LEARNER)
+        if (!replica_type_votes(r->type))
             out->learners[out->learner_count++] = r->replica_id;
     }
 }

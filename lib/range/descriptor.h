@@ -12,10 +12,17 @@ enum { REPLICAS_MAX = 8, RANGE_FIRST = 1, RANGE_BOUND_SIZE_MAX = ENGINE_KEY_SIZE
 
 enum replica_type {
     REPLICA_VOTER,
-    REPLICA_LEARNER,  /* receives everything, counts for nothing */
-    REPLICA_INCOMING, /* a voter of the new half of a joint configuration only */
-    REPLICA_OUTGOING, /* a voter of the old half only; gone when the joint configuration is left */
+    REPLICA_LEARNER,   /* receives everything, counts for nothing */
+    REPLICA_INCOMING,  /* a voter of the new half of a joint configuration only */
+    REPLICA_OUTGOING,  /* a voter of the old half only; gone when the joint configuration is left */
+    REPLICA_NON_VOTER, /* a learner that has caught up, and stays */
 };
+
+/* Whether it counts for a quorum, in either half of a joint configuration. */
+static inline bool replica_type_votes(enum replica_type type)
+{
+    return type != REPLICA_LEARNER && type != REPLICA_NON_VOTER;
+}
 
 struct replica_desc {
     uint64_t          node_id, replica_id;

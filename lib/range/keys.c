@@ -196,6 +196,8 @@ const char *key_print(struct arena *a, slice key)
 
     if (key.size == 0)
         return "/";
+    if (key.size == 1 && key.data[0] == KEY_SPACE_TABLE)
+        return "/table";
     if (is_table_prefix(key, &storage_id))
         return arena_printf(a, "/table/%llu", (unsigned long long)storage_id);
     if (key_take_index(&rest, &storage_id, &index_id)) {

@@ -29,12 +29,13 @@ struct merge {
 
 /* ---- conditions ---- */
 
-static bool has_voters_of(const struct range_desc *a, const struct range_desc *b)
+static bool has_replicas_of(const struct range_desc *a, const struct range_desc *b)
 {
     for (size_t i = 0; i < b->replica_count; i++) {
         const struct replica_desc *d = range_desc_on_node(a, b->replicas[i].node_id);
 
-        if (d == NULL || d->type != REPLICA_VOTER)
+        if (d == NULL || d->type != b->replicas[i].type ||
+            (d->type != REPLICA_VOTER && d->type != REPLICA_NON_VOTER))
             return false;
     }
     return true;
@@ -44,7 +45,7 @@ static status check_pair(const struct range_desc *left, const struct range_desc 
 {
     if (!range_desc_precedes(left, right))
         return status_new(ST_INVALID_PARAMETER_VALUE, "they are no neighbours");
-    if (!has_voters_of(left, right) || !has_voters_of(right, left))
+    if (!has_replicas_of(left, right) || !has_replicas_of(right, left))
         return status_new(ST_WRONG_STATE, "their replicas are not voters on the same nodes");
     return STATUS_OK;
 }

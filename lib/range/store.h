@@ -106,7 +106,7 @@ status MAY_YIELD store_split(struct store *s, uint64_t range_id, slice key, uint
     MUST_CHECK;
 
 /* Let range `left_id` take over the keys of its right neighbour `right_id`, which ends for good
- * (docs/design/05-replication.md). Both must have their voters on the same nodes, no other replicas, and
+ * (docs/design/05-replication.md). Both must have voters and non-voters on the same nodes, no others, and
  * their leases on this store. The right range serves nothing for two rounds of replication; locks
  * and prepared records stay valid. The merged range has a higher generation than both.
  * WRONG_STATE: a lease is elsewhere, or the nodes differ. INVALID_PARAMETER_VALUE: the ranges are
@@ -116,10 +116,12 @@ status MAY_YIELD store_split(struct store *s, uint64_t range_id, slice key, uint
 status MAY_YIELD store_merge(struct store *s, uint64_t left_id, uint64_t right_id) MUST_CHECK;
 
 /* Add replicas on `add` nodes and remove those on `remove` nodes: adds learners, sends snapshots,
- * waits until they have caught up, then changes all voters in one joint step (Raft §6). */
+ * waits until they have caught up, then changes all voters in one joint step (Raft §6). A non-voter
+ * among `add` begins to vote. */
 struct replica_change {
     const uint64_t *add, *remove;
     size_t          add_count, remove_count;
+    bool            adds_non_voters; /* needs GATE_ZONES of cluster/version.h */
 };
 status MAY_YIELD store_change_replicas(struct store *s, uint64_t range_id,
                                        const struct replica_change *change) MUST_CHECK;

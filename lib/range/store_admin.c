@@ -219,14 +219,14 @@ static void enter_joint(struct range_desc *d, const struct replica_change *chang
         struct replica_desc *r = &d->replicas[i];
 
         if (is_among(change->remove, change->remove_count, r->node_id)) {
-            if (r->type == REPLICA_LEARNER) {
+            if (!replica_type_votes(r->type)) {
                 drop_replica(d, i);
                 continue;
             }
             r->type = REPLICA_OUTGOING;
         } else if (is_among(change->add, change->add_count, r->node_id) &&
-                   r->type == REPLICA_LEARNER) {
-            r->type = REPLICA_INCOMING;
+                   !replica_type_votes(r->type)) {
+            r->type = change->adds_non_voters ? REPLICA_NON_VOTER : REPLICA_INCOMING;
         }
         i++;
     }
@@ -254,7 +254,7 @@ static void leave_joint(struct range_desc *d, bool forward)
             drop_replica(d, i);
             continue;
         }
-        if (d->replicas[i].type != REPLICA_LEARNER)
+        if (replica_type_votes(d->replicas[i].type))
             d->replicas[i].type = REPLICA_VOTER;
         i++;
     }
@@ -352,7 +352,8 @@ static status check_replicas(const struct range_desc *d, const struct replica_ch
     for (size_t i = 0; i < change->add_count; i++) {
         const struct replica_desc *r = range_desc_on_node(d, change->add[i]);
 
-        if (r != NULL && r->type != REPLICA_LEARNER)
+        if (r != NULL && r->type != REPLICA_LEARNER &&
+            (r->type != REPLICA_NON_VOTER || change->adds_non_voters))
             return status_new(ST_DUPLICATE_OBJECT, "range %llu has a replica on node %llu already",
                               (unsigned long long)d->id, (unsigned long long)change->add[i]);
         if (is_among(change->remove, change->remove_count, change->add[i]))
@@ -360,7 +361,7 @@ static status check_replicas(const struct range_desc *d, const struct replica_ch
                               "cannot add and remove the replica on node %llu at once",
                               (unsigned long long)change->add[i]);
     }
-    if (voters + change->add_count == 0)
+    if (voters == 0 && (change->add_count == 0 || change->adds_non_voters))
         return status_new(ST_INVALID_PARAMETER_VALUE, "cannot remove all replicas of range %llu",
                           (unsigned long long)d->id);
     if (d->replica_count + change->add_count > REPLICAS_MAX)
@@ -437,7 +438,8 @@ static status await_future_voters(struct store *s, uint64_t range_id,
 
         if (r == NULL || r->role != RAFT_LEADER || replica_is_halted(r) || s->is_closing)
             return store_not_here(s, range_id);
-        if (change->add_count > 0 ? has_caught_up(r, change) : may_remove(s, r->desc, change))
+        if (has_caught_up(r, change) &&
+            ((change->add_count > 0 && !change->adds_non_voters) || may_remove(s, r->desc, change)))
             return STATUS_OK;
         TRY_RETURN(check_patience(s, range_id, change, env_mono_us(s->env) - begun_us));
         TRY_RETURN(env_sleep_us(s->env, PAUSE_US));
@@ -659,7 +661,7 @@ static status begin_transfer(struct store *s, uint64_t range_id, uint64_t node_i
     if (r == NULL || !lease_holds(r))
         return store_not_here(s, range_id);
     to = range_desc_on_node(r->desc, node_id);
-    if (to == NULL || to->type == REPLICA_LEARNER || to->type == REPLICA_OUTGOING)
+    if (to == NULL || !replica_type_votes(to->type) || to->type == REPLICA_OUTGOING)
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "range %llu has no voting replica on node %llu",
                           (unsigned long long)range_id, (unsigned long long)node_id);

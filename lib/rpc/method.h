@@ -49,7 +49,8 @@ enum rpc_class {
     X(HOT_INDEX, 57, KV, SEND, NODE, "one range takes all inserts of an index")                    \
     X(ERASE, 59, KV, CALL, NODE, "has a node erase old versions, and asks how far it is")          \
     X(EVENTS, 60, KV, CALL, NODE, "the events that only this node has seen")                       \
-    X(BACKUP, 61, SNAPSHOT, CALL, NODE, "has a node write a piece of a backup")
+    X(BACKUP, 61, SNAPSHOT, CALL, NODE, "has a node write a piece of a backup")                    \
+    X(ZONES, 62, KV, CALL, NODE, "whether a range obeys its zone rules, at its leaseholder")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),

@@ -36,6 +36,16 @@ bool txn_has_made(const struct txn *t, slice key)
     return false;
 }
 
+void txn_system_set_zones(struct txn_system *s, struct zones *z)
+{
+    s->zones = z;
+}
+
+struct zones *txn_system_zones(const struct txn_system *s)
+{
+    return s->zones;
+}
+
 void txn_system_set_history(struct txn_system *s, struct history_node *h)
 {
     s->history = h;

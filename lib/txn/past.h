@@ -8,6 +8,7 @@
 struct history_node;
 struct txn;
 struct txn_system;
+struct zones;
 
 struct txn_system *txn_system_of(const struct txn *t);
 struct hlc        *txn_system_clock(const struct txn_system *s);
@@ -24,5 +25,8 @@ bool txn_has_made(const struct txn *t, slice key);
 /* The node's lib/history, for those who have only a transaction; NULL: there is none. */
 void                 txn_system_set_history(struct txn_system *s, struct history_node *h);
 struct history_node *txn_system_history(const struct txn_system *s);
+/* The same for cluster/zones.h. */
+void                 txn_system_set_zones(struct txn_system *s, struct zones *z);
+struct zones        *txn_system_zones(const struct txn_system *s);
 
 #endif

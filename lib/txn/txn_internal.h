@@ -28,6 +28,7 @@ struct txn_system {
     struct lessons       lessons;
     struct bulk         *bulk;    /* NULL: this node is alone */
     struct history_node *history; /* past.h */
+    struct zones        *zones;
 };
 
 /*           state         may end by commit */

@@ -474,7 +474,8 @@ static const char *type_name(enum replica_type type)
     static const char *const names[] = {[REPLICA_VOTER] = "voter",
                                         [REPLICA_LEARNER] = "learner",
                                         [REPLICA_INCOMING] = "incoming",
-                                        [REPLICA_OUTGOING] = "outgoing"};
+                                        [REPLICA_OUTGOING] = "outgoing",
+                                        [REPLICA_NON_VOTER] = "non-voter"};
 
     return names[type];
 }

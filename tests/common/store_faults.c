@@ -31,7 +31,7 @@ static void change_range(struct env *env, void *arg)
     struct cluster_node  *n = stores_leaseholder(f->c, f->key);
     uint64_t              kind = env_rand_below(env, 6);
     uint64_t              to = some_node(f->c)->id, from = some_node(f->c)->id;
-    struct replica_change move = {&to, &from, 1, 1};
+    struct replica_change move = {&to, &from, 1, 1, false};
     slice                 at = slice_make(f->key.data, 1 + env_rand_below(env, f->key.size));
     struct range_info     info;
 

@@ -271,7 +271,7 @@ static void change_main(struct env *env, void *node)
         st_clear(store_transfer_lease(n->store, info.desc->id, to));
     else if (kind < 6)
         st_clear(store_change_replicas(n->store, info.desc->id,
-                                       &(struct replica_change){&to, &from, 1, 1}));
+                                       &(struct replica_change){&to, &from, 1, 1, false}));
     else
         (void)stores_step_to_merge(n, key, NULL);
 }

@@ -13,7 +13,8 @@
 #include "txn/txn.h"
 
 /* In the order of enum replica_type. */
-static const char *const replica_types[] = {"voter", "learner", "incoming", "outgoing"};
+static const char *const replica_types[] = {"voter", "learner", "incoming", "outgoing",
+                                            "non-voter"};
 
 /* ---- one range ---- */
 

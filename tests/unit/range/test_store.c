@@ -419,7 +419,7 @@ static void leader_of_former_times(void **state)
     sim_run_us(c.sim, SECOND_US);
     x.n = move.n = stores_await_lease(&c, KEY, SECOND_US);
     old[1] = 5 - move.n->id;
-    move.change = (struct replica_change){others, old, 2, 2};
+    move.change = (struct replica_change){others, old, 2, 2, false};
     sim_do(c.sim, move.n->machine, change_main, &move);
     assert_int_equal(move.code, ST_SUCCESS);
     sim_do(c.sim, x.n->machine, hand_over_main, &x);

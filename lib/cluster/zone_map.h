@@ -1,0 +1,74 @@
+/* lib/cluster/zone_map.h: which zone rule holds for which keys (docs/design/22-placement.md). No I/O,
+ * and no call yields. */
+#ifndef LINERA_CLUSTER_ZONE_MAP_H
+#define LINERA_CLUSTER_ZONE_MAP_H
+
+#include "cluster/zone_rule.h"
+
+/* ---- the rules of one storage: the keys /table/<storage id> ---- */
+
+struct zone_part {
+    slice       from; /* what follows the storage's prefix; the part ends where the next begins */
+    const char *rule; /* without what the cluster's rule adds; never NULL */
+};
+
+/* The parts are in order. The first begins at the empty key, and neighbours have different rules. */
+struct storage_zones {
+    uint64_t          storage_id;
+    uint64_t          ahead_us; /* wall time of a write before its descriptor's commit; else 0 */
+    size_t            part_count;
+    struct zone_part *parts;
+};
+
+/* One rule for the whole storage. Here and below, the parts are in `a`, and borrow the arguments. */
+struct storage_zones storage_zones_make(struct arena *a, uint64_t storage_id, const char *rule);
+/* Give [from, to) another rule. Both follow the storage's prefix; an empty `to` is its end. */
+void storage_zones_paint(struct arena *a, struct storage_zones *s, slice from, slice to,
+                         const char *rule);
+/* Give the keys from `from` on the rules that they have in `other`. */
+void storage_zones_take(struct arena *a, struct storage_zones *s, slice from,
+                        const struct storage_zones *other);
+/* Whether the parts are the same. */
+bool storage_zones_equal(const struct storage_zones *x, const struct storage_zones *y);
+/* A copy that borrows nothing. */
+struct storage_zones storage_zones_copy(struct arena *a, const struct storage_zones *s);
+
+/* ---- all of them ---- */
+
+struct zone_map;
+
+/* Without any rule. */
+struct zone_map *zone_map_new(struct heap *heap);
+/* Accepts NULL. */
+void             zone_map_free(struct zone_map *m);
+
+/* Add or replace a storage; without parts, remove it. Everything is copied. The errors are those of
+ * zone_rule_parse(), and leave the map as it was. */
+status zone_map_put(struct zone_map *m, const struct storage_zones *s) MUST_CHECK;
+status zone_map_set_cluster(struct zone_map *m, const char *rule) MUST_CHECK;
+/* Every storage has a row, so the keys between two rows may share the rule before them. */
+void   zone_map_set_complete(struct zone_map *m);
+
+/* What the functions below return lives until the map changes: for a node's map, until a yield. */
+
+bool                        zone_map_is_complete(const struct zone_map *m);
+const char                 *zone_map_cluster(const struct zone_map *m);
+/* NULL: the storage has no row. */
+const struct storage_zones *zone_map_get(const struct zone_map *m, uint64_t storage_id);
+/* The rows in order of id; NULL behind the last. */
+const struct storage_zones *zone_map_row(const struct zone_map *m, size_t position);
+
+/* Keys with one rule. A span ends where the next begins. */
+struct zone_span {
+    slice                   start;
+    const struct zone_rule *rule; /* with the cluster's; NULL: nothing is set */
+    const char             *text; /* of that rule */
+};
+
+/* The spans that have keys of [start, end), in order: at least one. An empty `end` is the end of all
+ * keys. The first span may begin before `start`; each of the others begins at a *border*. */
+const struct zone_span *zone_map_spans(struct zone_map *m, slice start, slice end, size_t *count);
+/* The span that has the key. */
+const struct zone_span *zone_map_find(struct zone_map *m, slice key);
+
+#endif

@@ -1,0 +1,55 @@
+/* lib/cluster/zones.h: the zone rules of all storages: their rows under /system, and this node's copy
+ * (docs/design/22-placement.md). lib/sql/catalog/placement.h writes the rows, repair.h obeys them.
+ *
+ * The copy is about a second old. While GATE_ZONES is closed it has no rules. */
+#ifndef LINERA_CLUSTER_ZONES_H
+#define LINERA_CLUSTER_ZONES_H
+
+#include "cluster/membership.h"
+#include "cluster/zone_map.h"
+#include "txn/txn.h"
+
+struct zones;
+
+/* The arguments are borrowed. On success *out belongs to the caller, and zones_of() finds it. */
+status         zones_open(struct env *env, struct txn_system *txns, struct cluster *cluster,
+                          struct zones **out) MUST_CHECK;
+/* Accepts NULL. */
+void MAY_YIELD zones_close(struct zones *z);
+/* NULL: the transactions belong to no node. */
+struct zones  *zones_of(const struct txn_system *txns);
+
+/* ---- the copy ---- */
+
+/* Valid until the caller yields. */
+struct zone_map *zones_map(const struct zones *z);
+/* Let the copy have all that was committed before the call. */
+status MAY_YIELD zones_refresh(struct zones *z) MUST_CHECK;
+/* The nodes, with their localities. */
+struct cluster  *zones_cluster(const struct zones *z);
+
+/* Called when the copy has changed, or somebody waits for a rule to be met. Must not yield. A layer
+ * below this one gets its part of the rules so: the listener reads the spans and hands them down. */
+typedef void zones_listener_fn(void *ctx);
+void         zones_listen(struct zones *z, zones_listener_fn *fn, void *ctx);
+/* No more calls with this `ctx`. */
+void         zones_unlisten(struct zones *z, const void *ctx);
+
+/* ---- changing the rows; GATE_ZONES must be open ---- */
+
+/* Write the rows with `t`; one without parts is removed. `completes`: every storage has a row then.
+ * All other writers wait until `t` ends, so call it just before the commit. */
+status MAY_YIELD zones_write(struct txn *t, const struct storage_zones *rows, size_t count,
+                             bool completes) MUST_CHECK;
+/* In a transaction of its own, give the keys from `from` on (storage_zones_take()) the rules of
+ * `rows`, and refresh the copy. */
+status MAY_YIELD zones_write_ahead(struct zones *z, const struct storage_zones *rows, size_t count,
+                                   slice from) MUST_CHECK;
+
+/* Wait until no replica of [start, end) breaks a must of the copy; after that none ever will. Until
+ * `wishes_until_us` wait for moves towards wishes too. Times are of env_mono_us(), and `end` is not
+ * empty. WRONG_STATE: no node is allowed. TIMED_OUT: `until_us` has passed. */
+status MAY_YIELD zones_await(struct zones *z, slice start, slice end, uint64_t until_us,
+                             uint64_t wishes_until_us) MUST_CHECK;
+
+#endif
