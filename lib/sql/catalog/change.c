@@ -9,6 +9,7 @@
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/placement.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/versions.h"
@@ -152,6 +153,7 @@ static status before_commit(void *arg)
     TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));
     TRY_RETURN(catalog_confirm_copy(v, head_advance(v)));
     TRY_RETURN(windows_follow_changes(v));
+    TRY_RETURN(placement_follow_changes(v));
     return journal_write(v);
 }
 
@@ -290,6 +292,7 @@ status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
     TRY_RETURN(refuse_name_of_type(v, t));
     TRY_RETURN(view_hold_used_by_table(v, t));
     TRY_RETURN(collation_check_keys(v, t));
+    TRY_RETURN(catalog_place(v, &t, 1));
     return put(v, OBJECT_TABLE, t->oid, t);
 }
 

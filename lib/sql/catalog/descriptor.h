@@ -208,6 +208,7 @@ struct index_desc {
     /* Of the libraries that it was built with (table/index_versions.h); NULL: none are known. */
     const char                  *versions;
     uint32_t                     shard_count;  /* range/shard.h; 0: the keys have no shard */
+    const char                  *zone;         /* CONFIGURE ZONE: cluster/zone_rule.h; NULL: none */
     const char                  *options_text; /* WITH (...): "name=value,..."; NULL: none */
     const char                  *comment;
     const struct unknown_fields *unknown;
@@ -300,6 +301,9 @@ struct view_source {
 
 enum on_commit { ON_COMMIT_PRESERVE, ON_COMMIT_DELETE_ROWS, ON_COMMIT_DROP };
 
+/* Stored. It counts only in a database with regions (catalog/placement.h). */
+enum table_locality { LOCALITY_BY_TABLE, LOCALITY_GLOBAL, LOCALITY_BY_ROW, LOCALITY_COUNT };
+
 struct policy_desc;   /* catalog/policy.h */
 struct rule_desc;     /* catalog/rule.h */
 struct virtual_table; /* catalog/builtin/virtual.h: rows made up on demand */
@@ -354,6 +358,9 @@ struct table_desc {
     const struct rule_desc *rules; /* sorted by name */
     size_t                  option_count;
     const char            **options; /* views: name=value, as in pg_class.reloptions */
+    enum table_locality     locality;
+    const char             *home_region; /* REGIONAL BY TABLE IN; NULL: the primary region */
+    const char             *zone;        /* as that of an index */
     /* Sequences: their value lives under their storage_id. */
     struct sequence_desc    sequence;
     /* Rows made up on demand: pg_catalog and information_schema, and sequences. NULL for what is
@@ -436,6 +443,11 @@ struct database_desc {
     int32_t                      connection_limit;
     bool                         refuses_connections; /* ALLOW_CONNECTIONS false */
     bool                         is_template;
+    /* See catalog/placement.h. Without regions both texts are NULL. */
+    const char                  *primary_region;
+    const char                  *regions; /* all of them, sorted, with commas */
+    bool                         survives_region, is_restricted;
+    const char                  *zone; /* as that of an index */
     const struct unknown_fields *unknown;
 };
 

@@ -70,6 +70,7 @@ struct catalog {
     bool                 churns; /* churn.c */
     struct umap unpinned; /* object_key() of what views have let go of since the last yield */
     uint64_t    journal_sweep_us; /* journal.c: no sweep before then */
+    uint64_t    zone_sweep_us;    /* placement.c: the same */
     /* Earlier versions: past_internal.h. */
     struct list snapshots;
     uint64_t    snapshot_count, snapshots_used_until_us;

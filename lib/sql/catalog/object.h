@@ -67,6 +67,7 @@ status object_stored_version(slice bytes, uint64_t *out) MUST_CHECK;
 
 /* CORRUPT when the descriptor cannot be one that was stored: check.c says what is looked at. */
 status table_desc_check(const struct table_desc *t) MUST_CHECK;
+status database_desc_check(const struct database_desc *d) MUST_CHECK;
 
 /* An object around a descriptor that is made by hand in `arena`, which it takes over: virtual
  * tables. */

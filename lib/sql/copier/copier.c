@@ -4,6 +4,7 @@
 #include "base/sort.h"
 #include "range/keys.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/placement.h"
 #include "sql/catalog/statistics.h"
 #include "sql/copier/internal.h"
 #include "sql/types/user.h"
@@ -241,6 +242,17 @@ static status mark_storage(struct copier *k)
     return txn_mark_fresh(k->c->txn, buf_slice(&start), buf_slice(&end));
 }
 
+static status place_storage(struct copier *k)
+{
+    const struct table_desc **tables = ARENA_ARRAY(k->a, const struct table_desc *, k->count);
+    size_t                    count = 0;
+
+    for (const struct descriptor *d = k->objects; d < k->objects + k->count; d++)
+        if (d->kind == OBJECT_TABLE)
+            tables[count++] = catalog_peek_table(k->c->catalog, new_oid(k, d));
+    return catalog_place(k->c->catalog, tables, count);
+}
+
 static status run(struct copier *k)
 {
     const struct descriptor *end = k->objects + k->count;
@@ -252,6 +264,7 @@ static status run(struct copier *k)
             TRY_RETURN(put_copy(k, *d));
         TRY_RETURN(sql_turn(k->c));
     }
+    TRY_RETURN(place_storage(k));
     TRY_RETURN(mark_storage(k));
     for (const struct descriptor *d = k->objects; d < end; d++) {
         if (d->kind == OBJECT_TABLE)

@@ -245,16 +245,19 @@ static status write_out_columns(const struct ddl *d, const struct table_desc *ty
     return STATUS_OK;
 }
 
-status ddl_create_typed_table(const struct ddl *d, const PgQuery__CreateStmt *s)
+status ddl_create_typed_table(const struct ddl *d, const PgQuery__Node *n)
 {
-    size_t                   mark = catalog_change_mark(d->v), count;
-    const struct table_desc *type;
-    struct table_versions   *changes;
-    PgQuery__CreateStmt      plain;
+    const PgQuery__CreateStmt *s = n->create_stmt;
+    size_t                     mark = catalog_change_mark(d->v), count;
+    const struct table_desc   *type;
+    struct table_versions     *changes;
+    PgQuery__CreateStmt        plain;
+    PgQuery__Node              node = *n;
 
+    node.create_stmt = &plain;
     TRY_RETURN(find_type_of_table(d, s->of_typename, &type));
     TRY_RETURN(write_out_columns(d, type, s, &plain));
-    TRY_RETURN(ddl_create_table(d, &plain));
+    TRY_RETURN(ddl_create_table(d, &node));
     changes = catalog_table_changes(d->v, d->a, mark, &count);
     for (size_t i = 0; i < count; i++) {
         if (changes[i].before != NULL || changes[i].after->kind != RELATION_TABLE)

@@ -1,5 +1,6 @@
 /* CREATE TABLE, with LIKE. */
 #include "sql/ddl/internal.h"
+#include "sql/ddl/regions.h"
 #include "sql/ddl/shards.h"
 
 #include "range/keys.h"
@@ -291,6 +292,7 @@ status storage_is_new(const struct ddl *d, const struct table_desc *t)
 
     buf_init(&start, NULL);
     buf_init(&end, NULL);
+    TRY_RETURN(catalog_place(d->v, &t, 1));
     key_append_table(&start, t->storage_id);
     key_append_prefix_end(&end, buf_slice(&start));
     return txn_mark_fresh(d->c->txn, buf_slice(&start), buf_slice(&end));
@@ -308,18 +310,20 @@ static status add_constraints(const struct ddl *d, struct table_desc *t, const s
     return constraint_add_all(d, t, &some);
 }
 
-status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s)
+status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
 {
-    struct table_desc *t;
-    struct pending     pending = {0};
-    struct like_later *likes = NULL, **tail = &likes;
-    bool               taken;
+    const PgQuery__CreateStmt *s = n->create_stmt;
+    struct table_desc         *t;
+    struct pending             pending = {0};
+    struct like_later         *likes = NULL, **tail = &likes;
+    bool                       taken;
 
     TRY_RETURN(refuse_extras(d, s));
     TRY_RETURN(table_begin(d, s->relation, s->if_not_exists, &taken, &t));
     if (t == NULL)
         return STATUS_OK;
     TRY_RETURN(table_set_on_commit(t, s->oncommit));
+    TRY_RETURN(locality_of_new_table(d, own_placement_of(n), t));
     TRY_RETURN(define_elements(d, t, s, taken, &pending, &tail));
     TRY_RETURN(add_constraints(d, t, &pending, false));
     TRY_RETURN(like_rest(d, t, likes));

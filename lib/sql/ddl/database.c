@@ -7,6 +7,7 @@
 #include "sql/catalog/builtin/virtual.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/statistics.h"
+#include "sql/ddl/regions.h"
 #include "sql/ddl/undo.h"
 #include "sql/table/table.h"
 
@@ -300,6 +301,7 @@ status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
         TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
     TRY_RETURN(database_need_create(d, "create"));
     TRY_RETURN(role_check_member(d, database.owner_oid));
+    TRY_RETURN(regions_of_new_database(d, own_placement_of(n), &database));
     TRY_RETURN(find_template(d, s, time != NULL, &template));
     TRY_RETURN(role_hold(d, database.owner_oid));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, database.name, &taken));
@@ -376,6 +378,11 @@ static status hold_database(const struct ddl *d, const char *name, bool exclusiv
 status database_for_update(const struct ddl *d, const char *name, struct database_desc *copy)
 {
     return hold_database(d, name, false, copy);
+}
+
+status database_for_change(const struct ddl *d, const char *name, struct database_desc *copy)
+{
+    return hold_database(d, name, true, copy);
 }
 
 /* ---- databases in use ---- */

@@ -8,6 +8,7 @@
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/purge.h"
+#include "sql/ddl/regions.h"
 #include "sql/ddl/rule.h"
 #include "sql/ddl/undo.h"
 #include "sql/ddl/view_upgrade.h"

@@ -32,6 +32,8 @@ struct ddl_result {
     uint64_t    rows;
     uint64_t    job;                  /* finishes the change; 0: none */
     uint32_t    table_with_new_terms; /* CREATE INDEX has given it an inverted index; 0: none */
+    /* Storages between these may have other zone rules: see placement_await(). 0: none has. */
+    uint64_t    first_moved, last_moved;
 };
 
 /* Run one statement of FAMILY_DDL (statement/kind.h) in c->txn.

@@ -363,7 +363,7 @@ status table_begin(const struct ddl *d, const PgQuery__RangeVar *rv, bool if_not
                    bool *taken, struct table_desc **out) MUST_CHECK;
 /* INVALID_TABLE_DEFINITION: the table is not temporary. */
 status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action) MUST_CHECK;
-status ddl_create_table(const struct ddl *d, const PgQuery__CreateStmt *s) MUST_CHECK;
+status ddl_create_table(const struct ddl *d, const PgQuery__Node *n) MUST_CHECK;
 /* Row `at` of a query's result, as a new row of such a table. It borrows from the batch. */
 void   table_row_of_batch(const struct batch *b, size_t at, struct table_row *row);
 /* The columns of a table that a query fills. */
@@ -398,6 +398,9 @@ status ddl_grant(const struct ddl *d, const PgQuery__GrantStmt *s) MUST_CHECK;
 
 /* A statement inside another, whose tag and count do not matter. */
 status ddl_run_nested(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
+/* As database_for_update(), with an exclusive hold. */
+status database_for_change(const struct ddl *d, const char *name, struct database_desc *copy)
+    MUST_CHECK;
 status database_rename(const struct ddl *d, const char *name, const char *new_name) MUST_CHECK;
 status schema_rename(const struct ddl *d, const char *name, const char *new_name) MUST_CHECK;
 status role_rename(const struct ddl *d, const char *name, const char *new_name) MUST_CHECK;

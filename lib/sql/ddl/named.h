@@ -70,7 +70,7 @@ status type_refuse_depth(const struct ddl *d, uint32_t type) MUST_CHECK;
 
 status ddl_create_composite(const struct ddl *d, const PgQuery__CompositeTypeStmt *s) MUST_CHECK;
 status ddl_rename_attribute(const struct ddl *d, const PgQuery__RenameStmt *s) MUST_CHECK;
-status ddl_create_typed_table(const struct ddl *d, const PgQuery__CreateStmt *s) MUST_CHECK;
+status ddl_create_typed_table(const struct ddl *d, const PgQuery__Node *n) MUST_CHECK;
 /* As ddl_alter_table(), with ALTER TYPE of attributes, OF and NOT OF, and with the limits of a typed table. */
 status ddl_alter_any_table(const struct ddl *d, const PgQuery__AlterTableStmt *s) MUST_CHECK;
 

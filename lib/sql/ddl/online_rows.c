@@ -1,6 +1,7 @@
 /* The steps of a schema change's job that work on rows, one piece each. */
 #include "range/keys.h"
 #include "range/pb.h"
+#include "sql/catalog/placement.h"
 #include "sql/ddl/online.h"
 #include "sql/table/table_ahead.h"
 
@@ -338,6 +339,7 @@ static status open_copy(struct work *w)
     struct expr        **computed = ARENA_ARRAY(o->d.a, struct expr *, o->copy->column_count);
     slice                prefix = online_prefix(o->d.a, o->copy->storage_id, 0);
 
+    TRY_RETURN(catalog_place(o->d.v, &(const struct table_desc *){o->copy}, 1));
     /* Not storage_is_new(): earlier steps have written to the copy. */
     TRY_RETURN(txn_mark_private(o->d.c->txn, prefix, key_prefix_end(o->d.a, prefix)));
     if (o->change->column != 0) {

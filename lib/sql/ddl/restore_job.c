@@ -11,6 +11,7 @@
 #include "sql/catalog/types.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/online.h"
+#include "sql/catalog/placement.h"
 #include "sql/ddl/restore.h"
 #include "sql/statement/system_time.h"
 
@@ -168,6 +169,21 @@ status ddl_restore(const struct ddl *d, const struct own_syntax *s)
 
 /* ---- the steps ---- */
 
+/* The old rows go where today's table is. Old indexes have the rules of their time. */
+static status place_copy(const struct restore *r)
+{
+    const struct table_desc *now = catalog_peek_table(r->d->v, r->then->oid), *copy;
+    struct table_desc        t = *r->then;
+
+    if (now != NULL && !given(r->plan->name)) {
+        t.home_region = now->home_region;
+        t.zone = now->zone;
+    }
+    t.storage_id = r->plan->storage_id;
+    copy = &t;
+    return catalog_place(r->d->v, &copy, 1);
+}
+
 static status copy_piece(struct restore *r, struct job_step *step)
 {
     const struct ddl      *d = r->d;
@@ -178,6 +194,7 @@ static status copy_piece(struct restore *r, struct job_step *step)
     slice                  prefix = online_prefix(d->a, plan->storage_id, 0);
     bool                   bypasses_log;
 
+    TRY_RETURN(place_copy(r));
     TRY_RETURN(txn_mark_private(d->c->txn, prefix, key_prefix_end(d->a, prefix)));
     TRY_RETURN(txn_expect_bulk(d->c->txn, &bypasses_log));
     piece.size_max = plan->has_tiny_pieces ? TINY_PIECE_SIZE

@@ -3,6 +3,7 @@
 #include "sql/catalog/history/past.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/statistics.h"
+#include "sql/ddl/regions.h"
 #include "sql/ddl/undo.h"
 #include "sql/statement/system_time.h"
 #include "sql/types/keywords.h"
@@ -240,6 +241,7 @@ static status copy_past(struct copying *k, const struct database_desc *template,
     TRY_RETURN(template_check_right(d, then));
     database.oid = template->oid;
     database.entries = then->entries;
+    regions_inherit(&database, template);
     if (is_past)
         database.acl = closed_acl(d, database.owner_oid);
     k->objects = ARENA_ARRAY(d->a, struct descriptor, 2 * k->count + 1);

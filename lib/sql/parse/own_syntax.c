@@ -11,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "sql/parse/parse.h"
 #include "sql/parse/scan.h"
@@ -249,6 +250,203 @@ static status read_own_statement(struct reader *r, enum own_kind kind)
     return at_end(r) ? STATUS_OK : unexpected(r, &r->t);
 }
 
+/* ---- regions and zone rules ---- */
+
+/* Pass a name or a plain string, and give what it says. */
+static status read_text(struct reader *r, const char **out)
+{
+    const struct token *t = &r->t;
+    char               *text = arena_alloc(r->a, t->size + 1);
+    size_t              size = 0;
+
+    if (t->kind == TOKEN_WORD) {
+        for (; size < t->size; size++)
+            text[size] = ascii_to_lower(t->start[size]);
+    } else if (t->kind == TOKEN_STRING || (t->kind == TOKEN_QUOTED && t->start[0] == '"')) {
+        for (size_t i = 1; i + 1 < t->size; i += 1 + (t->start[i] == t->start[0]))
+            text[size++] = t->start[i];
+    } else {
+        return unexpected(r, t);
+    }
+    text[size] = '\0';
+    *out = text;
+    advance(r);
+    return STATUS_OK;
+}
+
+static status expect(struct reader *r, const char *words)
+{
+    return accept(r, words) ? STATUS_OK : unexpected(r, &r->t);
+}
+
+static void pass_equals(struct reader *r)
+{
+    if (r->t.kind == TOKEN_OPERATOR && r->t.size == 1 && r->t.start[0] == '=')
+        advance(r);
+}
+
+static status read_choice(struct reader *r, const char *no, const char *yes, enum own_choice *out)
+{
+    pass_equals(r);
+    *out = accept(r, no) ? OWN_NO : OWN_YES;
+    return *out == OWN_NO ? STATUS_OK : expect(r, yes);
+}
+
+static status read_regions(struct reader *r, struct own_placement *p, bool takes_several)
+{
+    for (size_t capacity = 0;; advance(r)) {
+        ARENA_GROW(r->a, p->regions, p->region_count, capacity);
+        TRY_RETURN(read_text(r, &p->regions[p->region_count++]));
+        if (!takes_several || !token_is_symbol(&r->t, ','))
+            return STATUS_OK;
+    }
+}
+
+/* These return NO_DATA, and pass nothing, if another word comes next. */
+
+static status read_database_clause(struct reader *r, struct own_placement *p)
+{
+    if (p->primary_region == NULL && accept(r, "primary region")) {
+        pass_equals(r);
+        return read_text(r, &p->primary_region);
+    }
+    if (p->survives_region == OWN_UNSAID && accept(r, "survive"))
+        return read_choice(r, "zone failure", "region failure", &p->survives_region);
+    if (p->is_restricted == OWN_UNSAID && accept(r, "placement"))
+        return read_choice(r, "default", "restricted", &p->is_restricted);
+    return STATUS_NO_DATA;
+}
+
+static status read_zone(struct reader *r, struct own_placement *p)
+{
+    if (!accept(r, "configure zone"))
+        return STATUS_NO_DATA;
+    p->configures_zone = true;
+    if (accept(r, "discard"))
+        return STATUS_OK;
+    TRY_RETURN(expect(r, "using"));
+    if (r->t.kind != TOKEN_STRING)
+        return status_hint(unexpected(r, &r->t),
+                           "A zone rule is one string, such as 'replicas=5 leases=region=eu'.");
+    return read_text(r, &p->zone);
+}
+
+static status read_database_action(struct reader *r, struct own_placement *p)
+{
+    if (accept(r, "add region")) {
+        p->missing_ok = accept(r, "if not exists");
+        return read_regions(r, p, false);
+    }
+    if (accept(r, "drop region")) {
+        p->missing_ok = accept(r, "if exists");
+        return read_text(r, &p->dropped_region);
+    }
+    if (comes_next(r, "set primary region") || comes_next(r, "set placement restricted") ||
+        comes_next(r, "set placement default"))
+        advance(r);
+    return comes_next(r, "configure") ? read_zone(r, p) : read_database_clause(r, p);
+}
+
+/* The word LOCALITY has been passed. */
+static status read_locality(struct reader *r, struct own_placement *p)
+{
+    p->locality = OWN_GLOBAL;
+    if (accept(r, "global"))
+        return STATUS_OK;
+    TRY_RETURN(expect(r, "regional"));
+    p->locality = OWN_BY_ROW;
+    if (accept(r, "by row"))
+        return accept(r, "as") ? read_text(r, &p->region_column) : STATUS_OK;
+    p->locality = OWN_BY_TABLE;
+    (void)accept(r, "by table");
+    return accept(r, "in") && !accept(r, "primary region") ? read_text(r, &p->home_region)
+                                                           : STATUS_OK;
+}
+
+/* Pass the beginning of ALTER DATABASE, TABLE or INDEX, up to its first action. */
+static bool pass_alter(struct reader *r, PgQuery__ObjectType *object)
+{
+    status st;
+    bool   has_name;
+
+    if (accept(r, "alter database"))
+        *object = OBJECT(DATABASE);
+    else if (accept(r, "alter index"))
+        *object = OBJECT(INDEX);
+    else if (accept(r, "alter table") || accept(r, "alter materialized view"))
+        *object = OBJECT(TABLE);
+    else
+        return false;
+    if (*object != OBJECT(DATABASE)) {
+        (void)accept(r, "if exists");
+        (void)accept(r, "only");
+    }
+    st = read_name(r, *object != OBJECT(DATABASE));
+    has_name = st_ok(st);
+    st_clear(st);
+    return has_name;
+}
+
+static status read_shown(struct reader *r, struct own_placement *p, PgQuery__ObjectType *object)
+{
+    TRY_RETURN(expect(r, "from"));
+    if (accept(r, "cluster"))
+        return STATUS_OK;
+    *object = OBJECT(DATABASE);
+    TRY_RETURN(expect(r, "database"));
+    return at_end(r) ? STATUS_OK : read_text(r, &p->database);
+}
+
+/* ALTER or SHOW, if all of it is about placement. Else NO_DATA, and nothing is passed. */
+static status read_placement_statement(struct reader *r)
+{
+    struct reader         ahead = *r;
+    struct own_placement *p = ARENA_NEW(r->a, struct own_placement);
+    PgQuery__ObjectType   object = OBJECT(TABLE);
+    bool          shows = comes_next(r, "show regions from") && accept(&ahead, "show regions");
+    struct token  word;
+    struct found *f;
+
+    if (!shows && !pass_alter(&ahead, &object))
+        return STATUS_NO_DATA;
+    word = ahead.t;
+    if (shows)
+        TRY_RETURN(read_shown(&ahead, p, &object));
+    else if (object == OBJECT(DATABASE))
+        TRY_RETURN(read_database_action(&ahead, p));
+    else
+        TRY_RETURN(object == OBJECT(TABLE) && accept(&ahead, "set locality")
+                       ? read_locality(&ahead, p)
+                       : read_zone(&ahead, p));
+    if (!at_end(&ahead))
+        return unexpected(&ahead, &ahead.t);
+    *r = ahead;
+    f = add_found(r, shows ? OWN_SHOW_REGIONS : OWN_PLACEMENT, word);
+    f->own->object = object;
+    f->own->placement = p;
+    mask(r, word.start, shows || object == OBJECT(DATABASE) ? "" : "SET LOGGED");
+    return STATUS_OK;
+}
+
+/* A clause of CREATE DATABASE, or of CREATE TABLE behind its columns. */
+static status read_placement_clause(struct reader *r, bool of_database, struct own_placement *p)
+{
+    if (!of_database) {
+        if (!comes_next(r, "locality global") && !comes_next(r, "locality regional"))
+            return STATUS_NO_DATA;
+        advance(r);
+        TRY_RETURN(read_locality(r, p));
+        return at_end(r) ? STATUS_OK : unexpected(r, &r->t);
+    }
+    /* The name of the database, or the value of an option. */
+    if (r->last.kind == TOKEN_OPERATOR || is_one_of(&r->last, "database owner template "))
+        return STATUS_NO_DATA;
+    if (p->region_count > 0 || (!accept(r, "regions") && !accept(r, "region")))
+        return read_database_clause(r, p);
+    pass_equals(r);
+    return read_regions(r, p, true);
+}
+
 /* ---- clauses of PostgreSQL's statements ---- */
 
 /* What is known of the statement that is being read. */
@@ -257,7 +455,10 @@ struct clauses {
     int           depth, top; /* of brackets: at hand, and of the statement's query */
     struct found *as_of;
     size_t        param_count;
-    bool          governs; /* a clause stands where it is about the whole query */
+    bool          governs;   /* a clause stands where it is about the whole query */
+    bool          may_place; /* it is CREATE DATABASE, or CREATE TABLE so far without a query */
+    struct own_placement placement;
+    struct token         placement_word; /* the first; its start is NULL if there is none */
 };
 
 static status misplaced(const struct reader *r, const struct token *t)
@@ -342,11 +543,39 @@ static void read_purge(struct reader *r, const struct reader *begin)
     mask(r, r->last.start, "");
 }
 
+static status read_create_clause(struct reader *r, struct clauses *x)
+{
+    struct token word = r->t;
+    bool         of_database = x->as_of_kind == OWN_AS_OF_TEMPLATE;
+
+    x->may_place &= of_database || x->depth > 0 || !token_is_word(&word, "as");
+    if (!x->may_place || x->depth > 0)
+        return STATUS_NO_DATA;
+    TRY_RETURN(read_placement_clause(r, of_database, &x->placement));
+    mask(r, word.start, "");
+    if (x->placement_word.start == NULL)
+        x->placement_word = word;
+    return STATUS_OK;
+}
+
+static void keep_placement(struct reader *r, const struct clauses *x)
+{
+    struct own_syntax *own =
+        (x->as_of != NULL ? x->as_of : add_found(r, OWN_PLACEMENT, x->placement_word))->own;
+
+    own->placement = ARENA_NEW(r->a, struct own_placement);
+    *own->placement = x->placement;
+}
+
 static status read_clauses(struct reader *r)
 {
     const struct reader begin = *r;
     struct clauses      x = {.as_of_kind = OWN_AS_OF, .top = token_is_word(&r->t, "copy")};
+    status              st = read_placement_statement(r);
 
+    if (st != STATUS_NO_DATA)
+        return st;
+    x.may_place = token_is_word(&r->t, "create");
     if (is_one_of(&r->t, "begin start set "))
         x.as_of_kind = OWN_AS_OF_BEGIN;
     else if (comes_next(r, "create database"))
@@ -359,17 +588,24 @@ static status read_clauses(struct reader *r)
             TRY_RETURN(read_as_of(r, &x, word));
             continue;
         }
+        if ((st = read_create_clause(r, &x)) != STATUS_NO_DATA) {
+            TRY_RETURN(st);
+            continue;
+        }
         if (x.depth == x.top && is_one_of(&word, "union intersect except "))
             x.governs = false;
         x.depth += nesting_of(&word);
         x.param_count = MAX(x.param_count, param_number(&word));
         advance(r);
     }
+    if (x.placement_word.start != NULL)
+        keep_placement(r, &x);
     if (x.as_of != NULL) {
         x.as_of->own->param_count = MAX(x.as_of->own->param_count, x.param_count);
         return x.governs ? STATUS_OK : misplaced(r, &x.as_of->word);
     }
-    if (r->t.start != begin.t.start && token_is_word(&r->last, "purge"))
+    if (x.placement_word.start == NULL && r->t.start != begin.t.start &&
+        token_is_word(&r->last, "purge"))
         read_purge(r, &begin);
     return STATUS_OK;
 }
@@ -460,6 +696,11 @@ static bool takes_clause(const PgQuery__Node *n, enum own_kind kind)
 {
     if (kind == OWN_PURGE)
         return takes_purge(n);
+    if (kind == OWN_SHOW_REGIONS)
+        return n->node_case == NODE(VARIABLE_SHOW_STMT);
+    if (kind == OWN_PLACEMENT)
+        return n->node_case == NODE(CREATEDB_STMT) || n->node_case == NODE(CREATE_STMT) ||
+               n->node_case == NODE(ALTER_DATABASE_STMT) || n->node_case == NODE(ALTER_TABLE_STMT);
     if (kind == OWN_AS_OF_TEMPLATE)
         return n->node_case == NODE(CREATEDB_STMT) && has_template(n->createdb_stmt);
     return n->node_case == NODE(TRANSACTION_STMT) ||
@@ -509,6 +750,8 @@ static status complete(struct reader *r, const struct found *f, PgQuery__Node *n
         unmask_own_statement(r->a, f->own, n);
     else if (!takes_clause(n, f->own->kind))
         return unexpected(r, &f->word);
+    if (f->own->kind == OWN_PLACEMENT && n->node_case == NODE(ALTER_TABLE_STMT))
+        n->alter_table_stmt->n_cmds = 0;
     attach(r->a, n, f->own);
     return STATUS_OK;
 }

@@ -14,16 +14,36 @@
 
 enum own_kind {
     /* Clauses. The node is that of the statement without the clause. */
-    OWN_AS_OF,       /* a query, and the EXPLAIN, DECLARE, PREPARE or COPY around it: both nodes */
-    OWN_AS_OF_BEGIN, /* BEGIN, START TRANSACTION, SET TRANSACTION; READ ONLY is in its place */
+    OWN_AS_OF,        /* a query, and the EXPLAIN, DECLARE, PREPARE or COPY around it: both nodes */
+    OWN_AS_OF_BEGIN,  /* BEGIN, START TRANSACTION, SET TRANSACTION; READ ONLY is in its place */
+    OWN_SHOW_REGIONS, /* SHOW REGIONS FROM; `object` is OBJECT_DATABASE unless it says CLUSTER */
     OWN_AS_OF_TEMPLATE, /* CREATE DATABASE with TEMPLATE */
     /* DROP TABLE, MATERIALIZED VIEW, INDEX, SCHEMA or DATABASE; TRUNCATE; DELETE; ALTER TABLE, which
      * may have no actions. Within PREPARE or EXPLAIN only the node of the DELETE has it. */
     OWN_PURGE,
+    /* CREATE DATABASE, CREATE TABLE; ALTER DATABASE, TABLE or INDEX without any other action. */
+    OWN_PLACEMENT,
     /* Statements. The node is a list of their names. */
     OWN_UNDROP,        /* UNDROP object name [AS new_name] */
     OWN_RESTORE,       /* RESTORE TABLE name TO SYSTEM TIME time [AS new_name] */
     OWN_PURGE_DROPPED, /* PURGE object name */
+};
+
+enum own_choice { OWN_UNSAID, OWN_NO, OWN_YES };
+
+/* What a statement says of regions and zone rules. Texts that it does not have are NULL. */
+struct own_placement {
+    const char     *database; /* SHOW REGIONS FROM DATABASE */
+    const char     *primary_region, *dropped_region;
+    const char    **regions; /* REGIONS, or ADD REGION */
+    size_t          region_count;
+    bool            missing_ok; /* ADD REGION IF NOT EXISTS, DROP REGION IF EXISTS */
+    enum own_choice survives_region, is_restricted;
+    enum { OWN_NO_LOCALITY, OWN_BY_TABLE, OWN_GLOBAL, OWN_BY_ROW } locality;
+    const char *home_region;   /* REGIONAL BY TABLE IN */
+    const char *region_column; /* REGIONAL BY ROW AS */
+    bool        configures_zone;
+    const char *zone; /* USING; NULL: DISCARD */
 };
 
 /* Lives as long as the tree. Locations count as they do there. */
@@ -36,6 +56,7 @@ struct own_syntax {
     /* The numbers of the parameters that `time` has, and the highest one of the whole statement. */
     size_t                   time_param_count, param_count;
     size_t                  *time_params;
+    struct own_placement    *placement; /* also OWN_AS_OF_TEMPLATE may have one; else NULL */
 };
 
 /* NULL: the statement is PostgreSQL's. The tree keeps it as protobuf keeps any field that a message's
@@ -48,6 +69,16 @@ static inline const struct own_syntax *own_syntax_of(const PgQuery__Node *n)
 static inline bool own_syntax_is(const PgQuery__Node *n, enum own_kind kind)
 {
     return own_syntax_of(n) != NULL && own_syntax_of(n)->kind == kind;
+}
+
+static inline const struct own_placement *own_placement_of(const PgQuery__Node *n)
+{
+    return own_syntax_of(n) != NULL ? own_syntax_of(n)->placement : NULL;
+}
+
+static inline bool own_syntax_is_about_history(const struct own_syntax *own)
+{
+    return own->kind != OWN_PLACEMENT && own->kind != OWN_SHOW_REGIONS;
 }
 
 /* Whether the words SYSTEM TIME stand in the text, which need not parse. */

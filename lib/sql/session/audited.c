@@ -305,7 +305,8 @@ void audited_record(struct sql_session *s, const PgQuery__Node *node, slice text
         e.reason = status_message(x->skipped);
     e.outcome = e.reason != NULL ? AUDIT_REFUSED : st_ok(st) ? AUDIT_ALLOWED : AUDIT_FAILED;
     classes = x->of_plans | (node != NULL ? statement_kind(node)->audit : 0);
-    if (node != NULL && own_syntax_of(node) != NULL)
+    if (node != NULL && own_syntax_of(node) != NULL &&
+        own_syntax_is_about_history(own_syntax_of(node)))
         classes |= BIT(AUDIT_CLASS_HISTORY);
     e.class =
         choose_class((classes != 0 ? classes : BIT(AUDIT_CLASS_OTHER)) | x->of_effects, x->classes);

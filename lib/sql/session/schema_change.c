@@ -1,5 +1,6 @@
 /* Schema changes as statements of a session, and as jobs of the server. */
 #include "sql/catalog/change.h"
+#include "sql/catalog/placement.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
@@ -288,6 +289,21 @@ static status run_alone(struct sql_session *s, const PgQuery__Node *node, slice 
     return st;
 }
 
+/* The change is committed, so nothing here can fail it. */
+static void await_placement(struct sql_session *s, const struct ddl_result *r)
+{
+    status st = placement_await(s->server->env, s->server->txns, r->first_moved, r->last_moved);
+
+    if (!st_ok(st))
+        s->context.notice(
+            &s->context, "WARNING",
+            status_hint(
+                status_detail(status_new(ST_WRONG_STATE, "some rows are not in their place yet"),
+                              "%s", status_message(st)),
+                "\"linera-admin zone check\" says when they are."));
+    st_clear(st);
+}
+
 status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice text,
                          const char **tag)
 {
@@ -298,6 +314,8 @@ status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice
     TRY_RETURN(is_alone ? run_alone(s, node, text, r) : execute(s, node, text, false, r));
     if (r->job != 0)
         TRY_RETURN(await_job(s, r->job));
+    if (r->first_moved != 0 && is_alone)
+        await_placement(s, r);
     if (r->table_with_new_terms != 0 && is_alone)
         auto_analyze_terms(s->server, r->table_with_new_terms);
     else if (r->table_with_new_terms != 0)

@@ -86,6 +86,11 @@ static const PgQuery__Node *query_to_store(const PgQuery__Node *n)
     return n->create_table_as_stmt->query;
 }
 
+static bool sets_placement(const PgQuery__AlterDatabaseStmt *stmt)
+{
+    return stmt->n_options == 1 && strcmp(stmt->options[0]->def_elem->defname, "placement") == 0;
+}
+
 static const struct statement_kind kinds[] = {
 #define PLANNED(name, when, ...) {.id = STATEMENT_##name, .family = FAMILY_PLANNED, __VA_ARGS__},
 #define UTILITY(name, when, handler, ...)                                                          \

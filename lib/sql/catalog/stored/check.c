@@ -1,5 +1,6 @@
 /* What code that uses a stored descriptor takes for granted, checked when the descriptor is read
  * back: numbers point at what is there, and enumerations have values of this version. */
+#include "cluster/zone_rule.h"
 #include "range/shard.h"
 #include "sql/catalog/object.h"
 #include "sql/types/type.h"
@@ -9,6 +10,22 @@
 static status damaged(const struct table_desc *t, const char *what)
 {
     return status_new(ST_CORRUPT, "descriptor %u (\"%s\") holds %s", t->oid, t->name, what);
+}
+
+static bool is_zone(const char *text)
+{
+    SCOPED(arena) struct arena *a = text != NULL ? arena_new(NULL, NULL) : NULL;
+    struct zone_rule            rule;
+    status                      st = text != NULL ? zone_rule_parse(a, text, &rule) : STATUS_OK;
+    bool                        is_valid = st_ok(st);
+
+    st_clear(st);
+    return is_valid;
+}
+
+static bool is_region(const char *name)
+{
+    return name == NULL || locality_is_word(slice_cstr(name));
 }
 
 static bool is_column(const struct table_desc *t, int16_t number)
@@ -78,6 +95,8 @@ static status check_index(const struct table_desc *t, const struct index_desc *i
     if (ix->shard_count == 1 || ix->shard_count > SHARDS_MAX ||
         (ix->shard_count > 0 && index_is_inverted(ix)))
         return damaged(t, "an index with an invalid number of shards");
+    if (!is_zone(ix->zone))
+        return damaged(t, "an index with an invalid zone rule");
     if (ix->name == NULL && !(holds_rows && t->has_row_id))
         return damaged(t, "an index without a name");
     for (size_t i = 0; i < ix->part_count; i++) {
@@ -145,6 +164,8 @@ status table_desc_check(const struct table_desc *t)
         return damaged(t, "an unknown kind of relation");
     if (t->kind == RELATION_VIEW && t->view_text == NULL)
         return damaged(t, "a view without its query");
+    if ((unsigned)t->locality >= LOCALITY_COUNT || !is_region(t->home_region) || !is_zone(t->zone))
+        return damaged(t, "an invalid locality or zone rule");
     TRY_RETURN(check_columns(t));
     if (t->kind == RELATION_TABLE)
         TRY_RETURN(check_primary(t));
@@ -162,4 +183,18 @@ status table_desc_check(const struct table_desc *t)
         if (r->name == NULL || r->definition.text == NULL || rule_event_name(r->event) == NULL)
             return damaged(t, "a rule without its name, its text or its event");
     return STATUS_OK;
+}
+
+status database_desc_check(const struct database_desc *d)
+{
+    bool is_valid = (d->primary_region == NULL) == (d->regions == NULL) &&
+                    is_region(d->primary_region) && is_zone(d->zone);
+
+    for (const char *p = d->regions; p != NULL && *p != '\0' && is_valid; p += *p == ',') {
+        is_valid = locality_is_word(slice_make(p, strcspn(p, ",")));
+        p += strcspn(p, ",");
+    }
+    return is_valid ? STATUS_OK
+                    : status_new(ST_CORRUPT, "descriptor %u holds invalid regions or zone rules",
+                                 d->oid);
 }

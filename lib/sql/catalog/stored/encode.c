@@ -68,6 +68,7 @@ struct unknown_fields {
     N(collates_fields)                                                                             \
     S(versions)                                                                                    \
     N(shard_count)                                                                                 \
+    S(zone)                                                                                        \
     S(options_text)                                                                                \
     S(predicate_text)                                                                              \
     S(comment)
@@ -121,6 +122,9 @@ struct unknown_fields {
     N(cluster_index_oid)                                                                           \
     N(row_security)                                                                                \
     N(forces_row_security)                                                                         \
+    N(locality)                                                                                    \
+    S(home_region)                                                                                 \
+    S(zone)                                                                                        \
     S(view_text)
 #define SCHEMA_FIELDS(N, S)                                                                        \
     N(is_temporary)                                                                                \
@@ -130,6 +134,11 @@ struct unknown_fields {
     N(owner_oid)                                                                                   \
     S(comment)
 #define DATABASE_FIELDS(N, S)                                                                      \
+    S(primary_region)                                                                              \
+    S(regions)                                                                                     \
+    N(survives_region)                                                                             \
+    N(is_restricted)                                                                               \
+    S(zone)                                                                                        \
     S(name)                                                                                        \
     N(owner_oid)                                                                                   \
     S(comment)
@@ -657,6 +666,8 @@ static status decode_into(struct arena *a, slice bytes, struct object **out)
     TRY_RETURN(decode_kind(a, m, o));
     if (o->kind == OBJECT_TABLE)
         TRY_RETURN(table_desc_check(o->table));
+    if (o->kind == OBJECT_DATABASE)
+        TRY_RETURN(database_desc_check(o->database));
     if (text_or_null(object_name(o)) == NULL)
         return status_new(ST_CORRUPT, "descriptor %u has no name", o->oid);
     *out = o;

@@ -4,6 +4,7 @@
  * its expressions name. So each piece puts these descriptors in a second transaction, which never
  * commits, and writes the rows through the first. */
 #include "range/keys.h"
+#include "sql/catalog/placement.h"
 #include "sql/ddl/recovery/internal.h"
 
 /* A table costs a piece so many of its bytes, so that a piece of empty tables ends too. */
@@ -62,6 +63,7 @@ static status stage_table(struct stage *s, const struct table_desc *t)
     if (catalog_peek_role(s->c.catalog, t->owner_oid) == NULL)
         TRY_RETURN(catalog_adopt(
             s->c.catalog, (struct descriptor){OBJECT_ROLE, nobody.oid, {&nobody}}, ADOPT_NEW));
+    TRY_RETURN(catalog_place(s->c.catalog, &t, 1));
     return check_types((struct descriptor){OBJECT_TABLE, t->oid, {t}});
 }
 

@@ -1,0 +1,526 @@
+#include "sql/catalog/placement.h"
+
+#include "cluster/version.h"
+#include "history/history.h"
+#include "range/keys.h"
+#include "sql/catalog/internal.h"
+
+enum {
+    ZONE_VOTERS = 3,
+    REGION_VOTERS = 5,
+    REGION_VOTERS_AT_HOME = 2, /* the lease stays there when one of them fails */
+    WISHES_US = 5 * 1000 * 1000,
+    CHANGE_US = 15 * 1000 * 1000,
+    MUSTS_US = 60 * 1000 * 1000,
+    SWEEP_US = 60 * 1000 * 1000,
+    SWEEP_ROWS_MAX = 10000,
+};
+
+/* A row that was written ahead lasts so long; a job renews it at half of that. */
+#define AHEAD_US (UINT64_C(24) * 3600 * 1000 * 1000)
+
+/* ---- regions ---- */
+
+struct region_list database_regions(struct arena *a, const struct database_desc *d)
+{
+    struct region_list l = {0};
+
+    for (const char *p = d != NULL ? d->regions : NULL;
+         p != NULL && *p != '\0' && l.count < DATABASE_REGIONS_MAX; p += strspn(p, ",")) {
+        l.names[l.count++] = arena_cstr(a, slice_make(p, strcspn(p, ",")));
+        p += strcspn(p, ",");
+    }
+    return l;
+}
+
+bool region_list_has(const struct region_list *l, const char *name)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (strcmp(l->names[i], name) == 0)
+            return true;
+    return false;
+}
+
+/* ---- rules ---- */
+
+static const char *place_of(struct arena *a, const char *region)
+{
+    return arena_printf(a, "region=%s", region);
+}
+
+/* The voters that the goal needs, and a replica in each other region as far as a range has room. */
+static void follow_regions(struct arena *a, const struct database_desc *d, const char *home,
+                           bool is_restricted, struct zone_rule *r)
+{
+    struct region_list all = database_regions(a, d);
+    unsigned           used = d->survives_region ? REGION_VOTERS_AT_HOME : ZONE_VOTERS;
+
+    r->voters = d->survives_region ? REGION_VOTERS : ZONE_VOTERS;
+    r->survive = d->survives_region ? SURVIVE_REGION : SURVIVE_UNSET;
+    zone_places_add(&r->voters_in, place_of(a, home), used);
+    zone_places_add(&r->leases, place_of(a, home), 0);
+    for (size_t i = 0; i < all.count && used < ZONE_REPLICAS_MAX && !is_restricted; i++) {
+        if (strcmp(all.names[i], home) == 0)
+            continue;
+        zone_places_add(&r->replicas_in, place_of(a, all.names[i]), 1);
+        used++;
+    }
+    r->replicas = MAX(r->voters, used);
+}
+
+/* The check of a descriptor has read the text. */
+static void follow_text(struct arena *a, const char *text, struct zone_rule *r)
+{
+    struct zone_rule narrower;
+
+    if (text == NULL)
+        return;
+    st_clear(zone_rule_parse(a, text, &narrower));
+    zone_rule_override(r, &narrower);
+}
+
+const char *placement_rule(struct arena *a, const struct database_desc *d,
+                           const struct table_desc *t, const struct index_desc *x,
+                           const char *region)
+{
+    bool has_regions = d != NULL && d->primary_region != NULL;
+    bool is_restricted =
+        has_regions && d->is_restricted && (t == NULL || t->locality != LOCALITY_GLOBAL);
+    struct zone_rule r = {0};
+
+    if (has_regions) {
+        region = region != NULL ? region : d->primary_region;
+        follow_regions(a, d, region, is_restricted, &r);
+    }
+    follow_text(a, d != NULL ? d->zone : NULL, &r);
+    follow_text(a, t != NULL ? t->zone : NULL, &r);
+    follow_text(a, x != NULL ? x->zone : NULL, &r);
+    if (is_restricted) {
+        r.require = (struct zone_places){0};
+        zone_places_add(&r.require, place_of(a, region), 0);
+    }
+    return zone_rule_print(a, &r);
+}
+
+/* What follows the storage's prefix in the keys of an index. */
+static slice index_start(struct arena *a, uint64_t key_id)
+{
+    char *key = arena_alloc(a, KEY_ORDERED_U64_SIZE_MAX);
+
+    return slice_make(key, key_put_ordered_u64(key, key_id));
+}
+
+/* No key lies before the first index, so a border there would only make an empty range. */
+static void paint_index(struct arena *a, const struct database_desc *d, const struct table_desc *t,
+                        const struct index_desc *x, struct storage_zones *s)
+{
+    storage_zones_paint(a, s, x->key_id > 1 ? index_start(a, x->key_id) : SLICE_EMPTY,
+                        index_start(a, (uint64_t)x->key_id + 1),
+                        placement_rule(a, d, t, x, t->home_region));
+}
+
+/* The last part of a row has the rule of the table itself: no index reaches so far. */
+static const char *own_rule(const struct storage_zones *s)
+{
+    return s->parts[s->part_count - 1].rule;
+}
+
+/* An index that is dropped, or not committed yet, keeps the rules that it has in `old`. */
+static struct storage_zones rules_over(struct arena *a, const struct database_desc *d,
+                                       const struct table_desc *t, const struct storage_zones *old)
+{
+    struct storage_zones s =
+        storage_zones_make(a, t->storage_id, placement_rule(a, d, t, NULL, t->home_region));
+
+    for (size_t i = 0; old != NULL && i + 1 < old->part_count; i++)
+        if (strcmp(old->parts[i].rule, own_rule(old)) != 0)
+            storage_zones_paint(a, &s, old->parts[i].from, old->parts[i + 1].from,
+                                old->parts[i].rule);
+    for (size_t i = 0; i < t->index_count; i++)
+        paint_index(a, d, t, &t->indexes[i], &s);
+    return s;
+}
+
+struct storage_zones placement_of_table(struct arena *a, const struct database_desc *d,
+                                        const struct table_desc *t)
+{
+    return rules_over(a, d, t, NULL);
+}
+
+static bool has_storage(const struct table_desc *t)
+{
+    return t != NULL && t->kind == RELATION_TABLE && t->virtual_table == NULL;
+}
+
+static bool has_rule(const struct storage_zones *s)
+{
+    return s->part_count > 1 || s->parts[0].rule[0] != '\0';
+}
+
+/* ---- descriptors, borrowed until a yield ---- */
+
+static const struct object *committed(const struct catalog_view *v, enum object_kind kind,
+                                      uint32_t oid)
+{
+    return umap_get(&v->catalog->objects, object_key(kind, oid));
+}
+
+/* The view's version; of what it has dropped, the last one. */
+static const struct object *last_version(const struct catalog_view *v, enum object_kind kind,
+                                         uint32_t oid)
+{
+    const struct change *c = umap_get(&v->overlay, object_key(kind, oid));
+
+    while (c != NULL && c->object == NULL)
+        c = c->before;
+    return c != NULL ? c->object : committed(v, kind, oid);
+}
+
+static const struct database_desc *database_of(const struct catalog_view *v,
+                                               const struct table_desc   *t)
+{
+    const struct object *o = last_version(v, OBJECT_DATABASE, t->database_oid);
+
+    return o != NULL ? o->database : NULL;
+}
+
+static struct zones *zones_of_view(const struct catalog_view *v)
+{
+    return gate_is_open(v->catalog->txns, GATE_ZONES) && !v->is_first ? zones_of(v->catalog->txns)
+                                                                      : NULL;
+}
+
+struct rows {
+    struct arena         *a;
+    struct storage_zones *items;
+    size_t                count, capacity;
+};
+
+static void rows_add(struct rows *r, const struct storage_zones *s)
+{
+    ARENA_GROW(r->a, r->items, r->count, r->capacity);
+    r->items[r->count++] = storage_zones_copy(r->a, s);
+}
+
+/* ---- new storage ---- */
+
+static slice storage_key(struct arena *a, uint64_t storage_id, slice rest)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
+
+    key_append_table(&key, storage_id);
+    buf_append_slice(&key, rest);
+    return arena_copy(a, buf_slice(&key));
+}
+
+/* Where the keys begin that no committed descriptor has. False: the table has none. */
+static bool find_new_keys(const struct catalog_view *v, struct arena *a, const struct table_desc *t,
+                          slice *from)
+{
+    const struct object *before = committed(v, OBJECT_TABLE, t->oid);
+
+    *from = SLICE_EMPTY;
+    if (before == NULL || before->table->storage_id != t->storage_id)
+        return true;
+    *from = index_start(a, before->table->next_key_id);
+    return t->next_key_id > before->table->next_key_id;
+}
+
+/* Whether the copy has these rules from `from` on, and will keep them for hours. */
+static bool is_ahead(const struct catalog_view *v, struct arena *a, const struct zone_map *map,
+                     const struct storage_zones *wanted, slice from)
+{
+    const struct storage_zones *row = zone_map_get(map, wanted->storage_id);
+    struct storage_zones        after;
+
+    if (row == NULL)
+        return !has_rule(wanted) && !zone_map_is_complete(map);
+    after = *row;
+    storage_zones_take(a, &after, from, wanted);
+    return storage_zones_equal(&after, row) &&
+           (row->ahead_us == 0 || row->ahead_us + AHEAD_US / 2 > env_wall_us(v->catalog->env));
+}
+
+status catalog_place(struct catalog_view *v, const struct table_desc *const *tables, size_t count)
+{
+    struct zones               *z = zones_of_view(v);
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    struct rows                 whole = {.a = a};
+    slice                      *starts = ARENA_ARRAY(a, slice, 2 * count), *ends = starts + count;
+    bool                        has_written = false;
+    uint64_t                    wishes_us;
+
+    for (size_t i = 0; i < count && z != NULL; i++) {
+        const struct table_desc *t = tables[i];
+        struct storage_zones     wanted;
+        slice                    from;
+
+        if (!has_storage(t) || !find_new_keys(v, a, t, &from))
+            continue;
+        starts[i] = storage_key(a, t->storage_id, from);
+        ends[i] = storage_key(a, t->storage_id + 1, SLICE_EMPTY);
+        wanted = placement_of_table(a, database_of(v, t), t);
+        if (is_ahead(v, a, zones_map(z), &wanted, from))
+            continue;
+        has_written |= has_rule(&wanted);
+        if (from.size > 0)
+            TRY_RETURN(zones_write_ahead(z, &wanted, 1, from));
+        else
+            rows_add(&whole, &wanted);
+    }
+    if (whole.count > 0)
+        TRY_RETURN(zones_write_ahead(z, whole.items, whole.count, SLICE_EMPTY));
+    wishes_us = has_written ? env_deadline(v->catalog->env, WISHES_US) : 0;
+    for (size_t i = 0; i < count; i++)
+        if (starts[i].size > 0)
+            TRY_RETURN(zones_await(z, starts[i], ends[i], env_deadline(v->catalog->env, MUSTS_US),
+                                   wishes_us));
+    return STATUS_OK;
+}
+
+status placement_await(struct env *env, struct txn_system *txns, uint64_t first, uint64_t last)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct zones               *z = zones_of(txns);
+
+    if (z == NULL)
+        return STATUS_OK;
+    TRY_RETURN(zones_refresh(z));
+    return zones_await(z, storage_key(a, first, SLICE_EMPTY), storage_key(a, last + 1, SLICE_EMPTY),
+                       env_deadline(env, CHANGE_US), env_deadline(env, WISHES_US));
+}
+
+/* ---- commits ---- */
+
+/* It is made without a yield, because it borrows from the cache and from the map. */
+struct plan {
+    const struct catalog_view    *v;
+    const struct zone_map        *map;
+    struct arena                 *scratch;
+    struct rows                   rows;
+    const struct history_retired *retired;
+    size_t                        retired_count;
+    bool                          has_rule;
+};
+
+static bool same_text(const char *x, const char *y)
+{
+    return x == NULL || y == NULL ? x == y : strcmp(x, y) == 0;
+}
+
+static bool database_differs(const struct catalog_view *v, const struct change *c)
+{
+    const struct object        *before = committed(v, OBJECT_DATABASE, c->oid);
+    const struct database_desc *x, *y;
+
+    if (c->kind != OBJECT_DATABASE || c->object == NULL || before == NULL)
+        return false;
+    x = before->database;
+    y = c->object->database;
+    return !same_text(x->primary_region, y->primary_region) || !same_text(x->regions, y->regions) ||
+           !same_text(x->zone, y->zone) || x->survives_region != y->survives_region ||
+           x->is_restricted != y->is_restricted;
+}
+
+static void plan_row(struct plan *p, const struct storage_zones *wanted)
+{
+    const struct storage_zones *row = zone_map_get(p->map, wanted->storage_id);
+
+    p->has_rule |= has_rule(wanted) || row != NULL;
+    if (row == NULL || row->ahead_us != 0 || !storage_zones_equal(row, wanted))
+        rows_add(&p->rows, wanted);
+    arena_reset(p->scratch);
+}
+
+static void plan_table(struct plan *p, const struct object *o)
+{
+    struct storage_zones wanted;
+
+    if (o == NULL || o->kind != OBJECT_TABLE || !has_storage(o->table))
+        return;
+    wanted = rules_over(p->scratch, database_of(p->v, o->table), o->table,
+                        zone_map_get(p->map, o->table->storage_id));
+    plan_row(p, &wanted);
+}
+
+/* Returns whether the rules of tables that the transaction has not touched may have changed. */
+static bool plan_changes(struct plan *p)
+{
+    bool     concerns_all = false;
+    uint64_t key;
+    void    *value;
+
+    for (size_t pos = 0; umap_next(&p->v->overlay, &pos, &key, &value);) {
+        const struct change *c = value;
+
+        if (c->kind == OBJECT_TABLE)
+            plan_table(p, last_version(p->v, c->kind, c->oid));
+        concerns_all |= database_differs(p->v, c);
+    }
+    return concerns_all;
+}
+
+static void plan_other_tables(struct plan *p)
+{
+    uint64_t key;
+    void    *value;
+
+    for (size_t pos = 0; umap_next(&p->v->catalog->objects, &pos, &key, &value);)
+        if (!umap_has(&p->v->overlay, key))
+            plan_table(p, value);
+}
+
+/* The past of a table follows the table. A dropped table keeps its rules. */
+static void plan_retired(struct plan *p, const struct history_retired *r)
+{
+    const struct object        *o = last_version(p->v, OBJECT_TABLE, r->table_oid);
+    const struct storage_zones *row = zone_map_get(p->map, r->storage_id);
+    const char                 *rule = "";
+    struct storage_zones        wanted;
+
+    if (r->key_id != 0 || (o != NULL && o->table->storage_id == r->storage_id) ||
+        (row != NULL && (o == NULL || row->part_count > 1)))
+        return;
+    if (o != NULL)
+        rule = placement_rule(p->scratch, database_of(p->v, o->table), o->table, NULL,
+                              o->table->home_region);
+    wanted = storage_zones_make(p->scratch, r->storage_id, rule);
+    plan_row(p, &wanted);
+}
+
+/* ---- rows that are left over ---- */
+
+static void note_storage(struct umap *named, const struct object *o)
+{
+    if (o != NULL && o->kind == OBJECT_TABLE && has_storage(o->table))
+        umap_put(named, o->table->storage_id, (void *)(uintptr_t)o);
+}
+
+/* The value of a storage is its table, or NULL if the row must stay as it is. */
+static void find_named(const struct plan *p, struct umap *named)
+{
+    uint64_t key;
+    void    *value;
+
+    for (size_t pos = 0; umap_next(&p->v->catalog->objects, &pos, &key, &value);) {
+        const struct object *o = value;
+
+        note_storage(named, o);
+        if (o->kind == OBJECT_TABLE && has_storage(o->table) &&
+            (o->table->job != 0 || umap_has(&p->v->overlay, key)))
+            umap_put(named, o->table->storage_id, NULL);
+    }
+    for (size_t pos = 0; umap_next(&p->v->overlay, &pos, &key, &value);) {
+        const struct object *o = ((const struct change *)value)->object;
+
+        if (o != NULL && o->kind == OBJECT_TABLE)
+            umap_put(named, o->table->storage_id, NULL);
+    }
+    for (size_t i = 0; i < p->retired_count; i++)
+        umap_put(named, p->retired[i].storage_id, NULL);
+    for (size_t i = 0; i < p->rows.count; i++)
+        umap_put(named, p->rows.items[i].storage_id, NULL);
+}
+
+/* `doubtful` gets the rows that were written ahead long ago: a paused job may have rows there. */
+static void plan_sweep(struct plan *p, struct rows *doubtful)
+{
+    const struct storage_zones *row;
+    size_t                      limit = p->rows.count + SWEEP_ROWS_MAX;
+    struct umap                 named;
+
+    umap_init(&named, p->v->catalog->heap);
+    find_named(p, &named);
+    for (size_t i = 0; (row = zone_map_row(p->map, i)) != NULL && p->rows.count < limit; i++) {
+        const struct object *o = umap_get(&named, row->storage_id);
+        struct storage_zones wanted = {.storage_id = row->storage_id};
+
+        if (row->ahead_us + AHEAD_US > env_wall_us(p->v->catalog->env) && row->ahead_us != 0)
+            continue;
+        if (!umap_has(&named, row->storage_id)) {
+            rows_add(row->ahead_us != 0 ? doubtful : &p->rows, &wanted);
+        } else if (o != NULL && row->part_count > 1) {
+            wanted = placement_of_table(p->scratch, database_of(p->v, o->table), o->table);
+            plan_row(p, &wanted);
+        }
+    }
+    umap_deinit(&named);
+}
+
+static status remove_if_empty(struct plan *p, const struct storage_zones *removal)
+{
+    uint64_t size;
+
+    TRY_RETURN(txn_system_span_size(
+        p->v->catalog->txns, storage_key(p->scratch, removal->storage_id, SLICE_EMPTY),
+        storage_key(p->scratch, removal->storage_id + 1, SLICE_EMPTY), &size));
+    if (size == 0)
+        rows_add(&p->rows, removal);
+    return STATUS_OK;
+}
+
+/* Whether the rule of a table that keeps its storage is about to change. */
+static bool changes_old_rule(const struct plan *p)
+{
+    for (const struct storage_zones *s = p->rows.items; s < p->rows.items + p->rows.count; s++) {
+        const struct storage_zones *row = zone_map_get(p->map, s->storage_id);
+
+        if (row != NULL && strcmp(own_rule(row), own_rule(s)) != 0)
+            return true;
+    }
+    return false;
+}
+
+static status plan_everything(struct plan *p, struct zones *z, bool concerns_all, bool sweeps)
+{
+    struct history_retired *retired;
+    struct rows             doubtful = {.a = p->rows.a};
+
+    TRY_RETURN(history_list_retired(p->v->catalog->txns, p->rows.a, &retired, &p->retired_count));
+    p->retired = retired;
+    p->map = zones_map(z);
+    if (concerns_all)
+        plan_other_tables(p);
+    for (size_t i = 0; i < p->retired_count; i++)
+        plan_retired(p, &retired[i]);
+    if (sweeps)
+        plan_sweep(p, &doubtful);
+    for (size_t i = 0; i < doubtful.count; i++)
+        TRY_RETURN(remove_if_empty(p, &doubtful.items[i]));
+    return STATUS_OK;
+}
+
+static bool changes_placement(const struct catalog_view *v)
+{
+    uint64_t key;
+    void    *value;
+
+    for (size_t pos = 0; umap_next(&v->overlay, &pos, &key, &value);)
+        if (((const struct change *)value)->kind == OBJECT_TABLE || database_differs(v, value))
+            return true;
+    return false;
+}
+
+status placement_follow_changes(struct catalog_view *v)
+{
+    struct catalog             *c = v->catalog;
+    struct zones               *z = zones_of_view(v);
+    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL), *scratch = arena_new(c->heap, NULL);
+    struct plan                 p = {.v = v, .scratch = scratch, .rows.a = a};
+    bool                        is_complete, concerns_all, sweeps;
+
+    if (z == NULL || !changes_placement(v))
+        return STATUS_OK;
+    TRY_RETURN(zones_refresh(z));
+    p.map = zones_map(z);
+    is_complete = zone_map_is_complete(p.map);
+    concerns_all = plan_changes(&p);
+    if (!is_complete && !p.has_rule && !concerns_all)
+        return STATUS_OK;
+    sweeps = env_mono_us(c->env) >= c->zone_sweep_us;
+    if (sweeps)
+        c->zone_sweep_us = env_deadline(c->env, SWEEP_US);
+    if (!is_complete || concerns_all || sweeps || changes_old_rule(&p))
+        TRY_RETURN(plan_everything(&p, z, !is_complete || concerns_all, sweeps));
+    return p.rows.count > 0 ? zones_write(v->txn, p.rows.items, p.rows.count, true) : STATUS_OK;
+}

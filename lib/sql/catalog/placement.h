@@ -1,0 +1,51 @@
+/* lib/sql/catalog/placement.h: from descriptors to zone rules (docs/design/22-placement.md).
+ *
+ * Descriptors have what users have said. cluster/zones.h has the same by span. Each commit of
+ * descriptors keeps the two in step, so a statement only has to put its descriptor. */
+#ifndef LINERA_SQL_CATALOG_PLACEMENT_H
+#define LINERA_SQL_CATALOG_PLACEMENT_H
+
+#include "cluster/zones.h"
+#include "sql/catalog/catalog.h"
+
+/* ---- the regions of a database ---- */
+
+enum { DATABASE_REGIONS_MAX = 32 };
+
+struct region_list {
+    size_t      count;
+    const char *names[DATABASE_REGIONS_MAX]; /* sorted */
+};
+
+/* In `a`. A database that is NULL has none. */
+struct region_list database_regions(struct arena *a, const struct database_desc *d);
+bool               region_list_has(const struct region_list *l, const char *name);
+
+/* ---- rules; the database may be NULL, and all results are in `a` ---- */
+
+/* The rule of keys whose home is `region`; NULL: the primary region. With `t` they are that table's,
+ * with `x` too that index's. It lacks what the cluster's rule adds. */
+const char          *placement_rule(struct arena *a, const struct database_desc *d,
+                                    const struct table_desc *t, const struct index_desc *x,
+                                    const char *region);
+/* The rules of all keys of the table. A locality that divides an index adds its spans here. */
+struct storage_zones placement_of_table(struct arena *a, const struct database_desc *d,
+                                        const struct table_desc *t);
+
+/* ---- new storage ---- */
+
+/* Before rows are written to storage, or to an index, that no committed descriptor has: give it its
+ * rules, and wait until it is in its place. catalog_put_table() does this. Other relations, and
+ * storage that is not new, are left alone. The errors are those of zones_await(). */
+status MAY_YIELD catalog_place(struct catalog_view *v, const struct table_desc *const *tables,
+                               size_t count) MUST_CHECK;
+
+/* After the commit of other rules for the storages from `first` to `last`: wait some seconds until
+ * they are met. TIMED_OUT, WRONG_STATE: a must is still broken. */
+status MAY_YIELD placement_await(struct env *env, struct txn_system *txns, uint64_t first,
+                                 uint64_t last) MUST_CHECK;
+
+/* For the commit of descriptors, under the lock of the catalog's head. */
+status MAY_YIELD placement_follow_changes(struct catalog_view *v) MUST_CHECK;
+
+#endif
