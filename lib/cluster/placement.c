@@ -26,7 +26,8 @@ enum {
     PARTNER_LEAD = 3, /* times what this node draws: a table that both write would go to and fro */
     IDLE_PARTS = 4,   /* of a window without a sample: the range's load has ended */
     TIE_SAMPLES = 8,
-    TIE_WINDOWS = 2, /* that a tie outlasts its evidence */
+    DOUBT_SAMPLES = 2, /* count for this node: the first few of an even load may lean to another */
+    TIE_WINDOWS = 2,   /* that a tie outlasts its evidence */
     BYTES_PER_US = 128,
     LAG_ENTRIES = 1024,
 };
@@ -429,6 +430,7 @@ static uint64_t find_partner(const struct placement *p, const struct range_desc 
         there_us += node_id == there ? s->weight_us : 0;
         kept_us += node_id == p->self ? s->weight_us : 0;
     }
+    kept_us += DOUBT_SAMPLES * all_us / count;
     return 100 * there_us > percent * all_us && there_us > PARTNER_LEAD * kept_us ? there : 0;
 }
 
