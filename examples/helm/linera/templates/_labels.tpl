@@ -1,0 +1,3 @@
+{{- define "linera.labels" -}}
+{app.kubernetes.io/name: linera, app.kubernetes.io/instance: {{ quote .Release.Name }}}
+{{- end }}

@@ -1,0 +1,112 @@
+{{- $name := .Release.Name }}
+{{- $domain := printf "%s.svc.%s" .Release.Namespace .Values.clusterDomain }}
+{{- $join := .Values.join }}
+{{- if not $join }}
+  {{- if lt (int .Values.nodes) 3 }}{{ fail "a new cluster needs 3 nodes or more" }}{{ end }}
+  {{- range until 3 }}{{ $join = append $join (printf "%s-%d.%s-nodes.%s" $name . $name $domain) }}{{ end }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{ include "linera.labels" . }}
+spec:
+  replicas: {{ .Values.nodes }}
+  serviceName: {{ $name }}-nodes
+  podManagementPolicy: Parallel # no node is ready without the others
+  minReadySeconds: 30 # time to catch up, before an update stops the next node
+  selector:
+    matchLabels: {{ include "linera.labels" . }}
+  template:
+    metadata:
+      labels: {{ include "linera.labels" . }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 100
+        runAsGroup: 101
+        fsGroup: 101
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{ include "linera.labels" . }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{ include "linera.labels" . }}
+      containers:
+        - name: node
+          image: {{ required "set image to the image of the Containerfile" .Values.image | quote }}
+          command: [bash, /scripts/start-node]
+          args: {{ toStrings .Values.flags | toJson }}
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: REGION
+              value: {{ required "set region, such as eu-west-1" .Values.region | quote }}
+            - name: ADVERTISE
+              value: $(POD).{{ $name }}-nodes.{{ $domain }}
+            - name: NAMES
+              value: {{ $name }} {{ $name }}.{{ .Release.Namespace }} {{ $name }}.{{ $domain }} {{ join " " .Values.names }}
+            - name: JOIN
+              value: {{ join "," $join | quote }}
+          ports:
+            - {name: sql, containerPort: 5432}
+            - {name: rpc, containerPort: 7432}
+            - {name: http, containerPort: 8432}
+          # The port takes TLS and plain HTTP, and these two paths need no credentials. Only /ready depends on other nodes.
+          startupProbe:
+            httpGet: {path: /health, port: http}
+            periodSeconds: 5
+            failureThreshold: 720
+          livenessProbe:
+            httpGet: {path: /health, port: http}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /ready, port: http}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{ toJson .Values.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: store, mountPath: /var/lib/linera}
+            - {name: authority, mountPath: /authority, readOnly: true}
+            - {name: scripts, mountPath: /scripts, readOnly: true}
+      volumes:
+        - name: authority
+          secret: {secretName: {{ quote .Values.authority }}, defaultMode: 0440}
+        - name: scripts
+          configMap: {name: {{ $name }}}
+  volumeClaimTemplates:
+    - metadata:
+        name: store
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels: {{ include "linera.labels" . }}
+data:
+  start-node: {{ .Files.Get "start-node" | quote }}
