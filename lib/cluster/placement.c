@@ -69,7 +69,7 @@ static void read_settings(struct placement *p)
     kv_set_switches(p->o.kv,
                     (struct kv_switches){
                         .no_batches = setting(p, "node.batch_requests", 0, 1) == 0,
-                        .no_blankets = setting(p, "node.cache_table_locks", 0, 1) == 0,
+                        .no_cached_locks = setting(p, "node.cache_table_locks", 0, 1) == 0,
                         .no_loans = setting(p, "node.follower_reads", 0, 1) == 0,
                         .no_closed_timestamps = setting(p, "node.closed_timestamps", 0, 1) == 0});
     engine_skip_history(p->o.engine, setting(p, "node.skip_history", 0, 1) != 0);

@@ -33,6 +33,7 @@ struct kv_work {
     uint64_t travellers;        /* transactions of this node that have used other nodes */
     uint64_t visitors;          /* of other nodes, here */
     uint64_t background;        /* running background fibers */
+    uint64_t leased;            /* locks here that catalog_lease.h keeps; not among the above */
 };
 void     kv_work(const struct kv *kv, struct kv_work *out);
 uint64_t kv_node_id(const struct kv *kv);
@@ -79,12 +80,13 @@ struct kv_txn {
     struct kv_batch    *batch;  /* the one that is under way (batch.h) */
     uint64_t            trips;  /* reads, locks and batches that other stores have answered */
     uint64_t            reads;  /* single reads and scans among them */
-    uint64_t      coverable; /* locks among them that a blanket would save if they were frequent */
+    uint64_t      coverable; /* locks among them that a lease would cover if they were frequent */
     uint64_t      lendable;  /* reads among them that a loan (loan.h) will soon serve */
     /* Reads that a loan may serve before the snapshot has asked the leaseholder for anything. */
     uint32_t      unobserved_reads;
-    struct cover *covers; /* blanket.h: the newest of the locks that this node holds for it */
-    uint64_t      client; /* of env_request() when it began */
+    struct cover *covers; /* catalog_lease.h: the newest of the locks that this node holds for it */
+    uint64_t      promised_us; /* other stores were told that these are safe until then; 0: none */
+    uint64_t      client;      /* of env_request() when it began */
     /* The leases of the locks of `owner`. */
     struct lease_id leases[KV_TXN_LEASES], *more_leases;
     size_t          lease_count, more_capacity;
@@ -127,7 +129,7 @@ status MAY_YIELD kv_span_size(struct kv *kv, slice start, slice end, uint64_t *s
 /* As lock_acquire(). */
 status MAY_YIELD kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l) MUST_CHECK;
 
-/* As lock_table_list(), without blankets, and followed by the locks that those of this node cover. */
+/* As lock_table_list(), without the locks of catalog_lease.h, and with those that this node covers. */
 struct lock_info *kv_list_locks(const struct kv *kv, struct arena *a, size_t *count);
 
 /* As lock_table_edges() and lock_table_waiter_count(), of this node's store. */

@@ -17,11 +17,12 @@ typedef size_t kv_nodes_fn(void *ctx, uint64_t *nodes, size_t max);
  * LINERA_DEBUG is. */
 enum kv_bug {
     KV_BUG_SILENT_LOSS = 1 << 20,     /* a transaction continues without a lock that it has lost */
-    KV_BUG_BLANKET_DROPPED = 1 << 21, /* a blanket goes, and its transactions get no locks */
+    KV_BUG_COVERS_DROPPED = 1 << 21,  /* a lease's lock goes, and its transactions get none */
     KV_BUG_BATCH_UNCLAIMED = 1 << 26, /* a gateway does not record the locks of a batch */
     KV_BUG_BATCH_UNNOTED = 1 << 27,   /* a store does not record what a batch reads with a lock */
     KV_BUG_BATCH_STALE = 1 << 28,     /* answers that were fetched ahead outlive their snapshot */
     KV_BUG_BATCH_UNSETTLED = 1 << 29, /* deferred writes get no locks */
+    KV_BUG_FORMER_LEASES = 1 << 30,   /* a new leaseholder ignores earlier leases on the catalog */
 };
 
 /* The same for reads at followers (loan.h). */

@@ -5,7 +5,7 @@
 
 #include "kv/kv.h"
 
-/* The requests that a transaction has sent to other nodes, without those that loans and blankets save. */
+/* The requests that a transaction has sent to other nodes, without those that loans and leases save. */
 struct kv_traffic {
     uint64_t requests, reads;
     uint64_t busiest_node, busiest_requests; /* 0: there were none */

@@ -10,7 +10,7 @@ struct kv;
 /* A gateway begins with all false. */
 struct kv_switches {
     bool no_batches;           /* for transactions that begin from now on */
-    bool no_blankets;          /* existing ones stay until they expire */
+    bool no_cached_locks;      /* existing ones stay until they expire */
     bool no_loans;             /* it borrows no more reads, but still lends */
     bool no_closed_timestamps; /* its store closes none, and uses none */
 };

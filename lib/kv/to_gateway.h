@@ -12,6 +12,7 @@
 
 struct kv;
 struct kv_store;
+struct lessee;
 
 /* The store that the gateway has opened. */
 struct kv_store *gateway_store(const struct kv *kv);
@@ -36,10 +37,22 @@ void   gateway_take_lock(struct kv *kv, struct lock_owner *o, const struct span_
                          struct lease_id ended, uint64_t now_us);
 /* Reclaim their locks in the leases of `node`. CONNECTION_REFUSED: announce them again. */
 status MAY_YIELD gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m) MUST_CHECK;
-/* Have the blanket given back, and wait for that. CANCELLED. */
-status MAY_YIELD gateway_recall(struct kv *kv, uint64_t blanket_id) MUST_CHECK;
 /* From now on, read the warning's keys at the leaseholder. Does not yield. */
 void             gateway_heed(struct kv *kv, uint64_t loan_id, const Linera__Loan__Warning *m);
+
+/* ---- catalog_lease.h; the recalls give CANCELLED ---- */
+
+/* Wait until no transaction relies on the lease's lock, and none will. */
+status MAY_YIELD gateway_recall_lock(struct kv *kv, uint64_t lease_id, slice key) MUST_CHECK;
+/* End the watch. Does not yield. */
+void             gateway_recall_head(struct kv *kv);
+/* Wait until nothing relies on the promise of a lease, except those that `node` has granted from
+ * `era` on. No lease of this gateway, in any of its lives, was longer than `lease_us`. */
+status MAY_YIELD gateway_recall_former(struct kv *kv, uint64_t node, uint64_t era,
+                                       uint64_t lease_us) MUST_CHECK;
+/* Read the list of lessees, into `a`. */
+status MAY_YIELD gateway_list_lessees(struct kv *kv, struct arena *a, struct lessee **out,
+                                      size_t *count) MUST_CHECK;
 
 /* ---- questions to other stores, for a commit at this one ---- */
 

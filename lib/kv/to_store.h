@@ -51,7 +51,7 @@ void local_check_loans(const struct kv_store *store);
 
 /* As in struct kv_work and struct bulk_stats. */
 struct local_work {
-    uint64_t locks, waiters, latches, prepared, visitors, background;
+    uint64_t locks, waiters, latches, prepared, visitors, background, leased;
     uint64_t fences, condensed, void_tickets;
 };
 struct local_work local_work(const struct kv_store *store);
@@ -170,13 +170,15 @@ typedef void  lease_id_fn(void *ctx, struct lease_id lease);
 bool          local_leases_of(struct kv_store *store, const struct lock_owner *o, lease_id_fn *fn,
                               void *ctx);
 
-/* As the functions of kv.h with these names. The list has no blankets. */
+/* As the functions of kv.h with these names. The list has no locks of catalog_lease.h. */
 struct lock_info *local_list_locks(const struct kv_store *store, struct arena *a, size_t *count);
 struct lock_edge *local_list_waits(const struct kv_store *store, struct arena *a, size_t *count);
 size_t            local_waiter_count(const struct kv_store *store);
 bool              local_keeps_waiting(const struct kv_store *store, const struct lock_owner *o);
 /* The handler of RPC_LOCK_HOLDERS; `ctx` is the store. */
 rpc_call_fn       local_serve_holders;
+/* The same for RPC_CATALOG_LEASE. */
+rpc_call_fn       local_serve_lease;
 
 /* ---- commits in one range ---- */
 

@@ -1,6 +1,6 @@
 /* lib/rpc/method.h: every call between nodes: its number, which is on the wire and never used
  * again, its class, and who may make it. The messages are in the .proto file of the layer that
- * serves the call. */
+ * serves the call. Release 0.2.0 also has number 23. */
 #ifndef LINERA_RPC_METHOD_H
 #define LINERA_RPC_METHOD_H
 
@@ -25,10 +25,10 @@ enum rpc_class {
     X(KV, 20, KV, CALL, NODE, "a request of a transaction to the leaseholder of a range")          \
     X(KV_END, 21, KV, SEND, NODE, "a transaction has ended: its locks go")                         \
     X(KV_BULK, 22, SNAPSHOT, CALL, NODE, "a piece of a write set that is larger than memory")      \
-    X(BLANKET, 23, KV, CALL, NODE, "takes, recalls and returns a gateway's shared lock")           \
     X(LOAN, 24, KV, CALL, NODE, "lends reads to a follower, and warns it of writes")               \
     X(LOCK_HOLDERS, 25, KV, CALL, NODE, "which transactions hold a lock, at its leaseholder")      \
     X(CLOCK, 26, KV, CALL, NODE, "a node's clock, for a snapshot without uncertainty")             \
+    X(CATALOG_LEASE, 27, KV, CALL, NODE, "renews and recalls a lease on the catalog's keys")       \
     X(RANGE_LOOKUP, 30, KV, CALL, NODE, "which range has a key, and where it is")                  \
     X(RANGE_ADMIN, 31, KV, CALL, NODE, "splits, moves, transfers of leases, at the leaseholder")   \
     X(RANGE_INDEX, 33, KV, CALL, NODE, "reads and writes the index of all ranges")                 \

@@ -10,7 +10,7 @@ struct rpc;
 
 enum { RPC_VERSION_MIN = 1, RPC_VERSION_MAX = 3 };
 
-/* The first version with batches, blankets, loans, shipping, parallel commits, merges, placement by
+/* The first version with batches, loans, shipping, parallel commits, merges, placement by
  * load and the meta index. */
 enum { RPC_VERSION_ANY_GATEWAY = 2 };
 

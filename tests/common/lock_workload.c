@@ -1,6 +1,6 @@
 #include "tests/common/lock_workload.h"
 
-#include "range/keys.h"
+#include "kv/catalog_lease.h"
 
 enum { MS = 1000, STEPS_MAX = 4, INSTANT_US = 50, MARK_SIZE = 10 };
 
@@ -86,8 +86,10 @@ static status take_lock(struct holder *h)
             l.strength -= 2;
     }
     key = key_of(buf, l.key, 'l');
-    if (h->w->as_tables)
+    if (h->w->as_tables) {
         buf[0] = KEY_SPACE_SYSTEM;
+        buf[1] = LEASED_DESCRIPTORS;
+    }
     TRY_RETURN(txn_lock(h->txn, key, l.strength, wait, &skipped));
     h->w->shared += l.strength <= LOCK_SHARE;
     h->w->instant += l.strength <= LOCK_SHARE && sim_now_us(h->w->sim) - l.asked_us < INSTANT_US;

@@ -4,8 +4,8 @@
 #include "base/assert.h"
 #include "cluster/store_keys.pb-c.h"
 #include "env/sim.h"
-#include "kv/blanket.pb-c.h"
 #include "kv/bulk.pb-c.h"
+#include "kv/catalog_lease.pb-c.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/holders.pb-c.h"
 #include "kv/loan.pb-c.h"
@@ -38,7 +38,7 @@ static const struct service {
     {RPC_SEQUENCE, &sequence__request__descriptor, false},
     {RPC_SESSIONS, &sessions__request__descriptor, false},
     {RPC_STORE_KEYS, &cluster__keys_request__descriptor, false},
-    {RPC_BLANKET, &linera__blanket__request__descriptor, false},
+    {RPC_CATALOG_LEASE, &linera__lease__request__descriptor, false},
     {RPC_LOAN, &linera__loan__request__descriptor, false},
     {RPC_KV_BULK, &bulk__request__descriptor, false},
     {RPC_SHIP, &ship__request__descriptor, false},

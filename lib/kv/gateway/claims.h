@@ -12,9 +12,11 @@
 struct grant {
     struct stamp stamp;
     size_t       users;
-    uint64_t     held_us;    /* the lease had all locks of the stamp then, or later; 0: not known */
-    uint64_t     heard_us;   /* the store kept them for KEEP_US from then, or to the lease's end */
-    bool         is_doubted; /* the last question got no yes: the claims must be reclaimed */
+    uint64_t     held_us;  /* the lease had all locks of the stamp then, or later; 0: not known */
+    uint64_t     heard_us; /* the store kept them for KEEP_US from then, or to the lease's end */
+    uint64_t     promised_us; /* of catalog_lease.h: nobody gets a conflicting lock before then */
+    bool         is_leased;   /* it is the stamp of such a lease */
+    bool         is_doubted;  /* the last question got no yes: the claims must be reclaimed */
 };
 
 /* Find or make the grant. To be given back with grant_release(). */
@@ -22,6 +24,10 @@ struct grant *grant_acquire(struct kv *kv, const struct stamp *s);
 void          grant_release(struct kv *kv, struct grant *g);
 /* The store has heard this gateway at `at_us` or later, and held the lease then, or did not. */
 void          grant_note(struct grant *g, uint64_t at_us, bool is_held);
+/* The store has renewed a lease of catalog_lease.h, at `at_us` or later. */
+void          grant_note_lease(struct grant *g, uint64_t at_us, uint64_t until_us);
+/* Stop relying on those leases, except the ones that `node` has granted from `era` on. */
+void          grants_end_promises(struct kv *kv, uint64_t node, uint64_t era);
 /* For claims_check(). */
 void          grant_check(const struct kv *kv, const struct grant *g);
 /* Ask the store about all its grants in the background, unless a question is under way.
@@ -84,8 +90,11 @@ void own_lease_note(struct kv *kv, struct kv_txn *t, struct lease_id id);
 void own_leases_forget(struct kv_txn *t);
 
 /* For a commit at `store`: what that store needs for locks_prove(). */
-Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,
-                               const struct kv_contact *store, struct arena *a);
+Kv__LockProof *locks_put_proof(struct kv *kv, struct kv_txn *t, const struct kv_contact *store,
+                               struct arena *a);
+
+/* After a commit whose outcome is unknown: invariant 6 of catalog_lease.h. Not cancellable. */
+void MAY_YIELD locks_await_promise(struct kv *kv, const struct kv_txn *t);
 
 /* ---- kv_follow.c, batch.c ---- */
 

@@ -5,7 +5,7 @@
  * kv_ask.c      asking the leaseholder on another node; kv_route.c finds it
  * contacts.c    the other stores that a transaction has used, and the reports to them
  * kv_commit.c, kv_resolve.c: commits of one range and of several, and what comes after those
- * kv_parallel.h, claims.h, ../loan.h, ../blanket.h and ../bulk_protocol.h list the other files. */
+ * kv_parallel.h, claims.h, ../loan.h, ../catalog_lease.h and ../bulk_protocol.h list the other files. */
 #ifndef LINERA_KV_GATEWAY_GATEWAY_H
 #define LINERA_KV_GATEWAY_GATEWAY_H
 
@@ -69,8 +69,8 @@ struct kv {
     struct umap     grantors;  /* by node */
     struct env_cond grants_changed;
 
-    struct blankets *blankets; /* NULL: this node is alone */
-    struct borrower *borrower; /* NULL: this node has never asked for a loan */
+    struct catalog_leases *leases;   /* NULL: this node is alone */
+    struct borrower       *borrower; /* NULL: this node has never asked for a loan */
 
     struct borrower_metrics loan_metrics;
     struct lock_metrics     lock_metrics;
@@ -177,19 +177,23 @@ void               contacts_undo(struct kv *kv, const struct kv_txn *t, uint32_t
 /* Tell all other stores which transactions run here, and how far back they read. */
 void contacts_report(struct kv *kv);
 
-/* ---- blanket.c; only blankets_stop() yields ---- */
+/* ---- catalog_lease.c, lessees.c ---- */
 
-void           blankets_start(struct kv *kv);
-/* End all blankets of this node, which has no transactions any more. */
-void MAY_YIELD blankets_stop(struct kv *kv);
-void           blankets_free(struct kv *kv);
-/* For a lock whose lease is not here. True: it is granted. Otherwise the request counts as demand
- * for a blanket. */
-bool           blanket_cover(struct kv *kv, struct kv_txn *t, struct kv_lock *l);
+void             leases_start(struct kv *kv);
+/* End all leases of this node, which has no transactions any more. */
+void MAY_YIELD   leases_stop(struct kv *kv);
+void             leases_free(struct kv *kv);
+/* For a lock whose leaseholder is another node. True: it is granted. Otherwise the request counts as
+ * demand. Waits only if that node is far. */
+bool MAY_YIELD   lease_cover(struct kv *kv, struct kv_txn *t, struct kv_lock *q);
 /* `t` no longer needs the locks that it took from `stage` on. */
-void           blankets_uncover(struct kv_txn *t, uint32_t stage);
+void             leases_uncover(struct kv_txn *t, uint32_t stage);
 /* Cover nobody further under the leases that these replace. */
-void           blankets_hear(struct kv *kv, const Kv__Announce *m);
+void             leases_hear(struct kv *kv, const Kv__Announce *m);
+/* How many of the travellers are leases. */
+size_t           leases_travelling(const struct kv *kv);
+/* Have the list of lessees show this node with a lease of that length. */
+status MAY_YIELD lessees_add(struct kv *kv, uint64_t lease_us) MUST_CHECK;
 
 /* ---- loan_borrow.c ---- */
 

@@ -243,7 +243,7 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
             return locks_were_lost();
         l->noted_ts = 0;
         TRY_RETURN(local_lock(kv->store, &t->owner, l, &moved));
-        if (UNLIKELY(moved) && blanket_cover(kv, t, l))
+        if (UNLIKELY(moved) && lease_cover(kv, t, l))
             break;
         if (UNLIKELY(moved) && l->only_here) {
             l->is_elsewhere = true;
@@ -282,7 +282,7 @@ status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hl
 void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
 {
     ASSERT(stage < t->owner.stage);
-    blankets_uncover(t, stage);
+    leases_uncover(t, stage);
     claims_undo(kv, t, stage);
     contacts_undo(kv, t, stage);
     local_undo_locks(kv->store, &t->owner, stage);
@@ -298,7 +298,7 @@ void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)
     t->has_ended = true;
     own_leases_forget(t);
     if (UNLIKELY(t->covers != NULL))
-        blankets_uncover(t, 0);
+        leases_uncover(t, 0);
     if (UNLIKELY(t->claims != NULL))
         claims_end(kv, t);
     if (UNLIKELY(t->contacts != NULL))

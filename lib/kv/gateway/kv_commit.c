@@ -767,6 +767,8 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
         st = commit_further(kv, t, c, since_us, verdict);
     else if (status_code(st) == ST_OUTCOME_UNKNOWN)
         st = commit_settle(kv, t, c, since_us, st);
+    if (status_code(st) == ST_OUTCOME_UNKNOWN)
+        locks_await_promise(kv, t);
     env_set_cancellable(kv->env, cancellable);
     return st;
 }

@@ -1,10 +1,13 @@
 /* Proving that a transaction has held all its locks without a gap.
  *
  * A lock in this store's table is held while its lease is. A claim is held for `promise_us` after
- * its store has confirmed the stamp, because no successor grants a lock earlier. */
+ * its store has confirmed the stamp, because no successor grants a lock earlier. A lease on
+ * the catalog's keys promises more (catalog_lease.h). */
 #include "base/assert.h"
 #include "kv/advisory.h"
+#include "kv/catalog_lease.h"
 #include "kv/gateway/claims.h"
+#include "rpc/distance.h"
 
 enum {
     RECENT_US = 100 * 1000, /* less than a new leaseholder waits for a gateway that falls silent */
@@ -83,8 +86,26 @@ static bool own_leases_hold(struct kv *kv, struct kv_txn *t, uint64_t age_us)
 
 enum standing { HELD, ASKED, DOUBTED };
 
-/* Ask about the claims that are not known to have been held at `since_us`. */
-static enum standing review_claims(struct kv *kv, const struct kv_txn *t, uint64_t since_us)
+/* How sure a call at `now_us` must be. */
+struct need {
+    enum kv_certainty certainty;
+    uint64_t          now_us, age_us;
+};
+
+/* The answer of a far store is old when it arrives. Recent is then what grants_upkeep() provides, so
+ * that no statement waits. */
+static uint64_t needed_since_us(const struct kv *kv, const struct grant *g, const struct need *n)
+{
+    uint64_t age_us = n->age_us, distance_us;
+
+    if (n->certainty == KV_LOCKS_RECENT &&
+        (distance_us = rpc_distance_us(kv->options.rpc, g->stamp.node)) > 0)
+        age_us = 2 * (REPORT_US + distance_us);
+    return n->now_us - MIN(n->now_us, age_us);
+}
+
+/* Ask about the claims that are not known to have been held lately enough. */
+static enum standing review_claims(struct kv *kv, const struct kv_txn *t, const struct need *n)
 {
     enum standing standing = HELD;
 
@@ -93,9 +114,11 @@ static enum standing review_claims(struct kv *kv, const struct kv_txn *t, uint64
     LIST_FOR_EACH (it, &t->claims->shares) {
         const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
 
+        if (n->now_us < g->promised_us && n->certainty != KV_LOCKS_ASKED)
+            continue;
         if (g->is_doubted)
             return DOUBTED;
-        if (g->held_us < since_us) {
+        if (g->held_us < needed_since_us(kv, g, n)) {
             grants_ask(kv, g->stamp.node);
             standing = ASKED;
         }
@@ -113,13 +136,13 @@ static status await_answers(struct kv *kv)
     return STATUS_OK;
 }
 
-static status confirm(struct kv *kv, struct kv_txn *t, uint64_t age_us)
+static status confirm(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty, uint64_t age_us)
 {
-    uint64_t        now_us = env_mono_us(kv->env), since_us = now_us - MIN(now_us, age_us);
+    struct need     need = {certainty, env_mono_us(kv->env), age_us};
     struct attempts tries = {0};
 
     while (!t->owner.lost) {
-        enum standing standing = review_claims(kv, t, since_us);
+        enum standing standing = review_claims(kv, t, &need);
 
         if (standing == DOUBTED)
             TRY_RETURN(claims_renew(kv, t->claims));
@@ -155,7 +178,7 @@ status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certa
 
     if (LIKELY(!t->owner.lost && t->claims == NULL && own_leases_hold(kv, t, age_us)))
         return STATUS_OK;
-    st = confirm(kv, t, age_us);
+    st = confirm(kv, t, certainty, age_us);
     if (st_ok(st) || status_code(st) == ST_CANCELLED)
         return st;
     /* During an upgrade every move to a node of release 0.1.0 ends locks. */
@@ -182,23 +205,25 @@ uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t)
     return held_us;
 }
 
-Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,
-                               const struct kv_contact *store, struct arena *a)
+Kv__LockProof *locks_put_proof(struct kv *kv, struct kv_txn *t, const struct kv_contact *store,
+                               struct arena *a)
 {
     Kv__LockProof *out = ARENA_NEW(a, Kv__LockProof);
-    uint64_t       held_us = env_mono_us(kv->env), until_us;
+    uint64_t       promise_us = allowed_age_us(kv, KV_LOCKS_FOR_WRITE), until_us;
     size_t         capacity = 0;
     struct list    none;
 
     kv__lock_proof__init(out);
     out->is_covered = t->covers != NULL;
+    until_us = env_deadline(
+        kv->env, out->is_covered && t->lease_count == 0 ? lease_max_us(&kv->options) : promise_us);
     for (size_t i = 0; i < t->lease_count; i++) {
         struct stamp own = {.node = kv->options.node_id, .lease = *own_lease(t, i)};
 
         ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
         out->stamps[out->n_stamps++] = stamp_put(a, &own);
         if (!local_holds(kv->store, own.lease))
-            held_us = 0;
+            until_us = 0;
     }
     list_init(&none);
     LIST_FOR_EACH (it, t->claims != NULL ? &t->claims->shares : &none) {
@@ -206,12 +231,24 @@ Kv__LockProof *locks_put_proof(struct kv *kv, const struct kv_txn *t,
 
         ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
         out->stamps[out->n_stamps++] = stamp_put(a, &g->stamp);
-        if (g->stamp.node != store->node)
-            held_us = MIN(held_us, g->held_us);
+        if (g->stamp.node != store->node || g->is_leased)
+            until_us =
+                MIN(until_us, MAX(g->promised_us, g->held_us != 0 ? g->held_us + promise_us : 0));
     }
+    if (out->is_covered)
+        t->promised_us = MAX(t->promised_us, until_us);
     /* The store's clock showed at least clock_us when its last answer arrived here. */
-    until_us = held_us + allowed_age_us(kv, KV_LOCKS_FOR_WRITE);
-    if (held_us != 0 && until_us > store->answered_us)
+    if (until_us > store->answered_us)
         out->until_us = store->clock_us + on_any_clock(until_us - store->answered_us);
     return out;
+}
+
+void locks_await_promise(struct kv *kv, const struct kv_txn *t)
+{
+    bool     cancellable = env_set_cancellable(kv->env, false);
+    uint64_t now_us;
+
+    while ((now_us = env_mono_us(kv->env)) < t->promised_us)
+        st_clear(env_sleep_us(kv->env, t->promised_us - now_us));
+    env_set_cancellable(kv->env, cancellable);
 }

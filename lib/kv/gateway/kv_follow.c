@@ -70,7 +70,7 @@ status gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m)
     DCHECK(claims_check(kv));
     DCHECK(loan_check(kv));
     warn_requests(kv, m);
-    blankets_hear(kv, m);
+    leases_hear(kv, m);
     LIST_FOR_EACH (it, &kv->claimants) {
         struct claims *c = CONTAINER_OF(it, struct claims, link);
 

@@ -66,6 +66,29 @@ void grant_note(struct grant *g, uint64_t at_us, bool is_held)
         g->held_us = MAX(g->held_us, at_us);
 }
 
+void grant_note_lease(struct grant *g, uint64_t at_us, uint64_t until_us)
+{
+    grant_note(g, at_us, true);
+    g->is_leased = true;
+    g->promised_us = MAX(g->promised_us, until_us);
+}
+
+void grants_end_promises(struct kv *kv, uint64_t node, uint64_t era)
+{
+    uint64_t grantor;
+    slice    key;
+    void    *r, *value;
+
+    for (size_t i = 0; umap_next(&kv->grantors, &i, &grantor, &r);) {
+        for (size_t at = 0; hmap_next(&((struct grantor *)r)->grants, &at, &key, &value);) {
+            struct grant *g = value;
+
+            if (grantor != node || g->stamp.era < era)
+                g->promised_us = 0;
+        }
+    }
+}
+
 void grant_check(const struct kv *kv, const struct grant *g)
 {
     const struct grantor *r = umap_get(&kv->grantors, g->stamp.node);

@@ -30,7 +30,7 @@ static void upkeep_main(struct env *env, void *arg)
 
 static void gateway_free(struct kv *kv)
 {
-    blankets_free(kv);
+    leases_free(kv);
     borrower_free(kv);
     routes_free(kv);
     grants_free(kv);
@@ -39,7 +39,6 @@ static void gateway_free(struct kv *kv)
 
 static status meet_others(struct kv *kv)
 {
-    blankets_start(kv);
     rpc_on_call(kv->options.rpc, RPC_CLOCK, &linera__clocks__poll__descriptor, clocks_serve, kv);
     return env_spawn(kv->env, "kv reports", upkeep_main, kv, &kv->upkeep);
 }
@@ -67,6 +66,8 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     list_init(&kv->claimants);
     umap_init(&kv->grantors, env_heap(env));
     env_cond_init(&kv->grants_changed);
+    if (!kv_is_alone(kv))
+        leases_start(kv);
     st = local_open(env, &o, kv, &kv->store);
     if (!st_ok(st)) {
         gateway_free(kv);
@@ -87,7 +88,7 @@ void kv_close(struct kv *kv)
         return;
     local_await_announcements(
         kv->store); /* the next leases take only locks that have followed these */
-    blankets_stop(kv);
+    leases_stop(kv);
     ASSERT(list_empty(&kv->travellers));
     if (!kv_is_alone(kv))
         rpc_off(kv->options.rpc, RPC_CLOCK);
@@ -222,9 +223,11 @@ void kv_work(const struct kv *kv, struct kv_work *out)
                             .latches = store.latches,
                             .prepared = store.prepared,
                             .visitors = store.visitors,
+                            .leased = store.leased,
                             .background = store.background + kv->background.count};
     LIST_FOR_EACH (it, &kv->travellers)
         out->travellers++;
+    out->travellers -= leases_travelling(kv);
 }
 
 struct lock_edge *kv_list_waits(const struct kv *kv, struct arena *a, size_t *count)

@@ -661,6 +661,16 @@ bool lock_release_some(struct lock_table *t, struct lock_owner *o, size_t max)
     return o->holds != NULL;
 }
 
+void lock_release_key(struct lock_table *t, struct lock_owner *o, slice key)
+{
+    struct lock_hold **at = &o->holds;
+
+    while (*at != NULL && !slice_eq(lock_key((*at)->lock), key))
+        at = &(*at)->owner_next;
+    if (*at != NULL)
+        release_at(t, at);
+}
+
 bool lock_undo_some(struct lock_table *t, struct lock_owner *o, uint32_t stage, size_t max)
 {
     struct lock_hold **at = &o->holds;

@@ -73,6 +73,8 @@ bool lock_walk_next(struct lock_walk *w, slice *key);
 
 /* Release at most `max` locks of `o`, handing them to waiters; true when there are more. */
 bool lock_release_some(struct lock_table *t, struct lock_owner *o, size_t max);
+/* Release the row lock of `o` on the key, if it has one. Takes a step for each lock of `o`. */
+void lock_release_key(struct lock_table *t, struct lock_owner *o, slice key);
 /* Take back what `o` was granted from `stage` on: new locks go, and locks that became stronger get
  * their former strength. Releases at most `max`; true when there may be more. A span stays if any
  * lock in it is older. */

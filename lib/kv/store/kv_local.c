@@ -5,6 +5,7 @@
  * does no harm. */
 #include "base/assert.h"
 #include "kv/borrowed_value.h"
+#include "kv/catalog_lease.h"
 #include "kv/hash.h"
 #include "kv/load.h"
 #include "kv/store/eval_internal.h"
@@ -245,8 +246,8 @@ status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *
     DASSERT(l->hash == key_hash(l->key));
     *moved = true;
     for (;;) {
-        if (UNLIKELY(blanket_may_conflict(l->key, l->strength)))
-            TRY_RETURN(blankets_recall(store, l->key, l->hash, false));
+        if (UNLIKELY(lease_may_conflict(l->key, l->strength)))
+            TRY_RETURN(leases_recall(store, l->key, false));
         if (UNLIKELY(!find_here(store, l->key, &l->lease)))
             return STATUS_OK;
         if (LIKELY(store->collecting == 0) || !tenure_is_collecting(store, l->key))

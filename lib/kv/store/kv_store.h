@@ -6,7 +6,7 @@
  * kv_visit.c    transactions of other nodes that hold locks here
  * kv_recover.c  commits whose coordinator is gone
  * kv_deadlock.c deadlocks over several stores
- * ../kv_locks.h, ../loan.h, ../blanket.h and ../bulk_protocol.h list the other files. */
+ * ../kv_locks.h, ../loan.h, ../catalog_lease.h and ../bulk_protocol.h list the other files. */
 #ifndef LINERA_KV_STORE_KV_STORE_H
 #define LINERA_KV_STORE_KV_STORE_H
 
@@ -29,10 +29,17 @@ struct visitor {
     struct env_cond   idle;
     size_t            users; /* fibers that use it across a yield */
     bool              ended;
-    bool              is_blanket; /* it is no transaction: blanket.h */
-    struct buf        writes;     /* that came in pieces */
-    uint64_t first_report;        /* of its gateway that can know of it; 0: they have no numbers */
+    struct buf        writes;  /* that came in pieces */
+    uint64_t     first_report; /* of its gateway that can know of it; 0: they have no numbers */
+    /* Of a lease of catalog_lease.h; zeroes for a transaction. */
+    struct stamp stamp;
+    uint64_t     renewals; /* the number of its last request */
 };
+
+static inline bool visitor_is_lease(const struct visitor *v)
+{
+    return v->stamp.era != 0;
+}
 
 /* A gateway of release 0.1.0 keeps no claims: its locks end with their lease. */
 static inline bool visitor_has_claims(const struct visitor *v)
@@ -47,6 +54,7 @@ struct remote_gateway {
     hlc_ts          oldest_read;  /* 0 until its first report */
     uint64_t        claimed_us;   /* when it last reclaimed locks */
     uint64_t        kept_from;    /* its locks of earlier eras were released */
+    uint64_t        promised_us;  /* its leases on the catalog's keys last until then */
     bool            is_dismissed; /* it has been silent since then */
     bool            is_old;       /* of release 0.1.0 */
 };
@@ -82,6 +90,14 @@ struct closing {
     struct closing_metrics metrics;
 };
 
+/* catalog_lease.h */
+struct lease_grants {
+    struct umap watches;                 /* node -> uint64_t: until when */
+    size_t   lock_recalls, head_recalls; /* under way; nothing of that kind is granted meanwhile */
+    uint64_t recalled_era;               /* the leases before the tenures up to this era are over */
+    uint64_t former_lives_us;            /* those of gateways that have restarted last until then */
+};
+
 struct kv_store {
     struct env        *env;
     struct kv_options  options;
@@ -111,7 +127,8 @@ struct kv_store {
     struct round   *next_round;  /* leases that are not announced yet */
     struct list     open_rounds; /* that one, and those that still wait for gateways */
     size_t          rounds;      /* under way */
-    size_t          recalls;     /* of blankets, under way */
+
+    struct lease_grants leases;
 
     /* loan.h */
     struct list           loans; /* to other nodes, without the presumed ones */
@@ -240,6 +257,9 @@ void     tenures_free(struct kv_store *store);
 /* Whether locks on `key` must wait; `tenures_changed` is signalled when that ends. */
 bool tenure_is_collecting(const struct kv_store *store, slice key);
 
+/* The era of the key's tenure, and its beginning; 0: this store does not have the locks of the key. */
+uint64_t tenure_began(const struct kv_store *store, slice key, uint64_t *begun_us);
+
 /* The start of the tenure that began last, if that was less than `us` ago. False: there is none. */
 bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start);
 
@@ -280,21 +300,13 @@ void recover_leftovers(struct kv_store *store);
  * background. */
 void search_deadlocks(struct kv_store *store);
 
-/* ---- blanket_serve.c ---- */
+/* ---- catalog_lease_serve.c ---- */
 
-/* Whether a blanket may stand in the way of the lock. */
-static inline bool blanket_may_conflict(slice key, enum lock_strength strength)
-{
-    return strength > LOCK_SHARE && key.data[0] == KEY_SPACE_SYSTEM;
-}
-
-/* Have the blankets on the key replaced by locks of their transactions. Those of gateways that do
- * not answer stay, unless `until_gone`. When this returns none was granted since. CANCELLED. */
-status MAY_YIELD blankets_recall(struct kv_store *store, slice key, uint64_t hash, bool until_gone)
-    MUST_CHECK;
-
-/* The handler of RPC_BLANKET; `ctx` is the store. */
-rpc_call_fn blanket_serve;
+/* Before a lock for which lease_may_conflict(). Watches end, and the locks of leases are replaced by
+ * those of their transactions. Locks of gateways that do not answer stay, unless `until_gone`. When
+ * this returns nothing was granted since. CANCELLED. */
+status MAY_YIELD leases_recall(struct kv_store *store, slice key, bool until_gone) MUST_CHECK;
+void             leases_granted_free(struct kv_store *store);
 
 /* ---- loan_lend.c, loan_read.c ---- */
 

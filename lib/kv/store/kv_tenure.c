@@ -150,6 +150,14 @@ bool tenure_is_collecting(const struct kv_store *store, slice key)
     return tenure_at(store, key)->is_collecting;
 }
 
+uint64_t tenure_began(const struct kv_store *store, slice key, uint64_t *begun_us)
+{
+    const struct tenure *t = tenure_at(store, key);
+
+    *begun_us = t->begun_us;
+    return t->is_held ? t->era : 0;
+}
+
 bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start)
 {
     const struct tenure *newest = NULL;

@@ -80,6 +80,8 @@ struct remote_gateway *remote_gateway_heard(struct kv_store *store, const struct
         g->kept_from = store->era;
         umap_put(&store->gateways, peer->node_id, g);
     }
+    if (g->peer.incarnation != peer->incarnation) /* invariant 5 of catalog_lease.h */
+        store->leases.former_lives_us = MAX(store->leases.former_lives_us, g->promised_us);
     g->peer = *peer;
     g->is_dismissed = false;
     g->heard_us = env_mono_us(store->env);

@@ -1,4 +1,5 @@
 /* The requests about the locks of an owner, other than taking one, and the lists of all locks. */
+#include "kv/catalog_lease.h"
 #include "kv/hash.h"
 #include "kv/holders.pb-c.h"
 #include "kv/lock/lock_span.h"
@@ -147,7 +148,7 @@ struct lock_info *local_list_locks(const struct kv_store *store, struct arena *a
     for (size_t i = 0; i < *count; i++) {
         const struct visitor *v = umap_get(&store->visitors, all[i].owner_id);
 
-        if (v == NULL || !v->is_blanket)
+        if (v == NULL || !visitor_is_lease(v))
             all[kept++] = all[i];
     }
     *count = kept;
@@ -183,7 +184,8 @@ status local_serve_holders(void *ctx, const struct rpc_peer *from, const Protobu
     st = local_lock(store, &owner, &l, &moved);
     local_release_locks(store, &owner, false); /* before any yield: the owner is no transaction */
     TRY_RETURN(st);
-    TRY_RETURN(blankets_recall(store, l.key, l.hash, true));
+    if (is_leased_descriptor(l.key))
+        TRY_RETURN(leases_recall(store, l.key, true));
     if (moved || !replicator_holds(store->replicator, &l.lease))
         return status_new(ST_SERIALIZATION, "the lease has moved");
     linera__holders__answer__init(out);

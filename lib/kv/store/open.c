@@ -1,6 +1,6 @@
 /* The life of a store, and the events of its leases. */
-#include "kv/blanket.h"
 #include "kv/bulk.pb-c.h"
+#include "kv/catalog_lease.pb-c.h"
 #include "kv/holders.pb-c.h"
 #include "kv/store/kv_store.h"
 #include "kv/store/stage.h"
@@ -86,7 +86,7 @@ static const struct service {
     rpc_call_fn                      *serve;
 } services[] = {
     {RPC_KV_BULK, &bulk__request__descriptor, local_serve_bulk},
-    {RPC_BLANKET, &linera__blanket__request__descriptor, blanket_serve},
+    {RPC_CATALOG_LEASE, &linera__lease__request__descriptor, local_serve_lease},
     {RPC_KV, &kv__request__descriptor, serve_request},
     {RPC_RANGE_LOOKUP, &kv__lookup__descriptor, serve_lookup},
     {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor, local_serve_holders},
@@ -140,6 +140,7 @@ static struct kv_store *store_new(struct env *env, const struct kv_options *opti
     background_init(&store->background, env);
     umap_init(&store->visitors, env_heap(env));
     umap_init(&store->gateways, env_heap(env));
+    umap_init(&store->leases.watches, env_heap(env));
     list_init(&store->visitor_list);
     list_init(&store->open_rounds);
     list_init(&store->loans);
@@ -206,6 +207,7 @@ void local_close(struct kv_store *store)
     meta_index_close(store->meta_index);
     bulk_expire_tickets(store, 0);
     loans_free(store);
+    leases_granted_free(store);
     visitors_free(store);
     announce_free(store);
     tenures_free(store);
@@ -257,13 +259,22 @@ struct local_work local_work(const struct kv_store *store)
 {
     const struct lock_table *locks = eval_locks(store->evaluator);
     struct eval_stats        stats;
+    uint64_t                 leases = 0, leased = 0;
 
     eval_stats(store->evaluator, &stats);
-    return (struct local_work){.locks = lock_table_count(locks),
+    LIST_FOR_EACH (it, &store->visitor_list) {
+        const struct visitor *v = CONTAINER_OF(it, struct visitor, link);
+
+        leases += visitor_is_lease(v);
+        leased += visitor_is_lease(v) ? v->owner.hold_count : 0;
+    }
+    return (struct local_work){.locks =
+                                   lock_table_count(locks) - MIN(leased, lock_table_count(locks)),
+                               .leased = leased,
                                .waiters = lock_table_waiter_count(locks),
                                .latches = stats.latches,
                                .prepared = stats.prepared,
-                               .visitors = umap_count(&store->visitors),
+                               .visitors = umap_count(&store->visitors) - leases,
                                .background = store->background.count,
                                .fences = store->fences,
                                .condensed = store->condensed,

@@ -1,5 +1,6 @@
 #include "sql/catalog/internal.h"
 
+#include "kv/catalog_lease.h"
 #include "range/keys.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/temporary.h"
@@ -9,11 +10,10 @@
 
 /* Subspaces of /system that belong to the catalog. Formats: docs/formats.md. */
 enum {
-    SYSTEM_DESCRIPTOR = 0x10, /* <kind> <oid>: a descriptor */
-    SYSTEM_NAME = 0x11,       /* <kind> <parent> <name>: the OID that has the name */
-    SYSTEM_OIDS = 0x12,       /* counter: the last OID reserved, less OID_FIRST_USER - 1 */
-    SYSTEM_SEQUENCE = 0x13,   /* <storage id>: state of a sequence */
-    SYSTEM_HEAD = 0x14,       /* the version of the whole catalog */
+    SYSTEM_DESCRIPTOR = LEASED_DESCRIPTORS, /* <kind> <oid>: a descriptor */
+    SYSTEM_NAME = 0x11,                     /* <kind> <parent> <name>: the OID that has the name */
+    SYSTEM_OIDS = 0x12,     /* counter: the last OID reserved, less OID_FIRST_USER - 1 */
+    SYSTEM_SEQUENCE = 0x13, /* <storage id>: state of a sequence */
 };
 
 enum { OIDS_PER_RESERVATION = 64 };
@@ -76,9 +76,7 @@ void catalog_key_name(struct buf *b, enum object_kind kind, uint32_t parent, con
 
 slice catalog_key_head(void)
 {
-    static const char key[] = {KEY_SPACE_SYSTEM, SYSTEM_HEAD};
-
-    return slice_make(key, sizeof key);
+    return leased_head();
 }
 
 void catalog_key_oids(struct buf *b)

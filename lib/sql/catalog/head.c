@@ -6,7 +6,7 @@
 
 enum { CHANGED_MAX = 128 }; /* a node that has missed more reads all descriptors */
 
-static status decode(struct arena *a, slice value, catalog_head **out)
+status head_decode(struct arena *a, slice value, catalog_head **out)
 {
     ProtobufCMessage *m;
 
@@ -22,7 +22,7 @@ status head_read(struct txn *t, struct arena *a, catalog_head **out)
     bool  found;
 
     TRY_RETURN(txn_get(t, catalog_key_head(), a, &value, &found));
-    return decode(a, value, out);
+    return head_decode(a, value, out);
 }
 
 status head_lock(struct txn *t, enum lock_strength strength, enum lock_wait wait, struct arena *a,
@@ -32,7 +32,7 @@ status head_lock(struct txn *t, enum lock_strength strength, enum lock_wait wait
 
     *out = NULL;
     TRY_RETURN(txn_lock_read(t, catalog_key_head(), strength, wait, a, &stored));
-    return stored.skipped ? STATUS_OK : decode(a, stored.value, out);
+    return stored.skipped ? STATUS_OK : head_decode(a, stored.value, out);
 }
 
 status head_write(struct txn *t, struct arena *a, const catalog_head *h)

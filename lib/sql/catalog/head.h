@@ -2,7 +2,8 @@
  *
  * Invariants:
  * 1. A cache holds exactly the descriptors of one version of the head.
- * 2. A lease begins under a shared lock on the head, for a node that the head lists.
+ * 2. A lease is a watch of kv/catalog_lease.h. Until the cluster has version 3, it begins under a
+ *    shared lock on the head instead, for a node that the head lists.
  * 3. A commit of descriptors holds the head's exclusive lock, and all leases end before it commits.
  * So a node with a lease knows every descriptor that has been committed. */
 #ifndef LINERA_SQL_CATALOG_HEAD_H
@@ -15,6 +16,8 @@ typedef Linera__Catalog__Head catalog_head;
 
 /* ---- head.c; a store without a head has an empty one ---- */
 
+/* The head with that stored value, in `a`. */
+status           head_decode(struct arena *a, slice value, catalog_head **out) MUST_CHECK;
 /* The head in the transaction's snapshot, in `a`. */
 status MAY_YIELD head_read(struct txn *t, struct arena *a, catalog_head **out) MUST_CHECK;
 /* Lock the head and read its newest version; *out is NULL when the lock was skipped. */
@@ -30,7 +33,7 @@ status MAY_YIELD head_advance(struct catalog_view *v) MUST_CHECK;
 
 /* ---- lease.c ---- */
 
-/* End all leases, under the head's exclusive lock. Nodes that do not answer leave h->lessees. */
+/* End the leases of listed nodes, under the head's exclusive lock. Nodes that do not answer leave h->lessees. */
 status MAY_YIELD lease_revoke_all(struct catalog *c, catalog_head *h) MUST_CHECK;
 
 /* ---- names.c ---- */

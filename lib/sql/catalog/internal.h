@@ -20,7 +20,8 @@
 
 /* See lease.c. */
 struct catalog_lease {
-    uint64_t        end_us; /* the cache is current until then */
+    uint64_t        end_us;   /* the cache is current until then */
+    uint64_t        renew_us; /* a statement asks for the next look from then on */
     uint64_t        revocations;
     uint64_t        wanted, begun, ended; /* numbers of looks at the head */
     status          result;               /* of the look that ended last */

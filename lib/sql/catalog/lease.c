@@ -4,12 +4,14 @@
  * A look proves the cache for those that asked before it began, whether or not it brings a lease. */
 #include "env/request.h"
 #include "kv/call_all.h"
+#include "kv/catalog_lease.h"
 #include "kv/kv.h"
+#include "rpc/distance.h"
 #include "sql/catalog/head.h"
 #include "sql/catalog/history/past_internal.h"
 
 enum {
-    /* Part of the protocol between nodes. A dead node delays one schema change by so much. */
+    /* Of a node that the head lists; part of the protocol between nodes. */
     LEASE_US = 300 * 1000,
     LEASE_WAIT_US = LEASE_US + LEASE_US / 100, /* clocks run at different rates */
     ENROL_PAUSE_US = 1000 * 1000,
@@ -33,18 +35,23 @@ static bool lists_this_node(const struct catalog *c, const catalog_head *h)
 
 static void give_up(struct catalog *c)
 {
-    c->lease.end_us = 0;
+    c->lease.end_us = c->lease.renew_us = 0;
     c->lease.revocations++;
+}
+
+static void on_recall(void *ctx)
+{
+    struct catalog *c = ctx;
+
+    if (!c->lease.ignores_revocations)
+        give_up(c);
 }
 
 static status serve_revoke(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                            struct arena *arena, ProtobufCMessage **answer)
 {
-    struct catalog *c = ctx;
-
     (void)from, (void)request, (void)arena;
-    if (!c->lease.ignores_revocations)
-        give_up(c);
+    on_recall(ctx);
     *answer = NULL;
     return STATUS_OK;
 }
@@ -62,11 +69,12 @@ status lease_revoke_all(struct catalog *c, catalog_head *h)
 {
     uint64_t deadline_us = env_deadline(c->env, LEASE_WAIT_US), now;
     size_t   count = h->n_lessees;
+    size_t   answered = revoke_at(c, h->lessees, count, deadline_us);
 
-    h->n_lessees = revoke_at(c, h->lessees, count, deadline_us);
+    h->n_lessees = kv_has_catalog_leases(kv_of(c)) ? 0 : answered;
     now = env_mono_us(c->env);
-    return h->n_lessees < count && now < deadline_us ? env_sleep_us(c->env, deadline_us - now)
-                                                     : STATUS_OK;
+    return answered < count && now < deadline_us ? env_sleep_us(c->env, deadline_us - now)
+                                                 : STATUS_OK;
 }
 
 /* ---- joining the lessees ---- */
@@ -127,42 +135,73 @@ static void start_enrolling(struct catalog *c)
 
 /* ---- looking at the head ---- */
 
+/* *out is NULL when a change is about to commit. */
+static status read_under_lock(struct catalog *c, struct arena *a, catalog_head **out)
+{
+    struct txn *t;
+    status      st;
+
+    TRY_RETURN(txn_begin(c->txns, NULL, &t));
+    st = head_lock(t, LOCK_SHARE, LOCK_SKIP, a, out);
+    txn_free(t);
+    if (status_code(st) != ST_SERIALIZATION)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 static status look(struct catalog *c)
 {
     SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
     uint64_t                    began_us = env_mono_us(c->env), revocations = c->lease.revocations;
-    struct txn                 *t;
-    catalog_head               *h;
-    status                      st;
+    uint64_t                    end_us = began_us + LEASE_US;
+    bool                        watches = c->head_is_complete && kv_has_catalog_leases(kv_of(c));
+    catalog_head               *h = NULL;
+    slice                       value;
 
-    TRY_RETURN(txn_begin(c->txns, NULL, &t));
-    st = head_lock(t, LOCK_SHARE, LOCK_SKIP, a, &h); /* skipped: a change is about to commit */
-    txn_free(t);
-    if (status_code(st) != ST_SERIALIZATION)
-        TRY_RETURN(st);
-    st_clear(st);
+    if (!watches)
+        TRY_RETURN(read_under_lock(c, a, &h));
+    else if ((end_us = kv_watch_head(kv_of(c), a, &value)) != 0)
+        TRY_RETURN(head_decode(a, value, &h));
     if (h == NULL || h->version != c->head_version || c->noted != c->refreshed ||
         snapshots_are_in_use(c))
         TRY_RETURN(catalog_refresh(c));
     if (h == NULL)
         return STATUS_OK;
-    if (!lists_this_node(c, h) || head_may_be_completed(c, h))
+    if (!watches && (!lists_this_node(c, h) || head_may_be_completed(c, h))) {
         start_enrolling(c);
-    else if (revocations == c->lease.revocations && c->noted == c->refreshed)
-        c->lease.end_us = began_us + LEASE_US;
+    } else if (revocations == c->lease.revocations && c->noted == c->refreshed) {
+        c->lease.end_us = end_us;
+        c->lease.renew_us = began_us + (end_us - began_us) / 2;
+    }
     return STATUS_OK;
+}
+
+/* Where nodes are far apart, the lease is kept without statements too, so that none waits for it.
+ * Reads of the recent past need the last look to be younger than their time. 0: only on demand. */
+static uint64_t next_look_us(const struct catalog *c, uint64_t last_us)
+{
+    if (rpc_farthest_us(kv_rpc(kv_of(c))) == 0 || !kv_has_catalog_leases(kv_of(c)))
+        return 0;
+    if (c->lease.end_us == 0 || snapshots_are_in_use(c))
+        return last_us + LEASE_US;
+    return last_us + kv_catalog_lease_us(kv_of(c)) / 3;
 }
 
 static void keeper_main(struct env *env, void *arg)
 {
     struct catalog       *c = arg;
     struct catalog_lease *l = &c->lease;
+    uint64_t              began_us = 0;
 
     while (!env_cancelled(env)) {
-        if (l->begun >= l->wanted) {
-            st_clear(env_wait(env, &l->wake, 0));
+        uint64_t due_us = next_look_us(c, began_us);
+
+        if (l->begun >= l->wanted && (due_us == 0 || env_mono_us(env) < due_us)) {
+            st_clear(env_wait(env, &l->wake, due_us));
             continue;
         }
+        began_us = env_mono_us(env);
         l->begun++;
         status st = look(c);
 
@@ -194,7 +233,7 @@ status catalog_prove_until(struct catalog *c, uint64_t deadline_us)
     if (!c->shared)
         return STATUS_OK;
     now = env_mono_us(c->env);
-    if (LIKELY(now + LEASE_US / 2 < l->end_us))
+    if (LIKELY(now < l->renew_us))
         return STATUS_OK;
     if (now < l->end_us)
         return want_look(c, l->ended + 1);
@@ -219,6 +258,7 @@ void catalog_share(struct catalog *c)
     hot_keys_listen(c);
     env_cond_init(&c->lease.wake);
     env_cond_init(&c->lease.done);
+    kv_on_head_recall(kv_of(c), on_recall, c);
     if (rpc != NULL)
         rpc_on_call(rpc, RPC_CATALOG, &linera__catalog__revoke__descriptor, serve_revoke, c);
 }
@@ -242,6 +282,7 @@ void lease_close(struct catalog *c)
         return;
     stop(c->lease.keeper);
     stop(c->lease.enroller);
+    kv_on_head_recall(kv_of(c), NULL, NULL);
     if (kv_rpc(kv_of(c)) != NULL)
         rpc_off(kv_rpc(kv_of(c)), RPC_CATALOG);
     st_clear(c->lease.result);

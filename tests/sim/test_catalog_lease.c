@@ -1,0 +1,267 @@
+/* Leases on the catalog's keys (lib/kv/catalog_lease.h). Busy gateways hold tables and watch the head.
+ * Now and then somebody wants a table alone, or writes the head. In every second seed the nodes are
+ * far apart.
+ *
+ * LINERA_SEEDS=FROM..TO says which seeds to run. */
+#include "base/codec.h"
+#include "kv/catalog_lease.h"
+#include "tests/common/lease_world.h"
+#include "tests/common/lock_workload.h"
+
+enum { NODES = 3, CLIENTS = 3, TXNS = 400, MS = 1000, SECOND_US = 1000 * MS, FAR_US = 40 * MS };
+
+/* What a node believes of the head, which is a number. */
+struct watch {
+    uint64_t head, until_us, recalls;
+};
+
+struct world {
+    struct sim          *sim;
+    struct lease_world   leases;
+    struct lock_workload locks;
+    bool                 is_far;
+    struct watch         watches[NODES + 1];
+    uint64_t             head; /* the highest that was acknowledged */
+    size_t               watched, stale;
+};
+
+struct outcome {
+    bool   held_twice, left_over;
+    size_t committed, lost, shared, instant, watched, stale;
+};
+
+static bool is_done(void *arg)
+{
+    return ((const struct world *)arg)->locks.txns >= TXNS;
+}
+
+static void client_main(struct env *env, void *arg)
+{
+    struct lease_node *n = arg;
+    struct world      *w = n->arg;
+
+    while (!is_done(w))
+        lock_workload_run(&w->locks, env, n->txns);
+}
+
+static uint64_t number_of(slice value)
+{
+    return value.size == sizeof(uint64_t) ? get_u64le(value.data) : 0;
+}
+
+static void on_recall(void *arg)
+{
+    struct watch *x = arg;
+
+    x->until_us = 0;
+    x->recalls++;
+}
+
+static void renew_watch(struct lease_node *n, struct watch *x)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
+    slice                       value;
+    uint64_t                    recalls = x->recalls, until_us = kv_watch_head(n->kv, a, &value);
+
+    if (until_us != 0 && recalls == x->recalls)
+        *x = (struct watch){number_of(value), until_us, recalls};
+}
+
+static void watcher_main(struct env *env, void *arg)
+{
+    struct lease_node *n = arg;
+    struct world      *w = n->arg;
+    struct watch      *x = &w->watches[n->id];
+
+    *x = (struct watch){0};
+    kv_on_head_recall(n->kv, on_recall, x);
+    while (!is_done(w)) {
+        if (env_mono_us(env) >= x->until_us)
+            renew_watch(n, x);
+        w->watched += env_mono_us(env) < x->until_us;
+        w->stale += env_mono_us(env) < x->until_us && x->head < w->head;
+        st_clear(env_sleep_us(env, 5 * MS));
+    }
+}
+
+static status advance_head(struct world *w, struct env *env, struct txn *t)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct txn_stored           old;
+    char                        bytes[sizeof(uint64_t)];
+
+    TRY_RETURN(txn_lock_read(t, leased_head(), LOCK_UPDATE, LOCK_WAIT, a, &old));
+    put_u64le(bytes, number_of(old.value) + 1);
+    TRY_RETURN(txn_overwrite(t, leased_head(), slice_make(bytes, sizeof bytes)));
+    TRY_RETURN(txn_commit(t));
+    w->head = MAX(w->head, get_u64le(bytes));
+    return STATUS_OK;
+}
+
+static void writer_main(struct env *env, void *arg)
+{
+    struct lease_node *n = arg;
+    struct world      *w = n->arg;
+
+    while (!is_done(w)) {
+        struct txn *t;
+
+        st_clear(env_sleep_us(env, env_rand_below(env, (w->is_far ? 3000 : 600) * MS)));
+        assert_st_ok(txn_begin(n->txns, NULL, &t));
+        st_clear(advance_head(w, env, t));
+        txn_free(t);
+    }
+}
+
+static void serve(struct lease_node *n)
+{
+    for (int i = 0; i < CLIENTS; i++)
+        assert_st_ok(env_spawn(n->env, "client", client_main, n, NULL));
+    assert_st_ok(env_spawn(n->env, "watcher", watcher_main, n, NULL));
+    assert_st_ok(env_spawn(n->env, "writer", writer_main, n, NULL));
+}
+
+/* The next leaseholder cannot tell that node of its lease. */
+static void move_behind_back(struct world *w, struct lease_node *a, struct lease_node *b)
+{
+    sim_link_cut(a->machine, b->machine, true);
+    sim_link_cut(b->machine, a->machine, true);
+    lease_world_move(&w->leases, 0, b->id);
+}
+
+static void fault(struct sim *s, void *arg)
+{
+    struct world      *w = arg;
+    struct lease_node *a = &w->leases.nodes[1 + sim_rand_below(s, NODES)];
+    struct lease_node *b = &w->leases.nodes[a->id % NODES + 1];
+    uint64_t           kind = sim_rand_below(s, 14);
+
+    if (kind % 2 == 0 || is_done(w))
+        sim_heal(s);
+    if (is_done(w))
+        return;
+    if (kind < 6)
+        lease_world_move(&w->leases, sim_rand_below(s, w->leases.range_count), a->id);
+    else if (kind < 8)
+        sim_reset_conns(a->machine, b->machine);
+    else if (kind < 11)
+        sim_link_cut(a->machine, b->machine, true);
+    else if (kind < 13)
+        move_behind_back(w, a, b);
+    else
+        sim_pause(a->machine, sim_rand_below(s, 3 * SECOND_US));
+    sim_after_us(s, sim_rand_below(s, (w->is_far ? 2000 : 150) * MS), fault, w);
+}
+
+static void part_nodes(struct world *w)
+{
+    for (int from = 1; from <= NODES; from++) {
+        for (int to = 1; to <= NODES; to++) {
+            if (from != to)
+                sim_link_distance(w->leases.nodes[from].machine, w->leases.nodes[to].machine,
+                                  (struct sim_distance){.us = FAR_US, .jitter_us = FAR_US / 8});
+        }
+    }
+}
+
+static bool is_idle(void *arg)
+{
+    const struct world *w = arg;
+
+    for (int n = 1; n <= NODES; n++) {
+        struct kv_work work;
+
+        kv_work(w->leases.nodes[n].kv, &work);
+        if (work.locks + work.travellers + work.visitors + (w->is_far ? 0 : work.leased) > 0)
+            return false;
+    }
+    return true;
+}
+
+static struct outcome run_seed(uint64_t seed, bool has_faults, uint32_t bugs, struct buf *report)
+{
+    static const char *const bounds[] = {"\005"}; /* writes and tables have leases of their own */
+    struct world             w = {.sim = sim_new(seed, NULL), .is_far = seed % 2 == 0};
+    struct outcome           out;
+
+    w.locks = (struct lock_workload){.sim = w.sim, .as_tables = true};
+    lease_world_init(&w.leases, w.sim, bounds, ARRAY_LEN(bounds));
+    w.leases.kv_bugs = bugs;
+    for (int i = 0; i < NODES; i++)
+        lease_world_add(&w.leases, true, serve, &w);
+    if (w.is_far)
+        part_nodes(&w);
+    (void)sim_run_us(w.sim, MS);
+    lease_world_move(&w.leases, 1, 2);
+    if (has_faults)
+        sim_after_us(w.sim, 50 * MS, fault, &w);
+    out.left_over = sim_run_until(w.sim, is_done, &w, 600 * SECOND_US) != SIM_DONE ||
+                    sim_run_until(w.sim, is_idle, &w, 30 * SECOND_US) != SIM_DONE;
+    out.held_twice = !lock_workload_check(&w.locks, report);
+    out.committed = w.locks.committed;
+    out.lost = w.locks.lost;
+    out.shared = w.locks.shared;
+    out.watched = w.watched;
+    out.stale = w.stale;
+    out.instant = w.locks.instant;
+    sim_free(w.sim);
+    lease_world_free(&w.leases);
+    lock_workload_deinit(&w.locks);
+    return out;
+}
+
+static void seeds(void **state)
+{
+    unsigned long long from, to;
+
+    (void)state;
+    for (test_seed_range(&from, &to, 10); test_at_seed(from, to); from++) {
+        SCOPED(buf) struct buf report = {0};
+        struct outcome         out = run_seed(from, true, 0, &report);
+
+        if (out.held_twice || out.left_over || out.committed == 0 || out.stale > 0)
+            fail_seed(from, "%s%s%s", out.left_over ? "locks are left " : "",
+                      out.stale > 0 ? "a watch has missed a write " : "", buf_cstr(&report));
+    }
+}
+
+/* One node in three has the lease itself. */
+static void saves_messages(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 2; seed++) {
+        SCOPED(buf) struct buf report = {0};
+        struct outcome         out = run_seed(seed, false, 0, &report);
+
+        assert_false(out.held_twice || out.left_over);
+        assert_int_equal(out.lost + out.stale, 0);
+        assert_in_range(out.instant, out.shared / 2, out.shared);
+        assert_true(out.watched > 0);
+    }
+}
+
+static bool fails(uint64_t seed, uint32_t bug)
+{
+    SCOPED(buf) struct buf report = {0};
+    struct outcome         out = run_seed(seed, true, bug, &report);
+
+    return out.held_twice || out.stale > 0;
+}
+
+static void planted(void **state)
+{
+    (void)state;
+    test_notices(fails, KV_BUG_COVERS_DROPPED, "a lease that drops its transactions", 10);
+    test_notices(fails, KV_BUG_FORMER_LEASES, "former leases are ignored", 20);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("no lock is held twice, none is left, and no watch misses a write, under faults", seeds),
+        T("most shared locks take no message, near or far", saves_messages),
+        T("planted bugs are noticed", planted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
