@@ -27,6 +27,7 @@
 #include "kv/kv_locks.h"
 #include "kv/options.h"
 #include "range/keys.h"
+#include "rpc/distance.h"
 
 /* ---- for the catalog ---- */
 
@@ -53,12 +54,22 @@ enum {
     LEASE_CALL_US = 400 * 1000, /* to wait for an answer of a near node */
     LEASE_STEP_PROMISES = 30,   /* a lease lasts a multiple of so many `promise_us` ... */
     LEASE_STEPS_MAX = 6,        /* ... and less than KEEP_US */
+    LEASE_ROUND_TRIPS = 4,      /* it is renewed at half its time, and one answer may be slow */
     LEASE_LOCKS_MAX = 1024,
 };
 
 static inline uint64_t lease_max_us(const struct kv_options *o)
 {
     return MIN(o->promise_us * LEASE_STEP_PROMISES * LEASE_STEPS_MAX, on_any_clock(KEEP_US));
+}
+
+/* The farthest node counts, so the length stays when the keys get another leaseholder. */
+static inline uint64_t lease_wanted_us(const struct kv_options *o)
+{
+    uint64_t step_us = o->promise_us * LEASE_STEP_PROMISES;
+    uint64_t far_us = LEASE_ROUND_TRIPS * rpc_farthest_us(o->rpc);
+
+    return MIN(step_us + (far_us + step_us - 1) / step_us * step_us, lease_max_us(o));
 }
 
 static inline slice leased_head(void)

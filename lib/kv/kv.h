@@ -13,6 +13,7 @@
 #ifndef LINERA_KV_KV_H
 #define LINERA_KV_KV_H
 
+#include "kv/global.h"
 #include "kv/lock/owner.h"
 #include "kv/options.h"
 #include "kv/request.h"
@@ -87,10 +88,13 @@ struct kv_txn {
     struct cover *covers; /* catalog_lease.h: the newest of the locks that this node holds for it */
     uint64_t      promised_us; /* other stores were told that these are safe until then; 0: none */
     uint64_t      client;      /* of env_request() when it began */
+    struct global_marks global;
+    size_t              global_capacity;
     /* The leases of the locks of `owner`. */
-    struct lease_id leases[KV_TXN_LEASES], *more_leases;
-    size_t          lease_count, more_capacity;
-    uint64_t        leases_held_us;
+    struct lease_id     leases[KV_TXN_LEASES], *more_leases;
+    size_t              lease_count, more_capacity;
+    bool     has_own_rows; /* some of those locks may be other than shared ones on descriptors */
+    uint64_t leases_held_us;
 };
 
 /* The clocks of other stores as the current snapshot has observed them, which bound its

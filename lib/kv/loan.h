@@ -5,6 +5,8 @@
  * timestamp. The borrower *blocks* the keys: it sends their reads to the leaseholder until its
  * replica has the write.
  *
+ * Loans of global storage last longer: global.h.
+ *
  * store/loan_lend.c     at the leaseholder
  * gateway/loan_borrow.c at the follower: which spans are borrowed, and which keys are blocked
  * store/loan_read.c     at the follower: the reads themselves

@@ -35,6 +35,7 @@ enum loan_bug {
     LOAN_BUG_NO_LIMIT = 1 << 5,     /* it may write below the reads of a loan that has run out */
     LOAN_BUG_NOT_PRESUMED = 1 << 6, /* a new lease ignores the loans of the former one */
     LOAN_BUG_NO_GAP = 1 << 7,       /* a loan continues after a write without a warning */
+    LOAN_BUG_EARLY_GLOBAL = 1 << 8, /* a new lease acknowledges a global write beside long loans */
 };
 
 /* The same for parallel commits (store/stage.h). Each leaves out a step. */

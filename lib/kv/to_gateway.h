@@ -9,6 +9,7 @@
 #include "kv/kv_locks.h"
 #include "kv/loan.pb-c.h"
 #include "kv/lock/owner.h"
+#include "kv/request.h"
 
 struct kv;
 struct kv_store;
@@ -39,6 +40,11 @@ void   gateway_take_lock(struct kv *kv, struct lock_owner *o, const struct span_
 status MAY_YIELD gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m) MUST_CHECK;
 /* From now on, read the warning's keys at the leaseholder. Does not yield. */
 void             gateway_heed(struct kv *kv, uint64_t loan_id, const Linera__Loan__Warning *m);
+
+/* Serve a read of global storage for another node, under a long loan. False: ask the leaseholder. */
+bool MAY_YIELD gateway_global_get(struct kv *kv, const struct kv_read *read, slice key,
+                                  struct arena *a, struct engine_value *out);
+bool MAY_YIELD gateway_global_scan(struct kv *kv, const struct kv_read *read, struct kv_scan *scan);
 
 /* ---- catalog_lease.h; the recalls give CANCELLED ---- */
 

@@ -8,6 +8,7 @@
 #ifndef LINERA_KV_TO_STORE_H
 #define LINERA_KV_TO_STORE_H
 
+#include "kv/global.h"
 #include "kv/kv_locks.h"
 #include "kv/lock/owner.h"
 #include "kv/options.h"
@@ -129,6 +130,7 @@ struct borrowed_read {
     struct kv_read read;
     struct kv_span span;    /* of the loan; not used after the first yield */
     uint64_t       version; /* of the replica, when the loan began */
+    bool           is_long; /* a scan may reach beyond `span`, and then stops at its bound */
 };
 
 /* As local_get() and local_scan(). The read is recorded before the first yield. False: the result
@@ -137,6 +139,9 @@ bool MAY_YIELD local_borrowed_get(struct kv_store *store, const struct borrowed_
                                   uint64_t hash, struct arena *a, struct engine_value *out);
 bool MAY_YIELD local_borrowed_scan(struct kv_store *store, const struct borrowed_read *r,
                                    struct kv_scan *scan);
+
+/* A transaction with these marks is about to write. Does not yield. */
+void local_note_global(struct kv_store *store, struct global_marks m);
 
 /* ---- locks ----------------------------------------------------------------------------------------
  * An owner of these requests is that of a struct kv_txn: see gateway_take_lock(). */

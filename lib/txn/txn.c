@@ -10,6 +10,7 @@
 #include "txn/batch.h"
 #include "txn/exempt.h"
 #include "txn/fresh.h"
+#include "txn/global.h"
 #include "txn/pace.h"
 #include "txn/snapshots.h"
 #include "txn/txn_internal.h"
@@ -651,6 +652,12 @@ status txn_mark_fresh(struct txn *t, slice start, slice end)
     TRY_RETURN(txn_mark_empty(t, start, end));
     t->privates->is_fresh = true;
     return STATUS_OK;
+}
+
+void txn_mark_global(struct txn *t, uint64_t storage_id, bool is_global)
+{
+    if (UNLIKELY(is_global || t->kv.global.count > 0) && !t->kv.has_ended)
+        kv_mark_global(t->system->kv, &t->kv, storage_id, is_global);
 }
 
 bool txn_is_private(const struct txn *t, slice key)

@@ -1,15 +1,17 @@
 /* Loans (lib/kv/loan.h): many readers and a few writers of counters on replicated stores, while
  * leases and replicas move, ranges split and merge, and nodes fail. Each read must return what was
- * acknowledged before it began, and must miss no version below its timestamp.
+ * acknowledged before it began, and must miss no version below its timestamp. With global
+ * storage (lib/kv/global.h) the nodes are far apart, everything is slower, and nodes are cut off.
  *
  * LINERA_SEEDS=FROM..TO says which seeds to run. */
 #include "tests/common/store_cluster.h"
 
 #include "kv/store/inspect.h"
 #include "range/keys.h"
-#include "txn/txn.h"
+#include "txn/global.h"
 
-enum { NODES = 4, KEYS = 6, KEY_SIZE = 2, VALUES_MAX = 2000, FAULTS = 30, MS = 1000 };
+enum { NODES = 4, KEYS = 6, KEY_SIZE = 6, VALUES_MAX = 2000, FAULTS = 30, MS = 1000 };
+enum { STORAGE = 7, FAR_US = 40 * MS, FAR_PACE = 40 };
 
 struct counter {
     uint64_t acknowledged;
@@ -25,6 +27,8 @@ struct world {
     uint32_t           bugs;
     bool               is_eager, only_transfers, has_started, is_stale;
     uint64_t           read_pause_us, write_pause_us, range_last, reads;
+    bool               is_global;
+    uint64_t           pace; /* times between faults are so much longer */
     uint64_t           heir; /* of the lease; 0: ranges change at random */
     int                faults_left;
 };
@@ -36,8 +40,10 @@ static struct world *world_of(const struct cluster_node *n)
 
 static slice key_of(char *room, uint64_t number)
 {
-    room[0] = KEY_SPACE_TABLE;
-    room[1] = (char)('a' + number);
+    static const char index[] = {KEY_SPACE_TABLE, 1, STORAGE, 1, 1};
+
+    memcpy(room, index, sizeof index);
+    room[sizeof index] = (char)('a' + number);
     return slice_make(room, KEY_SIZE);
 }
 
@@ -81,8 +87,9 @@ static void write_some(struct cluster_node *n, struct txn *t, struct arena *a)
 static status get_counter(struct txn *t, struct arena *a, uint64_t number, bool scans,
                           uint64_t *out)
 {
-    char               start[KEY_SIZE], end[KEY_SIZE];
-    struct txn_scan    scan = {.start = key_of(start, number), .end = key_of(end, number + 1)};
+    char            start[KEY_SIZE], end[KEY_SIZE];
+    struct txn_scan scan = {
+        .start = key_of(start, number), .end = key_of(end, number + 1), .reverse = number % 3 == 0};
     struct txn_cursor *cursor;
     slice              key, value = SLICE_EMPTY;
     bool               found = false;
@@ -138,6 +145,7 @@ static void run_client(struct cluster_node *n, bool writes)
         if (!w->has_started)
             continue;
         assert_st_ok(txn_begin(w->txns[n->id], NULL, &t));
+        txn_mark_global(t, STORAGE, w->is_global);
         (writes ? write_some : read_some)(n, t, a);
         txn_free(t);
     }
@@ -237,12 +245,12 @@ static void transfer_unheard(struct sim *s, void *arg)
 
     if (--w->faults_left == 0)
         return;
-    sim_after_us(s, 40 * MS + sim_rand_below(s, 10 * MS), transfer_unheard, w);
+    sim_after_us(s, w->pace * (40 * MS + sim_rand_below(s, 10 * MS)), transfer_unheard, w);
     if (n == NULL)
         return;
     w->heir = n->id % 3 + 1;
     sim_isolate(w->c.nodes[w->heir % 3 + 1].machine, true);
-    sim_after_us(s, 15 * MS, heal, NULL);
+    sim_after_us(s, w->pace * 15 * MS, heal, NULL);
     assert_st_ok(env_spawn(n->env, "change", change_main, n, NULL));
 }
 
@@ -255,15 +263,17 @@ static void fault(struct sim *s, void *arg)
 
     if (--w->faults_left == 0)
         return;
-    sim_after_us(s, sim_rand_below(s, 60 * MS), fault, w);
+    sim_after_us(s, sim_rand_below(s, w->pace * 60 * MS), fault, w);
     sim_heal(s);
     if (a->store == NULL)
         return;
     if (kind == 0) {
         stores_crash(a, SIM_KILL);
-        sim_after_us(s, sim_rand_below(s, 100 * MS), restart, a);
+        sim_after_us(s, sim_rand_below(s, w->pace * 100 * MS), restart, a);
     } else if (kind < 3) {
-        sim_pause(a->machine, sim_rand_below(s, kind == 1 ? 20 * MS : 300 * MS));
+        sim_pause(a->machine, sim_rand_below(s, kind == 1 ? w->pace * 20 * MS : 300 * MS));
+    } else if (kind < 7 && w->is_global) {
+        sim_isolate(a->machine, true);
     } else if (kind < 9) {
         sim_link_cut(b->machine, a->machine, true);
     } else if (kind < 12) {
@@ -288,6 +298,18 @@ static void replicate(struct env *env, void *arg)
                                        &(struct replica_change){.add = others, .add_count = 2}));
 }
 
+static void part_nodes(struct world *w)
+{
+    for (size_t from = 1; from <= NODES; from++) {
+        for (size_t to = 1; to <= NODES; to++) {
+            /* The fourth node is beside the third, and has no replica at first. */
+            if (MIN(from, (size_t)3) != MIN(to, (size_t)3))
+                sim_link_distance(w->c.nodes[from].machine, w->c.nodes[to].machine,
+                                  (struct sim_distance){.us = FAR_US, .jitter_us = FAR_US / 8});
+        }
+    }
+}
+
 static void start(struct world *w, uint64_t seed)
 {
     struct sim_options o = {.clock_skew_max_us = 20 * MS, .clock_drift_max_ppm = 200};
@@ -297,6 +319,8 @@ static void start(struct world *w, uint64_t seed)
     w->range_last = 100;
     w->faults_left = FAULTS;
     stores_open(&w->c, NODES, seed, &o);
+    if (w->is_global)
+        part_nodes(w);
     stores_await_up(&w->c);
     (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
     sim_do(w->c.sim, w->c.nodes[1].machine, replicate, w);
@@ -337,37 +361,51 @@ static bool is_over(void *arg)
     return ((const struct world *)arg)->faults_left == 0;
 }
 
-static const char *run_seed(uint64_t seed, uint32_t bugs, uint64_t *lent)
+static const char *run_seed(uint64_t seed, uint32_t bugs, bool is_global, uint64_t *lent)
 {
     static struct world w;
+    uint64_t            pace = is_global ? FAR_PACE : 1;
 
     w = (struct world){.bugs = bugs,
                        .is_eager = true,
+                       .is_global = is_global,
+                       .pace = pace,
                        .only_transfers = seed % 4 == 0,
-                       .read_pause_us = seed % 3 == 0 ? 15 * MS : 2 * MS,
-                       .write_pause_us = seed / 4 % 2 == 0 ? 4 * MS : 40 * MS};
+                       .read_pause_us = pace * (seed % 3 == 0 ? 15 * MS : 2 * MS),
+                       .write_pause_us = pace * (seed / 4 % 2 == 0 ? 4 * MS : 40 * MS)};
     start(&w, seed);
     sim_after_us(w.c.sim, 20 * MS, w.only_transfers ? transfer_unheard : fault, &w);
-    assert_int_equal(sim_run_until(w.c.sim, is_over, &w, 60 * SECOND_US), SIM_DONE);
+    assert_int_equal(sim_run_until(w.c.sim, is_over, &w, pace * 60 * SECOND_US), SIM_DONE);
     *lent += totals_of(&w).reads;
     sim_free(w.c.sim);
     return verdict(&w);
 }
 
-static void seeds(void **state)
+static void run_seeds(bool is_global, unsigned count)
 {
     unsigned long long from, to;
     uint64_t           lent = 0;
 
-    (void)state;
-    for (test_seed_range(&from, &to, 20); test_at_seed(from, to); from++) {
-        const char *wrong = run_seed(from, 0, &lent);
+    for (test_seed_range(&from, &to, count); test_at_seed(from, to); from++) {
+        const char *wrong = run_seed(from, 0, is_global, &lent);
 
         if (wrong != NULL)
             fail_seed(from, "%s", wrong);
     }
     printf("%llu reads at followers\n", (unsigned long long)lent);
     assert_true(lent > 0);
+}
+
+static void seeds(void **state)
+{
+    (void)state;
+    run_seeds(false, 20);
+}
+
+static void global_seeds(void **state)
+{
+    (void)state;
+    run_seeds(true, 8);
 }
 
 /* The leaseholder's clock is as far ahead of its wall clock as it may be. A reader with a slower
@@ -377,7 +415,7 @@ static void found_before(void **state)
     uint64_t lent = 0;
 
     (void)state;
-    assert_null(run_seed(2403, 0, &lent));
+    assert_null(run_seed(2403, 0, false, &lent));
 }
 
 /* A second without faults, with the rules of real nodes. */
@@ -420,7 +458,14 @@ static bool fails(uint64_t seed, uint32_t bug)
 {
     uint64_t lent = 0;
 
-    return run_seed(seed, bug, &lent) != NULL;
+    return run_seed(seed, bug, false, &lent) != NULL;
+}
+
+static bool global_fails(uint64_t seed, uint32_t bug)
+{
+    uint64_t lent = 0;
+
+    return run_seed(seed, bug, true, &lent) != NULL;
 }
 
 static void planted(void **state)
@@ -435,12 +480,17 @@ static void planted(void **state)
                       500);
     test_notices(fails, LOAN_BUG_NO_GAP, "a loan that continues after it has missed a write", 500);
     test_notices_from(52, fails, LOAN_BUG_NOT_PRESUMED, "loans that a new lease ignores", 500);
+    test_notices(global_fails, LOAN_BUG_EARLY_GLOBAL,
+                 "a global write that a new lease acknowledges too early", 500);
+    test_notices(global_fails, LOAN_BUG_NO_WAIT,
+                 "a global write that is acknowledged beside a silent borrower", 500);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("reads at followers are linearizable and exact, under faults", seeds),
+        T("so are those of global storage, also at nodes that are cut off", global_seeds),
         T("a reader sees the writes of a clock that is far ahead", found_before),
         T("followers serve the reads of a table with few writes", saves_messages),
         T("nothing is borrowed for few reads, and little beside many writes", only_where_it_pays),

@@ -155,6 +155,8 @@ static status sort_items(struct kv_batch *b, size_t count)
                 continue;
             }
             node = route_to_follower(b->kv, item->key, b->read.ts);
+        } else if (item->kind != KV_ITEM_LOCK) {
+            node = route_to_borrower(b->kv, b->txn, item->key);
         }
         if (node == 0)
             TRY_RETURN(attempt_next(b->kv, item->key, &tries, &node));

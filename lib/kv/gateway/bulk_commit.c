@@ -344,6 +344,8 @@ static status fence_last(struct large *l, struct spans *todo, hlc_ts *ts)
         return STATUS_OK;
     }
     q.ts = *ts;
+    q.global = l->txn->global.ids;
+    q.n_global = l->txn->global.count;
     TRY_RETURN(bulk_call(l->bulk, &q, a, &answer));
     if (answer->ts == 0)
         return answer->ticket == 0 ? STATUS_OK : env_sleep_us(l->kv->env, FENCE_PAUSE_US);

@@ -14,13 +14,12 @@
 enum {
     MS = 1000,
     VERSION_CATALOG_LEASES = 3,
-    LEASE_ROUND_TRIPS = 4, /* it is renewed at half its time, and one answer may be slow */
     /* An unused lock goes after so long. A node that dies delays changes of the tables that it has. */
     IDLE_US = 1000 * MS,
     FAR_IDLE_US = 600 * 1000 * MS,
     RETRY_US = 10 * MS,
     ENROL_PAUSE_US = 1000 * MS,
-    DEMAND_MIN = 3, /* requests for one lock within IDLE_US, unless its leaseholder is far */
+    DEMAND_MIN = 3, /* requests for one lock within IDLE_US, unless some node is far */
     DEMAND_SLOTS = 512,
 };
 
@@ -88,18 +87,9 @@ bool kv_has_catalog_leases(const struct kv *kv)
     return kv->leases != NULL && rpc_has_version(kv->options.rpc, VERSION_CATALOG_LEASES);
 }
 
-/* The farthest node counts, so the length stays when the catalog gets another leaseholder. */
-static uint64_t wanted_us(const struct kv *kv)
-{
-    uint64_t step_us = kv->options.promise_us * LEASE_STEP_PROMISES;
-    uint64_t far_us = LEASE_ROUND_TRIPS * rpc_farthest_us(kv->options.rpc);
-
-    return MIN(step_us + (far_us + step_us - 1) / step_us * step_us, lease_max_us(&kv->options));
-}
-
 uint64_t kv_catalog_lease_us(const struct kv *kv)
 {
-    uint64_t us = wanted_us(kv);
+    uint64_t us = lease_wanted_us(&kv->options);
 
     if (kv->leases == NULL || kv->leases->enrolled_us == 0)
         return us;
@@ -110,7 +100,7 @@ uint64_t kv_catalog_lease_us(const struct kv *kv)
 static void enrol_main(struct env *env, void *arg)
 {
     struct kv *kv = arg;
-    uint64_t   us = wanted_us(kv);
+    uint64_t   us = lease_wanted_us(&kv->options);
     status     st = lessees_add(kv, us);
 
     if (st_ok(st))
@@ -124,7 +114,8 @@ static bool is_enrolled(struct kv *kv)
 {
     struct catalog_leases *s = kv->leases;
 
-    if (wanted_us(kv) > s->enrolled_us && env_mono_us(kv->env) >= s->enrol_from_us) {
+    if (lease_wanted_us(&kv->options) > s->enrolled_us &&
+        env_mono_us(kv->env) >= s->enrol_from_us) {
         struct fiber *ended = s->enroller;
 
         s->enroller = NULL;
@@ -349,9 +340,10 @@ static void MAY_YIELD exchange(struct catalog_lease *l)
 
 /* ---- the life of a lease ---- */
 
+/* The promise also spares a commit at a far store its questions, however near the catalog is. */
 static bool is_far(const struct catalog_lease *l)
 {
-    return rpc_distance_us(l->kv->options.rpc, l->node) > 0;
+    return rpc_farthest_us(l->kv->options.rpc) > 0;
 }
 
 static void review_locks(struct catalog_lease *l, uint64_t now_us)
@@ -622,6 +614,11 @@ bool lease_cover(struct kv *kv, struct kv_txn *t, struct kv_lock *q)
         return true;
     t->coverable++;
     return false;
+}
+
+uint64_t lease_of_own_holds_us(const struct kv *kv)
+{
+    return kv->leases->enrolled_us != 0 ? on_any_clock(kv_catalog_lease_us(kv)) : 0;
 }
 
 void leases_uncover(struct kv_txn *t, uint32_t stage)

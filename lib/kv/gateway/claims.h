@@ -87,6 +87,8 @@ void claims_condense(struct kv *kv, struct claims *c, const struct stamp *stamp,
 
 /* `t` has a lock in this store's table under that lease. */
 void own_lease_note(struct kv *kv, struct kv_txn *t, struct lease_id id);
+/* The same for a lock that was just granted. */
+void own_lock_note(struct kv *kv, struct kv_txn *t, const struct kv_lock *l);
 void own_leases_forget(struct kv_txn *t);
 
 /* For a commit at `store`: what that store needs for locks_prove(). */

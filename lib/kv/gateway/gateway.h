@@ -184,8 +184,11 @@ void             leases_start(struct kv *kv);
 void MAY_YIELD   leases_stop(struct kv *kv);
 void             leases_free(struct kv *kv);
 /* For a lock whose leaseholder is another node. True: it is granted. Otherwise the request counts as
- * demand. Waits only if that node is far. */
+ * demand. Waits only if some node is far. */
 bool MAY_YIELD   lease_cover(struct kv *kv, struct kv_txn *t, struct kv_lock *q);
+/* For how long shared locks on descriptors in this node's own table are safe while its lease holds: a
+ * successor treats this node as any lessee. 0: it is none. */
+uint64_t         lease_of_own_holds_us(const struct kv *kv);
 /* `t` no longer needs the locks that it took from `stage` on. */
 void             leases_uncover(struct kv_txn *t, uint32_t stage);
 /* Cover nobody further under the leases that these replace. */
@@ -207,8 +210,10 @@ bool MAY_YIELD borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_re
 /* The leaseholder has answered the scan: many rows count as many reads. Does not yield. */
 void borrower_note_scan(struct kv *kv, const struct kv_scan *scan);
 
+/* After background_stop(). */
+void MAY_YIELD borrower_stop(struct kv *kv);
 /* No background fiber may be running. */
-void borrower_free(struct kv *kv);
+void           borrower_free(struct kv *kv);
 
 /* ---- clocks.c ---- */
 

@@ -252,7 +252,7 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
         if (UNLIKELY(moved))
             TRY_RETURN(lock_elsewhere(kv, t, l, &moved));
         else if (l->granted && !kv_is_alone(kv))
-            own_lease_note(kv, t, lease_id_of(&l->lease));
+            own_lock_note(kv, t, l);
     } while (UNLIKELY(moved));
     return STATUS_OK;
 }
@@ -297,6 +297,11 @@ void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)
 {
     t->has_ended = true;
     own_leases_forget(t);
+    if (UNLIKELY(t->global.ids != NULL)) {
+        heap_free(t->global.ids);
+        t->global = (struct global_marks){0};
+        t->global_capacity = 0;
+    }
     if (UNLIKELY(t->covers != NULL))
         leases_uncover(t, 0);
     if (UNLIKELY(t->claims != NULL))

@@ -106,6 +106,10 @@ void ask_introduce(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node
     q->request.process_id = t->owner.process_id;
     q->request.visit = c->visit;
     q->request.client = t->client;
+    q->request.n_global = t->global.count;
+    if (t->global.count > 0) /* the transaction may end before the request is sent */
+        q->request.global = memcpy(ARENA_ARRAY(q->arena, uint64_t, t->global.count), t->global.ids,
+                                   t->global.count * sizeof *t->global.ids);
     if (q->at != NULL)
         q->at->observed = c->snapshot == t->snapshot ? c->observed : 0;
 }
@@ -253,8 +257,9 @@ status ask(struct kv *kv, struct kv_txn *t, struct ask *q)
 /* A replica that names no leaseholder may be gone. */
 status ask_any_replica(struct kv *kv, struct kv_txn *t, struct ask *q)
 {
-    uint64_t node = q->at->as_of ? route_to_follower(kv, q->key, q->at->ts) : 0;
-    status   st;
+    uint64_t node =
+        q->at->as_of ? route_to_follower(kv, q->key, q->at->ts) : route_to_borrower(kv, t, q->key);
+    status st;
 
     if (node == 0)
         return ask(kv, t, q);

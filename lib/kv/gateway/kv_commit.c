@@ -757,6 +757,8 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
     DASSERT(c->latch.point_count + c->latch.span_count > 0);
     /* Wait for a lease that is moving now, before any latch is held. */
     TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
+    if (UNLIKELY(t->global.count > 0))
+        local_note_global(kv->store, t->global);
     if (UNLIKELY(c->tables != NULL))
         return commit_tables(kv, t, c);
     st = commit_here(kv, t, c, NULL, &verdict);

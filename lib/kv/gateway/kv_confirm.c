@@ -24,6 +24,7 @@ static const struct lease_id *own_lease(const struct kv_txn *t, size_t position)
 
 void own_lease_note(struct kv *kv, struct kv_txn *t, struct lease_id id)
 {
+    t->has_own_rows = true;
     for (size_t i = t->lease_count; i > 0; i--) {
         if (memcmp(own_lease(t, i - 1), &id, sizeof id) == 0)
             return;
@@ -35,6 +36,14 @@ void own_lease_note(struct kv *kv, struct kv_txn *t, struct lease_id id)
     HEAP_GROW(env_heap(kv->env), t->more_leases, t->lease_count - KV_TXN_LEASES, t->more_capacity);
     t->more_leases[t->lease_count++ - KV_TXN_LEASES] = id;
     t->leases_held_us = 0;
+}
+
+void own_lock_note(struct kv *kv, struct kv_txn *t, const struct kv_lock *l)
+{
+    bool had_rows = t->has_own_rows;
+
+    own_lease_note(kv, t, lease_id_of(&l->lease));
+    t->has_own_rows = had_rows || l->strength > LOCK_SHARE || !is_leased_descriptor(l->key);
 }
 
 void own_leases_forget(struct kv_txn *t)
@@ -205,18 +214,26 @@ uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t)
     return held_us;
 }
 
+/* For how long the locks in this store's table are safe by catalog_lease.h; 0: it does not apply. */
+static uint64_t own_promise_us(const struct kv *kv, const struct kv_txn *t)
+{
+    if (t->lease_count == 0)
+        return t->covers != NULL ? lease_max_us(&kv->options) : 0;
+    return t->has_own_rows ? 0 : lease_of_own_holds_us(kv);
+}
+
 Kv__LockProof *locks_put_proof(struct kv *kv, struct kv_txn *t, const struct kv_contact *store,
                                struct arena *a)
 {
     Kv__LockProof *out = ARENA_NEW(a, Kv__LockProof);
     uint64_t       promise_us = allowed_age_us(kv, KV_LOCKS_FOR_WRITE), until_us;
+    uint64_t       own_us = own_promise_us(kv, t);
     size_t         capacity = 0;
     struct list    none;
 
     kv__lock_proof__init(out);
     out->is_covered = t->covers != NULL;
-    until_us = env_deadline(
-        kv->env, out->is_covered && t->lease_count == 0 ? lease_max_us(&kv->options) : promise_us);
+    until_us = env_deadline(kv->env, MAX(promise_us, own_us));
     for (size_t i = 0; i < t->lease_count; i++) {
         struct stamp own = {.node = kv->options.node_id, .lease = *own_lease(t, i)};
 
@@ -235,7 +252,7 @@ Kv__LockProof *locks_put_proof(struct kv *kv, struct kv_txn *t, const struct kv_
             until_us =
                 MIN(until_us, MAX(g->promised_us, g->held_us != 0 ? g->held_us + promise_us : 0));
     }
-    if (out->is_covered)
+    if (own_us != 0)
         t->promised_us = MAX(t->promised_us, until_us);
     /* The store's clock showed at least clock_us when its last answer arrived here. */
     if (until_us > store->answered_us)

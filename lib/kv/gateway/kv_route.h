@@ -23,5 +23,7 @@ uint64_t MAY_YIELD route_ask(struct kv *kv, slice key, uint64_t node);
 /* The follower that is nearer than the leaseholder, and will probably answer a read of the past at
  * `ts`. 0: there is none, or this store has a replica itself. */
 uint64_t MAY_YIELD route_to_follower(struct kv *kv, slice key, hlc_ts ts);
+/* The same for a read of storage that the transaction has marked as global; 0 for other keys. */
+uint64_t MAY_YIELD route_to_borrower(struct kv *kv, const struct kv_txn *t, slice key);
 
 #endif

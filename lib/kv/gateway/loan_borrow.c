@@ -1,6 +1,9 @@
 /* Loans at a follower. A loan covers one index in one range. Reads begin and renew it, so an unused
- * loan costs nothing. A loan that saves too few messages is given up for a while. */
+ * loan costs nothing. A loan that saves too few messages is given up for a while. A long loan
+ * (global.h) has a slot of its own, and a keeper renews it until it has been unused for long. */
 #include "base/assert.h"
+#include "env/request.h"
+#include "kv/catalog_lease.h"
 #include "kv/gateway/gateway.h"
 #include "kv/hash.h"
 #include "kv/loan.h"
@@ -18,6 +21,9 @@ enum {
     REVIEW_US = 200 * MS,
     REST_US = 1000 * MS,
     REST_DOUBLINGS_MAX = 5,
+    LONG_SLOTS_MAX = 1024,
+    LONG_IDLE_US = 600 * 1000 * MS,
+    KEEPER_PROMISES = 3, /* between two looks at the long loans */
 };
 
 struct block {
@@ -32,8 +38,10 @@ struct mark {
 };
 
 struct borrowed {
-    uint64_t       id;   /* its remainder is the slot */
-    struct kv_span span; /* behind it, in the same allocation */
+    uint64_t       id;
+    struct slot   *slot;
+    uint64_t       long_us; /* what its last request has asked for; 0: it is not long */
+    struct kv_span span;    /* behind it, in the same allocation */
     uint64_t       lender, range_id;
     uint64_t       version; /* of this store's replica */
     uint64_t       term;    /* of the lease; 0: no answer yet */
@@ -54,10 +62,16 @@ struct slot {
     uint64_t         name, since_us, rest_until_us;
     unsigned         demand, failures;
     struct borrowed *loan; /* NULL: none */
+    /* Of a long loan. */
+    slice    key; /* where it begins; behind it, in the same allocation. Empty: an ordinary slot */
+    uint64_t used_us;
 };
 
 struct borrower {
-    struct slot slots[SLOTS];
+    struct slot   slots[SLOTS];
+    struct umap   long_slots; /* by name */
+    struct umap   loans;      /* by id */
+    struct fiber *keeper;     /* NULL: there has been no long loan */
 };
 
 /* ---- blocks ---- */
@@ -117,37 +131,71 @@ static void pass_mark(struct kv *kv, struct borrowed *b, const struct range_copy
 
 static struct borrowed *loan_by_id(const struct kv *kv, uint64_t id)
 {
-    struct borrowed *b = kv->borrower != NULL ? kv->borrower->slots[id % SLOTS].loan : NULL;
-
-    return b != NULL && b->id == id ? b : NULL;
+    return kv->borrower != NULL ? umap_get(&kv->borrower->loans, id) : NULL;
 }
 
 /* The lender is not told: its side runs out. */
-static void give_up(struct slot *s)
+static void give_up(struct kv *kv, struct slot *s)
 {
     if (s->loan == NULL)
         return;
     drop_blocks(s->loan, UINT64_MAX);
+    umap_remove(&kv->borrower->loans, s->loan->id);
     heap_free(s->loan);
     s->loan = NULL;
 }
 
+static void borrower_open(struct kv *kv)
+{
+    if (kv->borrower != NULL)
+        return;
+    kv->borrower = heap_must_alloc(env_heap(kv->env), 1, sizeof *kv->borrower);
+    umap_init(&kv->borrower->long_slots, env_heap(kv->env));
+    umap_init(&kv->borrower->loans, env_heap(kv->env));
+}
+
+static void long_slot_free(struct kv *kv, struct slot *s)
+{
+    give_up(kv, s);
+    heap_free(umap_remove(&kv->borrower->long_slots, s->name));
+}
+
+void borrower_stop(struct kv *kv)
+{
+    if (kv->borrower != NULL && kv->borrower->keeper != NULL)
+        fiber_join(kv->borrower->keeper);
+}
+
 void borrower_free(struct kv *kv)
 {
-    for (size_t i = 0; kv->borrower != NULL && i < SLOTS; i++)
-        give_up(&kv->borrower->slots[i]);
+    uint64_t name;
+    void    *slot;
+
+    if (kv->borrower == NULL)
+        return;
+    for (size_t i = 0; i < SLOTS; i++)
+        give_up(kv, &kv->borrower->slots[i]);
+    for (size_t at = 0; umap_next(&kv->borrower->long_slots, &at, &name, &slot);)
+        long_slot_free(kv, slot);
+    umap_deinit(&kv->borrower->long_slots);
+    umap_deinit(&kv->borrower->loans);
     heap_free(kv->borrower);
+}
+
+static uint64_t long_loan_us(const struct kv *kv)
+{
+    return MIN(lease_wanted_us(&kv->options), long_loan_max_us(&kv->options));
 }
 
 static void take_answer(struct kv *kv, struct borrowed *b, const Linera__Loan__Answer *m)
 {
     /* Serials and indexes of another lease mean nothing here. */
     if (m->range_id != b->range_id || (b->term != 0 && m->term != b->term)) {
-        give_up(&kv->borrower->slots[b->id % SLOTS]);
+        give_up(kv, b->slot);
         return;
     }
     b->term = m->term;
-    b->until_us = b->asked_us + on_any_clock(kv->options.promise_us);
+    b->until_us = b->asked_us + on_any_clock(b->long_us != 0 ? b->long_us : kv->options.promise_us);
     b->limit = m->ts;
     b->certain_from = m->certain_from;
     if (!loan_has_bug(&kv->options, LOAN_BUG_UNSETTLED))
@@ -171,6 +219,8 @@ static void MAY_YIELD renew(struct kv *kv, struct borrowed *b)
 
     m.start = pb_bytes(arena_copy(a, b->span.start));
     m.end = pb_bytes(arena_copy(a, b->span.end));
+    if (b->long_us != 0)
+        m.long_us = b->long_us = long_loan_us(kv);
     q.id = b->id;
     q.borrow = &m;
     b->asked_us = env_mono_us(kv->env);
@@ -198,11 +248,22 @@ static void renewal_main(struct env *env, void *arg)
     background_end(&r.kv->background);
 }
 
+/* Only a renewal ends a block. */
+static uint64_t renewal_interval_us(const struct kv *kv, const struct borrowed *b)
+{
+    if (b->long_us == 0)
+        return kv->options.promise_us / 2;
+    if (b->term != 0 && b->next.serial == 0 &&
+        (b->block_count > 0 || b->has_below < b->needs_below))
+        return kv->options.promise_us;
+    return b->long_us / 4;
+}
+
 static void renew_if_due(struct kv *kv, struct borrowed *b, uint64_t now_us)
 {
     struct renewal *r;
 
-    if (b->is_asking || now_us - b->asked_us < kv->options.promise_us / 2)
+    if (b->is_asking || (b->asked_us != 0 && now_us - b->asked_us < renewal_interval_us(kv, b)))
         return;
     r = heap_must_alloc(env_heap(kv->env), 1, sizeof *r);
     *r = (struct renewal){kv, b->id};
@@ -222,7 +283,10 @@ static void begin_loan(struct kv *kv, struct slot *s, slice index, const struct 
     if (span_ends_before(copy->end, end))
         end = copy->end;
     b = s->loan = heap_must_alloc(env_heap(kv->env), 1, sizeof *b + start.size + end.size);
-    b->id = env_rand64(kv->env) / SLOTS * SLOTS + s->name % SLOTS;
+    b->id = env_rand64(kv->env);
+    b->slot = s;
+    b->long_us = s->key.size > 0 ? long_loan_us(kv) : 0;
+    umap_put(&kv->borrower->loans, b->id, b);
     b->span = kv_span_copy_to((char *)(b + 1), start, end);
     b->lender = copy->leader_node;
     b->range_id = copy->range_id;
@@ -240,7 +304,7 @@ static void review(struct kv *kv, struct slot *s, uint64_t now_us)
     if (now_us < b->review_us)
         return;
     if (now_us - b->asked_us > REVIEW_US) { /* unused: the slot is free for others */
-        give_up(s);
+        give_up(kv, s);
     } else if (b->reads > b->calls || kv->options.eager_loans) {
         s->failures = 0;
         b->reads = b->calls = 0;
@@ -248,7 +312,7 @@ static void review(struct kv *kv, struct slot *s, uint64_t now_us)
     } else {
         s->rest_until_us = now_us + ((uint64_t)REST_US << s->failures);
         s->failures = MIN(s->failures + 1, (unsigned)REST_DOUBLINGS_MAX);
-        give_up(s);
+        give_up(kv, s);
     }
 }
 
@@ -267,6 +331,21 @@ static bool is_in_demand(const struct kv *kv, struct slot *s, uint64_t name, siz
     return s->demand >= DEMAND_MIN || kv->options.eager_loans;
 }
 
+static bool has_lender(const struct kv *kv, const struct range_copy *copy)
+{
+    return copy->leader_node != 0 && copy->leader_node != kv->options.node_id;
+}
+
+static uint64_t name_of(slice key, const struct range_copy *copy)
+{
+    return key_hash(key_group(key)) + copy->range_id;
+}
+
+static bool is_outdated(const struct borrowed *b, const struct range_copy *copy)
+{
+    return b != NULL && (b->version != copy->version || b->lender != copy->leader_node);
+}
+
 /* The loan for the key, which may not be usable yet; NULL: there is none. */
 static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_t now_us)
 {
@@ -276,26 +355,106 @@ static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_
 
     if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE || kv->switches.no_loans ||
         !rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) ||
-        !local_copy(kv->store, key, &copy) || copy.leader_node == 0 ||
-        copy.leader_node == kv->options.node_id)
+        !local_copy(kv->store, key, &copy) || !has_lender(kv, &copy) ||
+        rpc_distance_us(kv->options.rpc, copy.leader_node) > 0)
         return NULL;
-    if (kv->borrower == NULL)
-        kv->borrower = heap_must_alloc(env_heap(kv->env), 1, sizeof *kv->borrower);
-    name = key_hash(key_group(key)) + copy.range_id;
+    borrower_open(kv);
+    name = name_of(key, &copy);
     s = &kv->borrower->slots[name % SLOTS];
     if (s->loan != NULL)
         review(kv, s, now_us);
     if (s->loan != NULL && s->name != name)
         return NULL;
-    if (s->loan != NULL &&
-        (s->loan->version != copy.version || s->loan->lender != copy.leader_node))
-        give_up(s);
+    if (is_outdated(s->loan, &copy))
+        give_up(kv, s);
     if (s->loan == NULL && is_in_demand(kv, s, name, reads, now_us))
         begin_loan(kv, s, key_group(key), &copy, now_us);
     if (s->loan == NULL)
         return NULL;
     pass_mark(kv, s->loan, &copy);
     renew_if_due(kv, s->loan, now_us);
+    return s->loan;
+}
+
+/* ---- long loans ---- */
+
+/* A loan stays good while its range has no leader. */
+static void keep_long_loan(struct kv *kv, struct slot *s, const struct range_copy *copy,
+                           uint64_t now_us)
+{
+    if (s->loan != NULL && (copy->leader_node != 0 || s->loan->version != copy->version) &&
+        is_outdated(s->loan, copy))
+        give_up(kv, s);
+    if (s->loan == NULL && has_lender(kv, copy))
+        begin_loan(kv, s, key_group(s->key), copy, now_us);
+    if (s->loan == NULL)
+        return;
+    pass_mark(kv, s->loan, copy);
+    renew_if_due(kv, s->loan, now_us);
+}
+
+static void keep_long_loans(struct kv *kv)
+{
+    uint64_t now_us = env_mono_us(kv->env), name;
+    void    *value;
+
+    for (size_t at = 0; umap_next(&kv->borrower->long_slots, &at, &name, &value);) {
+        struct slot      *s = value;
+        struct range_copy copy;
+
+        if (now_us - s->used_us < LONG_IDLE_US && !kv->switches.no_loans &&
+            local_copy(kv->store, s->key, &copy) && name_of(s->key, &copy) == name)
+            keep_long_loan(kv, s, &copy, now_us);
+        else
+            long_slot_free(kv, s);
+    }
+}
+
+static void keeper_main(struct env *env, void *arg)
+{
+    struct kv *kv = arg;
+
+    (void)env;
+    while (!kv->background.is_stopping) {
+        keep_long_loans(kv);
+        background_pause(&kv->background, umap_count(&kv->borrower->long_slots) > 0
+                                              ? KEEPER_PROMISES * kv->options.promise_us
+                                              : REVIEW_US);
+    }
+}
+
+/* NULL: there are too many. */
+static struct slot *long_slot_new(struct kv *kv, slice key, const struct range_copy *copy)
+{
+    struct borrower *all = kv->borrower;
+    struct slot     *s;
+
+    if (all->keeper == NULL && !kv->background.is_stopping)
+        st_clear(env_spawn_service(kv->env, "kv long loans", keeper_main, kv, &all->keeper));
+    if (umap_count(&all->long_slots) >= LONG_SLOTS_MAX)
+        return NULL;
+    key = slice_cmp(key_group(key), copy->start) < 0 ? copy->start : key_group(key);
+    s = heap_must_alloc(env_heap(kv->env), 1, sizeof *s + key.size);
+    s->name = name_of(key, copy);
+    s->key = kv_span_copy_to((char *)(s + 1), key, SLICE_EMPTY).start;
+    umap_put(&all->long_slots, s->name, s);
+    return s;
+}
+
+/* As loan_for(), for a key of an index. */
+static struct borrowed *long_loan_for(struct kv *kv, slice key, uint64_t now_us)
+{
+    struct range_copy copy;
+    struct slot      *s;
+
+    if (kv->switches.no_loans || !kv_has_catalog_leases(kv) || !local_copy(kv->store, key, &copy))
+        return NULL;
+    borrower_open(kv);
+    s = umap_get(&kv->borrower->long_slots, name_of(key, &copy));
+    if (s == NULL && (s = long_slot_new(kv, key, &copy)) == NULL)
+        return NULL;
+    s->used_us = now_us;
+    keep_long_loan(kv, s, &copy, now_us);
     return s->loan;
 }
 
@@ -324,7 +483,26 @@ static bool bound_uncertainty(struct kv_txn *t, const struct borrowed *b, struct
     return true;
 }
 
-/* On success the caller must record the read before it yields. `last` is as in is_blocked(). */
+static bool is_usable(const struct borrowed *b, const struct reading *r, uint64_t now_us)
+{
+    return now_us < b->until_us && r->request.read.ts <= b->limit && b->has_below >= b->needs_below;
+}
+
+static bool has_key(const struct borrowed *b, slice key)
+{
+    return slice_cmp(key, b->span.start) >= 0 && slice_cmp(key, b->span.end) < 0;
+}
+
+/* The caller must record the read before it yields. */
+static void read_under(struct borrowed *b, struct reading *r)
+{
+    b->reads++;
+    r->id = b->id;
+    r->request.span = b->span;
+    r->request.version = b->version;
+}
+
+/* `last` is as in is_blocked(). */
 static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice last,
                           struct reading *r)
 {
@@ -332,19 +510,33 @@ static bool begin_reading(struct kv *kv, struct kv_txn *t, slice first, slice la
     /* Large writes to storage that nobody else can read take no latch, and send no warning. */
     struct borrowed *b = r->request.read.untracked ? NULL : loan_for(kv, first, 1, now_us);
 
-    if (b == NULL || slice_cmp(first, b->span.start) < 0 || slice_cmp(first, b->span.end) >= 0 ||
-        last.size == 0 || slice_cmp(last, b->span.end) > 0 || !bound_uncertainty(t, b, r))
+    if (b == NULL || !has_key(b, first) || last.size == 0 || slice_cmp(last, b->span.end) > 0 ||
+        !bound_uncertainty(t, b, r))
         return false;
-    if (now_us >= b->until_us || r->request.read.ts > b->limit || b->has_below < b->needs_below) {
+    if (!is_usable(b, r, now_us)) {
         t->lendable++;
         return false;
     }
     if (is_blocked(b, first, last))
         return false;
-    b->reads++;
-    r->id = b->id;
-    r->request.span = b->span;
-    r->request.version = b->version;
+    read_under(b, r);
+    return true;
+}
+
+/* The same for a read that begins at `key`. It keeps its whole uncertainty: global rows seldom change,
+ * and the leaseholder's clock is a round trip away. */
+static bool begin_global_reading(struct kv *kv, slice key, slice first, slice last,
+                                 struct reading *r)
+{
+    uint64_t         now_us = env_mono_us(kv->env);
+    struct kv_read  *read = &r->request.read;
+    struct borrowed *b = read->untracked || read->as_of ? NULL : long_loan_for(kv, key, now_us);
+
+    if (b == NULL || !has_key(b, key) || !is_usable(b, r, now_us) || is_blocked(b, first, last))
+        return false;
+    read->observed = read->limit;
+    r->is_observed = r->request.is_long = true;
+    read_under(b, r);
     return true;
 }
 
@@ -357,11 +549,47 @@ static bool end_reading(struct kv *kv, const struct reading *r, bool needs_obser
     return counts;
 }
 
+bool gateway_global_get(struct kv *kv, const struct kv_read *read, slice key, struct arena *a,
+                        struct engine_value *out)
+{
+    struct reading r = {.request.read = *read};
+
+    return begin_global_reading(kv, key, key, key, &r) &&
+           local_borrowed_get(kv->store, &r.request, key, key_hash(key), a, out) &&
+           end_reading(kv, &r, false);
+}
+
+/* A reverse scan leaves it to the leaseholder if a range of few keys lies right below its end. */
+bool gateway_global_scan(struct kv *kv, const struct kv_read *read, struct kv_scan *scan)
+{
+    struct reading r = {.request.read = *read};
+    slice          key;
+
+    if (scan->end.size == 0 || scan->changed_after != 0)
+        return false;
+    key = scan->reverse ? key_below(scan->arena, scan->end) : scan->start;
+    if (slice_cmp(key, scan->start) < 0)
+        key = scan->start;
+    return slice_eq(key_group(key), key_group(scan->start)) &&
+           begin_global_reading(kv, key, scan->start, scan->end, &r) &&
+           !(scan->reverse && span_ends_before(r.request.span.end, scan->end)) &&
+           local_borrowed_scan(kv->store, &r.request, scan) && end_reading(kv, &r, false);
+}
+
+/* A read that the long loan does not serve at the moment is no reason to ship its transaction. */
+static bool note_global(struct kv_txn *t, bool is_served)
+{
+    t->lendable += !is_served;
+    return is_served;
+}
+
 bool borrowed_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read, slice key,
                   uint64_t hash, struct arena *a, struct engine_value *out)
 {
     struct reading r = {.request.read = *read};
 
+    if (marks_have_key(t->global, key))
+        return note_global(t, gateway_global_get(kv, read, key, a, out));
     return begin_reading(kv, t, key, key, &r) &&
            local_borrowed_get(kv->store, &r.request, key, hash, a, out) &&
            end_reading(kv, &r, out->found && out->ts > read->ts);
@@ -373,6 +601,8 @@ bool borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
     struct reading   r = {.request.read = *read};
     struct borrowed *b;
 
+    if (marks_have_key(t->global, scan->start))
+        return note_global(t, gateway_global_scan(kv, read, scan));
     if (!begin_reading(kv, t, scan->start, scan->end, &r) ||
         !local_borrowed_scan(kv->store, &r.request, scan))
         return false;
@@ -418,17 +648,21 @@ static void check_borrowed(const struct kv *kv, const struct borrowed *b)
     ASSERT(b->limit != 0 || (b->until_us == 0 && b->has_below == 0 && b->next.serial == 0));
     ASSERT(b->next.serial == 0 || b->next.serial > b->has_below);
     /* Invariant 2: the loan runs out here before it does at the lender. */
-    ASSERT(b->until_us <= b->asked_us + on_any_clock(kv->options.promise_us));
+    ASSERT(b->until_us <= b->asked_us + on_any_clock(b->long_us != 0
+                                                         ? long_loan_max_us(&kv->options)
+                                                         : kv->options.promise_us));
 }
 
 void loan_check(const struct kv *kv)
 {
-    for (size_t i = 0; kv->borrower != NULL && i < SLOTS; i++) {
-        const struct borrowed *b = kv->borrower->slots[i].loan;
+    uint64_t id;
+    void    *value;
 
-        if (b == NULL)
-            continue;
-        ASSERT(loan_by_id(kv, b->id) == b); /* invariant 1: warnings find it */
+    for (size_t at = 0;
+         kv->borrower != NULL && umap_next(&kv->borrower->loans, &at, &id, &value);) {
+        const struct borrowed *b = value;
+
+        ASSERT(b->id == id && b->slot->loan == b); /* invariant 1: warnings find it */
         check_borrowed(kv, b);
     }
     local_check_loans(kv->store);

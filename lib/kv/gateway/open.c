@@ -100,6 +100,7 @@ void kv_close(struct kv *kv)
     local_stop(kv->store); /* first, since its requests start fibers here */
     if (kv->upkeep != NULL)
         fiber_join(kv->upkeep);
+    borrower_stop(kv);
     background_await(&kv->background);
     local_close(kv->store);
     gateway_free(kv);

@@ -128,6 +128,21 @@ static size_t lease_position(struct served_batch *s, struct lease_id lease)
     return s->lease_count++;
 }
 
+static bool serve_global(const struct served_batch *s, struct kv_item *item)
+{
+    struct kv *gateway = s->store->gateway;
+
+    if (item->kind == KV_ITEM_LOCK || !marks_have_key(marks_of(s->q), item->key))
+        return false;
+    if (item->kind == KV_ITEM_SCAN)
+        item->scan = batch_item_scan(item, s->arena);
+    if (item->kind == KV_ITEM_GET
+            ? gateway_global_get(gateway, s->read, item->key, s->arena, &item->version)
+            : gateway_global_scan(gateway, s->read, item->scan))
+        item->outcome = KV_ITEM_SERVED;
+    return item->outcome == KV_ITEM_SERVED;
+}
+
 /* The error of an item ends the batch and is dropped: the gateway meets it when it asks for that
  * item alone, unless its statement stops before. */
 static status serve_items(struct served_batch *s)
@@ -146,7 +161,7 @@ static status serve_items(struct served_batch *s)
             TRY_RETURN(visitor_enter(s->store, s->from, s->q, &s->visitor));
         st_clear(local_batch_item(s->store, s->visitor != NULL ? &s->visitor->owner : NULL, s->read,
                                   &item, s->arena, &lease));
-        if (item.outcome == KV_ITEM_OPEN)
+        if (item.outcome == KV_ITEM_OPEN && !serve_global(s, &item))
             break;
         batch_put_result(&s->results, &item,
                          item.kind == KV_ITEM_LOCK ? lease_position(s, lease) : 0);

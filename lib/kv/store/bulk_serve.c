@@ -336,6 +336,7 @@ status local_serve_bulk(void *ctx, const struct rpc_peer *from, const ProtobufCM
         return STATUS_OK;
     if (s.q->start.len == 0 || slice_cmp(pb_slice(s.q->start), pb_slice(s.q->end)) >= 0)
         return malformed("no keys");
+    local_note_global(store, (struct global_marks){s.q->global, s.q->n_global});
     TRY_RETURN(pass_enter(store, s.q->txn_id, &s.pass));
     st = serve(&s, from);
     pass_leave(store, s.pass);

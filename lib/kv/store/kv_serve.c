@@ -73,6 +73,9 @@ static status serve_get(struct served *s, const Kv__Get *m)
     TRY_RETURN(take_read(s, m->at, &read));
     TRY_RETURN(local_get(s->store, &read, key, key_hash(key), m->without_value ? NULL : s->arena,
                          &v, &moved));
+    if (moved && marks_have_key(marks_of(s->q), key))
+        moved = !gateway_global_get(s->store->gateway, &read, key,
+                                    m->without_value ? NULL : s->arena, &v);
     s->answer->moved = moved;
     if (moved)
         return STATUS_OK;
@@ -122,6 +125,8 @@ static status serve_scan(struct served *s, const Kv__Scan *m)
     scan.end = pb_slice(m->span->end);
     TRY_RETURN(take_read(s, m->at, &read));
     TRY_RETURN(local_scan(s->store, &read, &scan, &moved));
+    if (moved && marks_have_key(marks_of(s->q), scan.start))
+        moved = !gateway_global_scan(s->store->gateway, &read, &scan);
     s->answer->moved = moved;
     if (!moved)
         put_rows(s, &scan);
@@ -773,6 +778,7 @@ status serve_request(void *ctx, const struct rpc_peer *from, const ProtobufCMess
     kv__answer__init(s.answer);
     if (s.q->client != 0) /* a node of release 0.2.0 tells it only here */
         env_set_request_client(s.store->env, s.q->client);
+    local_note_global(s.store, marks_of(s.q));
     TRY_RETURN(serve(&s));
     if (s.answer->visit != 0)
         s.answer->clock_us = MAX(env_mono_us(s.store->env), (uint64_t)1);

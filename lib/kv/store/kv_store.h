@@ -131,9 +131,10 @@ struct kv_store {
     struct lease_grants leases;
 
     /* loan.h */
-    struct list           loans; /* to other nodes, without the presumed ones */
-    size_t                loan_count;
-    struct list           presumed; /* loans of leases that have just begun, oldest first */
+    struct list loans; /* to other nodes, without the presumed ones */
+    size_t      loan_count;
+    struct list presumed; /* loans of leases that have just begun, oldest first */
+    struct umap global;   /* storage id -> uint64_t: until when it counts as marked (global.h) */
     struct lender_metrics metrics;
     struct metrics       *registry; /* that shows them; may be NULL */
 
@@ -157,6 +158,11 @@ static inline bool find_here(struct kv_store *store, slice key, struct range_lea
     uint64_t leader;
 
     return replicator_find(store->replicator, key, lease, &leader) == RANGE_HERE;
+}
+
+static inline struct global_marks marks_of(const Kv__Request *q)
+{
+    return (struct global_marks){q->global, q->n_global};
 }
 
 /* ---- open.c ---- */
@@ -260,6 +266,15 @@ bool tenure_is_collecting(const struct kv_store *store, slice key);
 /* The era of the key's tenure, and its beginning; 0: this store does not have the locks of the key. */
 uint64_t tenure_began(const struct kv_store *store, slice key, uint64_t *begun_us);
 
+/* When a tenure began, by env_mono_us() and by the clock. */
+struct tenure_start {
+    uint64_t us;
+    hlc_ts   ts;
+};
+/* Raise *newest to the starts of the tenures of [start, end); a single key is {key, key}. */
+void tenure_note_start(const struct kv_store *store, slice start, slice end,
+                       struct tenure_start *newest);
+
 /* The start of the tenure that began last, if that was less than `us` ago. False: there is none. */
 bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start);
 
@@ -322,6 +337,14 @@ rpc_call_fn      loan_serve;
 /* Answer a Warning, as a follower. */
 status MAY_YIELD warning_serve(struct kv_store *store, uint64_t id, const Linera__Loan__Warning *m,
                                struct arena *a, Linera__Loan__Answer *out) MUST_CHECK;
+
+/* ---- global_write.c ---- */
+
+/* Invariant 2 of global.h, for a latch without a timestamp. CANCELLED. */
+status MAY_YIELD global_pass_former_loans(struct kv_store *store, const struct latch *latch,
+                                          hlc_ts *ts) MUST_CHECK;
+/* Forget the marks that have run out at `now_us`. */
+void             global_forget(struct kv_store *store, uint64_t now_us);
 
 /* ---- bulk_serve.c ---- */
 

@@ -11,6 +11,7 @@ struct tenure {
     slice           start; /* behind it, in the same allocation */
     uint64_t        era;   /* that began with it; 0: this store has never led these keys */
     uint64_t        begun_us;
+    hlc_ts          begun_ts;
     uint64_t        opened_us; /* when it began to grant locks; 0: not yet, or it had no peers */
     struct lease_id lease;
     struct lease_id previous, parent; /* the lease before it, which has two names after a split */
@@ -95,6 +96,7 @@ uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e)
 {
     struct tenure begun = {.era = next_era(store),
                            .begun_us = env_mono_us(store->env),
+                           .begun_ts = hlc_last(store->options.clock),
                            .lease = {e->range_id, e->term, VERSION_UNKNOWN},
                            .previous = {e->range_id, e->previous_term, VERSION_UNKNOWN},
                            .parent = {e->parent_range_id, e->parent_term, VERSION_UNKNOWN},
@@ -156,6 +158,21 @@ uint64_t tenure_began(const struct kv_store *store, slice key, uint64_t *begun_u
 
     *begun_us = t->begun_us;
     return t->is_held ? t->era : 0;
+}
+
+void tenure_note_start(const struct kv_store *store, slice start, slice end,
+                       struct tenure_start *newest)
+{
+    size_t first = count_upto(store, start);
+
+    for (size_t i = first - (first > 0); i < store->tenure_count; i++) {
+        const struct tenure *t = store->tenures[i];
+
+        if (i >= first && !key_is_below(t->start, end))
+            return;
+        newest->us = MAX(newest->us, t->begun_us);
+        newest->ts = MAX(newest->ts, t->begun_ts);
+    }
 }
 
 bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start)

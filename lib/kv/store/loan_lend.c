@@ -4,9 +4,11 @@
 #include "kv/loan.h"
 #include "kv/store/eval_internal.h"
 #include "kv/store/kv_store.h"
+#include "rpc/distance.h"
 
 enum {
     LOANS_MAX = 256,
+    LONG_LOANS_MAX = 4096,
     WARNING_US = 40 * 1000, /* a borrower that is busy must not count as silent */
     /* Writers ask the borrower of a loan that has run out for so long. To assume that it has read
      * all keys would push every older transaction, and many would fail. */
@@ -20,16 +22,15 @@ struct loan {
     uint64_t       since;    /* all latches from this serial on send a warning */
     uint64_t       until_us;
     hlc_ts         limit;
+    bool           is_long;
     bool           has_gap;   /* a writer may have passed without a warning */
     bool           is_broken; /* a warning had no answer: it is not renewed, and writers wait */
 };
 
-static void extend(struct kv_store *store, struct loan *l)
+static void extend(struct kv_store *store, struct loan *l, uint64_t us)
 {
-    uint64_t promise_us = store->options.promise_us;
-
-    l->until_us = env_deadline(store->env, promise_us);
-    l->limit = hlc_make(hlc_wall_us(hlc_last(store->options.clock)) + promise_us, 0);
+    l->until_us = MAX(l->until_us, env_deadline(store->env, us));
+    l->limit = MAX(l->limit, hlc_make(hlc_wall_us(hlc_last(store->options.clock)) + us, 0));
 }
 
 static struct loan *loan_new(struct kv_store *store, uint64_t node, slice start, slice end)
@@ -97,7 +98,7 @@ void loans_presume(struct kv_store *store, slice start, slice end)
         CONTAINER_OF(it, struct loan, link)->has_gap = true;
     l = loan_new(store, 0, start, end);
     l->is_broken = true;
-    extend(store, l);
+    extend(store, l, store->options.promise_us);
 }
 
 void loans_free(struct kv_store *store)
@@ -112,9 +113,10 @@ void loans_free(struct kv_store *store)
 
 /* One for each loan that a latch meets. The loan may end while the warning is under way. */
 struct warning {
-    struct kv_store      *store;
-    struct arena         *arena;
-    uint64_t              node;
+    struct kv_store *store;
+    struct arena    *arena;
+    uint64_t         node;
+    uint64_t         until_us; /* to wait for the answer; a writer would wait out the loan anyway */
     Linera__Loan__Request request;
     Linera__Loan__Warning m;
     hlc_ts                ts; /* 0: there is no answer */
@@ -142,6 +144,7 @@ static void warning_init(struct warning *w, const struct loan *l, const struct l
                          hlc_ts ts)
 {
     w->node = l->node;
+    w->until_us = MAX(l->until_us, env_deadline(w->store->env, WARNING_US));
     linera__loan__request__init(&w->request);
     linera__loan__warning__init(&w->m);
     w->request.id = l->id;
@@ -152,15 +155,25 @@ static void warning_init(struct warning *w, const struct loan *l, const struct l
     put_keys_in(w, latch, l->span);
 }
 
+/* A call to a far node may outlast its deadline. */
+static bool is_late(void *warning)
+{
+    const struct warning *w = warning;
+
+    return env_mono_us(w->store->env) >=
+           w->until_us + rpc_distance_us(w->store->options.rpc, w->node);
+}
+
 static void MAY_YIELD send_warning(struct env *env, void *arg)
 {
     struct warning   *w = arg;
     ProtobufCMessage *answer = NULL;
     hlc_ts            ts;
 
-    st_clear(rpc_call(w->store->options.rpc, w->node, RPC_LOAN, &w->request.base,
-                      env_deadline(env, WARNING_US), w->arena, &linera__loan__answer__descriptor,
-                      &answer));
+    (void)env;
+    st_clear(rpc_call_watched(w->store->options.rpc, w->node, RPC_LOAN, &w->request.base,
+                              w->until_us, &(struct rpc_watch){is_late, w}, w->arena,
+                              &linera__loan__answer__descriptor, &answer));
     if (answer == NULL)
         return;
     ts = ((const Linera__Loan__Answer *)answer)->ts;
@@ -230,6 +243,8 @@ status loans_warn(void *ctx, const struct latch *latch, hlc_ts *ts)
     uint64_t         until_us, now_us;
 
     ASSERT(latch->serial != 0 && latch->ts == 0); /* it is held, and has no timestamp yet */
+    if (UNLIKELY(umap_count(&store->global) > 0))
+        TRY_RETURN(global_pass_former_loans(store, latch, ts));
     if (LIKELY(store->loan_count == 0 && list_empty(&store->presumed)))
         return STATUS_OK;
     end_expired(store);
@@ -249,26 +264,29 @@ status loans_warn(void *ctx, const struct latch *latch, hlc_ts *ts)
 
 /* NULL: it is refused. */
 static struct loan *begin_or_renew(struct kv_store *store, uint64_t node, uint64_t id,
-                                   struct kv_span span)
+                                   struct kv_span span, bool is_long)
 {
     struct loan *l = loan_find(store, node, id);
 
+    if (l != NULL && l->is_broken && end_if_expired(store, l, env_mono_us(store->env)))
+        l = NULL;
     if (l != NULL)
-        return !l->is_broken && slice_eq(l->span.start, span.start) &&
+        return !l->is_broken && l->is_long == is_long && slice_eq(l->span.start, span.start) &&
                        slice_eq(l->span.end, span.end)
                    ? l
                    : NULL;
     end_expired(store);
-    if (store->loan_count >= LOANS_MAX)
+    if (store->loan_count >= (is_long ? LONG_LOANS_MAX : LOANS_MAX))
         return NULL;
     l = loan_new(store, node, span.start, span.end);
     l->id = id;
+    l->is_long = is_long;
     l->has_gap = true;
     return l;
 }
 
 static void lend(struct kv_store *store, uint64_t node, uint64_t id, struct kv_span span,
-                 Linera__Loan__Answer *out)
+                 uint64_t long_us, Linera__Loan__Answer *out)
 {
     const struct evaluator *e = store->evaluator;
     struct range_lease      lease;
@@ -281,12 +299,12 @@ static void lend(struct kv_store *store, uint64_t node, uint64_t id, struct kv_s
         replicator_find(store->replicator, span.start, &lease, &leader) != RANGE_HERE ||
         span_ends_before(lease.end, span.end) ||
         !replicator_copy(store->replicator, span.start, &copy) ||
-        (l = begin_or_renew(store, node, id, span)) == NULL)
+        (l = begin_or_renew(store, node, id, span, long_us != 0)) == NULL)
         return;
     if (l->has_gap)
         l->since = e->latches.next_serial;
     l->has_gap = false;
-    extend(store, l);
+    extend(store, l, long_us != 0 ? long_us : store->options.promise_us);
     out->ts = l->limit;
     out->range_id = lease.range_id;
     out->term = lease.term;
@@ -312,7 +330,9 @@ status loan_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage
     if (slice_cmp(span.start, span.end) >= 0 ||
         MAX(span.start.size, span.end.size) > ENGINE_KEY_SIZE_MAX)
         return status_new(ST_PROTOCOL_VIOLATION, "a request for a loan has no span");
-    lend(ctx, from->node_id, q->id, span, out);
+    if (q->borrow->long_us > long_loan_max_us(&((struct kv_store *)ctx)->options))
+        return status_new(ST_PROTOCOL_VIOLATION, "a request for a loan is for too long a time");
+    lend(ctx, from->node_id, q->id, span, q->borrow->long_us, out);
     return STATUS_OK;
 }
 
@@ -320,7 +340,8 @@ status loan_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage
 
 static void check_loan(const struct kv_store *store, const struct loan *l)
 {
-    uint64_t promise_us = store->options.promise_us;
+    uint64_t promise_us =
+        l->is_long ? long_loan_max_us(&store->options) : store->options.promise_us;
 
     /* Invariant 1: the borrower waits only for latches that have been taken. */
     ASSERT(l->since <= store->evaluator->latches.next_serial);

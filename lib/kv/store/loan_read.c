@@ -44,8 +44,14 @@ bool local_borrowed_get(struct kv_store *store, const struct borrowed_read *r, s
 bool local_borrowed_scan(struct kv_store *store, const struct borrowed_read *r,
                          struct kv_scan *scan)
 {
-    return !has_leftovers(store->evaluator, r->span) &&
-           counts(store, r, scan->start, eval_scan(store->evaluator, &r->read, scan));
+    slice key = slice_cmp(scan->start, r->span.start) < 0 ? arena_copy(scan->arena, r->span.start)
+                                                          : scan->start;
+
+    if (has_leftovers(store->evaluator, r->span))
+        return false;
+    return counts(store, r, key,
+                  r->is_long ? scan_within(store, &r->read, scan, r->span)
+                             : eval_scan(store->evaluator, &r->read, scan));
 }
 
 /* ---- warnings ---- */

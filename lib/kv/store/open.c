@@ -114,6 +114,7 @@ static void upkeep_main(struct env *env, void *arg)
         recover_leftovers(store);
         search_deadlocks(store);
         bulk_expire_tickets(store, TICKET_US);
+        global_forget(store, env_mono_us(store->env));
         background_pause(&store->background, REPORT_US);
     }
 }
@@ -141,6 +142,7 @@ static struct kv_store *store_new(struct env *env, const struct kv_options *opti
     umap_init(&store->visitors, env_heap(env));
     umap_init(&store->gateways, env_heap(env));
     umap_init(&store->leases.watches, env_heap(env));
+    umap_init(&store->global, env_heap(env));
     list_init(&store->visitor_list);
     list_init(&store->open_rounds);
     list_init(&store->loans);
@@ -207,6 +209,8 @@ void local_close(struct kv_store *store)
     meta_index_close(store->meta_index);
     bulk_expire_tickets(store, 0);
     loans_free(store);
+    global_forget(store, UINT64_MAX);
+    umap_deinit(&store->global);
     leases_granted_free(store);
     visitors_free(store);
     announce_free(store);

@@ -1,0 +1,47 @@
+#include "kv/global.h"
+
+#include "kv/gateway/kv_route.h"
+#include "range/keys.h"
+
+void kv_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global)
+{
+    struct global_marks *m = &t->global;
+    size_t               at = 0;
+
+    while (at < m->count && m->ids[at] != storage_id)
+        at++;
+    if (at < m->count && !is_global)
+        m->ids[at] = m->ids[--m->count];
+    if (at < m->count || !is_global || kv_is_alone(kv))
+        return;
+    HEAP_GROW(env_heap(kv->env), m->ids, m->count, t->global_capacity);
+    m->ids[m->count++] = storage_id;
+}
+
+uint64_t route_to_borrower(struct kv *kv, const struct kv_txn *t, slice key)
+{
+    return marks_have_key(t->global, key) && !kv->switches.no_loans ? route_to_follower(kv, key, 0)
+                                                                    : 0;
+}
+
+status kv_begin_global(struct kv *kv)
+{
+    return kv_is_alone(kv) ? STATUS_OK : env_sleep_us(kv->env, long_loan_max_us(&kv->options));
+}
+
+/* The leaseholders may not know the reads under the loans of their predecessors. */
+status kv_end_global(struct kv *kv, uint64_t storage_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    SCOPED(buf) struct buf      start = {.heap = env_heap(kv->env)};
+    struct kv_span              all;
+    hlc_ts                      now;
+    bool                        changed;
+
+    key_append_table(&start, storage_id);
+    all = (struct kv_span){buf_slice(&start), key_prefix_end(a, buf_slice(&start))};
+    TRY_RETURN(hlc_now(kv->options.clock, &now));
+    TRY_RETURN(kv_refresh(kv, 0, &all, 1, now, now, &changed));
+    return changed ? status_new(ST_SERIALIZATION, "could not reach all ranges of a table in time")
+                   : STATUS_OK;
+}
