@@ -53,6 +53,7 @@ struct fiber {
     void              *described;
 
     struct request_context request;
+    uint64_t               crossings; /* crossings.h */
 #ifdef LINERA_ASAN
     void *fake_stack;
 #endif

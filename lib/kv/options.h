@@ -22,7 +22,7 @@ enum kv_bug {
     KV_BUG_BATCH_UNNOTED = 1 << 27,   /* a store does not record what a batch reads with a lock */
     KV_BUG_BATCH_STALE = 1 << 28,     /* answers that were fetched ahead outlive their snapshot */
     KV_BUG_BATCH_UNSETTLED = 1 << 29, /* deferred writes get no locks */
-    KV_BUG_FORMER_LEASES = 1 << 30,   /* a new leaseholder ignores earlier leases on the catalog */
+    KV_BUG_FORMER_LEASES = 1 << 9,    /* a new leaseholder ignores earlier leases on the catalog */
 };
 
 /* The same for reads at followers (loan.h). */

@@ -25,5 +25,8 @@ bool             kv_is_planted(const struct kv *kv, uint32_t bug);
  * The transaction must have lost a lock, so that it can no longer begin to commit. */
 status MAY_YIELD kv_recall(struct kv *kv, uint64_t txn_id, slice key, struct commit_outcome *out)
     MUST_CHECK;
+/* The same for one whose write set begins somewhere in the span. It asks each range there. */
+status MAY_YIELD kv_recall_in_span(struct kv *kv, uint64_t txn_id, struct kv_span span,
+                                   struct commit_outcome *out) MUST_CHECK;
 
 #endif

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "env/crossings.h"
+#include "rpc/distance.h"
 #include "rpc/rpc_internal.h"
 
 enum {
@@ -388,6 +390,7 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
     uint64_t       start_us = env_mono_us(r->env);
     status         st;
 
+    env_add_crossings(r->env, rpc_is_in_other_region(r, node_id));
     rpc_enter(r);
     st = call_node(r, node_id, &q);
     if (st_ok(st) && out != NULL)

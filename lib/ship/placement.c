@@ -2,6 +2,8 @@
  * transactions, what these have cost in messages between nodes. A wrong choice costs only time. */
 #include "base/ascii.h"
 #include "cluster/version.h"
+#include "rpc/distance.h"
+#include "rpc/version.h"
 #include "ship/travel_internal.h"
 #include "sql/parse/own_syntax.h"
 
@@ -13,6 +15,7 @@ enum {
     CREDIT_MAX = 8,
     PENALTY = 3, /* for a shipped transaction that has cost more than at home */
     SCALE = 16,
+    VERSION_OFFERS = 3,
     EPOCH_US = 4 * 1000 * 1000,
 };
 
@@ -22,8 +25,9 @@ struct hint {
     int      streak, streak_wanted;
     int      credit; /* above 0: ship */
     uint64_t epoch;  /* in which it was learned, if the requests were mostly reads; else 0 */
-    bool     is_binder;
-    size_t   binders_seen; /* the node's count of binders when `is_binder` was found */
+    struct txn_anchor anchor; /* from its last shipped commit */
+    bool              is_binder;
+    size_t            binders_seen; /* the node's count of binders when `is_binder` was found */
 };
 
 void placement_free(struct sql_session *s)
@@ -67,10 +71,28 @@ static uint64_t trips_of(const struct sql_session *s)
     return s->ready_count - s->travel->ready_count + 1;
 }
 
-/* Calls to the twin. A commit takes one of its own unless the client asks for it separately. */
-static uint64_t calls_of(uint64_t trips, bool has_writes)
+/* A near twin does without: the call is short, and a lost twin is settled sooner. */
+bool placement_makes_offers(const struct sql_session *s, uint64_t node_id)
 {
-    return trips + (trips == 1 && has_writes);
+    const struct rpc *rpc = kv_rpc(sql_server_kv(s->server));
+
+    return rpc_distance_us(rpc, node_id) > 0 && rpc_has_version(rpc, VERSION_OFFERS);
+}
+
+struct txn_anchor *placement_anchor(const struct sql_session *s)
+{
+    struct hint *h = hint_at_hand(s);
+
+    return h != NULL ? &h->anchor : NULL;
+}
+
+/* Calls to the twin. A commit takes one of its own, unless the client asks for it separately or it
+ * takes an offer. */
+static uint64_t calls_of(const struct sql_session *s, uint64_t node_id, bool has_writes)
+{
+    uint64_t trips = trips_of(s);
+
+    return trips + (trips == 1 && has_writes && !placement_makes_offers(s, node_id));
 }
 
 void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes)
@@ -81,7 +103,8 @@ void placement_learn(struct sql_session *s, struct kv_traffic traffic, bool has_
     /* A single statement must save a call. A block may make a few more: they are cheaper than
      * requests, and the twin holds locks for less time. */
     bool         gains = traffic.busiest_node != 0 &&
-                 (trips == 1 ? saved > calls_of(trips, has_writes) : 4 * saved >= 3 * trips);
+                 (trips == 1 ? saved > calls_of(s, traffic.busiest_node, has_writes)
+                             : 4 * saved >= 3 * trips);
 
     gains &= trips == 1 || !placement_needs_one_answer(s);
     if (h == NULL && gains)
@@ -112,7 +135,7 @@ void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
     if (h->epoch != 0 && h->epoch != epoch_now(s))
         h->credit = 0;
     else if (requests > 0 &&
-             (requests + calls_of(trips, has_writes)) * SCALE / trips > h->home_cost)
+             (requests + calls_of(s, h->node_id, has_writes)) * SCALE / trips > h->home_cost)
         h->credit = MAX(h->credit - PENALTY, 0);
     else if (h->credit < CREDIT_MAX)
         h->credit++;

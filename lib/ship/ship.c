@@ -51,7 +51,7 @@ struct shipping {
     size_t            evicted;
     struct twin_link *in_charge; /* NULL: the session at home */
     struct arena     *arena;     /* for answers */
-    struct buf        introduction, state;
+    struct buf        introduction, state, offer;
     /* From the last answer. */
     bool              is_at_rest, is_bound, listens;
     char              message_type;
@@ -69,7 +69,8 @@ struct exchange {
     struct batch_of_messages batch;
     Ship__Request            request;
     const Ship__Answer      *commit;  /* what the twin has said before a commit; NULL: none */
-    uint64_t                 sent_us; /* when the request was first sent */
+    uint64_t                 sent_us; /* when the request was first sent, or the offer before it */
+    bool                     is_offered; /* the twin may commit, or has begun to, by the offer */
     uint64_t                 silent_since_us; /* of the twin's node; 0: it is heard */
 };
 
@@ -106,6 +107,7 @@ static void close_connection(struct connection *c)
     buf_deinit(&h->introduction);
     buf_deinit(&h->state);
     buf_deinit(&h->ticket);
+    buf_deinit(&h->offer);
     heap_free(h);
     c->shipping = NULL;
 }
@@ -122,6 +124,7 @@ static struct shipping *shipping_of(struct connection *c)
     buf_init(&h->introduction, heap);
     buf_init(&h->state, heap);
     buf_init(&h->ticket, heap);
+    buf_init(&h->offer, heap);
     list_push_back(&shipper_of(c)->shippings, &h->link);
     return h;
 }
@@ -275,8 +278,10 @@ static const Ship__Answer *call(struct exchange *x)
 {
     struct connection     *c = x->c;
     const struct rpc_watch watch = {is_vain, x};
-    uint64_t               heard_us = x->sent_us = env_mono_us(c->env);
+    uint64_t               heard_us = env_mono_us(c->env);
 
+    if (x->commit == NULL || !x->is_offered)
+        x->sent_us = heard_us;
     x->request.number = ++c->shipping->in_charge->number;
     x->request.life = c->shipping->in_charge->life;
     for (;;) {
@@ -336,6 +341,7 @@ static status take_answer(struct exchange *x, const Ship__Answer *a)
     struct shipping   *h = c->shipping;
 
     x->commit = NULL;
+    x->is_offered = false;
     put_output(c, a);
     travel_be_away(c->session, (char)a->transaction_state, a->idle_limit_us);
     h->is_at_rest = a->is_ready || (h->is_at_rest && x->batch.size == 0);
@@ -402,6 +408,16 @@ static status finish_commit(struct exchange *x, const Ship__Answer *a, struct pa
     return a->message_type == 'Q' || a->message_type == 'S' ? connection_ready(c) : STATUS_OK;
 }
 
+/* The transaction has committed without a result for the client, or else `st` says that nobody knows. */
+static status fail_in_doubt(struct exchange *x, char message_type, status st, bool *is_done)
+{
+    travel_be_away(x->c->session, 'I', 0);
+    travel_lose_twin(x->c->session, SLICE_EMPTY, 0);
+    if (st_ok(st))
+        st = status_new(ST_OUTCOME_UNKNOWN, "the result of the statement was lost with its node");
+    return fail(x, message_type, st, is_done);
+}
+
 /* *is_open: the transaction has not committed, and the client is yet to be answered. */
 static status settle(struct exchange *x, bool *is_open, bool *is_done)
 {
@@ -424,15 +440,27 @@ static status settle(struct exchange *x, bool *is_open, bool *is_done)
     } else if (st_ok(st) && !a->is_unanswered) {
         st = finish_commit(x, a, partner);
     } else {
-        travel_be_away(c->session, 'I', 0);
-        travel_lose_twin(c->session, SLICE_EMPTY, 0);
-        if (st_ok(st))
-            st = status_new(ST_OUTCOME_UNKNOWN,
-                            "the result of the statement was lost with its node");
-        st = fail(x, (char)a->message_type, st, is_done);
+        st = fail_in_doubt(x, (char)a->message_type, st, is_done);
     }
     partner_free(partner);
     return st;
+}
+
+/* The same when no answer has come. If the twin has committed, the client's result is lost. */
+static status settle_offer(struct exchange *x, bool *is_open, bool *is_done)
+{
+    struct connection *c = x->c;
+    status             st;
+
+    drop_twin(c, c->shipping->in_charge);
+    st = travel_settle_offer(c->session, buf_slice(&c->shipping->offer), x->sent_us);
+    *is_open = status_code(st) == ST_SERIALIZATION;
+    if (*is_open) {
+        st_clear(st);
+        travel_lose_twin(c->session, SLICE_EMPTY, 0);
+        return STATUS_OK;
+    }
+    return fail_in_doubt(x, c->wire.in.data[x->batch.start], st, is_done);
 }
 
 static status recover(struct exchange *x, bool *is_done)
@@ -448,6 +476,8 @@ static status recover(struct exchange *x, bool *is_done)
         return bound_twin_lost();
     if (x->commit != NULL)
         TRY_RETURN(settle(x, &is_open, is_done));
+    else if (x->is_offered)
+        TRY_RETURN(settle_offer(x, &is_open, is_done));
     else
         lose(c, buf_slice(&h->ticket), x->sent_us);
     if (!is_open)
@@ -484,8 +514,10 @@ static status converse(struct exchange *x, bool *is_ready, bool *is_lost)
             return STATUS_OK;
         c->shipping->in_charge->life = a->life;
         x->request.introduction.len = x->request.state.len = x->request.input.len = 0;
+        x->request.offer.len = 0;
         if (a->kind == SHIP__ANSWER__KIND__COMMITS) {
             x->commit = a;
+            travel_note_ticket(c->session, pb_slice(a->ticket));
             continue;
         }
         TRY_RETURN(take_answer(x, a));
@@ -547,6 +579,11 @@ static void put_in_charge(struct exchange *x, uint64_t node_id)
     handover_pack(c->session, l->partner, PACK_ALL, &h->state);
     x->request.state = pb_bytes(buf_slice(&h->state));
     x->request.is_cautious = travel_is_cautious(c->session);
+    if (l->number == 0)
+        return;
+    travel_make_offer(c->session, node_id, &h->offer);
+    x->request.offer = pb_bytes(buf_slice(&h->offer));
+    x->is_offered = h->offer.size > 0;
 }
 
 static bool is_away(const struct connection *c)

@@ -1,5 +1,6 @@
 /* A session while its twin is in charge, and the twin itself. */
 #include "base/assert.h"
+#include "rpc/distance.h"
 #include "ship/travel_internal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/sequence/sequence.h"
@@ -11,6 +12,7 @@ static struct travel *travel_open(void *binders, struct sql_session *s)
     t->binders = binders;
     umap_init(&t->hints, s->heap);
     buf_init(&t->news, s->heap);
+    buf_init(&t->offer, s->heap);
     buf_init(&t->ticket.bytes, s->heap);
     return t;
 }
@@ -22,6 +24,7 @@ static void travel_close(struct sql_session *s)
     placement_free(s);
     umap_deinit(&t->hints);
     buf_deinit(&t->news);
+    buf_deinit(&t->offer);
     buf_deinit(&t->ticket.bytes);
     partner_free(t->home);
     heap_free(t->server_address);
@@ -169,6 +172,32 @@ status travel_settle(struct sql_session *s, slice ticket, uint64_t since_us)
     return STATUS_OK;
 }
 
+void travel_make_offer(struct sql_session *s, uint64_t node_id, struct buf *out)
+{
+    enum { RUN_US = 200 * 1000 }; /* a statement that runs longer hardly notices a round trip */
+    const struct txn_anchor *anchor = placement_anchor(s);
+    uint64_t distance_us = rpc_distance_us(kv_rpc(sql_server_kv(s->server)), node_id);
+
+    buf_reset(out);
+    if (anchor != NULL && placement_makes_offers(s, node_id))
+        txn_offer_make(s->server->txns, anchor, RUN_US + 2 * distance_us, out);
+}
+
+void travel_note_ticket(struct sql_session *s, slice ticket)
+{
+    struct txn_anchor *anchor = placement_anchor(s);
+
+    if (anchor != NULL)
+        *anchor = txn_ticket_anchor(ticket);
+}
+
+status travel_settle_offer(struct sql_session *s, slice offer, uint64_t since_us)
+{
+    TRY_RETURN(txn_offer_settle(s->server->txns, offer, since_us));
+    past_note_commit_elsewhere(s);
+    return STATUS_OK;
+}
+
 static status commit_lost(struct sql_session *s)
 {
     if (s->travel->ticket.bytes.size == 0)
@@ -238,6 +267,12 @@ status travel_open_twin(struct sql_server *server, slice introduction, struct re
     return STATUS_OK;
 }
 
+void travel_set_offer(struct sql_session *s, slice offer)
+{
+    buf_set(&s->travel->offer, offer);
+    s->place.next_txn_id = txn_offer_id(offer);
+}
+
 void travel_follow_clock(struct sql_session *s, int64_t now_us)
 {
     enum { OFFSET_MAX_US = 1000 * 1000 }; /* a request that is older has waited somewhere */
@@ -272,6 +307,9 @@ static status ask_host(struct sql_session *s)
                                     .is_named = x != NULL && x->run.statement->name[0] != '\0'};
     bool                       has_changed;
 
+    /* Without the ticket, home could neither run the rest nor tell whether the session is bound. */
+    if (m.rest.size == 0 && !travel_is_bound(s))
+        TRY_RETURN(txn_offer_take(s->txn, buf_slice(&t->offer), &t->ticket, &m.is_offered));
     TRY_RETURN(txn_ticket_renew(s->txn, &t->ticket, &has_changed));
     m.binds = travel_stays_bound(s) || has_held_cursor(s, false);
     m.ticket = buf_slice(&t->ticket.bytes);

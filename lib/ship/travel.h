@@ -78,6 +78,14 @@ void             travel_lose_twin(struct sql_session *s, slice ticket, uint64_t 
 /* As txn_ticket_settle(). */
 status MAY_YIELD travel_settle(struct sql_session *s, slice ticket, uint64_t since_us) MUST_CHECK;
 
+/* Set `out` to the offer (txn/ticket.h) for a twin at that node; empty: none. */
+void             travel_make_offer(struct sql_session *s, uint64_t node_id, struct buf *out);
+/* The twin is about to commit with this ticket. */
+void             travel_note_ticket(struct sql_session *s, slice ticket);
+/* As txn_offer_settle(). */
+status MAY_YIELD travel_settle_offer(struct sql_session *s, slice offer, uint64_t since_us)
+    MUST_CHECK;
+
 /* ---- the twin ---- */
 
 /* A commit with writes that is about to begin. */
@@ -90,7 +98,8 @@ struct twin_commit {
     slice rest;  /* the statements that follow in the same simple query */
     /* It is a plain COMMIT, and nothing has changed since travel_announce(). */
     bool  is_announced;
-    bool  is_named; /* ... that runs as a prepared statement with a name */
+    bool  is_offered; /* it has taken home's offer */
+    bool  is_named;   /* ... that runs as a prepared statement with a name */
 };
 
 struct twin_host {
@@ -106,6 +115,8 @@ struct twin_host {
 status MAY_YIELD travel_open_twin(struct sql_server *server, slice introduction,
                                   struct result_sink *sink, struct twin_host *host,
                                   struct sql_session **out, struct partner **home) MUST_CHECK;
+/* The offer for the transaction that begins next; copied. An empty one ends it. */
+void             travel_set_offer(struct sql_session *s, slice offer);
 /* `now_us` is sql_now_us() of the client's node. */
 void             travel_follow_clock(struct sql_session *s, int64_t now_us);
 /* Between statements: the ticket for a COMMIT that comes next, borrowed; empty: there is none. */

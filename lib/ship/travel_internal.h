@@ -22,6 +22,7 @@ struct travel {
 
     /* In a twin. */
     struct twin_host *host;
+    struct buf        offer; /* of home, until the first answer or commit; empty: none */
     struct partner   *home;
     struct buf        news; /* records for home */
     char             *server_address;
@@ -68,7 +69,11 @@ bool placement_allows_departure(struct sql_session *s);
 void placement_note_departure(struct sql_session *s, uint64_t node_id);
 /* It has bound its session, here or in a twin. No session of the node ships the like by itself. */
 void placement_note_binder(struct sql_session *s);
+/* The anchor of its hint; NULL: it has no hint. */
+struct txn_anchor *placement_anchor(const struct sql_session *s);
+/* Whether a twin at that node gets offers, and so commits within the call that brings the statement. */
+bool               placement_makes_offers(const struct sql_session *s, uint64_t node_id);
 /* Its twin is lost. */
-void placement_forget(struct sql_session *s);
+void               placement_forget(struct sql_session *s);
 
 #endif

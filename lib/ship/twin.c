@@ -45,16 +45,17 @@ struct twin {
 
     uint64_t        asked, answered; /* numbers of requests */
     struct env_cond request_came, answer_came;
-    struct buf      input, state_in;
+    struct buf      input, state_in, offer;
     size_t          input_at;
     int64_t         now_us;
-    Ship__Answer    answer; /* points into the next two, `output` and the session */
-    struct buf      state_out, tentative;
+    Ship__Answer    answer; /* points into the next three, `output` and the session */
+    struct buf      state_out, tentative, ticket;
     struct buf      output; /* flushed by the connection, and not yet handed over */
 
     char type;          /* of the running message; 0: none */
     char types[6];      /* of the first messages since the last answer */
     bool is_announced;  /* the last answer had a ticket for a COMMIT */
+    bool is_ahead;      /* it commits by an offer, and the next request may not have come */
     bool has_committed; /* perhaps, and no answer has said so */
 };
 
@@ -66,6 +67,8 @@ static void twin_unref(struct twin *t)
     buf_deinit(&t->state_in);
     buf_deinit(&t->state_out);
     buf_deinit(&t->tentative);
+    buf_deinit(&t->ticket);
+    buf_deinit(&t->offer);
     buf_deinit(&t->output);
     env_cond_deinit(&t->request_came);
     env_cond_deinit(&t->answer_came);
@@ -100,12 +103,23 @@ static void give_back(struct buf *b)
 
 /* ---- answering ---- */
 
+static void await_request(struct twin *t)
+{
+    while (t->asked == t->answered && !t->is_ended)
+        env_wait_uncancelled(t->c.env, &t->request_came);
+    t->is_ahead = false;
+}
+
 static Ship__Answer *begin_answer(struct twin *t, Ship__Answer__Kind kind, enum packing how)
 {
     struct sql_session *s = t->c.session;
     const struct wire  *w = &t->c.wire;
     Ship__Answer       *a = &t->answer;
 
+    if (t->is_ahead) { /* until then the last answer may be asked for again */
+        await_request(t);
+        give_back(&t->tentative);
+    }
     give_back(&t->state_out);
     handover_pack(s, t->home, how, &t->state_out);
     ship__answer__init(a);
@@ -150,7 +164,7 @@ static bool risks_read_committed(const struct twin *t)
             t->answer.kind == SHIP__ANSWER__KIND__MORE);
 }
 
-/* Give the answer, and wait for the next request. */
+/* Give the answer, and wait for the next request unless the twin `is_ahead`. */
 static status hand_over(struct twin *t)
 {
     if (t->may_decline && (travel_is_bound(t->c.session) || risks_read_committed(t)))
@@ -162,8 +176,9 @@ static status hand_over(struct twin *t)
     t->types[0] = '\0';
     t->answered = t->asked;
     env_broadcast(t->c.env, &t->answer_came);
-    while (t->asked == t->answered && !t->is_ended)
-        env_wait_uncancelled(t->c.env, &t->request_came);
+    travel_set_offer(t->c.session, SLICE_EMPTY);
+    if (!t->is_ahead)
+        await_request(t);
     if (t->is_ended)
         return ended();
     travel_follow_clock(t->c.session, t->now_us);
@@ -243,12 +258,15 @@ static status hand_over_ticket(struct twin *t, const struct twin_commit *m)
         buf_append(&t->tentative, tag, sizeof tag);
     a->output = pb_bytes(buf_slice(&t->tentative));
     a->transaction_state = m->chains ? 'T' : 'I';
-    a->ticket = pb_bytes(m->ticket);
+    buf_set(&t->ticket, m->ticket);
+    a->ticket = pb_bytes(buf_slice(&t->ticket));
     a->is_bound = m->binds;
     a->is_unanswered = !m->is_answered;
     a->rest = pb_bytes(m->rest);
+    t->is_ahead = m->is_offered;
     st = hand_over(t);
-    give_back(&t->tentative);
+    if (!t->is_ahead)
+        give_back(&t->tentative);
     return st;
 }
 
@@ -308,6 +326,7 @@ static status run_transaction(struct twin *t)
     t->may_decline = true;
     TRY_RETURN(handover_unpack(t->c.session, t->home, buf_slice(&t->state_in)));
     give_back(&t->state_in);
+    travel_set_offer(t->c.session, buf_slice(&t->offer));
     t->sequence_version = travel_sequence_version(t->c.session);
     for (;;) {
         TRY_RETURN(run_message(t));
@@ -402,6 +421,8 @@ static struct twin *twin_start(struct twins *all, uint64_t node_id, const Ship__
                        .state_in = {.heap = heap},
                        .state_out = {.heap = heap},
                        .tentative = {.heap = heap},
+                       .ticket = {.heap = heap},
+                       .offer = {.heap = heap},
                        .output = {.heap = heap}};
     env_cond_init(&t->request_came);
     env_cond_init(&t->answer_came);
@@ -439,6 +460,8 @@ static void take_request(struct twin *t, const Ship__Request *q)
     if (!t->is_in_charge) {
         buf_set(&t->state_in, pb_slice(q->state));
         t->is_cautious = q->is_cautious;
+        /* A late copy of the first request begins a twin again, which must not commit by itself. */
+        buf_set(&t->offer, q->number > 1 ? pb_slice(q->offer) : SLICE_EMPTY);
     }
     t->now_us = q->now_us;
     t->asked++;

@@ -1,9 +1,11 @@
 /* The bytes of a ticket: the transaction's id as a varint, then the fence and the first key, each
- * with its size. An empty first key says that the outcome cannot be found. */
+ * with its size. An empty first key says that the outcome cannot be found. An offer has the id, the fence
+ * with its size, and the deadline as a varint. */
 #include "txn/ticket.h"
 
 #include "base/assert.h"
 #include "kv/hash.h"
+#include "range/keys.h"
 #include "txn/txn_internal.h"
 
 enum {
@@ -14,6 +16,7 @@ enum {
 struct fields {
     uint64_t txn_id;
     slice    fence, key;
+    hlc_ts   deadline; /* of an offer, which has no key */
 };
 
 static bool take_fields(slice bytes, struct fields *out)
@@ -41,19 +44,42 @@ static slice first_key(const struct txn *t)
 }
 
 /* The fence lies next to the key, so that it nearly always has the same leaseholder. */
-static status take_fence(struct txn *t, slice key, struct buf *fence)
+static void put_fence(struct buf *fence, slice key, uint64_t txn_id)
 {
-    struct kv_lock l = {.strength = LOCK_UPDATE, .wait = LOCK_SKIP};
-
     buf_append(fence, key.data, MIN(key.size, (size_t)FENCE_PREFIX_MAX));
     buf_append_slice(fence, SLICE_LIT("\0fence"));
-    buf_put_u64be(fence, t->id);
-    l.key = buf_slice(fence);
-    l.hash = key_hash(l.key);
+    buf_put_u64be(fence, txn_id);
+}
+
+static status lock_fence(struct txn *t, slice fence, bool *is_granted)
+{
+    struct kv_lock l = {
+        .key = fence, .hash = key_hash(fence), .strength = LOCK_UPDATE, .wait = LOCK_SKIP};
+
     TRY_RETURN(kv_lock(t->system->kv, &t->kv, &l));
-    if (!l.granted) /* a large transaction has locked the span around it */
+    *is_granted = l.granted;
+    return STATUS_OK;
+}
+
+static status take_fence(struct txn *t, slice key, struct buf *fence)
+{
+    bool is_granted;
+
+    put_fence(fence, key, t->id);
+    TRY_RETURN(lock_fence(t, buf_slice(fence), &is_granted));
+    if (!is_granted) /* a large transaction has locked the span around it */
         buf_set(fence, key);
     return STATUS_OK;
+}
+
+static void put_ticket(const struct txn *t, slice fence, slice key, struct txn_ticket *ticket)
+{
+    ticket->txn_id = t->id;
+    ticket->undone_stage = t->undone_stage;
+    buf_reset(&ticket->bytes);
+    buf_put_varint(&ticket->bytes, t->id);
+    buf_put_sized(&ticket->bytes, fence);
+    buf_put_sized(&ticket->bytes, key);
 }
 
 status txn_ticket_renew(struct txn *t, struct txn_ticket *ticket, bool *has_changed)
@@ -75,12 +101,7 @@ status txn_ticket_renew(struct txn *t, struct txn_ticket *ticket, bool *has_chan
         buf_set(&fence, old.fence);
     else if (key.size > 0)
         TRY_RETURN(take_fence(t, key, &fence));
-    ticket->txn_id = t->id;
-    ticket->undone_stage = t->undone_stage;
-    buf_reset(&ticket->bytes);
-    buf_put_varint(&ticket->bytes, t->id);
-    buf_put_sized(&ticket->bytes, buf_slice(&fence));
-    buf_put_sized(&ticket->bytes, key);
+    put_ticket(t, buf_slice(&fence), key, ticket);
     return STATUS_OK;
 }
 
@@ -101,7 +122,100 @@ struct kv_traffic txn_traffic(const struct txn *t)
     return kv_traffic(&t->kv);
 }
 
+/* ---- offers ---- */
+
+/* The prefix of the key's table; empty: it lies in none. */
+static slice table_of(slice key)
+{
+    slice    rest = slice_from(key, MIN(key.size, (size_t)1));
+    uint64_t storage_id;
+
+    if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE ||
+        !key_take_ordered_u64(&rest, &storage_id))
+        return SLICE_EMPTY;
+    return slice_make(key.data, key.size - rest.size);
+}
+
+static bool take_offer(slice bytes, struct fields *out)
+{
+    *out = (struct fields){0};
+    return take_varint(&bytes, &out->txn_id) && take_sized(&bytes, &out->fence) &&
+           take_varint(&bytes, &out->deadline) && out->deadline != 0 &&
+           out->fence.size <= TXN_KEY_SIZE_MAX && table_of(out->fence).size > 0;
+}
+
+struct txn_anchor txn_ticket_anchor(slice ticket)
+{
+    struct txn_anchor anchor = {0};
+    struct fields     f;
+
+    if (!take_fields(ticket, &f) || table_of(f.key).size == 0)
+        return anchor;
+    anchor.size = MIN(f.key.size, sizeof anchor.key);
+    memcpy(anchor.key, f.key.data, anchor.size);
+    return anchor;
+}
+
+void txn_offer_make(struct txn_system *s, const struct txn_anchor *anchor, uint64_t valid_us,
+                    struct buf *out)
+{
+    SCOPED(buf) struct buf fence = {.heap = out->heap};
+    uint64_t               id;
+
+    buf_reset(out);
+    if (anchor->size == 0)
+        return;
+    id = txn_system_next_id(s);
+    put_fence(&fence, slice_make(anchor->key, anchor->size), id);
+    buf_put_varint(out, id);
+    buf_put_sized(out, buf_slice(&fence));
+    buf_put_varint(out, hlc_make(hlc_wall_us(hlc_peek(s->clock)) + valid_us, 0));
+}
+
+uint64_t txn_offer_id(slice offer)
+{
+    struct fields f;
+
+    return take_offer(offer, &f) ? f.txn_id : 0;
+}
+
+void txn_take_id(struct txn *t, uint64_t id)
+{
+    ASSERT(id != 0 && !t->has_read && t->kv.owner.hold_count == 0 && t->kv.contacts == NULL);
+    t->id = t->kv.owner.id = id;
+}
+
+/* The lock has brought its leaseholder's clock here. */
+status txn_offer_take(struct txn *t, slice offer, struct txn_ticket *ticket, bool *is_taken)
+{
+    slice         key = first_key(t);
+    struct fields f;
+    bool          is_granted;
+
+    *is_taken = false;
+    if (!take_offer(offer, &f) || f.txn_id != t->id || !slice_starts_with(key, table_of(f.fence)))
+        return STATUS_OK;
+    TRY_RETURN(txn_check(t));
+    TRY_RETURN(lock_fence(t, f.fence, &is_granted));
+    *is_taken = is_granted && hlc_last(t->system->clock) <= f.deadline;
+    if (*is_taken)
+        put_ticket(t, f.fence, key, ticket);
+    return STATUS_OK;
+}
+
 /* ---- on the other node ---- */
+
+static status pass_deadline(struct txn_system *s, hlc_ts deadline)
+{
+    for (;;) {
+        hlc_ts now;
+
+        TRY_RETURN(hlc_now(s->clock, &now));
+        if (now > deadline)
+            return STATUS_OK;
+        TRY_RETURN(env_sleep_us(s->env, hlc_wall_us(deadline) - hlc_wall_us(now) + 1));
+    }
+}
 
 static status find_outcome(struct txn *t, const struct fields *f, struct commit_outcome *out)
 {
@@ -110,8 +224,16 @@ static status find_outcome(struct txn *t, const struct fields *f, struct commit_
     slice                       value;
     bool                        found;
 
+    if (f->deadline != 0)
+        TRY_RETURN(pass_deadline(t->system, f->deadline));
     if (!kv_is_planted(kv, TICKET_BUG_NO_FENCE))
         TRY_RETURN(txn_lock(t, f->fence, LOCK_UPDATE, LOCK_WAIT, NULL));
+    if (f->deadline != 0) {
+        slice table = table_of(f->fence);
+
+        return kv_recall_in_span(kv, f->txn_id, (struct kv_span){table, key_prefix_end(a, table)},
+                                 out);
+    }
     TRY_RETURN(kv_recall(kv, f->txn_id, f->key, out));
     if (out->committed || kv_is_planted(kv, TICKET_BUG_NO_FENCE))
         return STATUS_OK;
@@ -134,16 +256,14 @@ static status attempt(struct txn_system *s, const struct fields *f, struct commi
     return st;
 }
 
-static bool is_known(struct txn_system *s, slice ticket, uint64_t since_us, bool *has_committed)
+static bool is_known(struct txn_system *s, const struct fields *f, uint64_t since_us,
+                     bool *has_committed)
 {
     enum { ATTEMPTS_MAX = 5 }; /* leases may move meanwhile */
     struct commit_outcome o = {0};
-    struct fields         f;
 
-    if (!take_fields(ticket, &f) || f.key.size == 0 || f.fence.size == 0)
-        return false;
     for (int i = 0; i < ATTEMPTS_MAX; i++) {
-        status           st = attempt(s, &f, &o);
+        status           st = attempt(s, f, &o);
         enum status_code code = status_code(st);
 
         st_clear(st);
@@ -154,10 +274,11 @@ static bool is_known(struct txn_system *s, slice ticket, uint64_t since_us, bool
     return false;
 }
 
-status txn_ticket_settle(struct txn_system *s, slice ticket, uint64_t since_us)
+/* `f` NULL: the outcome cannot be found. */
+static status settle(struct txn_system *s, const struct fields *f, uint64_t since_us)
 {
     bool cancellable = env_set_cancellable(s->env, false), has_committed = false;
-    bool known = is_known(s, ticket, since_us, &has_committed);
+    bool known = f != NULL && is_known(s, f, since_us, &has_committed);
 
     env_set_cancellable(s->env, cancellable);
     if (!known)
@@ -166,4 +287,21 @@ status txn_ticket_settle(struct txn_system *s, slice ticket, uint64_t since_us)
     return has_committed ? STATUS_OK
                          : status_new(ST_SERIALIZATION, "could not commit: the node that ran the "
                                                         "transaction was lost");
+}
+
+status txn_ticket_settle(struct txn_system *s, slice ticket, uint64_t since_us)
+{
+    struct fields f = {0};
+    bool          is_whole = take_fields(ticket, &f) && f.key.size > 0 && f.fence.size > 0;
+
+    return settle(s, is_whole ? &f : NULL, since_us);
+}
+
+status txn_offer_settle(struct txn_system *s, slice offer, uint64_t since_us)
+{
+    struct fields f;
+
+    if (kv_is_planted(s->kv, TICKET_BUG_NO_OFFER))
+        return status_new(ST_SERIALIZATION, "no ticket has arrived");
+    return settle(s, take_offer(offer, &f) ? &f : NULL, since_us);
 }

@@ -4,6 +4,7 @@
 #include "kv/catalog_lease.h"
 
 #include "base/assert.h"
+#include "env/crossings.h"
 #include "env/request.h"
 #include "kv/catalog_lease.pb-c.h"
 #include "kv/gateway/claims.h"
@@ -587,6 +588,7 @@ static struct catalog_lease *MAY_YIELD await_answer(struct catalog_lease *l)
     uint64_t   id = l->owner.owner.id, number = l->number + 1;
     status     st = STATUS_OK;
 
+    env_add_crossings(kv->env, rpc_is_in_other_region(kv->options.rpc, l->node));
     while (st_ok(st) && l != NULL && !l->is_closed && l->answered < number) {
         st = env_wait(kv->env, &kv->leases->changed, 0);
         l = lease_by_id(kv, id);

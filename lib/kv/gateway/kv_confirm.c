@@ -4,6 +4,7 @@
  * its store has confirmed the stamp, because no successor grants a lock earlier. A lease on
  * the catalog's keys promises more (catalog_lease.h). */
 #include "base/assert.h"
+#include "env/crossings.h"
 #include "kv/advisory.h"
 #include "kv/catalog_lease.h"
 #include "kv/gateway/claims.h"
@@ -99,6 +100,7 @@ enum standing { HELD, ASKED, DOUBTED };
 struct need {
     enum kv_certainty certainty;
     uint64_t          now_us, age_us;
+    bool              crosses; /* out: a store of another region was asked */
 };
 
 /* The answer of a far store is old when it arrives. Recent is then what grants_upkeep() provides, so
@@ -114,7 +116,7 @@ static uint64_t needed_since_us(const struct kv *kv, const struct grant *g, cons
 }
 
 /* Ask about the claims that are not known to have been held lately enough. */
-static enum standing review_claims(struct kv *kv, const struct kv_txn *t, const struct need *n)
+static enum standing review_claims(struct kv *kv, const struct kv_txn *t, struct need *n)
 {
     enum standing standing = HELD;
 
@@ -129,6 +131,7 @@ static enum standing review_claims(struct kv *kv, const struct kv_txn *t, const 
             return DOUBTED;
         if (g->held_us < needed_since_us(kv, g, n)) {
             grants_ask(kv, g->stamp.node);
+            n->crosses |= rpc_is_in_other_region(kv->options.rpc, g->stamp.node);
             standing = ASKED;
         }
     }
@@ -147,7 +150,7 @@ static status await_answers(struct kv *kv)
 
 static status confirm(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty, uint64_t age_us)
 {
-    struct need     need = {certainty, env_mono_us(kv->env), age_us};
+    struct need     need = {certainty, env_mono_us(kv->env), age_us, false};
     struct attempts tries = {0};
 
     while (!t->owner.lost) {
@@ -158,11 +161,12 @@ static status confirm(struct kv *kv, struct kv_txn *t, enum kv_certainty certain
         else if (standing == ASKED)
             TRY_RETURN(await_answers(kv));
         else if (own_leases_hold(kv, t, age_us))
-            return STATUS_OK;
+            break;
         else /* the lease will be served again, or end and leave claims */
             TRY_RETURN(attempt_pause(kv, &tries, SLICE_EMPTY));
     }
-    return locks_were_lost();
+    env_add_crossings(kv->env, need.crosses);
+    return t->owner.lost ? locks_were_lost() : STATUS_OK;
 }
 
 static uint64_t allowed_age_us(const struct kv *kv, enum kv_certainty certainty)

@@ -53,3 +53,35 @@ status kv_recall(struct kv *kv, uint64_t txn_id, slice key, struct commit_outcom
     *out = (struct commit_outcome){q.answer->committed->committed, q.answer->committed->memory_us};
     return STATUS_OK;
 }
+
+/* A store's memory reaches back from its answer, so the shortest one counts. */
+status kv_recall_in_span(struct kv *kv, uint64_t txn_id, struct kv_span span,
+                         struct commit_outcome *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+
+    *out = (struct commit_outcome){.memory_us = UINT64_MAX};
+    while (span.start.size > 0 && !out->committed) {
+        Kv__Outcome          m = KV__OUTCOME__INIT;
+        const Kv__Committed *got;
+        struct ask           q;
+
+        m.key = pb_bytes(span.start);
+        m.end = pb_bytes(span.end);
+        ask_init(&q, span.start, a);
+        q.pauses = true;
+        q.request.txn_id = txn_id;
+        q.request.of_case = KV__REQUEST__OF_OUTCOME;
+        q.request.outcome = &m;
+        TRY_RETURN(ask_anywhere(kv, &q));
+        if (q.answer->of_case != KV__ANSWER__OF_COMMITTED)
+            return ask_malformed(&q);
+        got = q.answer->committed;
+        if (got->resume.len > 0 && slice_cmp(pb_slice(got->resume), span.start) <= 0)
+            return ask_malformed(&q);
+        out->committed = got->committed;
+        out->memory_us = MIN(out->memory_us, got->memory_us);
+        span.start = pb_slice(got->resume);
+    }
+    return STATUS_OK;
+}

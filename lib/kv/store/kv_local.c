@@ -467,6 +467,49 @@ status local_outcome(struct kv_store *store, slice key, uint64_t txn_id, struct 
     return finish(store, &lease, st, moved);
 }
 
+static struct latch *undecided_latch(const struct evaluator *e, uint64_t txn_id)
+{
+    LIST_FOR_EACH (it, &e->latches.held) {
+        struct latch *l = CONTAINER_OF(it, struct latch, link);
+
+        if (l->txn_id == txn_id && l->state == LATCH_UNDECIDED)
+            return l;
+    }
+    return NULL;
+}
+
+static status await_verdict(struct evaluator *e, struct kv_span span, uint64_t txn_id,
+                            bool *has_part)
+{
+    struct latch *latch;
+
+    TRY_RETURN(eval_await_span(e, span.start, span.end));
+    while ((latch = undecided_latch(e, txn_id)) != NULL)
+        TRY_RETURN(latches_await(&e->latches, latch));
+    for (const struct held *p = umap_get(&e->held.by_txn, txn_id); p != NULL; p = p->next)
+        *has_part |= p->state == PART_COMMITTED;
+    return STATUS_OK;
+}
+
+status outcome_in_span(struct kv_store *store, struct kv_span span, uint64_t txn_id,
+                       struct arena *a, struct commit_outcome *out, slice *resume, bool *moved)
+{
+    struct range_lease lease;
+    bool               has_part = false;
+    status             st;
+
+    *moved = !find_here(store, span.start, &lease);
+    if (*moved)
+        return STATUS_OK;
+    if (span_ends_before(lease.end, span.end))
+        span.end = *resume = arena_copy(a, lease.end);
+    st = await_verdict(store->evaluator, span, txn_id, &has_part);
+    if (st_ok(st))
+        st = replicator_outcome(store->replicator, &lease, txn_id, out);
+    out->committed |= has_part;
+    return finish(store, &lease, st, moved);
+}
+
 status local_increment(struct kv_store *store, struct kv_increment *i, bool *moved)
 {
     struct range_lease lease;

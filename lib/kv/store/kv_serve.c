@@ -671,16 +671,23 @@ static status serve_outcome(struct served *s, const Kv__Outcome *m)
 {
     struct eval_commit    none = {0};
     struct commit_outcome o = {0};
+    slice                 resume = SLICE_EMPTY;
     bool                  moved;
 
     if (m->key.len == 0)
         return malformed("no key");
     /* A commit under way comes to its end first; one that is yet to come finds no locks. */
     TRY_RETURN(visitor_expel(s->store, s->q->txn_id));
-    TRY_RETURN(local_outcome(s->store, pb_slice(m->key), s->q->txn_id, &o, &moved));
+    if (m->end.len > 0)
+        TRY_RETURN(outcome_in_span(s->store, (struct kv_span){pb_slice(m->key), pb_slice(m->end)},
+                                   s->q->txn_id, s->arena, &o, &resume, &moved));
+    else
+        TRY_RETURN(local_outcome(s->store, pb_slice(m->key), s->q->txn_id, &o, &moved));
     s->answer->moved = moved;
-    if (!moved)
-        put_committed(s, &none, o.committed)->memory_us = o.memory_us;
+    if (moved)
+        return STATUS_OK;
+    put_committed(s, &none, o.committed)->memory_us = o.memory_us;
+    s->answer->committed->resume = pb_bytes(resume);
     return STATUS_OK;
 }
 

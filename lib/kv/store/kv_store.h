@@ -179,6 +179,12 @@ status MAY_YIELD commit_in_range(struct kv_store *store, struct eval_commit *c, 
 status MAY_YIELD first_piece_size(struct kv_store *store, slice start, slice end, struct arena *a,
                                   uint64_t *size, slice *resume, bool *moved) MUST_CHECK;
 
+/* local_outcome() for the first piece of a span in which the write set begins. It waits for the
+ * transaction's latches there. *resume is as above. */
+status MAY_YIELD outcome_in_span(struct kv_store *store, struct kv_span span, uint64_t txn_id,
+                                 struct arena *a, struct commit_outcome *out, slice *resume,
+                                 bool *moved) MUST_CHECK;
+
 /* eval_scan() of the part of the span that lies in `range`, which has the key where the scan begins.
  * Its bounds are not used after the first yield. */
 status MAY_YIELD scan_within(struct kv_store *store, const struct kv_read *read,

@@ -14,6 +14,7 @@ enum {
     /* Of a node that the head lists; part of the protocol between nodes. */
     LEASE_US = 300 * 1000,
     LEASE_WAIT_US = LEASE_US + LEASE_US / 100, /* clocks run at different rates */
+    NEAR_REVIEW_US = 1000 * 1000,
     ENROL_PAUSE_US = 1000 * 1000,
     FAILURE_SHARED_US = 5 * 1000 * 1000,
 };
@@ -178,11 +179,12 @@ static status look(struct catalog *c)
 }
 
 /* Where nodes are far apart, the lease is kept without statements too, so that none waits for it.
- * Reads of the recent past need the last look to be younger than their time. 0: only on demand. */
+ * Reads of the recent past need the last look to be younger than their time. In a local cluster
+ * the time is never reached. */
 static uint64_t next_look_us(const struct catalog *c, uint64_t last_us)
 {
     if (rpc_farthest_us(kv_rpc(kv_of(c))) == 0 || !kv_has_catalog_leases(kv_of(c)))
-        return 0;
+        return env_deadline(c->env, NEAR_REVIEW_US);
     if (c->lease.end_us == 0 || snapshots_are_in_use(c))
         return last_us + LEASE_US;
     return last_us + kv_catalog_lease_us(kv_of(c)) / 3;
@@ -197,7 +199,7 @@ static void keeper_main(struct env *env, void *arg)
     while (!env_cancelled(env)) {
         uint64_t due_us = next_look_us(c, began_us);
 
-        if (l->begun >= l->wanted && (due_us == 0 || env_mono_us(env) < due_us)) {
+        if (l->begun >= l->wanted && env_mono_us(env) < due_us) {
             st_clear(env_wait(env, &l->wake, due_us));
             continue;
         }
@@ -259,8 +261,10 @@ void catalog_share(struct catalog *c)
     env_cond_init(&c->lease.wake);
     env_cond_init(&c->lease.done);
     kv_on_head_recall(kv_of(c), on_recall, c);
-    if (rpc != NULL)
-        rpc_on_call(rpc, RPC_CATALOG, &linera__catalog__revoke__descriptor, serve_revoke, c);
+    if (rpc == NULL)
+        return;
+    rpc_on_call(rpc, RPC_CATALOG, &linera__catalog__revoke__descriptor, serve_revoke, c);
+    st_clear(want_look(c, 0)); /* starts the keeper; else the first statement does */
 }
 
 void catalog_plant_stale_lease(struct catalog *c)

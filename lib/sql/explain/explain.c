@@ -647,6 +647,9 @@ status plan_explain(struct sql_context *c, const struct plan *p, const struct ex
         put_settings(&x);
         if (options->summary)
             buf_printf(out, "Planning Time: %.3f ms\n", (double)options->planning_us / 1000);
+        if (options->summary && options->analyze && options->has_regions)
+            buf_printf(out, "Round Trips Between Regions: %llu\n",
+                       (unsigned long long)options->crossings);
         if (options->summary && options->analyze)
             buf_printf(out, "Execution Time: %.3f ms\n", (double)options->execution_us / 1000);
     }

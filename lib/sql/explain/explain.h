@@ -20,6 +20,8 @@ struct explain_options {
     const struct explain_setting *changed; /* for `settings` */
     size_t                        changed_count;
     uint64_t                      planning_us, execution_us; /* for `summary` */
+    bool                          has_regions; /* the summary of ANALYZE shows the next */
+    uint64_t crossings; /* round trips between regions, of planning and execution */
 };
 struct execution;
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *x,

@@ -401,6 +401,8 @@ void explain_fields(struct explain *x)
         document_number(&f.d, "Planning Time", (double)x->o->planning_us / 1000, 3);
     if (x->o->analyze)
         document_close(&f.d, document_open(&f.d, "Triggers", NULL, '['));
+    if (x->o->summary && x->o->analyze && x->o->has_regions)
+        document_number(&f.d, "Round Trips Between Regions", (double)x->o->crossings, 0);
     if (x->o->summary && x->o->analyze)
         document_number(&f.d, "Execution Time", (double)x->o->execution_us / 1000, 3);
     document_end(&f.d, query);

@@ -3,7 +3,9 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
-#include "env/env.h"
+#include "env/crossings.h"
+#include "kv/kv.h"
+#include "rpc/distance.h"
 #include "sql/catalog/temporary.h"
 #include "sql/exec/exec.h"
 #include "sql/explain/explain.h"
@@ -167,7 +169,8 @@ struct explaining {
     struct sql_session    *session;
     slice                  text;
     struct explain_options options;
-    uint64_t               since_us; /* when planning began, and later the run */
+    uint64_t               since_us;  /* when planning began, and later the run */
+    uint64_t               crossings; /* of the fiber, when planning began */
     struct buf             out;
 };
 
@@ -181,7 +184,11 @@ static uint64_t lap_us(struct explaining *e)
 
 static status print_run(struct explaining *e, const struct runner *r)
 {
+    const struct rpc *rpc = kv_rpc(sql_server_kv(e->session->server));
+
     e->options.execution_us = lap_us(e);
+    e->options.crossings = env_crossings(e->session->context.env) - e->crossings;
+    e->options.has_regions = e->options.crossings > 0 || rpc_farthest_us(rpc) > 0;
     return plan_explain(r->context, r->planned->plan, r->execution, &e->options, &e->out);
 }
 
@@ -324,8 +331,11 @@ static status explain(struct explaining *e, const PgQuery__Node *node)
 status utility_explain(struct sql_session *s, struct utility_call *u)
 {
     const PgQuery__ExplainStmt *stmt = u->node->explain_stmt;
-    struct explaining e = {.session = s, .text = u->text, .since_us = env_mono_us(s->context.env)};
-    status            st;
+    struct explaining           e = {.session = s,
+                                     .text = u->text,
+                                     .since_us = env_mono_us(s->context.env),
+                                     .crossings = env_crossings(s->context.env)};
+    status                      st;
 
     TRY_RETURN(explain_options(s->scratch, stmt, &e.options));
     if (e.options.settings)

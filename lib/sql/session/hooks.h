@@ -18,6 +18,7 @@ struct session_place {
     bool     is_lost;       /* the block has run on a node that is lost; ends with the block */
     bool may_depart; /* nothing has run or been bound in the transaction; the session ends this */
     uint64_t departs_for; /* the node that is to run the failing statement; 0: none */
+    uint64_t next_txn_id; /* for the next transaction, which resets it; 0: any */
 };
 
 /* Statements before one that departs: their answers stay in the buffer. */

@@ -13,6 +13,7 @@
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/news.h"
+#include "txn/ticket.h"
 
 static enum txn_isolation isolation_of(const char *name)
 {
@@ -92,6 +93,9 @@ static status begin(struct sql_session *s)
 
     ASSERT(s->txn == NULL && s->view == NULL);
     TRY_RETURN(txn_begin(s->server->txns, &o, &s->txn));
+    if (UNLIKELY(s->place.next_txn_id != 0))
+        txn_take_id(s->txn, s->place.next_txn_id);
+    s->place.next_txn_id = 0;
     if (s->resume != NULL)
         txn_read_as(s->txn, s->resume);
     st = catalog_view_open(s->server->catalog, s->txn, s->context.database_oid, &s->view);

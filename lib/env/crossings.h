@@ -1,0 +1,11 @@
+/* lib/env/crossings.h: how often the running fiber has waited for another region, for EXPLAIN ANALYZE.
+ * A new fiber begins at 0. Outside fibers nothing is counted. Nothing here yields. */
+#ifndef LINERA_ENV_CROSSINGS_H
+#define LINERA_ENV_CROSSINGS_H
+
+#include "env/env.h"
+
+uint64_t env_crossings(const struct env *env);
+void     env_add_crossings(struct env *env, uint64_t count);
+
+#endif
