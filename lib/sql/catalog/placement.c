@@ -522,5 +522,6 @@ status placement_follow_changes(struct catalog_view *v)
         c->zone_sweep_us = env_deadline(c->env, SWEEP_US);
     if (!is_complete || concerns_all || sweeps || changes_old_rule(&p))
         TRY_RETURN(plan_everything(&p, z, !is_complete || concerns_all, sweeps));
-    return p.rows.count > 0 ? zones_write(v->txn, p.rows.items, p.rows.count, true) : STATUS_OK;
+    return p.rows.count > 0 || !is_complete ? zones_write(v->txn, p.rows.items, p.rows.count, true)
+                                            : STATUS_OK;
 }

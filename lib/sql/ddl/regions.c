@@ -154,7 +154,8 @@ void regions_inherit(struct database_desc *copy, const struct database_desc *tem
 /* `is_last`: the database is about to have no regions. */
 static bool needs_region(const struct table_desc *t, const char *region, bool is_last)
 {
-    return ddl_equal(t->home_region, region) || (is_last && t->locality != LOCALITY_BY_TABLE);
+    return (t->home_region != NULL && ddl_equal(t->home_region, region)) ||
+           (is_last && t->locality != LOCALITY_BY_TABLE);
 }
 
 static status drop_region(const struct ddl *d, struct database_desc *database, const char *region,
