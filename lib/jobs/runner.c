@@ -5,10 +5,12 @@
 #include "base/log.h"
 #include "env/request.h"
 #include "kv/kv.h"
+#include "rpc/distance.h"
 
 enum {
     WATCH_US = 1000 * 1000, /* between two looks at all jobs */
     STILL_US = 2000 * 1000, /* a job without a step for so long is adopted */
+    STEP_TRIPS = 30,        /* ... and for so many round trips between regions more */
     WAIT_US = 100 * 1000,   /* between two looks at a job that somebody waits for */
     RETRY_US = 50 * 1000,
     QUIET_US = 1000 * 1000,
@@ -219,10 +221,11 @@ static status adopt_in(struct job_runner *r, struct txn *t, struct arena *a, con
 static status look_after(struct job_runner *r, struct arena *a, const job_record *j)
 {
     const struct known_job *k = wants_steps(j) ? know(r, j) : NULL;
-    struct txn             *t;
-    status                  st;
+    uint64_t    still_us = STILL_US + STEP_TRIPS * rpc_farthest_us(kv_rpc(txn_system_kv(r->txns)));
+    struct txn *t;
+    status      st;
 
-    if (k == NULL || j->node == r->node || k->seen_us < k->revision_us + STILL_US)
+    if (k == NULL || j->node == r->node || k->seen_us < k->revision_us + still_us)
         return run_if_own(r, j);
     TRY_RETURN(txn_begin(r->txns, NULL, &t));
     st = adopt_in(r, t, a, j);

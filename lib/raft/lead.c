@@ -456,7 +456,7 @@ static void retry(struct progress *p)
 static void tick_peer(struct raft *r, struct progress *p)
 {
     if (p->is_owed || until_value(r, p) == 0) {
-        if (++p->ticks >= r->retry_ticks)
+        if (++p->ticks >= raft_retry_ticks(r, p->id))
             retry(p);
     } else if (p->commit_sent < raft_lead_commit(r)) {
         p->ping = true;
@@ -467,7 +467,7 @@ static void tick_peer(struct raft *r, struct progress *p)
  * lease in this term any longer, so it steps down. */
 static void tick_transfer(struct raft *r)
 {
-    if (r->lead->transfer_to == RAFT_NONE || ++r->lead->transfer_ticks < 2 * r->retry_ticks)
+    if (r->lead->transfer_to == RAFT_NONE || ++r->lead->transfer_ticks < 2 * raft_round_ticks(r))
         return;
     r->lead->transfer_to = RAFT_NONE;
     if (r->lead->abdicated)
@@ -488,7 +488,7 @@ void raft_lead_tick(struct raft *r)
 {
     if (raft_quorum(r, office_value) > 0) {
         r->lead->ticks_alone = 0;
-    } else if (++r->lead->ticks_alone >= 2 * r->retry_ticks) {
+    } else if (++r->lead->ticks_alone >= 2 * raft_round_ticks(r)) {
         raft_become_follower(r, r->hard.term, RAFT_NONE);
         return;
     }

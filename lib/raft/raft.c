@@ -92,6 +92,38 @@ struct raft_message *raft_send(struct raft *r, enum raft_message_type type, uint
     return &o->items[o->count++];
 }
 
+/* ---- distance ---- */
+
+static uint32_t trip_ticks(const struct raft *r, uint64_t id)
+{
+    return r->driver->trip_ticks != NULL ? r->driver->trip_ticks(r->driver->ctx, id) : 0;
+}
+
+uint32_t raft_trip_ticks(const struct raft *r)
+{
+    const struct raft_conf *c = &r->conf;
+    uint32_t                ticks = 0;
+
+    for (size_t i = 0; i < c->voter_count + c->outgoing_count; i++) {
+        uint32_t own =
+            trip_ticks(r, i < c->voter_count ? c->voters[i] : c->outgoing[i - c->voter_count]);
+
+        ticks = MAX(ticks, own);
+    }
+    return ticks;
+}
+
+/* The second round trip is for jitter, or for a lost packet. */
+uint32_t raft_round_ticks(const struct raft *r)
+{
+    return r->retry_ticks + 2 * raft_trip_ticks(r);
+}
+
+uint32_t raft_retry_ticks(const struct raft *r, uint64_t id)
+{
+    return r->retry_ticks + 2 * trip_ticks(r, id);
+}
+
 /* ---- followers ---- */
 
 /* A random number from `ticks` to twice that, so that replicas which begin to wait together do not
@@ -156,7 +188,8 @@ void raft_take_heart(struct raft *r)
 {
     r->failures = 0;
     if (r->role != RAFT_CANDIDATE)
-        r->timeout = MIN(r->timeout, r->ticks + random_ticks(r, MAX(r->retry_ticks, patience(r))));
+        r->timeout =
+            MIN(r->timeout, r->ticks + random_ticks(r, MAX(raft_round_ticks(r), patience(r))));
 }
 
 void raft_wait_for_campaign(struct raft *r, uint32_t ticks)
@@ -199,7 +232,7 @@ void raft_accept_leader(struct raft *r, uint64_t leader)
     r->failures = 0;
     /* Support that has not begun yet (epoch 0) does not mean that the leader is gone: it will ask
      * again once it has support, so wait for a shorter time. */
-    set_timeout(r, r->epoch == 0 ? r->retry_ticks : patience(r));
+    set_timeout(r, r->epoch == 0 ? raft_retry_ticks(r, leader) : patience(r));
 }
 
 bool raft_is_bound(const struct raft *r)
@@ -211,7 +244,7 @@ bool raft_is_bound(const struct raft *r)
 bool raft_hears_leader(const struct raft *r)
 {
     return raft_is_bound(r) ||
-           (r->leader != RAFT_NONE && r->epoch == 0 && r->ticks < r->retry_ticks);
+           (r->leader != RAFT_NONE && r->epoch == 0 && r->ticks < raft_retry_ticks(r, r->leader));
 }
 
 uint64_t raft_conf_floor(const struct raft *r)
@@ -296,7 +329,7 @@ static void begin_round(struct raft *r, enum raft_role role)
     r->answer_owed = false;
     r->asked = false;
     raft_lead_refresh(r);
-    set_timeout(r, MAX(r->retry_ticks, patience(r)));
+    set_timeout(r, MAX(raft_round_ticks(r), patience(r)));
 }
 
 static void begin_pre_vote(struct raft *r)
@@ -379,7 +412,7 @@ bool raft_lead_first_term(struct raft *r)
 
         p->ping = false;
         p->is_waiting = p->is_owed = true;
-        p->ticks = r->retry_ticks - MIN(r->retry_ticks, 2U);
+        p->ticks = raft_retry_ticks(r, p->id) - MIN(r->retry_ticks, 2U);
     }
     return true;
 }
@@ -388,7 +421,7 @@ void raft_expect_first_leader(struct raft *r)
 {
     raft_enter(r);
     if (r->role == RAFT_FOLLOWER && r->leader == RAFT_NONE)
-        set_timeout(r, r->retry_ticks);
+        set_timeout(r, raft_round_ticks(r));
 }
 
 void raft_renew(struct raft *r)

@@ -96,6 +96,9 @@ struct raft_driver {
     /* Whether the store of replica `id` was given up, with all it has, and stays so. Of voters of
      * whom no majority is left, a quorum are all who are (docs/design/09-failures.md). */
     bool (*lost)(void *ctx, uint64_t id);
+    /* Ticks that a message to the store of replica `id` and its answer take; 0 for a near one. Waits
+     * for answers are longer by them. NULL: all are near. */
+    uint32_t (*trip_ticks)(void *ctx, uint64_t id);
 };
 
 /* Zeroes mean the default. */

@@ -129,6 +129,11 @@ void                 raft_become_follower(struct raft *r, uint64_t term, uint64_
 /* Wait no longer than after a first failure. */
 void                 raft_take_heart(struct raft *r);
 /* Give another replica's campaign so much time. */
+/* The round trip to the farthest voter; and how long to wait for the answers of all voters. */
+uint32_t             raft_trip_ticks(const struct raft *r);
+uint32_t             raft_round_ticks(const struct raft *r);
+/* How long to wait for the answer of one replica. */
+uint32_t             raft_retry_ticks(const struct raft *r, uint64_t id);
 void                 raft_wait_for_campaign(struct raft *r, uint32_t ticks);
 /* Follow `leader`, of this term, and be bound to it while this store supports its store. */
 void                 raft_accept_leader(struct raft *r, uint64_t leader);

@@ -62,7 +62,7 @@ void raft_reads_ask(struct raft *r)
 
 void raft_reads_tick(struct raft *r)
 {
-    if (r->lead->read_count > 0 && ++r->lead->round_ticks >= r->retry_ticks)
+    if (r->lead->read_count > 0 && ++r->lead->round_ticks >= raft_round_ticks(r))
         raft_reads_ask(r);
 }
 

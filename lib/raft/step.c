@@ -65,7 +65,7 @@ static void step_pre_vote(struct raft *r, const struct raft_message *m)
         raft_become_follower(r, r->hard.term, RAFT_NONE);
     reject = m->term <= r->hard.term || !is_up_to_date(r, m);
     if (!reject && (r->role == RAFT_FOLLOWER || goes_first(r, m)))
-        raft_wait_for_campaign(r, 2 * r->election_ticks);
+        raft_wait_for_campaign(r, 2 * r->election_ticks + raft_trip_ticks(r));
     answer_vote(r, m, RAFT_PRE_VOTE_ACK, reject);
 }
 
@@ -78,7 +78,7 @@ static void step_vote(struct raft *r, const struct raft_message *m)
         answer_vote(r, m, RAFT_VOTE_ACK, true);
         return;
     }
-    raft_wait_for_campaign(r, r->retry_ticks); /* for two disk writes and two messages */
+    raft_wait_for_campaign(r, raft_round_ticks(r)); /* for two disk writes and two messages */
     r->hard.vote = m->from;
     r->vote_owed = true; /* raft_ready() tells it when it is durable */
 }

@@ -209,7 +209,7 @@ static bool is_announcing(struct store *s, uint64_t range_id)
 
 status lease_await_known(struct store *s, uint64_t range_id)
 {
-    uint64_t deadline_us = env_deadline(s->env, ANNOUNCE_US);
+    uint64_t deadline_us = store_deadline(s, ANNOUNCE_US, 3);
 
     while (is_announcing(s, range_id) && env_mono_us(s->env) < deadline_us)
         TRY_RETURN(env_sleep_us(s->env, ANNOUNCE_LOOK_US));
@@ -274,7 +274,7 @@ void proposals_orphan(struct replica *r)
         struct proposal *p = CONTAINER_OF(link, struct proposal, link);
 
         if (p->deadline_us == 0) {
-            p->deadline_us = env_deadline(r->s->env, ORPHAN_US);
+            p->deadline_us = store_deadline(r->s, ORPHAN_US, 8);
             env_signal(r->s->env, &p->done);
         }
     }

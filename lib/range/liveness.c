@@ -14,11 +14,19 @@
 #include "base/hmap.h"
 #include "base/log.h"
 #include "range/raft.pb-c.h"
+#include "rpc/distance.h"
+#include "rpc/version.h"
 
 enum {
     CLOCK_RETRY_US = 20 * 1000, /* on a full disk each attempt makes a file, and deletes it */
     RATE_SLACK = 100,           /* clocks run equally fast to one part in so many */
     SMOOTHING = 8,              /* heartbeats: a worker that was held up once is no slow network */
+    EXTRA_TRIPS = 4,            /* one for the answer, and three for lost packets */
+    EXTRA_MAX_US = EXTRA_TRIPS * RPC_DISTANCE_MAX_US,
+    EXTRA_STEP_US = 100 * 1000,   /* of what the disk remembers */
+    REVIEW_US = 30 * 1000 * 1000, /* after which it may remember less; longer than any support */
+    REMEMBER_RETRY_US = 1000 * 1000,
+    HEARTBEATS_A_TRIP = 3, /* to a far store */
 };
 
 /* Another node's store. */
@@ -30,13 +38,17 @@ struct peer {
     bool     is_reachable, is_full;
     /* What it has promised. */
     uint64_t their_epoch;
-    uint64_t seen_epoch;    /* that counted at liveness_support_has_changed(); 0: none did */
-    uint64_t their_sent_us; /* of the heartbeat that it has answered last */
-    uint64_t answer_us;     /* from a heartbeat to its answer, smoothed */
-    uint64_t answered_us;   /* when the last answer came */
+    uint64_t seen_epoch;     /* that counted at liveness_support_has_changed(); 0: none did */
+    uint64_t their_sent_us;  /* of the heartbeat that it has answered last */
+    uint64_t their_extra_us; /* of that promise */
+    uint64_t offered_us;     /* extra time, by its last answer, with or without a promise */
+    uint64_t sent_us;        /* of the last heartbeat */
+    uint64_t answer_us;      /* from a heartbeat to its answer, smoothed */
+    uint64_t answered_us;    /* when the last answer came */
     /* What this store has promised. */
     bool     is_supported;
     uint64_t epoch, given_until_us;
+    uint64_t extra_until_us; /* the end of the promises with extra time */
     hlc_ts   read_limit;
 };
 
@@ -56,11 +68,34 @@ struct liveness {
     struct env_cond         wake;
     bool                    is_due; /* heartbeats go out now, not at the next turn */
     /* How far the HLC is ahead of the monotonic clock: the least since `clock_from_us`, in two
-     * halves of which the older is dropped when the newer spans support_us. */
+     * halves of which the older is dropped when its heartbeats promise nothing any more. */
     int64_t                 ahead[2];
     uint64_t                ahead_from_us;
     uint64_t                counts_from_us; /* heartbeats sent before promise nothing any more */
+    uint64_t        asked_until_us[2]; /* no support that was asked for in that half lasts longer */
+    /* Extra time. */
+    uint64_t        extra_max_us; /* that may be granted */
+    uint64_t        wanted_us;    /* the most that was asked for since the last review */
+    struct fiber   *keeper;       /* NULL until there is any */
+    struct env_cond keeper_wake;
 };
+
+/* What this store asks of that one. */
+static uint64_t extra_us(const struct liveness *l, const struct peer *p)
+{
+    return EXTRA_TRIPS * rpc_distance_us(l->o.rpc, p->node_id);
+}
+
+/* For so long a store may be silent. */
+static uint64_t patience_us(const struct liveness *l, const struct peer *p)
+{
+    return l->o.support_us + extra_us(l, p);
+}
+
+static uint64_t on_any_clock(uint64_t us)
+{
+    return us - us / RATE_SLACK;
+}
 
 static uint64_t slack_us(const struct liveness *l)
 {
@@ -70,6 +105,11 @@ static uint64_t slack_us(const struct liveness *l)
 static hlc_ts limit_after(const struct liveness *l, hlc_ts ts)
 {
     return hlc_make(hlc_wall_us(ts) + l->o.support_us + slack_us(l), 0);
+}
+
+static hlc_ts later_by(hlc_ts limit, uint64_t us)
+{
+    return us > 0 ? hlc_make(hlc_wall_us(limit) + us, 0) : limit;
 }
 
 static struct peer *peer_of(const struct liveness *l, uint64_t node_id)
@@ -115,7 +155,8 @@ static void note_clock(struct liveness *l, uint64_t now_us)
     /* What it would say: an idle node has not asked it for long. */
     int64_t ahead = ahead_of(hlc_peek(l->o.clock), now_us);
 
-    if (now_us - l->ahead_from_us >= l->o.support_us) {
+    if (now_us - l->ahead_from_us >= l->o.support_us && now_us >= l->asked_until_us[1]) {
+        l->asked_until_us[1] = l->asked_until_us[0];
         l->ahead[1] = l->ahead[0];
         l->ahead[0] = ahead;
         l->ahead_from_us = now_us;
@@ -163,7 +204,7 @@ uint64_t liveness_supported_until(const struct liveness *l, uint64_t node_id, ui
         return UINT64_MAX;
     if (p == NULL || epoch == 0 || p->their_epoch != epoch || p->their_sent_us < l->counts_from_us)
         return 0;
-    until_us = p->their_sent_us + l->o.support_us - l->o.support_us / RATE_SLACK;
+    until_us = p->their_sent_us + on_any_clock(l->o.support_us + p->their_extra_us);
     return until_us > env_mono_us(l->env) ? until_us : 0;
 }
 
@@ -208,13 +249,13 @@ uint64_t liveness_silence_us(const struct liveness *l, uint64_t node_id)
 enum peer_health liveness_health(const struct liveness *l, uint64_t node_id)
 {
     const struct peer *p = peer_of(l, node_id);
-    uint64_t           patience_us;
+    uint64_t           limit_us;
 
     if (p == NULL || p->watchers == 0)
         return PEER_UNKNOWN;
     /* A leader that has died must count as silent as soon as its support has lapsed. */
-    patience_us = p->is_supported ? l->o.support_us : l->o.support_us / 2;
-    return env_mono_us(l->env) - p->answered_us < patience_us ? PEER_ALIVE : PEER_SILENT;
+    limit_us = p->is_supported ? patience_us(l, p) : patience_us(l, p) / 2;
+    return env_mono_us(l->env) - p->answered_us < limit_us ? PEER_ALIVE : PEER_SILENT;
 }
 
 bool liveness_may_vote(const struct liveness *l)
@@ -256,7 +297,9 @@ static void check_support(struct liveness *l, struct peer *p)
 
 static uint64_t grace_us(const struct liveness *l)
 {
-    return l->o.support_us + l->o.support_us / RATE_SLACK;
+    uint64_t us = l->o.support_us + l->o.extra_us;
+
+    return us + us / RATE_SLACK;
 }
 
 /* Invariant 3. What former lives have promised reads up to was below the first timestamp of this
@@ -264,7 +307,57 @@ static uint64_t grace_us(const struct liveness *l)
 static void check_start(struct liveness *l)
 {
     if (!l->may_vote && env_mono_us(l->env) >= l->start_us + grace_us(l))
-        l->may_vote = raise_clock(l, limit_after(l, l->start_ts));
+        l->may_vote = raise_clock(l, later_by(limit_after(l, l->start_ts), l->o.extra_us));
+}
+
+/* ---- extra time ---- */
+
+/* Invariant 4: grants fall before the disk's number does, and rise after it. */
+static void keep_extra(struct env *env, void *arg)
+{
+    struct liveness *l = arg;
+    uint64_t         review_us = env_deadline(env, REVIEW_US);
+
+    while (!l->is_stopping) {
+        uint64_t us = (l->wanted_us + EXTRA_STEP_US - 1) / EXTRA_STEP_US * EXTRA_STEP_US;
+        status   st = STATUS_OK;
+
+        if (us <= l->extra_max_us && env_mono_us(env) < review_us) {
+            st_clear(env_wait(env, &l->keeper_wake, review_us));
+            continue;
+        }
+        if (env_mono_us(env) >= review_us) {
+            review_us = env_deadline(env, REVIEW_US);
+            l->wanted_us = 0;
+        }
+        if (us == l->extra_max_us)
+            continue;
+        l->extra_max_us = MIN(l->extra_max_us, us);
+        st = l->o.remember(l->o.ctx, us);
+        if (st_ok(st))
+            l->extra_max_us = us;
+        else
+            st_clear(env_sleep_us(env, REMEMBER_RETRY_US));
+        st_clear(st);
+    }
+}
+
+static void wake_keeper(struct liveness *l)
+{
+    if (l->keeper == NULL && !l->is_stopping)
+        st_clear(env_spawn(l->env, "extra support", keep_extra, l, &l->keeper));
+    env_signal(l->env, &l->keeper_wake);
+}
+
+/* A release that does not read the disk's number would vote too early after a restart. */
+static uint64_t grant_extra(struct liveness *l, uint64_t asked_us)
+{
+    if (asked_us == 0 || !rpc_has_version(l->o.rpc, RPC_VERSION_REGIONS))
+        return 0;
+    l->wanted_us = MAX(l->wanted_us, MIN(asked_us, (uint64_t)EXTRA_MAX_US));
+    if (l->wanted_us > l->extra_max_us)
+        wake_keeper(l);
+    return MIN(asked_us, l->extra_max_us);
 }
 
 /* ---- messages ---- */
@@ -273,16 +366,17 @@ static void check_start(struct liveness *l)
  * is over most of the time: such a leader cannot serve, and would not be replaced either. */
 static bool is_timely(const struct liveness *l, const struct peer *p)
 {
-    return p->answer_us < l->o.support_us - l->o.support_us / RATE_SLACK - l->o.heartbeat_us / 2;
+    return p->answer_us < on_any_clock(l->o.support_us + p->offered_us) - l->o.heartbeat_us / 2;
 }
 
 static void note_answer(const struct liveness *l, struct peer *p, const Kv__Heartbeat *m)
 {
-    uint64_t us = MIN(env_mono_us(l->env) - m->answer_sent_us, 2 * l->o.support_us);
+    uint64_t us = MIN(env_mono_us(l->env) - m->answer_sent_us, 2 * patience_us(l, p));
 
     if (m->answer_life != l->life)
         return;
     p->answered_us = env_mono_us(l->env);
+    p->offered_us = MIN(m->extra_us, (uint64_t)EXTRA_MAX_US);
     p->answer_us = (p->answer_us * (SMOOTHING - 1) + us) / SMOOTHING;
 }
 
@@ -292,16 +386,19 @@ static void send_heartbeat(struct liveness *l, struct peer *p)
     uint64_t      now_us = env_mono_us(l->env);
 
     m.life = l->life;
-    m.sent_us = now_us;
+    m.sent_us = p->sent_us = now_us;
+    m.extra_us = extra_us(l, p);
+    l->asked_until_us[0] = MAX(l->asked_until_us[0], now_us + l->o.support_us + m.extra_us);
     m.read_limit = limit_after(l, hlc_peek(l->o.clock));
     /* Whoever is not heard, or cannot write, must not stay in office by being able to send. */
-    m.asks = p->life != 0 && now_us - p->heard_us < l->o.support_us && is_timely(l, p) &&
+    m.asks = p->life != 0 && now_us - p->heard_us < patience_us(l, p) && is_timely(l, p) &&
              l->o.is_fit(l->o.ctx);
     m.is_full = l->o.is_full(l->o.ctx);
     rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m.base);
 }
 
-static void answer(struct liveness *l, struct peer *p, const Kv__Heartbeat *asked, uint64_t epoch)
+static void answer(struct liveness *l, struct peer *p, const Kv__Heartbeat *asked, uint64_t epoch,
+                   uint64_t granted_us)
 {
     Kv__Heartbeat m = KV__HEARTBEAT__INIT;
 
@@ -309,18 +406,21 @@ static void answer(struct liveness *l, struct peer *p, const Kv__Heartbeat *aske
     m.answer_life = asked->life;
     m.answer_sent_us = asked->sent_us;
     m.epoch = epoch;
+    m.extra_us = granted_us;
     m.is_full = l->o.is_full(l->o.ctx);
     rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m.base);
 }
 
 /* A store that has started again leads nothing, so its former life is owed nothing but the clock;
- * and an epoch of before would bind others to a leader that is none. */
+ * and an epoch of before would bind others to a leader that is none. The limit of a long promise is
+ * too far ahead for any clock, so the new life is not heard until that promise has run out. */
 static void note_life(struct liveness *l, struct peer *p, uint64_t life)
 {
     hlc_ts limit = p->read_limit;
 
     if (p->life != life && p->is_supported) {
-        if (!raise_clock(l, limit) || p->read_limit != limit)
+        if (env_mono_us(l->env) < p->extra_until_us || !raise_clock(l, limit) ||
+            p->read_limit != limit)
             return;
         if (p->is_supported)
             end_support(l, p);
@@ -330,14 +430,18 @@ static void note_life(struct liveness *l, struct peer *p, uint64_t life)
 
 static void give_support(struct liveness *l, struct peer *p, const Kv__Heartbeat *m)
 {
-    bool begins = !p->is_supported;
+    bool     begins = !p->is_supported;
+    uint64_t granted_us = grant_extra(l, m->extra_us);
+    uint64_t until_us = env_mono_us(l->env) + l->o.support_us + granted_us;
 
     if (begins)
         p->epoch = ++l->epoch; /* invariant 2: a life begins above all epochs of former ones */
     p->is_supported = true;
-    p->given_until_us = env_mono_us(l->env) + l->o.support_us;
-    p->read_limit = MAX(p->read_limit, m->read_limit);
-    answer(l, p, m, p->epoch);
+    p->given_until_us = MAX(p->given_until_us, until_us);
+    if (granted_us > 0)
+        p->extra_until_us = p->given_until_us;
+    p->read_limit = MAX(p->read_limit, later_by(m->read_limit, granted_us));
+    answer(l, p, m, p->epoch, granted_us);
     if (!begins)
         return;
     env_signal(l->env, &l->wake); /* it ends by the fiber's clock */
@@ -354,6 +458,8 @@ static void take_support(struct liveness *l, struct peer *p, const Kv__Heartbeat
     /* Leases that wait for this one cannot see it come. */
     begins = begins || p->their_sent_us < l->counts_from_us ||
              liveness_supported_until(l, p->node_id, m->epoch) == 0;
+    if (m->answer_sent_us >= p->their_sent_us)
+        p->their_extra_us = p->offered_us;
     p->their_epoch = m->epoch;
     p->their_sent_us = MAX(p->their_sent_us, m->answer_sent_us);
     if (begins)
@@ -409,7 +515,7 @@ static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufC
     } else if (m->asks) {
         give_support(l, p, m);
     } else {
-        answer(l, p, m, 0);
+        answer(l, p, m, 0, grant_extra(l, m->extra_us));
     }
 }
 
@@ -418,12 +524,20 @@ static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufC
 static void check_reachable(struct liveness *l, struct peer *p)
 {
     bool is_reachable = rpc_is_connected(l->o.rpc, p->node_id) && p->life != 0 &&
-                        env_mono_us(l->env) - p->heard_us < l->o.support_us;
+                        env_mono_us(l->env) - p->heard_us < patience_us(l, p);
 
     if (is_reachable == p->is_reachable)
         return;
     p->is_reachable = is_reachable;
     changed(l, p);
+}
+
+static bool is_heartbeat_due(const struct liveness *l, const struct peer *p)
+{
+    uint64_t pause_us = rpc_distance_us(l->o.rpc, p->node_id) / HEARTBEATS_A_TRIP;
+
+    return pause_us == 0 || p->sent_us < l->counts_from_us ||
+           env_mono_us(l->env) - p->sent_us >= pause_us;
 }
 
 static void send_heartbeats(struct liveness *l)
@@ -432,7 +546,8 @@ static void send_heartbeats(struct liveness *l)
     for (size_t i = 0; i < l->peer_count; i++) {
         if (l->peers[i]->watchers > 0) {
             check_reachable(l, l->peers[i]);
-            send_heartbeat(l, l->peers[i]);
+            if (is_heartbeat_due(l, l->peers[i]))
+                send_heartbeat(l, l->peers[i]);
         }
     }
 }
@@ -490,6 +605,7 @@ void liveness_check(const struct liveness *l)
         ASSERT(p->epoch <= l->epoch);
         ASSERT(p->epoch == 0 || p->epoch > l->life);
         ASSERT(!p->is_supported || p->epoch != 0);
+        ASSERT(p->extra_until_us <= p->given_until_us);
         watched += p->watchers > 0;
     }
     ASSERT(watched == l->watched);
@@ -530,6 +646,7 @@ static void free_all(struct liveness *l)
     heap_free(l->peers);
     umap_deinit(&l->by_id);
     env_cond_deinit(&l->wake);
+    env_cond_deinit(&l->keeper_wake);
     heap_free(l);
 }
 
@@ -545,6 +662,8 @@ status liveness_start(struct env *env, const struct liveness_options *options,
     l->o = *options;
     umap_init(&l->by_id, env_heap(env));
     env_cond_init(&l->wake);
+    env_cond_init(&l->keeper_wake);
+    l->extra_max_us = l->o.extra_us = MIN(l->o.extra_us, (uint64_t)EXTRA_MAX_US);
     /* Above all timestamps of former lives, and with that above their epochs. */
     TRY(st, hlc_now(l->o.clock, &l->start_ts), fail);
     l->life = l->epoch = l->start_ts;
@@ -553,6 +672,8 @@ status liveness_start(struct env *env, const struct liveness_options *options,
     l->ahead[0] = l->ahead[1] = ahead_of(hlc_peek(l->o.clock), l->start_us);
     TRY(st, env_spawn(env, "store liveness", live, l, &l->fiber), fail);
     fiber_set_priority(l->fiber, ENV_PRIORITY_IO);
+    if (l->extra_max_us > 0)
+        wake_keeper(l);
     rpc_on_message(l->o.rpc, RPC_LIVENESS, &kv__heartbeat__descriptor, on_heartbeat, l);
     *out = l;
     return STATUS_OK;
@@ -569,6 +690,9 @@ void liveness_stop(struct liveness *l)
     l->is_stopping = true;
     rpc_off(l->o.rpc, RPC_LIVENESS);
     env_signal(l->env, &l->wake);
+    env_signal(l->env, &l->keeper_wake);
     fiber_join(l->fiber);
+    if (l->keeper != NULL)
+        fiber_join(l->keeper);
     free_all(l);
 }

@@ -5,12 +5,16 @@
  * when it sent the heartbeat, so its end of a promise comes before the giver's; only the rate of
  * the clocks matters.
  *
+ * Far stores need longer support (docs/design/21-distance.md). A heartbeat asks for some *extra*
+ * time, and its answer says how much of that is granted.
+ *
  * Invariants:
  * 1. Support that was given ends only when its time is over by this store's clock, and this store's
  *    HLC is at or above everything that could have been read under it.
  * 2. An epoch never comes back: not after a lapse, and not in another life of the store.
  * 3. For the first support_us of its life a store helps nobody into office: it may have promised
- *    not to, and has forgotten. */
+ *    not to, and has forgotten. It waits longer by the extra time that its disk remembers.
+ * 4. No promise that still runs has more extra time than the disk remembers. */
 #ifndef LINERA_RANGE_LIVENESS_H
 #define LINERA_RANGE_LIVENESS_H
 
@@ -26,6 +30,9 @@ struct liveness_options {
     uint64_t    node_id;
     uint64_t    heartbeat_us, support_us;
     bool        is_first_life; /* nobody was ever promised anything */
+    uint64_t    extra_us;      /* the last that `remember` was given, in any life */
+    /* Store the number durably. */
+    status (*MAY_YIELD remember)(void *ctx, uint64_t extra_us);
     /* Whether this store is fit to lead: asked before each heartbeat. */
     bool (*is_fit)(void *ctx);
     /* Whether its log has no room left: told with each heartbeat. */
@@ -66,7 +73,7 @@ uint64_t liveness_silence_us(const struct liveness *l, uint64_t node_id);
 /* Whether that store answers this one's heartbeats; PEER_UNKNOWN: it is sent none. */
 enum peer_health liveness_health(const struct liveness *l, uint64_t node_id);
 
-/* False in the first support_us of a store's life, in which it may neither vote nor campaign, but
+/* False at the start of a store's life (invariant 3), in which it may neither vote nor campaign, but
  * for groups that have no other voter. */
 bool liveness_may_vote(const struct liveness *l);
 

@@ -104,7 +104,7 @@ static bool is_sealed_everywhere(const struct merge *m)
 static status await_sides(struct merge *m, bool (*is_done)(const struct merge *m),
                           uint64_t timeout_us, uint64_t look_us)
 {
-    uint64_t deadline_us = env_deadline(m->s->env, timeout_us);
+    uint64_t deadline_us = store_deadline(m->s, timeout_us, 3);
 
     for (;;) {
         TRY_RETURN(find_sides(m));
@@ -140,7 +140,7 @@ static status renew_left(struct merge *m)
 {
     struct store   *s = m->s;
     struct replica *r = m->left.r;
-    uint64_t        deadline_us = env_deadline(s->env, READY_US), generation = r->desc->generation;
+    uint64_t        deadline_us = store_deadline(s, READY_US, 4), generation = r->desc->generation;
 
     raft_renew(r->raft);
     replica_mark(r);

@@ -6,6 +6,7 @@
 #include "range/descriptor.h"
 #include "range/meta_index.pb-c.h"
 #include "range/pb.h"
+#include "rpc/distance.h"
 #include "range/span.h"
 #include "rpc/version.h"
 
@@ -141,8 +142,11 @@ static const Linera__Meta__Answer *MAY_YIELD call_keeper(struct meta_index *x, s
 {
     uint64_t          node = c->node;
     ProtobufCMessage *answer = NULL;
-    status st = rpc_call(x->o.rpc, node, RPC_RANGE_INDEX, &q->base, env_deadline(x->env, CALL_US),
-                         a, &linera__meta__answer__descriptor, &answer);
+    status            st =
+        rpc_is_far_and_silent(x->o.rpc, node)
+                       ? status_new(ST_CONNECTION_REFUSED, "the keeper is silent")
+                       : rpc_call(x->o.rpc, node, RPC_RANGE_INDEX, &q->base, env_deadline(x->env, CALL_US), a,
+                                  &linera__meta__answer__descriptor, &answer);
 
     if (c->node != node) {
         answer = NULL;

@@ -65,6 +65,15 @@ static bool driver_reachable(void *ctx, uint64_t id)
     return liveness_is_reachable(r->s->live, replica_node_of(r, id));
 }
 
+static uint32_t driver_trip_ticks(void *ctx, uint64_t id)
+{
+    const struct replica *r = ctx;
+    const struct store   *s = r->s;
+
+    return (uint32_t)((rpc_distance_us(s->o.rpc, replica_node_of(r, id)) + s->o.tick_us - 1) /
+                      s->o.tick_us);
+}
+
 bool replica_does_without(const struct replica *r, uint64_t node_id)
 {
     for (size_t i = 0; i < r->lost_count; i++) {
@@ -98,7 +107,8 @@ struct replica *replica_new(struct store *s, uint64_t range_id, uint64_t id,
                                      .support = driver_support,
                                      .supported_until = driver_supported_until,
                                      .reachable = driver_reachable,
-                                     .lost = driver_lost};
+                                     .lost = driver_lost,
+                                     .trip_ticks = driver_trip_ticks};
     list_init(&r->dirty);
     list_init(&r->ticking);
     list_init(&r->applying);

@@ -266,8 +266,27 @@ static void store_free(struct store *s)
     heap_free(s);
 }
 
+#define EXTRA_SUPPORT_KEY SLICE_LIT("extra-support")
+
+static status remember_extra(void *ctx, uint64_t extra_us)
+{
+    struct store       *s = ctx;
+    struct engine_batch b;
+    char                value[8];
+    status              st;
+
+    put_u64le(value, extra_us);
+    engine_batch_init(&b, s->heap);
+    st = engine_batch_put_meta(&b, EXTRA_SUPPORT_KEY, slice_make(value, sizeof value));
+    if (st_ok(st))
+        st = engine_commit(s->o.engine, &b, true);
+    engine_batch_deinit(&b);
+    return st;
+}
+
 static status start_liveness(struct store *s)
 {
+    struct engine_value     v;
     struct liveness_options o = {
         .clock = s->o.clock,
         .rpc = s->o.rpc,
@@ -275,12 +294,18 @@ static status start_liveness(struct store *s)
         .heartbeat_us = s->o.heartbeat_us,
         .support_us = s->o.support_us,
         .is_first_life = engine_identity(s->o.engine)->is_new,
+        .remember = remember_extra,
         .is_fit = is_fit,
         .is_full = is_full,
         .changed = on_peer_changed,
         .ctx = s,
     };
 
+    TRY_RETURN(engine_get_meta(s->o.engine, NULL, EXTRA_SUPPORT_KEY, &v));
+    if (v.found && v.value.size != 8)
+        return status_new(ST_CORRUPT, "the store's extra support has %zu bytes, expected 8",
+                          v.value.size);
+    o.extra_us = v.found ? get_u64le(v.value.data) : 0;
     return liveness_start(s->env, &o, &s->live);
 }
 

@@ -680,7 +680,7 @@ static status begin_transfer(struct store *s, uint64_t range_id, uint64_t node_i
 
 static status transfer(struct store *s, uint64_t range_id, uint64_t node_id)
 {
-    uint64_t        deadline_us = env_deadline(s->env, TRANSFER_US);
+    uint64_t        deadline_us = store_deadline(s, TRANSFER_US, 4);
     struct replica *r;
     bool            has_begun = false;
 

@@ -31,6 +31,7 @@
 #include "range/raft.pb-c.h"
 #include "range/replica_state.h"
 #include "range/store.h"
+#include "rpc/distance.h"
 #include "storage/raft_log.h"
 
 enum store_entry_type {
@@ -247,6 +248,12 @@ static inline bool store_has_bug(const struct store *s, enum store_bug bug)
 static inline bool replica_is_halted(const struct replica *r)
 {
     return (REPLICA_HALTED & (1U << r->state)) != 0;
+}
+
+/* The deadline for what takes `us` in one region, and waits for so many round trips. */
+static inline uint64_t store_deadline(const struct store *s, uint64_t us, unsigned round_trips)
+{
+    return env_deadline(s->env, us + round_trips * rpc_farthest_us(s->o.rpc));
 }
 
 static inline bool store_is_ending(const struct store *s)

@@ -325,6 +325,8 @@ status channel_adopt_clock(struct channel *ch, const struct frame *f)
 {
     TRY_RETURN(channel_check_clock(ch, f));
     if (ch->node != NULL) {
+        if (UNLIKELY(ch->rpc->farthest_us > 0))
+            ch->node->heard_us = env_mono_us(ch->rpc->env);
         ch->node->clock_seen = MAX(ch->node->clock_seen, f->clock);
         /* rpc_restore_witness() may have put an earlier life in the place of this connection's. */
         if (ch->peer.incarnation == ch->node->met)
@@ -685,6 +687,10 @@ static status take_pong(struct channel *ch, const struct frame *f, slice payload
         return STATUS_OK;
     then_us = env_wall_us(env) - round_trip_us / 2;
     distance_note(ch->node, f->call, now_us);
+    /* A ping that was lost on one of its ways would look like an offset of half the delay. */
+    if (ch->node->measured && rpc_distance_us(ch->rpc, ch->node->id) > 0 &&
+        round_trip_us > ch->node->trips.least_us * 3 / 2)
+        return STATUS_OK;
     ch->node->measured = true;
     ch->node->round_trip_us = round_trip_us;
     ch->node->clock_offset_us = (int64_t)(((Rpc__Clock *)message)->wall_us - then_us);

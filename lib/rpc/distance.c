@@ -43,6 +43,7 @@ void distance_note(struct node *n, uint64_t sent_us, uint64_t now_us)
 
         *newest = MIN(*newest, us);
     }
+    n->heard_us = now_us;
     t->least_us = us;
     for (size_t i = 0; i < MIN(t->count, ARRAY_LEN(t->us)); i++)
         t->least_us = MIN(t->least_us, t->us[i]);
@@ -65,6 +66,15 @@ uint64_t rpc_distance_us(const struct rpc *r, uint64_t node_id)
 uint64_t rpc_farthest_us(const struct rpc *r)
 {
     return r != NULL ? r->farthest_us : 0;
+}
+
+bool rpc_is_far_and_silent(const struct rpc *r, uint64_t node_id)
+{
+    enum { SILENCE_US = 600 * 1000, LOST_TRIPS = 3 };
+    uint64_t us = rpc_distance_us(r, node_id);
+
+    return us > 0 &&
+           env_mono_us(r->env) - node_of(r, node_id)->heard_us > SILENCE_US + LOST_TRIPS * us;
 }
 
 /* ---- regions ---- */

@@ -23,6 +23,9 @@ uint64_t rpc_round_trip_us(const struct rpc *r, uint64_t node_id);
 uint64_t rpc_distance_us(const struct rpc *r, uint64_t node_id);
 /* The highest distance of a node that was not expelled. Costs no search. */
 uint64_t rpc_farthest_us(const struct rpc *r);
+/* Whether a far node has sent nothing for longer than losses explain. For nodes that exchange no
+ * heartbeats with this one: each node reports to all others twice a second. */
+bool     rpc_is_far_and_silent(const struct rpc *r, uint64_t node_id);
 
 /* Tell the locality of a node, this one included; "" or NULL: it has none. Its region is the tier
  * "region", or else the first one. */

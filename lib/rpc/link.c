@@ -4,6 +4,7 @@
 
 enum {
     PAUSE_FIRST_US = 10 * 1000,
+    HELLO_TRIPS = 4,         /* for TLS, the hello, and lost packets */
     STABLE_US = 1000 * 1000, /* what held for so long may be dialled at once when it breaks */
 };
 
@@ -107,10 +108,13 @@ static status link_dial(struct link *l, uint64_t deadline_us, struct channel *ch
     struct rpc   *r = l->node->rpc;
     struct stream stream;
     char         *host = heap_strdup(env_heap(r->env), l->node->host); /* it may change meanwhile */
+    uint64_t      start_us = env_mono_us(r->env);
     status        st = stream_dial(r->env, host, l->node->port, deadline_us, &stream);
 
     heap_free(host);
     TRY_RETURN(st);
+    deadline_us +=
+        HELLO_TRIPS * distance_of(MAX(l->node->trips.least_us, env_mono_us(r->env) - start_us));
     channel_init(ch, r, l->class, stream);
     ch->dialled = true;
     ch->node = l->node;

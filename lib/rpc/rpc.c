@@ -10,6 +10,7 @@ enum {
     QUEUE_MAX = 64 << 20,
     CONNECT_TIMEOUT_US = 1000 * 1000,
     RETRY_MAX_US = 1000 * 1000,
+    CALL_TRIPS = 3, /* one for the answer, and two for lost packets or the callee's own calls */
     LOG_INTERVAL_US = 10 * 1000 * 1000,
     DENIED_INTERVAL_US = 1000 * 1000,
 };
@@ -391,6 +392,8 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
     status         st;
 
     env_add_crossings(r->env, rpc_is_in_other_region(r, node_id));
+    if (deadline_us != 0 && deadline_us < UINT64_MAX / 2)
+        q.deadline_us += CALL_TRIPS * rpc_distance_us(r, node_id);
     rpc_enter(r);
     st = call_node(r, node_id, &q);
     if (st_ok(st) && out != NULL)

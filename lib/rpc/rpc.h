@@ -137,7 +137,7 @@ bool rpc_send(struct rpc *r, uint64_t node_id, enum rpc_method method,
               const ProtobufCMessage *message);
 
 /* Call and wait for the answer, which is unpacked into `arena`. `deadline_us` is an env_mono_us()
- * time, 0: none. The status that the handler returned comes back with its code, message, detail and
+ * time, 0: none; a far node (distance.h) gets three round trips more. The status that the handler returned comes back with its code, message, detail and
  * hint. CONNECTION_REFUSED: the call has not been sent: there is no connection, and an attempt that
  * was under way has failed. OUTCOME_UNKNOWN: the connection broke, the time was up or the fiber was
  * cancelled while it was under way: it may have been served or not. A node that says nothing

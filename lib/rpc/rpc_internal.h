@@ -318,7 +318,8 @@ struct node {
     int64_t     clock_offset_us;
 
     struct round_trips trips;
-    char              *region; /* may be NULL */
+    uint64_t           heard_us; /* kept only while some node is far */
+    char              *region;   /* may be NULL */
 };
 
 struct node *node_get_or_add(struct rpc *r, uint64_t id);

@@ -14,6 +14,9 @@ enum { RPC_VERSION_MIN = 1, RPC_VERSION_MAX = 3 };
  * load and the meta index. */
 enum { RPC_VERSION_ANY_GATEWAY = 2 };
 
+/* The first version with longer support for far stores, compressed frames and relayed entries. */
+enum { RPC_VERSION_REGIONS = 3 };
+
 struct rpc_versions {
     uint32_t oldest; /* a peer that cannot speak this one is refused */
     uint32_t newest;

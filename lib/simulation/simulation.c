@@ -111,13 +111,23 @@ static bool await_replicas(struct simulation *s)
     return false;
 }
 
+/* The last reads take a round trip for each key, so between regions they get time while they advance. */
+static bool await_last_reads(struct simulation *s)
+{
+    for (uint64_t ok = UINT64_MAX; s->o.topology != NULL && ok != s->work.ok;) {
+        ok = s->work.ok;
+        sim_run_until(s->sim, all_is_well, s, HEAL_US);
+    }
+    return await(s, all_is_well, HEAL_US, "not everything can be read");
+}
+
 static bool read_and_verify(struct simulation *s)
 {
     if (!await_replicas(s) || (s->changes_schemas && !verify_schema(s)))
         return false;
     clients_read_all(s);
-    return await(s, all_is_well, HEAL_US, "not everything can be read") && verify_idle(s) &&
-           (s->changes_schemas || verify_rest(s)) && verify_replicas(s);
+    return await_last_reads(s) && verify_idle(s) && (s->changes_schemas || verify_rest(s)) &&
+           verify_replicas(s);
 }
 
 /* Everybody has everything at that moment, so nothing may be missing afterwards. */

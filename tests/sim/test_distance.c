@@ -138,6 +138,136 @@ static void round_trips_are_counted(void **state)
     close_world(&w);
 }
 
+/* ---- times ---- */
+
+static struct topology three_regions(size_t nodes)
+{
+    struct topology t = even(nodes, 60 * MS);
+
+    t.links[1][2].round_trip_us = t.links[2][1].round_trip_us = 80 * MS;
+    t.links[0][2].round_trip_us = t.links[2][0].round_trip_us = 140 * MS;
+    return t;
+}
+
+/* LINERA_SEEDS=1..100 LINERA_MINUTES=10 for the whole claim. */
+static void nobody_is_elected(void **state)
+{
+    const struct topology_link link = {300 * MS, .jitter_us = 30 * MS, .loss_ppm = 10000};
+    const char                *minutes = getenv("LINERA_MINUTES");
+    unsigned long long         from, to;
+
+    (void)state;
+    for (test_seed_range(&from, &to, 2); test_at_seed(from, to); from++) {
+        SCOPED(buf) struct buf    report = {0};
+        struct topology           t = topology_even(3, 1 + from % 2, link);
+        struct simulation_result  r;
+        struct simulation_options o = {
+            .seed = from,
+            .topology = &t,
+            .load_us = (minutes != NULL ? strtoull(minutes, NULL, 10) : 1) * 60 * SECOND_US,
+            .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
+
+        simulation_run(&o, &report, NULL, &r);
+        printf("seed %llu: %s", from, buf_cstr(&report));
+        if (r.failed || r.elections > 0 || r.ok == 0)
+            fail_seed(from, "%s", buf_cstr(&report));
+    }
+}
+
+static void regions_break(void **state)
+{
+    unsigned long long from, to;
+
+    (void)state;
+    for (test_seed_range(&from, &to, 3); test_at_seed(from, to); from++) {
+        SCOPED(buf) struct buf    report = {0};
+        struct topology           t = three_regions(1 + from % 2);
+        struct simulation_result  r;
+        struct simulation_options o = {.seed = from,
+                                       .topology = &t,
+                                       .faults = ALL_FAULTS,
+                                       .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
+
+        simulation_run(&o, &report, NULL, &r);
+        if (r.failed)
+            fail_seed(from, "%s", buf_cstr(&report));
+    }
+}
+
+static void lease_to_region(struct world *w, size_t region)
+{
+    for (size_t n = region + 1; n <= topology_nodes(&w->topology); n += 3) {
+        if (lab_gather_leases(w->lab, n))
+            return;
+    }
+    fail_msg("no node of region %zu takes all leases", region);
+}
+
+/* From the loss of the region that has all leases until a write at that node is acknowledged. */
+static uint64_t failover_us(size_t nodes, size_t lost, size_t number, uint64_t seed)
+{
+    struct world        w;
+    struct lab_session *s;
+    uint64_t            from_us, us;
+
+    open_world(&w, three_regions(nodes), seed);
+    s = lab_session(w.lab, number);
+    must(s, "create table t (k serial primary key, v int); insert into t values (0, 0)");
+    lab_pass(w.lab, 20 * SECOND_US);
+    lease_to_region(&w, lost);
+    must(s, "update t set v = v + 1 where k = 0");
+    from_us = sim_now_us(lab_sim(w.lab));
+    (seed % 2 == 0 ? lab_kill_region : lab_cut_region)(w.lab, lost);
+    while (strcmp(lab_sql(s, "update t set v = v + 1 where k = 0").sqlstate, "00000") != 0)
+        assert_true(sim_now_us(lab_sim(w.lab)) - from_us < 20 * SECOND_US);
+    us = sim_now_us(lab_sim(w.lab)) - from_us;
+    close_world(&w);
+    return us;
+}
+
+static void regions_are_survived(void **state)
+{
+    uint64_t seed = 0, longest_us = 0;
+
+    (void)state;
+    for (size_t nodes = 1; nodes <= 2; nodes++) {
+        for (size_t lost = 0; lost < 3; lost++) {
+            for (size_t number = 1; number <= 3 * nodes; number++) {
+                uint64_t us =
+                    (number - 1) % 3 != lost ? failover_us(nodes, lost, number, ++seed) : 0;
+
+                if (us > 0)
+                    printf("%zu nodes, region %zu lost, at n%zu: %llu ms\n", 3 * nodes, lost,
+                           number, (unsigned long long)us / MS);
+                longest_us = MAX(longest_us, us);
+            }
+        }
+    }
+    assert_in_range(longest_us, 1, 3 * SECOND_US);
+}
+
+/* Node 1 leads, and only node 2 supports it. Node 2 restarts at once, and node 3 asks for its vote.
+ * The lab looks for two leases of one range. */
+static void restarts_keep_long_promises(void **state)
+{
+    struct world w;
+
+    (void)state;
+    open_world(&w, even(1, 20 * MS), 1);
+    lab_slow_region(w.lab, 0, 500 * MS);
+    lab_pass(w.lab, 15 * SECOND_US);
+    assert_true(lab_gather_leases(w.lab, 1));
+    lab_pass(w.lab, 5 * SECOND_US);
+    sim_link_cut(lab_machine(w.lab, 1), lab_machine(w.lab, 3), true);
+    lab_pass(w.lab, 4 * SECOND_US);
+    lab_cut_region(w.lab, 0);
+    sim_crash(lab_machine(w.lab, 2), SIM_KILL);
+    sim_restart(lab_machine(w.lab, 2));
+    lab_pass(w.lab, 5 * SECOND_US);
+    must(lab_session(w.lab, 3), "create table t (k int)");
+    close_world(&w);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +276,11 @@ int main(int argc, char **argv)
           distances_are_measured),
         T("at its leaseholder a write takes one round trip, and a read none",
           round_trips_are_counted),
+        T("at 300 ms with jitter and loss, load causes no election", nobody_is_elected),
+        T("a cluster in three regions keeps its promises, whatever breaks", regions_break),
+        T("clients elsewhere commit again within 3 s of a region's loss", regions_are_survived),
+        T("a store that restarts does not vote while its long support runs",
+          restarts_keep_long_promises),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -1,11 +1,14 @@
 #include "kv/closed.h"
 
 #include "kv/gateway/gateway.h"
+#include "rpc/distance.h"
 
-/* A promise may be one round old, and one more if a write was under way. A third is for its way. */
+/* A promise may be one round old, and one more if a write was under way. A third is for its way,
+ * with a round trip for the entries that it waits for. */
 static hlc_ts follower_read_ts(const struct kv *kv, hlc_ts now)
 {
-    uint64_t age_us = kv->options.closed_lag_us + 3 * kv->options.closed_round_us;
+    uint64_t age_us = kv->options.closed_lag_us + 3 * kv->options.closed_round_us +
+                      rpc_farthest_us(kv->options.rpc);
 
     return hlc_make(hlc_wall_us(now) - MIN(hlc_wall_us(now), age_us), 0);
 }

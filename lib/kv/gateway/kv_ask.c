@@ -7,6 +7,8 @@
 #include "range/keys.h"
 #include "kv/bulk.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/outside.h"
+#include "rpc/distance.h"
 
 enum {
     MS = 1000,
@@ -167,12 +169,15 @@ static uint64_t known_leader(struct kv *kv, slice key)
 }
 
 /* Stop waiting for a node that no longer leads: it may be frozen or cut off, and its time limit for
- * locks and commits is long. A local replica learns of the new leader much earlier. */
+ * locks and commits is long. A local replica learns of the new leader much earlier. Without one,
+ * heartbeats tell that a far node is gone. */
 static bool is_vain(void *ctx)
 {
     const struct errand *e = ctx;
     uint64_t             leader = known_leader(e->kv, e->key);
 
+    if (leader == 0 && rpc_distance_us(e->kv->options.rpc, e->node) > 0)
+        return kv_health(e->kv, e->node) == PEER_SILENT;
     return leader != 0 && leader != e->node;
 }
 

@@ -3,6 +3,7 @@
 #include "kv/gateway/kv_route.h"
 
 #include "kv/outside.h"
+#include "rpc/distance.h"
 
 enum {
     CALL_US = 400 * 1000,
@@ -90,6 +91,8 @@ uint64_t route_ask(struct kv *kv, slice key, uint64_t node)
     const Kv__Place            *place;
     status                      st;
 
+    if (rpc_is_far_and_silent(kv->options.rpc, node))
+        return 0;
     kv__lookup__init(&q);
     q.key = pb_bytes(key);
     st = rpc_call(kv->options.rpc, node, RPC_RANGE_LOOKUP, &q.base, env_deadline(kv->env, CALL_US),

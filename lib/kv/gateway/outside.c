@@ -1,6 +1,7 @@
 #include "kv/outside.h"
 
 #include "kv/gateway/gateway.h"
+#include "rpc/distance.h"
 
 struct kv_traffic kv_traffic(const struct kv_txn *t)
 {
@@ -21,7 +22,10 @@ struct kv_traffic kv_traffic(const struct kv_txn *t)
 
 enum peer_health kv_health(const struct kv *kv, uint64_t node_id)
 {
-    return local_health(kv->store, node_id);
+    enum peer_health health = local_health(kv->store, node_id);
+
+    return health == PEER_UNKNOWN && rpc_is_far_and_silent(kv->options.rpc, node_id) ? PEER_SILENT
+                                                                                     : health;
 }
 
 bool kv_is_planted(const struct kv *kv, uint32_t bug)

@@ -12,6 +12,7 @@
 #include "base/sort.h"
 #include "kv/lock/lock_span.h"
 #include "kv/store/kv_store.h"
+#include "rpc/distance.h"
 
 enum {
     MS = 1000,
@@ -83,6 +84,7 @@ static bool is_awaited(const struct call *c)
     uint64_t                     idle_us =
         env_mono_us(store->env) - MAX(c->round->last_us, g != NULL ? g->claimed_us : 0);
 
+    idle_us -= MIN(idle_us, 3 * rpc_distance_us(store->options.rpc, c->node));
     if (c->is_done || env_mono_us(store->env) - c->round->last_us >= ROUND_US)
         return false;
     switch (replicator_health(store->replicator, c->node)) {
