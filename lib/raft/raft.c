@@ -687,7 +687,7 @@ void raft_status(const struct raft *r, struct raft_status *out)
     if (r->role != RAFT_LEADER)
         return;
     out->term_start = r->lead->term_start;
-    out->was_elected = !r->by_transfer && r->lead->lot != 0;
+    out->by_transfer = r->by_transfer;
     out->transferring = r->lead->transfer_to;
     out->conf_pending = raft_conf_is_pending(r);
     out->uncommitted_bytes = r->lead->uncommitted;

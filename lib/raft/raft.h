@@ -265,12 +265,12 @@ struct raft_status {
     uint64_t       first, last, commit, applied;
     uint64_t       term_start;   /* of a leader: the index its term begins with */
     uint64_t       transferring; /* to this replica */
-    bool   was_elected; /* of a leader: not by a transfer, and not as the first of its group */
+    bool           by_transfer;  /* of a leader: its predecessor asked it to campaign */
     /* Followers: a configuration may be in the log that is not applied. Leaders: or a quorum does
      * not know yet that it is committed. Until then no replica that it has removed may be
      * destroyed: it may be needed to elect a leader. */
-    bool   conf_pending;
-    size_t inflight_bytes, uncommitted_bytes; /* 0 in a quiet group */
+    bool           conf_pending;
+    size_t         inflight_bytes, uncommitted_bytes; /* 0 in a quiet group */
 };
 
 void                    raft_status(const struct raft *r, struct raft_status *out);

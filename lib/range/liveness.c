@@ -419,8 +419,8 @@ static void note_life(struct liveness *l, struct peer *p, uint64_t life)
     hlc_ts limit = p->read_limit;
 
     if (p->life != life && p->is_supported) {
-        if (env_mono_us(l->env) < p->extra_until_us || !raise_clock(l, limit) ||
-            p->read_limit != limit)
+        if ((p->extra_until_us != 0 && env_mono_us(l->env) < p->extra_until_us) ||
+            !raise_clock(l, limit) || p->read_limit != limit)
             return;
         if (p->is_supported)
             end_support(l, p);

@@ -249,7 +249,8 @@ static void note_status(struct replica *r)
     if (st.role != r->role || st.term != r->term || st.leader != r->leader) {
         if (st.role == RAFT_LEADER && r->role != RAFT_LEADER)
             metric_add(&s->metrics.elections, 1);
-        s->elections += st.was_elected && r->role != RAFT_LEADER;
+        if (st.role == RAFT_LEADER && (r->role != RAFT_LEADER || st.term != r->term))
+            s->elections += !st.by_transfer && st.term > LOG_START_TERM;
         if (st.role != RAFT_LEADER || st.term != r->term)
             proposals_orphan(r);
         log_debug(env_log(s->env), "a range has another leader or term",
@@ -273,8 +274,7 @@ static void take_turn(struct replica *r)
     struct raft_ready ready;
 
     raft_ready(r->raft, &ready);
-    for (size_t i = 0; i < ready.message_count; i++)
-        outbox_add(r, &ready.messages[i]);
+    outbox_add(r, ready.messages, ready.message_count);
     if (ready.write_id != 0)
         store_add_write(r, &ready);
     if (ready.apply_end > r->apply_end) {

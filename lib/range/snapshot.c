@@ -10,6 +10,9 @@
  * replace, the applied index, and a note of where the log is to begin; then the log is reset. A
  * crash between the two leaves the note, by which the next opening does the rest.
  *
+ * Between far stores a call that was interrupted is repeated, for RESUME_US. Both sides keep what they
+ * have meanwhile, and the receiver only acknowledges a chunk that it has already.
+ *
  * The sender may have collected garbage that the receiver still has readers for. So its thresholds
  * come with the tables, and the receiver refuses reads below them.
  *
@@ -26,6 +29,9 @@
 
 enum {
     CHUNK_SIZE = 256 << 10,
+    FAR_CHUNK_MAX = 2 << 20,
+    RESUME_US = 30 * 1000 * 1000,
+    RESUME_PAUSE_US = 200 * 1000,
     CALL_US = 10 * 1000 * 1000,
     TURN_US = 5 * 1000 * 1000,     /* that an offer waits for its turn */
     PLACE_US = 1000 * 1000,        /* that it waits for a neighbour to leave its place */
@@ -45,6 +51,7 @@ struct incoming {
     struct engine_builder     *builder;
     struct buf                 end, meta_start, meta_end; /* of what it replaces */
     bool                       is_busy;                   /* a fiber works on it */
+    bool                       resumes;
 };
 
 struct snapshots {
@@ -98,7 +105,8 @@ struct outgoing {
     struct erase_filter     filter;
     struct buf              thresholds; /* of `first` */
     struct engine_batch     ops;
-    uint64_t                paced_us; /* the rate allows the next chunk then */
+    uint64_t                paced_us;          /* the rate allows the next chunk then */
+    bool                    resumes, has_slot; /* has_slot: of `sending` */
 };
 
 /* The replica, while it still is the leader's that began. */
@@ -115,24 +123,78 @@ static status no_longer(void)
     return status_new(ST_WRONG_STATE, "this replica does not lead any more");
 }
 
-static status call(struct outgoing *g, enum rpc_method method, const ProtobufCMessage *request,
-                   uint64_t *answer_id)
+static void take_slot(struct outgoing *g)
+{
+    status st =
+        g->has_slot ? STATUS_OK : env_sem_acquire(g->s->env, &g->s->snapshots->sending, 1, 0);
+
+    ASSERT(st_ok(st));
+    g->has_slot = true;
+}
+
+static void leave_slot(struct outgoing *g)
+{
+    if (g->has_slot)
+        env_sem_release(g->s->env, &g->s->snapshots->sending, 1);
+    g->has_slot = false;
+}
+
+static status call_once(struct outgoing *g, enum rpc_method method, const ProtobufCMessage *request,
+                        const Kv__SnapshotAnswer **out)
 {
     ProtobufCMessage *answer;
 
     arena_reset(g->arena);
     TRY_RETURN(rpc_call(g->s->o.rpc, g->node_id, method, request, env_deadline(g->s->env, CALL_US),
                         g->arena, &kv__snapshot_answer__descriptor, &answer));
-    *answer_id = ((Kv__SnapshotAnswer *)answer)->snapshot_id;
+    *out = (const Kv__SnapshotAnswer *)answer;
     return STATUS_OK;
+}
+
+static bool may_resume(const struct outgoing *g, status st)
+{
+    const struct replica *r = leader_of(g);
+    enum status_code      code = status_code(st);
+
+    return g->resumes && r != NULL && range_desc_replica(r->desc, g->to) != NULL &&
+           !store_is_ending(g->s) && !g->s->snapshots->is_stopping &&
+           (code == ST_CONNECTION_REFUSED || code == ST_OUTCOME_UNKNOWN ||
+            code == ST_OBJECT_IN_USE);
+}
+
+/* Other snapshots may be sent while this one waits for its receiver. */
+static status call(struct outgoing *g, enum rpc_method method, const ProtobufCMessage *request)
+{
+    uint64_t                  until_us = g->resumes ? env_deadline(g->s->env, RESUME_US) : 0;
+    const Kv__SnapshotAnswer *answer;
+    status                    st;
+
+    while (st = call_once(g, method, request, &answer),
+           may_resume(g, st) && env_mono_us(g->s->env) < until_us) {
+        st_clear(st);
+        leave_slot(g);
+        TRY_RETURN(env_sleep_us(g->s->env, RESUME_PAUSE_US));
+    }
+    if (st_ok(st) && method == RPC_SNAPSHOT_CHUNK)
+        take_slot(g);
+    return st;
+}
+
+/* One chunk is under way at a time, so a far store gets what the rate allows in a round trip. */
+static size_t chunk_size(const struct outgoing *g)
+{
+    uint64_t size = g->s->o.snapshot_rate / 1000 * rpc_distance_us(g->s->o.rpc, g->node_id) / 1000;
+
+    return MAX(MIN(size, (uint64_t)FAR_CHUNK_MAX), (uint64_t)CHUNK_SIZE);
 }
 
 static status offer(struct outgoing *g)
 {
-    Kv__SnapshotBegin m = KV__SNAPSHOT_BEGIN__INIT;
-    struct replica   *r = leader_of(g);
-    struct buf        desc;
-    status            st;
+    Kv__SnapshotBegin         m = KV__SNAPSHOT_BEGIN__INIT;
+    struct replica           *r = leader_of(g);
+    const Kv__SnapshotAnswer *answer;
+    struct buf                desc;
+    status                    st;
 
     if (r == NULL)
         return no_longer();
@@ -144,9 +206,16 @@ static status offer(struct outgoing *g)
     m.log_first = raft_log_first(g->s->log, g->range_id);
     m.descriptor.data = (uint8_t *)desc.data;
     m.descriptor.len = desc.size;
-    st = call(g, RPC_SNAPSHOT_BEGIN, &m.base, &g->id);
+    m.resumes = rpc_distance_us(g->s->o.rpc, g->node_id) > 0;
+    st = call_once(g, RPC_SNAPSHOT_BEGIN, &m.base, &answer);
     buf_deinit(&desc);
-    return st;
+    TRY_RETURN(st);
+    g->id = answer->snapshot_id;
+    r = leader_of(g);
+    g->resumes = answer->resumes && r != NULL;
+    if (g->resumes)
+        r->far_snapshots++;
+    return STATUS_OK;
 }
 
 /* One moment of the engine, and what this store knows of it. Between two entries of the range, as
@@ -186,7 +255,7 @@ static status send_chunk(struct outgoing *g)
 {
     Kv__SnapshotChunk m = KV__SNAPSHOT_CHUNK__INIT;
     slice             ops = engine_batch_encoded(&g->ops);
-    uint64_t          now_us = env_mono_us(g->s->env), ignored;
+    uint64_t          now_us = env_mono_us(g->s->env);
 
     if (leader_of(g) == NULL)
         return no_longer();
@@ -196,7 +265,7 @@ static status send_chunk(struct outgoing *g)
     m.state = g->first;
     m.operations.data = (uint8_t *)(uintptr_t)ops.data;
     m.operations.len = ops.size;
-    TRY_RETURN(call(g, RPC_SNAPSHOT_CHUNK, &m.base, &ignored));
+    TRY_RETURN(call(g, RPC_SNAPSHOT_CHUNK, &m.base));
     g->first = NULL;
     metric_add(&g->s->metrics.snapshot_bytes, ops.size);
     engine_batch_reset(&g->ops);
@@ -226,7 +295,8 @@ static status send_span(struct outgoing *g, enum engine_iter_mode mode, slice st
             st = add_entry(&g->ops, mode, it);
         else if (env_yield_due(g->s->env))
             env_yield(g->s->env);
-        if (st_ok(st) && engine_batch_size(&g->ops) >= CHUNK_SIZE)
+        if (st_ok(st) && engine_batch_size(&g->ops) >= CHUNK_SIZE &&
+            engine_batch_size(&g->ops) >= chunk_size(g))
             st = send_chunk(g);
         if (st_ok(st))
             st = engine_iter_next(it);
@@ -240,7 +310,6 @@ static status send_all(struct outgoing *g)
     const struct range_desc *d = g->desc;
     struct buf               start, end;
     Kv__SnapshotEnd          m = KV__SNAPSHOT_END__INIT;
-    uint64_t                 ignored;
     status                   st;
 
     buf_init(&start, g->s->heap);
@@ -257,7 +326,7 @@ static status send_all(struct outgoing *g)
     TRY_RETURN(st);
     m.snapshot_id = g->id;
     m.chunks = g->chunks;
-    return call(g, RPC_SNAPSHOT_END, &m.base, &ignored);
+    return call(g, RPC_SNAPSHOT_END, &m.base);
 }
 
 static status send_state(struct outgoing *g)
@@ -288,19 +357,20 @@ static void send_fiber(struct env *env, void *arg)
     struct outgoing *g = arg;
     struct store    *s = g->s;
     struct replica  *r;
-    status           st = env_sem_acquire(env, &s->snapshots->sending, 1, 0);
+    status           st;
 
-    ASSERT(st_ok(st));
+    take_slot(g);
     engine_batch_init(&g->ops, s->heap);
     g->arena = arena_new(s->heap, NULL);
     st = send_state(g);
-    env_sem_release(env, &s->snapshots->sending, 1);
+    leave_slot(g);
     if (!st_ok(st))
         log_debug(env_log(env), "a snapshot was not sent", kv_u64("range", g->range_id),
                   kv_u64("to_node", g->node_id), kv_status(st));
     r = store_replica(s, g->range_id);
     if (r != NULL && r->id == g->from) {
         r->snapshots--;
+        r->far_snapshots -= g->resumes;
         if (!replica_is_halted(r)) {
             raft_snapshot_sent(r->raft, g->to, g->index, st_ok(st) && g->index > 0);
             replica_mark(r);
@@ -451,11 +521,14 @@ static void give_up(struct snapshots *n)
     env_signal(n->s->env, &n->turn);
 }
 
-static bool is_abandoned(const struct snapshots *n)
+/* A sender that may resume is waited for, unless another snapshot needs the turn. */
+static bool is_abandoned(const struct snapshots *n, bool is_turn_wanted)
 {
     const struct incoming *i = n->incoming;
     uint64_t               silent_us = env_mono_us(n->s->env) - i->heard_us;
 
+    if (i->resumes && !is_turn_wanted)
+        return !i->is_busy && silent_us >= RESUME_US + CALL_US;
     return !i->is_busy && (silent_us >= SILENCE_US ||
                            MIN(silent_us, store_silence_us(n->s, i->node_id)) >= DOWN_US);
 }
@@ -466,8 +539,8 @@ static status await_turn(struct snapshots *n, uint64_t range_id, uint64_t node_i
 
     while (n->incoming != NULL && !n->is_stopping) {
         /* The same sender begins again: what it had begun has failed. */
-        if (is_abandoned(n) || (!n->incoming->is_busy && n->incoming->node_id == node_id &&
-                                n->incoming->range_id == range_id))
+        if (is_abandoned(n, true) || (!n->incoming->is_busy && n->incoming->node_id == node_id &&
+                                      n->incoming->range_id == range_id))
             give_up(n);
         else
             TRY_RETURN(env_wait(n->s->env, &n->turn, deadline_us));
@@ -561,16 +634,22 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
     TRY_RETURN(check_place(n->s, &desc, m->to));
     if (n->incoming != NULL)
         return status_new(ST_LOCK_NOT_AVAILABLE, "another snapshot came first");
+    /* A repeated call may reach the next life of this store, and must not meet its id there. */
+    if (m->resumes)
+        n->last_id = MAX(n->last_id, hlc_last(n->s->o.clock));
     n->incoming = heap_must_alloc(n->s->heap, 1, sizeof *n->incoming);
     *n->incoming = (struct incoming){.id = ++n->last_id,
                                      .node_id = from->node_id,
                                      .range_id = m->range_id,
                                      .to = m->to,
+                                     .resumes = m->resumes,
                                      .heard_us = env_mono_us(n->s->env)};
     buf_init(&n->incoming->end, n->s->heap);
     buf_init(&n->incoming->meta_start, n->s->heap);
     buf_init(&n->incoming->meta_end, n->s->heap);
-    return answer_with(arena, n->incoming->id, answer);
+    TRY_RETURN(answer_with(arena, n->incoming->id, answer));
+    ((Kv__SnapshotAnswer *)*answer)->resumes = m->resumes;
+    return STATUS_OK;
 }
 
 /* The snapshot of that id, for the caller alone until release(). */
@@ -593,8 +672,10 @@ static void release(struct snapshots *n, struct incoming *i, bool goes_on)
         give_up(n);
 }
 
-static status not_known(void)
+static status not_known(const struct snapshots *n, uint64_t id)
 {
+    if (n->incoming != NULL && n->incoming->id == id && n->incoming->is_busy)
+        return status_new(ST_OBJECT_IN_USE, "an earlier call of the snapshot is still served");
     return status_new(ST_WRONG_STATE, "there is no such snapshot under way");
 }
 
@@ -704,10 +785,16 @@ static status on_chunk(void *ctx, const struct rpc_peer *from, const ProtobufCMe
     struct snapshots        *n = ctx;
     const Kv__SnapshotChunk *m = (const Kv__SnapshotChunk *)request;
     struct incoming         *i = claim(n, from, m->snapshot_id);
+    bool                     cancellable;
     status                   st = STATUS_OK;
 
     if (i == NULL)
-        return not_known();
+        return not_known(n, m->snapshot_id);
+    if (i->resumes && m->number == i->chunks) { /* the answer was lost */
+        release(n, i, true);
+        return answer_with(arena, m->snapshot_id, answer);
+    }
+    cancellable = env_set_cancellable(n->s->env, !i->resumes);
     if (m->number != i->chunks + 1)
         st = status_new(ST_PROTOCOL_VIOLATION, "a part of a snapshot is missing");
     else if (m->number == 1)
@@ -715,6 +802,7 @@ static status on_chunk(void *ctx, const struct rpc_peer *from, const ProtobufCMe
     i->chunks++;
     if (st_ok(st))
         st = build(i, slice_make(m->operations.data, m->operations.len));
+    env_set_cancellable(n->s->env, cancellable);
     release(n, i, st_ok(st));
     return st_ok(st) ? answer_with(arena, m->snapshot_id, answer) : st;
 }
@@ -843,7 +931,7 @@ static status on_end(void *ctx, const struct rpc_peer *from, const ProtobufCMess
     status                 st;
 
     if (i == NULL)
-        return not_known();
+        return not_known(n, m->snapshot_id);
     cancellable = env_set_cancellable(n->s->env, false);
     if (i->desc == NULL || m->chunks != i->chunks)
         st = status_new(ST_PROTOCOL_VIOLATION, "a part of a snapshot is missing");
@@ -868,7 +956,7 @@ void snapshots_serve(struct store *s)
 /* A sender that has died, or leads no more, does not say so. */
 void snapshots_sweep(struct store *s)
 {
-    if (s->snapshots->incoming != NULL && is_abandoned(s->snapshots))
+    if (s->snapshots->incoming != NULL && is_abandoned(s->snapshots, false))
         give_up(s->snapshots);
 }
 

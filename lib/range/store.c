@@ -219,6 +219,7 @@ static struct store *store_new(struct env *env, const struct store_options *o)
     s->log = engine_raft_log(o->engine);
     umap_init(&s->replicas, heap);
     umap_init(&s->spent, heap);
+    umap_init(&s->direct_until_s, heap);
     list_init(&s->dirty);
     list_init(&s->ticking);
     list_init(&s->applying);
@@ -262,6 +263,7 @@ static void store_free(struct store *s)
     outbox_free(s->outbox);
     umap_deinit(&s->replicas);
     umap_deinit(&s->spent);
+    umap_deinit(&s->direct_until_s);
     heap_free(s->by_start);
     heap_free(s);
 }

@@ -431,7 +431,7 @@ static status check_patience(struct store *s, uint64_t range_id,
 static status await_future_voters(struct store *s, uint64_t range_id,
                                   const struct replica_change *change)
 {
-    uint64_t begun_us = env_mono_us(s->env);
+    uint64_t begun_us = env_mono_us(s->env), looked_us = begun_us, far_us = 0, now_us;
 
     for (;;) {
         struct replica *r = store_replica(s, range_id);
@@ -441,7 +441,13 @@ static status await_future_voters(struct store *s, uint64_t range_id,
         if (has_caught_up(r, change) &&
             ((change->add_count > 0 && !change->adds_non_voters) || may_remove(s, r->desc, change)))
             return STATUS_OK;
-        TRY_RETURN(check_patience(s, range_id, change, env_mono_us(s->env) - begun_us));
+        now_us = env_mono_us(s->env);
+        /* A far snapshot has its own patience. The bound is for one that fails again and again. */
+        if (r->far_snapshots > 0 && far_us < 10 * (uint64_t)CATCH_UP_US)
+            far_us += now_us - looked_us;
+        else
+            TRY_RETURN(check_patience(s, range_id, change, now_us - begun_us - far_us));
+        looked_us = now_us;
         TRY_RETURN(env_sleep_us(s->env, PAUSE_US));
     }
 }

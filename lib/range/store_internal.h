@@ -116,6 +116,7 @@ struct replica {
 
     /* The log. */
     unsigned writes_pending;
+    unsigned far_snapshots;    /* of the following: accepted, and continued after an interruption */
     unsigned snapshots;        /* on their way to others */
     uint64_t compacted;        /* the log up to this index is not needed */
     uint64_t log_bytes;        /* of the entries that are still needed, roughly; ... */
@@ -220,6 +221,7 @@ struct store {
     unsigned          write_next;
     uint64_t          write_from_us; /* when the current write began; 0: none is under way */
     struct outbox    *outbox;
+    struct umap       direct_until_s; /* node id -> until which second it gets nothing by a relay */
     struct snapshots *snapshots;
     struct buf        scratch;
     uint64_t          promised; /* bytes of the log, to proposals that are under way */
@@ -368,7 +370,8 @@ void           clear_ring_free(struct clear_ring *ring);
 
 struct outbox *outbox_new(struct store *s);
 void           outbox_free(struct outbox *o);
-void           outbox_add(struct replica *r, const struct raft_message *m);
+/* The messages of one raft_ready(). */
+void           outbox_add(struct replica *r, const struct raft_message *messages, size_t count);
 void           outbox_flush(struct store *s);
 void           store_serve_messages(struct store *s);
 /* Tell the first leader of a new range that this replica has the first entry. */
@@ -376,6 +379,14 @@ void           store_report(const struct replica *r, const struct replica_desc *
 /* Tell a follower that its leader no longer leads, because that replica is not here. */
 void           store_resign(struct store *s, uint64_t node_id, uint64_t range_id, uint64_t leader,
                             uint64_t follower, uint64_t term);
+
+/* ---- relay.c: entries for a far region */
+
+/* The node through which an APPEND goes to that node; mostly that node itself. */
+uint64_t relay_for(const struct replica *r, uint64_t node_id);
+/* Send what the message has for other nodes. */
+void     relay_pass_on(struct store *s, uint64_t from_node, const Kv__RaftMessage *m);
+void     relay_take_refusals(struct store *s, const Kv__RaftMessages *m);
 
 /* ---- apply.c: committed entries */
 

@@ -164,7 +164,8 @@ static void send_from_log(struct replica *r, const struct raft_message *m)
     st_clear(st);
 }
 
-void outbox_add(struct replica *r, const struct raft_message *m)
+/* NULL: it does not leave with a parcel. */
+static Kv__RaftMessage *add(struct replica *r, const struct raft_message *m, uint64_t *via)
 {
     struct outbox   *o = r->s->outbox;
     uint64_t         node_id = replica_node_of(r, m->to);
@@ -173,26 +174,71 @@ void outbox_add(struct replica *r, const struct raft_message *m)
     Kv__RaftMessage *p;
 
     if (node_id == RPC_NODE_UNKNOWN)
-        return;
+        return NULL;
     if (m->type == RAFT_SNAPSHOT) {
         snapshot_send(r, m->to);
-        return;
+        return NULL;
     }
     if (m->entry_count > 0 && m->entries == NULL) {
         send_from_log(r, m);
-        return;
+        return NULL;
     }
     p = packed(o->arena, r, m);
     if (m->entry_count > 0)
         pack_entries(o->arena, p, m->entries, m->entry_count);
     for (size_t i = 0; i < m->entry_count; i++)
         size += m->entries[i].data.size;
-    to = parcel_to(o, node_id);
+    /* Also those without entries: they would overtake the others, and be refused. */
+    *via = m->type == RAFT_APPEND ? relay_for(r, node_id) : node_id;
+    p->to_node = *via != node_id ? node_id : 0;
+    to = parcel_to(o, *via);
     if (to->bytes + size > MESSAGE_BYTES)
         send_parcel(o->s, to);
     to->bytes += size;
     HEAP_GROW(o->s->heap, to->messages, to->count, to->capacity);
     to->messages[to->count++] = p;
+    return p;
+}
+
+/* Whether messages[k] has the entries of messages[i], and is the next one for its replica. */
+static bool is_twin(const struct raft_message *messages, const bool *is_added, size_t i, size_t k)
+{
+    if (is_added[k] || messages[k].entries != messages[i].entries ||
+        messages[k].entry_count != messages[i].entry_count)
+        return false;
+    for (size_t between = i + 1; between < k; between++) {
+        if (!is_added[between] && messages[between].to == messages[k].to)
+            return false;
+    }
+    return true;
+}
+
+void outbox_add(struct replica *r, const struct raft_message *messages, size_t count)
+{
+    struct arena *arena = r->s->outbox->arena;
+    bool         *is_added = NULL; /* as a copy */
+
+    for (size_t i = 0; i < count; i++) {
+        uint64_t         via = 0;
+        Kv__RaftMessage *p = is_added == NULL || !is_added[i] ? add(r, &messages[i], &via) : NULL;
+        size_t           capacity = 0;
+
+        if (p == NULL || p->n_entries == 0 || LIKELY(rpc_distance_us(r->s->o.rpc, via) == 0))
+            continue;
+        if (is_added == NULL)
+            is_added = memset(ARENA_ARRAY(arena, bool, count), 0, count * sizeof(bool));
+        for (size_t k = i + 1; k < count; k++) {
+            uint64_t node_id = replica_node_of(r, messages[k].to);
+
+            if (!is_twin(messages, is_added, i, k) || node_id == via ||
+                relay_for(r, node_id) != via)
+                continue;
+            is_added[k] = true;
+            ARENA_GROW(arena, p->copies, p->n_copies, capacity);
+            p->copies[p->n_copies] = packed(arena, r, &messages[k]);
+            p->copies[p->n_copies++]->to_node = node_id;
+        }
+    }
 }
 
 void outbox_flush(struct store *s)
@@ -331,8 +377,13 @@ static void on_messages(void *ctx, const struct rpc_peer *from, const ProtobufCM
     if (from->node_id == RPC_NODE_UNKNOWN || s->is_closing || s->is_stopped)
         return;
     arena = arena_new(s->heap, NULL);
-    for (size_t i = 0; i < m->n_messages; i++)
-        take_message(s, arena, from->node_id, m->messages[i]);
+    for (size_t i = 0; i < m->n_messages; i++) {
+        relay_pass_on(s, from->node_id, m->messages[i]);
+        if (m->messages[i]->to_node == 0)
+            take_message(s, arena, m->from_node != 0 ? m->from_node : from->node_id,
+                         m->messages[i]);
+    }
+    relay_take_refusals(s, m);
     store_take_notices(s, from->node_id, m);
     early_clears_take(s, m);
     store_turn(s);

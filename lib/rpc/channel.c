@@ -10,6 +10,7 @@ enum {
     TURN_BYTES = 256 << 10,  /* read or served, then others have their turn */
     WRITE_PIECE = 256 << 10, /* a peer that takes this within RPC_SILENCE_US is slow, not dead */
     BUFFER_KEEP_MAX = 1 << 20,
+    PACK_LEAST = 256, /* bytes of a write; less would hardly pay for the second header */
     LAST_WORDS_US = 1000 * 1000,
     SILENT_WAITS_MAX = RPC_SILENCE_US / RPC_PING_US,
 };
@@ -35,7 +36,7 @@ static bool is_between_nodes(const struct channel *ch)
 
 static bool may_fail(const struct channel *ch)
 {
-    return UNLIKELY(ch->rpc->faults != NULL) && !is_loop(ch);
+    return UNLIKELY(ch->rpc->faults != NULL || ch->rpc->options.distances != NULL) && !is_loop(ch);
 }
 
 void channel_init(struct channel *ch, struct rpc *r, enum rpc_class class, struct stream stream)
@@ -50,6 +51,8 @@ void channel_init(struct channel *ch, struct rpc *r, enum rpc_class class, struc
                            .stream = stream,
                            .scratch = arena_new(heap, NULL)};
     frame_reader_init(&ch->reader, heap, RPC_STRANGER_MESSAGE_MAX);
+    list_init(&ch->late_in.pieces);
+    list_init(&ch->late_out.pieces);
     buf_init(&ch->out, heap);
     buf_init(&ch->writing, heap);
     env_cond_init(&ch->work);
@@ -71,7 +74,11 @@ void channel_deinit(struct channel *ch)
     env_cond_deinit(&ch->work);
     buf_deinit(&ch->writing);
     buf_deinit(&ch->out);
+    delay_line_drop(&ch->late_in, ch->late_in.size);
+    delay_line_drop(&ch->late_out, ch->late_out.size);
     frame_reader_deinit(&ch->reader);
+    heap_free(ch->packer);
+    unpacker_free(ch->unpacker);
     arena_free(ch->scratch);
 }
 
@@ -94,7 +101,7 @@ static void channel_leave(struct channel *ch)
 
 bool channel_has_room(const struct channel *ch, size_t size)
 {
-    size_t used = ch->out.size + ch->writing.size;
+    size_t used = ch->out.size + ch->writing.size + ch->late_out.size;
 
     return used == 0 || used + size <= ch->rpc->options.queue_max;
 }
@@ -161,16 +168,16 @@ static void give_back_if_large(struct buf *b)
         buf_deinit(b);
 }
 
-/* Write `writing`; a deadline of 0 is one for each piece. */
-static status write_pieces(struct channel *ch, uint64_t deadline_us)
+/* A deadline of 0 is one for each piece. */
+static status write_pieces(struct channel *ch, slice bytes, uint64_t deadline_us)
 {
     struct env *env = ch->rpc->env;
 
-    for (size_t at = 0; at < ch->writing.size;) {
-        size_t   size = MIN(ch->writing.size - at, (size_t)WRITE_PIECE);
+    for (size_t at = 0; at < bytes.size;) {
+        size_t   size = MIN(bytes.size - at, (size_t)WRITE_PIECE);
         uint64_t by_us = deadline_us != 0 ? deadline_us : env_deadline(env, RPC_SILENCE_US);
 
-        TRY_RETURN(stream_write(&ch->stream, slice_make(ch->writing.data + at, size), by_us));
+        TRY_RETURN(stream_write(&ch->stream, slice_make(bytes.data + at, size), by_us));
         at += size;
         if (size == WRITE_PIECE) /* what is less may well lie in buffers on this side */
             ch->silence = 0;
@@ -178,17 +185,57 @@ static status write_pieces(struct channel *ch, uint64_t deadline_us)
     return STATUS_OK;
 }
 
+/* The first write has the hello. */
+static bool is_worth_packing(const struct channel *ch)
+{
+    return ch->writing.size >= PACK_LEAST && ch->handed > ch->writing.size && ch->node != NULL &&
+           rpc_distance_us(ch->rpc, ch->node->id) > 0 && ch->version >= RPC_VERSION_REGIONS &&
+           rpc_has_version(ch->rpc, RPC_VERSION_REGIONS);
+}
+
+/* Replace `writing` by its compressed form. */
+static void pack(struct channel *ch)
+{
+    struct env *env = ch->rpc->env;
+    struct buf  packed;
+
+    if (ch->packer == NULL)
+        ch->packer = packer_new(env_heap(env));
+    buf_init(&packed, env_heap(env));
+    for (size_t at = 0; at < ch->writing.size; at += PACK_BLOCK_SIZE) {
+        size_t size = MIN(ch->writing.size - at, (size_t)PACK_BLOCK_SIZE);
+
+        packer_put(ch->packer, frame_of(ch, FRAME_PACKED, 0, 0),
+                   slice_make(ch->writing.data + at, size), &packed);
+        if (at > 0 && at % TURN_BYTES == 0)
+            env_yield(env);
+    }
+    metric_add(&ch->metrics->bytes_saved, ch->writing.size - MIN(ch->writing.size, packed.size));
+    buf_deinit(&ch->writing);
+    ch->writing = packed;
+}
+
 status channel_flush(struct channel *ch, uint64_t deadline_us)
 {
     struct buf taken = ch->out;
-    status     st;
+    uint64_t   delay_us = 0;
+    bool       is_lost = may_fail(ch) && fault_on_write(ch, &delay_us);
+    status     st = STATUS_OK;
 
     ch->out = ch->writing;
     ch->writing = taken;
     ch->handed = ch->queued;
     metric_add(&ch->metrics->writes, 1);
+    /* Hellos and last words have a deadline. They are plain, and wait here for their delay. */
+    if (!is_lost && deadline_us == 0 && is_worth_packing(ch))
+        pack(ch);
     metric_add(&ch->metrics->bytes_sent, ch->writing.size);
-    st = may_fail(ch) && fault_on_write(ch) ? STATUS_OK : write_pieces(ch, deadline_us);
+    if (deadline_us != 0 && delay_us > 0)
+        st_clear(env_sleep_us(ch->rpc->env, delay_us));
+    if (!is_lost && deadline_us == 0 && (delay_us > 0 || ch->late_out.size > 0))
+        delay_line_push(ch, &ch->late_out, buf_slice(&ch->writing), delay_us);
+    else if (!is_lost)
+        st = write_pieces(ch, buf_slice(&ch->writing), deadline_us);
     give_back_if_large(&ch->writing);
     env_broadcast(ch->rpc->env, &ch->room);
     return st;
@@ -208,17 +255,33 @@ static void ping_if_due(struct channel *ch)
     (void)channel_put(ch, FRAME_PING, 0, now_us, NULL);
 }
 
+static status write_late(struct channel *ch, slice bytes)
+{
+    status st = write_pieces(ch, bytes, 0);
+
+    delay_line_drop(&ch->late_out, bytes.size);
+    env_broadcast(ch->rpc->env, &ch->room);
+    return st;
+}
+
 static void writer_main(struct env *env, void *arg)
 {
     struct channel *ch = arg;
     status          st = STATUS_OK;
 
     while (ch->open && st_ok(st)) {
+        uint64_t wake_us;
+        slice    late;
+
         ping_if_due(ch);
-        if (ch->out.size > 0)
+        wake_us = ch->ping_us;
+        late = delay_line_peek(ch, &ch->late_out, &wake_us);
+        if (late.size > 0)
+            st = write_late(ch, late);
+        else if (ch->out.size > 0)
             st = channel_flush(ch, 0);
         else
-            st_clear(env_wait(env, &ch->work, ch->ping_us));
+            st_clear(env_wait(env, &ch->work, wake_us));
     }
     if (st_ok(st) && ch->out.size > 0) /* why it ends */
         st = channel_flush(ch, env_deadline(env, LAST_WORDS_US));
@@ -280,7 +343,8 @@ static status read_more(struct channel *ch, uint64_t deadline_us)
     } else {
         if (by_us == 0)
             by_us = env_deadline(ch->rpc->env, RPC_PING_US);
-        st = stream_read(&ch->stream, to, size, by_us, &n);
+        st = may_fail(ch) || ch->late_in.size > 0 ? fault_read(ch, to, size, by_us, &n)
+                                                  : stream_read(&ch->stream, to, size, by_us, &n);
     }
     if (status_code(st) == ST_TIMED_OUT && deadline_us == 0 && ++ch->silence < SILENT_WAITS_MAX) {
         st_clear(st);
@@ -291,17 +355,33 @@ static status read_more(struct channel *ch, uint64_t deadline_us)
         return status_new(ST_CONNECTION_FAILURE, "the connection was closed");
     ch->silence = 0;
     frame_reader_advance(&ch->reader, n);
-    if (may_fail(ch))
-        fault_on_read(ch);
     metric_add(&ch->metrics->bytes_received, n);
     let_others_run(ch, n);
     return STATUS_OK;
 }
 
+/* The next frame of what has arrived, with compressed ones unpacked. Only nodes send those. */
+static status next_frame(struct channel *ch, struct frame *f, slice *payload)
+{
+    for (;;) {
+        status st = ch->unpacker != NULL ? unpacker_next(ch->unpacker, f, payload) : STATUS_NO_DATA;
+
+        if (status_code(st) != ST_NO_DATA)
+            return st;
+        TRY_RETURN(frame_reader_next(&ch->reader, f, payload));
+        if (f->kind != FRAME_PACKED || ch->peer.node_id == 0)
+            return STATUS_OK;
+        if (ch->unpacker == NULL)
+            ch->unpacker = unpacker_new(env_heap(ch->rpc->env), RPC_MESSAGE_MAX);
+        TRY_RETURN(unpacker_take(ch->unpacker, *payload));
+        let_others_run(ch, PACK_BLOCK_SIZE / 4);
+    }
+}
+
 status channel_read(struct channel *ch, uint64_t deadline_us, struct frame *f, slice *payload)
 {
     for (;;) {
-        status st = frame_reader_next(&ch->reader, f, payload);
+        status st = next_frame(ch, f, payload);
 
         if (status_code(st) != ST_NO_DATA) {
             if (st_ok(st))
@@ -710,7 +790,8 @@ static bool is_expected(const struct channel *ch, enum frame_kind kind)
 {
     bool is_answer = kind == FRAME_ANSWER || kind == FRAME_ERROR || kind == FRAME_PONG;
 
-    return kind != FRAME_HELLO && (is_loop(ch) || is_answer == ch->dialled || kind == FRAME_ERROR);
+    return kind != FRAME_HELLO && kind != FRAME_PACKED &&
+           (is_loop(ch) || is_answer == ch->dialled || kind == FRAME_ERROR);
 }
 
 static status serve_frame(struct channel *ch, const struct frame *f, slice payload)
@@ -735,6 +816,7 @@ static status serve_frame(struct channel *ch, const struct frame *f, slice paylo
     case FRAME_PONG:
         return take_pong(ch, f, payload);
     case FRAME_HELLO:
+    case FRAME_PACKED:
         break;
     }
     UNREACHABLE();

@@ -77,9 +77,56 @@ bool rpc_is_far_and_silent(const struct rpc *r, uint64_t node_id)
            env_mono_us(r->env) - node_of(r, node_id)->heard_us > SILENCE_US + LOST_TRIPS * us;
 }
 
+/* ---- what other nodes have measured ---- */
+
+status distance_serve(void *rpc, const struct rpc_peer *from, const ProtobufCMessage *request,
+                      struct arena *arena, ProtobufCMessage **answer)
+{
+    const struct rpc *r = rpc;
+    Rpc__RoundTrips  *m = ARENA_NEW(arena, Rpc__RoundTrips);
+    uint64_t          id;
+    void             *value;
+
+    (void)from, (void)request;
+    rpc__round_trips__init(m);
+    m->nodes = ARENA_ARRAY(arena, uint64_t, umap_count(&r->nodes) + 1);
+    m->us = ARENA_ARRAY(arena, uint64_t, umap_count(&r->nodes) + 1);
+    for (size_t at = 0; umap_next(&r->nodes, &at, &id, &value);) {
+        m->nodes[m->n_nodes] = id;
+        m->us[m->n_nodes] = rpc_round_trip_us(r, id);
+        m->n_nodes += m->us[m->n_nodes] > 0;
+    }
+    m->n_us = m->n_nodes;
+    *answer = &m->base;
+    return STATUS_OK;
+}
+
+status rpc_ask_round_trips(struct rpc *r, uint64_t node_id, uint64_t deadline_us, struct arena *a,
+                           struct rpc_round_trip **out, size_t *count)
+{
+    Rpc__RoundTrips        request = RPC__ROUND_TRIPS__INIT;
+    ProtobufCMessage      *answer;
+    const Rpc__RoundTrips *m;
+
+    *count = 0;
+    if (node_id == r->self.node_id)
+        TRY_RETURN(distance_serve(r, NULL, NULL, a, &answer));
+    else if (!rpc_has_version(r, RPC_VERSION_REGIONS))
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
+    else
+        TRY_RETURN(rpc_call(r, node_id, RPC_ROUND_TRIPS, &request.base, deadline_us, a,
+                            &rpc__round_trips__descriptor, &answer));
+    m = (const Rpc__RoundTrips *)answer;
+    *count = MIN(m->n_nodes, m->n_us);
+    *out = ARENA_ARRAY(a, struct rpc_round_trip, *count + 1);
+    for (size_t i = 0; i < *count; i++)
+        (*out)[i] = (struct rpc_round_trip){m->nodes[i], m->us[i]};
+    return STATUS_OK;
+}
+
 /* ---- regions ---- */
 
-static slice region_of(const char *locality)
+slice locality_region(const char *locality)
 {
     static const char key[] = "region=";
     const char       *tier = locality, *value;
@@ -96,12 +143,14 @@ static slice region_of(const char *locality)
 
 void rpc_set_locality(struct rpc *r, uint64_t node_id, const char *locality)
 {
-    slice  region = region_of(locality != NULL ? locality : "");
+    slice  region = locality_region(locality != NULL ? locality : "");
     char **name;
 
     if (r == NULL || slice_eq(region, slice_cstr(rpc_region(r, node_id))))
         return;
     name = node_id == r->self.node_id ? &r->region : &node_get_or_add(r, node_id)->region;
+    if (node_id != r->self.node_id) /* it has moved, or a trial has delayed nothing so far */
+        node_get_or_add(r, node_id)->trips.count = 0;
     heap_free(*name);
     *name = heap_must_alloc(env_heap(r->env), 1, region.size + 1);
     memcpy(*name, region.data, region.size);

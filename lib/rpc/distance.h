@@ -1,12 +1,13 @@
 /* lib/rpc/distance.h: how far away other nodes are (docs/design/21-distance.md).
  *
  * Times come from the pings of connections. They fall at once, rise within four seconds, and stay
- * when a node is gone. All functions accept NULL for `r`, and none yields. */
+ * when a node is gone. Functions that do not yield accept NULL for `r`. */
 #ifndef LINERA_RPC_DISTANCE_H
 #define LINERA_RPC_DISTANCE_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/status.h"
 
 struct rpc;
 
@@ -27,8 +28,9 @@ uint64_t rpc_farthest_us(const struct rpc *r);
  * heartbeats with this one: each node reports to all others twice a second. */
 bool     rpc_is_far_and_silent(const struct rpc *r, uint64_t node_id);
 
-/* Tell the locality of a node, this one included; "" or NULL: it has none. Its region is the tier
- * "region", or else the first one. */
+/* The value of the tier "region", or else of the first one. Borrows. */
+slice       locality_region(const char *locality);
+/* Tell the locality of a node, this one included; "" or NULL: it has none. */
 void        rpc_set_locality(struct rpc *r, uint64_t node_id, const char *locality);
 /* "": not known. Borrowed until the caller yields. */
 const char *rpc_region(const struct rpc *r, uint64_t node_id);
@@ -36,5 +38,31 @@ const char *rpc_region(const struct rpc *r, uint64_t node_id);
 bool        rpc_share_region(const struct rpc *r, uint64_t a, uint64_t b);
 /* Whether that node and this one name different regions. Where one names none: whether it is far. */
 bool        rpc_is_in_other_region(const struct rpc *r, uint64_t node_id);
+
+/* ---- what other nodes have measured ---- */
+
+struct rpc_round_trip {
+    uint64_t node_id, us;
+};
+
+/* The round trips from that node, which may be this one, to all that it has measured. Errors as
+ * rpc_call(); FEATURE_NOT_SUPPORTED until the upgrade is finalized. *count is 0 then. */
+status MAY_YIELD rpc_ask_round_trips(struct rpc *r, uint64_t node_id, uint64_t deadline_us,
+                                     struct arena *a, struct rpc_round_trip **out, size_t *count)
+    MUST_CHECK;
+
+/* ---- distances on one machine, for trials ---- */
+
+/* What this node sends to a node of such a region is late by half the round trip. */
+struct rpc_distances {
+    size_t count;
+    struct {
+        char     region[64];
+        uint64_t round_trip_us;
+    } to[16];
+};
+
+/* "us-east-1=60,eu-west-1=140", in milliseconds. INVALID_PARAMETER_VALUE. */
+status rpc_parse_distances(const char *text, struct rpc_distances *out) MUST_CHECK;
 
 #endif

@@ -1,7 +1,11 @@
 /* A network that fails on purpose, for trials of whole clusters. What is dropped is dropped as
  * whole frames, as a stream with a hole would end at once; what waits holds up all that is behind
  * it, as in TCP. */
+#include <stdlib.h>
+
 #include "rpc/rpc_internal.h"
+
+enum { LATE_IN_MAX = 4 << 20 }; /* bytes, as a window of TCP */
 
 void rpc_set_faults(struct rpc *r, rpc_fault_fn *fn, void *ctx)
 {
@@ -23,22 +27,136 @@ static uint64_t node_of(const struct channel *ch)
     return ch->node != NULL ? ch->node->id : ch->peer.node_id;
 }
 
-bool fault_on_write(struct channel *ch)
+/* ---- delays ---- */
+
+struct piece {
+    struct list link;
+    uint64_t    due_us;
+    size_t      at, size;
+    char        data[];
+};
+
+void delay_line_push(struct channel *ch, struct delay_line *l, slice bytes, uint64_t delay_us)
+{
+    struct piece *p = heap_must_alloc(env_heap(ch->rpc->env), 1, sizeof *p + bytes.size);
+
+    ASSERT(bytes.size > 0);
+    p->due_us = env_mono_us(ch->rpc->env) + delay_us;
+    p->size = bytes.size;
+    memcpy(p->data, bytes.data, bytes.size);
+    list_push_back(&l->pieces, &p->link);
+    l->size += bytes.size;
+}
+
+slice delay_line_peek(const struct channel *ch, const struct delay_line *l, uint64_t *wake_us)
+{
+    const struct piece *p;
+
+    if (LIKELY(l->size == 0))
+        return SLICE_EMPTY;
+    p = CONTAINER_OF(l->pieces.next, struct piece, link);
+    if (p->due_us <= env_mono_us(ch->rpc->env))
+        return slice_make(p->data + p->at, p->size - p->at);
+    if (*wake_us == 0 || p->due_us < *wake_us)
+        *wake_us = p->due_us;
+    return SLICE_EMPTY;
+}
+
+void delay_line_drop(struct delay_line *l, size_t size)
+{
+    ASSERT(size <= l->size);
+    l->size -= size;
+    while (size > 0) {
+        struct piece *p = CONTAINER_OF(l->pieces.next, struct piece, link);
+        size_t        n = MIN(size, p->size - p->at);
+
+        size -= n;
+        p->at += n;
+        if (p->at < p->size)
+            return;
+        list_remove(&p->link);
+        heap_free(p);
+    }
+}
+
+status rpc_parse_distances(const char *text, struct rpc_distances *out)
+{
+    *out = (struct rpc_distances){0};
+    for (const char *at = text; at != NULL; at = at[0] == ',' ? at + 1 : NULL) {
+        size_t name = strcspn(at, "=,"),
+               digits = at[name] == '=' ? strspn(at + name + 1, "0123456789") : 0;
+        const char *end = at + name + (digits > 0) + digits;
+
+        if (name == 0 || name >= sizeof out->to[0].region || digits == 0 || digits > 3 ||
+            (*end != ',' && *end != '\0') || out->count == ARRAY_LEN(out->to))
+            return status_new(ST_INVALID_PARAMETER_VALUE,
+                              "expected up to %zu regions with up to 999 milliseconds, as in "
+                              "us-east-1=60,eu-west-1=140, not \"%s\"",
+                              ARRAY_LEN(out->to), text);
+        memcpy(out->to[out->count].region, at, name);
+        out->to[out->count++].round_trip_us = 1000 * strtoull(at + name + 1, NULL, 10);
+        at = end;
+    }
+    return STATUS_OK;
+}
+
+static uint64_t way_us(const struct rpc *r, uint64_t node_id)
+{
+    const struct rpc_distances *d = r->options.distances;
+
+    for (size_t i = 0; d != NULL && i < d->count; i++) {
+        if (strcmp(d->to[i].region, rpc_region(r, node_id)) == 0)
+            return d->to[i].round_trip_us / 2;
+    }
+    return 0;
+}
+
+bool fault_on_write(struct channel *ch, uint64_t *delay_us)
 {
     struct rpc_fault f = ask(ch->rpc, node_of(ch));
 
-    if (f.delay_us > 0)
-        st_clear(env_sleep_us(ch->rpc->env, f.delay_us));
+    *delay_us = f.delay_us + way_us(ch->rpc, node_of(ch));
     return f.drop_out;
 }
 
-void fault_on_read(struct channel *ch)
+/* Reading continues while bytes wait, so that later ones are timed from their own arrival. */
+status fault_read(struct channel *ch, char *to, size_t size, uint64_t deadline_us, size_t *n)
 {
-    struct rpc_fault f = ask(ch->rpc, node_of(ch));
+    struct env *env = ch->rpc->env;
 
-    if (f.delay_us > 0)
-        st_clear(env_sleep_us(ch->rpc->env, f.delay_us));
+    for (bool has_ended = false;;) {
+        uint64_t wake_us = deadline_us, delay_us;
+        slice    due = delay_line_peek(ch, &ch->late_in, &wake_us);
+        status   st;
+
+        if (due.size > 0) {
+            memcpy(to, due.data, *n = MIN(size, due.size));
+            delay_line_drop(&ch->late_in, *n);
+            return STATUS_OK;
+        }
+        if (has_ended || ch->late_in.size >= LATE_IN_MAX) {
+            TRY_RETURN(env_sleep_us(env, wake_us - MIN(wake_us, env_mono_us(env))));
+            st = status_new(ST_TIMED_OUT, "node %llu did not answer",
+                            (unsigned long long)node_of(ch));
+        } else {
+            st = stream_read(&ch->stream, to, size, wake_us, n);
+        }
+        if (st_ok(st) && *n > 0) {
+            delay_us = ask(ch->rpc, node_of(ch)).delay_us;
+            if (delay_us == 0 && ch->late_in.size == 0)
+                return STATUS_OK;
+            delay_line_push(ch, &ch->late_in, slice_make(to, *n), delay_us);
+        } else if (ch->late_in.size == 0 || !ch->open ||
+                   (status_code(st) == ST_TIMED_OUT && wake_us == deadline_us)) {
+            return st;
+        } else {
+            has_ended |= status_code(st) != ST_TIMED_OUT;
+            st_clear(st);
+        }
+    }
 }
+
+/* ---- cuts ---- */
 
 /* An end that hears nothing for long closes the connection, even if frames arrived and were dropped
  * here. */

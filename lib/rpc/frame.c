@@ -12,9 +12,9 @@ enum {
 
 /* ---- out ---- */
 
-static void header_put(char *p, const struct frame *f, uint32_t payload_sum)
+void frame_put_header(char *p, const struct frame *f)
 {
-    put_u32le(p + 4, payload_sum);
+    put_u32le(p + 4, crc32c(0, p + FRAME_HEADER_SIZE, f->size));
     put_u32le(p + 8, f->size);
     p[12] = (char)f->version;
     p[13] = (char)f->kind;
@@ -53,7 +53,7 @@ void frame_put_request(struct buf *out, const struct frame *f,
         size += protobuf_c_message_pack(message, (uint8_t *)p + FRAME_HEADER_SIZE + size);
     ASSERT(size <= UINT32_MAX);
     whole.size = (uint32_t)size;
-    header_put(p, &whole, crc32c(0, p + FRAME_HEADER_SIZE, size));
+    frame_put_header(p, &whole);
     buf_advance(out, FRAME_HEADER_SIZE + size);
 }
 
@@ -143,7 +143,7 @@ static status header_get(const struct frame_reader *r, const char *p, struct fra
 
     if (crc32c(0, p + 4, FRAME_HEADER_SIZE - 4) != get_u32le(p))
         return status_new(ST_CORRUPT, "the checksum of a frame's header is wrong");
-    if (kind < FRAME_HELLO || kind > FRAME_PONG)
+    if (kind < FRAME_HELLO || kind > FRAME_PACKED)
         return status_new(ST_PROTOCOL_VIOLATION, "a frame is of the unknown kind %u", kind);
     *out = (struct frame){.kind = (enum frame_kind)kind,
                           .version = (uint8_t)p[12],

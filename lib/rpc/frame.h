@@ -36,7 +36,8 @@ enum { FRAME_HEADER_SIZE = 32, FRAME_CONTEXT_SIZE_MAX = 32 };
     X(ERROR, 5)   /* Error: the call has failed; 0: the connection ends for this reason */         \
     X(CANCEL, 6)  /* nothing: the caller waits no longer */                                        \
     X(PING, 7)    /* nothing; any number */                                                        \
-    X(PONG, 8)    /* Clock; the number of the ping */
+    X(PONG, 8)    /* Clock; the number of the ping */                                              \
+    X(PACKED, 9)  /* other frames, compressed (pack.h); 0 */
 
 enum frame_kind {
 #define X(name, number) FRAME_##name = (number),
@@ -56,7 +57,10 @@ struct frame {
 /* Append the frame with `message`, or with an empty payload when it is NULL. */
 void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *message);
 
-/* The same for a request, whose payload begins with its context unless that has neither trace
+/* Write the header at `p`, before the f->size bytes of its payload. */
+void frame_put_header(char *p, const struct frame *f);
+
+/* As frame_put() for a request, whose payload begins with its context unless that has neither trace
  * nor client. It has the form of field 2047 of the message, so a node that knows none skips it.
  *
  *     fa 7f     the field's tag

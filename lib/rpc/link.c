@@ -103,18 +103,24 @@ void node_note_life(struct node *n, uint64_t incarnation)
 
 /* ---- one life of a connection ---- */
 
+/* A node that was never measured may be too far for the usual time. */
+static uint64_t hello_extra_us(const struct link *l)
+{
+    if (!l->node->measured && l->failures > 0)
+        return HELLO_TRIPS * (uint64_t)RPC_DISTANCE_MAX_US / 2;
+    return HELLO_TRIPS * distance_of(l->node->trips.least_us);
+}
+
 static status link_dial(struct link *l, uint64_t deadline_us, struct channel *ch)
 {
     struct rpc   *r = l->node->rpc;
     struct stream stream;
     char         *host = heap_strdup(env_heap(r->env), l->node->host); /* it may change meanwhile */
-    uint64_t      start_us = env_mono_us(r->env);
     status        st = stream_dial(r->env, host, l->node->port, deadline_us, &stream);
 
     heap_free(host);
     TRY_RETURN(st);
-    deadline_us +=
-        HELLO_TRIPS * distance_of(MAX(l->node->trips.least_us, env_mono_us(r->env) - start_us));
+    deadline_us += hello_extra_us(l);
     channel_init(ch, r, l->class, stream);
     ch->dialled = true;
     ch->node = l->node;

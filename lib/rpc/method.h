@@ -19,6 +19,7 @@ enum rpc_class {
     X(RAFT, 1, RAFT, SEND, NODE, "Raft messages of any number of ranges")                          \
     X(LIVENESS, 2, LIVENESS, SEND, NODE, "a heartbeat of a store, or its answer")                  \
     X(CLOSED, 3, RAFT, SEND, NODE, "timestamps that a store has closed")                           \
+    X(ROUND_TRIPS, 4, KV, CALL, NODE, "the round trips that a node has measured")                  \
     X(SNAPSHOT_BEGIN, 10, SNAPSHOT, CALL, NODE, "offers the state of a range")                     \
     X(SNAPSHOT_CHUNK, 11, SNAPSHOT, CALL, NODE, "a part of it")                                    \
     X(SNAPSHOT_END, 12, SNAPSHOT, CALL, NODE, "installs it")                                       \

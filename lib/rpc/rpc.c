@@ -85,6 +85,7 @@ static struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
     list_init(&r->listeners);
     message_types_init(&r->types, env_heap(env));
     env_cond_init(&r->changed);
+    rpc_on_call(r, RPC_ROUND_TRIPS, &rpc__round_trips__descriptor, distance_serve, r);
     return r;
 }
 

@@ -35,6 +35,8 @@ struct rpc_options {
     size_t      queue_max;          /* bytes waiting for one connection (64 MiB) */
     uint64_t    connect_timeout_us; /* (1 s) */
     uint64_t    retry_max_us;       /* the longest pause between two attempts (1 s) */
+
+    const struct rpc_distances *distances; /* for trials (distance.h); borrowed, may be NULL */
 };
 
 /* Listen. OBJECT_IN_USE: the port is taken. On success *out belongs to the caller. */

@@ -14,6 +14,7 @@
 #include "rpc/distance.h"
 #include "rpc/frame.h"
 #include "rpc/message.h"
+#include "rpc/pack.h"
 #include "rpc/rpc.h"
 #include "rpc/rpc.pb-c.h"
 #include "rpc/secure.h"
@@ -34,6 +35,7 @@ enum {
     X(COUNTER, messages_received, "rpc_messages_received_total", "The same, received.")            \
     X(COUNTER, bytes_sent, "rpc_sent_bytes_total", "Bytes written to connections.")                \
     X(COUNTER, bytes_received, "rpc_received_bytes_total", "Bytes read from connections.")         \
+    X(COUNTER, bytes_saved, "rpc_saved_bytes_total", "Bytes that compression has saved.")          \
     X(COUNTER, writes, "rpc_writes_total", "Writes that carried them.")                            \
     X(COUNTER, dropped, "rpc_dropped_total",                                                       \
       "Messages that were not sent: no connection or room.")                                       \
@@ -143,10 +145,22 @@ void             stream_close(struct stream *s);
 
 struct channel;
 
-/* Wait as long as the network takes; true: what is about to be written never arrives. */
-bool MAY_YIELD   fault_on_write(struct channel *ch);
-/* Wait as long as the network takes for what was read. */
-void MAY_YIELD   fault_on_read(struct channel *ch);
+/* Bytes that a delay holds back, in order. Each waits from its own arrival, as on a long wire. */
+struct delay_line {
+    struct list pieces;
+    size_t      size;
+};
+
+void  delay_line_push(struct channel *ch, struct delay_line *l, slice bytes, uint64_t delay_us);
+/* The first bytes, if they are due. If they are not, *wake_us (0: never) is lowered to their time. */
+slice delay_line_peek(const struct channel *ch, const struct delay_line *l, uint64_t *wake_us);
+void  delay_line_drop(struct delay_line *l, size_t size);
+
+/* True: what is about to be written never arrives. Otherwise it is late by *delay_us. */
+bool             fault_on_write(struct channel *ch, uint64_t *delay_us);
+/* stream_read() with the network's delay. */
+status MAY_YIELD fault_read(struct channel *ch, char *to, size_t size, uint64_t deadline_us,
+                            size_t *n) MUST_CHECK;
 /* Whether a frame never came. */
 bool             fault_drops_frame(struct channel *ch);
 /* OK: the node can be reached. TIMED_OUT, at the deadline: its handshake never came. */
@@ -167,6 +181,8 @@ struct channel {
     struct stream       stream;
     enum rpc_plain      checked_for; /* the rule that the peer was last checked against */
     struct frame_reader reader;
+    struct packer      *packer; /* these two: NULL until they are needed */
+    struct unpacker    *unpacker;
     struct arena       *scratch; /* the message that is being served */
     struct fiber       *serving; /* the fiber in a handler of a message; else NULL */
 
@@ -179,6 +195,8 @@ struct channel {
     size_t          turn_bytes;    /* read and served since others had their turn */
     struct fiber   *writer;
     struct env_cond work, room;
+
+    struct delay_line late_in, late_out;
 
     uint64_t        call_last;
     struct umap     calls;  /* id to struct call: of this node, waiting for the answer */
@@ -341,11 +359,12 @@ status MAY_YIELD link_await(struct link *l, uint64_t deadline_us, struct channel
 /* ---- distance.c ---- */
 
 /* As rpc_distance_us(), of a round trip. */
-uint64_t distance_of(uint64_t round_trip_us);
+uint64_t    distance_of(uint64_t round_trip_us);
 /* A ping was answered. */
-void     distance_note(struct node *n, uint64_t sent_us, uint64_t now_us);
+void        distance_note(struct node *n, uint64_t sent_us, uint64_t now_us);
 /* A node was forgotten or expelled. */
-void     distance_review(struct rpc *r);
+void        distance_review(struct rpc *r);
+rpc_call_fn distance_serve;
 
 /* ---- guests, listeners, users ---- */
 

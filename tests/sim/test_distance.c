@@ -1,6 +1,8 @@
 /* Whole clusters whose nodes are far apart (docs/design/21-distance.md). */
 #include "tests/sim/cluster_seeds.h"
 
+#include "cluster/membership.h"
+#include "range/store.h"
 #include "rpc/distance.h"
 #include "simulation/lab.h"
 
@@ -176,6 +178,7 @@ static void nobody_is_elected(void **state)
 
 static void regions_break(void **state)
 {
+    uint64_t           elections = 0;
     unsigned long long from, to;
 
     (void)state;
@@ -191,7 +194,9 @@ static void regions_break(void **state)
         simulation_run(&o, &report, NULL, &r);
         if (r.failed)
             fail_seed(from, "%s", buf_cstr(&report));
+        elections += r.elections;
     }
+    assert_true(elections > 0);
 }
 
 static void lease_to_region(struct world *w, size_t region)
@@ -236,13 +241,14 @@ static void regions_are_survived(void **state)
                 uint64_t us =
                     (number - 1) % 3 != lost ? failover_us(nodes, lost, number, ++seed) : 0;
 
-                if (us > 0)
+                if (us > 0 && getenv("LINERA_TRACE") != NULL)
                     printf("%zu nodes, region %zu lost, at n%zu: %llu ms\n", 3 * nodes, lost,
                            number, (unsigned long long)us / MS);
                 longest_us = MAX(longest_us, us);
             }
         }
     }
+    printf("the longest took %llu ms\n", (unsigned long long)longest_us / MS);
     assert_in_range(longest_us, 1, 3 * SECOND_US);
 }
 
@@ -268,6 +274,202 @@ static void restarts_keep_long_promises(void **state)
     close_world(&w);
 }
 
+/* ---- traffic ---- */
+
+enum { ROW_SIZE = 32 * 320 };
+
+/* Rows of ROW_SIZE bytes that LZ4 cannot compress, each a commit. */
+static void insert_noise(struct lab_session *s, int from, int count)
+{
+    for (int k = from; k < from + count; k++) {
+        char sql[200];
+
+        snprintf(sql, sizeof sql,
+                 "insert into t select %d, string_agg(md5((i + %d)::text), '') from "
+                 "generate_series(1, 320) i",
+                 k, k * 1000);
+        must(s, sql);
+    }
+}
+
+static struct lab_session *open_table(struct world *w, size_t number)
+{
+    struct lab_session *s = lab_session(w->lab, number);
+
+    must(s, "create table t (k int primary key, v text)");
+    assert_true(lab_gather_leases(w->lab, number));
+    return s;
+}
+
+static bool has_replica(const struct world *w, size_t number)
+{
+    struct range_info r;
+
+    return store_range(node_store(lab_node(w->lab, 1)), 1, &r) &&
+           range_desc_on_node(r.desc, lab_node_id(w->lab, number)) != NULL;
+}
+
+static uint64_t applied(const struct world *w, size_t number)
+{
+    struct range_info r;
+
+    return store_range(node_store(lab_node(w->lab, number)), 1, &r) ? r.raft.applied : 0;
+}
+
+static void frames_are_compressed(void **state)
+{
+    struct world        w;
+    struct lab_session *s;
+    uint64_t            before;
+
+    (void)state;
+    open_world(&w, even(1, 60 * MS), 1);
+    s = open_table(&w, 1);
+    before = lab_bytes_sent(w.lab, 0, 1);
+    must(s, "insert into t select i, 'customer ' || i || repeat(', of the usual kind', 10) "
+            "from generate_series(1, 5000) i");
+    lab_pass(w.lab, SECOND_US);
+    assert_in_range(lab_bytes_sent(w.lab, 0, 1) - before, 1, 5000 * 200 / 4);
+    assert_int_equal(applied(&w, 2), applied(&w, 1));
+    close_world(&w);
+}
+
+static void want_five_replicas(struct env *env, void *node)
+{
+    (void)env;
+    cluster_put_setting(node_cluster(node), "range.replicas", "5", 100);
+}
+
+/* Region b has the machines 2 and 4, region c has 3 and 5. */
+static void entries_cross_once(void **state)
+{
+    struct topology     t = even(2, 60 * MS);
+    struct world        w;
+    struct lab_session *s;
+    uint64_t            before;
+
+    (void)state;
+    t.regions[0].nodes = 1;
+    open_world(&w, t, 1);
+    lab_run(w.lab, 1, want_five_replicas, lab_node(w.lab, 1));
+    lab_pass(w.lab, 20 * SECOND_US);
+    s = open_table(&w, 1);
+    before = lab_bytes_sent(w.lab, 0, 1);
+    insert_noise(s, 0, 30);
+    lab_pass(w.lab, SECOND_US);
+    assert_in_range(lab_bytes_sent(w.lab, 0, 1) - before, 30 * ROW_SIZE * 3 / 4,
+                    30 * ROW_SIZE * 5 / 4);
+    for (size_t n = 2; n <= 5; n++)
+        assert_int_equal(applied(&w, n), applied(&w, 1));
+    /* Each write needs both nodes of b, which do not reach each other. */
+    lab_kill_region(w.lab, 2);
+    sim_link_cut(lab_machine(w.lab, 2), lab_machine(w.lab, 4), true);
+    sim_link_cut(lab_machine(w.lab, 4), lab_machine(w.lab, 2), true);
+    insert_noise(s, 100, 300);
+    close_world(&w);
+}
+
+struct move {
+    struct store *store;
+    uint64_t      from, to;
+    bool          is_done, has_moved;
+};
+
+static void move_main(struct env *env, void *arg)
+{
+    struct move *m = arg;
+    status       st = store_change_replicas(
+              m->store, 1,
+              &(struct replica_change){
+                  .add = &m->to, .add_count = 1, .remove = &m->from, .remove_count = 1});
+
+    (void)env;
+    m->has_moved = st_ok(st);
+    m->is_done = true;
+    st_clear(st);
+}
+
+static void copies_continue(void **state)
+{
+    enum { ROWS = 300, SIZE = ROWS * ROW_SIZE };
+    struct topology  t = even(1, 20 * MS);
+    struct world     w;
+    struct move      m;
+    struct sim_node *sender, *receiver;
+    size_t           to;
+    uint64_t         before;
+
+    (void)state;
+    t.regions[1].nodes = 2;
+    open_world(&w, t, 1);
+    lab_pass(w.lab, 20 * SECOND_US);
+    insert_noise(open_table(&w, 1), 0, ROWS);
+    to = has_replica(&w, 2) ? 4 : 2;
+    m = (struct move){node_store(lab_node(w.lab, 1)), lab_node_id(w.lab, 6 - to),
+                      .to = lab_node_id(w.lab, to)};
+    sender = lab_machine(w.lab, 1);
+    receiver = lab_machine(w.lab, to);
+    before = sim_link_bytes(sender, receiver);
+    assert_st_ok(env_spawn(sim_node_env(sender), "move", move_main, &m, NULL));
+    /* First an answer is lost, then a chunk. */
+    for (uint64_t part = 1; part <= 2; part++) {
+        while (sim_link_bytes(sender, receiver) - before < SIZE / 3 * part && !m.is_done)
+            lab_pass(w.lab, MS);
+        assert_false(m.is_done);
+        sim_link_cut(receiver, sender, true);
+        sim_link_cut(sender, receiver, part == 2);
+        lab_pass(w.lab, 15 * SECOND_US);
+        lab_mend(w.lab);
+    }
+    lab_pass(w.lab, 10 * SECOND_US);
+    assert_true(m.has_moved);
+    assert_in_range(sim_link_bytes(sender, receiver) - before, SIZE * 3 / 4, SIZE * 3 / 2);
+    assert_string_equal(
+        must(lab_session(w.lab, to), "select sum(length(v)) from t as of system time '-2s'").value,
+        "3072000");
+    close_world(&w);
+}
+
+/* ---- reads of the past ---- */
+
+static void assert_read_from(struct world *w, struct lab_session *s, size_t from, size_t to)
+{
+    uint64_t before = lab_bytes_sent(w->lab, from - 1, to - 1);
+
+    assert_int_equal(strlen(must(s, "select v from t as of system time '-3s' where k = 0").value),
+                     ROW_SIZE);
+    assert_true(lab_bytes_sent(w->lab, from - 1, to - 1) - before > ROW_SIZE * 3 / 4);
+}
+
+static void reads_go_to_the_nearest(void **state)
+{
+    for (int kills = 0; kills <= 1; kills++) {
+        struct world        w;
+        struct lab_session *s;
+        size_t              followers[3], count = 0, gateway = 0;
+
+        (void)state;
+        open_world(&w, topology_even(4, 1, (struct topology_link){.round_trip_us = 20 * MS}), 1);
+        insert_noise(open_table(&w, 1), 0, 1);
+        for (size_t n = 2; n <= 4; n++)
+            *(has_replica(&w, n) ? &followers[count++] : &gateway) = n;
+        lab_slow_region(w.lab, 0, 120 * MS);
+        lab_slow_region(w.lab, followers[0] - 1, 40 * MS);
+        lab_pass(w.lab, 10 * SECOND_US);
+        assert_true(lab_gather_leases(w.lab, 1));
+        s = lab_session(w.lab, gateway);
+        must(s, "set linera.shipping = off");
+        must(
+            s,
+            "select k from t as of system time '-3s'"); /* renews a route from before the third replica */
+        lab_pass(w.lab, SECOND_US);
+        if (kills)
+            lab_kill_region(w.lab, followers[1] - 1);
+        assert_read_from(&w, s, followers[!kills], gateway);
+        close_world(&w);
+    }
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -281,6 +483,12 @@ int main(int argc, char **argv)
         T("clients elsewhere commit again within 3 s of a region's loss", regions_are_survived),
         T("a store that restarts does not vote while its long support runs",
           restarts_keep_long_promises),
+        T("what goes to a far node is compressed", frames_are_compressed),
+        T("a region gets each entry once, or directly if its nodes do not reach each other",
+          entries_cross_once),
+        T("an interrupted copy of a replica continues where it stopped", copies_continue),
+        T("a read of the past goes to the nearest replica, and to the next when that fails",
+          reads_go_to_the_nearest),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);

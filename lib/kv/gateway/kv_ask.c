@@ -262,18 +262,32 @@ status ask(struct kv *kv, struct kv_txn *t, struct ask *q)
 /* A replica that names no leaseholder may be gone. */
 status ask_any_replica(struct kv *kv, struct kv_txn *t, struct ask *q)
 {
-    uint64_t node =
-        q->at->as_of ? route_to_follower(kv, q->key, q->at->ts) : route_to_borrower(kv, t, q->key);
-    status st;
+    uint64_t nodes[ROUTE_FOLLOWERS_MAX];
+    size_t   count;
+    bool     is_doubted = false;
 
-    if (node == 0)
-        return ask(kv, t, q);
-    st = ask_node(kv, t, q, node, ATTEMPT_US);
-    if (st_ok(st) && !q->answer->moved)
-        return STATUS_OK;
-    if (!st_ok(st) || q->answer->leader == 0)
+    if (q->at->as_of) {
+        count = route_to_followers(kv, q->key, q->at->ts, nodes);
+    } else {
+        nodes[0] = route_to_borrower(kv, t, q->key);
+        count = nodes[0] != 0;
+    }
+    for (size_t i = 0; i < count && !env_cancelled(kv->env); i++) {
+        status st = ask_node(kv, t, q, nodes[i], ATTEMPT_US);
+        bool   has_answered = st_ok(st);
+
+        st_clear(st);
+        if (has_answered && q->answer->moved && q->answer->leader == 0)
+            route_forget(kv, q->key);
+        if (has_answered && !q->answer->moved)
+            return STATUS_OK;
+        if (has_answered &&
+            q->answer->leader != 0) /* the time is not closed, at the others neither */
+            break;
+        is_doubted |= !has_answered;
+    }
+    if (is_doubted)
         route_forget(kv, q->key);
-    st_clear(st);
     return ask(kv, t, q);
 }
 

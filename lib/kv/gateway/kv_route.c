@@ -7,13 +7,15 @@
 
 enum {
     CALL_US = 400 * 1000,
-    CACHED_MAX = 1 << 16, /* routes */
-    POLLED_MAX = 8,       /* nodes in one search without the index */
-    RANGES_MAX = 64,      /* that are looked at for the leader of a prefix */
-    NEARER_US = 1000,     /* a smaller difference of round trips is chance */
+    CACHED_MAX = 1 << 16,            /* routes */
+    POLLED_MAX = 8,                  /* nodes in one search without the index */
+    RANGES_MAX = 64,                 /* that are looked at for the leader of a prefix */
+    NEARER_US = 1000,                /* a smaller difference of round trips is chance */
+    FOLLOWERS_US = 10 * 1000 * 1000, /* between regions, a route in use is renewed so often */
+    NODE_BITS = 63 / ROUTE_FOLLOWERS_MAX,
 };
 
-/* A route's mark. Above these: NEAREST plus the node of the nearest replica. */
+/* A route's mark. Above these: NEAREST plus the nodes of the nearest followers, NODE_BITS each. */
 enum { FROM_INDEX, HAS_FAILED, NEAREST };
 
 static struct route *cached_at(const struct kv *kv, slice key)
@@ -50,37 +52,68 @@ static void remember(struct kv *kv, uint64_t node, slice start, slice end, uint6
         kv->route_cache = route_map_new(env_heap(kv->env));
     if (route_map_count(kv->route_cache) >= CACHED_MAX)
         route_map_evict(kv->route_cache, env_rand64(kv->env));
-    (void)route_map_put(kv->route_cache,
-                        &(struct route){.start = start, .end = end, .node = node, .mark = mark});
+    (void)route_map_put(kv->route_cache, &(struct route){.start = start,
+                                                         .end = end,
+                                                         .node = node,
+                                                         .since = hlc_last(kv->options.clock),
+                                                         .mark = mark});
 }
 
 /* UINT64_MAX: not known, or the node does not answer. */
 static uint64_t round_trip_us(struct kv *kv, uint64_t node)
 {
-    uint64_t us;
-    int64_t  offset_us;
+    uint64_t us = rpc_round_trip_us(kv->options.rpc, node);
 
-    return local_hears_reports(kv->store, node) && kv_health(kv, node) != PEER_SILENT &&
-                   rpc_measured(kv->options.rpc, node, &us, &offset_us)
+    return us > 0 && local_hears_reports(kv->store, node) && kv_health(kv, node) != PEER_SILENT
                ? us
                : UINT64_MAX;
 }
 
-/* The leaseholder never refuses, so a follower must be clearly nearer. */
-static uint64_t nearest_replica(struct kv *kv, uint64_t leaseholder, const Kv__Place *place)
+/* Add the node to a list in the order of round trips, which drops its farthest when it is full. */
+static size_t rank(struct kv *kv, uint64_t nodes[ROUTE_FOLLOWERS_MAX], size_t count, uint64_t node)
 {
-    uint64_t nearest = leaseholder, best_us = round_trip_us(kv, leaseholder);
+    size_t at = count;
 
-    best_us -= MIN(best_us, best_us / 4 + NEARER_US);
-    for (size_t i = 0; i < place->n_replicas; i++) {
-        uint64_t node = place->replicas[i], us = round_trip_us(kv, node);
-
-        if (us < best_us && node != kv->options.node_id && node <= UINT32_MAX) {
-            nearest = node;
-            best_us = us;
-        }
+    for (; at > 0 && round_trip_us(kv, node) < round_trip_us(kv, nodes[at - 1]); at--) {
+        if (at < ROUTE_FOLLOWERS_MAX)
+            nodes[at] = nodes[at - 1];
     }
-    return nearest;
+    if (at < ROUTE_FOLLOWERS_MAX)
+        nodes[at] = node;
+    return MIN(count + 1, (size_t)ROUTE_FOLLOWERS_MAX);
+}
+
+static uint64_t mark_of(struct kv *kv, uint64_t leaseholder, const Kv__Place *place)
+{
+    uint64_t nodes[ROUTE_FOLLOWERS_MAX], packed = 0;
+    size_t   count = 0;
+
+    for (size_t i = 0; i < place->n_replicas; i++) {
+        uint64_t node = place->replicas[i];
+
+        if (node != leaseholder && node != kv->options.node_id && node >> NODE_BITS == 0)
+            count = rank(kv, nodes, count, node);
+    }
+    for (size_t i = 0; i < count; i++)
+        packed = packed << NODE_BITS | nodes[i];
+    return NEAREST + packed;
+}
+
+/* The leaseholder never refuses, so a follower must be clearly nearer. */
+static size_t nearer_followers(struct kv *kv, const struct route *r,
+                               uint64_t out[ROUTE_FOLLOWERS_MAX])
+{
+    uint64_t limit_us = round_trip_us(kv, r->node);
+    size_t   count = 0;
+
+    limit_us -= MIN(limit_us, limit_us / 4 + NEARER_US);
+    for (uint64_t packed = r->mark - NEAREST; packed != 0; packed >>= NODE_BITS) {
+        uint64_t node = packed & ((1 << NODE_BITS) - 1);
+
+        if (round_trip_us(kv, node) < limit_us)
+            count = rank(kv, out, count, node);
+    }
+    return count;
 }
 
 uint64_t route_ask(struct kv *kv, slice key, uint64_t node)
@@ -104,7 +137,7 @@ uint64_t route_ask(struct kv *kv, slice key, uint64_t node)
     place = (const Kv__Place *)answer;
     if (place->has_range && place->range != NULL)
         remember(kv, node, pb_slice(place->range->start), pb_slice(place->range->end),
-                 NEAREST + nearest_replica(kv, node, place));
+                 mark_of(kv, node, place));
     return place->node;
 }
 
@@ -161,7 +194,43 @@ uint64_t route_look_up(struct kv *kv, slice key)
     return node != 0 ? node : poll_nodes(kv, key, a);
 }
 
-uint64_t route_to_follower(struct kv *kv, slice key, hlc_ts ts)
+struct renewal {
+    struct kv *kv;
+    uint64_t   node;
+    size_t     size;
+    char       key[];
+};
+
+static void renew_main(struct env *env, void *arg)
+{
+    struct renewal *n = arg;
+    struct kv      *kv = n->kv;
+
+    (void)env;
+    (void)follow(kv, slice_make(n->key, n->size), n->node);
+    heap_free(n);
+    background_end(&kv->background);
+}
+
+/* Nothing tells a gateway that a nearer replica was added. The read does not wait for the answer. */
+static void renew_if_old(struct kv *kv, slice key)
+{
+    struct route   *r = cached_at(kv, key);
+    hlc_ts          now = hlc_last(kv->options.clock);
+    struct renewal *n;
+
+    if (r == NULL || rpc_distance_us(kv->options.rpc, r->node) == 0 || kv->background.is_stopping ||
+        hlc_wall_us(now) < hlc_wall_us(r->since) + FOLLOWERS_US)
+        return;
+    r->since = now;
+    n = heap_must_alloc(env_heap(kv->env), 1, sizeof *n + key.size);
+    *n = (struct renewal){kv, r->node, key.size};
+    memcpy(n->key, key.data, key.size);
+    if (!background_start(&kv->background, "renew a route", renew_main, n))
+        heap_free(n);
+}
+
+size_t route_to_followers(struct kv *kv, slice key, hlc_ts ts, uint64_t out[ROUTE_FOLLOWERS_MAX])
 {
     struct range_lease  lease;
     const struct route *r;
@@ -177,8 +246,16 @@ uint64_t route_to_follower(struct kv *kv, slice key, hlc_ts ts)
     node = r != NULL && r->mark == FROM_INDEX ? r->node : 0;
     if (node != 0 && route_ask(kv, key, node) != node)
         route_forget(kv, key);
+    renew_if_old(kv, key);
     r = route_at(kv, key);
-    return r != NULL && r->mark > NEAREST && r->mark - NEAREST != r->node ? r->mark - NEAREST : 0;
+    return r != NULL && r->mark > NEAREST ? nearer_followers(kv, r, out) : 0;
+}
+
+uint64_t route_to_follower(struct kv *kv, slice key, hlc_ts ts)
+{
+    uint64_t nodes[ROUTE_FOLLOWERS_MAX];
+
+    return route_to_followers(kv, key, ts, nodes) > 0 ? nodes[0] : 0;
 }
 
 /* The route of a key that a live other node leads; NULL: there is none now. That node is always

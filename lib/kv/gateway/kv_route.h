@@ -20,8 +20,13 @@ uint64_t MAY_YIELD route_look_up(struct kv *kv, slice key);
  * route is remembered. */
 uint64_t MAY_YIELD route_ask(struct kv *kv, slice key, uint64_t node);
 
-/* The follower that is nearer than the leaseholder, and will probably answer a read of the past at
- * `ts`. 0: there is none, or this store has a replica itself. */
+enum { ROUTE_FOLLOWERS_MAX = 3 };
+
+/* The followers that are nearer than the leaseholder, and will probably answer a read of the past at
+ * `ts`, the nearest first. Returns their number; 0 also if this store has a replica itself. */
+size_t MAY_YIELD   route_to_followers(struct kv *kv, slice key, hlc_ts ts,
+                                      uint64_t out[ROUTE_FOLLOWERS_MAX]);
+/* The first of those; 0: none. */
 uint64_t MAY_YIELD route_to_follower(struct kv *kv, slice key, hlc_ts ts);
 /* The same for a read of storage that the transaction has marked as global; 0 for other keys. */
 uint64_t MAY_YIELD route_to_borrower(struct kv *kv, const struct kv_txn *t, slice key);
