@@ -186,6 +186,21 @@ paths:
             application/json:
               schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/latencies:
+    get:
+      summary: "The round trips between all nodes."
+      description: "Each is the lowest of the last four seconds, as the first node has measured it. The format table is a matrix in milliseconds; the
+        others have a row for each pair. For superusers and members of pg_monitor. Command: linera-admin node latency."
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, latencies]
+                properties: {version: {type: integer}, latencies: {type: array, items: {$ref: "#/components/schemas/Latency"}}}
+        default: {$ref: "#/components/responses/Problem"}
   "/api/v1/nodes/{node}/drain":
     post:
       summary: "Move a node's leases to others before it stops."
@@ -2337,6 +2352,14 @@ components:
         disk_available_bytes: {type: [integer, "null"]}
         started: {$ref: "#/components/schemas/Time"}
         uptime_us: {type: [integer, "null"]}
+    Latency:
+      type: object
+      properties:
+        from: {type: integer}
+        from_region: {type: [string, "null"]}
+        to: {type: integer}
+        to_region: {type: [string, "null"]}
+        round_trip_us: {type: [integer, "null"], description: "Null if one of the nodes does not answer."}
     Clock:
       type: object
       properties:

@@ -17,7 +17,7 @@ function __linera_admin_words
     switch "$place$option"
         case ''; set found 'init status doctor recover top events version operations settings node clock statement range job backup restore user role cert join-token token key audit upgrade'
         case 'settings/'; set found 'get set reset'
-        case 'node/'; set found 'list show drain undrain decommission recommission'
+        case 'node/'; set found 'list show latency drain undrain decommission recommission'
         case 'statement/'; set found 'list allow'
         case 'range/'; set found 'list show why split merge move lease scatter check'
         case 'job/'; set found 'list show pause resume cancel'

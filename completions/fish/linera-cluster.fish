@@ -4,6 +4,7 @@ complete -c linera-cluster -l nodes -x -d 'how many nodes'
 complete -c linera-cluster -l shards -x -d 'ranges of each new table'
 complete -c linera-cluster -l base-port -x -d 'first port'
 complete -c linera-cluster -l regions -x -d 'regions, in turn'
+complete -c linera-cluster -l distances -d 'with their real round trips'
 complete -c linera-cluster -l format -x -a 'table json' -d 'how to print'
 complete -c linera-cluster -s h -l help -d help
 complete -c linera-cluster -l version -d version

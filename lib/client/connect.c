@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "client/nearest.h"
 #include "sql/catalog/descriptor.h"
 
 #define HOST_DEFAULT     "127.0.0.1"
@@ -148,11 +149,35 @@ static bool is_in_founders_database(PGconn *conn)
     return found;
 }
 
+/* The target may borrow from the buffers afterwards. */
+static void prefer_nearest(struct connect_target *t, struct buf *hosts, struct buf *ports)
+{
+    const char *url = url_of(t);
+
+    if (is_set(t->host))
+        buf_append_cstr(hosts, t->host);
+    else
+        put_named(url, "host", hosts);
+    if (is_set(t->port))
+        buf_append_cstr(ports, t->port);
+    else
+        put_named(url, "port", ports);
+    if (is_named(url, "hostaddr") || is_named(url, "service") || !nearest_to_front(hosts, ports))
+        return;
+    t->url = url;
+    t->host = buf_cstr(hosts);
+    t->port = buf_cstr(ports);
+}
+
 PGconn *connect_attempt(const struct connect_target *t)
 {
-    struct connect_target fallback = *t;
-    PGconn               *conn = connect_once(t);
+    SCOPED(buf) struct buf hosts = {0}, ports = {0};
+    struct connect_target  fallback = *t;
+    PGconn                *conn;
 
+    if (t->nearest)
+        prefer_nearest(&fallback, &hosts, &ports);
+    conn = connect_once(&fallback);
     if (names_database(t) || !(lacks_database(conn) || is_in_founders_database(conn)))
         return conn;
     PQfinish(conn);
@@ -212,9 +237,9 @@ status connect_failure(const PGconn *conn)
     return status_hint(st, "is a node running there? --url says where to connect");
 }
 
-status connect_open(const char *flag, const char *program, PGconn **out)
+static status open_target(const struct connect_target *t, PGconn **out)
 {
-    PGconn *conn = connect_attempt(&(struct connect_target){.program = program, .url = flag});
+    PGconn *conn = connect_attempt(t);
 
     *out = NULL;
     if (conn == NULL)
@@ -227,6 +252,17 @@ status connect_open(const char *flag, const char *program, PGconn **out)
     }
     *out = conn;
     return STATUS_OK;
+}
+
+status connect_open(const char *flag, const char *program, PGconn **out)
+{
+    return open_target(&(struct connect_target){.program = program, .url = flag}, out);
+}
+
+status connect_nearest(const char *flag, const char *program, PGconn **out)
+{
+    return open_target(&(struct connect_target){.program = program, .url = flag, .nearest = true},
+                       out);
 }
 
 status connect_result(const PGconn *conn, const PGresult *result)

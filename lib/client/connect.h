@@ -17,6 +17,7 @@ struct connect_target {
     const char *program;
     const char *url; /* NULL: LINERA_URL, unless `host` or `port` names another server */
     const char *host, *port, *user, *database, *password; /* each overrides its part of the URL */
+    bool nearest; /* connect_attempt() tries the nearest of several hosts first (nearest.h) */
 };
 
 /* Arguments for PQconnectdbParams() and PQconnectStartParams(), with expand_dbname 1. The values
@@ -37,6 +38,8 @@ PGconn *connect_attempt(const struct connect_target *t);
 /* As connect_attempt(), with `flag` as the URL. On success *out belongs to the caller; on error
  * *out is NULL. The code of the error leads cli_fail() to the exit code that fits. */
 status connect_open(const char *flag, const char *program, PGconn **out) MUST_CHECK;
+/* The same, with the nearest of several hosts first. */
+status connect_nearest(const char *flag, const char *program, PGconn **out) MUST_CHECK;
 
 /* Whether `text` is a URL or a list of keyword=value, as opposed to the name of a database. */
 bool connect_is_url(const char *text);

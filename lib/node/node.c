@@ -233,8 +233,10 @@ static status start_certificates(struct node *n)
 static status start_rpc(struct node *n)
 {
     const struct node_address *at = &n->options.rpc;
-    struct rpc_options         o = {
-                .clock = n->clock, .host = at->host != NULL ? at->host : "127.0.0.1", .port = at->port};
+    struct rpc_options         o = {.clock = n->clock,
+                                    .host = at->host != NULL ? at->host : "127.0.0.1",
+                                    .port = at->port,
+                                    .distances = n->options.distances};
 
     status st;
 

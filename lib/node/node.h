@@ -56,9 +56,10 @@ struct node_options {
     struct engine_options engine; /* its sizes (cache_size 0: an eighth of the machine's memory);
                                         the    rest is the node's to say */
     uint64_t sql_memory; /* bytes for statements of all sessions; 0: a quarter of the machine's */
-    struct objstore_access backup; /* where backups may be; the node sets `metrics` */
-    uint64_t               max_clock_offset_us;
-    size_t                 connections_max;
+    struct objstore_access      backup; /* where backups may be; the node sets `metrics` */
+    uint64_t                    max_clock_offset_us;
+    size_t                      connections_max;
+    const struct rpc_distances *distances; /* for trials; borrowed, may be NULL */
     bool     chaos; /* take faults from whoever reaches the control plane; real workers only */
     uint32_t bugs;  /* planted ones, for simulations that must notice them; of all layers */
     bool     ignores_pins; /* a planted bug: history is collected under a pin */

@@ -94,3 +94,73 @@ status verb_node_decommission(struct admin *a, int *exit)
         TRY_RETURN(confirm_decommission(a, node_of(a), exit));
     return *exit == CLI_DONE ? change_and_wait(a, &goal, exit) : STATUS_OK;
 }
+
+/* ---- node latency ---- */
+
+/* The pairs of an answer, row by row. */
+struct matrix {
+    struct arena *arena;
+    const cJSON **pairs;
+    int           size;
+};
+
+static const char *matrix_name(const void *source, int column)
+{
+    const struct matrix *m = source;
+
+    if (column < 2)
+        return column == 0 ? "From" : "Region";
+    return arena_printf(m->arena, "To %.0f, ms", number_of(m->pairs[column - 2], "to"));
+}
+
+static const char *matrix_cell(const void *source, int row, int column)
+{
+    const struct matrix *m = source;
+    const cJSON         *pair = m->pairs[row * m->size + MAX(column - 2, 0)];
+
+    if (column < 2)
+        return column == 0 ? arena_printf(m->arena, "%.0f", number_of(pair, "from"))
+                           : text_of(pair, "from_region");
+    if (row == column - 2)
+        return "-";
+    if (!cJSON_IsNumber(cJSON_GetObjectItem(pair, "round_trip_us")))
+        return "?";
+    return arena_printf(m->arena, "%.1f", number_of(pair, "round_trip_us") / 1000);
+}
+
+static enum table_kind matrix_kind(const void *source, int column)
+{
+    (void)source;
+    return column == 1 ? TABLE_TEXT : TABLE_NUMBER;
+}
+
+static void print_matrix(struct admin *a, const cJSON *list)
+{
+    int           count = 0;
+    struct matrix m = {
+        a->arena, ARENA_ARRAY(a->arena, const cJSON *, (size_t)cJSON_GetArraySize(list) + 1), 0};
+    const cJSON *pair;
+
+    cJSON_ArrayForEach(pair, list) m.pairs[count++] = pair;
+    while ((m.size + 1) * (m.size + 1) <= count)
+        m.size++;
+    table_print(&(struct table){&m, m.size + 2, m.size, matrix_name, matrix_cell, matrix_kind},
+                &(struct table_style){.format = TABLE_FORMAT_TABLE,
+                                      .uncounted = true,
+                                      .bare = a->options.no_header,
+                                      .out = stdout,
+                                      .terminal = isatty(STDOUT_FILENO)});
+}
+
+status verb_node_latency(struct admin *a, int *exit)
+{
+    cJSON *document;
+
+    TRY_RETURN(send_request(a, &document));
+    if (a->options.format == TABLE_FORMAT_TABLE)
+        print_matrix(a, cJSON_GetObjectItem(document, "latencies"));
+    else
+        print_answer(a, document, exit);
+    cJSON_Delete(document);
+    return STATUS_OK;
+}

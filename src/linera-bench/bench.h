@@ -69,7 +69,7 @@ struct bench {
     const struct workload *workload;
     void                  *state;        /* the workload's own */
     char                   database[64]; /* where the first connection arrived */
-    struct gateways        gateways;     /* with --spread */
+    struct gateways        gateways;     /* of the first connection */
     uint64_t               violations, violations_shown;
 };
 

@@ -231,7 +231,7 @@ static status perform(struct demo *d)
     int64_t               oid;
     uint64_t              began_ns;
 
-    TRY_RETURN(connect_open(o->url, PROGRAM, &d->conn));
+    TRY_RETURN(connect_nearest(o->url, PROGRAM, &d->conn));
     TRY_RETURN(control_open(o->http, &d->control));
     TRY_RETURN(control_call(d->control, "GET", "/api/v1/nodes", NULL, ASK_US, &d->nodes));
     TRY_RETURN(load_make_room(d->bench, d->conn));

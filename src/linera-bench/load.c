@@ -146,7 +146,7 @@ int load_init(struct bench *b)
     PGconn *conn;
     status  st;
 
-    TRY(st, connect_open(b->options->url, PROGRAM, &conn), fail);
+    TRY(st, connect_nearest(b->options->url, PROGRAM, &conn), fail);
     TRY(st, load_make_room(b, conn), fail);
     TRY(st, b->workload->create(b, conn), fail);
     PQfinish(conn);

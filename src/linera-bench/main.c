@@ -68,7 +68,7 @@ static status prepare(struct run *run)
 
     if (o->compare_path != NULL)
         TRY_RETURN(compare_load(&run->bench, o->compare_path, &run->earlier));
-    TRY_RETURN(connect_open(o->url, PROGRAM, &run->conn));
+    TRY_RETURN((o->spread ? connect_open : connect_nearest)(o->url, PROGRAM, &run->conn));
     snprintf(run->bench.database, sizeof run->bench.database, "%s", PQdb(run->conn));
     gateways_init(&run->bench.gateways, run->conn);
     TRY_RETURN(connect_query(run->conn, "select version()", &version));
@@ -100,7 +100,7 @@ static status check(struct run *run)
         return STATUS_OK;
     run->bench.violations_shown = 0; /* what is found now is the end's own */
     PQfinish(run->conn);
-    TRY(st, connect_open(run->bench.options->url, PROGRAM, &run->conn), fail);
+    TRY(st, connect_nearest(run->bench.options->url, PROGRAM, &run->conn), fail);
     TRY(st, run->bench.workload->check(&run->bench, run->conn), fail);
     return STATUS_OK;
 

@@ -235,8 +235,11 @@ static PGconn *start_connection(const struct session *s)
     struct connect_words w;
     PGconn              *conn;
 
-    if (b->options->spread) {
-        gateways_rotate(&b->gateways, s->client, &own);
+    /* Without --spread the lists begin with the nearest host. */
+    if (b->options->spread ||
+        (b->gateways.hosts.size > 0 &&
+         memchr(b->gateways.hosts.data, ',', b->gateways.hosts.size) != NULL)) {
+        gateways_rotate(&b->gateways, b->options->spread ? s->client : 0, &own);
         target.host = buf_cstr(&own.hosts);
         target.port = buf_cstr(&own.ports);
     }

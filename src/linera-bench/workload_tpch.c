@@ -174,7 +174,7 @@ static status ask_reference(struct tpch *t, const char *url)
     PGconn *conn;
     status  st;
 
-    TRY_RETURN(connect_open(url, PROGRAM, &conn));
+    TRY_RETURN(connect_nearest(url, PROGRAM, &conn));
     for (size_t i = 0; i < TPCH_QUERIES; i++) {
         PGresult *rows;
 

@@ -69,7 +69,8 @@ static status add_nodes(struct cluster *c, const cJSON *document)
                                              .pid = c->dir != NULL ? number_of(o, "pid") : 0,
                                              .dir = text_of(c, o, "dir"),
                                              .sql = text_of(c, o, "sql"),
-                                             .http = text_of(c, o, "http")};
+                                             .http = text_of(c, o, "http"),
+                                             .locality = text_of(c, o, "locality")};
     }
     if (c->count == 0)
         return status_new(ST_INVALID_PARAMETER_VALUE, "the cluster has no nodes");

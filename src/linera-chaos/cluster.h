@@ -22,6 +22,7 @@ struct node {
     pid_t       pid; /* 0: not known */
     const char *dir; /* of its store; NULL: not on this machine */
     const char *sql, *http;
+    const char *locality; /* may be NULL */
 };
 
 struct cluster {

@@ -13,6 +13,7 @@
 #include "chaos.h"
 #include "clock.h"
 #include "http.h"
+#include "rpc/distance.h"
 
 enum { ASK_MS = 3000, FLIPS = 8, LEASE_SLACK_MS = 5000, HEAL_PAUSE_US = 100000 };
 
@@ -73,11 +74,28 @@ static status parse_ids(const struct cluster *c, slice text, uint64_t *out)
         i = cluster_find(c, id);
         if (i < 0 || (text.size > 0 && text.data[0] != ','))
             return status_new(ST_INVALID_PARAMETER_VALUE,
-                              "a node is named by its number; the cluster has %d", c->count);
+                              "a node is named by its number; the cluster has %d. A region is "
+                              "named as in --locality",
+                              c->count);
         *out |= NODE(i);
         text = slice_from(text, 1);
     }
     return STATUS_OK;
+}
+
+uint64_t fault_region(const struct cluster *c, const char *text)
+{
+    slice    name = locality_region(text);
+    uint64_t nodes = 0;
+
+    if (name.size == 0 || name.data[name.size] != '\0' ||
+        (name.data == text && strspn(text, "0123456789") == name.size))
+        return 0;
+    for (int i = 0; i < c->count; i++) {
+        if (c->nodes[i].locality != NULL && slice_eq(locality_region(c->nodes[i].locality), name))
+            nodes |= NODE(i);
+    }
+    return nodes;
 }
 
 status fault_parse_victims(const struct cluster *c, const char *text, struct prng *dice,
@@ -93,8 +111,10 @@ status fault_parse_victims(const struct cluster *c, const char *text, struct prn
         *out = NODE(prng_below(dice, (uint64_t)c->count));
         return STATUS_OK;
     }
-    if (strcmp(text, "leader") != 0)
-        return parse_ids(c, slice_cstr(text), out);
+    if (strcmp(text, "leader") != 0) {
+        *out = fault_region(c, text);
+        return *out != 0 ? STATUS_OK : parse_ids(c, slice_cstr(text), out);
+    }
     leader = cluster_leader(c);
     if (leader < 0)
         return status_new(ST_CONNECTION_REFUSED, "no node says who leads");
@@ -215,9 +235,12 @@ status fault_parse_partition(const struct cluster *c, const char *text, struct p
         fault_isolate(c, leader, f);
     } else if (strchr(text, '|') != NULL) {
         return parse_groups(c, text, f);
+    } else if (fault_region(c, text) != 0) {
+        fault_isolate(c, fault_region(c, text), f);
     } else {
         return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "a partition is groups like \"1|2,3\", or one of %s", FAULT_SHAPES);
+                          "a partition is groups like \"1|2,3\", a region, or one of %s",
+                          FAULT_SHAPES);
     }
     return STATUS_OK;
 }
@@ -289,7 +312,7 @@ static status post_other(const struct cluster *c, const struct fault *f, int i)
     buf_printf(&body, "{\"kind\":\"%s\"", fault_name(f->kind));
     if (f->kind == FAULT_DELAY || f->kind == FAULT_LOSS) {
         buf_append_cstr(&body, ",\"peers\":[");
-        put_ids(&body, c, everybody(c) & ~NODE(i), ",");
+        put_ids(&body, c, everybody(c) & ~NODE(i) & ~f->spared, ",");
         buf_append_cstr(&body, "]");
     }
     put_parameters(&body, f);

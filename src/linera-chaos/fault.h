@@ -38,6 +38,7 @@ struct fault {
     enum fault_kind kind;
     uint64_t        victims;                 /* all kinds but partition */
     uint64_t        deaf[CLUSTER_NODES_MAX]; /* partition, isolate: whom each node does not hear */
+    uint64_t        spared;                  /* delay, loss: messages among these are not hit */
     int64_t         ms;                      /* delay, clock-skew (below 0: back), disk-slow */
     uint64_t        jitter_ms, percent;      /* delay; loss */
     uint64_t        for_us; /* the nodes end it themselves after a little longer; 0: never */
@@ -51,14 +52,16 @@ const char      *fault_name(enum fault_kind kind);
 bool             fault_parse_kind(const char *name, enum fault_kind *out);
 enum fault_means fault_means(enum fault_kind kind);
 
-/* "1|2,3" or one of the shapes. INVALID_PARAMETER_VALUE says what would be right. */
-status fault_parse_partition(const struct cluster *c, const char *text, struct prng *dice,
-                             struct fault *out) MUST_CHECK;
-/* "2", "1,3", "all", "random" or "leader" as a mask. */
-status fault_parse_victims(const struct cluster *c, const char *text, struct prng *dice,
-                           uint64_t *out) MUST_CHECK;
+/* "1|2,3", one of the shapes, or a region. INVALID_PARAMETER_VALUE says what would be right. */
+status   fault_parse_partition(const struct cluster *c, const char *text, struct prng *dice,
+                               struct fault *out) MUST_CHECK;
+/* "2", "1,3", "all", "random", "leader" or a region as a mask. */
+status   fault_parse_victims(const struct cluster *c, const char *text, struct prng *dice,
+                             uint64_t *out) MUST_CHECK;
+/* The nodes of the region "NAME" or "region=NAME"; 0: there is none. */
+uint64_t fault_region(const struct cluster *c, const char *text);
 /* Cut `victims` off from all others, both ways. */
-void   fault_isolate(const struct cluster *c, uint64_t victims, struct fault *f);
+void     fault_isolate(const struct cluster *c, uint64_t victims, struct fault *f);
 
 status fault_inject(struct cluster *c, const struct fault *f, struct prng *dice) MUST_CHECK;
 /* Undo it. As nodes heal all at once, this ends the other faults of its nodes as well. What a

@@ -59,6 +59,8 @@ static status make_fault(const struct cluster *c, const struct inject_words *w, 
     if (f->kind == FAULT_PARTITION)
         return fault_parse_partition(c, w->target, dice, f);
     TRY_RETURN(fault_parse_victims(c, w->target, dice, &f->victims));
+    if (f->victims == fault_region(c, w->target))
+        f->spared = f->victims;
     if (f->kind == FAULT_ISOLATE)
         fault_isolate(c, f->victims, f);
     if (f->kind == FAULT_LOSS)
@@ -114,7 +116,8 @@ int inject_main(int argc, char **argv)
         PROGRAM, "inject FAULT TARGET [options]",
         "Faults: kill, pause, partition, isolate, delay, loss, clock-skew, "
         "disk-slow, disk-full, disk-error, corrupt-sst.\nTargets: nodes (2 or "
-        "1,3), leader, random, all; of a partition: groups (\"1|2,3\") or " FAULT_SHAPES ".",
+        "1,3), a region, leader, random, all; of a partition: groups (\"1|2,3\") or " FAULT_SHAPES
+        ".",
         table, 2};
     struct cluster c = {0};
     struct fault   f = {0};

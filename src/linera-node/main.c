@@ -29,6 +29,7 @@
 #include "network.h"
 #include "node/certificates.h"
 #include "node/node.h"
+#include "rpc/distance.h"
 #include "report.h"
 #include "service.h"
 
@@ -48,6 +49,9 @@ struct arguments {
     uint64_t    sql_memory, cache, stores, ready_fd, connections;
     uint64_t    max_offset_us, key_timeout_us;
     bool        insecure, admin_only, chaos, restart;
+
+    const char          *distances_text;
+    struct rpc_distances distances;
 
     struct cli_list backup_to;
     const char     *backup_credentials;
@@ -385,6 +389,7 @@ static status start(struct server *s)
                                  .max_clock_offset_us = a->max_offset_us,
                                  .connections_max = a->connections,
                                  .chaos = a->chaos,
+                                 .distances = a->distances_text != NULL ? &a->distances : NULL,
                                  .on_store_stopped = on_store_stopped,
                                  .on_damaged = on_damaged,
                                  .read_store_key = read_store_key,
@@ -572,6 +577,8 @@ int main(int argc, char **argv)
          NULL, &a->locality},
         {"restart", 0, CLI_FLAG, NULL, "after a crash start again, as the same process", NULL,
          &a->restart},
+        {"distances", 0, CLI_TEXT, "REGION=MS,...",
+         "pretend these round trips to other regions, for trials", NULL, &a->distances_text},
         {"chaos", 0, CLI_FLAG, NULL, "take faults from linera-chaos, for trials", NULL, &a->chaos},
         {"password-file", 0, CLI_TEXT, "FILE", "password of the first superuser, if it has none",
          NULL, &a->password_file},
@@ -604,6 +611,15 @@ int main(int argc, char **argv)
         return cli_usage_error(PROGRAM, "--admin-only and --insecure exclude each other");
     if (a->key_timeout_us == 0)
         return cli_usage_error(PROGRAM, "--key-timeout must be above 0");
+    if (a->distances_text != NULL) {
+        status st = rpc_parse_distances(a->distances_text, &a->distances);
+
+        if (!st_ok(st)) {
+            s.exit = cli_usage_error(PROGRAM, "--distances: %s", status_message(st));
+            st_clear(st);
+            return s.exit;
+        }
+    }
     signal(SIGPIPE, SIG_IGN); /* whoever reads the log or the ready line may go; the node stays */
     return serve(&s);
 }

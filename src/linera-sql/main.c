@@ -127,6 +127,7 @@ static enum cli_exit connect_first(struct shell *s, const struct arguments *a)
     enum cli_exit         code;
 
     t.password = password;
+    t.nearest = true;
     code = shell_connect(s, &t);
     password_free(password);
     return code;

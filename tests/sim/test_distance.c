@@ -461,7 +461,7 @@ static void reads_go_to_the_nearest(void **state)
         must(s, "set linera.shipping = off");
         must(
             s,
-            "select k from t as of system time '-3s'"); /* renews a route from before the third replica */
+            "select k from t as of system time '-3s' where k = 1"); /* renews a route from before the third replica */
         lab_pass(w.lab, SECOND_US);
         if (kills)
             lab_kill_region(w.lab, followers[1] - 1);

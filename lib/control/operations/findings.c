@@ -20,6 +20,8 @@
 #include "env/file.h"
 #include "history/erasure.h"
 #include "kv/fan_out.h"
+#include "control/latency.h"
+#include "rpc/distance.h"
 #include "rpc/vitals.h"
 #include "sql/catalog/catalog.h"
 #include "sql/session/session.h"
@@ -27,9 +29,10 @@
 
 enum {
     RANGES_A_STEP = 500,
-    RANGES_SHOWN = 20,     /* of each rule; the others are counted */
-    STATEMENT_SHOWN = 200, /* bytes; "linera-admin statement list" has all of it */
-    CLOCK_PERCENT = 80,    /* of what clocks may differ by: a node beyond it stops serving */
+    RANGES_SHOWN = 20,           /* of each rule; the others are counted */
+    STATEMENT_SHOWN = 200,       /* bytes; "linera-admin statement list" has all of it */
+    CLOCK_PERCENT = 80,          /* of what clocks may differ by: a node beyond it stops serving */
+    REGION_US = 2 * RPC_NEAR_US, /* no round trip inside a region is longer */
     ROLES_SHOWN = 10,
     SLOW_SYNC_US = 200 * 1000,
     MUTE_SYNC_US = 1000 * 1000,   /* the clock's bound may run out, and links wait for it */
@@ -55,6 +58,7 @@ struct scene {
     bool                       *is_plain; /* of each: it has said that its store is not encrypted */
     bool                       *answers;  /* of each: it has answered that question in time */
     struct rpc_vitals          *vitals;   /* of each */
+    const struct latency_row   *latencies;
     size_t                      node_count, encrypted_count;
     struct refusal             *refusals;
     size_t                      refusal_count;
@@ -255,6 +259,32 @@ static bool is_off_the_clock(const struct scene *s, const struct cluster_node *n
         n->id, off / 1000, offset_us > 0 ? "ahead of" : "behind", s->self, max_us / 1000);
     out->advice = "look after the time service (chronyc tracking) on both machines";
     return true;
+}
+
+/* Replicas and entries go by the localities. Different regions may be near: that does no harm. */
+static bool is_mislabelled(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    slice region = locality_region(n->locality);
+
+    for (const struct cluster_node *m = s->nodes; m < n && n->live; m++) {
+        uint64_t us = MIN(latency_us(s->latencies, (size_t)(n - s->nodes), m->id),
+                          latency_us(s->latencies, (size_t)(m - s->nodes), n->id));
+        slice    other = locality_region(m->locality);
+
+        if (us < REGION_US || (region.size > 0 && other.size > 0 && !slice_eq(region, other)))
+            continue;
+        out->what =
+            arena_printf(s->a, "nodes %" PRIu64 " and %" PRIu64 " are %" PRIu64 " ms apart, but %s",
+                         m->id, n->id, us / 1000,
+                         region.size == 0 || other.size == 0
+                             ? "no locality tells their regions apart"
+                             : arena_printf(s->a, "both say that they are in %.*s",
+                                            (int)region.size, region.data));
+        out->advice = "see linera-admin node latency; restart the node with the right --locality, "
+                      "or look after the network";
+        return true;
+    }
+    return false;
 }
 
 /* The end of a skew is a jump too, so such a clock may show the right time. */
@@ -932,6 +962,7 @@ static const struct rule {
     {"certificate-expires", "warning", .of_cluster = authority_expires,
      .of_node = certificate_expires},
     {"certificate-files", "warning", .of_node = has_broken_certificate},
+    {"locality-mismatch", "warning", .of_node = is_mislabelled},
     {"plain-peers", "warning", .of_node = accepts_plain_peers},
     {"old-authority", "warning", .of_cluster = trusts_old_authority},
     {"plain-store", "warning", .of_node = is_not_encrypted},
@@ -1085,8 +1116,8 @@ static void look_for_silent(struct scene *scene)
 struct question {
     struct scene *scene;
     size_t        node; /* its position */
-    bool          about_encryption;
-    uint64_t      deadline_us;
+    enum { ABOUT_VITALS, ABOUT_ENCRYPTION, ABOUT_ALL_LATENCIES } about;
+    uint64_t deadline_us;
 };
 
 /* Gossip is a second or two old, and a clock may have stopped meanwhile. So it serves only for nodes
@@ -1122,9 +1153,12 @@ static void ask_about_encryption(struct scene *s, size_t i, uint64_t deadline_us
 static void ask(struct env *env, void *arg)
 {
     const struct question *q = arg;
+    struct scene          *s = q->scene;
 
     (void)env;
-    if (q->about_encryption)
+    if (q->about == ABOUT_ALL_LATENCIES)
+        s->latencies = latency_survey(s->plane, s->a, s->nodes, s->node_count);
+    else if (q->about == ABOUT_ENCRYPTION)
         ask_about_encryption(q->scene, q->node, q->deadline_us);
     else
         q->scene->vitals[q->node] =
@@ -1135,17 +1169,19 @@ static void ask(struct env *env, void *arg)
 static void ask_nodes(struct scene *s)
 {
     struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 1);
-    uint64_t         deadline_us = env_deadline(s->plane->env, QUESTIONS_US);
+    uint64_t         deadline_us;
     size_t           count = 0;
 
+    all[count++] = (struct question){s, .about = ABOUT_ALL_LATENCIES};
+    deadline_us = env_deadline(s->plane->env, QUESTIONS_US + 4 * rpc_farthest_us(s->plane->rpc));
     s->vitals = ARENA_ARRAY(s->a, struct rpc_vitals, s->node_count + 1);
     s->answers = ARENA_ARRAY(s->a, bool, s->node_count + 1);
     s->is_plain = ARENA_ARRAY(s->a, bool, s->node_count + 1);
     for (size_t i = 0; i < s->node_count; i++) {
         if (s->nodes[i].live || s->found[i] == RPC_PRESENT)
-            all[count++] = (struct question){s, i, false, deadline_us};
+            all[count++] = (struct question){s, i, ABOUT_VITALS, deadline_us};
         if (s->nodes[i].live && s->nodes[i].state < NODE_LOST)
-            all[count++] = (struct question){s, i, true, deadline_us};
+            all[count++] = (struct question){s, i, ABOUT_ENCRYPTION, deadline_us};
     }
     fan_out(s->plane->env, "doctor", ask, all, count, sizeof *all);
 }

@@ -4,7 +4,9 @@
 #include "cluster/settings.h"
 #include "control/call.h"
 #include "control/decommission.h"
+#include "control/latency.h"
 #include "control/state.h"
+#include "rpc/distance.h"
 
 static void add_known_text(cJSON *o, const char *name, const char *text)
 {
@@ -87,6 +89,42 @@ status serve_nodes(struct call *c)
 status serve_stores(struct call *c)
 {
     return list_each(c, "stores", describe_store);
+}
+
+static void add_region(const struct call *c, cJSON *o, const char *name,
+                       const struct cluster_node *n)
+{
+    slice region = locality_region(n->locality);
+
+    add_known_text(o, name, arena_printf(c->arena, "%.*s", (int)region.size, region.data));
+}
+
+status serve_latencies(struct call *c)
+{
+    size_t                     count;
+    const struct cluster_node *nodes = state_list_nodes(c->plane, c->arena, &count);
+    const struct latency_row  *rows = latency_survey(c->plane, c->arena, nodes, count);
+    cJSON                     *list = cJSON_AddArrayToObject(c->answer, "latencies");
+
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < count && nodes[i].state < NODE_LOST; k++) {
+            uint64_t us = latency_us(rows, i, nodes[k].id);
+            cJSON   *o;
+
+            if (nodes[k].state >= NODE_LOST)
+                continue;
+            o = cJSON_CreateObject();
+            http_add_number(o, "from", nodes[i].id);
+            add_region(c, o, "from_region", &nodes[i]);
+            http_add_number(o, "to", nodes[k].id);
+            add_region(c, o, "to_region", &nodes[k]);
+            http_add_number(o, "round_trip_us",
+                            i == k || (us > 0 && nodes[k].live) ? us : HTTP_UNKNOWN);
+            cJSON_AddItemToArray(list, o);
+        }
+        env_yield(c->plane->env);
+    }
+    return STATUS_OK;
 }
 
 static uint64_t node_of(const struct call *c)
