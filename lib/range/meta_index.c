@@ -143,7 +143,7 @@ static const Linera__Meta__Answer *MAY_YIELD call_keeper(struct meta_index *x, s
     uint64_t          node = c->node;
     ProtobufCMessage *answer = NULL;
     status            st =
-        rpc_is_far_and_silent(x->o.rpc, node)
+        x->o.gets_reports && rpc_is_far_and_silent(x->o.rpc, node)
                        ? status_new(ST_CONNECTION_REFUSED, "the keeper is silent")
                        : rpc_call(x->o.rpc, node, RPC_RANGE_INDEX, &q->base, env_deadline(x->env, CALL_US), a,
                                   &linera__meta__answer__descriptor, &answer);

@@ -25,6 +25,8 @@ struct meta_index_options {
      * yield. */
     size_t (*nodes)(void *ctx, uint64_t *nodes, size_t max);
     void *nodes_ctx;
+    /* All nodes report to this one twice a second, so rpc_is_far_and_silent() can be believed. */
+    bool  gets_reports;
 };
 
 /* Serve RPC_RANGE_INDEX, and start the fiber that tells the keepers. On success *out belongs to the

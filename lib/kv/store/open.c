@@ -122,7 +122,7 @@ static void upkeep_main(struct env *env, void *arg)
 static status open_meta_index(struct kv_store *store)
 {
     const struct kv_options  *o = &store->options;
-    struct meta_index_options index = {o->rpc, o->node_id, o->nodes, o->nodes_ctx};
+    struct meta_index_options index = {o->rpc, o->node_id, o->nodes, o->nodes_ctx, true};
 
     if (o->rpc == NULL || o->nodes == NULL)
         return STATUS_OK;
