@@ -292,6 +292,7 @@ status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
     TRY_RETURN(refuse_name_of_type(v, t));
     TRY_RETURN(view_hold_used_by_table(v, t));
     TRY_RETURN(collation_check_keys(v, t));
+    TRY_RETURN(view_follow_locality(v, t));
     TRY_RETURN(catalog_place(v, &t, 1));
     return put(v, OBJECT_TABLE, t->oid, t);
 }

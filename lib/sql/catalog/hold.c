@@ -3,11 +3,13 @@
  * HOLD_EXTEND lets readers continue, so a new version may commit while they hold the old one. They
  * keep the old one: their snapshot would find the new index empty. A job lets writers continue too,
  * and waits for those of the old version before it relies on the new one. */
+#include "kv/global.h"
 #include "kv/holders.h"
 #include "range/keys.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/history/past_internal.h"
 #include "sql/catalog/temporary.h"
+#include "txn/global.h"
 
 enum {
     JOB_LOOK_US = 10 * 1000,
@@ -329,12 +331,29 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
         txn_commit_after(v->txn, o->since);
     if (hold <= HOLD_WRITE)
         *out = o = without_young_indexes(v, o);
+    txn_mark_global(v->txn, o->table->storage_id, o->table->locality == LOCALITY_GLOBAL);
     TRY_RETURN(note_hold(v, key, o, hold));
     status st = catch_up(v, o);
 
     if (!st_ok(st)) /* the next statement must not take this version for proved */
         ((struct held *)umap_get(&v->held, key))->object = NULL;
     return st;
+}
+
+/* Invariant 3 of kv/global.h. New storage has had no reader and no other writer. */
+status view_follow_locality(struct catalog_view *v, const struct table_desc *t)
+{
+    const struct object *o = view_peek(v, OBJECT_TABLE, t->oid);
+    struct kv           *kv = txn_system_kv(v->catalog->txns);
+    bool                 is_global = t->locality == LOCALITY_GLOBAL;
+
+    if (o == NULL || o->table->storage_id != t->storage_id ||
+        (o->table->locality == LOCALITY_GLOBAL) == is_global)
+        return STATUS_OK;
+    TRY_RETURN(lock_relation(v, t->oid, HOLD_CHANGE));
+    TRY_RETURN(is_global ? kv_begin_global(kv) : kv_end_global(kv, t->storage_id));
+    txn_mark_global(v->txn, t->storage_id, true); /* its own writes, whichever way */
+    return STATUS_OK;
 }
 
 void view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint)

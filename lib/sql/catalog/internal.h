@@ -192,10 +192,13 @@ status MAY_YIELD view_hold(struct catalog_view *v, uint32_t oid, enum table_hold
 /* After the cache may have changed. SERIALIZATION: it shows a change that a hold should have kept
  * out, so the lock is lost. Without this the statement would fail with a misleading error. */
 status MAY_YIELD view_confirm_holds(struct catalog_view *v) MUST_CHECK;
+/* Before a table is put: take the steps by which it becomes GLOBAL, or ceases to be. */
+status MAY_YIELD view_follow_locality(struct catalog_view *v, const struct table_desc *t)
+    MUST_CHECK;
 /* The 40001 of a transaction whose version of `t` is outdated. */
-status           catalog_concurrent_change(const struct table_desc *t) MUST_CHECK;
+status catalog_concurrent_change(const struct table_desc *t) MUST_CHECK;
 /* The transaction gives back the locks that it has taken since the savepoint. */
-void             view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint);
+void   view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint);
 
 /* hot_keys.c: begin and stop to hear the reports of other nodes. */
 void           hot_keys_listen(struct catalog *c);

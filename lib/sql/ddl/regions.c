@@ -266,8 +266,6 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
     const struct database_desc *database;
     struct region_list          l;
 
-    if (p->locality == OWN_GLOBAL)
-        return ddl_unsupported("LOCALITY GLOBAL is not supported");
     if (p->locality == OWN_BY_ROW)
         return ddl_unsupported("LOCALITY REGIONAL BY ROW is not supported");
     TRY_RETURN(catalog_hold(d->v, OBJECT_DATABASE, t->database_oid, false));
@@ -278,7 +276,7 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
     l = database_regions(d->a, database);
     if (p->home_region != NULL && !region_list_has(&l, p->home_region))
         return not_added(database, p->home_region);
-    t->locality = LOCALITY_BY_TABLE;
+    t->locality = p->locality == OWN_GLOBAL ? LOCALITY_GLOBAL : LOCALITY_BY_TABLE;
     t->home_region = p->home_region;
     return STATUS_OK;
 }
