@@ -285,6 +285,88 @@ static void explain_counts(void **state)
     close_world(&w);
 }
 
+/* The commit has two phases, and the sweep for abandoned parts comes between them. */
+static void long_transactions(void **state)
+{
+    struct world w;
+
+    (void)state;
+    open_world(&w, 2, 1, 0);
+    for (int i = 0; i < 6; i++)
+        must(&w, 3,
+             "update t set v = 1 where k = -1; select pg_sleep(3.1); comment on table u is '#'");
+    close_world(&w);
+}
+
+/* ---- GLOBAL tables ---- */
+
+static void open_global(struct world *w, uint64_t seed)
+{
+    open_lab(w, seed, 0);
+    must(w, 1, "alter database postgres set primary region a");
+    must(w, 1, "alter database postgres add region b");
+    must(w, 1, "alter database postgres add region c");
+    must(w, 1, "alter database postgres survive region failure");
+    must(w, 1,
+         "create table g (k int primary key, name text unique, v int) locality global;"
+         "insert into g select i, i, 0 from generate_series(1, 50) i;"
+         "create table h (k int primary key); insert into h values (1)");
+    lab_pass(w->lab, 20 * SECOND_US);
+}
+
+static void global_reads(void **state)
+{
+    static const struct expected all[] = {
+        {"select v from g where k = 1", 0, 0},
+        {"select v from g where name = '7'", 0, 0},
+        {"select sum(v) from g where k in (1, 5, 99)", 0, 0},
+        {"select k from g order by k desc limit 1", 0, 0},
+        {"begin; select count(*) from g x join g y using (name); commit", 0, 0},
+        {"update g set v = v + 1 where k = 2", 2, 3},
+    };
+    struct world w;
+
+    (void)state;
+    open_global(&w, 1);
+    expect(&w, all, ARRAY_LEN(all));
+    must(&w, 1, "alter table h set locality global");
+    expect(&w, &(struct expected){"table h", 0, 0}, 1);
+    must(&w, 1, "alter table h set locality regional by table");
+    expect(&w, &(struct expected){"table h", 0, 1}, 1);
+    close_world(&w);
+}
+
+/* Each region in turn is cut off while it has loans. It must fail, or wait until it is back. */
+static void global_cut_off(void **state)
+{
+    struct world w;
+
+    (void)state;
+    open_global(&w, 2);
+    for (size_t lost = 1; lost <= 3; lost++) {
+        struct lab_answer a;
+        char              wanted[20];
+
+        for (size_t machine = 1; machine <= MACHINES; machine++)
+            assert_int_equal(count_trips(&w, machine, "select v from g where k = 1"), 0);
+        lab_cut_region(w.lab, lost - 1);
+        for (int tries = 0;; tries++) {
+            a = lab_sql(w.sessions[lost % 3 + 1], "update g set v = v + 1 where k = 1 returning v");
+            if (strcmp(a.sqlstate, "00000") == 0)
+                break;
+            assert_true(tries < 3);
+        }
+        snprintf(wanted, sizeof wanted, "%s", a.value);
+        sim_after_us(lab_sim(w.lab), 2 * SECOND_US, mend, w.lab);
+        for (size_t i = 0; i < MACHINES; i++) {
+            a = must(&w, (lost - 1 + i) % MACHINES + 1, "select v from g where k = 1");
+            assert_string_equal(a.value, wanted);
+        }
+        lab_pass(w.lab, 20 * SECOND_US);
+    }
+    close_world(&w);
+}
+
 /* ---- a twin is lost around a commit that has taken an offer ---- */
 
 enum fault { CUT_ANSWERS, CUT_REQUESTS, CUT_REGION, FREEZE, KILL, FAULT_COUNT };
@@ -385,6 +467,9 @@ int main(int argc, char **argv)
         T("writes take no more by the extended protocol, or at READ COMMITTED", other_ways),
         T("a login and a look at the catalog take none", logins),
         T("EXPLAIN ANALYZE counts them", explain_counts),
+        T("the parts of a long transaction do not count as abandoned", long_transactions),
+        T("GLOBAL tables are read without one, and written with one more", global_reads),
+        T("GLOBAL tables show no stale row in a region that is cut off", global_cut_off),
         T("a far write whose twin is lost runs once, and is reported truly", lost_twins),
         T("a planted bug is noticed", planted),
     };

@@ -153,7 +153,8 @@ status held_raise(struct evaluator *e, const struct range_lease *lease, struct h
     if (ts == 0)
         TRY_RETURN(hlc_now(e->clock, &ts));
     TRY_RETURN(eval_fix_timestamp(e, &latch, 1, &ts));
-    p->ts = p->made = ts;
+    p->ts = ts;
+    p->made = hlc_last(e->clock); /* `ts` may be as old as the transaction's snapshot */
     return held_propose(e, lease, p, true);
 }
 
