@@ -571,6 +571,144 @@ paths:
       responses:
         "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/CheckStep"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/zones:
+    get:
+      summary: "The zone rules."
+      description: "Lists the cluster, the system's keys, and whatever has regions, a locality or a rule of its own. The last column is the rule that
+        holds, with all that it inherits. For superusers and members of pg_monitor. Command: linera-admin zone list."
+      parameters:
+        - {name: limit, in: query, description: "Entries of a page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the page before.", schema: {type: string}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, zones, next_cursor]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  zones:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        scope: {type: [string, "null"]}
+                        name: {type: [string, "null"]}
+                        regions: {type: [string, "null"]}
+                        own_rule: {type: [string, "null"]}
+                        rule: {type: [string, "null"]}
+                  next_cursor: {$ref: "#/components/schemas/NextCursor"}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: "Change fields of a zone rule."
+      description: "The fields are replicas=N, voters=N, survive=node|zone|region, require=PLACE, forbid=PLACE, leases=PLACE, voters_in=PLACE:N and
+        replicas_in=PLACE:N. A place is tiers of a locality, such as region=eu,zone=a. Repeat a field for several places. Fields that are not named
+        stay as they are.\nRepair never breaks require and forbid. Ranges move in the background: see \"zone check\". For superusers. Command:
+        linera-admin zone set."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [fields]
+              properties:
+                fields: {type: array, items: {type: string}, maxItems: 64, description: "NAME=VALUE."}
+                database: {type: string, description: "Of this database; without this and --table: of the cluster."}
+                table: {type: string, description: "Of this table or index: [[database.]schema.]name or OID."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, zone]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  zone:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      scope: {type: [string, "null"]}
+                      name: {type: [string, "null"]}
+                      regions: {type: [string, "null"]}
+                      own_rule: {type: [string, "null"]}
+                      rule: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/zones/reset:
+    post:
+      summary: "Remove a zone rule; regions and localities stay."
+      description: "For superusers. Command: linera-admin zone reset."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                database: {type: string, description: "Of this database; without this and --table: of the cluster."}
+                table: {type: string, description: "Of this table or index: [[database.]schema.]name or OID."}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, zone]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  zone:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      scope: {type: [string, "null"]}
+                      name: {type: [string, "null"]}
+                      regions: {type: [string, "null"]}
+                      own_rule: {type: [string, "null"]}
+                      rule: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/zones/violations:
+    get:
+      summary: "Which zone rule is violated where, and why."
+      description: "Lists up to 1000 violations, in order of key. A must is a field require or forbid. For superusers and members of pg_monitor.
+        Command: linera-admin zone check."
+      parameters:
+        - {name: table, in: query, description: "Only this table or index: [[database.]schema.]name or OID.", schema: {type: string}}
+        - {name: musts, in: query, description: "Only violations of require and forbid.", schema: {type: boolean}}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, violations]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  violations:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        range: {type: [number, "null"]}
+                        table: {type: [string, "null"]}
+                        must: {type: [boolean, "null"]}
+                        field: {type: [string, "null"]}
+                        what: {type: [string, "null"]}
+                        why: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/jobs:
     get:
       summary: "Schema changes and other long work, open ones first."
@@ -662,6 +800,7 @@ paths:
                 table: {type: string, description: "Only this table of that database."}
                 incremental: {type: boolean, description: "Only the changes since the last backup there; full if there is none."}
                 public_key: {type: string, description: "The same with what \"backup public-key\" prints."}
+                with_restricted: {type: boolean, description: "Rows of databases with PLACEMENT RESTRICTED may go to the URL."}
       responses: {"202": {$ref: "#/components/responses/BackupStarted"}, default: {$ref: "#/components/responses/Problem"}}
     get:
       summary: "The backups at a URL, and the times that its archive covers."
@@ -692,6 +831,7 @@ paths:
               properties:
                 url: {type: string, description: "A directory or s3://BUCKET/PATH, below a --backup-to of the nodes."}
                 public_key: {type: string, description: "The same with what \"backup public-key\" prints."}
+                with_restricted: {type: boolean, description: "Rows of databases with PLACEMENT RESTRICTED may go to the URL."}
                 interval_us: {type: integer, format: microseconds, minimum: 0, description: "Between two writes; default: a few seconds."}
       responses:
         "202":
@@ -908,6 +1048,7 @@ paths:
                 keep_yearly: {type: integer, minimum: 1, maximum: 1000000, description: "Keep the newest backup of each of the last N years."}
                 keep_within_us: {type: integer, format: microseconds, minimum: 0, description: "Keep all backups of this time before the newest."}
                 public_key: {type: string, description: "The same with what \"backup public-key\" prints."}
+                with_restricted: {type: boolean, description: "Rows of databases with PLACEMENT RESTRICTED may go to the URL."}
       responses:
         "201":
           description: "Done."
@@ -1067,6 +1208,7 @@ paths:
                 database: {type: string, description: "Only this database."}
                 table: {type: string, description: "Only this table of that database."}
                 into: {type: string, description: "A new name for that database or table."}
+                without_placement: {type: boolean, description: "Leave out regions, localities and zone rules."}
                 key: {type: string, format: password, description: "The key of encrypted backups, in 64 hexadecimal digits."}
       responses:
         "202":

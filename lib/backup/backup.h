@@ -56,11 +56,12 @@ status MAY_YIELD backups_open_store(struct backups *b, const char *url, enum obj
 /* ---- backups ---- */
 
 struct backup_request {
-    const char            *url;
-    const char            *database; /* NULL: the cluster */
-    const char            *table; /* as SQL writes it, perhaps with a schema; NULL: the database */
+    const char *url;
+    const char *database; /* NULL: the cluster */
+    const char *table;    /* as SQL writes it, perhaps with a schema; NULL: the database */
     /* On this cluster's last backup of that scope at the URL. Full if there is none, or it has another key. */
-    bool                   is_incremental;
+    bool        is_incremental;
+    bool with_restricted; /* else WRONG_STATE if it has a database with PLACEMENT RESTRICTED */
     struct link_public_key key;
     /* Pin the backup's time for so long, for the next increment of that schedule; 0: do not. */
     uint64_t               keep_history_us;
@@ -79,6 +80,7 @@ struct archive_request {
     const char            *url;
     struct link_public_key key;
     uint64_t               interval_us; /* 0: the default */
+    bool with_restricted; /* as for a backup; the archive stalls if such a database comes later */
 };
 
 /* Starts a backup of the cluster too, if the URL has none that the archive can continue.
@@ -114,7 +116,8 @@ struct recover_request {
     const char           *url;
     struct moment_request moment; /* its database and table say what is restored */
     const char           *into;   /* the new name of that database or table; NULL: the old one */
-    const char           *role;   /* who asks, for the record of DDL; may be NULL */
+    bool                  without_placement; /* regions, localities and zone rules are left out */
+    const char           *role;              /* who asks, for the record of DDL; may be NULL */
 };
 
 status MAY_YIELD recover_start(struct backups *b, const struct recover_request *request,

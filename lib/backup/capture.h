@@ -86,6 +86,10 @@ struct plan {
  * twice. UNDEFINED_DATABASE, UNDEFINED_TABLE: the scope is missing. */
 status MAY_YIELD plan_make(struct backups *b, header_record *h, struct plan *p) MUST_CHECK;
 void             plan_deinit(struct plan *p);
+/* WRONG_STATE: at `ts` the database (0: any) has PLACEMENT RESTRICTED, and the job was not allowed to
+ * take such rows. A node cannot know where a URL keeps its data. */
+status MAY_YIELD plan_check_restricted(struct backups *b, const checkpoint_record *c,
+                                       uint32_t database_oid, hlc_ts ts) MUST_CHECK;
 /* The position of the first life that ends above `key`. */
 size_t           lives_find(span_life *const *lives, size_t count, slice key);
 

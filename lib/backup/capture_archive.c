@@ -200,6 +200,7 @@ status archive_start(struct backups *b, const struct archive_request *request, u
     struct txn        *t = NULL;
     checkpoint_record *c;
     job_record        *j;
+    hlc_ts             now;
     status             st;
 
     if (interval_us < INTERVAL_US_MIN || interval_us > INTERVAL_US_MAX)
@@ -209,6 +210,9 @@ status archive_start(struct backups *b, const struct archive_request *request, u
     c = checkpoint_new(b, a, objstore_url(store),
                        pb_bytes(slice_make(&request->key, sizeof request->key)));
     c->interval_us = interval_us;
+    c->with_restricted = request->with_restricted;
+    TRY(st, capture_now(b, &now), done);
+    TRY(st, plan_check_restricted(b, c, 0, now), done);
     TRY(st, new_job(b, a, c->url, &j), done);
     TRY(st, txn_begin(b->txns, NULL, &t), done);
     st = commit_job(b, t, a, c, j, store);

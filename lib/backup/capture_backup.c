@@ -136,6 +136,7 @@ status backup_begin_base(struct backups *b, struct txn *t, struct arena *a,
 {
     checkpoint_record *c = checkpoint_new(b, a, archive->url, archive->key);
 
+    c->with_restricted = archive->with_restricted;
     c->home = archive->home;
     c->marker = archive->marker;
     TRY_RETURN(link_new(b, a, c->key, &c->link));
@@ -202,6 +203,7 @@ static status start_job(struct backups *b, struct arena *a, const struct backup_
     status         st;
 
     TRY_RETURN(capture_now(b, &h->to));
+    TRY_RETURN(plan_check_restricted(b, c, h->database_oid, h->to));
     if (h->kind == LINK_FULL)
         h->from = h->to;
     TRY_RETURN(pin(b, a, j->id, h, NULL));
@@ -222,6 +224,7 @@ static status start_in(struct backups *b, struct arena *a, const struct backup_r
     c->keep_history_us = request->keep_history_us;
     if (c->keep_history_us != 0)
         c->schedule = arena_strdup(a, request->schedule);
+    c->with_restricted = request->with_restricted;
     TRY_RETURN(link_new(b, a, c->key, &c->link));
     TRY_RETURN(find_scope(b, &(struct search){request, c->link->header, a}));
     TRY_RETURN(choose_parent(b, a, request, c, store));

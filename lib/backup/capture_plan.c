@@ -34,12 +34,49 @@ status capture_scan(struct txn *t, struct kv_span span, capture_pair_fn *fn, voi
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-static struct kv_span table_descriptors(struct arena *a)
+static struct kv_span descriptors_of(struct arena *a, uint8_t kind)
 {
-    slice start = arena_copy(
-        a, slice_make((uint8_t[]){KEY_SPACE_SYSTEM, SYSTEM_DESCRIPTORS, OBJECT_TABLE}, 3));
+    slice start =
+        arena_copy(a, slice_make((uint8_t[]){KEY_SPACE_SYSTEM, SYSTEM_DESCRIPTORS, kind}, 3));
 
     return (struct kv_span){start, key_prefix_end(a, start)};
+}
+
+static struct kv_span table_descriptors(struct arena *a)
+{
+    return descriptors_of(a, OBJECT_TABLE);
+}
+
+static status refuse_restricted(void *database_oid, UNUSED slice key, slice value)
+{
+    uint32_t       only = *(uint32_t *)database_oid;
+    struct object *o;
+    status         st = STATUS_OK;
+
+    TRY_RETURN(object_decode(NULL, value, &o));
+    if (o->kind == OBJECT_DATABASE && o->database->is_restricted && (only == 0 || only == o->oid))
+        st = status_hint(status_new(ST_WRONG_STATE,
+                                    "database \"%s\" has PLACEMENT RESTRICTED, so its backups need "
+                                    "--with-restricted",
+                                    o->database->name),
+                         "Give that option if its rows may be where the URL keeps them.");
+    object_unref(o);
+    return st;
+}
+
+status plan_check_restricted(struct backups *b, const checkpoint_record *c, uint32_t database_oid,
+                             hlc_ts ts)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    struct txn                 *t;
+    status                      st;
+
+    if (c->with_restricted)
+        return STATUS_OK;
+    TRY_RETURN(capture_read_at(b, ts, &t));
+    st = capture_scan(t, descriptors_of(a, OBJECT_DATABASE), refuse_restricted, &database_oid);
+    txn_free(t);
+    return st;
 }
 
 /* A span enters or leaves with a commit. */

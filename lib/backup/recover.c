@@ -14,6 +14,7 @@
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/message.h"
+#include "sql/catalog/placement.h"
 #include "sql/table/table_build.h"
 
 enum {
@@ -58,7 +59,7 @@ static status read_order(struct txn *t, struct arena *a, uint64_t job, recover_o
 static struct recovery_plan plan_of(const recover_progress *p)
 {
     return (struct recovery_plan){p->first_id, p->id_count,      p->fingerprint, p->table,
-                                  p->key_id,   pb_slice(p->key), p->has_rows};
+                                  p->key_id,   pb_slice(p->key), p->has_rows,    0};
 }
 
 static void note_plan(recover_progress *p, const struct recovery_plan *plan)
@@ -165,6 +166,7 @@ static status start(struct starting *x, struct arena *a, const struct recover_re
     x->order.database = or_empty(a, q->moment.database);
     x->order.table = or_empty(a, q->moment.table);
     x->order.into = or_empty(a, q->into);
+    x->order.without_placement = q->without_placement;
     x->order.role = or_empty(a, q->role);
     st = recover_source_open(b, store, &x->order, &x->source);
     if (status_code(st) == ST_UNDEFINED_TABLE || status_code(st) == ST_UNDEFINED_DATABASE)
@@ -280,6 +282,10 @@ static status copy_piece(struct stepping *x)
                                                : LOGGED_PIECE_SIZE,
                              &size));
     note_plan(x->progress, &plan);
+    TRY_RETURN(job_move_checkpoint(
+        x->c->txn, x->job,
+        plan.storage_id != 0 ? placement_checkpoint_key(x->c->catalog, x->a, plan.storage_id)
+                             : SLICE_EMPTY));
     x->job->done += size;
     x->job->total = plan.has_rows ? x->job->done : MAX(x->job->total, x->job->done);
     x->step->gives_way = !bypasses_log && !x->step->is_quiet;
@@ -301,6 +307,7 @@ static status publish_all(struct stepping *x)
     x->job->warnings = warnings.texts;
     x->job->n_warnings = warnings.count;
     x->progress->is_published = true;
+    x->progress->without_placement = order->without_placement;
     set_phase(x, "changing settings");
     return x->progress->n_settings == 0 ? end(x) : STATUS_OK;
 }

@@ -2,6 +2,7 @@
 #include "backup/recover.h"
 #include "backup/schedule.h"
 #include "cluster/settings.h"
+#include "cluster/zones.h"
 #include "login/bearer.h"
 #include "range/pb.h"
 #include "rpc/message.h"
@@ -46,11 +47,23 @@ status recover_extras(struct backups *b, struct sql_context *c, struct arena *a,
 
 /* ---- settings ---- */
 
+static bool allows_a_node(const struct backups *b, const char *rule)
+{
+    status st = zones_check_rule(zones_of(b->txns), rule);
+    bool   allows = st_ok(st);
+
+    st_clear(st);
+    return allows;
+}
+
 /* Why the setting stays as it is here; NULL: it does not. */
-static const char *objection(const struct backups *b, const struct cluster_setting_info *s)
+static const char *objection(const struct backups *b, const struct cluster_setting_info *s,
+                             const char *value)
 {
     if (cluster_setting_is_about_logins(s->name) || strcmp(s->name, HOST_NAMES_SETTING) == 0)
         return "it could lock you out";
+    if (strcmp(s->name, ZONE_SETTING) == 0 && !allows_a_node(b, value))
+        return "it allows no node of this cluster";
     if (strcmp(s->name, "range.pin_leases") == 0)
         return "it names a node of the old cluster";
     return strcmp(cluster_setting_text(b->cluster, s->name), s->default_value) != 0
@@ -62,7 +75,7 @@ static status restore_setting(struct backups *b, struct arena *a,
                               const struct cluster_setting_info *s, const char *value,
                               struct recovery_warnings *warnings)
 {
-    const char *why = objection(b, s);
+    const char *why = objection(b, s, value);
     status      st;
 
     if (strcmp(value, cluster_setting_text(b->cluster, s->name)) == 0)
@@ -83,7 +96,8 @@ status recover_settings(struct backups *b, struct arena *a, const recover_progre
 {
     for (const struct cluster_setting_info *s = cluster_settings; s->name != NULL; s++)
         for (size_t i = 0; i < progress->n_settings; i++)
-            if (slice_eq(pb_slice(progress->settings[i]->key), slice_cstr(s->name)))
+            if (slice_eq(pb_slice(progress->settings[i]->key), slice_cstr(s->name)) &&
+                !(progress->without_placement && strcmp(s->name, ZONE_SETTING) == 0))
                 TRY_RETURN(restore_setting(
                     b, a, s, arena_cstr(a, pb_slice(progress->settings[i]->value)), warnings));
     return STATUS_OK;

@@ -323,6 +323,7 @@ static status start_backup(struct backups *b, struct arena *a, schedule_record *
     struct backup_request request = {.url = p->url,
                                      .database = p->database[0] != '\0' ? p->database : NULL,
                                      .table = p->table[0] != '\0' ? p->table : NULL,
+                                     .with_restricted = p->with_restricted,
                                      .keep_history_us = history_to_keep_us(p),
                                      .schedule = p->name,
                                      .with_job = note_job,

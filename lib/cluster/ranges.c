@@ -7,7 +7,6 @@
 #include "cluster/ranges.pb-c.h"
 #include "cluster/scatter.h"
 #include "cluster/settings.h"
-#include "cluster/zone_fit.h"
 #include "env/request.h"
 #include "range/keys.h"
 
@@ -433,6 +432,35 @@ status ranges_check_copies(struct ranges *r, size_t nodes)
         buf_append_slice(&from, states[count - 1].desc.end);
     } while (from.size > 0);
     return STATUS_OK;
+}
+
+size_t ranges_list_violations(struct ranges *r, struct arena *a, const struct range_state *s,
+                              struct zone_violation out[ZONE_VIOLATIONS_MAX])
+{
+    struct allocator_input  in;
+    const struct zone_span *spans;
+    size_t                  span_count, count = 0;
+
+    if (r->placement == NULL)
+        return 0;
+    spans = placement_spans(r->placement, s->desc.start, s->desc.end, &span_count);
+    if (span_count == 1 && spans->rule == NULL)
+        return 0;
+    in = placement_survey(r->placement);
+    in.range = &s->desc;
+    in.leaseholder = s->leaseholder;
+    in.load.bytes = s->size;
+    for (size_t i = 0; i < span_count && (count == 0 || !out->is_must); i++) {
+        in.rule = spans[i].rule;
+        if (in.rule != NULL)
+            count = zone_list_violations(&in, a, out);
+    }
+    if (span_count == 1 || in.node_count == 1 || (count > 0 && out->is_must))
+        return count;
+    *out = (struct zone_violation){.field = "",
+                                   .what = arena_printf(a, "has keys of %zu rules", span_count),
+                                   .why = "the range is being split"};
+    return 1;
 }
 
 /* ---- changes ---- */

@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "cluster/membership.h"
 #include "cluster/placement.h"
+#include "cluster/zone_fit.h"
 #include "range/store_compare.h"
 
 struct ranges;
@@ -51,6 +52,10 @@ status MAY_YIELD ranges_ask_all(struct ranges *r, struct arena *a, uint64_t rang
 /* Whether every range has as many voters as `nodes` nodes allow, or as those that are known if there
  * are more of them. WRONG_STATE: it has not; the message says which. */
 status MAY_YIELD ranges_check_copies(struct ranges *r, size_t nodes) MUST_CHECK;
+
+/* zone_list_violations() by this node's copy of the rules. A range with several rules lacks a split. */
+size_t ranges_list_violations(struct ranges *r, struct arena *a, const struct range_state *s,
+                              struct zone_violation out[ZONE_VIOLATIONS_MAX]);
 
 /* store_compare() of the voters of the range that has `start`, up to `end`. It outlasts elections
  * and changes of the range; what still cannot be compared is among out->failures. WRONG_STATE: no

@@ -4,7 +4,7 @@
 
 #include "cluster/allocator_internal.h"
 
-enum { EMPTY_BYTES = 1 << 20, REPLICAS_USUAL = 3 };
+enum { REPLICAS_USUAL = 3 };
 
 /* What a set of replicas lacks. An earlier term outweighs all later ones. */
 enum term {
@@ -306,7 +306,7 @@ static bool may_drop(const struct fit *f, const struct seat *from, size_t voters
 {
     return !from->is_forbidden || !from->votes ||
            (voters_left >= f->voters &&
-            (voters_left >= f->voters_max || f->in->load.bytes < EMPTY_BYTES || !expects_home(f)));
+            (voters_left >= f->voters_max || f->in->load.bytes == 0 || !expects_home(f)));
 }
 
 static bool is_possible(const struct fit *f, const struct seat *from, const struct seat *to,
@@ -471,10 +471,12 @@ bool zone_allows_swap(const struct allocator_input *in, uint64_t from,
 
 /* ---- for people ---- */
 
+static const char moving[] = "the range is being moved";
+
 struct report {
     struct fit             f;
     struct arena          *a;
-    bool                   is_moving;
+    bool                   is_moving, is_at_rest;
     struct zone_violation *out;
     size_t                 count;
 };
@@ -503,17 +505,18 @@ static const char *explain(const struct report *r, const char *tiers, size_t wan
         return arena_printf(r->a, "of %s, %zu can have a replica; others are down, full or leaving",
                             counted(r->a, all, "allowed node"), usable);
     if (r->is_moving)
-        return "the range is being moved";
+        return moving;
     if (allocator_has_absent_replica(in))
         return "a voter's node is silent; the range moves when it is back or replaced";
-    return "other parts of the rule come first, or the range has no leaseholder";
+    return in->leaseholder != 0 ? "other fields of the rule come first"
+                                : "the range has no leaseholder";
 }
 
 static void report(struct report *r, bool is_must, const char *field, const char *what,
                    const char *why)
 {
     ASSERT(r->count < ZONE_VIOLATIONS_MAX);
-    r->out[r->count++] = (struct zone_violation){is_must, field, what, why};
+    r->out[r->count++] = (struct zone_violation){is_must, r->is_at_rest, field, what, why};
 }
 
 static void report_musts(struct report *r)
@@ -538,6 +541,16 @@ static void report_musts(struct report *r)
                                                                           : "no locality"),
                explain(r, "", 1));
     }
+}
+
+static void report_leaving(struct report *r)
+{
+    for (const struct seat *x = r->f.now.of; x < r->f.now.of + r->f.now.count; x++)
+        if (x->counts && x->node->leaving)
+            report(
+                r, false, arena_printf(r->a, "replicas=%zu", r->f.replicas_max),
+                arena_printf(r->a, "needs node %llu, which is to leave", (unsigned long long)x->id),
+                r->is_moving ? moving : "no other allowed node can take its replica");
 }
 
 static void report_number(struct report *r, const char *noun, size_t wanted, size_t there)
@@ -609,7 +622,9 @@ size_t zone_list_violations(const struct allocator_input *in, struct arena *a,
     fit_init(&r.f, in);
     r.is_moving = in->leaseholder != 0 && (in->is_changing || range_desc_is_joint(in->range) ||
                                            zone_decide(in, &(struct allocator_decision){0}));
+    r.is_at_rest = in->leaseholder != 0 && !r.is_moving;
     report_musts(&r);
+    report_leaving(&r);
     report_number(&r, "voter", r.f.voters_max, count_seats(&r.f.now, true));
     if (r.f.replicas_max > r.f.voters_max || count_seats(&r.f.now, false) > r.f.replicas_max)
         report_number(&r, "replica", r.f.replicas_max, count_seats(&r.f.now, false));

@@ -18,12 +18,13 @@ size_t zone_lease_rank(const struct allocator_input *in, const struct allocator_
 
 struct zone_violation {
     bool        is_must;
-    const char *field; /* of the rule: "voters_in=region=eu:2" */
-    const char *what;  /* "has 1 voter there" */
-    const char *why;   /* it is still so */
+    bool        lacks_nodes; /* no move would help: it lasts until the nodes or the rule change */
+    const char *field;       /* of the rule: "voters_in=region=eu:2" */
+    const char *what;        /* "has 1 voter there" */
+    const char *why;         /* it is still so */
 };
 
-enum { ZONE_VIOLATIONS_MAX = REPLICAS_MAX + 2 * ZONE_PLACES_MAX + 4 };
+enum { ZONE_VIOLATIONS_MAX = 2 * REPLICAS_MAX + 2 * ZONE_PLACES_MAX + 4 };
 
 /* What the range lacks of in->rule, the musts first; returns how many. The texts are in `a`. */
 size_t zone_list_violations(const struct allocator_input *in, struct arena *a,

@@ -171,9 +171,12 @@ static status read_place(struct arena *a, const char *word, const char *value,
 
 static status read_survival(const char *word, const char *value, struct zone_rule *r)
 {
-    for (r->survive = SURVIVE_NODE; r->survive <= SURVIVE_REGION; r->survive++)
-        if (strcmp(value, zone_survival_name(r->survive)) == 0)
-            return STATUS_OK;
+    for (enum zone_survival s = SURVIVE_NODE; s <= SURVIVE_REGION; s++) {
+        if (strcmp(value, zone_survival_name(s)) != 0)
+            continue;
+        r->survive = s;
+        return STATUS_OK;
+    }
     return invalid(word, "node, zone or region");
 }
 

@@ -331,6 +331,46 @@ struct cluster *zones_cluster(const struct zones *z)
     return z->cluster;
 }
 
+static struct zone_rule whole_rule(const struct zones *z, struct arena *a, const char *text)
+{
+    struct zone_rule rule, narrower;
+
+    st_clear(zone_rule_parse(a, zone_map_cluster(z->map), &rule));
+    st_clear(zone_rule_parse(a, text, &narrower));
+    zone_rule_override(&rule, &narrower);
+    return rule;
+}
+
+const char *zones_whole_rule(const struct zones *z, struct arena *a, const char *rule)
+{
+    struct zone_rule whole = whole_rule(z, a, rule);
+
+    return zone_rule_print(a, &whole);
+}
+
+bool zones_have_node_for(const struct zones *z, const struct zone_rule *rule)
+{
+    struct cluster_node n;
+
+    for (uint64_t id = 0; cluster_next_node(z->cluster, id, &n); id = n.id)
+        if (n.state < NODE_LOST && locality_is_allowed(n.locality, rule))
+            return true;
+    return false;
+}
+
+status zones_check_rule(const struct zones *z, const char *rule)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(z->env), NULL);
+    struct zone_rule            whole = whole_rule(z, a, rule);
+    struct zone_rule            musts = {.require = whole.require, .forbid = whole.forbid};
+
+    if (zones_have_node_for(z, &whole))
+        return STATUS_OK;
+    return status_hint(status_new(ST_INVALID_PARAMETER_VALUE, "no node is allowed by \"%s\"",
+                                  zone_rule_print(a, &musts)),
+                       "\"linera-admin node list\" shows the localities.");
+}
+
 void zones_listen(struct zones *z, zones_listener_fn *fn, void *ctx)
 {
     size_t i = 0;

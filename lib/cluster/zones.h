@@ -28,6 +28,11 @@ status MAY_YIELD zones_refresh(struct zones *z) MUST_CHECK;
 /* The nodes, with their localities. */
 struct cluster  *zones_cluster(const struct zones *z);
 
+/* A stored rule with what the cluster's rule adds, in `a`. */
+const char *zones_whole_rule(const struct zones *z, struct arena *a, const char *rule);
+/* INVALID_PARAMETER_VALUE: together with the cluster's rule it allows none of the nodes. */
+status      zones_check_rule(const struct zones *z, const char *rule) MUST_CHECK;
+
 /* Called when the copy has changed, or somebody waits for a rule to be met. Must not yield. A layer
  * below this one gets its part of the rules so: the listener reads the spans and hands them down. */
 typedef void zones_listener_fn(void *ctx);

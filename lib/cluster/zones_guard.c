@@ -86,15 +86,9 @@ static bool allows_any_node(const struct placement *p, slice start, slice end)
     size_t                  count;
     const struct zone_span *spans = placement_spans(p, start, end, &count);
 
-    for (const struct zone_span *s = spans; s < spans + count; s++) {
-        struct cluster_node n;
-        bool                allows = s->rule == NULL;
-
-        for (uint64_t id = 0; !allows && cluster_next_node(p->o.cluster, id, &n); id = n.id)
-            allows = n.state < NODE_LOST && locality_is_allowed(n.locality, s->rule);
-        if (!allows)
+    for (const struct zone_span *s = spans; s < spans + count; s++)
+        if (s->rule != NULL && !zones_have_node_for(p->o.zones, s->rule))
             return false;
-    }
     return true;
 }
 

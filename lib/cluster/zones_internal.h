@@ -29,5 +29,6 @@ struct zones {
 };
 
 void zones_tell(const struct zones *z);
+bool zones_have_node_for(const struct zones *z, const struct zone_rule *rule);
 
 #endif

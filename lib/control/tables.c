@@ -128,6 +128,23 @@ const char *tables_name_at(const struct tables *t, struct arena *a, slice key)
     return at < t->count && t->list[at]->storage_id == id ? full_name(t, a, t->list[at]) : NULL;
 }
 
+const char *tables_name_in(const struct tables *t, struct arena *a, slice start, slice end)
+{
+    SCOPED(buf) struct buf first = {0};
+    slice                  rest = slice_from(start, MIN(start.size, (size_t)1));
+    uint64_t               id = 0;
+    size_t                 at;
+
+    if (start.size > 0 && start.data[0] == KEY_SPACE_TABLE && !key_take_ordered_u64(&rest, &id))
+        id = 0;
+    at = sort_lower_bound(t->list, t->count, sizeof *t->list, &id, compare_to_id, NULL);
+    if (at == t->count)
+        return NULL;
+    key_append_table(&first, t->list[at]->storage_id);
+    return end.size == 0 || slice_cmp(buf_slice(&first), end) < 0 ? full_name(t, a, t->list[at])
+                                                                  : NULL;
+}
+
 /* ---- finding ---- */
 
 struct place {

@@ -23,6 +23,9 @@ void   tables_close(struct tables *t);
 /* "database.schema.table" of the table that the key belongs to; NULL: none. */
 const char *tables_name_at(const struct tables *t, struct arena *a, slice key);
 
+/* The same of the first table that has keys in [start, end); an empty `end` is the end of all. */
+const char *tables_name_in(const struct tables *t, struct arena *a, slice start, slice end);
+
 /* The keys of a table or index, named "t", "schema.t", "database.schema.t" or by its OID in
  * pg_class. UNDEFINED_TABLE; AMBIGUOUS_ALIAS when the name fits several. */
 status tables_find(const struct tables *t, struct arena *a, const char *name, slice *start,

@@ -72,7 +72,35 @@ status job_lock(struct txn *t, uint64_t id, enum lock_wait wait, struct arena *a
     struct txn_stored stored;
 
     TRY_RETURN(txn_lock_read(t, key_of(a, SYSTEM_JOB, id), LOCK_UPDATE, wait, a, &stored));
-    return stored.found ? decode(a, stored.value, out) : STATUS_NO_DATA;
+    TRY_RETURN(stored.found ? decode(a, stored.value, out) : STATUS_NO_DATA);
+    if ((*out)->checkpoint_key.len == 0)
+        return STATUS_OK;
+    TRY_RETURN(
+        txn_lock_read(t, pb_slice((*out)->checkpoint_key), LOCK_UPDATE, LOCK_WAIT, a, &stored));
+    if (!stored.found)
+        return status_new(ST_CORRUPT, "the checkpoint of job %llu is missing",
+                          (unsigned long long)id);
+    (*out)->checkpoint = pb_bytes(stored.value);
+    return STATUS_OK;
+}
+
+status job_move_checkpoint(struct txn *t, job_record *j, slice key)
+{
+    slice old = pb_slice(j->checkpoint_key);
+
+    j->checkpoint_key = pb_bytes(key);
+    return old.size == 0 || slice_eq(old, key) ? STATUS_OK : txn_overwrite(t, old, SLICE_EMPTY);
+}
+
+static status put_open(struct txn *t, struct arena *a, const job_record *j)
+{
+    job_record stored = *j;
+
+    if (j->checkpoint_key.len > 0) {
+        TRY_RETURN(txn_overwrite(t, pb_slice(j->checkpoint_key), pb_slice(j->checkpoint)));
+        stored.checkpoint.len = 0;
+    }
+    return txn_overwrite(t, key_of(a, SYSTEM_JOB, j->id), message_pack(&stored.base, a));
 }
 
 static status put_ended(struct txn *t, struct arena *a, job_record *j)
@@ -88,7 +116,8 @@ status job_write(struct env *env, struct txn *t, struct arena *a, job_record *j)
     j->revision++;
     j->updated_us = env_wall_us(env);
     if (!job_has_ended(j))
-        return txn_overwrite(t, key_of(a, SYSTEM_JOB, j->id), message_pack(&j->base, a));
+        return put_open(t, a, j);
+    TRY_RETURN(job_move_checkpoint(t, j, SLICE_EMPTY));
     TRY_RETURN(txn_overwrite(t, key_of(a, SYSTEM_JOB, j->id), SLICE_EMPTY));
     return put_ended(t, a, j);
 }

@@ -36,6 +36,10 @@ status MAY_YIELD job_lock(struct txn *t, uint64_t id, enum lock_wait wait, struc
                           job_record **out) MUST_CHECK;
 status MAY_YIELD job_write(struct env *env, struct txn *t, struct arena *a, job_record *j)
     MUST_CHECK;
+/* From the next job_write() of `t` on, store the checkpoint under `key`, which is borrowed; empty: in
+ * the record again. For a checkpoint with values that must not leave the nodes of their table. Only
+ * job_lock() reads it then. */
+status MAY_YIELD job_move_checkpoint(struct txn *t, job_record *j, slice key) MUST_CHECK;
 /* Keep the outcome of a job of another cluster, under a new id. The pair is from its /system
  * keys. NO_DATA: the key is not that of an ended job. CORRUPT. */
 status MAY_YIELD job_restore(struct txn_system *s, struct txn *t, struct arena *a, slice key,

@@ -621,21 +621,24 @@ static status start_backups(struct node *n)
 static status start_sql(struct node *n)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
-    struct sql_server_options   o = {.sql_memory = n->options.sql_memory,
-                                     .connections_max = n->options.connections_max,
-                                     .port = n->options.sql.port,
-                                     .offers_tls = n->tls != NULL,
-                                     .temp_is_encrypted = n->options.engine.store_key != NULL,
-                                     .tiny_jobs = n->options.tiny_jobs,
-                                     .auto_analyze = true,
-                                     .audit = n->audit,
-                                     .erasures = n->erasures};
-    struct pgwire_options       p = {.host = n->options.sql.host,
-                                     .port = n->options.sql.port,
-                                     .connections_max = n->options.connections_max,
-                                     .startup_timeout_us = STARTUP_TIMEOUT_US,
-                                     .login = n->login,
-                                     .tls = n->tls};
+    struct sql_server_options   o = {
+          .sql_memory = n->options.sql_memory,
+          .connections_max = n->options.connections_max,
+          .port = n->options.sql.port,
+          .offers_tls = n->tls != NULL,
+          /* It may sort rows that must not rest in its region. */
+          .temp_is_encrypted = n->options.engine.store_key != NULL ||
+                               (n->options.locality != NULL && n->options.locality[0] != '\0'),
+          .tiny_jobs = n->options.tiny_jobs,
+          .auto_analyze = true,
+          .audit = n->audit,
+          .erasures = n->erasures};
+    struct pgwire_options p = {.host = n->options.sql.host,
+                               .port = n->options.sql.port,
+                               .connections_max = n->options.connections_max,
+                               .startup_timeout_us = STARTUP_TIMEOUT_US,
+                               .login = n->login,
+                               .tls = n->tls};
 
     if (o.sql_memory == 0)
         o.sql_memory = env_memory_size() / 4;
@@ -937,6 +940,11 @@ struct store *node_store(const struct node *n)
 struct cluster *node_cluster(const struct node *n)
 {
     return n->cluster;
+}
+
+struct placement *node_placement(const struct node *n)
+{
+    return n->placement;
 }
 
 struct kv *node_kv(const struct node *n)

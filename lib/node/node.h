@@ -110,6 +110,7 @@ uint64_t           node_id(const struct node *n);
 struct engine        *node_engine(const struct node *n);
 struct store         *node_store(const struct node *n);
 struct cluster       *node_cluster(const struct node *n);
+struct placement     *node_placement(const struct node *n);
 struct kv            *node_kv(const struct node *n);
 struct catalog       *node_catalog(const struct node *n);
 struct rpc           *node_rpc(const struct node *n);

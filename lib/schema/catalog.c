@@ -33,6 +33,7 @@ struct reading {
     struct schema               *schema;
     struct node                 *nodes, **by_id;
     size_t                       node_count, rank;
+    bool                         has_placement; /* the server has linera_catalog.placement */
 };
 
 /* NULL also if the query has no such column. */
@@ -316,6 +317,9 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
         return take_views(r, NULL);
     if (strcmp(kind->name, "roles") == 0 && !r->request->with_roles)
         return STATUS_OK;
+    if (slice_starts_with(slice_from(section, strlen(kind->name)), slice_cstr(" placed")) &&
+        !r->has_placement)
+        return STATUS_OK;
     buf_printf(&query, "%.*s\n-- %.*s", SLICE_FMT(prelude), SLICE_FMT(section));
     PGresult *result = PQexecParams(conn, buf_cstr(&query), 2, NULL, values, NULL, NULL, 0);
     status    st = status_wrap(connect_result(conn, result), "could not read the %s",
@@ -331,6 +335,17 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
     return st;
 }
 
+static status look_for_placement(struct reading *r, PGconn *conn)
+{
+    PGresult *result = PQexec(
+        conn, "SELECT pg_catalog.to_regclass('linera_catalog.placement')::oid < 16384 AS is_ours");
+    status st = status_wrap(connect_result(conn, result), "could not read the catalog");
+
+    r->has_placement = st_ok(st) && is_true(cell(result, 0, "is_ours"));
+    PQclear(result);
+    return st;
+}
+
 status schema_read(PGconn *conn, struct arena *a, const struct schema_request *request,
                    struct schema *out)
 {
@@ -339,6 +354,7 @@ status schema_read(PGconn *conn, struct arena *a, const struct schema_request *r
     slice          prelude = slice_make(schema_catalog_sql, (size_t)(at - schema_catalog_sql));
 
     *out = (struct schema){0};
+    TRY_RETURN(look_for_placement(&r, conn));
     while (at != NULL) {
         const char *start = at + strlen(SECTION);
 

@@ -122,6 +122,16 @@ SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), CASE WHEN admin_op
 FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member LEFT JOIN pg_roles g ON g.oid = grantor
 WHERE m.rolname !~ '^pg_' ORDER BY 1
 
+--@ before placed: the regions and the zone rule of the database, which its tables need
+SELECT concat(what, ' of the database') AS name, true AS own, format(on_database, 'ALTER DATABASE ', ' ' || clause) AS sql
+FROM linera_catalog.placement p, wanted, LATERAL (
+    SELECT 1 AS step, 'the regions' AS what, format('PRIMARY REGION %I', primary_region) AS clause WHERE primary_region IS NOT NULL
+    UNION ALL SELECT 2, 'region ' || r, format('ADD REGION IF NOT EXISTS %I', r) FROM unnest(string_to_array(regions, ',')) r WHERE r <> primary_region
+    UNION ALL SELECT 3, 'the survival goal', 'SURVIVE REGION FAILURE' WHERE survival_goal = 'region'
+    UNION ALL SELECT 4, 'PLACEMENT RESTRICTED', 'PLACEMENT RESTRICTED' WHERE is_restricted
+    UNION ALL SELECT 5, 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
+WHERE p.kind = 'database' AND p.oid IN (SELECT oid FROM this_database) ORDER BY step, clause
+
 --@ before: schemas, extensions, collations, text search, sequences
 SELECT sql FROM (
     SELECT 1 AS step, format('CREATE SCHEMA %I', nspname) AS sql FROM schemas WHERE nspname <> 'public'
@@ -204,6 +214,14 @@ SELECT * FROM (
         FROM view_uses LEFT JOIN owned ON sequence = refobjid AND is_identity WHERE refclassid = 'pg_class'::regclass) n
 WHERE id <> needed ORDER BY id, by_query, name, needed
 
+--@ before placed: where tables are, before they get their rows
+, placed AS (SELECT oid, name, kind FROM relations UNION ALL SELECT indexrelid, name, 'INDEX' FROM indexes WHERE indisprimary)
+SELECT concat(what, ' of ', r.name) AS name, true AS own, format('ALTER %s %s %s', r.kind, r.name, clause) AS sql
+FROM linera_catalog.placement p JOIN placed r USING (oid), LATERAL (
+    SELECT 'the locality' AS what, 'SET LOCALITY ' || locality AS clause WHERE locality IS NOT NULL
+    UNION ALL SELECT 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
+WHERE p.kind <> 'database' ORDER BY r.name, what
+
 --@ tables: with the columns that COPY takes
 SELECT oid AS id, name, coalesce(sql, '') AS sql FROM relations
     LEFT JOIN (SELECT attrelid, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS sql FROM columns WHERE attgenerated = '' GROUP BY 1) c
@@ -220,6 +238,10 @@ WHERE indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p
 --@ after: constraints that have an index
 SELECT format('%s.%I', owner_name, conname) AS name, format('ALTER TABLE %s ADD %s', owner_name, definition) AS sql FROM constraints
 WHERE contype IN ('u', 'x') ORDER BY 1
+
+--@ after placed: the zone rules of the other indexes
+SELECT 'the zone rule of ' || i.name AS name, true AS own, format('ALTER INDEX %s CONFIGURE ZONE USING %L', i.name, zone) AS sql
+FROM linera_catalog.placement p JOIN indexes i ON indexrelid = p.oid WHERE p.kind = 'index' AND NOT indisprimary ORDER BY 1
 
 --@ views: those that have only a stub so far
 

@@ -1,6 +1,7 @@
 /* What operators and the cluster itself change while everything goes on: leases and replicas
  * move, ranges are split and merged. All of it may fail, for whoever does it may be gone before it has ended.
  */
+#include "cluster/placement.h"
 #include "range/keys.h"
 #include "range/store.h"
 #include "simulation/simulation_internal.h"
@@ -206,7 +207,10 @@ static void move_main(struct env *env, void *arg)
         c->remove[i] = r.desc->replicas[(first + i) % r.desc->replica_count].node_id;
     change.add_count = change.remove_count = count;
     if (count > 0)
-        end(c, "move", store_change_replicas(store, c->range_id, &change));
+        end(c, "move",
+            c->m->s->o.topology != NULL /* only then are there zone rules */
+                ? placement_change_replicas(node_placement(c->m->node), c->range_id, &change, NULL)
+                : store_change_replicas(store, c->range_id, &change));
 }
 
 void change_replicas(struct simulation *s)

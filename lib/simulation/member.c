@@ -89,6 +89,14 @@ static void on_damaged(void *ctx)
     sim_after_us(m->s->sim, 0, kill_now, m);
 }
 
+static void on_apply(void *ctx, const struct arrival *a)
+{
+    struct member *m = ctx;
+
+    past_hear(m->s->past, a);
+    placement_hear(m, a);
+}
+
 static uint64_t log_time(void *ctx)
 {
     return sim_now_us(((struct member *)ctx)->s->sim);
@@ -152,8 +160,8 @@ static status start(struct member *m, struct env *env)
         .bugs = m->s->o.bugs,
         .ignores_pins = (m->s->o.own_bugs & SIMULATION_BUG_IGNORES_PINS) != 0,
         .backup_bugs = m->s->o.backup_bugs,
-        .on_apply = m->number != STRANGER ? past_hear : NULL,
-        .on_apply_ctx = m->s->past,
+        .on_apply = m->number != STRANGER ? on_apply : NULL,
+        .on_apply_ctx = m,
         .on_store_stopped = on_store_stopped,
         .on_expelled = on_expelled,
         .on_damaged = on_damaged,

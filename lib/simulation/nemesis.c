@@ -292,6 +292,7 @@ static void (*const inject[SIMULATION_FAULT_COUNT])(struct simulation *s) = {
     [SIMULATION_REGION_KILL] = region_kill_any,
     [SIMULATION_REGION_CUT] = region_cut_any,
     [SIMULATION_REGION_SLOW] = region_slow_any,
+    [SIMULATION_PLACEMENT] = placement_change,
 };
 
 static const char *const names[] = {

@@ -123,7 +123,8 @@ static bool await_last_reads(struct simulation *s)
 
 static bool read_and_verify(struct simulation *s)
 {
-    if (!await_replicas(s) || (s->changes_schemas && !verify_schema(s)))
+    if (!await_replicas(s) || !verify_placement(s, 2 * (uint64_t)HEAL_US) ||
+        (s->changes_schemas && !verify_schema(s)))
         return false;
     clients_read_all(s);
     return await_last_reads(s) && verify_idle(s) && (s->changes_schemas || verify_rest(s)) &&
@@ -308,6 +309,7 @@ void simulation_deinit(struct simulation *s)
     umap_deinit(&s->leaders);
     umap_deinit(&s->changes);
     buf_deinit(&s->history);
+    buf_deinit(&s->placement.why);
     arena_free(s->arena);
 }
 

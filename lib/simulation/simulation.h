@@ -40,7 +40,8 @@ enum { SIMULATION_LOCAL_NODES_MAX = 8, SIMULATION_NODES_MAX = TOPOLOGY_NODES_MAX
     X(LEAVE, "leave", "a node is decommissioned, and its machine begins anew")                     \
     X(REGION_KILL, "region-kill", "a region loses its power for up to five seconds")               \
     X(REGION_CUT, "region-cut", "a region is cut off from the others")                             \
-    X(REGION_SLOW, "region-slow", "the round trips to a region take up to 200 ms more")
+    X(REGION_SLOW, "region-slow", "the round trips to a region take up to 200 ms more")            \
+    X(PLACEMENT, "placement", "the regions of the database or its zone rules change")
 
 enum simulation_fault {
 #define X(name, text, what) SIMULATION_##name,
@@ -138,6 +139,7 @@ struct simulation_result {
     uint64_t    jobs;                  /* that have run */
     uint64_t    shipped, shipped_lost; /* transactions, as struct sql_counters has them */
     uint64_t    elections;             /* after the tables were made, but for handed-over leases */
+    uint64_t    placements;            /* changes of zone rules, and of a table that has one */
     uint64_t    old_copies;            /* that were refused ten times */
     uint64_t    exercised[EXERCISE_COUNT];
 };

@@ -82,6 +82,13 @@ struct simulation {
 
     uint64_t slower_us[TOPOLOGY_REGIONS_MAX]; /* region_slow() */
 
+    struct {
+        unsigned   changing;       /* fibers */
+        bool       needs_all;      /* a rule has allowed only three nodes, so none may leave */
+        uint64_t   pinned_storage; /* the newest that has got marked values; 0: none */
+        struct buf why;
+    } placement;
+
     bool   is_by_hand; /* lab.h: nodes have their default settings, and no load */
     bool   mischief_over;
     size_t splits;
@@ -211,6 +218,15 @@ void region_slow_any(struct simulation *s);
 void change_lease(struct simulation *s);
 void change_bounds(struct simulation *s);
 void change_replicas(struct simulation *s);
+
+/* ---- placement.c; only placement_change() needs a topology */
+
+void placement_change(struct simulation *s);
+/* What enters the member's store; and a range as its leaseholder has it. */
+void placement_hear(struct member *m, const struct arrival *a);
+void placement_see(struct simulation *s, const struct range_desc *d);
+/* When clients have ended: whether all zone rules come to be met. Runs the simulation. */
+bool verify_placement(struct simulation *s, uint64_t patience_us);
 
 /* ---- window.c */
 

@@ -39,11 +39,15 @@ static struct member *member_of(struct simulation *s, uint64_t id)
 
 static bool is_whole(struct simulation *s, const struct range_desc *d)
 {
-    for (size_t i = 0; i < d->replica_count; i++) {
-        if (d->replicas[i].type != REPLICA_VOTER || member_of(s, d->replicas[i].node_id) == NULL)
+    size_t voters = 0;
+
+    for (const struct replica_desc *r = d->replicas; r < d->replicas + d->replica_count; r++) {
+        if ((r->type != REPLICA_VOTER && r->type != REPLICA_NON_VOTER) ||
+            member_of(s, r->node_id) == NULL)
             return false;
+        voters += r->type == REPLICA_VOTER;
     }
-    return d->replica_count >= allocator_voters(REPLICAS, s->member_count);
+    return voters >= allocator_voters(REPLICAS, s->member_count);
 }
 
 /* The range with that key as its leaseholder knows it. */
@@ -380,7 +384,7 @@ void store_leave(struct simulation *s)
 {
     struct member *m = &s->members[sim_rand_below(s->sim, s->member_count)];
 
-    if (s->member_count == REPLICAS || !may_lose_one(s))
+    if (s->member_count == REPLICAS || s->placement.needs_all || !may_lose_one(s))
         return;
     simulation_say(s, "%s is to leave", member_name(m));
     m->is_leaving = true;

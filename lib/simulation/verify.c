@@ -64,8 +64,10 @@ static void verify_leader(void *holders, const struct range_desc *d, uint64_t te
 {
     struct holders *h = holders;
 
-    if (has_lease)
+    if (has_lease) {
         verify_lease(h, h->asked, d->id);
+        placement_see(h->asked->s, d);
+    }
     verify_term(h->asked, d->id, term);
     nemesis_see(h->asked->s, h->asked, d);
 }

@@ -221,6 +221,7 @@ static status restore(struct proof *p)
     add_given(body, "as_of", p->is_in_doubt ? NULL : p->target.as_of);
     add_given(body, "database", p->target.database);
     add_given(body, "table", quoted(p->a->arena, p->target.table));
+    cJSON_AddBoolToObject(body, "without_placement", true); /* the scratch node is in no region */
     TRY_RETURN(ask_to(p->a, "POST", body, &answer, "/api/v1/restores"));
     st = wait_for_job(p->a, answer);
     job = cJSON_GetObjectItem(answer, "job");

@@ -18,7 +18,8 @@ status serve_backup_create(struct call *c)
     struct backup_request r = {.url = call_text(c, "url"),
                                .database = call_text(c, "database"),
                                .table = call_text(c, "table"),
-                               .is_incremental = call_flag(c, "incremental")};
+                               .is_incremental = call_flag(c, "incremental"),
+                               .with_restricted = call_flag(c, "with_restricted")};
     uint64_t              job_id, backup_id;
 
     TRY_RETURN(check_scope(c));
@@ -31,7 +32,8 @@ status serve_backup_create(struct call *c)
 status serve_backup_archive(struct call *c)
 {
     struct archive_request r = {.url = call_text(c, "url"),
-                                .interval_us = (uint64_t)call_number(c, "interval_us", 0)};
+                                .interval_us = (uint64_t)call_number(c, "interval_us", 0),
+                                .with_restricted = call_flag(c, "with_restricted")};
     uint64_t               job_id;
 
     TRY_RETURN(read_public_key(c, &r.key));
@@ -389,6 +391,7 @@ static status restore(struct visit *v)
         .url = call_text(c, "url"),
         .moment = {.database = call_text(c, "database"), .table = call_text(c, "table")},
         .into = call_text(c, "into"),
+        .without_placement = call_flag(c, "without_placement"),
         .role = c->role};
     uint64_t job_id;
 

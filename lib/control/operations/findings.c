@@ -10,6 +10,7 @@
 #include "cluster/settings.h"
 #include "cluster/store_keys.h"
 #include "cluster/version.h"
+#include "cluster/zones.h"
 #include "control/backup_watch.h"
 #include "control/call.h"
 #include "control/job_watch.h"
@@ -533,7 +534,8 @@ static size_t live_nodes(const struct scene *s)
 static bool lacks_replicas(const struct scene *s, const struct range_state *r, struct finding *out)
 {
     struct voters v = state_count_voters(s->cluster, &r->desc, REPLICA_INCOMING);
-    size_t        wanted = voters_wanted(s);
+    bool has_rule = zone_map_find(zones_map(zones_of(s->plane->txns)), r->desc.start)->rule != NULL;
+    size_t wanted = has_rule ? v.all : voters_wanted(s); /* zone-unmet has the rest */
 
     if (v.live >= wanted || !state_has_quorum(s->cluster, &r->desc))
         return false;
@@ -542,6 +544,34 @@ static bool lacks_replicas(const struct scene *s, const struct range_state *r, s
     out->advice = live_nodes(s) > v.live ? "another is made by itself; linera-admin events tells"
                                          : "start the nodes that are down again, or add one";
     return true;
+}
+
+/* A range that is on its way to a wish needs nobody. */
+static bool violates_rule(const struct scene *s, const struct range_state *r, bool is_must,
+                          struct finding *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
+    struct zone_violation       v[ZONE_VIOLATIONS_MAX];
+
+    if (ranges_list_violations(s->plane->ranges, a, r, v) == 0 || v->is_must != is_must ||
+        (!is_must && !v->lacks_nodes))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " %s, against %s: %s", r->desc.id, v->what,
+                             v->field, v->why);
+    out->advice = v->lacks_nodes
+                      ? "add nodes there, or change the rule; linera-admin zone check lists all"
+                      : "it moves by itself; linera-admin zone check says when it is done";
+    return true;
+}
+
+static bool breaks_must(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    return violates_rule(s, r, true, out);
+}
+
+static bool misses_wish(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    return violates_rule(s, r, false, out);
 }
 
 static bool has_ascending_keys(const struct scene *s, const struct range_state *r,
@@ -955,10 +985,12 @@ static const struct rule {
     {"shape-refused", "error", .of_statement = has_crashed_twice},
     {"insecure", "error", .of_node = is_insecure},
     {"archive-stalled", "error", .of_place = has_stalled},
+    {"zone-forbidden", "error", .of_range = breaks_must},
     {"statement-suspected", "warning", .of_statement = is_suspected},
     {"out-of-memory", "warning", .of_statement = was_heavy},
     {"slow-disk", "warning", .of_node = has_slow_disk},
     {"under-replicated", "warning", .of_cluster = has_few_nodes, .of_range = lacks_replicas},
+    {"zone-unmet", "warning", .of_range = misses_wish},
     {"certificate-expires", "warning", .of_cluster = authority_expires,
      .of_node = certificate_expires},
     {"certificate-files", "warning", .of_node = has_broken_certificate},

@@ -116,6 +116,7 @@ status serve_schedule_create(struct call *c)
         p.public_key = pb_bytes(slice_make((const char *)key.bytes, sizeof key.bytes));
     p.every_us = (uint64_t)call_number(c, "every_us", 0);
     p.full_every_us = (uint64_t)call_number(c, "full_every_us", 0);
+    p.with_restricted = call_flag(c, "with_restricted");
     p.keep_last = keep.last;
     p.keep_hourly = keep.hourly;
     p.keep_daily = keep.daily;

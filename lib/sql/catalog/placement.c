@@ -3,6 +3,7 @@
 #include "cluster/version.h"
 #include "history/history.h"
 #include "range/keys.h"
+#include "sql/catalog/change.h"
 #include "sql/catalog/internal.h"
 
 enum {
@@ -157,6 +158,88 @@ static bool has_rule(const struct storage_zones *s)
     return s->part_count > 1 || s->parts[0].rule[0] != '\0';
 }
 
+status placement_check(const struct catalog_view *v, const struct database_desc *d,
+                       const struct table_desc *t)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    const struct zones         *z = zones_of(v->catalog->txns);
+    struct storage_zones        s = t != NULL
+                                        ? placement_of_table(a, d, t)
+                                        : storage_zones_make(a, 0, placement_rule(a, d, NULL, NULL, NULL));
+
+    for (size_t i = 0; i < s.part_count && z != NULL; i++)
+        TRY_RETURN(zones_check_rule(z, s.parts[i].rule));
+    return STATUS_OK;
+}
+
+/* ---- for people and dumps ---- */
+
+const char *placement_locality_text(struct arena *a, const struct table_desc *t)
+{
+    if (t->locality == LOCALITY_GLOBAL)
+        return "GLOBAL";
+    if (t->locality == LOCALITY_BY_ROW)
+        return "REGIONAL BY ROW";
+    return t->home_region != NULL ? arena_printf(a, "REGIONAL BY TABLE IN \"%s\"", t->home_region)
+                                  : NULL;
+}
+
+const char *placed_kind(const struct placed *p)
+{
+    return p->index != NULL ? "index" : p->table != NULL ? "table" : "database";
+}
+
+const char *placed_zone(const struct placed *p)
+{
+    return p->index != NULL   ? p->index->zone
+           : p->table != NULL ? p->table->zone
+                              : p->database->zone;
+}
+
+const char *placed_rule(struct arena *a, const struct placed *p)
+{
+    return placement_rule(a, p->database, p->table, p->index,
+                          p->table != NULL ? p->table->home_region : NULL);
+}
+
+struct placed_list {
+    struct arena  *a;
+    struct placed *items;
+    size_t         count, capacity;
+};
+
+static void add_placed(struct placed_list *l, struct placed p, bool has_regions)
+{
+    if (p.database == NULL || (!has_regions && placed_zone(&p) == NULL))
+        return;
+    ARENA_GROW(l->a, l->items, l->count, l->capacity);
+    l->items[l->count++] = p;
+}
+
+status catalog_list_placed(struct catalog_view *v, struct arena *a, struct placed **out,
+                           size_t *count)
+{
+    struct placed_list           l = {.a = a};
+    const struct database_desc **databases;
+    const struct table_desc    **tables;
+
+    TRY_RETURN(catalog_list_databases(v, a, &databases, count));
+    for (size_t i = 0; i < *count; i++)
+        add_placed(&l, (struct placed){databases[i], NULL, NULL}, databases[i]->regions != NULL);
+    TRY_RETURN(catalog_list_all_tables(v, a, &tables, count));
+    for (size_t i = 0; i < *count; i++) {
+        const struct table_desc *t = tables[i];
+        struct placed            p = {catalog_peek_database(v, t->database_oid), t, NULL};
+
+        add_placed(&l, p, t->locality != LOCALITY_BY_TABLE || t->home_region != NULL);
+        for (size_t k = 0; k < t->index_count; k++)
+            add_placed(&l, (struct placed){p.database, t, &t->indexes[k]}, false);
+    }
+    *out = l.items;
+    *count = l.count;
+    return STATUS_OK;
+}
+
 /* ---- descriptors, borrowed until a yield ---- */
 
 static const struct object *committed(const struct catalog_view *v, enum object_kind kind,
@@ -276,6 +359,15 @@ status catalog_place(struct catalog_view *v, const struct table_desc *const *tab
             TRY_RETURN(zones_await(z, starts[i], ends[i], env_deadline(v->catalog->env, MUSTS_US),
                                    wishes_us));
     return STATUS_OK;
+}
+
+slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, uint64_t storage_id)
+{
+    struct zones           *z = zones_of_view(v);
+    slice                   key = storage_key(a, storage_id, index_start(a, 0));
+    const struct zone_rule *rule = z != NULL ? zone_map_find(zones_map(z), key)->rule : NULL;
+
+    return rule != NULL && zone_rule_has_musts(rule) ? key : SLICE_EMPTY;
 }
 
 status placement_await(struct env *env, struct txn_system *txns, uint64_t first, uint64_t last)

@@ -32,6 +32,29 @@ const char          *placement_rule(struct arena *a, const struct database_desc 
 struct storage_zones placement_of_table(struct arena *a, const struct database_desc *d,
                                         const struct table_desc *t);
 
+/* zones_check_rule() for all rules of the table; with `t` NULL, for that of the database. */
+status placement_check(const struct catalog_view *v, const struct database_desc *d,
+                       const struct table_desc *t) MUST_CHECK;
+
+/* ---- for people and dumps ---- */
+
+/* What follows the word LOCALITY in SQL; NULL: the table has the default. */
+const char *placement_locality_text(struct arena *a, const struct table_desc *t);
+
+/* A database, a table of it, or an index of that. */
+struct placed {
+    const struct database_desc *database;
+    const struct table_desc    *table;
+    const struct index_desc    *index;
+};
+
+/* All that have regions, a locality or a zone rule of their own, in `a`. */
+status MAY_YIELD catalog_list_placed(struct catalog_view *v, struct arena *a, struct placed **out,
+                                     size_t *count) MUST_CHECK;
+const char      *placed_kind(const struct placed *p); /* "database", "table" or "index" */
+const char      *placed_zone(const struct placed *p); /* its own; NULL: none */
+const char      *placed_rule(struct arena *a, const struct placed *p); /* placement_rule() */
+
 /* ---- new storage ---- */
 
 /* Before rows are written to storage, or to an index, that no committed descriptor has: give it its
@@ -39,6 +62,10 @@ struct storage_zones placement_of_table(struct arena *a, const struct database_d
  * storage that is not new, are left alone. The errors are those of zones_await(). */
 status MAY_YIELD catalog_place(struct catalog_view *v, const struct table_desc *const *tables,
                                size_t count) MUST_CHECK;
+
+/* Where a job stores a checkpoint that has keys of the storage (job_move_checkpoint()): before its
+ * first index, so under the same musts. In `a`; empty if the storage has no must. */
+slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, uint64_t storage_id);
 
 /* After the commit of other rules for the storages from `first` to `last`: wait some seconds until
  * they are met. TIMED_OUT, WRONG_STATE: a must is still broken. */

@@ -3,6 +3,7 @@
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/message.h"
+#include "sql/catalog/placement.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/undo.h"
 
@@ -276,6 +277,8 @@ static status advance(struct online *o)
     if (o->job->is_undone)
         return remove_garbage(o);
     TRY_RETURN(hold(o, o->job->table_oid, HOLD_READ, &o->table));
+    TRY_RETURN(job_move_checkpoint(o->d.c->txn, o->job,
+                                   placement_checkpoint_key(o->d.v, o->d.a, o->table->storage_id)));
     if (o->change->referenced_oid != 0)
         TRY_RETURN(hold(o, o->change->referenced_oid, HOLD_WRITE, &referenced));
     if (o->job->index_oid != 0)

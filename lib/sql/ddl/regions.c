@@ -253,6 +253,8 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
     TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
     TRY_RETURN(change_database(d, &p, &database, tables, count));
     TRY_RETURN(check_goals(d, &database));
+    if (p.zone != NULL || p.is_restricted == OWN_YES)
+        TRY_RETURN(placement_check(d->v, &database, NULL));
     for (size_t i = 0; i < count; i++)
         if (tables[i]->database_oid == database.oid)
             note_moved(d, tables[i]);
@@ -330,6 +332,8 @@ status ddl_place_relation(const struct ddl *d, const PgQuery__Node *n)
     TRY_RETURN(p->configures_zone
                    ? configure_zone(d, p, is_index ? &t->indexes[position].zone : &t->zone)
                    : set_locality(d, p, t));
+    if (!p->configures_zone || p->zone != NULL)
+        TRY_RETURN(placement_check(d->v, catalog_peek_database(d->v, t->database_oid), t));
     note_moved(d, t);
     return catalog_put_table(d->v, t);
 }

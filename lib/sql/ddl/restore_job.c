@@ -202,7 +202,10 @@ static status copy_piece(struct restore *r, struct job_step *step)
                                            : LOGGED_PIECE_SIZE;
     TRY_RETURN(copier_copy_piece(d->c, d->a, &source, r->then, plan->storage_id, &piece));
     plan->key_id = piece.key_id;
-    plan->key = pb_bytes(piece.key);
+    plan->key = pb_bytes(piece.is_last ? SLICE_EMPTY : piece.key);
+    TRY_RETURN(job_move_checkpoint(
+        d->c->txn, step->job,
+        piece.is_last ? SLICE_EMPTY : placement_checkpoint_key(d->v, d->a, plan->storage_id)));
     plan->has_rows = piece.is_last;
     step->job->done += piece.rows;
     step->gives_way = !bypasses_log && !step->is_quiet;
@@ -279,6 +282,8 @@ static status revert(const struct restore *r, job_record *job)
 
     if (!r->plan->is_cleared) {
         r->plan->is_cleared = true;
+        r->plan->key.len = 0;
+        TRY_RETURN(job_move_checkpoint(r->d->c->txn, job, SLICE_EMPTY));
         return txn_delete_range(r->d->c->txn, prefix, key_prefix_end(r->d->a, prefix));
     }
     end(r->d, job);

@@ -102,6 +102,7 @@ static status copy_tables(struct stage *s, struct recovery_plan *plan, size_t si
         *size += p.size;
         plan->key_id = p.is_last ? 0 : p.key_id;
         plan->key = p.is_last ? SLICE_EMPTY : p.key;
+        plan->storage_id = p.is_last ? 0 : it->new.table->storage_id;
         if (!p.is_last)
             break;
         plan->table++;

@@ -35,6 +35,7 @@ struct recovery {
     struct arena        *a;
     struct copier_source source;
     enum recovery_scope  scope;
+    bool                 without_placement;
     const char          *subject;
     struct item         *items; /* roles, databases, schemas, then the rest */
     size_t               item_count;

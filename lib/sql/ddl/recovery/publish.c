@@ -1,5 +1,6 @@
 /* The last step: all descriptors in one transaction. */
 #include "sql/catalog/history/journal.h"
+#include "sql/catalog/placement.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/recovery/internal.h"
 
@@ -174,6 +175,15 @@ static status publish_databases(struct recovery *r, const struct ddl *d)
 
 /* ---- all ---- */
 
+static status check_placement(const struct ddl *d, const struct table_desc *t)
+{
+    status st = placement_check(d->v, catalog_peek_database(d->v, t->database_oid), t);
+
+    return st_ok(st) ? st
+                     : status_hint(status_wrap(st, "cannot place table \"%s\"", t->name),
+                                   "Add a node there, or restore with --without-placement.");
+}
+
 static status publish(struct recovery *r, const struct ddl *d, const struct recovery_plan *plan,
                       bool is_rehearsal)
 {
@@ -190,6 +200,8 @@ static status publish(struct recovery *r, const struct ddl *d, const struct reco
         if (it->use != ITEM_BROUGHT)
             continue;
         TRY_RETURN(check_types(it->new));
+        if (is_rehearsal && has_rows(it->new))
+            TRY_RETURN(check_placement(d, it->new.table));
         if (it->statistics.size > 0)
             TRY_RETURN(publish_statistics(r, d, it));
         TRY_RETURN(sql_turn(d->c));

@@ -15,6 +15,7 @@ struct recovery;
 struct recovery_request {
     const char *database, *table, *into;           /* `table` and its `into` as SQL writes them */
     uint32_t    only_database_oid, only_table_oid; /* the backup has no other rows */
+    bool        without_placement; /* regions, localities and zone rules are left out */
 };
 
 /* What must be stored between transactions; zero at first. */
@@ -24,7 +25,8 @@ struct recovery_plan {
     /* Where the copy continues. */
     uint32_t table, key_id;
     slice    key;
-    bool     has_rows; /* the copy is complete */
+    bool     has_rows;   /* the copy is complete */
+    uint64_t storage_id; /* only a result of recovery_copy(): the new one of `key`; 0: none */
 };
 
 /* Read the source's catalog and choose the objects. The source is copied, and needs no `position`.

@@ -129,6 +129,27 @@ static void take_turn(const struct recovery *r)
         env_yield(r->env);
 }
 
+static void drop_placement(struct arena *a, struct descriptor *x)
+{
+    if (x->kind == OBJECT_DATABASE) {
+        struct database_desc *d = ARENA_NEW(a, struct database_desc);
+
+        *d = *x->database;
+        d->primary_region = d->regions = d->zone = NULL;
+        d->survives_region = d->is_restricted = false;
+        x->database = d;
+    } else if (x->kind == OBJECT_TABLE) {
+        struct table_desc *t = table_desc_copy(a, x->table, 0);
+
+        t->home_region = t->zone = NULL;
+        /* A table that is divided by row has the regions in its keys. */
+        t->locality = t->locality == LOCALITY_BY_ROW ? LOCALITY_BY_ROW : LOCALITY_BY_TABLE;
+        for (size_t i = 0; i < t->index_count; i++)
+            t->indexes[i].zone = NULL;
+        x->table = t;
+    }
+}
+
 static status read_descriptor(void *arg, slice key, slice value)
 {
     struct reading   *x = arg;
@@ -150,6 +171,8 @@ static status read_descriptor(void *arg, slice key, slice value)
     TRY_RETURN(foreign_decode(r->a, value, &d));
     if (d.kind != kind || d.oid != oid || oid == 0 || oid >= OID_ARRAY_OFFSET)
         return status_new(ST_CORRUPT, "descriptor %u of the backup does not fit its key", oid);
+    if (r->without_placement)
+        drop_placement(r->a, &d);
     ARENA_GROW(r->a, r->items, r->item_count, x->capacity);
     r->items[r->item_count++] = (struct item){.old = d};
     return STATUS_OK;
@@ -488,8 +511,11 @@ status recovery_open(struct env *env, const struct copier_source *source,
     struct recovery *r = ARENA_NEW(a, struct recovery);
     status           st;
 
-    *r = (struct recovery){
-        .env = env, .a = a, .source = *source, .plan_arena = arena_new(heap, NULL)};
+    *r = (struct recovery){.env = env,
+                           .a = a,
+                           .source = *source,
+                           .without_placement = request->without_placement,
+                           .plan_arena = arena_new(heap, NULL)};
     umap_init(&r->by_old, heap);
     hmap_init(&r->by_name, heap);
     umap_init(&r->positions, heap);

@@ -1,0 +1,137 @@
+#!/usr/bin/env bats
+# Regions and zone rules as users meet them: SQL, linera-admin zone, dumps and backups. tests/sim/test_zones.c has where ranges go.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load restore
+
+setup() { export LINERA_CLUSTER; }
+
+three_regions() {
+    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    linera-cluster start --regions eu,us,ap --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn >/dev/null 3>&-
+    HTTP_PORT=$(cluster_file | jq -r '.nodes[0].http | split(":") | last')
+    PGPORT=$(cluster_file | jq -r '.nodes[0].sql | split(":") | last')
+    export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=defaultdb
+    await_replicas
+}
+
+# Each line is "STATEMENT => its SQLSTATE, or its rows".
+answers() {
+    local line got
+    while read -r line; do
+        got=$(psql -X -q -At -v VERBOSITY=sqlstate -c 'set client_min_messages = error' -c "${line% =>*}" 2>&1 | sed 's/^ERROR: *//' | paste -sd ' ')
+        [ "$got" = "$(sed 's/.*=> *//' <<<"$line")" ] || { echo "$line, not $got"; return 1; }
+    done
+}
+
+placement() { in_db "$1" "select kind, name, regions, survival_goal, is_restricted, locality, rule from linera_catalog.placement where database_name = '$1' order by 1, 2"; }
+
+@test "the statements about regions say what is wrong, and dumps keep what they have said" {
+    three_regions
+    answers <<'END'
+show regions => ap|{}|{}|{} eu|{}|{}|{} us|{}|{}|{}
+create database d primary region mars => 42704
+create database d primary region "a b" => 22023
+create database d survive zone failure => 22023
+create database d primary region eu regions us survive region failure => 22023
+create database d primary region eu regions us, ap survive region failure placement restricted => 22023
+create table t () locality regional by table => 55000
+alter database defaultdb add region eu => 55000
+alter database defaultdb placement restricted => 55000
+create database d primary region 'eu' regions us =>
+create role ann =>
+END
+    PGDATABASE=d answers <<'END'
+create table t (k int primary key, v int unique) locality regional by table in ap => 42704
+alter database d set primary region ap => 42704
+alter database d add region us => 42710
+alter database d add region if not exists us =>
+alter database d drop region ap => 42704
+alter database d drop region if exists ap =>
+alter database d add region ap =>
+create table t (k int primary key, v int unique) locality regional by table in ap =>
+alter database d drop region ap => 2BP01
+alter database d drop region eu => 55000
+alter database d placement sideways => 42601
+alter database d survive region failure =>
+alter database d placement restricted => 22023
+alter database d drop region us => 22023
+show regions from database => d|ap|f|{}|region|default d|eu|t|{}|region|default d|us|f|{}|region|default
+set role ann; alter database d survive zone failure => 42501
+set role ann; alter table t set locality regional by table => 42501
+alter table t owner to ann; set role ann; alter table t configure zone using 'replicas=1' => 42501
+alter table t configure zone using 'replicas=9' => 22023
+alter table t configure zone using 'require=region=mars' => 22023
+alter table if exists missing set locality regional =>
+alter index missing configure zone discard => 42P01
+create view v as select; alter table v configure zone discard => 42809
+alter table t configure zone using 'replicas=3'; alter table t configure zone using 'leases=region=us' =>
+alter index t_v_key configure zone using 'forbid=region=eu'; alter index t_pkey configure zone using 'voters=1' =>
+alter database d configure zone using 'survive=node'; insert into t values (1, 1) =>
+select zone from linera_catalog.placement where name = 't' => replicas=3 leases=region=us
+END
+    linera-dump sql d >"$BATS_TEST_TMPDIR/dump.sql"
+    q 'create database e'
+    linera-dump restore --database e <"$BATS_TEST_TMPDIR/dump.sql"
+    q 'create database f template d'
+    [ "$(placement d | wc -l)" -eq 4 ]
+    diff <(placement d) <(placement e)
+    diff <(placement d) <(placement f)
+
+    run --separate-stderr linera-dump sql d --for postgresql
+    [[ $output != *REGION* && $output != *ZONE* ]]
+    # shellcheck disable=SC2154
+    [[ $stderr == *'the regions of the database'*'the locality of public.t'*'the zone rule of public.t_v_key'* ]]
+}
+
+@test "linera-admin zone sets rules, and check and doctor say what is not met" {
+    three_regions
+    q 'create table t (k int primary key); insert into t values (1)'
+    admin zone check
+    run admin zone set colour=red
+    [[ $status -ne 0 && $output == *'expected replicas, voters'* ]]
+    run admin zone set require=region=mars
+    [[ $status -ne 0 && $output == *'no node is allowed by "require=region=mars"'* ]]
+    admin zone set leases=region=us
+    admin zone set --database defaultdb survive=region
+    [ "$(admin zone set --table t_pkey leases=region=ap -F json | jq -r .zone.rule)" = 'survive=region leases=region=ap' ]
+    until_true 30 admin zone check
+    [ "$(admin range list --table t -F json | jq '.ranges[0].leaseholder')" = "$(q "select id from linera_catalog.nodes where locality = 'region=ap'")" ]
+    [ "$(admin zone list -F json | jq -r '.zones[].scope' | xargs)" = 'cluster system database index' ]
+
+    admin zone reset --table t_pkey
+    admin zone reset --database defaultdb
+    admin zone reset
+    admin zone set --table t require=region=eu
+    until_true 30 admin zone check --musts
+    is_unmet() { admin doctor -F tsv | grep -q 'zone-unmet.*has 1 voter, against voters=3: the rule allows 1 node'; }
+    until_true 30 is_unmet
+    run admin zone check --table t -F tsv --no-header
+    [[ $status -eq 5 && $output == *'defaultdb.public.t'*'voters=3'*'has 1 voter'*'the rule allows 1 node' ]]
+    [ "$(q 'table t')" = 1 ]
+}
+
+@test "a backup of restricted rows needs its option, and a restore their region or its own" {
+    local before
+    new_node --locality region=eu
+    q 'create database d primary region eu placement restricted'
+    in_db d "create table t (k int primary key); insert into t values (1); alter table t configure zone using 'replicas=1'"
+    before=$(placement d)
+    run admin backup create "$BACKUPS/all"
+    [[ $status -ne 0 && $output == *--with-restricted* ]]
+    run admin backup archive "$BACKUPS/all"
+    [[ $status -ne 0 && $output == *--with-restricted* ]]
+    admin backup create "$BACKUPS/other" --database postgres
+    admin backup create "$BACKUPS/all" --with-restricted
+    admin backup verify "$BACKUPS/all" --restore
+
+    new_node --locality region=eu,zone=b
+    admin restore "$BACKUPS/all"
+    [ "$(placement d)" = "$before" ]
+
+    new_node --locality region=us
+    refused 'no node is allowed by "require=region=eu"' "$BACKUPS/all"
+    admin restore "$BACKUPS/all" --without-placement
+    [ "$(placement d)$(in_db d 'table t')" = 1 ]
+}

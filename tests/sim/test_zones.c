@@ -1,0 +1,371 @@
+/* Zone rules in whole clusters (docs/design/22-placement.md). The regions are a, b and c. */
+#include "tests/sim/cluster_seeds.h"
+
+#include "cluster/ranges.h"
+#include "cluster/settings.h"
+#include "cluster/zones.h"
+#include "control/plane.h"
+#include "control/tables.h"
+#include "env/file.h"
+#include "simulation/lab.h"
+
+enum { MS = 1000, SECOND_US = 1000 * MS, PATIENCE_S = 120 };
+
+#define REGIONS                                                                                    \
+    "ALTER DATABASE postgres PRIMARY REGION a; ALTER DATABASE postgres ADD REGION b;"              \
+    "ALTER DATABASE postgres ADD REGION c;"
+
+struct world {
+    struct topology     topology;
+    struct buf          report;
+    struct lab         *lab;
+    struct lab_session *sql; /* in region c */
+    struct arena       *a;
+    size_t              asked; /* the machine that tells where ranges are */
+};
+
+static void must(struct world *w, const char *sql)
+{
+    struct lab_answer a = lab_sql(w->sql, sql);
+
+    if (strcmp(a.sqlstate, "00000") != 0)
+        fail_msg("%s: %s %s", sql, a.sqlstate, a.message);
+}
+
+static void open_world(struct world *w, size_t nodes)
+{
+    *w = (struct world){
+        .topology = topology_even(3, nodes, (struct topology_link){.round_trip_us = 20 * MS}),
+        .a = arena_new(NULL, NULL),
+        .asked = 3};
+    w->lab = lab_open(&(struct simulation_options){.seed = test_seed(1),
+                                                   .topology = &w->topology,
+                                                   .trace = getenv("LINERA_TRACE") ? trace : NULL},
+                      &w->report);
+    w->sql = lab_session(w->lab, 3);
+}
+
+static void close_world(struct world *w)
+{
+    if (!lab_close(w->lab))
+        fail_msg("%s", buf_cstr(&w->report));
+    buf_deinit(&w->report);
+    arena_free(w->a);
+}
+
+/* ---- where things are ---- */
+
+struct question {
+    struct world *w;
+    const char   *table, *answer;
+};
+
+static char region_of(const struct control_plane *p, uint64_t id)
+{
+    struct cluster_node n;
+
+    return cluster_node(p->cluster, id, &n) ? n.locality[strlen("region=")] : '?';
+}
+
+static const char *draw_range(struct world *w, const struct control_plane *p,
+                              const struct range_state *r)
+{
+    const char *text = arena_printf(w->a, "%c:", region_of(p, r->leaseholder));
+
+    for (const char *c = "ABCabc"; *c != '\0'; c++)
+        for (const struct replica_desc *x = r->desc.replicas;
+             x < r->desc.replicas + r->desc.replica_count; x++)
+            if (region_of(p, x->node_id) - (replica_type_votes(x->type) ? 'a' - 'A' : 0) == *c)
+                text = arena_printf(w->a, "%s%c", text, *c);
+    return text;
+}
+
+static void where_main(UNUSED struct env *env, void *arg)
+{
+    struct question            *q = arg;
+    const struct control_plane *p = node_control(lab_node(q->w->lab, q->w->asked));
+    slice                       start = SLICE_EMPTY, end = SLICE_LIT("\5");
+    struct range_state         *all;
+    size_t                      count;
+
+    if (q->table != NULL)
+        assert_st_ok(tables_find_newest(p->catalog, q->w->a, q->table, &start, &end));
+    assert_st_ok(ranges_list(p->ranges, q->w->a, start, end, 100, &all, &count));
+    q->answer = "";
+    for (size_t i = 0; i < count; i++)
+        q->answer = arena_printf(q->w->a, "%s%s%s", q->answer, i > 0 ? " " : "",
+                                 draw_range(q->w, p, &all[i]));
+}
+
+/* "a:AAAbc" for each range: the region of the lease, and those of the replicas, with capitals for
+ * voters. `table` NULL: the system's keys. */
+static const char *where(struct world *w, const char *table)
+{
+    struct question q = {w, table, NULL};
+
+    lab_run(w->lab, w->asked, where_main, &q);
+    return q.answer;
+}
+
+static void await_place(struct world *w, const char *table, const char *wanted)
+{
+    for (int i = 0; i < PATIENCE_S && strcmp(where(w, table), wanted) != 0; i++)
+        lab_pass(w->lab, SECOND_US);
+    assert_string_equal(where(w, table), wanted);
+}
+
+static uint64_t number(struct world *w, const char *sql)
+{
+    struct lab_answer a = lab_sql(w->sql, sql);
+
+    if (strcmp(a.sqlstate, "00000") != 0)
+        fail_msg("%s: %s %s", sql, a.sqlstate, a.message);
+    return strtoull(a.value, NULL, 10);
+}
+
+/* ---- the tests ---- */
+
+static void follows_goals(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 3);
+    must(&w, "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)");
+    must(&w, REGIONS);
+    await_place(&w, "t", "a:AAAbc");
+    must(&w, "ALTER TABLE t SET LOCALITY REGIONAL BY TABLE IN b");
+    await_place(&w, "t", "b:BBBac");
+    must(&w, "CREATE INDEX i ON t (v); ALTER INDEX i CONFIGURE ZONE USING 'require=region=c'");
+    await_place(&w, "i", "c:CCC");
+    await_place(&w, "t_pkey", "b:BBBac");
+    must(&w, "BEGIN; ALTER TABLE t SET LOCALITY REGIONAL BY TABLE; ROLLBACK");
+    lab_pass(w.lab, 5 * SECOND_US);
+    assert_string_equal(where(&w, "t_pkey"), "b:BBBac");
+    must(&w, "ALTER INDEX i CONFIGURE ZONE DISCARD; ALTER TABLE t SET LOCALITY REGIONAL BY TABLE;"
+             "ALTER DATABASE postgres DROP REGION b; ALTER DATABASE postgres DROP REGION c;"
+             "ALTER DATABASE postgres DROP REGION a");
+    for (int i = 0; i < PATIENCE_S && strcmp(where(&w, "i") + 1, ":ABC") != 0; i++)
+        lab_pass(w.lab, SECOND_US);
+    assert_string_equal(where(&w, "i") + 1, ":ABC");
+    assert_int_equal(number(&w, "SELECT count(*) FROM t WHERE v = 1"), 1);
+    close_world(&w);
+}
+
+static void survives_home(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 2);
+    must(&w, REGIONS "ALTER DATABASE postgres SURVIVE REGION FAILURE");
+    must(&w, "CREATE TABLE t (k int PRIMARY KEY); INSERT INTO t VALUES (1)");
+    lab_pass(w.lab, 10 * SECOND_US);
+    assert_memory_equal(where(&w, "t"), "a:AAB", 5);
+    assert_int_equal(strspn(where(&w, NULL) + 2, "ABC"), 5);
+    lab_kill_region(w.lab, 0);
+    lab_pass(w.lab, 5 * SECOND_US);
+    must(&w, "INSERT INTO t VALUES (2)");
+    must(&w, "CREATE TABLE u (k int PRIMARY KEY); INSERT INTO u VALUES (1)");
+    lab_mend(w.lab);
+    lab_pass(w.lab, 10 * SECOND_US);
+    assert_memory_equal(where(&w, "t"), "a:AAB", 5);
+    assert_int_equal(number(&w, "SELECT count(*) FROM t"), 2);
+    close_world(&w);
+}
+
+struct search {
+    struct sim_node *machine;
+    size_t          *found; /* files with a mark */
+};
+
+static void search_main(struct env *env, void *arg)
+{
+    const struct search *s = arg;
+    const char          *path;
+
+    for (size_t i = 0; (path = sim_disk_file(s->machine, i, &(uint64_t){0})) != NULL; i++) {
+        SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+        slice                       content = SLICE_EMPTY;
+
+        st_clear(env_file_read_all(env, arena_strdup(a, path), 64 << 20, a, &content));
+        *s->found += content.size > 0 && memmem(content.data, content.size, "marked", 6) != NULL;
+    }
+}
+
+static void new_storage_is_placed(UNUSED void **state)
+{
+    static const char *const changes[] = {
+        "TRUNCATE t; INSERT INTO t SELECT i, 'marked' || i FROM generate_series(1, 50) i",
+        "ALTER TABLE t ALTER v TYPE varchar(20)",
+        "CREATE INDEX CONCURRENTLY ON t (v)",
+        "ALTER TABLE t SET (shards = 2)",
+        "SET work_mem = '64kB'; BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT v FROM t, "
+        "generate_series(1, 300) i ORDER BY i, v; COMMIT",
+        "CREATE TABLE copy AS TABLE t",
+        "CREATE MATERIALIZED VIEW m AS TABLE t",
+        "REFRESH MATERIALIZED VIEW m",
+        "CREATE TEMP TABLE scratch AS TABLE t",
+        "RESTORE TABLE t TO SYSTEM TIME '-1s' AS old",
+        "DROP TABLE copy",
+        "UNDROP TABLE copy",
+        "CREATE DATABASE twin TEMPLATE postgres",
+    };
+    struct world w;
+    size_t       found[3] = {0};
+
+    open_world(&w, 3);
+    must(&w, REGIONS "ALTER DATABASE postgres PLACEMENT RESTRICTED");
+    must(&w, "CREATE TABLE t (k int PRIMARY KEY, v text)");
+    for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
+        /* So the next storage begins in a range of another region. */
+        must(&w, arena_printf(w.a, "CREATE TABLE far%zu () LOCALITY REGIONAL BY TABLE IN b", i));
+        lab_pass(w.lab, 2 * SECOND_US);
+        must(&w, changes[i]);
+    }
+    for (size_t machine = 1; machine <= 9; machine++)
+        lab_run(w.lab, machine, search_main,
+                &(struct search){lab_machine(w.lab, machine), &found[(machine - 1) % 3]});
+    assert_true(found[0] >= 3);
+    assert_int_equal(found[1] + found[2], 0);
+    assert_string_equal(where(&w, "twin.public.old"), "a:AAA");
+    close_world(&w);
+}
+
+static void hand_main(UNUSED struct env *env, void *arg)
+{
+    struct world               *w = arg;
+    const struct control_plane *p = node_control(lab_node(w->lab, w->asked));
+    struct range_state         *r;
+    slice                       start, end;
+    size_t                      count;
+    status                      st;
+
+    assert_st_ok(tables_find_newest(p->catalog, w->a, "t", &start, &end));
+    assert_st_ok(ranges_list(p->ranges, w->a, start, end, 1, &r, &count));
+    st = ranges_move(p->ranges, r->desc.id, r->desc.replicas[0].node_id, lab_node_id(w->lab, 2));
+    assert_int_equal(status_code(st), ST_INVALID_PARAMETER_VALUE);
+    st_clear(st);
+    st = ranges_merge(p->ranges, RANGE_FIRST, 0);
+    assert_int_equal(status_code(st), ST_INVALID_PARAMETER_VALUE);
+    st_clear(st);
+    assert_st_ok(cluster_change_setting(p->cluster, p->txns, "node.dead_after_ms", "2000"));
+}
+
+static void musts_hold(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 3);
+    must(&w, REGIONS "ALTER DATABASE postgres PLACEMENT RESTRICTED");
+    must(&w, "CREATE TABLE t (k int PRIMARY KEY)");
+    lab_run(w.lab, w.asked, hand_main, &w);
+    sim_pause(lab_machine(w.lab, 4), 40 * SECOND_US);
+    lab_pass(w.lab, 20 * SECOND_US);
+    assert_string_equal(where(&w, "t"), "a:AAA");
+    must(&w, "INSERT INTO t VALUES (1)");
+    must(&w, "CREATE TABLE far () LOCALITY REGIONAL BY TABLE IN b; CREATE TABLE u (k int)");
+    lab_pass(w.lab, 20 * SECOND_US);
+    await_place(&w, "u", "a:AAA");
+    close_world(&w);
+}
+
+static void hasten_main(UNUSED struct env *env, void *arg)
+{
+    struct world               *w = arg;
+    const struct control_plane *p = node_control(lab_node(w->lab, w->asked));
+
+    assert_st_ok(cluster_change_setting(p->cluster, p->txns, "range.load_window_ms", "300"));
+    assert_st_ok(cluster_change_setting(p->cluster, p->txns, "range.hold_ms", "1000"));
+}
+
+static void ranges_are_shared(UNUSED void **state)
+{
+    static const char count[] = "SELECT count(DISTINCT id) FROM linera_catalog.ranges";
+    struct world      w;
+
+    open_world(&w, 2);
+    must(&w, REGIONS "ALTER DATABASE postgres PRIMARY REGION b");
+    for (int i = 0; i < 20; i++)
+        must(&w, arena_printf(w.a, "CREATE TABLE t%d (k serial PRIMARY KEY, v int UNIQUE)", i));
+    assert_int_equal(number(&w, count), 2);
+    must(&w, "ALTER TABLE t9 SET LOCALITY REGIONAL BY TABLE IN a");
+    assert_int_equal(number(&w, count), 4);
+    lab_run(w.lab, w.asked, hasten_main, &w);
+    lab_pass(w.lab, 20 * SECOND_US);
+    assert_int_equal(number(&w, count), 4);
+    must(&w, "ALTER TABLE t9 SET LOCALITY REGIONAL BY TABLE");
+    for (int i = 0; i < PATIENCE_S && number(&w, count) > 2; i++)
+        lab_pass(w.lab, SECOND_US);
+    assert_int_equal(number(&w, count), 2);
+    close_world(&w);
+}
+
+static void rows_main(UNUSED struct env *env, void *arg)
+{
+    struct question *q = arg;
+    struct zones    *z = zones_of(node_txns(lab_node(q->w->lab, 1)));
+    size_t           count = 0;
+
+    assert_st_ok(zones_refresh(z));
+    while (zone_map_row(zones_map(z), count) != NULL)
+        count++;
+    q->answer = arena_printf(q->w->a, "%zu", count);
+}
+
+static void rows_are_swept(UNUSED void **state)
+{
+    struct world    w;
+    struct question q = {.w = &w};
+
+    open_world(&w, 1);
+    must(&w, "CREATE TABLE before ()");
+    lab_run(w.lab, 1, rows_main, &q);
+    assert_string_equal(q.answer, "0");
+    must(&w, REGIONS "CREATE TABLE kept (); CREATE TABLE t () WITH (gc_window = 0);"
+                     "CREATE TEMP TABLE scratch () ON COMMIT DROP");
+    must(&w, "DROP TABLE t, kept");
+    lab_pass(w.lab, 70 * SECOND_US);
+    must(&w, "CREATE TABLE after ()");
+    lab_run(w.lab, 1, rows_main, &q);
+    assert_string_equal(q.answer, "3"); /* before, kept, after */
+    close_world(&w);
+}
+
+static void changes_under_faults(UNUSED void **state)
+{
+    uint64_t placements = 0;
+
+    for (uint64_t seed = test_seed(1), end = seed + 1; seed < end; seed++) {
+        SCOPED(buf) struct buf report = {0};
+        struct topology t = topology_even(3, 2, (struct topology_link){.round_trip_us = 20 * MS});
+        struct simulation_options o = {.seed = seed,
+                                       .topology = &t,
+                                       .clients = 2,
+                                       .faults = 1u << SIMULATION_PLACEMENT |
+                                                 1u << SIMULATION_KILL | 1u << SIMULATION_MOVE |
+                                                 1u << SIMULATION_SPLIT};
+        struct simulation_result  out;
+
+        simulation_run(&o, &report, NULL, &out);
+        if (out.failed)
+            fail_msg("seed %llu: %s", (unsigned long long)seed, buf_cstr(&report));
+        placements += out.placements;
+    }
+    assert_true(placements > 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("a table and an index follow their rules, and only committed ones", follows_goals),
+        T("tables and the catalog survive the primary region, and leases come home", survives_home),
+        T("no kind of new storage leaves a restricted value on another region's disk",
+          new_storage_is_placed),
+        T("neither repair nor a hand breaks a must", musts_hold),
+        T("tables with one rule share a range, and ranges merge only when their rules agree",
+          ranges_are_shared),
+        T("the rules of a storage go when its history has gone", rows_are_swept),
+        T("rules that change under faults end up met", changes_under_faults),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
