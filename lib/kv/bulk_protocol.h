@@ -9,6 +9,7 @@
 #define LINERA_KV_BULK_PROTOCOL_H
 
 #include "kv/bulk.pb-c.h"
+#include "range/division.h"
 #include "range/keys.h"
 #include "range/shard.h"
 
@@ -35,12 +36,14 @@ static inline slice end_within(slice end, slice bound)
 }
 
 /* Keys that are locked or fenced as one span have this prefix in common: an index, or one of its
- * shards, since a load writes only the tail of each. */
+ * divisions or shards, since a load writes only the tail of each. */
 static inline slice bulk_group(slice key)
 {
-    slice shard = shard_start(key);
+    slice group = shard_start(key);
 
-    return shard.size > 0 ? shard : key_group(key);
+    if (group.size == 0)
+        group = division_start(key);
+    return group.size > 0 ? group : key_group(key);
 }
 
 /* Take the operations with keys below `end` off the front of a batch of puts and deletes. */

@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
+#include "range/division.h"
 #include "range/keys.h"
 
 enum { SHARD_TAG = 0x7c };
@@ -46,7 +47,8 @@ slice shard_start(slice key)
     uint64_t storage_id, index_id;
     unsigned shard;
 
-    if (!key_take_index(&rest, &storage_id, &index_id) || !shard_take(&rest, &shard))
+    if (!key_take_index(&rest, &storage_id, &index_id))
         return SLICE_EMPTY;
-    return slice_make(key.data, key.size - rest.size);
+    (void)division_take(&rest);
+    return shard_take(&rest, &shard) ? slice_make(key.data, key.size - rest.size) : SLICE_EMPTY;
 }

@@ -273,6 +273,11 @@ void travel_set_offer(struct sql_session *s, slice offer)
     s->place.next_txn_id = txn_offer_id(offer);
 }
 
+void travel_set_gateway(struct sql_session *s, uint64_t node_id)
+{
+    s->context.gateway_id = node_id;
+}
+
 void travel_follow_clock(struct sql_session *s, int64_t now_us)
 {
     enum { OFFSET_MAX_US = 1000 * 1000 }; /* a request that is older has waited somewhere */

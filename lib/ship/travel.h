@@ -117,6 +117,8 @@ status MAY_YIELD travel_open_twin(struct sql_server *server, slice introduction,
                                   struct sql_session **out, struct partner **home) MUST_CHECK;
 /* The offer for the transaction that begins next; copied. An empty one ends it. */
 void             travel_set_offer(struct sql_session *s, slice offer);
+/* Say which node the twin's client is connected to. */
+void             travel_set_gateway(struct sql_session *s, uint64_t node_id);
 /* `now_us` is sql_now_us() of the client's node. */
 void             travel_follow_clock(struct sql_session *s, int64_t now_us);
 /* Between statements: the ticket for a COMMIT that comes next, borrowed; empty: there is none. */

@@ -373,6 +373,7 @@ static void twin_main(struct env *env, void *arg)
     if (st_ok(st)) {
         wire_charge_to(&c->wire, session_account(c->session));
         c->wire.recoder = session_recoder(c->session);
+        travel_set_gateway(c->session, t->node_id);
         travel_follow_clock(c->session, t->now_us);
         while (st_ok(st))
             st = t->is_ended ? ended() : run_transaction(t);

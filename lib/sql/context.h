@@ -91,6 +91,7 @@ struct sql_context {
     int64_t     txn_start_us;       /* now(): us since 2000-01-01 UTC */
     int64_t     statement_start_us; /* statement_timestamp() */
     int64_t     clock_offset_us; /* how far the clock of the client's node is ahead of this one */
+    uint64_t    gateway_id;      /* the client's node; 0: this one */
     const char *database, *user, *session_user;
     uint32_t    database_oid;
     uint32_t    user_oid;         /* current_user: the role whose privileges count */

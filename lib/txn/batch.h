@@ -98,6 +98,10 @@ struct txn_objector {
  * found out later, `o` makes the error. Locks FOR NO KEY UPDATE: checks of foreign keys pass. */
 status MAY_YIELD txn_insert_later(struct txn *t, slice key, slice value, struct txn_objector *o,
                                   struct txn_existing *out) MUST_CHECK;
+/* As txn_insert(), or as txn_insert_later() if `o` is not NULL, but nothing is written: for a key that
+ * must stay without a value. The objector gets an empty value. */
+status MAY_YIELD txn_keep_absent(struct txn *t, slice key, struct arena *a, struct txn_objector *o,
+                                 struct txn_existing *out) MUST_CHECK;
 /* The transaction's newest write of the key, also of the running statement; in `a`. NO_DATA: it has
  * none, or has deleted the key. */
 status MAY_YIELD txn_get_written(struct txn *t, slice key, struct arena *a, slice *value)

@@ -34,6 +34,8 @@ status defer_make_room(struct txn *t)
 /* Do what the write would have done after its lock. */
 static status finish_write(struct txn *t, const struct deferred *d, const struct kv_lock *l)
 {
+    const struct revision *written = buffer_newest(d->node);
+
     d->node->value2 &= ~(uint64_t)NODE_MAY_EXIST;
     if (!l->newest.found)
         d->node->value2 |= NODE_NEVER_WRITTEN;
@@ -44,8 +46,8 @@ static status finish_write(struct txn *t, const struct deferred *d, const struct
     TRY_RETURN(txn_note_insert_read(t, l));
     if (!txn_lock_found(l))
         return STATUS_OK;
-    return d->objector->object(d->objector, d->item.key, revision_value(buffer_newest(d->node)),
-                               d->tag);
+    return d->objector->object(d->objector, d->item.key,
+                               written != NULL ? revision_value(written) : SLICE_EMPTY, d->tag);
 }
 
 static status wait_for_lock(struct txn *t, const struct deferred *d)

@@ -341,31 +341,62 @@ static status find_stored(struct txn *t, struct place *p, struct txn_existing *o
     return txn_note_insert_read(t, l);
 }
 
+/* Lock the key of p->request, and find out whether it has a value: now, or later for `o`. */
+static status look_before_insert(struct txn *t, struct place *p, struct arena *a,
+                                 struct txn_objector *o, struct txn_existing *out)
+{
+    slice            key = p->request.key;
+    struct own_write own;
+
+    p->request.arena = a;
+    p->request.note = true;
+    TRY_RETURN(lock_node(t, p, o != NULL ? MAY_DEFER : ASK_NOW));
+    TRY_RETURN(find_own_at(t, p->node, key, a, &own));
+    if (own.is_one) {
+        give_existing(&own, t->seq, a, out);
+    } else if (p->state == IS_DEFERRED) {
+        p->deferred->objector = o;
+        p->deferred->tag = o->tag;
+        p->node->value2 |= NODE_MAY_EXIST;
+    } else if (!txn_is_private(t, key)) {
+        TRY_RETURN(find_stored(t, p, out));
+    }
+    return STATUS_OK;
+}
+
 static status insert(struct txn *t, slice key, slice value, struct arena *a, struct txn_objector *o,
                      struct txn_existing *out)
+{
+    struct place p;
+
+    *out = (struct txn_existing){0};
+    place_init(&p, key, o != NULL ? LOCK_NO_KEY_UPDATE : LOCK_UPDATE);
+    TRY_RETURN(txn_check_write(t, key, value));
+    if (UNLIKELY(t->must_guard_insert))
+        TRY_RETURN(txn_guard_insert(t, key));
+    TRY_RETURN(look_before_insert(t, &p, a, o, out));
+    return out->exists ? STATUS_OK : write(t, p.node, false, value);
+}
+
+status txn_keep_absent(struct txn *t, slice key, struct arena *a, struct txn_objector *o,
+                       struct txn_existing *out)
 {
     struct place     p;
     struct own_write own;
 
     *out = (struct txn_existing){0};
-    place_init(&p, key, o != NULL ? LOCK_NO_KEY_UPDATE : LOCK_UPDATE);
-    p.request.arena = a;
-    p.request.note = true;
-    TRY_RETURN(txn_check_write(t, key, value));
-    if (UNLIKELY(t->must_guard_insert))
-        TRY_RETURN(txn_guard_insert(t, key));
-    TRY_RETURN(lock_node(t, &p, o != NULL ? MAY_DEFER : ASK_NOW));
-    TRY_RETURN(find_own_at(t, p.node, key, a, &own));
-    if (own.is_one) {
-        give_existing(&own, t->seq, a, out);
-    } else if (p.state == IS_DEFERRED) {
-        p.deferred->objector = o;
-        p.deferred->tag = o->tag;
-        p.node->value2 |= NODE_MAY_EXIST;
-    } else if (!txn_is_private(t, key)) {
-        TRY_RETURN(find_stored(t, &p, out));
+    place_init(&p, key, LOCK_NO_KEY_UPDATE);
+    TRY_RETURN(txn_enter(t));
+    if (key.size > TXN_KEY_SIZE_MAX)
+        return STATUS_OK;
+    if (!txn_is_private(t, key)) {
+        TRY_RETURN(look_before_insert(t, &p, a, o, out));
+        return txn_charge(t);
     }
-    return out->exists ? STATUS_OK : write(t, p.node, false, value);
+    TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
+    if (own.is_one)
+        give_existing(&own, t->seq, a, out);
+    return STATUS_OK;
 }
 
 status txn_insert(struct txn *t, slice key, slice value, struct arena *a, struct txn_existing *out)

@@ -5,6 +5,7 @@
 
 #include "base/keyenc.h"
 #include "dump.h"
+#include "range/division.h"
 #include "range/keys.h"
 #include "range/shard.h"
 #include "storage/lsm/entry.h"
@@ -175,7 +176,8 @@ const char *dump_columns(struct arena *a, slice key)
     if (key.size == 0 || (uint8_t)key.data[0] != LSM_SPACE_DATA ||
         !key_take_index(&rest, &storage, &index))
         return NULL;
-    (void)shard_take(&rest, &shard); /* the key shows it */
+    (void)division_take(&rest); /* the key shows both */
+    (void)shard_take(&rest, &shard);
     buf_init(&out, NULL);
     for (good = true; good && rest.size > 0;) {
         buf_append_cstr(&out, out.size > 0 ? ", " : "");

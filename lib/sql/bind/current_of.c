@@ -5,17 +5,19 @@
 
 /* ---- keys ---- */
 
+/* As table_follow() takes them. */
 static size_t key_part_count(const struct table_desc *t)
 {
-    return t->has_row_id ? 1 : t->indexes[0].part_count;
+    return t->has_row_id ? 1 : t->indexes[0].part_count + (t->region_column != 0);
 }
 
 /* The columns of a primary key let the planner look the row up. A row id is only compared. */
 static struct expr *key_part(struct arena *a, const struct query *q, int table, size_t part)
 {
-    const struct table_desc  *t = q->tables[table]->table;
-    const struct column_desc *column =
-        t->has_row_id ? NULL : &t->columns[t->indexes[0].parts[part].column - 1];
+    const struct table_desc *t = q->tables[table]->table;
+    int                      number =
+        part < t->indexes[0].part_count ? t->indexes[0].parts[part].column : t->region_column;
+    const struct column_desc *column = t->has_row_id ? NULL : &t->columns[number - 1];
     struct expr *e = expr_new(a, EXPR_COLUMN, column != NULL ? column->type : OID_BYTEA,
                               column != NULL ? column->typmod : -1, -1);
 

@@ -10,6 +10,7 @@
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement.h"
+#include "sql/catalog/row_regions.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/versions.h"
@@ -42,7 +43,9 @@ static void date_storage(struct object *o, const struct object *before, hlc_ts t
     if (o->kind != OBJECT_TABLE || o->version == 1)
         return;
     const struct table_desc *t = o->table;
-    bool is_moved = before == NULL || before->table->storage_id != t->storage_id;
+    /* An older snapshot may have rows in a region that has been dropped since. */
+    bool is_moved = before == NULL || before->table->storage_id != t->storage_id ||
+                    !regions_have_all(t->regions, before->table->regions);
 
     o->index_ts = ARENA_ARRAY(o->arena, hlc_ts, t->index_count + 1);
     for (size_t i = 0; i < t->index_count; i++) {
@@ -250,8 +253,13 @@ static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, c
 /* A node that has missed the removal tells descriptors apart by their versions alone. */
 status catalog_adopt(struct catalog_view *v, struct descriptor d, enum adoption how)
 {
-    uint32_t unique = 0;
+    SCOPED(arena) struct arena *a = NULL;
+    uint32_t                    unique = 0;
 
+    if (d.kind == OBJECT_TABLE && d.table->region_column != 0) {
+        a = arena_new(v->catalog->heap, NULL);
+        TRY_RETURN(placement_add_regions(v, a, &d.table));
+    }
     if (how == ADOPT_AGAIN)
         TRY_RETURN(catalog_new_oid(v, &unique));
     return put_version(v, d.kind, d.oid, ((uint64_t)unique << DRAWN_VERSION_SHIFT) + 1, d.any);
@@ -285,6 +293,9 @@ static status refuse_name_of_type(const struct catalog_view *v, const struct tab
 
 status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
 {
+    SCOPED(arena)
+    struct arena *a = t->region_column != 0 ? arena_new(v->catalog->heap, NULL) : NULL;
+
     ASSERT(t->name != NULL);
     for (size_t i = 0; i < t->index_count; i++)
         if (t->job == 0 && t->indexes[i].state != INDEX_PUBLIC) /* without_young_indexes() */
@@ -293,6 +304,8 @@ status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
     TRY_RETURN(view_hold_used_by_table(v, t));
     TRY_RETURN(collation_check_keys(v, t));
     TRY_RETURN(view_follow_locality(v, t));
+    if (t->region_column != 0)
+        TRY_RETURN(placement_add_regions(v, a, &t));
     TRY_RETURN(catalog_place(v, &t, 1));
     return put(v, OBJECT_TABLE, t->oid, t);
 }

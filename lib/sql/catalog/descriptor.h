@@ -361,6 +361,10 @@ struct table_desc {
     enum table_locality     locality;
     const char             *home_region; /* REGIONAL BY TABLE IN; NULL: the primary region */
     const char             *zone;        /* as that of an index */
+    /* REGIONAL BY ROW: the column that divides all indexes (table/table_divisions.h), and the values
+     * that it may have, as in a database. Other tables have 0 and NULL. */
+    int16_t                 region_column;
+    const char             *regions;
     /* Sequences: their value lives under their storage_id. */
     struct sequence_desc    sequence;
     /* Rows made up on demand: pg_catalog and information_schema, and sequences. NULL for what is

@@ -2,9 +2,11 @@
 
 #include "cluster/version.h"
 #include "history/history.h"
+#include "range/division.h"
 #include "range/keys.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/row_regions.h"
 
 enum {
     ZONE_VOTERS = 3,
@@ -40,6 +42,12 @@ bool region_list_has(const struct region_list *l, const char *name)
         if (strcmp(l->names[i], name) == 0)
             return true;
     return false;
+}
+
+bool placement_pins(const struct database_desc *d, const struct table_desc *t)
+{
+    return d != NULL && d->primary_region != NULL && d->is_restricted &&
+           (t == NULL || t->locality != LOCALITY_GLOBAL);
 }
 
 /* ---- rules ---- */
@@ -84,9 +92,8 @@ const char *placement_rule(struct arena *a, const struct database_desc *d,
                            const struct table_desc *t, const struct index_desc *x,
                            const char *region)
 {
-    bool has_regions = d != NULL && d->primary_region != NULL;
-    bool is_restricted =
-        has_regions && d->is_restricted && (t == NULL || t->locality != LOCALITY_GLOBAL);
+    bool             has_regions = d != NULL && d->primary_region != NULL;
+    bool             is_restricted = placement_pins(d, t);
     struct zone_rule r = {0};
 
     if (has_regions) {
@@ -111,13 +118,53 @@ static slice index_start(struct arena *a, uint64_t key_id)
     return slice_make(key, key_put_ordered_u64(key, key_id));
 }
 
-/* No key lies before the first index, so a border there would only make an empty range. */
+/* The keys of one region in an index or a change log. */
+struct region_span {
+    const char *region;
+    slice       from, to;
+};
+
+/* Where the keys of the first region of the list begin; without one, where the index ends. */
+static slice region_start(struct arena *a, uint32_t key_id, const char *regions)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
+    slice                  name;
+
+    if (!regions_next(&regions, &name))
+        return index_start(a, (uint64_t)key_id + 1);
+    buf_append_slice(&key, index_start(a, key_id));
+    division_append(&key, name);
+    return arena_copy(a, buf_slice(&key));
+}
+
+/* Begin with a zeroed span, and *rest as the table's regions. The spans touch, or each gap would be a
+ * range. No key lies before the first index, so a border there would only make an empty range. */
+static bool next_span(struct arena *a, const struct table_desc *t, uint32_t key_id,
+                      const char **rest, struct region_span *span)
+{
+    bool  is_first = span->to.size == 0;
+    slice name;
+
+    if (regions_next(rest, &name))
+        span->region = arena_cstr(a, name);
+    else if (is_first)
+        span->region = t->home_region;
+    else
+        return false;
+    span->from = is_first && key_id > 1 ? index_start(a, key_id) : span->to;
+    span->to = region_start(a, key_id, *rest);
+    return true;
+}
+
+/* `x` is NULL for a change log. */
 static void paint_index(struct arena *a, const struct database_desc *d, const struct table_desc *t,
                         const struct index_desc *x, struct storage_zones *s)
 {
-    storage_zones_paint(a, s, x->key_id > 1 ? index_start(a, x->key_id) : SLICE_EMPTY,
-                        index_start(a, (uint64_t)x->key_id + 1),
-                        placement_rule(a, d, t, x, t->home_region));
+    struct region_span span = {0};
+
+    for (const char *rest = t->regions;
+         next_span(a, t, x != NULL ? x->key_id : t->log_key_id, &rest, &span);)
+        storage_zones_paint(a, s, span.from, span.to, placement_rule(a, d, t, x, span.region));
 }
 
 /* The last part of a row has the rule of the table itself: no index reaches so far. */
@@ -139,6 +186,8 @@ static struct storage_zones rules_over(struct arena *a, const struct database_de
                                 old->parts[i].rule);
     for (size_t i = 0; i < t->index_count; i++)
         paint_index(a, d, t, &t->indexes[i], &s);
+    if (t->region_column != 0 && t->log_key_id != 0)
+        paint_index(a, d, t, NULL, &s);
     return s;
 }
 
@@ -368,6 +417,55 @@ slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, ui
     const struct zone_rule *rule = z != NULL ? zone_map_find(zones_map(z), key)->rule : NULL;
 
     return rule != NULL && zone_rule_has_musts(rule) ? key : SLICE_EMPTY;
+}
+
+/* Only the spans of the new regions get their rules ahead: the transaction may still roll back a change
+ * of the others. */
+static status place_regions(struct catalog_view *v, struct arena *a, const struct table_desc *t,
+                            const char *old_regions)
+{
+    struct zones               *z = zones_of_view(v);
+    const struct storage_zones *row;
+    struct storage_zones        wanted;
+    struct region_span         *added = NULL;
+    size_t                      count = 0, capacity = 0;
+
+    if (z == NULL)
+        return STATUS_OK;
+    TRY_RETURN(zones_refresh(z));
+    row = zone_map_get(zones_map(z), t->storage_id);
+    wanted = row != NULL ? storage_zones_copy(a, row) : placement_of_table(a, database_of(v, t), t);
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        struct region_span span = {0};
+
+        for (const char *rest = t->regions; next_span(a, t, x->key_id, &rest, &span);) {
+            if (regions_have(old_regions, slice_cstr(span.region)))
+                continue;
+            storage_zones_paint(a, &wanted, span.from, span.to,
+                                placement_rule(a, database_of(v, t), t, x, span.region));
+            ARENA_GROW(a, added, count, capacity);
+            added[count++] = span;
+        }
+    }
+    TRY_RETURN(zones_write_ahead(z, &wanted, 1, SLICE_EMPTY));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(zones_await(z, storage_key(a, t->storage_id, added[i].from),
+                               storage_key(a, t->storage_id, added[i].to),
+                               env_deadline(v->catalog->env, MUSTS_US), 0));
+    return STATUS_OK;
+}
+
+status placement_add_regions(struct catalog_view *v, struct arena *a, const struct table_desc **t)
+{
+    const struct database_desc *d = database_of(v, *t);
+    const char                 *old_regions = (*t)->regions;
+    struct table_desc          *copy;
+
+    if (d == NULL || regions_have_all(old_regions, d->regions))
+        return STATUS_OK;
+    *t = copy = table_desc_copy(a, *t, 0);
+    copy->regions = regions_merge(a, old_regions, d->regions, NULL);
+    return place_regions(v, a, copy, old_regions);
 }
 
 status placement_await(struct env *env, struct txn_system *txns, uint64_t first, uint64_t last)

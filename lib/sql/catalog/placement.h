@@ -21,6 +21,10 @@ struct region_list {
 struct region_list database_regions(struct arena *a, const struct database_desc *d);
 bool               region_list_has(const struct region_list *l, const char *name);
 
+/* Whether PLACEMENT RESTRICTED keeps rows of the database, or of that table, in their regions. Both
+ * may be NULL. */
+bool placement_pins(const struct database_desc *d, const struct table_desc *t);
+
 /* ---- rules; the database may be NULL, and all results are in `a` ---- */
 
 /* The rule of keys whose home is `region`; NULL: the primary region. With `t` they are that table's,
@@ -66,6 +70,11 @@ status MAY_YIELD catalog_place(struct catalog_view *v, const struct table_desc *
 /* Where a job stores a checkpoint that has keys of the storage (job_move_checkpoint()): before its
  * first index, so under the same musts. In `a`; empty if the storage has no must. */
 slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, uint64_t storage_id);
+
+/* For a table that is REGIONAL BY ROW, and held exclusively or new. If it lacks regions of its
+ * database, replace *t by a copy in `a` that has them, and place their keys as catalog_place() does. */
+status MAY_YIELD placement_add_regions(struct catalog_view *v, struct arena *a,
+                                       const struct table_desc **t) MUST_CHECK;
 
 /* After the commit of other rules for the storages from `first` to `last`: wait some seconds until
  * they are met. TIMED_OUT, WRONG_STATE: a must is still broken. */

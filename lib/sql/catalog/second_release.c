@@ -13,8 +13,8 @@ bool second_release_may_run(const struct catalog_view *v)
  * citext without a function, and those of ICU collations stand in no text. */
 bool second_release_lacks_function(uint32_t oid)
 {
-    static const uint32_t added[] = {817,  2849, 2852, 3330, 3354, 3820, 3821, 3830, 5029,
-                                     5030, 5031, 9920, 9921, 9930, 9931, 9932, 9933, 9934};
+    static const uint32_t added[] = {817,  2849, 2852, 3330, 3354, 3820, 3821, 3830, 5029, 5030,
+                                     5031, 9920, 9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
 
     for (size_t i = 0; i < ARRAY_LEN(added); i++)
         if (added[i] == oid)

@@ -1,5 +1,6 @@
 /* ALTER TABLE: adding, dropping and changing columns. */
 #include "sql/ddl/alter.h"
+#include "sql/ddl/by_row.h"
 
 #include "sql/bind/default.h"
 #include "sql/catalog/first_release.h"
@@ -153,6 +154,7 @@ static status drop_not_null(const struct ddl *d, struct table_desc *t, int16_t n
                                   index_is_primary_key(x) ? "a primary key"
                                                           : "index used as replica identity");
     }
+    TRY_RETURN(by_row_keep_column(t, number, "drop NOT NULL of"));
     c->not_null = false;
     return catalog_put_table(d->v, t);
 }

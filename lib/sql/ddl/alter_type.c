@@ -1,6 +1,7 @@
 /* ALTER TABLE ... ALTER COLUMN ... TYPE: the column's new value as an expression over the old row,
  * and what else is written in terms of the column. */
 #include "sql/ddl/alter.h"
+#include "sql/ddl/by_row.h"
 
 #include "sql/catalog/policy.h"
 #include "sql/system/statistics_object.h"
@@ -126,6 +127,7 @@ status alter_prepare_type(const struct ddl *d, int16_t number, const PgQuery__Co
     struct expr              *e, **out = &d->alteration->computed[number - 1];
     status                    st;
 
+    TRY_RETURN(by_row_keep_column(before, number, "alter the type of"));
     TRY_RETURN(new_type(d, def, after));
     if (d->job != NULL && after->type >= OID_FIRST_USER)
         return STATUS_NO_DATA; /* no job: nothing would hold the type while it runs */

@@ -323,8 +323,8 @@ status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
     if (t == NULL)
         return STATUS_OK;
     TRY_RETURN(table_set_on_commit(t, s->oncommit));
-    TRY_RETURN(locality_of_new_table(d, own_placement_of(n), t));
     TRY_RETURN(define_elements(d, t, s, taken, &pending, &tail));
+    TRY_RETURN(locality_of_new_table(d, own_placement_of(n), t));
     TRY_RETURN(add_constraints(d, t, &pending, false));
     TRY_RETURN(like_rest(d, t, likes));
     TRY_RETURN(shards_of_new_table(d, t, s->options, s->n_options));

@@ -1,5 +1,6 @@
 /* Carrying out one DROP: descriptors, storage, links to other descriptors. */
 #include "sql/ddl/alter.h"
+#include "sql/ddl/by_row.h"
 
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/named.h"
@@ -118,6 +119,7 @@ static status drop_column(const struct ddl *d, uint32_t table, uint32_t column)
     TRY_RETURN(lookup(d, table, &t));
     if (t == NULL)
         return STATUS_OK;
+    TRY_RETURN(by_row_keep_column(t, (int16_t)column, "drop"));
     c = &t->columns[column - 1];
     *c = (struct column_desc){.number = c->number,
                               .type = lasting_type(c->type),

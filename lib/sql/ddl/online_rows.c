@@ -251,9 +251,11 @@ static status apply_changes(struct work *w, uint64_t count_max)
 
 static status mend(struct work *w)
 {
-    const struct online *o = w->o;
-    bool                 must_count =
-        o->table->indexes[o->index].unique && o->change->pieces > 1 && !o->change->has_all_entries;
+    const struct online       *o = w->o;
+    const struct table_layout *l = table_layout_of(w->table);
+    bool                       must_count = o->table->indexes[o->index].unique &&
+                      ((o->change->pieces > 1 && !o->change->has_all_entries) ||
+                       index_spans_divisions(l, &l->indexes[o->index]));
 
     TRY_RETURN(give_way_to_writers(o)); /* this log no longer grows */
     TRY_RETURN(apply_changes(w, rows_max(o, CHANGES_MAX)));
@@ -291,6 +293,7 @@ static status count_entries(struct work *w)
     TRY_RETURN(txn_begin(catalog_view_txns(o->d.v),
                          &(struct txn_options){.as_of = txn_read_ts(o->d.c->txn)}, &c.txn));
     TRY(st, table_open(&c, o->d.a, table_layout_of(w->table), &t), done);
+    TRY(st, divisions_prove_unique(t, o->index), done);
     TRY(st, table_counts_agree(t, o->index, &agree), done);
     online_enter(o, agree ? STAGE_PUBLISH : STAGE_REPAIR);
 done:

@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "cluster/version.h"
+#include "sql/ddl/by_row.h"
 #include "sql/ddl/privileges.h"
 
 enum { SURVIVING_REGIONS_MIN = 3 };
@@ -244,6 +245,7 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
     struct own_placement      p = own != NULL ? *own->placement : (struct own_placement){0};
     struct database_desc      database;
     const struct table_desc **tables;
+    const char               *regions;
     size_t                    count;
 
     TRY_RETURN(require_gate(d));
@@ -251,6 +253,7 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
         TRY_RETURN(read_placement_option(d, n->alter_database_stmt, &p));
     TRY_RETURN(database_for_change(d, n->alter_database_stmt->dbname, &database));
     TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
+    regions = database.regions;
     TRY_RETURN(change_database(d, &p, &database, tables, count));
     TRY_RETURN(check_goals(d, &database));
     if (p.zone != NULL || p.is_restricted == OWN_YES)
@@ -258,7 +261,11 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
     for (size_t i = 0; i < count; i++)
         if (tables[i]->database_oid == database.oid)
             note_moved(d, tables[i]);
-    return catalog_put_database(d->v, &database);
+    TRY_RETURN(catalog_put_database(d->v, &database));
+    for (size_t i = 0; i < count && database.regions != regions; i++)
+        if (tables[i]->database_oid == database.oid && tables[i]->region_column != 0)
+            TRY_RETURN(by_row_follow_database(d, tables[i], p.dropped_region));
+    return STATUS_OK;
 }
 
 /* ---- tables ---- */
@@ -268,8 +275,9 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
     const struct database_desc *database;
     struct region_list          l;
 
-    if (p->locality == OWN_BY_ROW)
-        return ddl_unsupported("LOCALITY REGIONAL BY ROW is not supported");
+    if (p->locality == OWN_BY_ROW && (t->is_temporary || relation_is_materialized(t)))
+        return ddl_unsupported("LOCALITY REGIONAL BY ROW of %s is not supported",
+                               t->is_temporary ? "a temporary table" : "a materialized view");
     TRY_RETURN(catalog_hold(d->v, OBJECT_DATABASE, t->database_oid, false));
     TRY_RETURN(catalog_database_by_oid(d->v, t->database_oid, &database));
     if (database == NULL)
@@ -280,7 +288,13 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
         return not_added(database, p->home_region);
     t->locality = p->locality == OWN_GLOBAL ? LOCALITY_GLOBAL : LOCALITY_BY_TABLE;
     t->home_region = p->home_region;
-    return STATUS_OK;
+    t->region_column = 0;
+    t->regions = NULL;
+    if (p->locality != OWN_BY_ROW)
+        return STATUS_OK;
+    t->locality = LOCALITY_BY_ROW;
+    t->regions = arena_strdup(d->a, database->regions);
+    return by_row_set_column(d, t, p->region_column);
 }
 
 status locality_of_new_table(const struct ddl *d, const struct own_placement *p,
@@ -334,6 +348,7 @@ status ddl_place_relation(const struct ddl *d, const PgQuery__Node *n)
                    : set_locality(d, p, t));
     if (!p->configures_zone || p->zone != NULL)
         TRY_RETURN(placement_check(d->v, catalog_peek_database(d->v, t->database_oid), t));
+    TRY_RETURN(by_row_alter(d, before, t));
     note_moved(d, t);
-    return catalog_put_table(d->v, t);
+    return STATUS_OK;
 }

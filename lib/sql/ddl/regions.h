@@ -12,7 +12,7 @@ status regions_of_new_database(const struct ddl *d, const struct own_placement *
                                struct database_desc *database) MUST_CHECK;
 /* A copy has the regions and the zone rule of its template, unless it names regions of its own. */
 void   regions_inherit(struct database_desc *copy, const struct database_desc *template);
-/* Apply the LOCALITY of CREATE TABLE; `p` may be NULL. */
+/* Apply the LOCALITY of CREATE TABLE to a draft that has its columns; `p` may be NULL. */
 status locality_of_new_table(const struct ddl *d, const struct own_placement *p,
                              struct table_desc *t) MUST_CHECK;
 

@@ -67,6 +67,12 @@ static struct table_desc *draft_table(const struct restore *r, const struct tabl
     take_old_columns(r, t);
     t->storage_id = r->plan->storage_id;
     t->has_row_id = old->has_row_id;
+    if (t->region_column != 0 || old->region_column != 0) { /* the keys depend on it */
+        t->locality = old->locality;
+        t->home_region = old->home_region;
+        t->region_column = old->region_column;
+        t->regions = old->regions;
+    }
     t->indexes = old->indexes;
     t->index_count = old->index_count;
     t->constraints = old->constraints;

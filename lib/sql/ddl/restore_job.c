@@ -176,7 +176,8 @@ static status place_copy(const struct restore *r)
     struct table_desc        t = *r->then;
 
     if (now != NULL && !given(r->plan->name)) {
-        t.home_region = now->home_region;
+        if (t.region_column == 0 && now->region_column == 0)
+            t.home_region = now->home_region;
         t.zone = now->zone;
     }
     t.storage_id = r->plan->storage_id;

@@ -271,9 +271,8 @@ static status check_reference(void *arg, const struct table_row *row, struct are
 
 static status check_waiting(struct fk_target *target)
 {
-    datum                  values[INDEX_KEY_PARTS_MAX];
-    bool                   nulls[INDEX_KEY_PARTS_MAX] = {false};
-    SCOPED(buf) struct buf key = {0};
+    const struct index_layout *ix = target->index;
+    datum                      values[INDEX_KEY_PARTS_MAX];
 
     txn_expect_list(target->d->c->txn);
     for (size_t i = 0; i < target->waiting_count; i++) {
@@ -282,9 +281,10 @@ static status check_waiting(struct fk_target *target)
         TRY_RETURN(parent_key(target, &target->waiting[i], target->waiting_arena, values, &exists));
         if (!exists)
             continue;
-        buf_reset(&key);
-        table_encode_parts(target->index, values, nulls, target->index->part_count, &key, NULL);
-        table_expect_get(target->table, target->index, buf_slice(&key));
+        table_expect_unique(
+            target->table, ix, values, NULL,
+            divisions_of_parts(table_layout_of(target->table), ix, values, NULL, ix->part_count),
+            NULL);
     }
     for (size_t i = 0; i < target->waiting_count; i++)
         TRY_RETURN(check_reference(target, &target->waiting[i], target->waiting_arena));

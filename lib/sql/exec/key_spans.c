@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "env/env.h"
+#include "sql/table/table_divisions.h"
 #include "sql/types/array.h"
 
 enum { MARK_VALUE = 2, OFFLOAD_FROM = 8192 };
@@ -244,4 +245,59 @@ void key_spans_last(struct key_spans *s, struct buf *end)
     for (size_t i = 0; i < s->list_count; i++)
         s->lists[i].at = s->lists[i].count - 1;
     (void)put_end(s, &s->ends[1], end);
+}
+
+/* ---- divisions ---- */
+
+static void mark_division(const struct table_layout *l, slice name, bool *is_named)
+{
+    struct divisions found = divisions_named(l, name);
+
+    if (found.count > 0)
+        is_named[found.labels - l->divisions.labels] = true;
+}
+
+static status mark_divisions(struct op *scan, struct eval **values, bool *is_named)
+{
+    const struct plan_scan  *s = &scan->node->scan;
+    const struct part_bound *b = &s->bounds[s->bound_count];
+
+    for (size_t i = 0; i < b->value_count; i++) {
+        struct array_view view;
+        datum             v;
+        bool              null;
+
+        TRY_RETURN(eval_one(values[i], &(struct eval_row){0}, scan->arena, &v, &null));
+        if (!null && !b->in_array)
+            mark_division(s->layout, v.s, is_named);
+        if (null || !b->in_array)
+            continue;
+        TRY_RETURN(array_open(v.s, &view));
+        while (array_next(&view, &v, &null)) {
+            if (!null)
+                mark_division(s->layout, v.s, is_named);
+            TRY_RETURN(sql_turn(scan->x->c));
+        }
+    }
+    return STATUS_OK;
+}
+
+status key_spans_divisions(struct op *scan, struct eval ***values, struct divisions *out)
+{
+    const struct plan_scan *s = &scan->node->scan;
+    const struct divisions *all = &s->layout->divisions;
+    bool                   *is_named;
+    slice                  *labels;
+
+    *out = *all;
+    if (!s->prunes)
+        return STATUS_OK;
+    is_named = ARENA_ARRAY(scan->arena, bool, all->count);
+    labels = ARENA_ARRAY(scan->arena, slice, all->count);
+    TRY_RETURN(mark_divisions(scan, values[s->bound_count], is_named));
+    *out = (struct divisions){labels, 0};
+    for (size_t i = 0; i < all->count; i++)
+        if (is_named[i])
+            labels[out->count++] = all->labels[i];
+    return STATUS_OK;
 }

@@ -2,7 +2,7 @@
  *
  * Each leading part has a list of values, and a range may follow. Each combination of values is one
  * span. The spans are never stored: a position in each list names the current one. Keys here have
- * neither the prefix of the index nor a shard. */
+ * no prefix of the index, no label and no shard. */
 #ifndef LINERA_SQL_EXEC_KEY_SPANS_H
 #define LINERA_SQL_EXEC_KEY_SPANS_H
 
@@ -32,6 +32,10 @@ struct key_spans {
  * lives in scan->arena. `text` is room to work in. */
 status MAY_YIELD key_spans_compute(struct op *scan, struct eval ***values, struct buf *text,
                                    struct key_spans *out) MUST_CHECK;
+
+/* The divisions that the bounds allow, in the order of their keys; the list may be in scan->arena. */
+status MAY_YIELD key_spans_divisions(struct op *scan, struct eval ***values, struct divisions *out)
+    MUST_CHECK;
 
 /* Move to the next span. False: there is none. */
 bool key_spans_next(struct key_spans *s);

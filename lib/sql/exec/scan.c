@@ -37,24 +37,26 @@ struct walk {
 };
 
 struct scan_op {
-    struct op                  op;
-    struct table              *table;
-    struct txn                *txn;    /* that `table` reads with */
-    struct eval             ***values; /* of each bound */
-    struct table_row           row;
-    struct batch               raw;
-    bool                       copies; /* wanted values point into what is read */
-    bool                       has_spans;
-    bool                       by_points; /* each span is the key of one entry */
-    struct op                **finders;   /* of the node's children */
-    struct span               *spans;
-    size_t                     span_count, span_capacity, span_at;
-    struct walk               *walk;        /* of the only span; NULL: all its entries count */
-    unsigned                   shard_count; /* to read each span from; 0: spans are whole keys */
-    unsigned                   shard;       /* that is being read */
-    struct txn_cursor         *cursor;
-    struct shard_merge        *merge;      /* in place of the cursor */
-    struct term_search        *search;     /* of an inverted index; NULL: the spans are read */
+    struct op           op;
+    struct table       *table;
+    struct txn         *txn;    /* that `table` reads with */
+    struct eval      ***values; /* of each bound */
+    struct table_row    row;
+    struct batch        raw;
+    bool                copies; /* wanted values point into what is read */
+    bool                has_spans;
+    bool                by_points; /* each span is the key of one entry */
+    struct op         **finders;   /* of the node's children */
+    struct span        *spans;
+    size_t              span_count, span_capacity, span_at;
+    struct walk        *walk;  /* of the only span; NULL: all its entries count */
+    struct lanes        lanes; /* to read each span from */
+    size_t              lane;  /* of the next span */
+    size_t              cursor_lane;
+    size_t              points_missed; /* spans before this one were expected away from home */
+    struct txn_cursor  *cursor;
+    struct shard_merge *merge;             /* in place of the cursor */
+    struct term_search *search;            /* of an inverted index; NULL: the spans are read */
     const struct index_layout *index;      /* that the spans are of */
     size_t                     batch_rows; /* grows: a LIMIT above may want few */
     uint64_t                   limit_hint; /* for the cursor; 0: none */
@@ -88,8 +90,8 @@ static status scan_open(struct op *op)
         o->finders = ARENA_ARRAY(x->arena, struct op *, op->node->child_count);
     for (size_t i = 0; i < op->node->child_count; i++)
         TRY_RETURN(op_new(x, op->node->children[i], &o->finders[i]));
-    o->values = ARENA_ARRAY(x->arena, struct eval **, s->bound_count);
-    for (size_t i = 0; i < s->bound_count; i++) {
+    o->values = ARENA_ARRAY(x->arena, struct eval **, s->bound_count + s->prunes);
+    for (size_t i = 0; i < s->bound_count + s->prunes; i++) {
         o->values[i] = ARENA_ARRAY(x->arena, struct eval *, s->bounds[i].value_count);
         for (size_t k = 0; k < s->bounds[i].value_count; k++) {
             if (s->bounds[i].values[k] != NULL)
@@ -155,7 +157,7 @@ static void add_current_span(struct scan_op *o, const struct key_spans *spans)
 static void begin_walk(struct scan_op *o, struct key_spans *spans)
 {
     o->by_points = false;
-    o->shard_count = o->index->desc->shard_count;
+    o->lanes.shard_count = o->index->desc->shard_count;
     if (!key_spans_bounds(spans, &o->key, &o->end))
         return;
     key_spans_last(spans, &o->end);
@@ -199,7 +201,7 @@ static status scan_rewind(struct op *op)
 {
     struct scan_op *o = (struct scan_op *)op;
 
-    o->shard = 0;
+    o->lane = o->points_missed = 0;
     o->spans = NULL;
     o->walk = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
@@ -336,6 +338,19 @@ static status add_operands(struct scan_op *o, size_t bound, struct term_conditio
     return STATUS_OK;
 }
 
+/* Scans from all regions must meet at one guard. */
+static status guard(struct scan_op *o, slice fixed)
+{
+    slice first = o->lanes.divisions.labels[0];
+
+    for (size_t i = 1; i < o->lanes.divisions.count; i++)
+        if (slice_cmp(o->lanes.divisions.labels[i], first) < 0)
+            first = o->lanes.divisions.labels[i];
+    buf_set(&o->end, first);
+    buf_append_slice(&o->end, fixed);
+    return scan_guard(&o->op, &o->guard, buf_slice(&o->end));
+}
+
 /* Searches queue behind each other if their equalities agree, as for one room of (room, during). */
 static status guard_search(struct scan_op *o, const struct term_request *r)
 {
@@ -347,7 +362,7 @@ static status guard_search(struct scan_op *o, const struct term_request *r)
         if (p->terms == TERMS_SCALAR && k->operand_count == 1 && operand_is(k->operands, "="))
             terms_append_scalar(p, k->operands->value, &o->key);
     }
-    return scan_guard(&o->op, &o->guard, buf_slice(&o->key));
+    return guard(o, buf_slice(&o->key));
 }
 
 /* If the index cannot narrow the search, the filter gives the same rows from the whole table. */
@@ -359,6 +374,10 @@ static status open_search(struct scan_op *o)
     struct term_request request = {
         .index = s->index, .conditions = conditions, .condition_count = s->bound_count};
 
+    TRY_RETURN(key_spans_divisions(&o->op, o->values, &o->lanes.divisions));
+    if (o->lanes.divisions.count == 0)
+        return STATUS_OK;
+    request.divisions = o->lanes.divisions;
     for (size_t i = 0; i < s->bound_count; i++)
         TRY_RETURN(add_operands(o, i, &conditions[i]));
     if (scan_is_guarded(&o->op, &o->guard))
@@ -368,17 +387,33 @@ static status open_search(struct scan_op *o)
     return term_search_open(o->table, &request, o->op.arena, &o->search);
 }
 
+/* Home comes first, so that a look-up or a LIMIT may end there. But rows are locked in the order of
+ * their keys. */
+static status choose_divisions(struct scan_op *o)
+{
+    TRY_RETURN(key_spans_divisions(&o->op, o->values, &o->lanes.divisions));
+    if (o->lanes.divisions.count > 1 && (o->by_points || !o->op.node->scan.locked_above))
+        o->lanes.divisions = divisions_home_first(o->table, o->lanes.divisions, o->op.arena);
+    return STATUS_OK;
+}
+
 static status compute_spans(struct scan_op *o)
 {
+    static const slice no_label = {.data = ""};
+
+    o->lanes.divisions = (struct divisions){&no_label, 1}; /* finders give whole keys */
     o->index = o->op.node->scan.index;
     if (UNLIKELY(o->index->desc->shard_count > 0))
-        o->shard_count = scan_shards_per_span(&o->op.node->scan);
+        o->lanes.shard_count = scan_shards_per_span(&o->op.node->scan);
     o->by_points = o->op.node->scan.unique_point || o->finders != NULL;
     if (o->finders != NULL)
         TRY_RETURN(o->op.node->scan.intersects ? intersect_finders(o) : unite_finders(o));
     if (o->finders != NULL && o->by_points)
         return STATUS_OK;
-    TRY_RETURN(add_bound_spans(o));
+    if (UNLIKELY(table_is_divided(o->op.node->scan.layout)))
+        TRY_RETURN(choose_divisions(o));
+    if (o->lanes.divisions.count > 0)
+        TRY_RETURN(add_bound_spans(o));
     if (o->index->desc->shard_count > 0)
         order_spans(o);
     return STATUS_OK;
@@ -392,8 +427,7 @@ static status find_spans(struct scan_op *o)
         return open_search(o);
     TRY_RETURN(compute_spans(o));
     for (size_t i = 0; i < o->span_count && scan_is_guarded(&o->op, &o->guard); i++) {
-        TRY_RETURN(
-            scan_guard(&o->op, &o->guard, slice_make(o->spans[i].start.data, o->spans[i].fixed)));
+        TRY_RETURN(guard(o, slice_make(o->spans[i].start.data, o->spans[i].fixed)));
         TRY_RETURN(sql_turn(o->op.x->c));
     }
     return STATUS_OK;
@@ -409,25 +443,48 @@ static bool fetches_rows(const struct scan_op *o)
 /* At READ COMMITTED the snapshot decides whether there is a row to wait for. */
 static bool reads_nothing(const struct scan_op *o)
 {
-    return o->op.node->scan.keys_only && txn_isolation(o->txn) != TXN_READ_COMMITTED;
+    return o->op.node->scan.keys_only && txn_isolation(o->txn) != TXN_READ_COMMITTED &&
+           o->lanes.divisions.count == 1;
 }
 
-/* The cursors or point reads of the scan, counted in the order of reading. */
+/* The cursors of the scan, or its point reads in the first division, counted in the order of reading. */
 static size_t read_count(const struct scan_op *o)
 {
-    return o->span_count * (o->by_points ? 1 : MAX(o->shard_count, 1u));
+    return o->span_count * (o->by_points ? 1 : lanes_count(o->lanes));
+}
+
+/* The reads that must not wait for another region. A merge needs all at once. */
+static size_t first_read_count(const struct scan_op *o)
+{
+    if (o->by_points || o->op.node->scan.merges_shards || o->op.node->scan.locked_above)
+        return read_count(o);
+    return o->span_count * MAX(o->lanes.shard_count, 1U);
+}
+
+static const struct span *span_at(const struct scan_op *o, size_t at)
+{
+    return &o->spans[o->op.node->scan.reverse ? o->span_count - 1 - at : at];
+}
+
+/* The whole key of a point in one division, in o->key. */
+static slice point_key(struct scan_op *o, const struct span *span, size_t division)
+{
+    buf_set(&o->key, o->index->prefix);
+    buf_append_slice(&o->key, o->lanes.divisions.labels[division]);
+    buf_append_slice(&o->key, span->start);
+    return buf_slice(&o->key);
 }
 
 static status expect_read(struct scan_op *o, size_t position, bool rows)
 {
-    size_t                 at = position % o->span_count;
-    bool                   reverse = o->op.node->scan.reverse;
-    const struct span     *span = &o->spans[reverse ? o->span_count - 1 - at : at];
-    struct table_scan      s = {o->index, span->start, span->end, .reverse = reverse};
+    const struct span *span = span_at(o, position % o->span_count);
+    struct table_scan  s = {o->index, span->start, span->end, .reverse = o->op.node->scan.reverse};
     SCOPED(buf) struct buf start = {0}, end = {0};
 
-    if (o->shard_count > 0 && !o->by_points)
-        s = shard_scan(&s, (unsigned)(position / o->span_count), &start, &end);
+    if (o->by_points)
+        s.start = slice_from(point_key(o, span, 0), o->index->prefix.size);
+    else
+        s = lane_scan(&s, o->lanes, position / o->span_count, &start, &end);
     if (rows)
         return table_expect_rows_at(o->table, o->index, s.start, NULL);
     if (!o->by_points)
@@ -449,8 +506,9 @@ static status expect_reads(struct scan_op *o, size_t from, size_t count, bool ro
 /* Before the read at `position`. */
 static status look_ahead(struct scan_op *o, size_t position)
 {
-    size_t count = MIN(read_count(o) - position,
-                       (size_t)(o->by_points ? EXPECTED_ROWS_MAX : EXPECTED_SCANS_MAX));
+    size_t end = position < first_read_count(o) ? first_read_count(o) : read_count(o);
+    size_t count =
+        MIN(end - position, (size_t)(o->by_points ? EXPECTED_ROWS_MAX : EXPECTED_SCANS_MAX));
     status st;
 
     if (o->spans_expected > 0) {
@@ -458,7 +516,8 @@ static status look_ahead(struct scan_op *o, size_t position)
         return STATUS_OK;
     }
     o->spans_expected = count - 1;
-    if (position > 0) /* the caller may still wait for a row of the first list */
+    /* The caller may still wait for a row of the first list, or of another division. */
+    if (position > 0 || (o->span_count > 1 && o->lanes.divisions.count > 1))
         o->lock.strength = LOCK_NONE;
     if ((count == 1 && o->lock.strength == LOCK_NONE) || reads_nothing(o) ||
         !table_is_far(o->table))
@@ -470,6 +529,32 @@ static status look_ahead(struct scan_op *o, size_t position)
     txn_expect_list(o->txn);
     st = expect_reads(o, position, count, true);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* The first division lacks the point at `position`. Expect it in the others, together with the next
+ * points that the first lacks. */
+static status look_elsewhere(struct scan_op *o, size_t position)
+{
+    size_t end = MIN(position + 1 + o->spans_expected, o->span_count);
+    bool  *is_found;
+
+    if (position < o->points_missed || !table_is_far(o->table))
+        return STATUS_OK;
+    o->points_missed = end;
+    is_found = ARENA_ARRAY(o->op.rows, bool, end - position);
+    for (size_t at = position + 1; at < end; at++) {
+        struct txn_preview rows[TXN_PREVIEW_ROWS_MAX];
+        size_t             count = 0;
+
+        TRY_RETURN(
+            list_has_ended(txn_preview(o->txn, point_key(o, span_at(o, at), 0), rows, &count)));
+        is_found[at - position] = count > 0;
+    }
+    txn_expect_list(o->txn);
+    for (size_t at = position; at < end; at++)
+        for (size_t i = 1; !is_found[at - position] && i < o->lanes.divisions.count; i++)
+            txn_expect_get(o->txn, point_key(o, span_at(o, at), i));
+    return STATUS_OK;
 }
 
 /* Before the row of this entry is fetched: expect it, and those of the entries behind it. */
@@ -502,7 +587,7 @@ bool scan_can_expect(struct op *op)
     if (!table_is_far(((struct scan_op *)op)->table) || op->node->child_count > 0 ||
         s->bound_count == 0 || index_is_inverted(s->index->desc))
         return false;
-    for (size_t i = 0; i < s->bound_count; i++) {
+    for (size_t i = 0; i < s->bound_count + s->prunes; i++) {
         for (size_t k = 0; k < s->bounds[i].value_count; k++) {
             const struct expr *e = s->bounds[i].values[k];
 
@@ -523,7 +608,13 @@ status scan_expect(struct op *op, bool rows)
     TRY_RETURN(compute_spans(o));
     if (reads_nothing(o) || (rows && !fetches_rows(o)))
         return STATUS_NO_DATA;
-    return expect_reads(o, 0, MIN(read_count(o), (size_t)FIRST_BATCH_ROWS), rows);
+    TRY_RETURN(expect_reads(o, 0, MIN(read_count(o), (size_t)FIRST_BATCH_ROWS), rows));
+    /* A join cannot wait to see which of its points the first division lacks. */
+    for (size_t at = 0; o->by_points && !rows && at < MIN(o->span_count, (size_t)FIRST_BATCH_ROWS);
+         at++)
+        for (size_t i = 1; i < o->lanes.divisions.count; i++)
+            txn_expect_get(o->txn, point_key(o, span_at(o, at), i));
+    return STATUS_OK;
 }
 
 /* Whether it is a scan by primary key that gives each row that it finds. */
@@ -605,45 +696,44 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
     return STATUS_OK;
 }
 
-static status read_point(struct scan_op *o, const struct span *span, size_t *count)
+/* The key is unique over all divisions, so the first entry is the only one. */
+static status read_point(struct scan_op *o, size_t position, size_t *count)
 {
-    const struct plan_scan *s = &o->op.node->scan;
-    slice                   value, key;
-    bool                    found;
+    const struct span *span = span_at(o, position);
+    slice              value;
+    bool               found;
 
     if (reads_nothing(o)) {
         o->row.key = span->start;
+        if (o->lanes.divisions.labels[0].size > 0)
+            o->row.key =
+                arena_copy(o->op.rows, slice_from(point_key(o, span, 0), o->index->prefix.size));
         put_row(o, (*count)++);
         return STATUS_OK;
     }
-    buf_reset(&o->key);
-    buf_append_slice(&o->key, s->index->prefix);
-    buf_append_slice(&o->key, span->start);
-    key = buf_slice(&o->key);
-    TRY_RETURN(txn_get(o->txn, key, o->op.rows, &value, &found));
-    return found ? read_entry(o, arena_copy(o->op.rows, key), value, true, count)
-                 : sql_turn(o->op.x->c);
-}
-
-static const struct span *next_span(struct scan_op *o)
-{
-    size_t at = o->span_at++;
-
-    return &o->spans[o->op.node->scan.reverse ? o->span_count - 1 - at : at];
+    for (size_t i = 0, before = *count; i < o->lanes.divisions.count && *count == before; i++) {
+        if (i == 1)
+            TRY_RETURN(look_elsewhere(o, position));
+        TRY_RETURN(txn_get(o->txn, point_key(o, span, i), o->op.rows, &value, &found));
+        TRY_RETURN(
+            found ? read_entry(o, arena_copy(o->op.rows, buf_slice(&o->key)), value, true, count)
+                  : sql_turn(o->op.x->c));
+    }
+    return STATUS_OK;
 }
 
 static status next_point(struct scan_op *o, size_t *count)
 {
     while (*count < o->batch_rows && o->span_at < o->span_count) {
         TRY_RETURN(look_ahead(o, o->span_at));
-        TRY_RETURN(read_point(o, next_span(o), count));
+        TRY_RETURN(read_point(o, o->span_at++, count));
     }
     return STATUS_OK;
 }
 
 static struct table_scan next_table_scan(struct scan_op *o)
 {
-    const struct span *span = next_span(o);
+    const struct span *span = span_at(o, o->span_at++);
 
     return (struct table_scan){.index = o->index,
                                .start = span->start,
@@ -652,19 +742,17 @@ static struct table_scan next_table_scan(struct scan_op *o)
                                .limit_hint = o->limit_hint};
 }
 
-/* All spans of one shard come before the next shard, so rows are locked in the order of keys. */
+/* All spans of one lane come before the next lane, so rows are locked in the order of keys. */
 static status open_cursor(struct scan_op *o)
 {
-    unsigned          shard = o->shard;
     struct table_scan s;
 
-    TRY_RETURN(look_ahead(o, shard * o->span_count + o->span_at));
+    o->cursor_lane = o->lane;
+    TRY_RETURN(look_ahead(o, o->lane * o->span_count + o->span_at));
     s = next_table_scan(o);
-    if (o->shard_count == 0)
-        return table_scan_open(o->table, &s, &o->cursor);
-    if (o->span_at == o->span_count && ++o->shard < o->shard_count)
+    if (o->span_at == o->span_count && ++o->lane < lanes_count(o->lanes))
         o->span_at = 0;
-    return shard_scan_open(o->table, &s, shard, &o->cursor);
+    return lane_scan_open(o->table, &s, o->lanes, o->cursor_lane, &o->cursor);
 }
 
 static void close_cursor(struct scan_op *o)
@@ -678,11 +766,13 @@ static status walk_to(struct scan_op *o, slice key, bool *is_inside)
 {
     struct walk      *w = o->walk;
     struct table_scan s = {.index = o->index, .end = o->spans[0].end};
-    unsigned          shard = 0;
-    bool              has_shard;
+    unsigned          shard;
 
     key = slice_from(key, o->index->prefix.size);
-    has_shard = o->shard_count > 0 && shard_take(&key, &shard);
+    if (table_is_divided(o->op.node->scan.layout))
+        (void)division_take(&key);
+    if (o->lanes.shard_count > 0)
+        (void)shard_take(&key, &shard);
     *is_inside = false;
     if (!key_spans_seek(&w->spans, key, &o->key, &o->end)) {
         close_cursor(o);
@@ -696,29 +786,53 @@ static status walk_to(struct scan_op *o, slice key, bool *is_inside)
     w->steps = 0;
     s.limit_hint = table_is_far(o->table) ? EXPECTED_ROWS_MAX : WALK_STEPS + 1;
     close_cursor(o);
-    return has_shard ? shard_scan_open(o->table, &s, shard, &o->cursor)
-                     : table_scan_open(o->table, &s, &o->cursor);
+    return lane_scan_open(o->table, &s, o->lanes, o->cursor_lane, &o->cursor);
+}
+
+/* The entries of a batch are found first, so that their rows can be read together. */
+static status merge_batch(struct scan_op *o, size_t *count)
+{
+    struct txn_preview *entries = ARENA_ARRAY(o->op.rows, struct txn_preview, o->batch_rows), e;
+    size_t              found = 0;
+    status              st = STATUS_OK;
+
+    while (found < o->batch_rows && st_ok(st = shard_merge_next(o->merge, &e.key, &e.value)))
+        entries[found++] =
+            (struct txn_preview){arena_copy(o->op.rows, e.key), arena_copy(o->op.rows, e.value)};
+    if (st != STATUS_NO_DATA)
+        TRY_RETURN(st);
+    txn_expect_list(o->txn);
+    for (size_t i = 0; i < found; i++)
+        table_expect_row_of(o->table, o->index, entries[i].key, entries[i].value, NULL);
+    for (size_t i = 0; i < found; i++)
+        TRY_RETURN(read_entry(o, entries[i].key, entries[i].value, true, count));
+    return st;
+}
+
+static status merge_one(struct scan_op *o, size_t *count)
+{
+    slice key, value;
+
+    TRY_RETURN(shard_merge_next(o->merge, &key, &value));
+    return read_entry(o, key, value, false, count);
 }
 
 static status next_merged(struct scan_op *o, size_t *count)
 {
+    bool   in_batches = fetches_rows(o) && table_is_far(o->table);
+    status st = STATUS_OK;
+
     ASSERT(o->span_count <= 1); /* a list of values gives no order */
     if (o->span_at < o->span_count) {
         struct table_scan s;
 
         TRY_RETURN(look_ahead(o, 0));
         s = next_table_scan(o);
-        TRY_RETURN(shard_merge_open(o->table, &s, &o->merge));
+        TRY_RETURN(shard_merge_open(o->table, &s, o->lanes, &o->merge));
     }
-    while (o->merge != NULL && *count < o->batch_rows) {
-        slice  key, value;
-        status st = shard_merge_next(o->merge, &key, &value);
-
-        if (!st_ok(st))
-            return st == STATUS_NO_DATA ? STATUS_OK : st;
-        TRY_RETURN(read_entry(o, key, value, false, count));
-    }
-    return STATUS_OK;
+    while (st_ok(st) && o->merge != NULL && *count < (in_batches ? 1 : o->batch_rows))
+        st = in_batches ? merge_batch(o, count) : merge_one(o, count);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
 /* Wide rows are not copied: the batch ends where the cursor would give up their memory. */
@@ -734,6 +848,8 @@ static status next_scanned(struct scan_op *o, size_t *count)
         if (o->cursor == NULL) {
             if (o->span_at == o->span_count)
                 return STATUS_OK;
+            if (*count > 0 && o->lane * o->span_count + o->span_at == first_read_count(o))
+                return STATUS_OK; /* the rows of home may be enough */
             TRY_RETURN(open_cursor(o));
         }
         st = txn_cursor_next(o->cursor, &key, &value);
@@ -805,7 +921,7 @@ static status read_rows(struct scan_op *o, size_t *count)
 {
     if (o->search != NULL)
         return next_searched(o, count);
-    if (o->op.node->scan.merges_shards)
+    if (o->op.node->scan.merges_shards && lanes_count(o->lanes) > 1)
         return next_merged(o, count);
     return o->by_points ? next_point(o, count) : next_scanned(o, count);
 }

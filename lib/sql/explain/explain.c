@@ -160,6 +160,17 @@ const char *explain_shards(const struct plan_node *n)
     return n->scan.merges_shards ? "all, merged" : "all";
 }
 
+const char *explain_regions(const struct plan_node *n)
+{
+    if (n->scan.layout->desc->region_column == 0 || n->child_count > 0)
+        return NULL;
+    if (n->scan.prunes)
+        return "those named";
+    if (n->scan.unique_point)
+        return "home first";
+    return n->scan.merges_shards ? "all, merged" : "all";
+}
+
 static void put_scan(struct explain *x, const struct plan_node *n)
 {
     const struct plan_scan *s = &n->scan;
@@ -498,12 +509,21 @@ static void put_shards(struct explain *x, const struct plan_node *n, int indent)
                explain_shards(n));
 }
 
+static void put_regions(struct explain *x, const struct plan_node *n, int indent)
+{
+    if (explain_regions(n) == NULL)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Regions Read: %s\n", explain_regions(n));
+}
+
 static void put_details(struct explain *x, const struct plan_node *n, int indent)
 {
     switch (n->kind) {
     case PLAN_SCAN:
         put_sampling(x, n, indent);
         put_property(x, n, indent, "Index Cond", n->scan.condition);
+        put_regions(x, n, indent);
         put_shards(x, n, indent);
         break;
     case PLAN_HASH_JOIN:

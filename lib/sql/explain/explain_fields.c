@@ -108,6 +108,8 @@ static void put_scan(struct fields *f, const struct plan_node *n)
             document_string(&f->d, "Index Name", n->scan.index->desc->name);
     }
     put_alias(f, "Relation Name", n->scan.layout->desc->name, n->scan.alias);
+    if (explain_regions(n) != NULL)
+        document_string(&f->d, "Regions Read", explain_regions(n));
     if (explain_shards(n) != NULL) {
         document_number(&f->d, "Shards", n->scan.index->desc->shard_count, 0);
         document_string(&f->d, "Shards Read", explain_shards(n));

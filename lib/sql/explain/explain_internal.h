@@ -28,6 +28,8 @@ unsigned long long     explain_blocks(const struct op_stats *s, enum usage_kind 
 const char            *explain_node_type(const struct plan_node *n);
 /* "Seq Scan", "Index Scan", "Index Only Scan". */
 const char            *explain_scan_name(const struct plan_node *n);
+/* Which regions a scan reads; NULL: its table is not REGIONAL BY ROW. */
+const char            *explain_regions(const struct plan_node *n);
 /* Which shards a scan reads; NULL: its index has none. */
 const char            *explain_shards(const struct plan_node *n);
 

@@ -68,19 +68,20 @@ struct plan_scan {
     const char                *alias;
     size_t             bound_count; /* leading parts with a bound; only the last may be RANGE */
     struct part_bound *bounds;
-    struct expr       *condition; /* what the bounds say, for EXPLAIN */
-    bool               reverse;
-    bool               merges_shards; /* gives the order of a sharded index */
-    bool               intersects;    /* a row must be found by all children, not by any */
-    bool               covering;      /* the index alone gives all columns */
-    bool               unique_point;  /* each key gives at most one row */
-    bool               keys_only;     /* only the rows' keys are wanted: nothing is read */
-    size_t             column_count;  /* raw columns: attnums; ROW_KEY_COLUMN for the key */
-    int16_t           *columns;
-    bool              *wanted;        /* by attnum - 1 */
-    bool               locked_above;  /* the rows are locked and read by the node above */
-    bool               is_for_update; /* directly below an exclusive lock on its rows */
-    bool               reads_row;     /* !covering: wanted columns beyond the index's */
+    bool         prunes; /* bounds[bound_count] is EQUAL or IN, and names the divisions to read */
+    struct expr *condition; /* what the bounds say, for EXPLAIN */
+    bool         reverse;
+    bool         merges_shards; /* gives the order of an index with shards or divisions */
+    bool         intersects;    /* a row must be found by all children, not by any */
+    bool         covering;      /* the index alone gives all columns */
+    bool         unique_point;  /* each key gives at most one row */
+    bool         keys_only;     /* only the rows' keys are wanted: nothing is read */
+    size_t       column_count;  /* raw columns: attnums; ROW_KEY_COLUMN for the key */
+    int16_t     *columns;
+    bool        *wanted;        /* by attnum - 1 */
+    bool         locked_above;  /* the rows are locked and read by the node above */
+    bool         is_for_update; /* directly below an exclusive lock on its rows */
+    bool         reads_row;     /* !covering: wanted columns beyond the index's */
 };
 
 /* For a sharded index: whether the bounds give all parts, from which the shards follow. */

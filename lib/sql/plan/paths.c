@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/table/table_divisions.h"
 #include "sql/table/terms.h"
 #include "sql/plan/joins_internal.h"
 #include "sql/plan/searches.h"
@@ -24,7 +25,8 @@ struct index_match {
     double entries;   /* of an inverted index: the part of its rows that it reads entries for */
     bool   all_equal; /* every part is EQUAL or IN */
     bool   has_in;
-    bool   wants_order; /* of a sharded index too, which costs a merge */
+    bool   wants_order;          /* of an index with shards or divisions too, which costs a merge */
+    struct part_bound divisions; /* without values: all are read */
 };
 
 static struct expr *part_expr(struct level *lv, const struct rel *r, const struct layout_part *p)
@@ -455,6 +457,26 @@ static void match_terms(struct level *lv, const struct rel *r, const struct inde
 
 /* ---- all indexes ---- */
 
+/* The condition stays in the filter, unless a part's bound takes it. */
+static void match_divisions(struct level *lv, const struct rel *r, const struct exprs *conds,
+                            uint64_t outer_rels, struct index_match *m)
+{
+    int16_t            column = r->layout->desc->region_column;
+    struct layout_part p = {.column = column, .type = r->layout->types[column - 1]};
+
+    for (size_t i = 0; i < conds->count; i++) {
+        struct part_bound b = {0};
+
+        if (match_equal(lv, r, &p, conds->items[i], outer_rels, &b)) {
+            m->divisions = b;
+            return;
+        }
+        if (match_in(lv, r, &p, conds->items[i], outer_rels, &b) ||
+            match_or(lv, r, &p, conds->items[i], outer_rels, &b))
+            m->divisions = b;
+    }
+}
+
 static void match_index(struct level *lv, const struct rel *r, const struct index_layout *ix,
                         const struct exprs *conds, uint64_t outer_rels, struct index_match *m)
 {
@@ -462,6 +484,8 @@ static void match_index(struct level *lv, const struct rel *r, const struct inde
     m->selectivity = 1;
     m->seeks = m->keys = 1;
     m->all_equal = true;
+    if (table_is_divided(r->layout))
+        match_divisions(lv, r, conds, outer_rels, m);
     if (index_is_inverted(ix->desc)) {
         match_terms(lv, r, ix, conds, outer_rels, m);
         return;
@@ -587,6 +611,12 @@ static bool column_not_null(const struct rel *r, int16_t column)
     return column > 0 && r->layout->desc->columns[column - 1].not_null;
 }
 
+/* Whether only a merge gives the order of the index. */
+static bool has_lanes(const struct rel *r, const struct index_layout *ix)
+{
+    return ix->desc->shard_count > 0 || table_is_divided(r->layout);
+}
+
 /* The order an index gives: its parts behind those that are fixed. An inverted index gives the
  * order of the table. */
 static void scan_order(struct level *lv, struct rel *r, const struct index_layout *ix,
@@ -597,8 +627,7 @@ static void scan_order(struct level *lv, struct rel *r, const struct index_layou
 
     if (is_search)
         ix = &r->layout->indexes[0];
-    if (m->has_in || (is_search && reverse) ||
-        (ix->desc->shard_count > 0 && !n->scan.merges_shards))
+    if (m->has_in || (is_search && reverse) || (has_lanes(r, ix) && !n->scan.merges_shards))
         return;
     while (!is_search && fixed < m->bound_count && m->bounds[fixed].kind != PART_RANGE)
         fixed++;
@@ -628,12 +657,17 @@ static bool is_switched_off(const struct sql_settings *settings, const struct pl
     return settings->no_indexscan && settings->no_bitmapscan;
 }
 
-/* Each shard costs a seek. A merge pays all before its first row, and then compares. */
+/* Each shard and each division costs a seek. A merge pays all before its first row, and then compares. */
 static void cost_shards(struct plan_node *n, double seeks, double matched)
 {
-    double shards = scan_shards_per_span(&n->scan);
+    const struct plan_scan *s = &n->scan;
+    size_t                  divisions = s->layout->divisions.count;
+    double                  shards;
 
-    if (shards == 0)
+    if (s->prunes && !s->bounds[s->bound_count].in_array)
+        divisions = MIN(divisions, s->bounds[s->bound_count].value_count);
+    shards = (double)(MAX(scan_shards_per_span(s), 1U) * divisions);
+    if (shards <= 1)
         return;
     n->total += seeks * (shards - 1) * COST_SEEK;
     if (!n->scan.merges_shards)
@@ -657,21 +691,24 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     s->index = ix;
     s->alias = r->ref->alias;
     s->bound_count = m->bound_count;
-    s->bounds = ARENA_ARRAY(lv->p->a, struct part_bound, m->bound_count);
-    for (size_t i = 0; i < m->bound_count; i++) {
-        s->bounds[i] = m->bounds[i];
-        s->bounds[i].values = ARENA_ARRAY(lv->p->a, struct expr *, m->bounds[i].value_count);
-        for (size_t k = 0; k < m->bounds[i].value_count; k++) {
-            if (m->bounds[i].values[k] != NULL)
-                s->bounds[i].values[k] = plan_copy_expr(lv->p->a, m->bounds[i].values[k]);
+    s->prunes = m->divisions.value_count > 0;
+    s->bounds = ARENA_ARRAY(lv->p->a, struct part_bound, m->bound_count + s->prunes);
+    for (size_t i = 0; i < m->bound_count + s->prunes; i++) {
+        const struct part_bound *b = i < m->bound_count ? &m->bounds[i] : &m->divisions;
+
+        s->bounds[i] = *b;
+        s->bounds[i].values = ARENA_ARRAY(lv->p->a, struct expr *, b->value_count);
+        for (size_t k = 0; k < b->value_count; k++) {
+            if (b->values[k] != NULL)
+                s->bounds[i].values[k] = plan_copy_expr(lv->p->a, b->values[k]);
         }
     }
     s->condition = exprs_and(lv->p->a, &m->used);
     if (s->condition != NULL)
         s->condition = plan_copy_expr(lv->p->a, s->condition);
     s->reverse = reverse;
-    s->merges_shards =
-        ix->desc->shard_count > 0 && m->wants_order && !m->has_in && !scan_names_shards(s);
+    s->merges_shards = has_lanes(r, ix) && !index_is_inverted(ix->desc) && m->wants_order &&
+                       !m->has_in && !scan_names_shards(s);
     s->covering = ix == &r->layout->indexes[0] || covers_needed(r, ix);
     s->reads_row = ix->may_be_stale && !index_is_inverted(ix->desc);
     s->unique_point = m->all_equal && ix->desc->unique && m->bound_count > 0;
@@ -928,7 +965,7 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
         return;
     add_forward_path(lv, r, ix, &m, out);
     m.wants_order = true;
-    if (ix->desc->shard_count > 0)
+    if (has_lanes(r, ix) && !index_is_inverted(ix->desc))
         add_forward_path(lv, r, ix, &m, out);
     if (m.has_in) /* it gives no order, and a long list is costly to copy */
         return;

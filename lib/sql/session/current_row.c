@@ -68,7 +68,7 @@ static status current_key(struct sql_context *c, const struct portal *x, size_t 
 
     *key = &r->values[p->keys[at].first];
     TRY_RETURN(catalog_table_by_oid(c->catalog, p->keys[at].table_oid, &t));
-    if (t == NULL || t->has_row_id)
+    if (t == NULL || (t->has_row_id && t->region_column == 0))
         return STATUS_OK;
     if (r->layouts[at] == NULL || r->layouts[at]->desc != t)
         TRY_RETURN(table_layout_new(c, x->run.arena, t, &r->layouts[at]));

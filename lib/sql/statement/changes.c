@@ -310,7 +310,8 @@ static bool have_same_key_columns(const struct table_desc *a, const struct table
 static bool have_same_key(const struct table_desc *a, const struct table_desc *b)
 {
     const struct index_desc *p = &a->indexes[0], *q = &b->indexes[0];
-    bool                     same = have_same_key_columns(a, b) && p->shard_count == q->shard_count;
+    bool same = have_same_key_columns(a, b) && p->shard_count == q->shard_count &&
+                a->region_column == b->region_column;
 
     for (size_t i = 0; same && i < p->part_count; i++)
         same = p->parts[i].type == q->parts[i].type;

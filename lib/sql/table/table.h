@@ -23,6 +23,9 @@
  * A sharded index has the shard (range/shard.h) of the parts in front of them. The shard of the
  * primary index belongs to the primary key's bytes, wherever these stand.
  *
+ * A divided table (table_divisions.h) has the row's label in front of all that, in every index. The
+ * label too belongs to the primary key's bytes, and no value repeats the column that it stands for.
+ *
  * Inverted indexes have an entry for each term (terms.h) of each part that is not null:
  *
  *     part's position u8 | term | primary key's bytes -> varint size of these bytes
@@ -63,6 +66,12 @@ struct index_layout {
     bool is_outdated; /* this node computes other keys: it would miss rows, so no query uses it */
 };
 
+/* Labels of range/division.h. */
+struct divisions {
+    const slice *labels;
+    size_t       count;
+};
+
 struct table_layout {
     const struct table_desc *desc;
     size_t                   column_count; /* dropped ones included */
@@ -71,6 +80,7 @@ struct table_layout {
     bool                    *missing_null;
     size_t                   index_count;
     struct index_layout     *indexes;
+    struct divisions         divisions;       /* sorted; see table_divisions.h */
     bool                     has_expressions; /* any expression part, predicate or exclusion */
     bool                     has_inverted;    /* a row may have any number of entries */
 };
@@ -117,7 +127,7 @@ const struct table_layout *table_layout_of(const struct table *t);
 
 /* Append the key bytes of leading parts of an index. Nulls get their marker. *inexact (may be NULL)
  * turns true when a value is not given back by its key. All parts of a sharded index get their
- * shard in front; fewer may lie in any shard (table_shards.h). */
+ * shard in front; fewer may lie in any shard (table_shards.h). No label is written. */
 void table_encode_parts(const struct index_layout *ix, const datum *values, const bool *nulls,
                         size_t count, struct buf *out, bool *inexact);
 /* One part without looking at the others; `primary` leaves the marker out. */
@@ -159,7 +169,8 @@ status MAY_YIELD table_lock_key(struct table *t, const struct index_layout *ix, 
                                 struct arena *a, struct table_row *row, struct txn_row *lock,
                                 bool *is_seen) MUST_CHECK;
 /* Replace the values of a primary key by those that its row has now: see txn_find_moved(). New ones are
- * in `a`; NULL: the row is gone. */
+ * in `a`; NULL: the row is gone. A divided table has the value of its column behind them. A table
+ * with row ids has one value: the key's bytes. */
 struct txn_sighting;
 status MAY_YIELD table_follow(struct txn *txn, const struct table_layout *l,
                               const struct txn_sighting *seen, bool is_locked, struct arena *a,

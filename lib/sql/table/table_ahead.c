@@ -2,7 +2,6 @@
 
 #include "range/keys.h"
 #include "sql/table/table_internal.h"
-#include "sql/table/table_shards.h"
 
 enum { LOOK_EVERY = 64, ROW_IDS_FIRST = 8, ROW_IDS_MAX = 4096 };
 
@@ -48,6 +47,16 @@ void table_expect_scan(struct table *t, const struct table_scan *s)
         txn_expect_scan(t->txn, scan.start, scan.end);
 }
 
+void table_expect_lanes(struct table *t, const struct table_scan *s, struct lanes l)
+{
+    for (size_t lane = 0; lane < lanes_count(l); lane++) {
+        SCOPED(buf) struct buf start = {0}, end = {0};
+        struct table_scan      part = lane_scan(s, l, lane, &start, &end);
+
+        table_expect_scan(t, &part);
+    }
+}
+
 struct txn_expected_lock table_row_lock(const struct table *t, enum lock_strength strength)
 {
     return (struct txn_expected_lock){.strength = strength, .keep = table_row_keep(t)};
@@ -84,24 +93,90 @@ status table_expect_rows_at(struct table *t, const struct index_layout *ix, slic
     return STATUS_OK;
 }
 
+/* ---- unique keys ---- */
+
+/* Without the index's prefix, in t->value_old. */
+static slice unique_key(struct table *t, const struct index_layout *ix, slice label,
+                        const datum *parts, const bool *nulls)
+{
+    static const bool no_nulls[INDEX_KEY_PARTS_MAX];
+
+    buf_set(&t->value_old, label);
+    table_encode_parts(ix, parts, nulls != NULL ? nulls : no_nulls, ix->part_count, &t->value_old,
+                       NULL);
+    return buf_slice(&t->value_old);
+}
+
+void table_expect_unique(struct table *t, const struct index_layout *ix, const datum *parts,
+                         const bool *nulls, struct divisions where,
+                         const struct txn_expected_lock *how)
+{
+    for (size_t i = 0; i < where.count; i++) {
+        slice key = unique_key(t, ix, where.labels[i], parts, nulls);
+
+        if (how != NULL)
+            table_expect_lock(t, ix, key, how);
+        else
+            table_expect_get(t, ix, key);
+    }
+}
+
+/* The first list asks the first division. The second asks the others for what that lacks. */
+status table_expect_lock_key(struct table *t, const struct index_layout *ix, const datum *parts,
+                             bool is_second)
+{
+    struct txn_expected_lock how = table_row_lock(t, LOCK_KEY_SHARE);
+    struct divisions         where = divisions_to_search(t, ix, parts, NULL);
+    struct txn_preview       rows[TXN_PREVIEW_ROWS_MAX];
+    size_t                   count;
+
+    if (where.count == 0 || (is_second && where.count == 1 && ix->desc->primary))
+        return STATUS_OK;
+    if (is_second) {
+        slice key = unique_key(t, ix, where.labels[0], parts, NULL);
+
+        TRY_RETURN(txn_preview(t->txn, whole_key(&t->key_old, ix, key), rows, &count));
+        if (count > 0 && !ix->desc->primary)
+            table_expect_row_of(t, ix, rows[0].key, rows[0].value, &how);
+        where = (struct divisions){where.labels + 1, count > 0 ? 0 : where.count - 1};
+    } else {
+        where.count = 1;
+    }
+    how.by_get = true;
+    how.keep = LOCK_KEEP_IF_FOUND;
+    table_expect_unique(t, ix, parts, NULL, where, ix->desc->primary ? &how : NULL);
+    return STATUS_OK;
+}
+
 /* ---- inserts ---- */
 
 /* An expression that fails is left to the insert, which reports it in its turn. */
-static bool probed_key(struct table *t, size_t index, const struct table_row *row, struct buf *out)
+static bool is_probed(struct table *t, size_t index, const struct table_row *row, struct entry *e)
 {
-    const struct index_layout *ix = &t->layout->indexes[index];
-    struct entry               e;
-    status                     st;
+    status st;
+    bool   is_computed;
 
     arena_reset(t->scratch);
-    st = entry_compute(t, index, row, &e);
-    if (!st_ok(st) || !e.exists || !entry_key_is_unique(ix, e.has_null)) {
-        st_clear(st);
-        return false;
+    st = entry_compute(t, index, row, e);
+    is_computed = st_ok(st);
+    st_clear(st);
+    return is_computed && e->exists && entry_key_is_unique(&t->layout->indexes[index], e->has_null);
+}
+
+/* Expecting a row resets t->scratch, which may have the values of `e`. So the key is made once. */
+static status expect_probed_rows(struct table *t, const struct index_layout *ix,
+                                 const struct entry *e, struct divisions where,
+                                 const struct txn_expected_lock *how)
+{
+    SCOPED(buf) struct buf parts = {0};
+
+    table_encode_parts(ix, e->values, e->nulls, ix->part_count, &parts, NULL);
+    for (size_t i = 0; i < where.count; i++) {
+        buf_set(&t->value_old, where.labels[i]);
+        buf_append_slice(&t->value_old, buf_slice(&parts));
+        TRY_RETURN(table_expect_rows_at(t, ix, buf_slice(&t->value_old), how));
     }
-    buf_reset(out);
-    table_encode_parts(ix, e.values, e.nulls, ix->part_count, out, NULL);
-    return true;
+    return STATUS_OK;
 }
 
 status table_expect_probes(struct table *t, const struct table_row *row,
@@ -113,33 +188,53 @@ status table_expect_probes(struct table *t, const struct table_row *row,
     for (size_t i = how != NULL; i < t->layout->index_count; i++) {
         const struct index_layout *ix = &t->layout->indexes[i];
         const struct index_desc   *d = ix->desc;
+        struct divisions           where;
+        struct entry               e;
 
         if (!d->unique || d->part_count == 0 || d->state != INDEX_PUBLIC || d->enforces != 0 ||
-            !is_arbiter(d, arbiters) || !probed_key(t, i, row, &t->value_old))
+            !is_arbiter(d, arbiters) || !is_probed(t, i, row, &e))
             continue;
+        where = divisions_of_parts(t->layout, ix, e.values, e.nulls, ix->part_count);
         if (how != NULL)
-            TRY_RETURN(table_expect_rows_at(t, ix, buf_slice(&t->value_old), how));
+            TRY_RETURN(expect_probed_rows(t, ix, &e, where, how));
         else
-            table_expect_lock(t, ix, buf_slice(&t->value_old), &probe);
+            table_expect_unique(t, ix, e.values, e.nulls, where, &probe);
     }
     return STATUS_OK;
 }
 
+/* One of 64; divisions that share a bit only lose a batch. */
+static uint64_t division_bit(const struct table_layout *l, slice label)
+{
+    size_t at = 0;
+
+    while (at < l->divisions.count && !slice_eq(l->divisions.labels[at], label))
+        at++;
+    return UINT64_C(1) << at % 64;
+}
+
 /* An insert must know at once whether its row id is taken, so it cannot defer the lock. Locks on ids
  * that stay unused hold up only a statement that has begun in the same microseconds. */
-void expect_row_ids(struct table *t)
+void expect_row_ids(struct table *t, slice label)
 {
     struct txn_expected_lock how = {.strength = LOCK_UPDATE, .is_insert = true};
 
-    t->row_ids_step = MIN(MAX(4 * t->row_ids_step, (size_t)ROW_IDS_FIRST), (size_t)ROW_IDS_MAX);
-    t->row_ids_expected = t->row_id_next + (int64_t)t->row_ids_step;
+    if (t->row_id_next >= t->row_ids_expected) {
+        t->row_ids_step = MIN(MAX(4 * t->row_ids_step, (size_t)ROW_IDS_FIRST), (size_t)ROW_IDS_MAX);
+        t->row_ids_expected = t->row_id_next + (int64_t)t->row_ids_step;
+        t->row_id_divisions = 0;
+    }
+    if ((t->row_id_divisions & division_bit(t->layout, label)) != 0)
+        return;
+    t->row_id_divisions |= division_bit(t->layout, label);
     if (!table_is_far(t))
         return;
     SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), NULL);
 
     txn_expect_list(t->txn);
     for (int64_t id = t->row_id_next; id < t->row_ids_expected; id++)
-        table_expect_lock(t, &t->layout->indexes[0], row_id_key(t->layout, a, (uint64_t)id), &how);
+        table_expect_lock(t, &t->layout->indexes[0], row_id_key(t->layout, a, label, (uint64_t)id),
+                          &how);
 }
 
 /* The row of a deferred insert, from the entry that it has written. */
@@ -157,28 +252,70 @@ static status row_of_entry(struct table *t, const struct index_layout *ix, slice
     return table_decode_entry(t->layout, primary, t->scratch, key, value, NULL, row);
 }
 
-static status object(struct txn_objector *o, slice key, slice value, uint64_t tag)
+/* Replace a key that another division has by the transaction's own entry with these parts. NO_DATA:
+ * that is not written yet, or has gone. */
+static status find_written(struct table *t, const struct index_layout *ix, slice *key, slice *value)
 {
-    struct table    *t = CONTAINER_OF(o, struct table, objector);
-    size_t           index = 0;
-    struct table_row row;
-    struct entry     e;
-    status           st;
+    const struct divisions *all = &t->layout->divisions;
+    status                  st = STATUS_NO_DATA;
+    slice                   own = SLICE_EMPTY;
 
-    while (!slice_starts_with(key, t->layout->indexes[index].prefix))
-        index++;
-    t->objected_tag = tag;
-    st = row_of_entry(t, &t->layout->indexes[index], key, value, &row);
-    if (st != STATUS_NO_DATA) /* else the row has gone since, and the entry must do */
-        TRY_RETURN(st);
-    TRY_RETURN(entry_compute(t, index, &row, &e));
-    return unique_violation(t, &t->layout->indexes[index], &e);
+    for (size_t i = 0; i < all->count && st == STATUS_NO_DATA; i++) {
+        own = key_in_division(ix, *key, all->labels[i], &t->value_old);
+        st = txn_get_written(t->txn, own, t->scratch, value);
+    }
+    if (st_ok(st))
+        *key = arena_copy(t->scratch, own);
+    return st;
 }
 
-status insert_unique(struct table *t, struct txn_existing *out)
+static status object(struct txn_objector *o, slice key, slice value, uint64_t tag)
 {
+    struct table              *t = CONTAINER_OF(o, struct table, objector);
+    const struct index_layout *ix = t->layout->indexes;
+    struct table_row           row;
+    struct entry               e;
+    status                     st = STATUS_OK;
+
+    while (!slice_starts_with(key, ix->prefix))
+        ix++;
+    t->objected_tag = tag;
+    if (value.size == 0)
+        st = find_written(t, ix, &key, &value);
+    if (st == STATUS_NO_DATA) {
+        TRY_RETURN(entry_of_key(t->layout, ix, t->scratch, key, &e));
+        return unique_violation(t, ix, &e);
+    }
+    TRY_RETURN(st);
+    st = row_of_entry(t, ix, key, value, &row);
+    if (st != STATUS_NO_DATA) /* else the row has gone since, and the entry must do */
+        TRY_RETURN(st);
+    TRY_RETURN(entry_compute(t, (size_t)(ix - t->layout->indexes), &row, &e));
+    return unique_violation(t, ix, &e);
+}
+
+status insert_unique(struct table *t, const struct index_layout *ix, struct txn_existing *out)
+{
+    const struct divisions *all = &t->layout->divisions;
+    slice                   key = buf_slice(&t->key);
+
     t->objector.object = object;
-    return txn_insert_later(t->txn, buf_slice(&t->key), buf_slice(&t->value), &t->objector, out);
+    if (LIKELY(!index_spans_divisions(t->layout, ix)))
+        return txn_insert_later(t->txn, key, buf_slice(&t->value), &t->objector, out);
+    SCOPED(buf) struct buf other = {0};
+
+    *out = (struct txn_existing){0};
+    for (size_t i = 0; i < all->count && !out->exists; i++) {
+        struct txn_existing there;
+
+        if (slice_eq(key_in_division(ix, key, all->labels[i], &other), key)) {
+            TRY_RETURN(txn_insert_later(t->txn, key, buf_slice(&t->value), &t->objector, out));
+            continue;
+        }
+        TRY_RETURN(txn_keep_absent(t->txn, buf_slice(&other), NULL, &t->objector, &there));
+        out->exists = there.exists;
+    }
+    return STATUS_OK;
 }
 
 void table_set_tag(struct table *t, uint64_t tag)

@@ -3,7 +3,7 @@
 #ifndef LINERA_SQL_TABLE_TABLE_AHEAD_H
 #define LINERA_SQL_TABLE_TABLE_AHEAD_H
 
-#include "sql/table/table.h"
+#include "sql/table/table_shards.h"
 #include "txn/batch.h"
 
 enum { EXPECTED_ROWS_MAX = 1024 }; /* in one list */
@@ -15,8 +15,19 @@ bool table_is_far(struct table *t);
 void table_expect_get(struct table *t, const struct index_layout *ix, slice key);
 void table_expect_lock(struct table *t, const struct index_layout *ix, slice key,
                        const struct txn_expected_lock *how);
+/* The key of a unique index in each of these divisions: to be locked as `how` says, or read if that is
+ * NULL. `nulls` may be NULL. */
+void table_expect_unique(struct table *t, const struct index_layout *ix, const datum *parts,
+                         const bool *nulls, struct divisions where,
+                         const struct txn_expected_lock *how);
+/* What table_lock_key() will ask for. First call it for the keys of a list, then with `is_second`
+ * for those of another: see table_expect_rows_at(). */
+status MAY_YIELD table_expect_lock_key(struct table *t, const struct index_layout *ix,
+                                       const datum *parts, bool is_second) MUST_CHECK;
 /* Does nothing for a scan in reverse. A current one needs a moment. */
-void table_expect_scan(struct table *t, const struct table_scan *s);
+void             table_expect_scan(struct table *t, const struct table_scan *s);
+/* The same for the span's part in each lane. */
+void             table_expect_lanes(struct table *t, const struct table_scan *s, struct lanes l);
 /* What table_get_for() and table_lock_seen() will ask for. */
 struct txn_expected_lock table_row_lock(const struct table *t, enum lock_strength strength);
 

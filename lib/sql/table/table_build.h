@@ -4,6 +4,8 @@
  *
  *     /table/<storage_id>/<log_key_id>/<transaction><random> -> sized row key | the row before, if any
  *
+ * A divided table has the row's label in front of <transaction>, so a record stays beside its row.
+ *
  * The pieces come from different snapshots, so the storage may have entries of any version of a row.
  * Every version but the newest is in the log. So the storage is right once each record has been
  * applied: remove the entries of its old row, and write those of the row as it is now. The order of

@@ -97,12 +97,30 @@ static const struct layout_part *part_of_column(const struct index_layout *ix, s
     return NULL;
 }
 
+static bool is_dividing(const struct table_layout *l, size_t column)
+{
+    return column + 1 == (size_t)l->desc->region_column;
+}
+
+slice row_label(const struct table_layout *l, const struct table_row *row, struct arena *a)
+{
+    SCOPED(buf) struct buf label = {0};
+
+    if (!table_is_divided(l))
+        return SLICE_EMPTY;
+    division_append(&label, row->values[l->desc->region_column - 1].s);
+    return arena_copy(a, buf_slice(&label));
+}
+
 void row_encode_key(const struct table_layout *l, const struct table_row *row, struct buf *out,
                     bool *inexact)
 {
     const struct index_layout *primary = &l->indexes[0];
-    size_t                     from = out->size;
+    size_t                     from;
 
+    if (UNLIKELY(table_is_divided(l)))
+        division_append(out, row->values[l->desc->region_column - 1].s);
+    from = out->size;
     for (size_t i = 0; i < primary->part_count; i++) {
         size_t column = (size_t)primary->parts[i].column - 1;
 
@@ -119,7 +137,8 @@ void row_encode_value(const struct table_layout *l, const struct table_row *row,
 
     buf_put_varint(out, l->column_count);
     for (size_t i = 0; i < l->column_count; i++) {
-        if (row->nulls[i] || l->types[i] == NULL || l->desc->columns[i].dropped)
+        if (row->nulls[i] || l->types[i] == NULL || l->desc->columns[i].dropped ||
+            is_dividing(l, i))
             continue;
         const struct layout_part *part = part_of_column(primary, i);
 
@@ -233,7 +252,7 @@ static bool entry_stores(const struct table_layout *l, const struct index_layout
         part = part_of_column(&l->indexes[0], column);
     if (part != NULL)
         return part_is_inexact(part, value);
-    return ix->covers[column];
+    return ix->covers[column] && !is_dividing(l, column);
 }
 
 void entry_encode(const struct table_layout *l, const struct index_layout *ix,
@@ -243,6 +262,8 @@ void entry_encode(const struct table_layout *l, const struct index_layout *ix,
     size_t last = 0;
 
     buf_append_slice(key, ix->prefix);
+    if (UNLIKELY(table_is_divided(l)))
+        buf_append_slice(key, division_of(row->key));
     table_encode_parts(ix, e->values, e->nulls, ix->part_count, key, NULL);
     if (entry_key_is_unique(ix, e->has_null))
         buf_put_sized(value, row->key);
@@ -278,34 +299,72 @@ static status decode_part_value(const struct layout_part *p, struct arena *a, sl
     return STATUS_OK;
 }
 
+static status decode_part(const struct table_layout *l, const struct index_layout *ix, size_t part,
+                          struct arena *a, slice *key, datum *v, bool *null)
+{
+    *null = false;
+    if (!ix->desc->primary) {
+        if (key->size == 0)
+            return corrupt(l, "index key");
+        *null = key->data[0] != MARK_VALUE;
+        *key = slice_from(*key, 1);
+    }
+    if (*null)
+        return STATUS_OK;
+    TRY_RETURN(decode_part_value(&ix->parts[part], a, key, v));
+    return type_value_is_sound(ix->parts[part].type, *v) ? STATUS_OK : corrupt(l, "index key");
+}
+
+/* Take the label and the shard off *key. */
+static status decode_head(const struct table_layout *l, const struct index_layout *ix, slice *key,
+                          slice *label)
+{
+    unsigned shard;
+
+    if (UNLIKELY(table_is_divided(l)) && (*label = division_take(key)).size == 0)
+        return corrupt(l, "index key");
+    if (UNLIKELY(ix->desc->shard_count > 0) && !shard_take(key, &shard))
+        return corrupt(l, "index key");
+    return STATUS_OK;
+}
+
 /* Take the parts off *key, filling the columns that are wanted. */
 static status decode_parts(const struct table_layout *l, const struct index_layout *ix,
                            struct arena *a, slice *key, struct table_row *row, bool *has_null)
 {
-    unsigned shard;
+    slice label = SLICE_EMPTY;
 
-    if (UNLIKELY(ix->desc->shard_count > 0) && !shard_take(key, &shard))
-        return corrupt(l, "index key");
+    TRY_RETURN(decode_head(l, ix, key, &label));
+    if (UNLIKELY(label.size > 0)) {
+        row->values[l->desc->region_column - 1].s = division_name(label);
+        row->nulls[l->desc->region_column - 1] = false;
+    }
     for (size_t i = 0; i < ix->part_count; i++) {
-        const struct layout_part *p = &ix->parts[i];
-        bool                      null = false;
-        datum                     v = {0};
+        int16_t column = ix->parts[i].column;
+        bool    null;
+        datum   v = {0};
 
-        if (!ix->desc->primary) {
-            if (key->size == 0)
-                return corrupt(l, "index key");
-            null = key->data[0] != MARK_VALUE;
-            *key = slice_from(*key, 1);
-        }
-        if (!null)
-            TRY_RETURN(decode_part_value(p, a, key, &v));
-        if (!null && !type_value_is_sound(p->type, v))
-            return corrupt(l, "index key");
+        TRY_RETURN(decode_part(l, ix, i, a, key, &v, &null));
         *has_null |= null;
-        if (p->column != 0) {
-            row->values[p->column - 1] = v;
-            row->nulls[p->column - 1] = null;
+        if (column != 0) {
+            row->values[column - 1] = v;
+            row->nulls[column - 1] = null;
         }
+    }
+    return STATUS_OK;
+}
+
+status entry_of_key(const struct table_layout *l, const struct index_layout *ix, struct arena *a,
+                    slice key, struct entry *out)
+{
+    slice label;
+
+    *out = (struct entry){.exists = true};
+    key = slice_from(key, ix->prefix.size);
+    TRY_RETURN(decode_head(l, ix, &key, &label));
+    for (size_t i = 0; i < ix->part_count; i++) {
+        TRY_RETURN(decode_part(l, ix, i, a, &key, &out->values[i], &out->nulls[i]));
+        out->has_null |= out->nulls[i];
     }
     return STATUS_OK;
 }
@@ -382,8 +441,7 @@ static status decode_value(const struct table_layout *l, slice value, const bool
 static bool wants_key(const struct table_layout *l, const struct index_layout *ix,
                       const bool *wanted)
 {
-    (void)l;
-    if (wanted == NULL)
+    if (wanted == NULL || (table_is_divided(l) && wanted[l->desc->region_column - 1]))
         return true;
     for (size_t i = 0; i < ix->part_count; i++) {
         if (ix->parts[i].column != 0 && wanted[ix->parts[i].column - 1])
@@ -410,7 +468,7 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
     key = slice_from(key, ix->prefix.size);
     if (ix->desc->primary || ix == primary) {
         row->key = key;
-        if (wants_key(l, ix, wanted) && ix->part_count > 0)
+        if (wants_key(l, ix, wanted) && (ix->part_count > 0 || table_is_divided(l)))
             TRY_RETURN(decode_parts(l, ix, a, &key, row, &has_null));
         return decode_value(l, value, wanted, true, row);
     }

@@ -9,6 +9,7 @@
 #include "sql/table/table_ahead.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/table_shards.h"
 #include "sql/table/term_search.h"
 
 enum { BUCKET_MARK = 0xff };  /* no entry begins so */
@@ -64,24 +65,39 @@ static status probe_init(struct probe *p, struct table *t, size_t index,
     return STATUS_OK;
 }
 
-static uint64_t bucket_of(const struct probe *p)
+/* Where the rows can be that conflict with the probe's. */
+static struct divisions divisions_of(const struct probe *p)
 {
-    struct table *t = p->table;
+    const struct table_layout *l = p->table->layout;
+
+    for (size_t i = 0; table_is_divided(l) && i < p->ix->part_count; i++)
+        if (p->ix->parts[i].column == l->desc->region_column && needs_equal(p, i))
+            return divisions_named(l, p->own.values[i].s);
+    return l->divisions;
+}
+
+static struct exclusion_bucket bucket_of(const struct probe *p)
+{
+    struct table    *t = p->table;
+    struct divisions where = divisions_of(p);
 
     buf_reset(&t->value);
     for (size_t i = 0; i < p->ix->part_count; i++)
         if (needs_equal(p, i))
             table_encode_part(&p->ix->parts[i], false, p->own.values[i], p->own.nulls[i], &t->value,
                               NULL);
-    return XXH3_64bits(t->value.data, t->value.size);
+    return (struct exclusion_bucket){where.count == 1 ? where.labels[0] : SLICE_EMPTY,
+                                     XXH3_64bits(t->value.data, t->value.size)};
 }
 
 /* In t->key. */
-static slice bucket_key(struct table *t, const struct index_layout *ix, uint64_t bucket)
+static slice bucket_key(struct table *t, const struct index_layout *ix,
+                        struct exclusion_bucket bucket)
 {
     buf_set(&t->key, ix->prefix);
+    buf_append_slice(&t->key, bucket.label);
     buf_put_u8(&t->key, BUCKET_MARK);
-    buf_put_ordered_u64(&t->key, bucket);
+    buf_put_ordered_u64(&t->key, bucket.hash);
     return buf_slice(&t->key);
 }
 
@@ -208,11 +224,10 @@ static struct table_scan span_of(const struct index_layout *ix, slice start,
                                .moment = moment};
 }
 
-/* Try the rows of the entries that begin with `start`. */
-static status search_span(struct probe *p, const struct index_layout *ix, slice start)
+static status search_lane(struct probe *p, const struct table_scan *scan, struct lanes lanes,
+                          size_t lane)
 {
     struct table      *t = p->table;
-    struct table_scan  scan = span_of(ix, start, p->moment, t->scratch);
     const bool        *wanted = ARENA_ARRAY(t->scratch, bool, t->layout->column_count + 1);
     struct txn_cursor *cursor;
     struct table_row   row;
@@ -220,15 +235,27 @@ static status search_span(struct probe *p, const struct index_layout *ix, slice 
     status             st;
 
     table_row_init(t->layout, t->scratch, &row);
-    TRY_RETURN(table_scan_open(t, &scan, &cursor));
+    TRY_RETURN(lane_scan_open(t, scan, lanes, lane, &cursor));
     do {
         TRY(st, txn_cursor_next(cursor, &key, &value), done);
-        TRY(st, table_decode_entry(t->layout, ix, t->scratch, key, value, wanted, &row), done);
+        TRY(st, table_decode_entry(t->layout, scan->index, t->scratch, key, value, wanted, &row),
+            done);
         TRY(st, try_candidate(p, row.key), done);
     } while (!p->found);
 done:
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Try the rows of the entries that begin with `start`. */
+static status search_span(struct probe *p, const struct index_layout *ix, slice start)
+{
+    struct table_scan scan = span_of(ix, start, p->moment, p->table->scratch);
+    struct lanes      lanes = {divisions_of(p), 0};
+
+    for (size_t lane = 0; lane < lanes_count(lanes) && !p->found; lane++)
+        TRY_RETURN(search_lane(p, &scan, lanes, lane));
+    return STATUS_OK;
 }
 
 /* With what the entries of all candidates begin in an ordered index; in `a`. */
@@ -248,10 +275,11 @@ static status search_inverted(struct probe *p)
 {
     struct term_operand   operands[INDEX_KEY_PARTS_MAX];
     struct term_condition conditions[INDEX_KEY_PARTS_MAX];
-    struct term_request   request = {.index = p->ix, .conditions = conditions, .is_current = true};
-    struct term_search   *search;
-    slice                 row_key;
-    status                st;
+    struct term_request   request = {
+          .index = p->ix, .conditions = conditions, .divisions = divisions_of(p), .is_current = true};
+    struct term_search *search;
+    slice               row_key;
+    status              st;
 
     for (size_t i = 0; i < p->ix->part_count; i++) {
         const struct operator_def *op = operator_by_oid(p->ix->desc->parts[i].exclusion_operator);
@@ -468,10 +496,11 @@ status exclusion_describe(struct table *t, const struct constraint_desc *k,
     TRY_RETURN(probe_init(&p, t, index, row));
     if (stays_alike(&gone, &p) || (!gone.own.exists && !p.own.exists))
         return STATUS_NO_DATA;
-    *out = (struct exclusion_case){.constraint = k,
-                                   .row_key = p.own.exists ? arena_copy(a, p.own_key) : SLICE_EMPTY,
-                                   .old_bucket = gone.own.exists ? bucket_of(&gone) : 0,
-                                   .has_old_bucket = gone.own.exists};
+    *out = (struct exclusion_case){
+        .constraint = k,
+        .row_key = p.own.exists ? arena_copy(a, p.own_key) : SLICE_EMPTY,
+        .old_bucket = gone.own.exists ? bucket_of(&gone) : (struct exclusion_bucket){.hash = 0},
+        .has_old_bucket = gone.own.exists};
     return STATUS_OK;
 }
 
@@ -481,7 +510,8 @@ struct suspect {
     size_t                     index;
     const struct index_layout *ix;
     bool                       needs_search;
-    uint64_t                   bucket;
+    struct exclusion_bucket    bucket;
+    struct lanes               lanes;
     slice                      start; /* in an ordered index */
 };
 
@@ -500,6 +530,7 @@ static status expect_buckets(struct table *t, struct suspect *s, struct arena *a
     if (!s->needs_search)
         return STATUS_OK;
     s->bucket = bucket_of(&p);
+    s->lanes.divisions = divisions_of(&p);
     if (!index_is_inverted(s->ix->desc))
         s->start = common_start(&p, a);
     txn_expect_lock(t->txn, bucket_key(t, s->ix, s->bucket), &how);
@@ -533,7 +564,7 @@ static status search_suspects(struct table *t, const struct suspect *suspects, s
         struct table_scan scan = span_of(s->ix, s->start, &moment, a);
 
         if (s->needs_search && !index_is_inverted(s->ix->desc))
-            table_expect_scan(t, &scan);
+            table_expect_lanes(t, &scan, s->lanes);
     }
     for (const struct suspect *s = suspects; s < suspects + count; s++) {
         if (!s->needs_search)

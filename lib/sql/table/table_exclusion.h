@@ -15,11 +15,17 @@
 status MAY_YIELD exclusion_check(struct table *t, size_t index, const struct table_row *old,
                                  const struct table_row *row, bool *is_open) MUST_CHECK;
 
+/* A bucket lies in the division of its rows, if they all have the same. */
+struct exclusion_bucket {
+    slice    label; /* borrowed from the layout */
+    uint64_t hash;
+};
+
 /* exclusion_check() with `is_open` for many changes at once, in few round trips. */
 struct exclusion_case {
     const struct constraint_desc *constraint;
     slice                         row_key; /* empty: the row has gone, or can conflict with none */
-    uint64_t                      old_bucket;
+    struct exclusion_bucket       old_bucket;
     bool                          has_old_bucket;
     bool                          is_open; /* the result */
 };

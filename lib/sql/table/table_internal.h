@@ -4,6 +4,7 @@
 
 #include "sql/table/entry_batch.h"
 #include "sql/eval/eval.h"
+#include "sql/table/table_divisions.h"
 #include "sql/table/terms.h"
 #include "txn/batch.h"
 
@@ -26,11 +27,13 @@ struct table {
     struct buf                 key, value, key_old, value_old; /* being built */
     struct entry_batch         removals;      /* its arena is NULL unless they are gathered */
     size_t                     removals_room; /* bytes that may still be gathered */
+    struct divisions           home_first;    /* all divisions; empty until it is needed */
     /* table_ahead.c */
     struct txn_objector        objector;
     uint64_t                   objected_tag;
     int64_t                    row_ids_expected; /* up to here */
     size_t                     row_ids_step;
+    uint64_t                   row_id_divisions; /* bits of those in which these ids are expected */
     unsigned                   far_uses;
     bool                       is_far;
 };
@@ -63,13 +66,19 @@ bool entry_key_is_unique(const struct index_layout *ix, bool has_null);
 /* Append the columns `stored` says (attnum order) as a row value. */
 void row_value_begin(const struct table_layout *l, struct buf *out);
 
+/* The parts of a whole key of an ordered index, as far as its bytes give them back; in `a`. */
+status entry_of_key(const struct table_layout *l, const struct index_layout *ix, struct arena *a,
+                    slice key, struct entry *out) MUST_CHECK;
+
+/* The label that the values of a row give; in `a`. */
+slice row_label(const struct table_layout *l, const struct table_row *row, struct arena *a);
 /* Rows of the primary index: key bytes without prefix, value. */
-void row_encode_key(const struct table_layout *l, const struct table_row *row, struct buf *out,
-                    bool *inexact);
-void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
+void  row_encode_key(const struct table_layout *l, const struct table_row *row, struct buf *out,
+                     bool *inexact);
+void  row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
 /* Mark an encoded row as the successor of a deleted one with the same key. */
-void row_mark_successor(struct buf *value);
-bool row_is_successor(slice value);
+void  row_mark_successor(struct buf *value);
+bool  row_is_successor(slice value);
 
 status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;
@@ -93,10 +102,22 @@ static inline enum lock_keep table_row_keep(const struct table *t)
 struct txn_scan table_scan_bounds(struct table *t, const struct table_scan *s);
 
 /* table_ahead.c */
-/* Insert t->key with t->value. If the key turns out to exist later, that is a unique violation. */
-status MAY_YIELD insert_unique(struct table *t, struct txn_existing *out) MUST_CHECK;
-/* Expect the locks of the next row ids. */
-void             expect_row_ids(struct table *t);
+/* Insert t->key with t->value. If the key turns out to exist later, in any division, that is a unique
+ * violation. */
+status MAY_YIELD insert_unique(struct table *t, const struct index_layout *ix,
+                               struct txn_existing *out) MUST_CHECK;
+/* Before the next row id is used with this label: expect its lock, and those of the following ids. */
+void             expect_row_ids(struct table *t, slice label);
+
+/* table_divisions.c */
+void             layout_divisions(struct arena *a, struct table_layout *l);
+/* For a divided table. CHECK_VIOLATION: the row belongs to no division. */
+status           admit_division(const struct table *t, const struct table_row *row) MUST_CHECK;
+/* Where a look-up of all parts searches, in this order. */
+struct divisions divisions_to_search(struct table *t, const struct index_layout *ix,
+                                     const datum *parts, const bool *nulls);
+/* A whole key with another label, in `out`. */
+slice key_in_division(const struct index_layout *ix, slice key, slice label, struct buf *out);
 
 /* table_exclusion.c */
 bool operator_is_equality(uint32_t oid);

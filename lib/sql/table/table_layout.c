@@ -79,6 +79,8 @@ static void layout_covers(struct arena *a, const struct table_layout *l, struct 
         ix->covers[ix->desc->include[i] - 1] = true;
     for (size_t i = 0; i < primary->part_count; i++)
         ix->covers[primary->parts[i].column - 1] = true;
+    if (table_is_divided(l))
+        ix->covers[l->desc->region_column - 1] = true;
 }
 
 static slice index_prefix(struct arena *a, uint64_t storage_id, uint64_t key_id)
@@ -134,6 +136,7 @@ status table_layout_new(struct sql_context *c, struct arena *a, const struct tab
     l->desc = desc;
     l->column_count = desc->column_count;
     TRY_RETURN(layout_columns(c, a, l));
+    layout_divisions(a, l);
     l->index_count = desc->index_count;
     l->indexes = ARENA_ARRAY(a, struct index_layout, desc->index_count);
     for (size_t i = 0; i < desc->index_count; i++)

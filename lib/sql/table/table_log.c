@@ -67,6 +67,7 @@ static status log_row(struct table *t, slice row_key, const struct table_row *ol
 
     buf_reset(&t->key);
     key_append_index(&t->key, d->storage_id, d->log_key_id);
+    buf_append_slice(&t->key, row_division(t->layout, row_key));
     buf_put_ordered_u64(&t->key, txn_id(t->txn));
     buf_put_ordered_u64(&t->key, env_rand64(t->c->env));
     buf_reset(&t->value);
@@ -170,15 +171,17 @@ status entry_is_live(struct table *t, size_t index, slice key, slice row_key, bo
     return STATUS_OK;
 }
 
-/* Lock a unique key. *owner is the row that its entry names; a free key gets the entry `e`.
+/* Lock a unique key. *owner is the row that its entry names; a free key gets the entry `e`. The key
+ * may be that of another division: then it stays free.
  * *is_newer: a writer has made the entry after the snapshot, so it is not stale. */
-static status find_owner(struct table *t, size_t index, const struct stored_entry *e, slice *owner,
-                         bool *is_newer)
+static status find_owner(struct table *t, size_t index, slice key, const struct stored_entry *e,
+                         slice *owner, bool *is_newer)
 {
     struct txn_existing existing;
     slice               value;
 
-    TRY_RETURN(txn_insert(t->txn, e->key, e->value, t->scratch, &existing));
+    TRY_RETURN(slice_eq(key, e->key) ? txn_insert(t->txn, key, e->value, t->scratch, &existing)
+                                     : txn_keep_absent(t->txn, key, t->scratch, NULL, &existing));
     value = existing.exists ? existing.value : e->value;
     if (!take_sized(&value, owner))
         return status_new(ST_CORRUPT, "relation \"%s\" holds a damaged index entry",
@@ -199,23 +202,40 @@ static status remove_entry(struct table *t, size_t index, const struct stored_en
     bool  is_newer;
 
     if (e->is_unique)
-        TRY_RETURN(find_owner(t, index, e, &owner, &is_newer));
+        TRY_RETURN(find_owner(t, index, e->key, e, &owner, &is_newer));
     return slice_eq(owner, row->key) ? txn_overwrite(t->txn, e->key, SLICE_EMPTY) : STATUS_OK;
+}
+
+/* Whether another row has the unique key, in any division. */
+static status find_rival(struct table *t, size_t index, const struct stored_entry *e,
+                         const struct table_row *row, bool *is_taken)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    bool                       spans = index_spans_divisions(t->layout, ix);
+    SCOPED(buf) struct buf     other = {0};
+
+    for (size_t i = 0; i < (spans ? t->layout->divisions.count : 1) && !*is_taken; i++) {
+        slice key =
+            spans ? key_in_division(ix, e->key, t->layout->divisions.labels[i], &other) : e->key;
+        slice owner;
+
+        TRY_RETURN(find_owner(t, index, key, e, &owner, is_taken));
+        if (!*is_taken && !slice_eq(owner, row->key))
+            TRY_RETURN(entry_is_live(t, index, key, owner, is_taken));
+    }
+    return STATUS_OK;
 }
 
 static status put_entry(struct table *t, size_t index, const struct stored_entry *e,
                         const struct table_row *row, bool by_job)
 {
     const struct index_layout *ix = &t->layout->indexes[index];
-    slice                      owner = row->key;
     bool                       is_taken = false;
     struct entry               parts;
 
     ASSERT(e->value.size > 0);
     if (e->is_unique)
-        TRY_RETURN(find_owner(t, index, e, &owner, &is_taken));
-    if (!is_taken && !slice_eq(owner, row->key))
-        TRY_RETURN(entry_is_live(t, index, e->key, owner, &is_taken));
+        TRY_RETURN(find_rival(t, index, e, row, &is_taken));
     if (!is_taken)
         return txn_overwrite(t->txn, e->key, e->value);
     TRY_RETURN(entry_compute(t, index, row, &parts));

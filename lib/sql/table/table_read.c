@@ -5,6 +5,7 @@
 #include "cluster/version.h"
 #include "range/keys.h"
 #include "sql/catalog/change.h"
+#include "sql/table/table_ahead.h"
 #include "sql/table/table_internal.h"
 #include "txn/trail.h"
 
@@ -83,6 +84,29 @@ static bool must_read_parent(const struct table *t)
            !gate_is_open(txns, GATE_KEY_CHECKS);
 }
 
+/* Search the divisions for a unique key; t->key is then the one that was found. With `value` NULL only
+ * absence counts as read. The divisions behind the first are asked at once. */
+static status find_key(struct table *t, const struct index_layout *ix, const datum *parts,
+                       const bool *nulls, struct arena *a, slice *value, bool *found)
+{
+    struct divisions where = divisions_to_search(t, ix, parts, nulls);
+
+    *found = false;
+    for (size_t i = 0; i < where.count && !*found; i++) {
+        if (i == 1 && where.count > 2 && table_is_far(t)) {
+            txn_expect_list(t->txn);
+            table_expect_unique(t, ix, parts, nulls,
+                                (struct divisions){where.labels + 1, where.count - 1}, NULL);
+        }
+        buf_set(&t->key, ix->prefix);
+        buf_append_slice(&t->key, where.labels[i]);
+        table_encode_parts(ix, parts, nulls, ix->part_count, &t->key, NULL);
+        TRY_RETURN(value != NULL ? txn_get(t->txn, buf_slice(&t->key), a, value, found)
+                                 : txn_find_key(t->txn, buf_slice(&t->key), a, found));
+    }
+    return STATUS_OK;
+}
+
 status table_lock_key(struct table *t, const struct index_layout *ix, const datum *parts,
                       struct arena *a, struct table_row *row, struct txn_row *lock, bool *is_seen)
 {
@@ -91,10 +115,8 @@ status table_lock_key(struct table *t, const struct index_layout *ix, const datu
     slice key;
 
     if (ix->desc->primary && !reads_row) {
-        buf_set(&t->key, ix->prefix);
-        table_encode_parts(ix, parts, nulls, ix->part_count, &t->key, NULL);
-        TRY_RETURN(txn_find_key(t->txn, buf_slice(&t->key), a, is_seen));
-        key = slice_from(buf_slice(&t->key), ix->prefix.size);
+        TRY_RETURN(find_key(t, ix, parts, nulls, a, NULL, is_seen));
+        key = *is_seen ? slice_from(buf_slice(&t->key), ix->prefix.size) : SLICE_EMPTY;
     } else {
         TRY_RETURN(table_find_unique(t, ix, parts, nulls, a, &key, is_seen));
     }
@@ -119,7 +141,13 @@ status table_follow(struct txn *txn, const struct table_layout *l, const struct 
 
     buf_init(&old, arena_heap(a));
     buf_append_slice(&old, ix->prefix);
-    table_encode_parts(ix, *key, nulls, ix->part_count, &old, NULL);
+    if (l->desc->has_row_id) {
+        buf_append_slice(&old, (*key)->s);
+    } else {
+        if (table_is_divided(l))
+            division_append(&old, (*key)[ix->part_count].s);
+        table_encode_parts(ix, *key, nulls, ix->part_count, &old, NULL);
+    }
     now = buf_slice(&old);
     TRY_RETURN(txn_find_moved(txn, seen, is_locked, a, &now));
     if (now.size == 0)
@@ -130,7 +158,10 @@ status table_follow(struct txn *txn, const struct table_layout *l, const struct 
     buf_reset(&old);
     buf_put_varint(&old, l->column_count); /* a row that has nothing but its key */
     TRY_RETURN(table_decode_entry(l, ix, a, now, buf_slice(&old), NULL, &row));
-    *key = parts = ARENA_ARRAY(a, datum, ix->part_count);
+    *key = parts = ARENA_ARRAY(a, datum, ix->part_count + 1);
+    if (table_is_divided(l))
+        parts[ix->part_count].s =
+            l->desc->has_row_id ? row.key : division_name(division_of(row.key));
     for (size_t i = 0; i < ix->part_count; i++)
         parts[i] = row.values[ix->parts[i].column - 1];
     return STATUS_OK;
@@ -175,10 +206,7 @@ status table_find_unique(struct table *t, const struct index_layout *ix, const d
         has_null |= nulls[i];
     if (has_null && (!ix->desc->nulls_not_distinct || ix->desc->primary))
         return STATUS_OK;
-    buf_reset(&t->key);
-    buf_append_slice(&t->key, ix->prefix);
-    table_encode_parts(ix, parts, nulls, ix->part_count, &t->key, NULL);
-    TRY_RETURN(txn_get(t->txn, buf_slice(&t->key), a, &value, found));
+    TRY_RETURN(find_key(t, ix, parts, nulls, a, &value, found));
     if (!*found)
         return STATUS_OK;
     if (ix->desc->primary) {

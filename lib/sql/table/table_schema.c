@@ -105,12 +105,14 @@ static status convert(const struct table_copy *copy, const struct table_row *row
 
     table_row_init(to->layout, a, out);
     TRY_RETURN(copy->convert(copy->arg, row, a, out));
+    if (table_is_divided(to->layout))
+        TRY_RETURN(admit_division(to, out));
     if (to->layout->desc->has_row_id) {
         if (row->key.size < sizeof(uint64_t))
             return status_new(ST_CORRUPT, "relation \"%s\" holds a damaged key",
                               to->layout->desc->name);
-        out->key =
-            row_id_key(to->layout, a, get_u64be(row->key.data + row->key.size - sizeof(uint64_t)));
+        out->key = row_id_key(to->layout, a, row_label(to->layout, out, a),
+                              get_u64be(row->key.data + row->key.size - sizeof(uint64_t)));
         return STATUS_OK;
     }
     buf_reset(&to->key);
@@ -280,6 +282,10 @@ status table_backfill_index(struct sql_context *c, const struct table_desc *desc
         TRY(st, table_fill_index(t, index_position, table_piece_size(c), &piece), out);
         piece.from = piece.next;
     } while (piece.from.size > 0);
+    if (table_is_divided(l)) {
+        txn_step_within_statement(c->txn);
+        st = divisions_prove_unique(t, index_position);
+    }
 out:
     table_close(t);
     return st;

@@ -4,62 +4,76 @@
 #include "range/shard.h"
 #include "sql/table/table_internal.h"
 
-slice row_id_key(const struct table_layout *l, struct arena *a, uint64_t id)
+slice row_id_key(const struct table_layout *l, struct arena *a, slice label, uint64_t id)
 {
     unsigned               shard_count = l->indexes[0].desc->shard_count;
     char                  *bytes = arena_alloc(a, sizeof id);
     SCOPED(buf) struct buf key = {0};
 
     put_u64be(bytes, id);
-    if (shard_count == 0)
+    if (shard_count == 0 && label.size == 0)
         return slice_make(bytes, sizeof id);
+    buf_append_slice(&key, label);
     buf_append(&key, bytes, sizeof id);
-    shard_insert(&key, 0, shard_count);
+    if (shard_count > 0)
+        shard_insert(&key, label.size, shard_count);
     return arena_copy(a, buf_slice(&key));
 }
 
-struct table_scan shard_scan(const struct table_scan *s, unsigned shard, struct buf *start,
-                             struct buf *end)
+static slice label_of(struct lanes l, size_t lane)
+{
+    ASSERT(lane < lanes_count(l));
+    return l.divisions.labels[l.shard_count > 0 ? lane / l.shard_count : lane];
+}
+
+struct table_scan lane_scan(const struct table_scan *s, struct lanes l, size_t lane,
+                            struct buf *start, struct buf *end)
 {
     struct table_scan part = *s;
 
-    ASSERT(shard < s->index->desc->shard_count);
-    shard_append(start, shard);
+    if (l.shard_count == 0 && label_of(l, lane).size == 0)
+        return part;
+    buf_append_slice(start, label_of(l, lane));
+    if (l.shard_count > 0)
+        shard_append(start, (unsigned)(lane % l.shard_count));
+    buf_append_slice(end, buf_slice(start));
+    if (s->end.size == 0)
+        (void)table_key_successor(end);
     buf_append_slice(start, s->start);
-    shard_append(end, s->end.size > 0 ? shard : shard + 1);
     buf_append_slice(end, s->end);
     part.start = buf_slice(start);
     part.end = buf_slice(end);
     return part;
 }
 
-status shard_scan_open(struct table *t, const struct table_scan *s, unsigned shard,
-                       struct txn_cursor **out)
+status lane_scan_open(struct table *t, const struct table_scan *s, struct lanes l, size_t lane,
+                      struct txn_cursor **out)
 {
     SCOPED(buf) struct buf start = {0}, end = {0};
-    struct table_scan      part = shard_scan(s, shard, &start, &end);
+    struct table_scan      part = lane_scan(s, l, lane, &start, &end);
 
-    TRY_RETURN(sql_turn(t->c)); /* a long list of empty spans gives no batch in between */
+    if (lanes_count(l) > 1) /* a long list of empty spans gives no batch in between */
+        TRY_RETURN(sql_turn(t->c));
     return table_scan_open(t, &part, out);
 }
 
 /* ---- the merge ---- */
 
-/* A shard, and the entry that it gives next. */
+/* A lane, and the entry that it gives next. */
 struct head {
     struct txn_cursor *cursor;
+    size_t             skipped; /* bytes of a key that do not count for the order */
     slice              key, value;
     struct buf         copy;
 };
 
 struct shard_merge {
-    size_t       skipped; /* bytes of a key that do not count for the order */
-    bool         reverse;
-    bool         has_given; /* the entry of heap[0] */
-    struct head *heap[SHARDS_MAX];
-    size_t       heap_count; /* shards that have entries left */
-    size_t       head_count;
-    struct head  heads[];
+    bool          reverse;
+    bool          has_given;  /* the entry of heap[0] */
+    struct head **heap;       /* behind the heads */
+    size_t        heap_count; /* lanes that have entries left */
+    size_t        head_count;
+    struct head   heads[];
 };
 
 /* A head may wait while the statement writes much. An entry that the transaction itself has written
@@ -79,14 +93,14 @@ static status advance(struct head *h)
 }
 
 /* A damaged key may be too short; its reader reports it. */
-static slice ordered_bytes(const struct shard_merge *m, const struct head *h)
+static slice ordered_bytes(const struct head *h)
 {
-    return slice_from(h->key, MIN(m->skipped, h->key.size));
+    return slice_from(h->key, MIN(h->skipped, h->key.size));
 }
 
 static bool precedes(const struct shard_merge *m, const struct head *x, const struct head *y)
 {
-    int order = slice_cmp(ordered_bytes(m, x), ordered_bytes(m, y));
+    int order = slice_cmp(ordered_bytes(x), ordered_bytes(y));
 
     return m->reverse ? order > 0 : order < 0;
 }
@@ -106,13 +120,16 @@ static void sift_down(struct shard_merge *m, size_t at)
     m->heap[at] = moved;
 }
 
-static status open_heads(struct shard_merge *m, struct table *t, const struct table_scan *s)
+static status open_heads(struct shard_merge *m, struct table *t, const struct table_scan *s,
+                         struct lanes l)
 {
-    for (unsigned shard = 0; shard < s->index->desc->shard_count; shard++) {
+    for (size_t lane = 0; lane < lanes_count(l); lane++) {
         struct head *h = &m->heads[m->head_count++];
 
         buf_init(&h->copy, arena_heap(t->arena));
-        TRY_RETURN(shard_scan_open(t, s, shard, &h->cursor));
+        h->skipped =
+            s->index->prefix.size + label_of(l, lane).size + (l.shard_count > 0 ? SHARD_SIZE : 0);
+        TRY_RETURN(lane_scan_open(t, s, l, lane, &h->cursor));
     }
     for (size_t i = 0; i < m->head_count; i++) {
         status st = advance(&m->heads[i]);
@@ -127,17 +144,18 @@ static status open_heads(struct shard_merge *m, struct table *t, const struct ta
     return STATUS_OK;
 }
 
-status shard_merge_open(struct table *t, const struct table_scan *s, struct shard_merge **out)
+status shard_merge_open(struct table *t, const struct table_scan *s, struct lanes l,
+                        struct shard_merge **out)
 {
-    struct shard_merge *m = heap_zalloc(arena_heap(t->arena),
-                                        sizeof *m + s->index->desc->shard_count * sizeof *m->heads);
-    status              st;
+    struct shard_merge *m = heap_zalloc(
+        arena_heap(t->arena), sizeof *m + lanes_count(l) * (sizeof *m->heads + sizeof *m->heap));
+    status st;
 
     if (m == NULL)
         return STATUS_OOM;
-    m->skipped = s->index->prefix.size + SHARD_SIZE;
+    m->heap = (struct head **)(m->heads + lanes_count(l));
     m->reverse = s->reverse;
-    st = open_heads(m, t, s);
+    st = open_heads(m, t, s, l);
     if (st_ok(st))
         *out = m;
     else

@@ -112,6 +112,7 @@ void term_entry_encode(struct table *t, size_t index, slice term, slice row_key)
 {
     buf_reset(&t->key);
     buf_append_slice(&t->key, t->layout->indexes[index].prefix);
+    buf_append_slice(&t->key, row_division(t->layout, row_key));
     buf_append_slice(&t->key, term);
     buf_append_slice(&t->key, row_key);
     buf_reset(&t->value);

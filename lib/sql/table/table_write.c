@@ -124,14 +124,14 @@ status unique_violation(struct table *t, const struct index_layout *ix, const st
 
 /* Ids grow with time, so that a scan gives rows in the order they came. Two statements may hit on
  * the same one: the insert notices, and takes the next. */
-static int64_t next_row_id(struct table *t)
+static int64_t next_row_id(struct table *t, slice label)
 {
     if (t->row_id_next == 0) {
         uint64_t us = t->c->env != NULL ? env_wall_us(t->c->env) : 1;
 
         t->row_id_next = (int64_t)(us << 11);
-    } else if (t->row_id_next >= t->row_ids_expected) {
-        expect_row_ids(t);
+    } else if (t->row_id_next >= t->row_ids_expected || label.size > 0) {
+        expect_row_ids(t, label);
     }
     return t->row_id_next++;
 }
@@ -142,7 +142,9 @@ static void assign_key(struct table *t, struct arena *a, struct table_row *row)
     struct buf b;
 
     if (t->layout->desc->has_row_id) {
-        row->key = row_id_key(t->layout, a, (uint64_t)next_row_id(t));
+        slice label = row_label(t->layout, row, a);
+
+        row->key = row_id_key(t->layout, a, label, (uint64_t)next_row_id(t, label));
         return;
     }
     buf_init(&b, arena_heap(a));
@@ -172,6 +174,8 @@ static status admit_values(const struct table *t, const struct table_row *row)
 {
     const struct table_layout *l = t->layout;
 
+    if (UNLIKELY(table_is_divided(l)))
+        TRY_RETURN(admit_division(t, row));
     if (!first_release_may_run(t->c->catalog))
         return STATUS_OK;
     for (size_t i = 0; i < l->column_count; i++)
@@ -192,7 +196,7 @@ static status write_primary(struct table *t, struct table_row *row, struct arena
         buf_append_slice(&t->key, row->key);
         TRY_RETURN(t->layout->desc->has_row_id ? txn_insert(t->txn, buf_slice(&t->key),
                                                             buf_slice(&t->value), NULL, existing)
-                                               : insert_unique(t, existing));
+                                               : insert_unique(t, t->layout->indexes, existing));
         *exists = existing->exists;
         if (existing->own_deletion)
             TRY_RETURN(txn_leave_sign(t->txn, buf_slice(&t->key), SLICE_EMPTY));
@@ -211,7 +215,7 @@ static status write_entry(struct table *t, const struct index_layout *ix, const 
     buf_reset(&t->value);
     entry_encode(t->layout, ix, e, row, &t->key, &t->value);
     if (entry_key_is_unique(ix, e->has_null))
-        return insert_unique(t, existing);
+        return insert_unique(t, ix, existing);
     return txn_put_entry(t->txn, buf_slice(&t->key), buf_slice(&t->value));
 }
 
@@ -293,20 +297,16 @@ status table_insert(struct table *t, struct table_row *row)
 
 /* Does the key of this index exist? Locks it, so that nobody takes it between the look and the
  * insert. */
-static status probe_unique(struct table *t, size_t index, struct table_row *row,
-                           const struct table_arbiters *how, struct arena *a,
-                           struct table_conflict *out)
+static status probe_key(struct table *t, size_t index, slice label, const struct entry *e,
+                        const struct table_arbiters *how, struct arena *a,
+                        struct table_conflict *out)
 {
     const struct index_layout *ix = &t->layout->indexes[index];
-    struct entry               e;
     struct txn_row             lock;
 
-    TRY_RETURN(entry_compute(t, index, row, &e));
-    if (!e.exists || !entry_key_is_unique(ix, e.has_null))
-        return STATUS_OK;
-    buf_reset(&t->key);
-    buf_append_slice(&t->key, ix->prefix);
-    table_encode_parts(ix, e.values, e.nulls, ix->part_count, &t->key, NULL);
+    buf_set(&t->key, ix->prefix);
+    buf_append_slice(&t->key, label);
+    table_encode_parts(ix, e->values, e->nulls, ix->part_count, &t->key, NULL);
     memset(&lock, 0, sizeof lock);
     TRY_RETURN(
         txn_get_for_if(t->txn, buf_slice(&t->key), how->strength, LOCK_WAIT, how->keep, a, &lock));
@@ -326,6 +326,23 @@ static status probe_unique(struct table *t, size_t index, struct table_row *row,
     return STATUS_OK;
 }
 
+static status probe_unique(struct table *t, size_t index, struct table_row *row,
+                           const struct table_arbiters *how, struct arena *a,
+                           struct table_conflict *out)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    struct divisions           all;
+    struct entry               e;
+
+    TRY_RETURN(entry_compute(t, index, row, &e));
+    if (!e.exists || !entry_key_is_unique(ix, e.has_null))
+        return STATUS_OK;
+    all = divisions_of_parts(t->layout, ix, e.values, e.nulls, ix->part_count);
+    for (size_t i = 0; i < all.count && !out->found; i++)
+        TRY_RETURN(probe_key(t, index, all.labels[i], &e, how, a, out));
+    return STATUS_OK;
+}
+
 static bool is_deferrable(const struct table_desc *t, const struct index_desc *x)
 {
     for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
@@ -342,6 +359,8 @@ status table_insert_or_find(struct table *t, struct table_row *row,
     const struct table_layout *l = t->layout;
 
     memset(out, 0, sizeof *out);
+    if (UNLIKELY(table_is_divided(l)))
+        TRY_RETURN(admit_division(t, row));
     begin_row(t);
     for (size_t i = 0; i < l->index_count && !out->found; i++) {
         const struct index_desc *d = l->indexes[i].desc;
@@ -474,7 +493,7 @@ static status update_entry(struct table *t, size_t index, const struct table_row
         TRY_RETURN(remove_entry(t, ix, &before));
     if (!entry_key_is_unique(ix, after.has_null))
         return txn_put_entry(t->txn, buf_slice(&t->key), buf_slice(&t->value));
-    TRY_RETURN(insert_unique(t, &existing));
+    TRY_RETURN(insert_unique(t, ix, &existing));
     return existing.exists ? unique_violation(t, ix, &after) : STATUS_OK;
 }
 
@@ -496,7 +515,7 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
 
     TRY_RETURN(admit_values(t, row));
     begin_row(t);
-    if (l->desc->has_row_id)
+    if (l->desc->has_row_id && slice_eq(row_division(l, old->key), row_label(l, row, t->scratch)))
         row->key = old->key;
     else
         assign_key(t, t->scratch, row);

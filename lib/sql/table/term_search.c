@@ -11,6 +11,7 @@
 #include "base/sort.h"
 #include "sql/table/entry_batch.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/table_shards.h"
 
 enum {
     STEPS_MAX = 16,      /* entries that are stepped over before a seek costs less */
@@ -34,6 +35,7 @@ struct stream {
     size_t asked, work;
     bool   has_intersection; /* it, or a stream below it */
 
+    const slice       *label;
     struct txn_cursor *cursor;
     struct stream     *next_reader;
     unsigned           seeks, confirmed; /* how many seeks have found just the key they sought */
@@ -50,6 +52,7 @@ struct term_search {
     const struct index_layout *index;
     struct arena              *arena;
     bool                       is_current;
+    const slice               *label; /* of the division whose streams are being opened */
     struct stream             *root, *readers;
     size_t                     reader_count;
     size_t                     room; /* bytes that may still be gathered */
@@ -58,8 +61,8 @@ struct term_search {
     struct buf from, text;
 };
 
-static status open_cursor(const struct term_search *s, slice start, slice end, uint64_t rows,
-                          struct txn_cursor **cursor)
+static status open_cursor(const struct term_search *s, const slice *label, slice start, slice end,
+                          uint64_t rows, struct txn_cursor **cursor)
 {
     struct table_scan scan = {.index = s->index,
                               .start = start,
@@ -69,7 +72,7 @@ static status open_cursor(const struct term_search *s, slice start, slice end, u
 
     txn_cursor_close(*cursor);
     *cursor = NULL;
-    return table_scan_open(s->table, &scan, cursor);
+    return lane_scan_open(s->table, &scan, (struct lanes){{label, 1}, 0}, 0, cursor);
 }
 
 /* ---- seeking ---- */
@@ -98,7 +101,8 @@ static status seek_term(struct term_search *s, struct stream *m, slice target)
     buf_reset(&s->text);
     buf_append_slice(&s->text, m->query->start);
     buf_append_slice(&s->text, target);
-    TRY_RETURN(open_cursor(s, buf_slice(&s->text), m->query->end, STEPS_MAX + 1, &m->cursor));
+    TRY_RETURN(
+        open_cursor(s, m->label, buf_slice(&s->text), m->query->end, STEPS_MAX + 1, &m->cursor));
     TRY_RETURN(step(s, m));
     m->seeks++;
     m->confirmed += !m->is_done && slice_eq(m->at, target);
@@ -248,16 +252,17 @@ static status read_spans(struct term_search *s, const struct spans *spans,
     for (size_t i = 0; i < spans->count; i++)
         if (slice_cmp(spans->items[i].end, end) > 0)
             end = spans->items[i].end;
-    TRY_RETURN(open_cursor(s, spans->items[0].start, end, SPAN_BATCH_ROWS, cursor));
+    TRY_RETURN(open_cursor(s, s->label, spans->items[0].start, end, SPAN_BATCH_ROWS, cursor));
     while (s->room > 0) {
         TRY_RETURN(sql_turn(s->table->c));
         TRY_RETURN(txn_cursor_next(*cursor, &key, &value));
         TRY_RETURN(term_entry_row_key(s->index, key, value, &row_key));
-        key = slice_from(key, s->index->prefix.size);
+        key = slice_from(key, s->index->prefix.size + s->label->size);
         while (slice_cmp(key, spans->items[at].end) >= 0)
             at++;
         if (slice_cmp(key, spans->items[at].start) < 0) {
-            TRY_RETURN(open_cursor(s, spans->items[at].start, end, SPAN_BATCH_ROWS, cursor));
+            TRY_RETURN(
+                open_cursor(s, s->label, spans->items[at].start, end, SPAN_BATCH_ROWS, cursor));
             continue;
         }
         size_t size = entry_batch_add(out, row_key, SLICE_LIT(""), false);
@@ -357,9 +362,30 @@ static status open_stream(struct term_search *s, const struct term_query *q, str
     if (s->reader_count == STREAMS_MAX)
         return STATUS_OK;
     *out = ARENA_NEW(s->arena, struct stream);
-    **out = (struct stream){.kind = STREAM_TERM, .query = q, .next_reader = s->readers};
+    **out = (struct stream){
+        .kind = STREAM_TERM, .query = q, .label = s->label, .next_reader = s->readers};
     s->readers = *out;
     s->reader_count++;
+    return STATUS_OK;
+}
+
+/* The union of the divisions. Their rows have different keys. */
+static status open_divisions(struct term_search *s, const struct term_query *q,
+                             struct divisions where, struct stream **out)
+{
+    struct stream *m;
+
+    s->label = where.labels;
+    if (where.count == 1)
+        return open_stream(s, q, out);
+    m = ARENA_NEW(s->arena, struct stream);
+    *m = (struct stream){.kind = STREAM_GROUP, .need = 1, .is_done = where.count == 0};
+    m->children = ARENA_ARRAY(s->arena, struct stream *, where.count + 1);
+    for (; m->need > 0 && s->label < where.labels + where.count; s->label++) {
+        TRY_RETURN(open_stream(s, q, out));
+        add_child(m, *out);
+    }
+    *out = m->need > 0 ? m : NULL;
     return STATUS_OK;
 }
 
@@ -465,7 +491,7 @@ status term_search_open(struct table *t, const struct term_request *request, str
     buf_init(&s->text, arena_heap(a));
     st = query_of_request(s, request, &q);
     if (st_ok(st) && q != NULL)
-        st = open_stream(s, q, &s->root);
+        st = open_divisions(s, q, request->divisions, &s->root);
     *out = st_ok(st) && s->root != NULL ? s : NULL;
     if (*out == NULL)
         term_search_close(s);

@@ -15,6 +15,7 @@ struct term_request {
     const struct index_layout   *index;
     const struct term_condition *conditions; /* all must hold */
     size_t                       condition_count;
+    struct divisions             divisions;  /* to search in */
     bool                         is_current; /* as in struct txn_scan */
 };
 

@@ -803,32 +803,20 @@ static status expect_parent(struct write_session *s, const struct fk_event *e, e
     const struct table_desc      *desc;
     const struct index_layout    *ix;
     struct write_target          *parent;
-    struct txn_expected_lock      how;
     datum                         values[INDEX_KEY_PARTS_MAX], parts[INDEX_KEY_PARTS_MAX];
-    bool                          nulls[INDEX_KEY_PARTS_MAX] = {false}, exists;
-    SCOPED(buf) struct buf        key = {0};
+    bool                          exists;
 
     TRY_RETURN(catalog_table_by_oid(s->c->catalog, k->ref_table_oid, &desc));
     if (desc == NULL)
         return STATUS_OK;
     TRY_RETURN(write_target_for(s, desc, &parent));
     ix = parent_index(parent->plan->layout, k);
-    if (ix == NULL || (pass == FK_PASS_ROWS && ix->desc->primary) || !table_is_far(parent->table))
+    if (ix == NULL || !table_is_far(parent->table))
         return STATUS_OK;
     TRY_RETURN(parent_values(s, e, desc, values, &exists));
     if (!exists || !parts_of_key(ix, k, k->ref_columns, values, parts))
         return STATUS_OK;
-    table_encode_parts(ix, parts, nulls, ix->part_count, &key, NULL);
-    how = table_row_lock(parent->table, LOCK_KEY_SHARE);
-    if (pass == FK_PASS_ROWS)
-        return table_expect_rows_at(parent->table, ix, buf_slice(&key), &how);
-    how.by_get = true;
-    how.keep = LOCK_KEEP_IF_FOUND;
-    if (ix->desc->primary)
-        table_expect_lock(parent->table, ix, buf_slice(&key), &how);
-    else
-        table_expect_get(parent->table, ix, buf_slice(&key));
-    return STATUS_OK;
+    return table_expect_lock_key(parent->table, ix, parts, pass == FK_PASS_ROWS);
 }
 
 static status expect_children(struct write_session *s, struct fk_event *e, enum fk_pass pass)

@@ -202,7 +202,8 @@ struct children {
     struct search     search;
     struct table_scan scan;
     struct buf        start, end; /* of the scan */
-    bool              are_none, has_index, is_in_all_shards;
+    struct lanes      lanes;
+    bool              are_none, has_index;
 };
 
 static void children_deinit(struct children *c)
@@ -227,6 +228,7 @@ static status locate_children(struct write_session *s, const struct write_target
     c->scan.is_current = txn_isolation(s->c->txn) != TXN_READ_COMMITTED;
     c->scan.moment = &s->moment;
     c->scan.index = c->search.index = ix != NULL ? ix : &l->indexes[0];
+    c->lanes.divisions = l->divisions;
     if (ix == NULL)
         return STATUS_OK;
     table_encode_parts(ix, parts, nulls, e->constraint->column_count, &c->start, NULL);
@@ -235,7 +237,9 @@ static status locate_children(struct write_session *s, const struct write_target
         buf_reset(&c->end);
     c->scan.start = buf_slice(&c->start);
     c->scan.end = buf_slice(&c->end);
-    c->is_in_all_shards = ix->desc->shard_count > 0 && ix->part_count > e->constraint->column_count;
+    c->lanes =
+        (struct lanes){divisions_of_parts(l, ix, parts, nulls, e->constraint->column_count),
+                       ix->part_count > e->constraint->column_count ? ix->desc->shard_count : 0};
     return STATUS_OK;
 }
 
@@ -244,12 +248,8 @@ static status search_spans(struct write_session *s, struct write_target *child,
 {
     struct txn_cursor *cursor = NULL;
 
-    if (!c->is_in_all_shards) {
-        TRY_RETURN(table_scan_open(child->table, &c->scan, &cursor));
-        return search_entries(s, child, &c->search, cursor, first_only, out);
-    }
-    for (unsigned shard = 0; shard < c->scan.index->desc->shard_count; shard++) {
-        TRY_RETURN(shard_scan_open(child->table, &c->scan, shard, &cursor));
+    for (size_t lane = 0; lane < lanes_count(c->lanes); lane++) {
+        TRY_RETURN(lane_scan_open(child->table, &c->scan, c->lanes, lane, &cursor));
         TRY_RETURN(search_entries(s, child, &c->search, cursor, first_only, out));
     }
     return STATUS_OK;
@@ -411,12 +411,12 @@ static status expect_span(const struct fk_event *e, struct write_target *child,
     return STATUS_OK;
 }
 
-static status expect_shards(const struct fk_event *e, struct write_target *child,
-                            const struct table_scan *scan, enum fk_pass pass)
+static status expect_lanes(const struct fk_event *e, struct write_target *child,
+                           const struct children *c, enum fk_pass pass)
 {
-    for (unsigned i = 0; i < scan->index->desc->shard_count; i++) {
+    for (size_t lane = 0; lane < lanes_count(c->lanes); lane++) {
         SCOPED(buf) struct buf start = {0}, end = {0};
-        struct table_scan      part = shard_scan(scan, i, &start, &end);
+        struct table_scan      part = lane_scan(&c->scan, c->lanes, lane, &start, &end);
 
         TRY_RETURN(expect_span(e, child, &part, pass));
     }
@@ -443,8 +443,7 @@ status fk_expect_children(struct write_session *s, struct write_target *child, s
         if (st_ok(st) && shares_scan(&c, e))
             st = pass == FK_PASS_ROWS ? search_table(s, child, &c, e, false) : STATUS_OK;
         else if (st_ok(st) && c.has_index)
-            st = c.is_in_all_shards ? expect_shards(e, child, &c.scan, pass)
-                                    : expect_span(e, child, &c.scan, pass);
+            st = expect_lanes(e, child, &c, pass);
         children_deinit(&c);
     }
     /* As many as an index would show. The event lists further ones when it runs. */

@@ -2,6 +2,7 @@
  * back: numbers point at what is there, and enumerations have values of this version. */
 #include "cluster/zone_rule.h"
 #include "range/shard.h"
+#include "sql/catalog/row_regions.h"
 #include "sql/catalog/object.h"
 #include "sql/types/type.h"
 #include "sql/catalog/policy.h"
@@ -155,6 +156,29 @@ static status check_constraint(const struct table_desc *t, const struct constrai
     return damaged(t, "a constraint of an unknown kind");
 }
 
+/* Sorted names with commas. */
+static bool are_regions(const char *text)
+{
+    slice last = SLICE_EMPTY;
+
+    for (const char *p = text; p != NULL && *p != '\0'; p += last.size + (p[last.size] == ',')) {
+        slice name = slice_make(p, strcspn(p, ","));
+
+        if (!locality_is_word(name) || slice_cmp(last, name) >= 0)
+            return false;
+        last = name;
+    }
+    return true;
+}
+
+static bool division_is_sound(const struct table_desc *t)
+{
+    if (t->locality != LOCALITY_BY_ROW)
+        return t->region_column == 0 && t->regions == NULL;
+    return is_column(t, t->region_column) && t->regions != NULL && are_regions(t->regions) &&
+           column_can_be_region(&t->columns[t->region_column - 1]);
+}
+
 status table_desc_check(const struct table_desc *t)
 {
     if (t->name == NULL)
@@ -164,7 +188,8 @@ status table_desc_check(const struct table_desc *t)
         return damaged(t, "an unknown kind of relation");
     if (t->kind == RELATION_VIEW && t->view_text == NULL)
         return damaged(t, "a view without its query");
-    if ((unsigned)t->locality >= LOCALITY_COUNT || !is_region(t->home_region) || !is_zone(t->zone))
+    if ((unsigned)t->locality >= LOCALITY_COUNT || !is_region(t->home_region) ||
+        !is_zone(t->zone) || !division_is_sound(t))
         return damaged(t, "an invalid locality or zone rule");
     TRY_RETURN(check_columns(t));
     if (t->kind == RELATION_TABLE)
@@ -188,12 +213,8 @@ status table_desc_check(const struct table_desc *t)
 status database_desc_check(const struct database_desc *d)
 {
     bool is_valid = (d->primary_region == NULL) == (d->regions == NULL) &&
-                    is_region(d->primary_region) && is_zone(d->zone);
+                    is_region(d->primary_region) && is_zone(d->zone) && are_regions(d->regions);
 
-    for (const char *p = d->regions; p != NULL && *p != '\0' && is_valid; p += *p == ',') {
-        is_valid = locality_is_word(slice_make(p, strcspn(p, ",")));
-        p += strcspn(p, ",");
-    }
     return is_valid ? STATUS_OK
                     : status_new(ST_CORRUPT, "descriptor %u holds invalid regions or zone rules",
                                  d->oid);

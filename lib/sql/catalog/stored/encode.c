@@ -123,6 +123,8 @@ struct unknown_fields {
     N(row_security)                                                                                \
     N(forces_row_security)                                                                         \
     N(locality)                                                                                    \
+    N(region_column)                                                                               \
+    S(regions)                                                                                     \
     S(home_region)                                                                                 \
     S(zone)                                                                                        \
     S(view_text)

@@ -1,0 +1,183 @@
+#include "sql/table/table_divisions.h"
+
+#include "sql/catalog/row_regions.h"
+#include "sql/table/table_internal.h"
+#include "sql/table/table_shards.h"
+
+void layout_divisions(struct arena *a, struct table_layout *l)
+{
+    static const slice     undivided = {.data = ""};
+    SCOPED(buf) struct buf label = {0};
+    slice                 *labels = NULL, name;
+    size_t                 count = 0, capacity = 0;
+
+    for (const char *rest = l->desc->regions; regions_next(&rest, &name);) {
+        buf_reset(&label);
+        division_append(&label, name);
+        ARENA_GROW(a, labels, count, capacity);
+        labels[count++] = arena_copy(a, buf_slice(&label));
+    }
+    l->divisions =
+        count > 0 ? (struct divisions){labels, count} : (struct divisions){&undivided, 1};
+}
+
+/* ---- choosing ---- */
+
+struct divisions divisions_named(const struct table_layout *l, slice name)
+{
+    for (size_t i = 0; i < l->divisions.count; i++)
+        if (slice_eq(division_name(l->divisions.labels[i]), name))
+            return (struct divisions){&l->divisions.labels[i], 1};
+    return (struct divisions){l->divisions.labels, 0};
+}
+
+/* ix->part_count if the index lacks the column. */
+static size_t dividing_part(const struct table_layout *l, const struct index_layout *ix)
+{
+    size_t at = 0;
+
+    while (at < ix->part_count && ix->parts[at].column != l->desc->region_column)
+        at++;
+    return at;
+}
+
+struct divisions divisions_of_parts(const struct table_layout *l, const struct index_layout *ix,
+                                    const datum *values, const bool *nulls, size_t count)
+{
+    size_t at = table_is_divided(l) ? dividing_part(l, ix) : count;
+
+    if (at >= count)
+        return l->divisions;
+    return divisions_named(l, nulls != NULL && nulls[at] ? SLICE_EMPTY : values[at].s);
+}
+
+bool index_spans_divisions(const struct table_layout *l, const struct index_layout *ix)
+{
+    return l->divisions.count > 1 && dividing_part(l, ix) == ix->part_count;
+}
+
+struct divisions divisions_home_first(struct table *t, struct divisions all, struct arena *a)
+{
+    slice *labels, home = all.count > 1 ? gateway_region(t->c) : SLICE_EMPTY;
+    size_t at = 1;
+
+    while (at < all.count && !slice_eq(division_name(all.labels[at]), home))
+        at++;
+    if (at >= all.count)
+        return all;
+    labels = ARENA_ARRAY(a, slice, all.count);
+    labels[0] = all.labels[at];
+    for (size_t i = 1; i < all.count; i++)
+        labels[i] = all.labels[i <= at ? i - 1 : i];
+    return (struct divisions){labels, all.count};
+}
+
+struct divisions divisions_to_search(struct table *t, const struct index_layout *ix,
+                                     const datum *parts, const bool *nulls)
+{
+    struct divisions where = divisions_of_parts(t->layout, ix, parts, nulls, ix->part_count);
+
+    if (where.count <= 1)
+        return where;
+    if (t->home_first.count == 0)
+        t->home_first = divisions_home_first(t, where, t->arena);
+    return t->home_first;
+}
+
+/* ---- writing ---- */
+
+status admit_division(const struct table *t, const struct table_row *row)
+{
+    const struct table_desc *d = t->layout->desc;
+    size_t                   at = (size_t)d->region_column - 1;
+    status                   st;
+
+    if (!row->nulls[at] && divisions_named(t->layout, row->values[at].s).count > 0)
+        return STATUS_OK;
+    st = status_new(ST_CHECK_VIOLATION,
+                    "new row for relation \"%s\" has an unknown region in column \"%s\"", d->name,
+                    d->columns[at].name);
+    st = status_hint(status_detail(st, "The regions are %s.", d->regions),
+                     "Use one of these, or ALTER DATABASE ... ADD REGION first.");
+    return status_object_names(st, table_schema_name(t->c, d), d->name, d->columns[at].name, NULL,
+                               NULL);
+}
+
+slice key_in_division(const struct index_layout *ix, slice key, slice label, struct buf *out)
+{
+    key = slice_from(key, ix->prefix.size);
+    (void)division_take(&key);
+    buf_set(out, ix->prefix);
+    buf_append_slice(out, label);
+    buf_append_slice(out, key);
+    return buf_slice(out);
+}
+
+/* ---- proving ---- */
+
+/* Sets *is_live unless the entry is stale. *row is in t->scratch. */
+static status read_owner(struct table *t, const struct index_layout *ix, slice key, slice value,
+                         struct table_row *row, bool *is_live)
+{
+    const struct table_layout *l = t->layout;
+    struct stored_entry        e;
+
+    table_row_init(l, t->scratch, row);
+    TRY_RETURN(table_decode_entry(l, ix, t->scratch, key, value, NULL, row));
+    TRY_RETURN(table_get(t, row->key, t->scratch, NULL, row, is_live));
+    TRY_RETURN(entry_of_row(t, (size_t)(ix - l->indexes), *is_live ? row : NULL, &e));
+    *is_live = slice_eq(e.key, key);
+    return STATUS_OK;
+}
+
+static slice without_label(const struct index_layout *ix, slice key)
+{
+    key = slice_from(key, ix->prefix.size);
+    (void)division_take(&key);
+    return key;
+}
+
+/* Equal keys are neighbours in the merge. A key with a null ends with its row's label. */
+static status find_twins(struct table *t, size_t index, struct shard_merge *m)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    SCOPED(buf) struct buf     last = {0}, last_value = {0};
+    slice                      key, value;
+
+    for (;;) {
+        struct table_row row;
+        struct entry     e;
+        bool             is_live = true;
+
+        TRY_RETURN(sql_turn(t->c));
+        TRY_RETURN(shard_merge_next(m, &key, &value));
+        if (last.size > 0 &&
+            slice_eq(without_label(ix, key), without_label(ix, buf_slice(&last)))) {
+            arena_reset(t->scratch);
+            TRY_RETURN(read_owner(t, ix, key, value, &row, &is_live));
+            if (!is_live)
+                continue;
+            TRY_RETURN(read_owner(t, ix, buf_slice(&last), buf_slice(&last_value), &row, &is_live));
+            TRY_RETURN(entry_compute(t, index, is_live ? &row : NULL, &e));
+            if (is_live)
+                return duplicate_in_build(t, ix, &e);
+        }
+        buf_set(&last, key);
+        buf_set(&last_value, value);
+    }
+}
+
+status divisions_prove_unique(struct table *t, size_t index)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    struct shard_merge        *m;
+    status                     st;
+
+    if (!ix->desc->unique || !index_spans_divisions(t->layout, ix))
+        return STATUS_OK;
+    TRY_RETURN(shard_merge_open(t, &(struct table_scan){.index = ix},
+                                (struct lanes){t->layout->divisions, 0}, &m));
+    st = find_twins(t, index, m);
+    shard_merge_close(m);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}

@@ -1,0 +1,475 @@
+/* Tables that are REGIONAL BY ROW, on whole clusters (docs/design/22-placement.md). */
+#include "tests/sim/by_row_lab.h"
+
+#include "base/prng.h"
+
+#define BY_ROW " LOCALITY REGIONAL BY ROW"
+
+static void open_three(struct world *w, size_t nodes, uint64_t round_trip_us, uint64_t seed)
+{
+    open_world(w, nodes, round_trip_us, seed);
+    must(w->in[A], alter_database(w, "ADD REGION c"));
+}
+
+/* ---- definitions ---- */
+
+static void the_gateway_gives_the_region(void **state)
+{
+    struct world w;
+
+    (void)state;
+    open_world(&w, 1, 2 * MS, 1);
+    must(w.in[A], "CREATE TABLE t (k int PRIMARY KEY)" BY_ROW);
+    must(w.in[A], "INSERT INTO t VALUES (1)");
+    must(w.in[B], "INSERT INTO t VALUES (2)");
+    must(w.in[C], "INSERT INTO t VALUES (3)"); /* the database lacks this region */
+    gives(w.in[C], "SELECT string_agg(linera_region, '' ORDER BY k) FROM t", "aba");
+    fails(w.in[C], "INSERT INTO t VALUES (4, 'c')", "23514");
+    fails(w.in[C], "INSERT INTO t VALUES (1, 'c') ON CONFLICT DO NOTHING", "23514");
+    fails(w.in[C], "UPDATE t SET linera_region = ''", "23514");
+    fails(w.in[C], "UPDATE t SET linera_region = NULL", "23502");
+
+    must(w.in[A], "CREATE TABLE plain (k int)");
+    must(w.in[B], "SET linera.shipping = always");
+    must(w.in[B], "BEGIN; INSERT INTO plain VALUES (1)");
+    gives(w.in[B], "SELECT gateway_region() FROM plain", "b");
+    must(w.in[B], "COMMIT");
+    close_world(&w);
+}
+
+static void the_column_is_kept(void **state)
+{
+    struct world        w;
+    struct lab_session *s;
+
+    (void)state;
+    open_world(&w, 1, 2 * MS, 1);
+    s = w.in[B];
+    fails(s, "CREATE TABLE t (k int)" BY_ROW " AS r", "42703");
+    fails(s, "CREATE TABLE t (k int)" BY_ROW " AS k", "42804");
+    fails(s, "CREATE TEMP TABLE t (k int)" BY_ROW, "0A000");
+    must(s, "CREATE TABLE t (k int, r varchar(9) GENERATED ALWAYS AS "
+            "(CASE WHEN k < 10 THEN 'a' ELSE 'b' END) STORED)" BY_ROW " AS r");
+    fails(s, "ALTER TABLE t DROP r", "0A000");
+    fails(s, "ALTER TABLE t DROP k CASCADE", "0A000");
+    fails(s, "ALTER TABLE t ALTER r TYPE text", "0A000");
+    fails(s, "ALTER TABLE t ALTER r DROP NOT NULL", "0A000");
+    must(s, "ALTER TABLE t RENAME r TO place");
+    must(s, "INSERT INTO t VALUES (1), (9); UPDATE t SET k = k + 1");
+    gives(s, "SELECT k FROM t WHERE place = 'b'", "10");
+    must(s, "ALTER TABLE t ADD PRIMARY KEY (k), ALTER place DROP EXPRESSION");
+    fails(s, "INSERT INTO t VALUES (10, 'a')", "23505");
+    must(s, "CREATE MATERIALIZED VIEW m AS SELECT 1");
+    fails(s, "ALTER TABLE m SET" BY_ROW, "0A000");
+    close_world(&w);
+}
+
+#define ROWS "SELECT string_agg(k || linera_region, ' ' ORDER BY k) FROM t"
+
+static void localities_and_regions_change(void **state)
+{
+    struct world        w;
+    struct lab_session *s;
+
+    (void)state;
+    open_world(&w, 1, 2 * MS, 1);
+    s = w.in[C];
+    must(s, "CREATE TABLE t (k int PRIMARY KEY, u int UNIQUE) LOCALITY REGIONAL BY TABLE IN b");
+    must(s, "INSERT INTO t VALUES (1, 1), (2, 2)");
+    must(s, "ALTER TABLE t SET" BY_ROW);
+    gives(s, ROWS, "1b 2b");
+    must(s, alter_database(&w, "ADD REGION c"));
+    must(s, "INSERT INTO t VALUES (3, 3)");
+    gives(s, ROWS, "1b 2b 3c");
+    fails(w.in[A], "INSERT INTO t VALUES (4, 3)", "23505");
+    fails(s, alter_database(&w, "DROP REGION c"), "2BP01");
+
+    /* A snapshot from before the move must not lose the row. */
+    must(w.in[B], "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM pg_class");
+    must(s, "UPDATE t SET linera_region = 'a' WHERE k = 3");
+    must(s, alter_database(&w, "DROP REGION c"));
+    if (strcmp(lab_sql(w.in[B], "SELECT count(*) FROM t WHERE k > 0").sqlstate, "40001") != 0)
+        gives(w.in[B], "SELECT count(*) FROM t WHERE k > 0", "3");
+    must(w.in[B], "ROLLBACK");
+    fails(s, "INSERT INTO t VALUES (4, 4, 'c')", "23514");
+
+    must(s, "DROP TABLE t");
+    must(s, alter_database(&w, "ADD REGION c"));
+    must(s, "UNDROP TABLE t");
+    must(s, "INSERT INTO t VALUES (4, 4)");
+    gives(s, ROWS, "1b 2b 3a 4c");
+    must(s, "ALTER TABLE t SET LOCALITY REGIONAL BY TABLE");
+    must(s, "UPDATE t SET linera_region = 'x' WHERE u = 2");
+    fails(s, "ALTER TABLE t SET" BY_ROW, "23514");
+    gives(s, ROWS, "1b 2x 3a 4c");
+    close_world(&w);
+}
+
+static void the_past_is_kept(void **state)
+{
+    struct world        w;
+    struct lab_session *s;
+    char                then[64], sql[300];
+
+    (void)state;
+    open_three(&w, 1, 2 * MS, 1);
+    s = w.in[B];
+    must(s, "CREATE TABLE t (k int PRIMARY KEY, u int UNIQUE)" BY_ROW);
+    must(s, "INSERT INTO t VALUES (1, 1, 'a'), (2, 2, 'c')");
+    snprintf(then, sizeof then, "%s", must(s, "SELECT linera_hlc()").value);
+    must(s, "UPDATE t SET linera_region = 'b' WHERE k = 2");
+    snprintf(sql, sizeof sql, "SELECT count(*) FROM linera_changes('t', '%s')", then);
+    gives(s, sql, "2");
+    must(s, "TRUNCATE t; INSERT INTO t VALUES (5, 5)");
+    gives(s, ROWS, "5b");
+    must(s, "ALTER TABLE t SET LOCALITY REGIONAL BY TABLE");
+    snprintf(sql, sizeof sql, ROWS " AS OF SYSTEM TIME '%s'", then);
+    gives(s, sql, "1a 2c");
+    snprintf(sql, sizeof sql, "RESTORE TABLE t TO SYSTEM TIME '%s'", then);
+    must(s, sql);
+    gives(s, ROWS " WHERE k IN (1, 2)", "1a 2c");
+    fails(s, "INSERT INTO t VALUES (3, 2)", "23505");
+    close_world(&w);
+}
+
+static void builds_find_duplicates(void **state)
+{
+    struct world        w;
+    struct lab_session *s;
+
+    (void)state;
+    open_three(&w, 1, 2 * MS, 1);
+    s = w.in[B];
+    must(s, "CREATE TABLE t (k int, u int)" BY_ROW);
+    must(s, "INSERT INTO t VALUES (1, 7, 'a'), (2, NULL, 'b'), (3, NULL, 'c'), (4, 7, 'c')");
+    fails(s, "CREATE UNIQUE INDEX ON t (u)", "23505");
+    fails(s, "CREATE UNIQUE INDEX CONCURRENTLY ON t (u) WITH (shards = 4)", "23505");
+    fails(s, "ALTER TABLE t ADD UNIQUE (u) DEFERRABLE", "23505");
+    fails(s, "CREATE UNIQUE INDEX ON t (u) NULLS NOT DISTINCT WHERE k < 4", "23505");
+    fails(s, "ALTER TABLE t ADD PRIMARY KEY (k), ALTER k TYPE int USING k % 3", "23505");
+    must(s, "CREATE UNIQUE INDEX ON t (u, linera_region)");
+    must(s, "CREATE UNIQUE INDEX CONCURRENTLY ON t (u) WHERE k < 4");
+    fails(s,
+          "BEGIN; CREATE TABLE n (k int PRIMARY KEY)" BY_ROW
+          "; INSERT INTO n VALUES (1, 'a'), (1, 'b')",
+          "23505");
+    close_world(&w);
+}
+
+static void cursors_follow_moves(void **state)
+{
+    static const char *const tables[] = {"CREATE TABLE t (k int PRIMARY KEY, v int)" BY_ROW,
+                                         "CREATE TABLE t (k int, v int)" BY_ROW};
+    struct world             w;
+
+    (void)state;
+    open_world(&w, 1, 2 * MS, 1);
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
+        must(w.in[A], tables[i]);
+        must(w.in[A], "INSERT INTO t VALUES (1, 0)");
+        must(w.in[A], "BEGIN; DECLARE c CURSOR FOR SELECT * FROM t FOR UPDATE; FETCH c");
+        must(w.in[A], "UPDATE t SET linera_region = 'b' WHERE CURRENT OF c");
+        must(w.in[A], "UPDATE t SET v = 5 WHERE CURRENT OF c; COMMIT");
+        gives(w.in[A], "SELECT v || linera_region FROM t", "5b");
+        must(w.in[A], "DROP TABLE t");
+    }
+    close_world(&w);
+}
+
+/* ---- two transactions ---- */
+
+static void a_key_is_locked_everywhere(void **state)
+{
+    static const char *const begins[] = {"BEGIN ISOLATION LEVEL SERIALIZABLE",
+                                         "BEGIN ISOLATION LEVEL REPEATABLE READ",
+                                         "BEGIN ISOLATION LEVEL READ COMMITTED"};
+    struct world             w;
+
+    (void)state;
+    open_three(&w, 1, 2 * MS, 1);
+    must(w.in[A], "CREATE TABLE t (k int PRIMARY KEY, u numeric UNIQUE)" BY_ROW);
+    must(w.in[A], "CREATE TABLE child (k int REFERENCES t)" BY_ROW);
+    must(w.in[C], "SET lock_timeout = '100ms'");
+    for (size_t i = 0; i < ARRAY_LEN(begins); i++) {
+        must(w.in[B], begins[i]);
+        must(w.in[B], "INSERT INTO t VALUES (1, 1)");
+        fails(w.in[C], "INSERT INTO t VALUES (1, 2)", "55P03");
+        fails(w.in[C], "INSERT INTO t VALUES (2, 1.0) ON CONFLICT DO NOTHING", "55P03");
+        must(w.in[A], begins[i]);
+        must(w.in[A], "SELECT count(*) FROM child");
+        must(w.in[B], "COMMIT");
+        fails(w.in[A], "INSERT INTO t VALUES (2, 1)", "23505"); /* newer than its snapshot */
+        must(w.in[A], "ROLLBACK");
+
+        must(w.in[A], begins[i]);
+        must(w.in[A], "INSERT INTO child VALUES (1)");
+        fails(w.in[C], "DELETE FROM t", "55P03");
+        fails(w.in[C], "UPDATE t SET linera_region = 'c'", "55P03");
+        must(w.in[A], "COMMIT");
+        must(w.in[C], "UPDATE t SET linera_region = 'c'");
+        fails(w.in[C], "DELETE FROM t", "23503");
+        must(w.in[C], "DELETE FROM child; DELETE FROM t");
+    }
+    close_world(&w);
+}
+
+/* ---- round trips ---- */
+
+/* The second of two runs, each with its number in place of $. */
+static unsigned trips(struct world *w, struct lab_session *s, const char *pattern)
+{
+    struct lab_answer a = {0};
+
+    for (int run = 1; run <= 2; run++) {
+        char sql[300];
+
+        snprintf(sql, sizeof sql, "%s", pattern);
+        for (char *p = sql; (p = strchr(p, '$')) != NULL;)
+            *p = (char)('0' + run);
+        lab_pass(w->lab, 200 * MS);
+        a = must(s, sql);
+    }
+    if (getenv("LINERA_TRIPS") != NULL)
+        printf("%u round trips, %6llu us: %s\n", a.round_trips, (unsigned long long)a.us, pattern);
+    return a.round_trips;
+}
+
+static void home_needs_no_other_region(void **state)
+{
+    static const char *const near[] = {
+        "INSERT INTO users (id, mail) VALUES ($, 'm$')",
+        "INSERT INTO users (id, mail) VALUES ($, 'n$') ON CONFLICT (linera_region, id) DO UPDATE "
+        "SET n = 1",
+        "INSERT INTO posts (author) VALUES ($), ($)",
+        "SELECT * FROM users WHERE linera_region = 'b' AND id = $",
+        "SELECT * FROM users WHERE linera_region = gateway_region() AND mail = 'm$'",
+        "SELECT count(*) FROM users WHERE linera_region = 'b'",
+        "UPDATE users SET n = n + 1, mail = 'o$' WHERE linera_region = 'b' AND id = $",
+        "DELETE FROM users WHERE linera_region = 'b' AND id = $",
+        "SELECT * FROM global WHERE id = 20$",
+        "SELECT * FROM global WHERE id IN (20$, 21$)",
+        "SELECT * FROM global LIMIT 3",
+        "UPDATE global SET n = 1 WHERE id = 20$",
+    };
+    struct world w;
+
+    (void)state;
+    open_three(&w, 3, 100 * MS, 1);
+    must(w.in[A], "CREATE TABLE users (id int, mail text, n int, PRIMARY KEY (linera_region, id), "
+                  "UNIQUE (mail, linera_region))" BY_ROW);
+    must(w.in[A],
+         "CREATE TABLE posts (author int, FOREIGN KEY (linera_region, author) REFERENCES users "
+         "ON DELETE CASCADE)" BY_ROW);
+    must(w.in[A], "CREATE INDEX ON posts (author, linera_region)");
+    must(w.in[A], "CREATE TABLE global (id int PRIMARY KEY, n int)" BY_ROW);
+    must(w.in[A],
+         "INSERT INTO global SELECT i, 0, chr(96 + i / 100) FROM generate_series(100, 399) i");
+    lab_pass(w.lab, 30 * SECOND_US);
+    for (size_t i = 0; i < ARRAY_LEN(near); i++) {
+        unsigned count = trips(&w, w.in[B], near[i]);
+
+        if (count > 0 && getenv("LINERA_TRIPS") == NULL)
+            fail_msg("%s: %u round trips", near[i], count);
+    }
+    /* The other regions are asked together, and so are the rows of a statement. */
+    assert_in_range(trips(&w, w.in[B], "SELECT * FROM global WHERE id IN (10$, 20$, 30$, 31$, 9$)"),
+                    1, 2);
+    assert_in_range(trips(&w, w.in[B], "INSERT INTO global VALUES ($)"), 1, 6);
+    assert_in_range(trips(&w, w.in[B], "INSERT INTO global SELECT generate_series($000, $099)"), 1, 6);
+    close_world(&w);
+}
+
+/* ---- against plain tables ---- */
+
+/* In a pattern @ stands for the schema, # for a number and ? for a region. */
+static const char *const schemas[][6] = {
+    {"CREATE TABLE @.t (k int PRIMARY KEY, u int UNIQUE, v int, tags int[], r text NOT NULL)%s",
+     "CREATE TABLE @.c (k int REFERENCES @.t ON DELETE CASCADE ON UPDATE CASCADE, r text NOT "
+     "NULL)%s",
+     "CREATE INDEX ON @.t (v DESC)", "CREATE INDEX ON @.t USING gin (tags)",
+     "CREATE INDEX ON @.c (k)"},
+    {"CREATE TABLE @.t (k int, u int, v int, tags int[], r text NOT NULL, PRIMARY KEY (k) WITH "
+     "(shards = 3))%s",
+     "CREATE UNIQUE INDEX ON @.t (u) WITH (shards = 2)",
+     "CREATE INDEX ON @.t (v, u) WITH (shards = 2)",
+     "CREATE TABLE @.c (k int REFERENCES @.t (u) ON DELETE SET NULL, r text NOT NULL)%s"},
+    {"CREATE TABLE @.t (k int NOT NULL, u int, v int, tags int[], r text NOT NULL, PRIMARY KEY (r, "
+     "k), "
+     "UNIQUE (u, r))%s",
+     "CREATE TABLE @.c (k int, r text NOT NULL, FOREIGN KEY (r, k) REFERENCES @.t ON UPDATE "
+     "CASCADE)%s",
+     "CREATE INDEX ON @.c (k, r)", "CREATE INDEX ON @.t (v, r)"},
+    {"CREATE TABLE @.t (k int UNIQUE, u int, v int, tags int[], r text NOT NULL, EXCLUDE (u WITH "
+     "=), "
+     "EXCLUDE (r WITH =, v WITH =))%s",
+     "CREATE TABLE @.c (k int REFERENCES @.t (k) DEFERRABLE INITIALLY DEFERRED, r text NOT "
+     "NULL)%s"},
+};
+
+/* Whether they fail does not depend on the order of the rows. */
+static const char *const changes[] = {
+    "INSERT INTO @.t VALUES (#, #, #, '{#,#}', '?')",
+    "INSERT INTO @.t VALUES (#, NULL, #, '{#}', '?'), (#, #, NULL, NULL, '?')",
+    "INSERT INTO @.t VALUES (#, #, #, '{#}', '?'), (#, #, #, '{}', '?'), (#, #, #, '{#}', '?') ON "
+    "CONFLICT DO NOTHING",
+    "INSERT INTO @.t VALUES (#, #, #, '{#}', '?') ON CONFLICT (k) DO UPDATE SET r = excluded.r, v "
+    "= #",
+    "INSERT INTO @.t VALUES (#, #, #, '{#}', '?') ON CONFLICT (u) DO UPDATE SET v = #",
+    "INSERT INTO @.c VALUES (#, '?')",
+    "INSERT INTO @.c SELECT k, r FROM @.t WHERE k IN (#, #, #)",
+    "UPDATE @.t SET r = '?' WHERE k = #",
+    "UPDATE @.t SET r = '?', tags = '{#}' WHERE v < #",
+    "UPDATE @.t SET k = #, r = '?' WHERE u = #",
+    "UPDATE @.t SET u = # WHERE k = # AND r = '?'",
+    "UPDATE @.c SET r = '?' WHERE k = #",
+    "DELETE FROM @.t WHERE k = # OR u = #",
+    "DELETE FROM @.t WHERE r = '?' AND v = #",
+    "DELETE FROM @.c WHERE k < # AND r <> '?'",
+    "WITH d AS (DELETE FROM @.t WHERE k = # RETURNING *) INSERT INTO @.t SELECT k, u, v, tags, '?' "
+    "FROM d",
+    "MERGE INTO @.t USING (VALUES (#)) s (x) ON k = x AND r = '?' WHEN MATCHED THEN UPDATE SET r = "
+    "'?' "
+    "WHEN NOT MATCHED THEN INSERT VALUES (x, #, #, '{}', '?')",
+    "BEGIN; SAVEPOINT s; DELETE FROM @.c; DELETE FROM @.t WHERE k < #; ROLLBACK TO s; "
+    "INSERT INTO @.t VALUES (#, #, #, '{}', '?'); COMMIT",
+};
+
+static const char *const queries[] = {
+    "SELECT * FROM @.t",
+    "SELECT * FROM @.c",
+    "SELECT * FROM @.t WHERE k = #",
+    "SELECT r FROM @.t WHERE u = #",
+    "SELECT * FROM @.t WHERE k IN (#, #, #, #) FOR UPDATE",
+    "SELECT * FROM @.t WHERE u IN (#, #, #) AND r IN ('?', 'x', '?', NULL)",
+    "SELECT * FROM @.t WHERE k = # AND r = '?'",
+    "SELECT k FROM @.t WHERE r = ANY ('{?,?}') AND v > #",
+    "SELECT * FROM @.t WHERE r = 'x' OR r = '?'",
+    "SELECT * FROM @.t WHERE r = (SELECT min(r) FROM @.c WHERE k > #)",
+    "SELECT * FROM @.t WHERE k = # OR u = # OR v = #",
+    "SELECT * FROM @.t WHERE tags && '{#,#,#}'",
+    "SELECT * FROM @.t WHERE tags @> '{#}' AND r = '?'",
+    "SELECT k FROM @.t WHERE tags && '{#,#,#,#}' ORDER BY k LIMIT 2",
+    "SELECT k FROM @.t WHERE k > # ORDER BY k LIMIT 3",
+    "SELECT k FROM @.t WHERE r = '?' ORDER BY k DESC LIMIT 3",
+    "SELECT u, tags FROM @.t WHERE u < # ORDER BY u DESC LIMIT 4",
+    "SELECT v FROM @.t ORDER BY v LIMIT 5",
+    "SELECT count(*) FROM (SELECT FROM @.t WHERE v <> # LIMIT 9) x",
+    "SELECT min(k), max(k), min(u), max(v) FROM @.t",
+    "SELECT t.u, c.r FROM @.c LEFT JOIN @.t USING (k)",
+    "SELECT t.u, c.k FROM @.t JOIN @.c USING (k, r)",
+    "SELECT k, (SELECT max(v) FROM @.t WHERE t.r = c.r AND t.k <= c.k) FROM @.c",
+};
+
+static const char *const settings[] = {
+    "RESET ALL",
+    "SET enable_seqscan = off",
+    "SET enable_hashjoin = off; SET enable_mergejoin = off",
+    "SET enable_hashjoin = off; SET enable_nestloop = off",
+    "SET default_transaction_isolation = 'read committed'",
+    "SET default_transaction_isolation = 'repeatable read'",
+};
+
+static void expand(const char *pattern, const char *schema, struct prng rng, struct buf *out)
+{
+    for (const char *p = pattern; *p != '\0'; p++) {
+        if (*p == '@' && p[1] == '.')
+            buf_append_cstr(out, schema);
+        else if (*p == '#')
+            buf_printf(out, "%u", (unsigned)prng_below(&rng, 24));
+        else if (*p == '?')
+            buf_put_u8(out, (uint8_t)('a' + prng_below(&rng, REGIONS)));
+        else if (*p == '%' && *++p == 's')
+            buf_append_cstr(out, strcmp(schema, "divided") == 0 ? BY_ROW " AS r" : "");
+        else
+            buf_put_u8(out, (uint8_t)*p);
+    }
+}
+
+/* Returns whether the statement has succeeded. */
+static bool compare(struct lab_session *s, const char *pattern, bool is_query, uint64_t seed,
+                    struct prng *rng)
+{
+    SCOPED(buf) struct buf sql = {0}, first = {0}, answer = {0};
+    struct prng            values;
+    struct lab_answer      a;
+
+    prng_init(&values, prng_next(rng));
+    for (int is_divided = 0; is_divided < 2; is_divided++) {
+        buf_set(
+            &sql,
+            slice_cstr(is_query ? "SELECT string_agg(q::text, ' ' ORDER BY q::text) FROM (" : ""));
+        expand(pattern, is_divided ? "divided" : "plain", values, &sql);
+        buf_append_cstr(&sql, is_query ? ") q" : "");
+        a = lab_sql(s, buf_cstr(&sql));
+        buf_printf(is_divided ? &answer : &first, "%s %s", a.sqlstate, a.value);
+        if (strncmp(pattern, "BEGIN", 5) == 0)
+            must(s, "ROLLBACK");
+    }
+    if (strcmp(buf_cstr(&first), buf_cstr(&answer)) != 0)
+        fail_msg("seed %llu: %s\nplain:   %s\ndivided: %s", (unsigned long long)seed,
+                 buf_cstr(&sql), buf_cstr(&first), buf_cstr(&answer));
+    return strncmp(buf_cstr(&answer), "00000", 5) == 0;
+}
+
+static void compare_seed(uint64_t seed)
+{
+    const char *const *schema = schemas[seed % ARRAY_LEN(schemas)];
+    struct world       w;
+    struct prng        rng;
+    unsigned           done = 0;
+
+    prng_init(&rng, seed);
+    open_three(&w, 1, 2 * MS, seed);
+    must(w.in[A], "CREATE SCHEMA plain; CREATE SCHEMA divided");
+    for (; *schema != NULL; schema++)
+        assert_true(compare(w.in[A], *schema, false, seed, &rng));
+    for (int step = 0; step < 150; step++) {
+        struct lab_session *s = w.in[prng_below(&rng, REGIONS)];
+
+        if (step % 8 == 0)
+            must(s, settings[prng_below(&rng, ARRAY_LEN(settings))]);
+        done += compare(s, changes[prng_below(&rng, step < 12 ? 3 : ARRAY_LEN(changes))], false,
+                        seed, &rng);
+        assert_true(compare(s, queries[prng_below(&rng, ARRAY_LEN(queries))], true, seed, &rng));
+    }
+    for (size_t i = 0; i < ARRAY_LEN(queries); i++)
+        assert_true(compare(w.in[B], queries[i], true, seed, &rng));
+    assert_true(done > 50);
+    close_world(&w);
+}
+
+static void answers_are_those_of_plain_tables(void **state)
+{
+    unsigned long long seed, to;
+
+    (void)state;
+    for (test_seed_range(&seed, &to, ARRAY_LEN(schemas)); test_at_seed(seed, to); seed++)
+        compare_seed(seed);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        T("a row gets its gateway's region, also in a shipped transaction, and no unknown one",
+          the_gateway_gives_the_region),
+        T("the region column is text and not null, and stays so", the_column_is_kept),
+        T("a table keeps its rows through SET LOCALITY, ADD REGION, DROP REGION and UNDROP",
+          localities_and_regions_change),
+        T("the past of a table can be read and restored, whatever its locality is today",
+          the_past_is_kept),
+        T("every build of a unique index finds a duplicate in another region",
+          builds_find_duplicates),
+        T("WHERE CURRENT OF follows a row to another region", cursors_follow_moves),
+        T("unique and foreign keys hold against transactions in other regions",
+          a_key_is_locked_everywhere),
+        T("reads and writes at home take no round trip between regions",
+          home_needs_no_other_region),
+        T("random statements give the answers and errors of plain tables",
+          answers_are_those_of_plain_tables),
+    };
+
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (argc > 1) /* a pattern of titles */
+        cmocka_set_test_filter(argv[1]);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
