@@ -138,13 +138,16 @@ void   sim_disk_set_faults(struct sim_node *n, const struct sim_disk_faults *fau
 status sim_disk_flip(struct sim_node *n, const char *path, uint64_t offset, int bit) MUST_CHECK;
 /* The path of the position-th file, in an order that changes only with the files, and its size;
  * NULL behind the last one. Valid until the node runs. */
-const char *sim_disk_file(const struct sim_node *n, size_t position, uint64_t *size);
+const char  *sim_disk_file(const struct sim_node *n, size_t position, uint64_t *size);
 /* Throw all files away, as a replaced disk. The node must be down. */
-void        sim_disk_wipe(struct sim_node *n);
+void         sim_disk_wipe(struct sim_node *n);
 /* Put a copy of all files there in place of what `to` has, as `cp -a` sees them: `from` may be
  * up, `to` must be down. */
-void        sim_disk_copy(struct sim_node *to, const struct sim_node *from);
+void         sim_disk_copy(struct sim_node *to, const struct sim_node *from);
+/* From now on call fn with all that is written to a file, which may have no name. NULL: stop. */
+typedef void sim_disk_watcher(void *ctx, slice data);
+void         sim_disk_watch(struct sim_node *n, sim_disk_watcher *fn, void *ctx);
 /* Bytes of blocks in use. */
-uint64_t    sim_disk_used(const struct sim_node *n);
+uint64_t     sim_disk_used(const struct sim_node *n);
 
 #endif

@@ -61,13 +61,15 @@ struct name_op {
 };
 
 struct sim_disk {
-    struct sim  *sim;
-    struct list  inodes;
-    struct list  names, names_durable;
-    struct list  names_pending;
-    uint64_t     serial, inode_last;
-    uint64_t     used; /* bytes of blocks in `now` images */
-    struct inode root;
+    struct sim       *sim;
+    struct list       inodes;
+    struct list       names, names_durable;
+    struct list       names_pending;
+    uint64_t          serial, inode_last;
+    uint64_t          used; /* bytes of blocks in `now` images */
+    struct inode      root;
+    sim_disk_watcher *watcher;
+    void             *watcher_ctx;
 };
 
 /* ---- inodes and their pending operations ---- */
@@ -622,6 +624,8 @@ static ptrdiff_t do_read(struct sim_node *node, struct env_io *io)
 static void write_piece(struct sim_disk *d, struct inode *in, uint64_t offset, slice data,
                         bool lost)
 {
+    if (d->watcher != NULL)
+        d->watcher(d->watcher_ctx, data);
     d->used += image_missing(&in->now, offset, data.size);
     image_write(&in->now, offset, data.data, data.size);
     if (!lost)
@@ -1089,6 +1093,12 @@ void sim_disk_copy(struct sim_node *to, const struct sim_node *from)
         name_set(d, &d->names, name->path, in, ++d->serial);
         name_set(d, &d->names_durable, name->path, in, d->serial);
     }
+}
+
+void sim_disk_watch(struct sim_node *n, sim_disk_watcher *fn, void *ctx)
+{
+    n->disk->watcher = fn;
+    n->disk->watcher_ctx = ctx;
 }
 
 uint64_t sim_disk_used(const struct sim_node *n)

@@ -163,6 +163,15 @@ static void add_data_key(struct keyring *k, struct env *env)
     k->count++;
 }
 
+struct keyring *keyring_new_passing(struct env *env)
+{
+    struct keyring *k = keyring_new(env, (uint8_t[16]){0}, 0);
+
+    add_data_key(k, env);
+    k->keys[0].id = PASSING_KEY_ID;
+    return k;
+}
+
 static status write_file(struct env *env, const char *dir, const struct keyring *k,
                          const uint8_t *store_key)
 {

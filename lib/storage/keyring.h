@@ -36,8 +36,12 @@ status MAY_YIELD keyring_create(struct env *env, const char *dir, const uint8_t 
 status MAY_YIELD keyring_open(struct env *env, const char *dir, const uint8_t incarnation[16],
                               const uint8_t *store_key, const uint8_t *old_key,
                               struct keyring **out) MUST_CHECK;
+/* A keyring that is never stored, for files that must be unreadable once the process has ended. Its
+ * data key has this id. */
+#define PASSING_KEY_ID UINT64_MAX
+struct keyring *keyring_new_passing(struct env *env);
 /* Wipes the keys. Accepts NULL. */
-void             keyring_free(struct keyring *k);
+void            keyring_free(struct keyring *k);
 
 /* Replace the file durably by one that `store_key` wraps, with one more data key. Files get that key
  * from the return on. After an error `k` is unchanged, and the file is the old or the new one. One

@@ -34,6 +34,10 @@ void   engine_runs_close(struct engine_runs *r);
  * *out points to lives until the next call. */
 typedef bool engine_run_fn(void *ctx, struct engine_run_entry *out);
 
+/* Before the first run: encrypt the files with a key that only this process has. Such runs can be
+ * read, but not settled or ingested. */
+void engine_runs_conceal(struct engine_runs *r);
+
 /* Write one more run. DISK_FULL, IO_ERROR: nothing was added. */
 status MAY_YIELD engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
     MUST_CHECK;

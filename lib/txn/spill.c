@@ -29,7 +29,8 @@ struct spilled {
     struct heap        *heap;
     struct engine_runs *runs;
     uint32_t            run_count;
-    struct dead        *dead; /* in order */
+    bool                is_concealed; /* the rows may be pinned to another region */
+    struct dead        *dead;         /* in order */
     size_t              dead_count, dead_capacity;
     size_t              locks_max; /* row locks; more become locks on spans */
     bool                has_claim; /* of txn_lock_seen_span(), on [claim_start, claim_end) */
@@ -287,7 +288,10 @@ static status begin_spilling(struct txn *t)
     }
     TRY_RETURN(st);
     t->spilled = heap_must_alloc(heap, 1, sizeof *t->spilled);
-    *t->spilled = (struct spilled){.heap = heap, .runs = runs};
+    *t->spilled = (struct spilled){
+        .heap = heap, .runs = runs, .is_concealed = !bulk_can_ingest(t->system->bulk)};
+    if (t->spilled->is_concealed)
+        engine_runs_conceal(runs);
     buf_init(&t->spilled->claim_start, heap);
     buf_init(&t->spilled->claim_end, heap);
     return STATUS_OK;
@@ -298,7 +302,7 @@ status txn_expect_bulk(struct txn *t, bool *bypasses_log)
     *bypasses_log = bulk_can_ingest(t->system->bulk);
     if (*bypasses_log && t->spilled == NULL && !t->stays_here && t->system->buffer_size != 0)
         TRY_RETURN(begin_spilling(t));
-    *bypasses_log &= t->spilled != NULL;
+    *bypasses_log &= t->spilled != NULL && !t->spilled->is_concealed;
     if (*bypasses_log && t->buffer.bulk == NULL)
         buffer_begin_bulk(&t->buffer, env_heap(t->system->env));
     return STATUS_OK;
@@ -638,7 +642,7 @@ status spill_commit(struct txn *t, struct kv_commit *c)
     struct engine_runs_filter filter = {.ctx = t, .counts = entry_counts, .all_count = all_count};
 
     TRY_RETURN(spill(t));
-    if (!bulk_can_ingest(t->system->bulk))
+    if (t->spilled->is_concealed || !bulk_can_ingest(t->system->bulk))
         return send_runs(t, c);
     TRY_RETURN(engine_runs_settle(t->spilled->runs, &filter));
     return ingest_runs(t, c);

@@ -8,11 +8,15 @@
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/gateway/bulk_internal.h"
+#include "kv/gateway/bulk_seal.h"
 #include "kv/hash.h"
 #include "range/keys.h"
+#include "rpc/distance.h"
 #include "rpc/message.h"
+#include "rpc/version.h"
 
 enum { FENCE_PAUSE_US = 20 * 1000 }; /* while the fence of another transaction is in the way */
+enum { VERSION_SEALED = 3 };
 
 struct spans {
     struct kv_span *all;
@@ -33,16 +37,19 @@ struct large {
     const struct bulk_writes *writes;
     struct arena             *arena;
     struct spans              fresh, clears;
-    struct spans              groups; /* from the first key of `rest` in a group to the last */
-    struct buf                last;   /* of the last group, whose span has no end yet */
-    size_t                    fresh_at;
-    struct stream             in_place, staged;
-    struct engine_batch       system, rest, decision;
-    uint64_t                  staged_count;
-    slice                     key; /* of the record */
-    Bulk__Record              record;
-    hlc_ts                    ts; /* of all that is written before the decision; 0: nothing is */
-    hlc_ts closed;                /* a follower may answer up to here without the writes in place */
+    struct spans              groups;  /* from the first key of `rest` in a group to the last */
+    struct buf                last;    /* of the last group, whose span has no end yet */
+    struct buf                secrets; /* one for each group, if the record is sealed */
+    struct spans  sealed; /* the groups in the order of the secrets, while fences are raised */
+    struct spans  fenced;
+    size_t        fresh_at;
+    struct stream in_place, staged;
+    struct engine_batch system, rest, decision;
+    uint64_t            staged_count;
+    slice               key; /* of the record */
+    Bulk__Record        record;
+    hlc_ts              ts;     /* of all that is written before the decision; 0: nothing is */
+    hlc_ts              closed; /* a follower may answer up to here without the writes in place */
 };
 
 static void spans_add(struct arena *a, struct spans *s, struct kv_span span)
@@ -214,18 +221,39 @@ static status send_in_place(struct large *l)
     return send_all(l, &l->in_place, l->fresh.all[l->fresh.count - 1].end, l->ts);
 }
 
+/* Take writes of one group off *ops, as a sealed value in `out`. */
+static slice take_sealed(const struct large *l, slice *ops, struct buf *out)
+{
+    slice           all = *ops, group = SLICE_EMPTY;
+    struct batch_op op;
+
+    for (slice rest = all; all.size - ops->size < BULK_ENTRY_SIZE && batch_take_op(&rest, &op);) {
+        if (ops->size == all.size)
+            group = bulk_group(op.key);
+        else if (!slice_eq(bulk_group(op.key), group))
+            break;
+        *ops = rest;
+    }
+    buf_reset(out);
+    staged_seal(secrets_find(buf_slice(&l->secrets), group), l->staged_count,
+                slice_make(all.data, all.size - ops->size), out);
+    return buf_slice(out);
+}
+
 /* Stage `rest` as values that each fit an entry of the log. */
 static status stage(struct large *l)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(l->kv->env), NULL);
+    SCOPED(buf) struct buf      sealed = {.heap = env_heap(l->kv->env)};
     uint64_t                    id = l->txn->owner.id;
 
     TRY_RETURN(begin(l));
     for (slice ops = engine_batch_encoded(&l->rest); ops.size > 0;) {
-        slice key = bulk_staged_key(a, id, l->staged_count++);
+        slice value = l->record.is_sealed ? take_sealed(l, &ops, &sealed)
+                                          : batch_take_size(&ops, BULK_ENTRY_SIZE);
 
-        TRY_RETURN(
-            engine_batch_put(&l->staged.batch, key, 0, batch_take_size(&ops, BULK_ENTRY_SIZE)));
+        TRY_RETURN(engine_batch_put(&l->staged.batch, bulk_staged_key(a, id, l->staged_count++), 0,
+                                    value));
     }
     engine_batch_reset(&l->rest);
     return send_all(l, &l->staged, bulk_staged_key(a, id, UINT64_MAX), l->ts);
@@ -237,11 +265,26 @@ static void end_group(struct large *l)
         l->groups.all[l->groups.count - 1].end = key_next(l->arena, buf_slice(&l->last));
 }
 
+/* Keys of no table may return to an earlier group, which keeps its secret. */
+static void add_secret(struct large *l, slice group)
+{
+    slice   known = secrets_find(buf_slice(&l->secrets), group);
+    uint8_t key[CIPHER_KEY_SIZE];
+
+    if (known.size > 0)
+        memcpy(key, known.data + known.size - sizeof key, sizeof key);
+    else
+        env_random(l->kv->env, key, sizeof key);
+    secrets_add(&l->secrets, group, key);
+}
+
 static void note_group(struct large *l, slice key)
 {
     if (l->groups.count == 0 || !slice_eq(bulk_group(key), bulk_group(buf_slice(&l->last)))) {
         end_group(l);
         spans_add(l->arena, &l->groups, (struct kv_span){.start = arena_copy(l->arena, key)});
+        if (l->record.is_sealed)
+            add_secret(l, bulk_group(key));
     }
     buf_set(&l->last, key);
 }
@@ -298,6 +341,29 @@ static void join_spans(struct heap *heap, struct spans *s)
     s->count = kept;
 }
 
+/* The record may lie in any region, and the bounds of a fence have values of rows. So in a cluster with
+ * regions it names whole groups: a node that finishes for the gateway then asks all their ranges. */
+static void record_fences(struct large *l, const struct spans *clears)
+{
+    const char  *region = rpc_region(kv_rpc(l->kv), kv_node_id(l->kv));
+    struct spans named = {0};
+    bool         widens = l->record.is_sealed && region[0] != '\0';
+
+    for (size_t i = 0; i < l->sealed.count; i++) {
+        struct kv_span span = l->sealed.all[i];
+        slice          group = bulk_group(span.start);
+
+        if (widens && group.size > 0)
+            span = (struct kv_span){group, key_prefix_end(l->arena, group)};
+        spans_add(l->arena, &named, span);
+    }
+    for (size_t i = 0; i < clears->count; i++)
+        spans_add(l->arena, &named, clears->all[i]);
+    join_spans(env_heap(l->kv->env), &named);
+    l->record.n_fenced = named.count;
+    l->record.fenced = put_spans(l->arena, named.all, named.count);
+}
+
 /* Stage the clears too, except those of the system's keys, and put all spans into the record. The
  * decision must not wait for the transaction's own fences. */
 static status plan_fences(struct large *l)
@@ -305,6 +371,8 @@ static status plan_fences(struct large *l)
     static const char tables[] = {KEY_SPACE_TABLE};
     struct spans      kept = {0}, staged = {0};
 
+    for (size_t i = 0; i < l->groups.count; i++)
+        spans_add(l->arena, &l->sealed, l->groups.all[i]);
     for (size_t i = 0; i < l->clears.count; i++) {
         struct kv_span clear = l->clears.all[i];
 
@@ -323,9 +391,22 @@ static status plan_fences(struct large *l)
     l->clears = kept;
     l->record.n_clears = staged.count;
     l->record.clears = put_spans(l->arena, staged.all, staged.count);
-    l->record.n_fenced = l->groups.count;
-    l->record.fenced = put_spans(l->arena, l->groups.all, l->groups.count);
+    for (size_t i = 0; i < l->groups.count; i++)
+        spans_add(l->arena, &l->fenced, l->groups.all[i]);
+    record_fences(l, &staged);
     return write_record(l, l->ts + 1);
+}
+
+/* Those of the groups that have writes in the span; in `a`. */
+static slice secrets_of_span(const struct large *l, struct kv_span span, struct arena *a)
+{
+    SCOPED(buf) struct buf found = {.heap = arena_heap(a)};
+    slice                  rest = buf_slice(&l->secrets), one;
+
+    for (const struct kv_span *g = l->sealed.all; secrets_take(&rest, &one); g++)
+        if (slice_cmp(g->start, span.end) < 0 && slice_cmp(span.start, g->end) < 0)
+            buf_append_slice(&found, one);
+    return arena_copy(a, buf_slice(&found));
 }
 
 /* Fence the last span and take it off; or cut it where its first range ends. */
@@ -346,6 +427,7 @@ static status fence_last(struct large *l, struct spans *todo, hlc_ts *ts)
     q.ts = *ts;
     q.global = l->txn->global.ids;
     q.n_global = l->txn->global.count;
+    q.secrets = pb_bytes(secrets_of_span(l, span, a));
     TRY_RETURN(bulk_call(l->bulk, &q, a, &answer));
     if (answer->ts == 0)
         return answer->ticket == 0 ? STATUS_OK : env_sleep_us(l->kv->env, FENCE_PAUSE_US);
@@ -434,7 +516,10 @@ static status finish(struct large *l, struct kv_commit *c)
 {
     if (l->record.committed && l->staged_count > 0)
         TRY_RETURN(read_commit_ts(l, &c->ts));
-    return bulk_finish(l->bulk, l->txn, l->txn->owner.id, &l->record, c->ts);
+    l->record.n_fenced = l->fenced.count;
+    l->record.fenced = put_spans(l->arena, l->fenced.all, l->fenced.count);
+    return bulk_finish(l->bulk, l->txn, l->txn->owner.id, &l->record, buf_slice(&l->secrets),
+                       c->ts);
 }
 
 status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
@@ -452,6 +537,8 @@ status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
     status                      st;
 
     ASSERT(w->piece_size > 0 && w->piece_size <= BULK_PIECE_SIZE);
+    l.record.is_sealed = rpc_has_version(kv_rpc(b->kv), VERSION_SEALED);
+    buf_init(&l.secrets, heap);
     buf_init(&l.last, heap);
     stream_init(&l.in_place, heap);
     stream_init(&l.staged, heap);
@@ -470,5 +557,6 @@ status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
     stream_deinit(&l.staged);
     stream_deinit(&l.in_place);
     buf_deinit(&l.last);
+    buf_deinit(&l.secrets);
     return st;
 }

@@ -3,6 +3,7 @@
  * Every step may be repeated, also by both at the same time. */
 #include "base/log.h"
 #include "kv/gateway/bulk_internal.h"
+#include "kv/gateway/bulk_seal.h"
 #include "kv/hash.h"
 #include "kv/leaseholder.h"
 #include "range/keys.h"
@@ -63,8 +64,18 @@ struct finish {
     slice               ahead;  /* ... and of them, those that are not applied yet */
     struct buf          unread; /* the key of the next staged writes; empty: there are none */
     slice               staged_end;
+    struct buf          secrets; /* a group that is missing has no fence left, so it is applied */
     struct engine_batch batch;
 };
+
+static status take_staged(struct finish *f, slice key, slice value)
+{
+    if (f->record->is_sealed)
+        return staged_open(buf_slice(&f->secrets),
+                           get_u64be(key.data + key.size - sizeof(uint64_t)), value, &f->staged);
+    buf_append_slice(&f->staged, value);
+    return STATUS_OK;
+}
 
 /* Fill `ahead` if it is empty. It stays so when all is applied. */
 static status read_staged(struct finish *f)
@@ -86,7 +97,7 @@ static status read_staged(struct finish *f)
         TRY_RETURN(kv_scan(kv, f->txn, &read, &scan));
         buf_reset(&f->staged);
         for (size_t i = 0; i < scan.row_count; i++)
-            buf_append_slice(&f->staged, scan.rows[i].value);
+            TRY_RETURN(take_staged(f, scan.rows[i].key, scan.rows[i].value));
         f->ahead = buf_slice(&f->staged);
         if (!batch_is_valid(f->ahead))
             return status_new(ST_CORRUPT, "the staged writes of a transaction are damaged");
@@ -134,6 +145,7 @@ static status cover(struct finish *f, Bulk__Request__Kind kind, struct kv_span s
         q.ts = f->ts;
         q.batch = pb_bytes(engine_batch_encoded(&f->batch));
         TRY_RETURN(bulk_call(f->bulk, &q, a, &answer));
+        buf_append_slice(&f->secrets, pb_slice(answer->secrets));
         (void)batch_take_below(&f->ahead, pb_slice(answer->resume));
         buf_set(&f->at, arena_copy(a, pb_slice(answer->resume)));
     }
@@ -148,6 +160,10 @@ static status finish(struct finish *f)
 
     buf_set(&f->unread, staged);
     f->staged_end = key_prefix_end(f->arena, staged);
+    bool asks = r->is_sealed && r->committed && f->secrets.size == 0;
+
+    for (size_t i = 0; i < r->n_fenced && asks; i++)
+        TRY_RETURN(cover(f, BULK__REQUEST__KIND__SECRETS, span_of(r->fenced[i])));
     for (size_t i = 0; i < r->n_fenced; i++)
         TRY_RETURN(cover(f, BULK__REQUEST__KIND__APPLY, span_of(r->fenced[i])));
     for (size_t i = 0; i < r->n_fresh && !r->committed; i++)
@@ -158,7 +174,7 @@ static status finish(struct finish *f)
 }
 
 status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk__Record *record,
-                   hlc_ts ts)
+                   slice secrets, hlc_ts ts)
 {
     struct heap                *heap = env_heap(b->kv->env);
     SCOPED(arena) struct arena *a = arena_new(heap, NULL);
@@ -173,9 +189,12 @@ status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk
     buf_init(&f.at, heap);
     buf_init(&f.staged, heap);
     buf_init(&f.unread, heap);
+    buf_init(&f.secrets, heap);
+    buf_set(&f.secrets, secrets);
     engine_batch_init(&f.batch, heap);
     st = finish(&f);
     engine_batch_deinit(&f.batch);
+    buf_deinit(&f.secrets);
     buf_deinit(&f.unread);
     buf_deinit(&f.staged);
     buf_deinit(&f.at);
@@ -205,7 +224,7 @@ static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_
         return STATUS_OK;
     TRY_RETURN(message_from_row(&bulk__record__descriptor, l.newest.value,
                                 "the record of a large transaction", a, &m));
-    TRY_RETURN(bulk_finish(b, t, txn_id, (const Bulk__Record *)m, l.newest.ts));
+    TRY_RETURN(bulk_finish(b, t, txn_id, (const Bulk__Record *)m, SLICE_EMPTY, l.newest.ts));
     if (((const Bulk__Record *)m)->committed)
         b->stats.completed++;
     else

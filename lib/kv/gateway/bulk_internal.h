@@ -3,7 +3,9 @@
  * Records and staged writes are versions in a storage that no table has:
  *
  *     05 <BULK_STORAGE> <0> <transaction u64>         Bulk__Record
- *     05 <BULK_STORAGE> <transaction> <number u64>    staged writes, as a batch; in order of key */
+ *     05 <BULK_STORAGE> <transaction> <number u64>    staged writes, as a batch; in order of key
+ *
+ * From cluster version 3 on the batch is sealed: bulk_seal.h. */
 #ifndef LINERA_KV_GATEWAY_BULK_INTERNAL_H
 #define LINERA_KV_GATEWAY_BULK_INTERNAL_H
 
@@ -39,8 +41,8 @@ slice bulk_staged_key(struct arena *a, uint64_t txn_id, uint64_t number);
 
 /* Apply what the transaction has staged if `record` says that it has committed, at `ts`. Otherwise
  * take its writes back. Then delete the record. `t` does the reads. After an error the record
- * stays, and the work may be done again. */
+ * stays, and the work may be done again. If `secrets` is empty, the fences are asked for them. */
 status MAY_YIELD bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id,
-                             const Bulk__Record *record, hlc_ts ts) MUST_CHECK;
+                             const Bulk__Record *record, slice secrets, hlc_ts ts) MUST_CHECK;
 
 #endif

@@ -229,7 +229,19 @@ static status serve_fence(struct served *s)
         return STATUS_OK;
     s->store->fences++;
     s->answer->ts = s->q->ts;
-    return fence_raise(s->store->evaluator, &s->lease, s->q->txn_id, s->span, &s->answer->ts);
+    return fence_raise(s->store->evaluator, &s->lease, s->q->txn_id, s->span,
+                       pb_slice(s->q->secrets), &s->answer->ts);
+}
+
+static void serve_secrets(struct served *s)
+{
+    struct kv_span fence;
+
+    if (!fence_find(s->store->evaluator, s->q->txn_id, s->span, &fence))
+        return;
+    s->answer->resume = pb_bytes(arena_copy(s->arena, key_min(fence.end, s->span.end)));
+    s->answer->secrets =
+        pb_bytes(arena_copy(s->arena, fence_secrets(s->store->evaluator, s->q->txn_id, s->span)));
 }
 
 /* Nobody else writes under the fence, so this may be done any number of times until it is lifted. */
@@ -309,6 +321,9 @@ static status serve(struct served *s, const struct rpc_peer *from)
         return serve_fence(s);
     case BULK__REQUEST__KIND__APPLY:
         return serve_apply(s);
+    case BULK__REQUEST__KIND__SECRETS:
+        serve_secrets(s);
+        return STATUS_OK;
     case BULK__REQUEST__KIND__CLEAR:
         return serve_clear(s);
     case BULK__REQUEST__KIND__CONDENSE:

@@ -34,6 +34,13 @@ bool fence_find(const struct evaluator *e, uint64_t txn_id, struct kv_span span,
     return f != NULL;
 }
 
+slice fence_secrets(const struct evaluator *e, uint64_t txn_id, struct kv_span span)
+{
+    const struct held *f = first_of(e, txn_id, span);
+
+    return f != NULL ? f->batch : SLICE_EMPTY;
+}
+
 bool fence_is_in_the_way(const struct evaluator *e, uint64_t txn_id, struct kv_span span)
 {
     LIST_FOR_EACH (it, &e->held.all) {
@@ -55,7 +62,7 @@ static slice home_of(const struct range_lease *lease, slice end, struct arena *a
 }
 
 status fence_raise(struct evaluator *e, const struct range_lease *lease, uint64_t txn_id,
-                   struct kv_span span, hlc_ts *ts)
+                   struct kv_span span, slice secrets, hlc_ts *ts)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(e->env), NULL);
     struct held                *f = first_of(e, txn_id, span);
@@ -64,6 +71,7 @@ status fence_raise(struct evaluator *e, const struct range_lease *lease, uint64_
 
     if (is_new) {
         f = held_new_fence(e, txn_id, home_of(lease, span.end, a), span);
+        f->batch = arena_copy(f->arena, secrets);
         held_add(e, f); /* so that it is in the way while it waits */
     } else if (!slice_eq(f->span.start, span.start) || !slice_eq(f->span.end, span.end)) {
         return status_new(ST_PROTOCOL_VIOLATION, "two fences of a transaction overlap");

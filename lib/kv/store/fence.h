@@ -15,14 +15,17 @@ bool fence_is_in_the_way(const struct evaluator *e, uint64_t txn_id, struct kv_s
 
 /* Fence a span of the lease, unless that was done before. *ts is the lowest timestamp that will do,
  * and becomes the lowest at which the transaction may commit. The records of the span must have
- * been read. Errors as replicator_propose(), and CANCELLED. */
+ * been read. `secrets` are stored with the fence. Errors as replicator_propose(), and CANCELLED. */
 status MAY_YIELD fence_raise(struct evaluator *e, const struct range_lease *lease, uint64_t txn_id,
-                             struct kv_span span, hlc_ts *ts) MUST_CHECK;
+                             struct kv_span span, slice secrets, hlc_ts *ts) MUST_CHECK;
 
 /* The first fence of the transaction that has keys of `span`; *out is borrowed until the caller
  * yields. False: there is none. */
 bool fence_find(const struct evaluator *e, uint64_t txn_id, struct kv_span span,
                 struct kv_span *out);
+
+/* What that fence was raised with; borrowed likewise. Empty if there is no fence. */
+slice fence_secrets(const struct evaluator *e, uint64_t txn_id, struct kv_span span);
 
 /* Lift `part`, with which a fence of the transaction begins. The transaction's versions there have
  * the timestamp `ts`; 0: it has not committed. Errors as replicator_propose(). */

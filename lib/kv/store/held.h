@@ -6,6 +6,7 @@
  *     01 <key> <kind> <transaction> [<hash of a fence's end>]   u8 COMMIT_MARK or 0; Kv__StagedRecord
  *
  * `others` has the anchor of a prepared part, further parts of a staged one, or a fence's bounds.
+ * The `batch` of a fence is its secrets.
  *
  * Invariants, asserted by held_check():
  * 1. The table has each record once, and finds it by its transaction.

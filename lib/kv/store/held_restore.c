@@ -116,6 +116,7 @@ static status held_of(struct evaluator *e, enum held_kind kind, uint64_t txn_id,
             return damaged();
         *out = held_new_fence(e, txn_id, key,
                               (struct kv_span){pb_slice(m->others[0]), pb_slice(m->others[1])});
+        (*out)->batch = arena_copy((*out)->arena, pb_slice(m->batch));
         return STATUS_OK;
     }
     if (kind == HELD_PREPARED && (m->ts == 0 || m->n_others != 1 || m->batch.len == 0))

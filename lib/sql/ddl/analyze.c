@@ -11,6 +11,7 @@
 #include "base/sort.h"
 #include "env/env.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/placement.h"
 #include "sql/system/statistics_object.h"
 #include "sql/table/term_sample.h"
 #include "txn/exempt.h"
@@ -22,6 +23,7 @@ enum {
 };
 
 struct sample {
+    bool is_pinned; /* every node has the statistics, so they keep no texts and no terms */
     struct sql_context        *c;
     struct arena              *a;
     const struct table_layout *layout;
@@ -287,6 +289,9 @@ static void analyze_column(const struct sample *s, size_t column, struct column_
     distinct = estimate_distinct(&c, rows);
     /* A number that grows with the table is kept as a part of its rows. */
     out->distinct = distinct > 0.1 * (double)s->seen ? -distinct / (double)s->seen : distinct;
+    if (s->is_pinned && c.type->datum_kind == DATUM_SLICE &&
+        column + 1 != (size_t)s->layout->desc->region_column)
+        return;
     sort_stable(arena_heap(s->a), c.runs, c.run_count, sizeof *c.runs, compare_runs, NULL);
     out->common_count = count_common(&c, distinct);
     set_common(out, &c, s->a, s->count);
@@ -395,6 +400,7 @@ static status take_statistics(struct sql_context *c, struct arena *a, const stru
 
     s->c = c;
     s->a = a;
+    s->is_pinned = placement_pins(catalog_peek_database(c->catalog, t->database_oid), t);
     TRY_RETURN(read_sample(s, t));
     out->rows = (double)s->seen;
     out->columns = ARENA_ARRAY(a, struct column_statistics, t->column_count);
@@ -405,7 +411,7 @@ static status take_statistics(struct sql_context *c, struct arena *a, const stru
         TRY_RETURN(sql_turn(c));
     }
     TRY_RETURN(analyze_objects(s, out));
-    return s->layout->has_inverted ? analyze_terms(s, out) : STATUS_OK;
+    return s->layout->has_inverted && !s->is_pinned ? analyze_terms(s, out) : STATUS_OK;
 }
 
 /* Statistics are estimates, so writers of the table must not make ANALYZE fail. Its snapshot need

@@ -83,6 +83,18 @@ status table_file_finish(struct table_file *f)
     return STATUS_OK;
 }
 
+status table_file_conceal(struct table_file *f)
+{
+    struct lsm *l = f->lsm;
+
+    if (l->passing_keys == NULL)
+        l->passing_keys = keyring_new_passing(l->base.env);
+    cipher_free(f->cipher);
+    f->cipher = NULL;
+    f->key = keyring_new_seal(l->passing_keys, l->base.env);
+    return table_cipher(l->passing_keys, l->heap, f->number, &f->key, &f->cipher);
+}
+
 void table_file_close(struct table_file *f)
 {
     env_file_close(f->file);

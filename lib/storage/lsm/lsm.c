@@ -102,6 +102,8 @@ status lsm_table_of(struct lsm *l, const struct version_table *vt, struct lsm_ta
         *out = f->handle;
         return STATUS_OK;
     }
+    if (f->seal.key_id == PASSING_KEY_ID)
+        o.keyring = l->passing_keys;
     o.path = path = lsm_table_path(l, f->number);
     st = lsm_table_open(l->base.env, &o, &t);
     heap_free(path);
@@ -767,6 +769,7 @@ static void lsm_close(struct engine *e)
     umap_deinit(&l->strays);
     cache_free(l->cache);
     block_codec_free(l->codec);
+    keyring_free(l->passing_keys);
     env_cond_deinit(&l->idle);
     env_mutex_deinit(&l->ingest_lock);
     env_mutex_deinit(&l->keys_lock);

@@ -45,7 +45,8 @@ struct lsm {
     struct lsm_level_metrics level_metrics[LSM_LEVELS];
     struct heap             *heap;
     struct durable          *log;
-    const struct keyring    *keyring; /* the log's; NULL: the store is not encrypted */
+    const struct keyring    *keyring;      /* the log's; NULL: the store is not encrypted */
+    struct keyring          *passing_keys; /* of engine_runs_conceal(); NULL: not needed yet */
     char                    *path;
     size_t                   memtable_size;
     uint64_t                 manifest_size; /* it is rewritten when larger; 0: as manifest.h says */
@@ -324,6 +325,8 @@ struct table_file {
 /* A table that may take the ballast is written between durable_begin_ballast_use() and its end. */
 status MAY_YIELD table_file_open(struct lsm *l, enum table_use use, struct table_file *f)
     MUST_CHECK;
+/* Before anything is written: encrypt with the passing keys instead. */
+status               table_file_conceal(struct table_file *f) MUST_CHECK;
 /* How the table in it is to be written; good until the file is finished or abandoned. */
 struct table_options table_file_options(const struct table_file *f);
 /* Write what is in *bytes, and empty it. */

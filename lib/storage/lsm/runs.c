@@ -29,7 +29,7 @@ struct engine_runs {
     struct lsm_table_value held; /* what the last get returned lies in it */
     struct buf             key;  /* being looked for, with its space */
     struct lsm_joining     joining;
-    bool                   is_settled, is_ingested;
+    bool                   is_settled, is_ingested, is_concealed;
 };
 
 static struct engine_run_entry entry_of(const struct lsm_entry *e)
@@ -77,6 +77,11 @@ void engine_runs_close(struct engine_runs *r)
     buf_deinit(&r->gap_start);
     buf_deinit(&r->gap_end);
     heap_free(r);
+}
+
+void engine_runs_conceal(struct engine_runs *r)
+{
+    r->is_concealed = true;
 }
 
 uint64_t engine_runs_size(const struct engine_runs *r)
@@ -160,6 +165,8 @@ static status write_table(struct engine_runs *r, struct writing *w, bool offload
     struct table_meta    meta;
     status               st = table_file_open(r->lsm, TABLE_ADDS_DATA, &f);
 
+    if (st_ok(st) && r->is_concealed)
+        st = table_file_conceal(&f);
     if (!st_ok(st))
         goto out;
     o = table_file_options(&f);

@@ -1,0 +1,141 @@
+/* PLACEMENT RESTRICTED: what the disks of other regions get of a pinned row (docs/security.md).
+ *
+ * A marked value is "mArK", the region of its row, and a digest. Every write to a disk is searched, so
+ * files that have no name, or are gone by the end, count too. */
+#include "tests/sim/by_row_lab.h"
+
+#include "txn/txn.h"
+
+enum { NODES = 2, MACHINES = NODES * REGIONS };
+
+#define MARK              "mArK"
+#define MARKED(region, x) "'m' || 'ArK' || " region " || repeat(md5((" x ")::text), 16)"
+
+struct search {
+    char   region;
+    size_t own, foreign; /* marks */
+    char   around[160];  /* the first foreign one */
+};
+
+static void search(void *ctx, slice data)
+{
+    struct search *s = ctx;
+    const char    *end = data.data + data.size, *p = data.data;
+
+    for (; (p = memmem(p, (size_t)(end - p), MARK, strlen(MARK))) != NULL; p++) {
+        const char *from = p - MIN((size_t)(p - data.data), sizeof s->around / 2);
+
+        if (p + strlen(MARK) == end || p[strlen(MARK)] < 'a' || p[strlen(MARK)] > 'c')
+            continue; /* compressed */
+        if (p[strlen(MARK)] == s->region) {
+            s->own++;
+            continue;
+        }
+        for (size_t i = 0; s->foreign == 0 && i + 1 < sizeof s->around && from + i < end; i++)
+            s->around[i] = from[i] >= ' ' && from[i] <= '~' ? from[i] : '.';
+        s->foreign++;
+    }
+}
+
+struct pinned {
+    struct world  w;
+    struct search disks[MACHINES];
+};
+
+static void open_pinned(struct pinned *p)
+{
+    memset(p, 0, sizeof *p);
+    open_world(&p->w, NODES, 10 * MS, 1);
+    must(p->w.in[A], alter_database(&p->w, "PLACEMENT RESTRICTED"));
+    for (size_t i = 0; i < MACHINES; i++) {
+        p->disks[i].region = (char)('a' + i % REGIONS);
+        sim_disk_watch(lab_machine(p->w.lab, i + 1), search, &p->disks[i]);
+        txn_system_set_buffer_size(node_txns(lab_node(p->w.lab, i + 1)), 512 << 10);
+    }
+    for (size_t i = 0; i < REGIONS; i++)
+        must(p->w.in[i], "SET linera.shipping = off; SET work_mem = '64kB'");
+}
+
+static void run(struct pinned *p, size_t region, const char *sql)
+{
+    must(p->w.in[region], sql);
+    lab_pass(p->w.lab, 100 * MS);
+    for (struct search *s = p->disks; s < p->disks + MACHINES; s++) {
+        if (s->foreign > 0)
+            fail_msg("%s: region %c has %zu foreign marks: %s", sql, s->region, s->foreign,
+                     s->around);
+    }
+}
+
+/* The search works: the home has the marks. */
+static void close_pinned(struct pinned *p, size_t home)
+{
+    lab_pass(p->w.lab, 3 * SECOND_US);
+    run(p, A, "SELECT 1");
+    assert_true(p->disks[home].own > 100);
+    close_world(&p->w);
+}
+
+/* The table t (k, v, r) has its rows in region b. */
+static void work_from_abroad(struct pinned *p)
+{
+    run(p, C,
+        "INSERT INTO t SELECT i, " MARKED("'b'", "i") ", 'b' FROM generate_series(1, 1500) i");
+    run(p, A, "UPDATE t SET v = v || 'x'");
+    run(p, C, "SELECT count(*) FROM (SELECT * FROM t ORDER BY reverse(v) OFFSET 1) x");
+    run(p, A, "SELECT count(*) FROM (SELECT DISTINCT v || '' FROM t) x JOIN t ON v = \"?column?\"");
+    run(p, C, "BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT * FROM t; COMMIT; CLOSE c");
+    run(p, A, "ANALYZE t");
+    run(p, C, "CREATE INDEX CONCURRENTLY ON t (k) INCLUDE (v)");
+    run(p, A, "CREATE UNIQUE INDEX CONCURRENTLY ON t (v)");
+    run(p, C, "BEGIN; CREATE INDEX ON t (v DESC); COMMIT");
+    run(p, A, "INSERT INTO t VALUES (0, " MARKED("'b'", "0") ", 'b')");
+    run(p, C, "UPDATE t SET v = v || 'y' WHERE k % 100 = 0");
+    run(p, C, "ALTER TABLE t ALTER k TYPE bigint");
+    run(p, A, "DELETE FROM t WHERE k > 1480");
+    run(p, C,
+        "BEGIN; TRUNCATE t; INSERT INTO t SELECT i, " MARKED(
+            "'b'", "i") ", 'b' FROM generate_series(1, 600) i; COMMIT");
+}
+
+static void a_table_stays_at_home(void **state)
+{
+    struct pinned p;
+
+    (void)state;
+    open_pinned(&p);
+    run(&p, C,
+        "CREATE TABLE t (k int PRIMARY KEY, v text, r text) LOCALITY REGIONAL BY TABLE IN b");
+    work_from_abroad(&p);
+    close_pinned(&p, B);
+}
+
+static void rows_stay_at_home(void **state)
+{
+    struct pinned p;
+
+    (void)state;
+    open_pinned(&p);
+    run(&p, C, "CREATE TABLE t (k int PRIMARY KEY, v text, r text) LOCALITY REGIONAL BY ROW AS r");
+    run(&p, C,
+        "INSERT INTO t SELECT -i, " MARKED("'a'", "i") ", 'a' FROM generate_series(1, 50) i");
+    work_from_abroad(&p);
+    must(p.w.in[A], alter_database(&p.w, "ADD REGION c"));
+    run(&p, A,
+        "INSERT INTO t SELECT -i, " MARKED(
+            "chr(97 + i % 3)", "-i") ", chr(97 + i % 3) FROM generate_series(1, 900) i");
+    close_pinned(&p, C);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        T("no disk of another region gets a value of a pinned table", a_table_stays_at_home),
+        T("no disk of another region gets a value of a pinned row", rows_stay_at_home),
+    };
+
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (argc > 1) /* a pattern of titles */
+        cmocka_set_test_filter(argv[1]);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
