@@ -150,9 +150,10 @@ static status start_archive(struct env *env, struct node *node, void *drill)
     struct drill *d = drill;
 
     (void)env;
-    return archive_start(node_backups(node),
-                         &(struct archive_request){DRILL_URL, key_of(d), INTERVAL_US},
-                         &d->archive_job);
+    return archive_start(
+        node_backups(node),
+        &(struct archive_request){.url = DRILL_URL, .key = key_of(d), .interval_us = INTERVAL_US},
+        &d->archive_job);
 }
 
 static status shorten_window(struct env *env, struct node *node, void *milliseconds)

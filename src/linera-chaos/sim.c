@@ -262,8 +262,8 @@ int sim_main(int argc, char **argv)
     if (b.topology_path == NULL && b.faults.count > 0 &&
         b.options.faults >> SIMULATION_LOCAL_FAULT_COUNT != 0)
         return cli_usage_error(PROGRAM, "the faults of a region need --topology");
-    if ((nodes != NOT_GIVEN && (nodes < NODES_MIN || nodes > SIMULATION_LOCAL_NODES_MAX)) || b.jobs < 1 ||
-        b.jobs > JOBS_MAX)
+    if ((nodes != NOT_GIVEN && (nodes < NODES_MIN || nodes > SIMULATION_LOCAL_NODES_MAX)) ||
+        b.jobs < 1 || b.jobs > JOBS_MAX)
         return cli_usage_error(PROGRAM, "--nodes is from %d to %d, --jobs from 1 to %d", NODES_MIN,
                                SIMULATION_LOCAL_NODES_MAX, JOBS_MAX);
     if (b.trace != NULL && b.to > b.from)

@@ -275,7 +275,8 @@ static void home_needs_no_other_region(void **state)
     assert_in_range(trips(&w, w.in[B], "SELECT * FROM global WHERE id IN (10$, 20$, 30$, 31$, 9$)"),
                     1, 2);
     assert_in_range(trips(&w, w.in[B], "INSERT INTO global VALUES ($)"), 1, 6);
-    assert_in_range(trips(&w, w.in[B], "INSERT INTO global SELECT generate_series($000, $099)"), 1, 6);
+    assert_in_range(trips(&w, w.in[B], "INSERT INTO global SELECT generate_series($000, $099)"), 1,
+                    6);
     close_world(&w);
 }
 

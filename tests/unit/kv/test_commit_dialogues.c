@@ -374,7 +374,7 @@ static status step_fence(struct actor *a, struct buf *result)
     a->id = (uint64_t)a->title[0];
     buf_printf(result, " ok");
     return strstr(a->title, "lift") != NULL ? fence_lift(e, &lease, a->id, span, 0)
-                                            : fence_raise(e, &lease, a->id, span, &ts);
+                                            : fence_raise(e, &lease, a->id, span, SLICE_EMPTY, &ts);
 }
 
 static void step_main(struct env *env, void *actor)

@@ -1029,7 +1029,7 @@ static void raise_fence(struct order *o)
     struct range_lease lease = lease_at(o, span.start);
     hlc_ts             ts = 0;
 
-    end(o, fence_raise(kv_evaluator(o->n->kv), &lease, FENCED_TXN, span, &ts));
+    end(o, fence_raise(kv_evaluator(o->n->kv), &lease, FENCED_TXN, span, SLICE_EMPTY, &ts));
     o->number = (int64_t)ts;
 }
 
