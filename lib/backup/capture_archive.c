@@ -150,6 +150,7 @@ static status write_job(struct backups *b, struct txn *t, struct arena *a, check
     p->archive_job = j->id;
     p->archive_key = c->key;
     p->archive_interval_us = c->interval_us;
+    p->archive_with_restricted = c->with_restricted;
     p->archive_error = arena_strdup(a, "");
     j->phase = arena_strdup(a, "starting");
     j->checkpoint = pb_bytes(message_pack(&c->base, a));
@@ -244,6 +245,7 @@ status archive_restore(struct backups *b, struct txn *t, struct arena *a, slice 
         return STATUS_OK;
     c = checkpoint_new(b, a, r->url, r->key);
     c->interval_us = MIN(MAX(r->interval_us, INTERVAL_US_MIN), INTERVAL_US_MAX);
+    c->with_restricted = r->with_restricted;
     TRY_RETURN(new_job(b, a, c->url, &j));
     j->state = JOB_PAUSED;
     return write_job(b, t, a, c, j, p);

@@ -75,6 +75,7 @@ static status add_archives(struct gathering *g, struct txn *t)
         r.url = places[i]->url;
         r.key = places[i]->archive_key;
         r.interval_us = places[i]->archive_interval_us;
+        r.with_restricted = places[i]->archive_with_restricted;
         if (places[i]->archive_job != 0)
             g->m->archives[g->m->n_archives++] = pb_bytes(message_pack(&r.base, g->a));
     }

@@ -113,7 +113,7 @@ END
 }
 
 @test "a backup of restricted rows needs its option, and a restore their region or its own" {
-    local before
+    local before job
     new_node --locality region=eu
     q 'create database d primary region eu placement restricted'
     in_db d "create table t (k int primary key); insert into t values (1); alter table t configure zone using 'replicas=1'"
@@ -125,10 +125,16 @@ END
     admin backup create "$BACKUPS/other" --database postgres
     admin backup create "$BACKUPS/all" --with-restricted
     admin backup verify "$BACKUPS/all" --restore
+    job=$(admin backup archive "$BACKUPS/kept" --with-restricted --interval 100ms -F json | jq .job.id)
+    admin backup create "$BACKUPS/all" --with-restricted
+    admin job cancel "$job"
 
     new_node --locality region=eu,zone=b
     admin restore "$BACKUPS/all"
     [ "$(placement d)" = "$before" ]
+    admin job resume "$(admin backup status -F json | jq '.places[].archive_job // empty')"
+    is_current() { [ "$(admin backup status -F json | jq -r '.places[].archive // empty')" = current ]; }
+    until_true 30 is_current
 
     new_node --locality region=us
     refused 'no node is allowed by "require=region=eu"' "$BACKUPS/all"
