@@ -280,15 +280,22 @@ static struct seats seats_after(const struct fit *f, uint64_t from, const struct
     return s;
 }
 
-static bool has_live_majority(const struct seats *s)
+static bool is_live(const struct seat *x)
+{
+    return x->node != NULL && x->node->live;
+}
+
+/* Losing a silent voter never costs a quorum. After a recovery it takes several such steps until a
+ * majority answers. */
+static bool keeps_quorum(const struct seat *from, const struct seats *after)
 {
     size_t all = 0, live = 0;
 
-    for (const struct seat *x = s->of; x < s->of + s->count; x++) {
+    for (const struct seat *x = after->of; x < after->of + after->count; x++) {
         all += x->votes;
-        live += x->votes && x->node != NULL && x->node->live;
+        live += x->votes && is_live(x);
     }
-    return live > all / 2;
+    return live > all / 2 || (live > 0 && from != NULL && from->votes && !is_live(from));
 }
 
 /* Whether an allowed node without a replica is only away for a while. */
@@ -315,8 +322,8 @@ static bool is_possible(const struct fit *f, const struct seat *from, const stru
     size_t voters = count_seats(after, true);
 
     if (to == NULL)
-        return from != NULL && may_drop(f, from, voters) && has_live_majority(after);
-    return after->count <= ZONE_REPLICAS_MAX && has_live_majority(after) &&
+        return from != NULL && may_drop(f, from, voters) && keeps_quorum(from, after);
+    return after->count <= ZONE_REPLICAS_MAX && keeps_quorum(from, after) &&
            voters <= MAX(f->voters, count_seats(&f->now, true)) &&
            (from == NULL || (from->id != to->id && (to->votes || may_drop(f, from, voters))));
 }

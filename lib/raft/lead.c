@@ -78,23 +78,57 @@ void raft_lead_refresh(struct raft *r)
 
 /* ---- quorums ---- */
 
+static bool is_lost(const struct raft *r, uint64_t id)
+{
+    return r->driver->lost(r->driver->ctx, id);
+}
+
+static bool lacks_majority(const struct raft *r, const uint64_t *ids, size_t count)
+{
+    size_t left = 0;
+
+    for (size_t i = 0; i < count; i++)
+        left += !is_lost(r, ids[i]);
+    return count > 0 && 2 * left <= count;
+}
+
+bool raft_is_bereft(const struct raft *r)
+{
+    return lacks_majority(r, r->conf.voters, r->conf.voter_count) ||
+           lacks_majority(r, r->conf.outgoing, r->conf.outgoing_count);
+}
+
+/* What all of them reach that were not given up. */
+static uint64_t lowest(const struct raft *r, const uint64_t *ids, size_t count,
+                       raft_value_fn *value)
+{
+    uint64_t all = UINT64_MAX;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!is_lost(r, ids[i]))
+            all = MIN(all, value(r, raft_peer_of(r, ids[i])));
+    }
+    return all;
+}
+
 /* Voters that were given up send nothing. If the remaining ones are no majority, all of them must
- * agree. */
+ * agree, and all standbys. */
 static uint64_t majority(const struct raft *r, const uint64_t *ids, size_t count,
                          raft_value_fn *value)
 {
-    uint64_t values[RAFT_MEMBERS_MAX], lowest = UINT64_MAX;
+    uint64_t values[RAFT_MEMBERS_MAX];
     size_t   left = 0;
 
     for (size_t i = 0; i < count; i++) {
-        values[i] = 0;
-        if (r->driver->lost(r->driver->ctx, ids[i]))
-            continue;
-        values[i] = value(r, raft_peer_of(r, ids[i]));
-        lowest = MIN(lowest, values[i]);
-        left++;
+        bool is_left = !is_lost(r, ids[i]);
+
+        values[i] = is_left ? value(r, raft_peer_of(r, ids[i])) : 0;
+        left += is_left;
     }
-    return 2 * left > count ? quorum_reached(values, count) : lowest;
+    if (count == 0 || 2 * left > count)
+        return quorum_reached(values, count);
+    return MIN(lowest(r, ids, count, value),
+               lowest(r, r->conf.learners, r->conf.standby_count, value));
 }
 
 uint64_t raft_quorum(const struct raft *r, raft_value_fn *value)

@@ -212,9 +212,21 @@ bool raft_is_staying(const struct raft *r, uint64_t id)
     return has_id(r->conf.voters, r->conf.voter_count, id);
 }
 
+static bool is_standby(const struct raft *r, uint64_t id)
+{
+    return has_id(r->conf.learners, r->conf.standby_count, id);
+}
+
 bool raft_is_voter(const struct raft *r, uint64_t id)
 {
-    return raft_is_staying(r, id) || has_id(r->conf.outgoing, r->conf.outgoing_count, id);
+    return raft_is_staying(r, id) || has_id(r->conf.outgoing, r->conf.outgoing_count, id) ||
+           (is_standby(r, id) && raft_is_bereft(r));
+}
+
+/* A standby that leads knows of losses which this replica may never be told. */
+static bool may_bind(const struct raft *r, uint64_t leader)
+{
+    return is_standby(r, leader) || raft_is_voter(r, leader);
 }
 
 void raft_accept_leader(struct raft *r, uint64_t leader)
@@ -228,7 +240,7 @@ void raft_accept_leader(struct raft *r, uint64_t leader)
     }
     /* A follower is not bound to a leader that is no voter in the configuration applied here: that
      * leader may be leaving the group, and nobody would release the follower. */
-    r->epoch = raft_is_voter(r, leader) ? r->driver->support(r->driver->ctx, leader) : 0;
+    r->epoch = may_bind(r, leader) ? r->driver->support(r->driver->ctx, leader) : 0;
     r->failures = 0;
     /* Support that has not begun yet (epoch 0) does not mean that the leader is gone: it will ask
      * again once it has support, so wait for a shorter time. */
@@ -281,7 +293,7 @@ bool raft_may_campaign(const struct raft *r)
 
 static bool is_alone(const struct raft *r)
 {
-    return r->conf.voter_count == 1 && r->conf.outgoing_count == 0 && raft_is_voter(r, r->id);
+    return r->conf.voter_count == 1 && r->conf.outgoing_count == 0 && raft_is_staying(r, r->id);
 }
 
 /* Voters and candidates tell each other their commit index. It may be the only way to learn that a
@@ -566,7 +578,7 @@ void raft_set_conf(struct raft *r, const struct raft_conf *conf)
 {
     raft_enter(r);
     r->conf = *conf;
-    if (r->leader != RAFT_NONE && !raft_is_voter(r, r->leader))
+    if (r->leader != RAFT_NONE && !may_bind(r, r->leader))
         r->epoch = 0;
     if (r->lead != NULL)
         raft_lead_refresh(r);

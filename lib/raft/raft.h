@@ -23,10 +23,11 @@ struct raft;
 enum { RAFT_NONE = 0, RAFT_MEMBERS_MAX = 16 };
 
 /* Who belongs to the group. `outgoing` are the voters of the configuration that is being left: with
- * any, the configuration is joint, and what needs a majority needs one of both (Raft §6). */
+ * any, the configuration is joint, and what needs a majority needs one of both (Raft §6).
+ * The first `standby_count` learners are standbys: they vote while a majority of a half is given up. */
 struct raft_conf {
     uint64_t voters[RAFT_MEMBERS_MAX], outgoing[RAFT_MEMBERS_MAX], learners[RAFT_MEMBERS_MAX];
-    size_t   voter_count, outgoing_count, learner_count;
+    size_t   voter_count, outgoing_count, learner_count, standby_count;
 };
 
 /* Types of entries that the state machine itself knows; the driver's begin at RAFT_ENTRY_DRIVER. */
@@ -94,7 +95,8 @@ struct raft_driver {
      * then is sent. */
     bool (*reachable)(void *ctx, uint64_t id);
     /* Whether the store of replica `id` was given up, with all it has, and stays so. Of voters of
-     * whom no majority is left, a quorum are all who are (docs/design/09-failures.md). */
+     * whom no majority is left, a quorum are all who are, with the standbys
+     * (docs/design/09-failures.md). */
     bool (*lost)(void *ctx, uint64_t id);
     /* Ticks that a message to the store of replica `id` and its answer take; 0 for a near one. Waits
      * for answers are longer by them. NULL: all are near. */

@@ -124,37 +124,37 @@ static inline uint64_t raft_tail_first(const struct raft *r)
 /* ---- raft.c ---- */
 
 /* To be called first by whatever changes the state. */
-void                 raft_enter(struct raft *r);
-void                 raft_become_follower(struct raft *r, uint64_t term, uint64_t leader);
+void     raft_enter(struct raft *r);
+void     raft_become_follower(struct raft *r, uint64_t term, uint64_t leader);
 /* Wait no longer than after a first failure. */
-void                 raft_take_heart(struct raft *r);
+void     raft_take_heart(struct raft *r);
 /* Give another replica's campaign so much time. */
 /* The round trip to the farthest voter; and how long to wait for the answers of all voters. */
-uint32_t             raft_trip_ticks(const struct raft *r);
-uint32_t             raft_round_ticks(const struct raft *r);
+uint32_t raft_trip_ticks(const struct raft *r);
+uint32_t raft_round_ticks(const struct raft *r);
 /* How long to wait for the answer of one replica. */
-uint32_t             raft_retry_ticks(const struct raft *r, uint64_t id);
-void                 raft_wait_for_campaign(struct raft *r, uint32_t ticks);
+uint32_t raft_retry_ticks(const struct raft *r, uint64_t id);
+void     raft_wait_for_campaign(struct raft *r, uint32_t ticks);
 /* Follow `leader`, of this term, and be bound to it while this store supports its store. */
-void                 raft_accept_leader(struct raft *r, uint64_t leader);
+void     raft_accept_leader(struct raft *r, uint64_t leader);
 /* Whether a supported leader keeps this replica from voting for others. */
-bool                 raft_is_bound(const struct raft *r);
-bool                 raft_may_campaign(const struct raft *r);
-void                 raft_begin_campaign(struct raft *r, bool by_transfer);
+bool     raft_is_bound(const struct raft *r);
+bool     raft_may_campaign(const struct raft *r);
+void     raft_begin_campaign(struct raft *r, bool by_transfer);
 /* The candidate's vote may have become durable. */
-void                 raft_ask_votes(struct raft *r);
-void                 raft_count_votes(struct raft *r);
+void     raft_ask_votes(struct raft *r);
+void     raft_count_votes(struct raft *r);
 /* Up to here configurations may be committed. What depends on them waits: a campaign until they are
  * applied, a promise until the commit index on disk covers them. */
-uint64_t             raft_conf_floor(const struct raft *r);
+uint64_t raft_conf_floor(const struct raft *r);
 /* Whether everything that is promised by vote and acknowledgement is on disk. */
-bool                 raft_is_durable(const struct raft *r);
-void                 raft_set_commit(struct raft *r, uint64_t index);
+bool     raft_is_durable(const struct raft *r);
+void     raft_set_commit(struct raft *r, uint64_t index);
 /* The commit index in a vote or its answer, and what the receiver makes of it. */
-void                 raft_tell_commit(const struct raft *r, struct raft_message *m);
-void                 raft_hear_commit(struct raft *r, const struct raft_message *m);
-bool                 raft_is_voter(const struct raft *r, uint64_t id);   /* in either half */
-bool                 raft_is_staying(const struct raft *r, uint64_t id); /* in the new one */
+void     raft_tell_commit(const struct raft *r, struct raft_message *m);
+void     raft_hear_commit(struct raft *r, const struct raft_message *m);
+bool     raft_is_voter(const struct raft *r, uint64_t id);   /* in either half, or for it */
+bool     raft_is_staying(const struct raft *r, uint64_t id); /* in the new one */
 /* A message to be sent; the caller fills in the rest. Valid until the next one. */
 struct raft_message *raft_send(struct raft *r, enum raft_message_type type, uint64_t to);
 
@@ -164,6 +164,8 @@ struct progress *raft_peer_of(const struct raft *r, uint64_t id);
 /* Make lead.peers what the configuration says, keeping what is known. */
 void             raft_lead_refresh(struct raft *r);
 void             raft_lead_free(struct raft *r);
+/* Whether no majority of one half is left, because the others were given up. */
+bool             raft_is_bereft(const struct raft *r);
 /* What a quorum reaches: the highest value that a majority (of both halves) has. */
 typedef uint64_t raft_value_fn(const struct raft *r, const struct progress *p);
 uint64_t         raft_quorum(const struct raft *r, raft_value_fn *value);

@@ -170,8 +170,13 @@ void range_desc_conf(const struct range_desc *d, struct raft_conf *out)
             out->voters[out->voter_count++] = r->replica_id;
         if (is_joint && (r->type == REPLICA_VOTER || r->type == REPLICA_OUTGOING))
             out->outgoing[out->outgoing_count++] = r->replica_id;
-        if (!replica_type_votes(r->type))
+        if (r->type == REPLICA_NON_VOTER)
             out->learners[out->learner_count++] = r->replica_id;
+    }
+    out->standby_count = out->learner_count;
+    for (size_t i = 0; i < d->replica_count; i++) {
+        if (d->replicas[i].type == REPLICA_LEARNER)
+            out->learners[out->learner_count++] = d->replicas[i].replica_id;
     }
 }
 

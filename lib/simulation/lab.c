@@ -216,6 +216,14 @@ struct lab_answer lab_sql(struct lab_session *s, const char *sql)
 
 /* ---- regions ---- */
 
+void lab_kill(struct lab *l, size_t number)
+{
+    struct member *m = &l->s.members[number - 1];
+
+    m->down_until_us = sim_now_us(l->s.sim) + FOR_EVER_US;
+    member_crash(m, SIM_POWER_LOSS);
+}
+
 void lab_kill_region(struct lab *l, size_t region)
 {
     region_kill(&l->s, region, FOR_EVER_US);

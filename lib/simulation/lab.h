@@ -48,8 +48,9 @@ struct lab_answer {
 struct lab_session *lab_session(struct lab *l, size_t number);
 struct lab_answer   lab_sql(struct lab_session *s, const char *sql);
 
-/* ---- faults of a region, by its position in the topology; they last until lab_mend() ---- */
+/* ---- faults, which last until lab_mend(); a region is named by its position in the topology ---- */
 
+void lab_kill(struct lab *l, size_t number);
 void lab_kill_region(struct lab *l, size_t region);
 void lab_cut_region(struct lab *l, size_t region);
 /* Its round trips to other regions take `us` more. */

@@ -35,19 +35,31 @@ bool raft_world_conf_has(const struct raft_conf *c, uint64_t id)
 
 typedef bool has_fn(struct raft_world *w, uint64_t id, uint64_t a, uint64_t b);
 
+static bool does_without(const struct raft_store *by, uint64_t id)
+{
+    return (by->does_without >> raft_world_store_of(id) & 1) != 0;
+}
+
 /* `by` does without some of them. */
 static bool has_majority(struct raft_world *w, const struct raft_store *by, const uint64_t *ids,
                          size_t count, has_fn *has, uint64_t a, uint64_t b)
 {
-    size_t n = 0, left = 0;
+    const struct raft_conf *c = raft_conf(by->raft);
+    size_t                  n = 0, left = 0;
 
     for (size_t i = 0; i < count; i++) {
-        if ((by->does_without >> raft_world_store_of(ids[i]) & 1) != 0)
+        if (does_without(by, ids[i]))
             continue;
         n += has(w, ids[i], a, b);
         left++;
     }
-    return n > count / 2 || (n == left && left <= count / 2);
+    if (count == 0 || left > count / 2)
+        return count == 0 || n > count / 2;
+    for (size_t i = 0; i < c->standby_count; i++) {
+        if (!does_without(by, c->learners[i]) && !has(w, c->learners[i], a, b))
+            return false;
+    }
+    return n == left;
 }
 
 static bool has_quorum(struct raft_world *w, const struct raft_store *by, has_fn *has, uint64_t a,

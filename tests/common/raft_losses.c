@@ -44,8 +44,9 @@ static bool can_be_elected(const struct raft_world *w, const struct raft_store *
 {
     struct raft_conf c = *raft_conf(s->raft);
 
-    c.learner_count = 0;
+    c.learner_count = c.standby_count;
     return raft_world_conf_has(&c, s->id) && all_can_vote(w, c.voters, c.voter_count) &&
+           all_can_vote(w, c.learners, c.standby_count) &&
            all_can_vote(w, c.outgoing, c.outgoing_count);
 }
 

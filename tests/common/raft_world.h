@@ -71,6 +71,7 @@ struct raft_store {
 };
 
 struct raft_world_options {
+    bool     has_standbys; /* among the learners of changed configurations */
     uint64_t seed;
     unsigned stores; /* 1 .. 7: all are voters at first, unless `voters` says fewer */
     unsigned voters;

@@ -21,7 +21,8 @@ struct world {
     struct lab         *lab;
     struct lab_session *sql; /* in region c */
     struct arena       *a;
-    size_t              asked; /* the machine that tells where ranges are */
+    size_t              asked;   /* the machine that tells where ranges are */
+    uint64_t            lost[3]; /* nodes to give up */
 };
 
 static void must(struct world *w, const char *sql)
@@ -170,6 +171,56 @@ static void survives_home(UNUSED void **state)
     assert_memory_equal(where(&w, "t"), "a:AAB", 5);
     assert_int_equal(number(&w, "SELECT count(*) FROM t"), 2);
     close_world(&w);
+}
+
+static void give_up_main(struct env *env, void *arg)
+{
+    struct world *w = arg;
+
+    for (size_t i = 0, tries = 0; i < ARRAY_LEN(w->lost) && w->lost[i] != 0; tries++) {
+        status st = cluster_give_up_node(node_cluster(lab_node(w->lab, w->asked)), w->lost[i]);
+
+        assert_true(tries < PATIENCE_S);
+        i += st_ok(st); /* a node must have been silent for long enough */
+        st_clear(st);
+        assert_st_ok(env_sleep_us(env, SECOND_US));
+    }
+}
+
+/* The machines 1, 4 and 7 have the voters. With `keeps_one`, 7 is left, and lacks the last commit. */
+static void lose_home(bool keeps_one)
+{
+    struct world w;
+
+    open_world(&w, 3);
+    must(&w, REGIONS "CREATE TABLE t (k int PRIMARY KEY); INSERT INTO t VALUES (1)");
+    await_place(&w, "t", "a:AAAbc");
+    for (size_t i = 0; i < 3u - keeps_one; i++)
+        w.lost[i] = lab_node_id(w.lab, 1 + 3 * i);
+    if (keeps_one) {
+        sim_link_cut(lab_machine(w.lab, 1), lab_machine(w.lab, 7), true);
+        sim_link_cut(lab_machine(w.lab, 4), lab_machine(w.lab, 7), true);
+        lab_pass(w.lab, 3 * SECOND_US);
+    }
+    must(&w, "INSERT INTO t VALUES (2)");
+    lab_pass(w.lab, SECOND_US);
+    for (size_t i = 0; i < 3u - keeps_one; i++)
+        lab_kill(w.lab, 1 + 3 * i);
+    lab_run(w.lab, w.asked, give_up_main, &w);
+    must(&w, "INSERT INTO t VALUES (3)");
+    assert_int_equal(number(&w, "SELECT sum(k) FROM t"), 6);
+    for (int i = 0; i < PATIENCE_S && strspn(where(&w, "t") + 2, keeps_one ? "ABC" : "BC") != 3;
+         i++)
+        lab_pass(w.lab, SECOND_US);
+    assert_int_equal(strspn(where(&w, "t") + 2, keeps_one ? "ABC" : "BC"), 3);
+    must(&w, "INSERT INTO t VALUES (4)");
+    close_world(&w);
+}
+
+static void non_voters_recover(UNUSED void **state)
+{
+    lose_home(false);
+    lose_home(true);
 }
 
 struct search {
@@ -358,6 +409,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("a table and an index follow their rules, and only committed ones", follows_goals),
         T("tables and the catalog survive the primary region, and leases come home", survives_home),
+        T("a range whose home is lost for good goes on from its non-voters", non_voters_recover),
         T("no kind of new storage leaves a restricted value on another region's disk",
           new_storage_is_placed),
         T("neither repair nor a hand breaks a must", musts_hold),

@@ -120,6 +120,20 @@ static struct raft_conf left(struct raft_world *w, const struct raft_conf *c)
     return next;
 }
 
+/* As in a range, only a replica that exists becomes a standby. */
+static void choose_standbys(const struct raft_world *w, struct raft_conf *c)
+{
+    for (size_t i = 0; i < c->learner_count; i++) {
+        uint64_t                 id = c->learners[i];
+        const struct raft_store *s = &w->stores[raft_world_store_of(id)];
+
+        if (s->id != id || s->raft == NULL)
+            continue;
+        c->learners[i] = c->learners[c->standby_count];
+        c->learners[c->standby_count++] = id;
+    }
+}
+
 /* Any voters and learners among the stores; joint, unless only one voter changes. */
 static struct raft_conf changed(struct raft_world *w, const struct raft_conf *c)
 {
@@ -142,6 +156,8 @@ static struct raft_conf changed(struct raft_world *w, const struct raft_conf *c)
     }
     if (next.voter_count == 0)
         return *c;
+    if (w->options.has_standbys)
+        choose_standbys(w, &next);
     if (changes > 1 || below(w, 4) == 0) {
         memcpy(next.outgoing, c->voters, sizeof next.outgoing);
         next.outgoing_count = c->voter_count;
@@ -319,8 +335,8 @@ static bool settle(struct raft_world *w, uint64_t ms)
     return true;
 }
 
-/* Whether anybody goes on with what is left. Nobody can when all voters are lost, or only a learner
- * has all of it. */
+/* Whether anybody goes on with what is left. Nobody can when all voters and standbys are lost, or
+ * only another learner has all of it. */
 static bool await_hope(struct raft_world *w)
 {
     for (int i = 0; i < 50 && raft_world_leader(w) == NULL; i++) {
@@ -435,6 +451,7 @@ static void live_all(bool disaster)
         struct raft_world *w;
 
         l.disaster = disaster;
+        l.options.has_standbys = disaster && seed % 2 == 0;
         w = raft_world_new(&l.options);
 
         w->trace = getenv("LINERA_TRACE") != NULL ? print_line : NULL;
