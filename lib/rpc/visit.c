@@ -1,11 +1,20 @@
-/* Connections to an address for a single question: it may not be known which node is there. */
+/* Connections to an address for a single question: it may not be known which node is there. Then its
+ * distance is not known either, so deadlines with TLS grow with the time that TCP took to connect. */
 #include "rpc/rpc_internal.h"
 #include "rpc/vitals.h"
+
+enum { VISIT_TRIPS = 6 }; /* TCP, TLS, the hello, the question, and the callee's own calls */
 
 struct visit {
     struct list    link; /* in rpc->visits */
     struct channel channel;
+    uint64_t       distance_us; /* by TCP's handshake; 0 without TLS */
 };
+
+static uint64_t extended(const struct visit *v, uint64_t deadline_us)
+{
+    return deadline_us != 0 ? deadline_us + VISIT_TRIPS * v->distance_us : 0;
+}
 
 static void visit_main(struct env *env, void *arg)
 {
@@ -35,8 +44,9 @@ static status visit_call(struct rpc *r, struct visit *v, struct request *q, uint
 }
 
 static status visit_begin(struct rpc *r, struct visit *v, const char *host, uint16_t port,
-                          enum rpc_class class, uint64_t connect_by_us)
+                          enum rpc_class class, const struct tls *tls, uint64_t connect_by_us)
 {
+    uint64_t      start_us = tls != NULL ? env_mono_us(r->env) : 0;
     struct stream stream;
     status        st = stream_dial(r->env, host, port, connect_by_us, &stream);
 
@@ -46,6 +56,7 @@ static status visit_begin(struct rpc *r, struct visit *v, const char *host, uint
         st_clear(st);
         return refused;
     }
+    v->distance_us = tls != NULL ? distance_of(env_mono_us(r->env) - start_us) : 0;
     channel_init(&v->channel, r, class, stream);
     v->channel.dialled = true;
     list_push_back(&r->visits, &v->link);
@@ -66,8 +77,10 @@ static status visit(struct rpc *r, const char *host, uint16_t port, struct reque
 
     if (q->deadline_us != 0)
         connect_by_us = MIN(connect_by_us, q->deadline_us);
-    TRY_RETURN(visit_begin(r, &v, host, port, method_info(q->method)->class, connect_by_us));
-    st = visit_call(r, &v, q, connect_by_us);
+    TRY_RETURN(
+        visit_begin(r, &v, host, port, method_info(q->method)->class, r->tls, connect_by_us));
+    q->deadline_us = extended(&v, q->deadline_us);
+    st = visit_call(r, &v, q, extended(&v, connect_by_us));
     visit_end(&v);
     return status_wrap(st, "%s:%u", host, (unsigned)port);
 }
@@ -105,9 +118,9 @@ status rpc_ask_admission(struct rpc *r, const char *host, uint16_t port,
     status       st;
 
     rpc_enter(r);
-    st = visit_begin(r, &v, host, port, RPC_CLASS_KV, deadline_us);
+    st = visit_begin(r, &v, host, port, RPC_CLASS_KV, r->tls, deadline_us);
     if (st_ok(st)) {
-        st = hello_ask_admission(&v.channel, cluster_id, node_id, deadline_us);
+        st = hello_ask_admission(&v.channel, cluster_id, node_id, extended(&v, deadline_us));
         visit_end(&v);
     }
     rpc_leave(r);
@@ -121,9 +134,12 @@ status rpc_run_errand(struct rpc *r, const struct rpc_errand *e, struct arena *a
     status       st;
 
     rpc_enter(r);
-    st = visit_begin(r, &v, e->host, e->port, RPC_CLASS_KV, e->deadline_us);
+    st = visit_begin(r, &v, e->host, e->port, RPC_CLASS_KV, e->tls, e->deadline_us);
     if (st_ok(st)) {
-        st = errand_ask(&v.channel, e, arena, answer);
+        struct rpc_errand errand = *e;
+
+        errand.deadline_us = extended(&v, e->deadline_us);
+        st = errand_ask(&v.channel, &errand, arena, answer);
         visit_end(&v);
     }
     rpc_leave(r);
@@ -138,9 +154,9 @@ static enum rpc_presence look_for(struct rpc *r, const char *host, uint16_t port
     status            st;
 
     rpc_enter(r);
-    st = visit_begin(r, &v, host, port, RPC_CLASS_KV, deadline_us);
+    st = visit_begin(r, &v, host, port, RPC_CLASS_KV, r->tls, deadline_us);
     if (st_ok(st)) {
-        st = hello_ask_for(&v.channel, node_id, deadline_us, vitals);
+        st = hello_ask_for(&v.channel, node_id, extended(&v, deadline_us), vitals);
         visit_end(&v);
         if (status_code(st) == ST_WRONG_STATE)
             found = RPC_FOREIGN;

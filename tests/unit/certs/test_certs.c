@@ -128,6 +128,21 @@ static void last_use(void **state)
     assert_int_equal(settle(w), 4);
 }
 
+static void far_node_joins(void **state)
+{
+    const struct sim_distance one_way = {.us = 400 * 1000};
+    struct world             *w = *state;
+
+    w->uses = 1;
+    on_founder(w, make_token);
+    add_host(w, "d", "a");
+    for (size_t i = 0; i < 3; i++) {
+        sim_link_distance(w->hosts[i].machine, w->hosts[3].machine, one_way);
+        sim_link_distance(w->hosts[3].machine, w->hosts[i].machine, one_way);
+    }
+    assert_int_equal(settle(w), 4);
+}
+
 /* ---- time ---- */
 
 static void restart_later(struct world *w, int64_t seconds)
@@ -351,6 +366,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TF("of three nodes that race for a token's last use, one gets it", last_use, three_nodes,
+           end_world),
+        TF("a node that is 800 ms away gets a certificate, and joins", far_node_joins, three_nodes,
            end_world),
         TF("running nodes renew their certificates before they expire", renewal, three_nodes,
            end_world),
