@@ -9,6 +9,6 @@ load ../programs/common
     echo "$output"
     [ "$status" -eq 0 ]
     [ "$(grep -cE '^(us-west-2|us-east-1|eu-west-1)( +[0-9]+\.[0-9]){3}$' <<<"$output")" -eq 3 ]
-    [ "${lines[-1]}" = 'eu-west-1 reads 16 of 16 writes' ]
+    [ "${lines[-1]}" = 'eu-west-1 reads 28 of 28 writes' ]
     rmdir "$scratch"
 }
