@@ -18,7 +18,11 @@ void buffer_begin_bulk(struct buffer *b, struct heap *heap)
 
 void buffer_empty(struct buffer *b)
 {
-    arena_reset(b->bulk);
+    struct heap *heap = arena_heap(b->bulk);
+
+    /* A reset would keep the size of the last chunk, which alone may fill a small buffer. */
+    arena_free(b->bulk);
+    b->bulk = arena_new(heap, NULL);
     keymap_init(&b->map, b->bulk);
     b->made = NULL;
     b->live = 0;
