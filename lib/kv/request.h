@@ -152,6 +152,7 @@ struct kv_commit {
     /* The write set, instead of what `encode` would give; all of the latch is spans. NULL: no. */
     const struct write_tables *tables;
     bool                       keep_locks;        /* until kv_end(); else they may go at once */
+    bool                       hides_keys;        /* no range stores a written key of another */
     bool                       pushed, refreshed; /* out, for counting */
 };
 

@@ -75,7 +75,8 @@ status MAY_YIELD gateway_confirm(struct kv *kv, uint64_t node, uint64_t txn_id, 
 /* Ask the anchor for its decision. If there is none, the transaction can no longer commit. */
 status MAY_YIELD gateway_find_decision(struct kv *kv, uint64_t txn_id, slice anchor,
                                        bool *committed, hlc_ts *ts) MUST_CHECK;
-/* Tell the prepared parts the decision: committed at `ts`, or not committed (0). */
+/* Tell the prepared parts the decision: committed at `ts`, or not committed (0). A part is named by
+ * its first key, or as the decision names it. */
 status MAY_YIELD gateway_resolve(struct kv *kv, uint64_t txn_id, hlc_ts ts, const slice *parts,
                                  size_t count) MUST_CHECK;
 /* Find the verdict of the parallel commit that has staged `key`, and have all parts resolved in the

@@ -190,7 +190,7 @@ rpc_call_fn       local_serve_lease;
 /* A commit that decides over parts of the transaction which other ranges have prepared. */
 struct commit_decision {
     slice anchor; /* the first key of the write set: the record of the decision goes with it */
-    const slice *parts; /* the first key of each other part */
+    const slice *parts; /* the name of each other part, for gateway_resolve() */
     size_t       part_count;
     hlc_ts       begun; /* before the first part was prepared */
 };

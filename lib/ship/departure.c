@@ -49,6 +49,8 @@ static status MAY_YIELD find_leader(struct sql_session *s, const struct planned 
             return STATUS_OK;
         if (t->kind != RELATION_TABLE)
             continue;
+        if (t->regions != NULL && strchr(t->regions, ',') != NULL)
+            return STATUS_OK; /* each region leads its own rows, and asking would take long */
         buf_reset(&prefix);
         key_append_table(&prefix, t->storage_id);
         node = kv_leader_of_prefix(sql_server_kv(s->server), buf_slice(&prefix));

@@ -745,10 +745,12 @@ static status commit_writes(struct txn *t)
         c.read_count = t->reads.count;
     }
     if (UNLIKELY(t->spilled != NULL)) {
+        c.hides_keys = t->pinned != NULL; /* its record may lie anywhere */
         st = spill_commit(t, &c);
     } else {
         buffer_latch(&t->buffer, t->system->env, t->arena, LATCH_POINTS_MAX, &c.latch);
         engine_batch_reset(&t->batch);
+        c.hides_keys = UNLIKELY(t->pinned != NULL) && txn_has_several_homes(t, &c.latch);
         st = kv_commit(t->system->kv, &t->kv, &c);
     }
     stats->commit_pushes += c.pushed;

@@ -134,8 +134,13 @@ struct txn {
     size_t               guard_count;
     uint64_t            *guards; /* hashes of their keys, in `arena` */
 
+    struct pinned_storage *pinned; /* pinned.c; in `arena` */
+
     struct txn_usage usage;
 };
+
+/* Whether some of the keys are pinned to a region, and others are not pinned to that one. */
+bool txn_has_several_homes(const struct txn *t, const struct latch *writes);
 
 struct txn_cursor {
     struct list         link;

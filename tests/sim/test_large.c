@@ -12,7 +12,10 @@
 #include <inttypes.h>
 
 #include "kv/bulk.h"
+#include "kv/bulk_protocol.h"
 #include "range/keys.h"
+#include "rpc/message.h"
+#include "rpc/version.h"
 #include "txn/fresh.h"
 #include "txn/txn_internal.h"
 
@@ -43,14 +46,15 @@ struct world {
     struct txn_system *txns[NODES + 1];
     enum bulk_bug      bug;
     size_t             buffer_size;
-    bool               has_started;
-    bool               is_calm; /* ranges change as planned, and nothing breaks */
-    bool               has_frozen_commit;
-    int                faults_left;
-    uint64_t           range_last, storage_last;
-    int64_t            raises_acknowledged, raises_possible;
-    const char        *wrong; /* the first thing that was */
-    struct tally       tally;
+    uint32_t     versions[NODES + 1]; /* of the cluster, as each node knows it; 0: the newest */
+    bool         has_started;
+    bool         is_calm; /* ranges change as planned, and nothing breaks */
+    bool         has_frozen_commit;
+    int          faults_left;
+    uint64_t     range_last, storage_last;
+    int64_t      raises_acknowledged, raises_possible;
+    const char  *wrong; /* the first thing that was */
+    struct tally tally;
 };
 
 static void expect(struct world *w, bool holds, const char *otherwise)
@@ -312,6 +316,8 @@ static void on_open(struct cluster_node *n)
                            .engine = n->engine,
                            .replicator = store_replicator(n->store)};
 
+    if (w->versions[n->id] != 0)
+        rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, w->versions[n->id]});
     assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
     txn_system_set_buffer_size(w->txns[n->id], w->buffer_size);
@@ -548,6 +554,111 @@ static void seeds(void **state)
     assert_true(sum.bulk.commits > 0 && sum.bulk.fences > 0);
 }
 
+/* ---- a gateway that is lost behind its decision ---- */
+
+enum { GATEWAY = NODES }; /* it has no replica */
+
+static void split_ledger(struct env *env, void *node)
+{
+    struct cluster_node        *n = node;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+
+    for (uint64_t row = ROWS - 1; row > 5; row -= 6) /* each index lies in several ranges */
+        assert_st_ok(store_split(n->store, RANGE_FIRST, row_key(a, LEDGER, row), 100 + row));
+}
+
+static void raise_main(struct env *env, void *node)
+{
+    (void)env;
+    assert_true(run(node, raise_all));
+}
+
+static bool has_decided(void *arg)
+{
+    struct world *w = arg;
+
+    return bulk_stats(w->txns[GATEWAY]->bulk)->commits > 0;
+}
+
+static void expect_seal(struct env *env, void *node)
+{
+    struct cluster_node        *n = node;
+    struct world               *w = CONTAINER_OF(n->c, struct world, c);
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    SCOPED(buf) struct buf      records = {0};
+    struct engine_iter         *it;
+    ProtobufCMessage           *m;
+
+    key_append_index(&records, BULK_STORAGE, 0);
+    assert_st_ok(engine_iter_open(
+        n->engine, &(struct engine_iter_options){.prefix = buf_slice(&records), .ts = HLC_TS_MAX},
+        &it));
+    assert_st_ok(engine_iter_first(it));
+    assert_true(it->valid);
+    assert_st_ok(message_from_row(&bulk__record__descriptor, it->value, "a record", a, &m));
+    assert_int_equal(((Bulk__Record *)m)->is_sealed, w->versions[GATEWAY] >= RPC_VERSION_REGIONS);
+    engine_iter_close(it);
+}
+
+/* All nodes lose their power while the gateway applies a raise. So the fences come from the disks, and
+ * some groups have none left. The nodes come back with the newest version. */
+static void lose_gateway(uint32_t gateway_version, uint32_t store_version, uint64_t after_us,
+                         struct tally *sum)
+{
+    struct world         w = {.c.on_open = on_open,
+                              .buffer_size = 2000,
+                              .versions = {0, store_version, store_version, store_version, gateway_version},
+                              .has_started = true,
+                              .is_calm = true,
+                              .faults_left = -1};
+    struct cluster_node *first = &w.c.nodes[1], *gateway = &w.c.nodes[GATEWAY];
+
+    stores_open(&w.c, NODES, 1 + after_us, &(struct sim_options){0});
+    stores_await_up(&w.c);
+    (void)stores_await_lease(&w.c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
+    sim_do(w.c.sim, first->machine, add_replicas, first);
+    sim_do(w.c.sim, first->machine, split_ledger, first);
+    assert_st_ok(env_spawn(gateway->env, "raise", raise_main, gateway, NULL));
+    assert_int_equal(sim_run_until(w.c.sim, has_decided, &w, 20 * (uint64_t)SECOND_US), SIM_DONE);
+    w.raises_acknowledged = 1;
+    sim_pause(gateway->machine, 100 * MS);
+    sim_do(w.c.sim, first->machine, expect_seal, first);
+    (void)sim_run_us(w.c.sim, 100 * MS + after_us);
+    w.raises_acknowledged = 1; /* the gateway may have got to its end */
+    for (size_t i = 1; i <= NODES; i++) {
+        stores_crash(&w.c.nodes[i], SIM_POWER_LOSS);
+        w.versions[i] = 0;
+        stores_restart(&w.c.nodes[i]);
+    }
+    (void)sim_run_us(w.c.sim, 10 * (uint64_t)SECOND_US);
+    expect(&w, is_quiet(&w), "latches or locks stay");
+    sim_do(w.c.sim, first->machine, check_end, first);
+    if (w.wrong != NULL)
+        fail_msg("versions %u and %u, after %" PRIu64 " us: %s", gateway_version, store_version,
+                 after_us, w.wrong);
+    for (size_t i = 1; i <= NODES; i++)
+        tally_node(&w, &w.c.nodes[i]);
+    sum->bulk.completed += w.tally.bulk.completed;
+    sim_free(w.c.sim);
+}
+
+static void lost_gateways(void **state)
+{
+    /* In the last pair the stores have not yet heard that the upgrade is finalized. */
+    static const uint32_t versions[][2] = {{RPC_VERSION_REGIONS, RPC_VERSION_REGIONS},
+                                           {RPC_VERSION_ANY_GATEWAY, RPC_VERSION_ANY_GATEWAY},
+                                           {RPC_VERSION_REGIONS, RPC_VERSION_ANY_GATEWAY}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
+        struct tally sum = {0};
+
+        for (uint64_t after_us = 0; after_us < 40 * MS; after_us += 5 * MS)
+            lose_gateway(versions[i][0], versions[i][1], after_us, &sum);
+        assert_true(sum.bulk.completed > 2);
+    }
+}
+
 static void found_before(void **state)
 {
     const uint64_t seed = 1435; /* a node is still starting when the faults have ended */
@@ -575,7 +686,7 @@ static void planted(void **state)
     test_notices(is_noticed, BULK_BUG_NO_SWEEP, "nobody finishes for a lost gateway", 500);
     test_notices(is_noticed, BULK_BUG_EARLY_LIFT, "a fence that is lifted too early", 500);
     test_notices(is_noticed, BULK_BUG_NO_SPAN_CLAIMS, "locks on spans that stay behind", 500);
-    test_notices_from(66, is_noticed, BULK_BUG_NO_TICKETS, "a piece that comes after the cleaning",
+    test_notices_from(87, is_noticed, BULK_BUG_NO_TICKETS, "a piece that comes after the cleaning",
                       500);
 }
 
@@ -583,6 +694,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("large transactions are atomic and leave nothing behind", seeds),
+        T("others finish for a gateway that is lost while it applies, sealed or not",
+          lost_gateways),
         T("a seed that once failed passes", found_before),
         T("planted bugs are noticed", planted),
     };

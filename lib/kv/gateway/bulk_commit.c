@@ -11,12 +11,10 @@
 #include "kv/gateway/bulk_seal.h"
 #include "kv/hash.h"
 #include "range/keys.h"
-#include "rpc/distance.h"
 #include "rpc/message.h"
 #include "rpc/version.h"
 
 enum { FENCE_PAUSE_US = 20 * 1000 }; /* while the fence of another transaction is in the way */
-enum { VERSION_SEALED = 3 };
 
 struct spans {
     struct kv_span *all;
@@ -341,20 +339,29 @@ static void join_spans(struct heap *heap, struct spans *s)
     s->count = kept;
 }
 
-/* The record may lie in any region, and the bounds of a fence have values of rows. So in a cluster with
- * regions it names whole groups: a node that finishes for the gateway then asks all their ranges. */
-static void record_fences(struct large *l, const struct spans *clears)
+/* Move the bounds outwards, to borders of ranges or of the group. */
+static status widen(struct large *l, struct kv_span *span)
 {
-    const char  *region = rpc_region(kv_rpc(l->kv), kv_node_id(l->kv));
+    slice          group = bulk_group(span->start);
+    struct kv_span first, last;
+
+    TRY_RETURN(range_bounds(l->kv, span->start, l->arena, &first));
+    TRY_RETURN(range_bounds(l->kv, span->end, l->arena, &last));
+    span->start = key_max(group, first.start);
+    span->end = end_within(key_prefix_end(l->arena, group), last.end);
+    return STATUS_OK;
+}
+
+/* The bounds of a fence have values of rows, and the record may lie in any region. */
+static status record_fences(struct large *l, const struct spans *clears)
+{
     struct spans named = {0};
-    bool         widens = l->record.is_sealed && region[0] != '\0';
 
     for (size_t i = 0; i < l->sealed.count; i++) {
         struct kv_span span = l->sealed.all[i];
-        slice          group = bulk_group(span.start);
 
-        if (widens && group.size > 0)
-            span = (struct kv_span){group, key_prefix_end(l->arena, group)};
+        if (l->record.is_sealed)
+            TRY_RETURN(widen(l, &span));
         spans_add(l->arena, &named, span);
     }
     for (size_t i = 0; i < clears->count; i++)
@@ -362,6 +369,7 @@ static void record_fences(struct large *l, const struct spans *clears)
     join_spans(env_heap(l->kv->env), &named);
     l->record.n_fenced = named.count;
     l->record.fenced = put_spans(l->arena, named.all, named.count);
+    return STATUS_OK;
 }
 
 /* Stage the clears too, except those of the system's keys, and put all spans into the record. The
@@ -393,7 +401,7 @@ static status plan_fences(struct large *l)
     l->record.clears = put_spans(l->arena, staged.all, staged.count);
     for (size_t i = 0; i < l->groups.count; i++)
         spans_add(l->arena, &l->fenced, l->groups.all[i]);
-    record_fences(l, &staged);
+    TRY_RETURN(record_fences(l, &staged));
     return write_record(l, l->ts + 1);
 }
 
@@ -537,7 +545,7 @@ status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
     status                      st;
 
     ASSERT(w->piece_size > 0 && w->piece_size <= BULK_PIECE_SIZE);
-    l.record.is_sealed = rpc_has_version(kv_rpc(b->kv), VERSION_SEALED);
+    l.record.is_sealed = rpc_has_version(kv_rpc(b->kv), RPC_VERSION_REGIONS);
     buf_init(&l.secrets, heap);
     buf_init(&l.last, heap);
     stream_init(&l.in_place, heap);

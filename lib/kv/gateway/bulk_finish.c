@@ -157,11 +157,10 @@ static status finish(struct finish *f)
     const Bulk__Record *r = f->record;
     slice               staged = prefix_of(f->arena, f->txn_id);
     slice               key = bulk_record_key(f->arena, f->txn_id);
+    bool                asks = r->is_sealed && r->committed && f->secrets.size == 0;
 
     buf_set(&f->unread, staged);
     f->staged_end = key_prefix_end(f->arena, staged);
-    bool asks = r->is_sealed && r->committed && f->secrets.size == 0;
-
     for (size_t i = 0; i < r->n_fenced && asks; i++)
         TRY_RETURN(cover(f, BULK__REQUEST__KIND__SECRETS, span_of(r->fenced[i])));
     for (size_t i = 0; i < r->n_fenced; i++)

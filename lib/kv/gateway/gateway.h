@@ -161,9 +161,11 @@ status locks_were_lost(void) MUST_CHECK;
 
 /* ---- kv_resolve.c ---- */
 
+/* A name for all parts whose first keys lie in the span: 00 | sized start | end. In `a`. */
+slice span_name(struct arena *a, struct kv_span span);
 /* gateway_resolve() in the background; then the anchor forgets the decision. */
-void resolve_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, slice anchor, const slice *parts,
-                   size_t count);
+void  resolve_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, slice anchor, const slice *parts,
+                    size_t count);
 
 /* ---- contacts.c ---- */
 

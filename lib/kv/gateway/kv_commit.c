@@ -8,7 +8,13 @@
  * are told afterwards; readers of their keys wait until then.
  *
  * Parts are prepared from the last to the first, so that commits which wait for each other's
- * latches all wait in one direction. */
+ * latches all wait in one direction.
+ *
+ * The decision names each part by the borders of its range, and each part names the anchor. So with
+ * an anchor in the system's keys no range stores a table's key of another range. A commit that must
+ * hide its keys gets such an anchor, if it has none: a tombstone at
+ *
+ *     04 34 <transaction u64be> */
 #include "base/assert.h"
 #include "base/sort.h"
 #include "hlc/lost.h"
@@ -29,6 +35,8 @@ enum {
     YIELD_EVERY = 4096,     /* operations */
     PIECE_SIZE = 512 << 10, /* of a write set that is sent in pieces */
 };
+
+enum { SYSTEM_ANCHOR = 0x34 };
 
 /* ---- in one range ---- */
 
@@ -169,7 +177,8 @@ status commit_visit(struct kv *kv, struct kv_txn *t, uint64_t node, slice key, b
     if (*was_there)
         return STATUS_OK;
     l.hash = key_hash(key);
-    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_ASKED)); /* locks may be on their way there */
+    /* Locks may be on their way there. Those that are promised are not, and their store may be far. */
+    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_CURRENT));
     return has_visit(t, node) ? STATUS_OK : kv_lock(kv, t, &l);
 }
 
@@ -602,7 +611,10 @@ static status decide(struct kv *kv, struct kv_txn *t, struct kv_commit *c, const
     status                 st;
 
     for (size_t i = 1; i < p->count; i++)
-        keys[decision.part_count++] = p->parts[i]->key;
+        keys[decision.part_count++] =
+            rpc_has_version(kv_rpc(kv), RPC_VERSION_REGIONS)
+                ? span_name(p->arena, (struct kv_span){p->parts[i]->start, p->parts[i]->end})
+                : p->parts[i]->key;
     decision.parts = keys;
     first.latch = anchor->latch;
     first.ts = ts;
@@ -679,6 +691,22 @@ static status commit_parts(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
     return status_new(ST_SERIALIZATION, "could not commit: the ranges of the data keep changing");
 }
 
+/* It stands behind the spans that are cleared, and before all other keys. */
+static status add_anchor(struct engine_batch *writes, uint64_t txn_id, struct arena *a)
+{
+    slice           all = arena_copy(a, engine_batch_encoded(writes)), points = all;
+    char            key[2 + sizeof txn_id] = {KEY_SPACE_SYSTEM, SYSTEM_ANCHOR};
+    struct batch_op op;
+
+    for (slice rest = all; batch_take_op(&rest, &op) && op.kind == BATCH_CLEAR_RANGE;)
+        points = rest;
+    put_u64be(key + 2, txn_id);
+    engine_batch_reset(writes);
+    TRY_RETURN(engine_batch_append_encoded(writes, slice_make(all.data, all.size - points.size)));
+    TRY_RETURN(engine_batch_delete(writes, slice_make(key, sizeof key), 0));
+    return engine_batch_append_encoded(writes, points);
+}
+
 static status commit_in_pieces(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
@@ -688,6 +716,8 @@ static status commit_in_pieces(struct kv *kv, struct kv_txn *t, struct kv_commit
 
     engine_batch_init(&writes, env_heap(kv->env));
     TRY(st, c->encode(c->encode_arg, 0, &writes), done);
+    if (c->hides_keys && (uint8_t)latch_first_key(&c->latch).data[0] > KEY_SPACE_SYSTEM)
+        TRY(st, add_anchor(&writes, t->owner.id, a), done);
     TRY(st, cut(&p, engine_batch_encoded(&writes)), done);
     st = commit_parts(kv, t, c, &p);
     if (p.prepared > 0 && status_code(st) != ST_OUTCOME_UNKNOWN) /* else they ask for themselves */

@@ -226,6 +226,36 @@ static uint64_t own_promise_us(const struct kv *kv, const struct kv_txn *t)
     return t->has_own_rows ? 0 : lease_of_own_holds_us(kv);
 }
 
+/* The store's clock showed at least clock_us when its last answer arrived here. */
+static uint64_t on_clock_of(const struct kv_contact *store, uint64_t until_us)
+{
+    return until_us > store->answered_us
+               ? store->clock_us + on_any_clock(until_us - store->answered_us)
+               : 0;
+}
+
+/* The catalog's leaseholder may be far. A store that must ask about other locks can leave it out. */
+static void put_leased(struct kv_txn *t, const struct kv_contact *store, struct arena *a,
+                       Kv__LockProof *out, size_t *capacity)
+{
+    uint64_t until_us = UINT64_MAX;
+
+    LIST_FOR_EACH (it, &t->claims->shares) {
+        const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
+
+        if (!g->is_leased)
+            continue;
+        ARENA_GROW(a, out->stamps, out->n_stamps, *capacity);
+        out->stamps[out->n_stamps++] = stamp_put(a, &g->stamp);
+        out->leased++;
+        until_us = MIN(until_us, g->promised_us);
+    }
+    if (out->leased == 0)
+        return;
+    out->leased_until_us = on_clock_of(store, until_us);
+    t->promised_us = MAX(t->promised_us, until_us); /* invariant 6 of catalog_lease.h */
+}
+
 Kv__LockProof *locks_put_proof(struct kv *kv, struct kv_txn *t, const struct kv_contact *store,
                                struct arena *a)
 {
@@ -238,6 +268,8 @@ Kv__LockProof *locks_put_proof(struct kv *kv, struct kv_txn *t, const struct kv_
     kv__lock_proof__init(out);
     out->is_covered = t->covers != NULL;
     until_us = env_deadline(kv->env, MAX(promise_us, own_us));
+    if (out->is_covered && t->claims != NULL)
+        put_leased(t, store, a, out, &capacity);
     for (size_t i = 0; i < t->lease_count; i++) {
         struct stamp own = {.node = kv->options.node_id, .lease = *own_lease(t, i)};
 
@@ -250,17 +282,17 @@ Kv__LockProof *locks_put_proof(struct kv *kv, struct kv_txn *t, const struct kv_
     LIST_FOR_EACH (it, t->claims != NULL ? &t->claims->shares : &none) {
         const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
 
-        ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
-        out->stamps[out->n_stamps++] = stamp_put(a, &g->stamp);
+        if (!out->is_covered || !g->is_leased) {
+            ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
+            out->stamps[out->n_stamps++] = stamp_put(a, &g->stamp);
+        }
         if (g->stamp.node != store->node || g->is_leased)
             until_us =
                 MIN(until_us, MAX(g->promised_us, g->held_us != 0 ? g->held_us + promise_us : 0));
     }
     if (own_us != 0)
         t->promised_us = MAX(t->promised_us, until_us);
-    /* The store's clock showed at least clock_us when its last answer arrived here. */
-    if (until_us > store->answered_us)
-        out->until_us = store->clock_us + on_any_clock(until_us - store->answered_us);
+    out->until_us = on_clock_of(store, until_us);
     return out;
 }
 

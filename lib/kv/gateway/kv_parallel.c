@@ -514,7 +514,7 @@ status commit_in_parallel(struct kv *kv, struct kv_txn *t, struct kv_commit *c, 
     slice                       batch;
     status                      st = STATUS_OK;
 
-    *declined = !may_be_staged(kv, t, &c->latch);
+    *declined = c->hides_keys || !may_be_staged(kv, t, &c->latch);
     if (*declined)
         return STATUS_OK;
     engine_batch_reset(c->batch);

@@ -2,6 +2,7 @@
  * decision is deleted. Normally the coordinator does this at once, in a fiber of its own. If it is
  * gone, the stores have it done: store/kv_recover.c. */
 #include "base/assert.h"
+#include "base/codec.h"
 #include "kv/gateway/gateway.h"
 
 /* ---- one part, one decision ---- */
@@ -33,6 +34,46 @@ static status resolve_part(struct kv *kv, uint64_t txn_id, slice key, hlc_ts ts)
         if (moved)
             TRY_RETURN(ask_to_resolve(kv, txn_id, key, ts, &moved));
     } while (moved);
+    return STATUS_OK;
+}
+
+slice span_name(struct arena *a, struct kv_span span)
+{
+    SCOPED(buf) struct buf name = {.heap = arena_heap(a)};
+
+    buf_put_u8(&name, 0);
+    buf_put_sized(&name, span.start);
+    buf_append_slice(&name, span.end);
+    return arena_copy(a, buf_slice(&name));
+}
+
+/* All parts were prepared before the decision, and each record goes with its key. So a walk over the
+ * ranges of the span meets all that are left, whatever is split or merged meanwhile. */
+static status resolve_span(struct kv *kv, uint64_t txn_id, slice name, hlc_ts ts)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    slice                       at, end = slice_from(name, 1);
+
+    if (!take_sized(&end, &at))
+        return status_new(ST_CORRUPT, "the record of a transaction is damaged");
+    while (at.size > 0) {
+        Kv__Resolve m = KV__RESOLVE__INIT;
+        struct ask  q;
+
+        ask_init(&q, at, a);
+        m.key = pb_bytes(at);
+        m.end = pb_bytes(end);
+        m.is_span = true;
+        m.ts = ts;
+        q.request.txn_id = txn_id;
+        q.request.of_case = KV__REQUEST__OF_RESOLVE;
+        q.request.resolve = &m;
+        q.pauses = true;
+        TRY_RETURN(ask_anywhere(kv, &q));
+        if (q.answer->of_case != KV__ANSWER__OF_COMMITTED)
+            return ask_malformed(&q);
+        at = pb_slice(q.answer->committed->resume);
+    }
     return STATUS_OK;
 }
 
@@ -90,7 +131,9 @@ static status forget_decision(struct kv *kv, uint64_t txn_id, slice anchor)
 status gateway_resolve(struct kv *kv, uint64_t txn_id, hlc_ts ts, const slice *parts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(resolve_part(kv, txn_id, parts[i], ts));
+        TRY_RETURN(parts[i].size > 0 && parts[i].data[0] == 0
+                       ? resolve_span(kv, txn_id, parts[i], ts)
+                       : resolve_part(kv, txn_id, parts[i], ts));
     return STATUS_OK;
 }
 

@@ -215,7 +215,9 @@ static status put_message(struct evaluator *e, const struct held *p, const Kv__S
     SCOPED(arena) struct arena *a = NULL;
     struct buf                 *value = &e->held.value;
 
-    if (p->kind != HELD_STAGED && !rpc_has_version(e->rpc, VERSION_HELD_RECORDS)) {
+    /* A gateway may see the gate open before this store does. The old form would lose its secrets. */
+    if (p->kind != HELD_STAGED && !(p->kind == HELD_FENCE && p->batch.size > 0) &&
+        !rpc_has_version(e->rpc, VERSION_HELD_RECORDS)) {
         a = arena_new(env_heap(e->env), NULL);
         return engine_batch_put_meta(out, record_key(e, p), held_old_pack(p, m, a));
     }

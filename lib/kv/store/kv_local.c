@@ -427,6 +427,35 @@ status local_resolve(struct kv_store *store, slice key, uint64_t txn_id, hlc_ts 
     return st;
 }
 
+/* The first key of a prepared part in the span, in `a`; empty: there is none. */
+static slice find_prepared(const struct evaluator *e, uint64_t txn_id, struct kv_span span,
+                           struct arena *a)
+{
+    for (const struct held *p = umap_get(&e->held.by_txn, txn_id); p != NULL; p = p->next)
+        if (p->kind == HELD_PREPARED && slice_cmp(p->key, span.start) >= 0 &&
+            key_is_below(p->key, span.end))
+            return arena_copy(a, p->key);
+    return SLICE_EMPTY;
+}
+
+status resolve_in_span(struct kv_store *store, struct kv_span span, uint64_t txn_id, hlc_ts ts,
+                       struct arena *a, slice *resume, bool *moved)
+{
+    struct range_lease lease;
+    slice              key;
+
+    *moved = !find_here(store, span.start, &lease);
+    if (*moved)
+        return STATUS_OK;
+    if (span_ends_before(lease.end, span.end))
+        span.end = *resume = arena_copy(a, lease.end);
+    TRY_RETURN(eval_await_span(store->evaluator, span.start, span.end));
+    while (!*moved && (key = find_prepared(store->evaluator, txn_id, span, a)).size > 0)
+        TRY_RETURN(local_resolve(store, key, txn_id, ts, moved));
+    *moved |= !replicator_holds(store->replicator, &lease);
+    return STATUS_OK;
+}
+
 status local_decide(struct kv_store *store, slice anchor, uint64_t txn_id, bool *committed,
                     hlc_ts *ts, bool *moved)
 {

@@ -1,5 +1,6 @@
 /* Whether a transaction of another node has held all its locks without a gap. The store vouches for
  * its own stamps. For the others it relies on the gateway's promise, or asks their stores. */
+#include "kv/fan_out.h"
 #include "kv/store/kv_store.h"
 
 /* The era since which this store has kept all locks of the gateway. */
@@ -41,52 +42,85 @@ Kv__Confirmed *locks_confirm_here(struct kv_store *store, uint64_t txn_id, const
     return out;
 }
 
-/* Ask the store of the stamp at `position` about all its stamps, unless that was done before. */
-static bool prove_elsewhere(struct kv_store *store, uint64_t gateway, uint64_t txn_id,
-                            const Kv__LockProof *proof, size_t position)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
-    uint64_t                    node = proof->stamps[position]->node;
-    Kv__Confirm                 m = KV__CONFIRM__INIT;
-    const Kv__Confirmed        *got = NULL;
-    size_t                      capacity = 0, held = 0;
+/* A question to another node. */
+struct question {
+    struct kv_store *store;
+    uint64_t         node, txn_id;
+    Kv__Confirm      m;
+    size_t           capacity;
+    bool             is_answered; /* with yes */
+};
 
-    m.gateway = gateway;
-    for (size_t i = 0; i < proof->n_stamps; i++) {
-        if (proof->stamps[i]->node != node)
-            continue;
-        if (i < position)
-            return true;
-        ARENA_GROW(a, m.stamps, m.n_stamps, capacity);
-        m.stamps[m.n_stamps++] = proof->stamps[i];
-    }
-    st_clear(gateway_confirm(store->gateway, node, txn_id, &m, a, &got));
-    while (got != NULL && held < got->n_held && got->held[held])
-        held++;
-    return held == m.n_stamps;
+struct questions {
+    struct question *all;
+    size_t           count, capacity;
+};
+
+static struct question *add_question(struct questions *list, struct arena *a,
+                                     struct kv_store *store, uint64_t node, uint64_t gateway,
+                                     uint64_t txn_id)
+{
+    struct question q = {.store = store, .node = node, .txn_id = txn_id, .m = KV__CONFIRM__INIT};
+
+    q.m.gateway = gateway;
+    ARENA_GROW(a, list->all, list->count, list->capacity);
+    list->all[list->count] = q;
+    return &list->all[list->count++];
 }
 
-/* Ask the gateway. If it runs the transaction now, it has released none of its locks before. */
-static bool runs_at_gateway(struct kv_store *store, uint64_t gateway, uint64_t txn_id)
+static void ask_main(struct env *env, void *arg)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
-    Kv__Confirm                 m = KV__CONFIRM__INIT;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct question            *q = arg;
     const Kv__Confirmed        *got = NULL;
 
-    m.gateway = gateway;
-    st_clear(gateway_confirm(store->gateway, gateway, txn_id, &m, a, &got));
-    return got != NULL && got->runs;
+    st_clear(gateway_confirm(q->store->gateway, q->node, q->txn_id, &q->m, a, &got));
+    q->is_answered = got != NULL && (got->runs || q->m.n_stamps > 0);
+    for (size_t i = 0; q->is_answered && i < got->n_held; i++)
+        q->is_answered = got->held[i];
+}
+
+/* The stores are asked about their stamps, from the one at `first` on. If they do not know the
+ * transaction, the gateway is asked too: while it runs the transaction, it has released no lock. Each
+ * answer tells of all the time up to it, so they are asked at once. */
+static bool prove_elsewhere(struct kv_store *store, uint64_t gateway, uint64_t txn_id,
+                            const Kv__LockProof *m, size_t first)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
+    struct questions            list = {0};
+    size_t                      answered = 0;
+
+    for (size_t i = first; i < m->n_stamps; i++) {
+        uint64_t         node = m->stamps[i]->node;
+        struct question *q = NULL;
+
+        if (node == store->options.node_id)
+            continue;
+        for (size_t k = 0; k < list.count && q == NULL; k++)
+            q = list.all[k].node == node ? &list.all[k] : NULL;
+        if (q == NULL)
+            q = add_question(&list, a, store, node, gateway, m->is_covered ? 0 : txn_id);
+        ARENA_GROW(a, q->m.stamps, q->m.n_stamps, q->capacity);
+        q->m.stamps[q->m.n_stamps++] = m->stamps[i];
+    }
+    if (m->is_covered)
+        (void)add_question(&list, a, store, gateway, gateway, txn_id);
+    fan_out(store->env, "kv confirm", ask_main, list.all, list.count, sizeof *list.all);
+    while (answered < list.count && list.all[answered].is_answered)
+        answered++;
+    return answered == list.count;
 }
 
 bool locks_prove(struct kv_store *store, uint64_t gateway, uint64_t txn_id, const Kv__LockProof *m)
 {
-    bool is_promised = env_mono_us(store->env) < m->until_us, held = true;
+    uint64_t now_us = env_mono_us(store->env);
 
-    for (size_t i = 0; i < m->n_stamps && held; i++) {
-        if (m->stamps[i]->node == store->options.node_id)
-            held = stamp_holds(store, gateway, m->stamps[i]);
-        else
-            held = is_promised || prove_elsewhere(store, gateway, m->is_covered ? 0 : txn_id, m, i);
+    for (size_t i = 0; i < m->n_stamps; i++) {
+        if (m->stamps[i]->node == store->options.node_id &&
+            !stamp_holds(store, gateway, m->stamps[i]))
+            return false;
     }
-    return held && (is_promised || !m->is_covered || runs_at_gateway(store, gateway, txn_id));
+    return now_us < m->until_us ||
+           prove_elsewhere(store, gateway, txn_id, m,
+                           m->is_covered && now_us < m->leased_until_us ? m->leased : 0);
 }

@@ -609,12 +609,27 @@ static status serve_prepare(struct served *s, const Kv__Prepare *m)
     return STATUS_OK;
 }
 
+static status serve_resolve_span(struct served *s, const Kv__Resolve *m)
+{
+    slice resume = SLICE_EMPTY;
+    bool  moved;
+
+    TRY_RETURN(resolve_in_span(s->store, (struct kv_span){pb_slice(m->key), pb_slice(m->end)},
+                               s->q->txn_id, m->ts, s->arena, &resume, &moved));
+    s->answer->moved = moved;
+    if (!moved)
+        put_committed(s, &(struct eval_commit){0}, false)->resume = pb_bytes(resume);
+    return STATUS_OK;
+}
+
 static status serve_resolve(struct served *s, const Kv__Resolve *m)
 {
     bool moved;
 
     if (m->key.len == 0)
         return malformed("no key");
+    if (m->is_span)
+        return serve_resolve_span(s, m);
     TRY_RETURN(local_resolve(s->store, pb_slice(m->key), s->q->txn_id, m->ts, &moved));
     s->answer->moved = moved;
     return STATUS_OK;

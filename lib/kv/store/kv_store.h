@@ -185,6 +185,10 @@ status MAY_YIELD outcome_in_span(struct kv_store *store, struct kv_span span, ui
                                  struct arena *a, struct commit_outcome *out, slice *resume,
                                  bool *moved) MUST_CHECK;
 
+/* local_resolve() for all parts in the first piece of a span. *resume is as above. */
+status MAY_YIELD resolve_in_span(struct kv_store *store, struct kv_span span, uint64_t txn_id,
+                                 hlc_ts ts, struct arena *a, slice *resume, bool *moved) MUST_CHECK;
+
 /* eval_scan() of the part of the span that lies in `range`, which has the key where the scan begins.
  * Its bounds are not used after the first yield. */
 status MAY_YIELD scan_within(struct kv_store *store, const struct kv_read *read,

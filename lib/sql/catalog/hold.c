@@ -8,8 +8,10 @@
 #include "range/keys.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/history/past_internal.h"
+#include "sql/catalog/placement.h"
 #include "sql/catalog/temporary.h"
 #include "txn/global.h"
+#include "txn/pinned.h"
 
 enum {
     JOB_LOOK_US = 10 * 1000,
@@ -298,6 +300,15 @@ static status note_hold(struct catalog_view *v, uint64_t key, struct object *o,
     return STATUS_OK;
 }
 
+static void mark_if_pinned(const struct catalog_view *v, const struct table_desc *t)
+{
+    const struct database_desc *d = catalog_peek_database(v, t->database_oid);
+
+    if (placement_pins(d, t))
+        txn_mark_pinned(v->txn, t->storage_id,
+                        t->home_region != NULL ? t->home_region : d->primary_region);
+}
+
 status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, struct object **out)
 {
     TRY_RETURN(catalog_view_prove(v));
@@ -332,6 +343,8 @@ status view_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold, str
     if (hold <= HOLD_WRITE)
         *out = o = without_young_indexes(v, o);
     txn_mark_global(v->txn, o->table->storage_id, o->table->locality == LOCALITY_GLOBAL);
+    if (hold >= HOLD_WRITE)
+        mark_if_pinned(v, o->table);
     TRY_RETURN(note_hold(v, key, o, hold));
     status st = catch_up(v, o);
 

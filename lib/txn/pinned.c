@@ -1,0 +1,56 @@
+#include "txn/pinned.h"
+
+#include "range/division.h"
+#include "range/keys.h"
+#include "txn/txn_internal.h"
+
+struct pinned_storage {
+    struct pinned_storage *next;
+    uint64_t               id;
+    slice                  region;
+};
+
+static const struct pinned_storage *find(const struct txn *t, uint64_t storage_id)
+{
+    const struct pinned_storage *p = t->pinned;
+
+    while (p != NULL && p->id != storage_id)
+        p = p->next;
+    return p;
+}
+
+void txn_mark_pinned(struct txn *t, uint64_t storage_id, const char *region)
+{
+    struct pinned_storage *p;
+
+    if (find(t, storage_id) != NULL)
+        return;
+    p = ARENA_NEW(t->arena, struct pinned_storage);
+    *p = (struct pinned_storage){t->pinned, storage_id, arena_copy(t->arena, slice_cstr(region))};
+    t->pinned = p;
+}
+
+/* Empty: the key may lie anywhere. */
+static slice home_of(const struct txn *t, slice key)
+{
+    const struct pinned_storage *p;
+    uint64_t                     storage_id, index_id;
+
+    if (!key_take_index(&key, &storage_id, &index_id) || (p = find(t, storage_id)) == NULL)
+        return SLICE_EMPTY;
+    return division_of(key).size > 0 ? division_name(division_of(key)) : p->region;
+}
+
+bool txn_has_several_homes(const struct txn *t, const struct latch *writes)
+{
+    slice home = home_of(t, latch_first_key(writes));
+
+    for (size_t i = 0; i < writes->point_count; i++)
+        if (!slice_eq(home_of(t, writes->points[i].key), home))
+            return true;
+    for (size_t i = 0; i < writes->span_count; i++)
+        if (!slice_eq(home_of(t, writes->spans[i].start), home) ||
+            !slice_eq(home_of(t, writes->spans[i].end), home))
+            return true;
+    return false;
+}
