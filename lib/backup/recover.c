@@ -284,8 +284,9 @@ static status copy_piece(struct stepping *x)
     note_plan(x->progress, &plan);
     TRY_RETURN(job_move_checkpoint(
         x->c->txn, x->job,
-        plan.storage_id != 0 ? placement_checkpoint_key(x->c->catalog, x->a, plan.storage_id)
-                             : SLICE_EMPTY));
+        plan.storage_id != 0
+            ? placement_checkpoint_key(x->c->catalog, x->a, plan.storage_id, plan.key)
+            : SLICE_EMPTY));
     x->job->done += size;
     x->job->total = plan.has_rows ? x->job->done : MAX(x->job->total, x->job->done);
     x->step->gives_way = !bypasses_log && !x->step->is_quiet;

@@ -214,6 +214,18 @@ struct lab_answer lab_sql(struct lab_session *s, const char *sql)
     return s->answer;
 }
 
+void lab_send(struct lab_session *s, const char *sql)
+{
+    s->sql = sql;
+    s->answer.sqlstate = NULL;
+    simulation_spawn(sim_node_env(s->lab->s.machine), "lab", query_main, s);
+}
+
+const struct lab_answer *lab_receive(const struct lab_session *s)
+{
+    return s->answer.sqlstate != NULL ? &s->answer : NULL;
+}
+
 /* ---- regions ---- */
 
 void lab_kill(struct lab *l, size_t number)

@@ -45,8 +45,12 @@ struct lab_answer {
 };
 
 /* It connects with its first statement, and again after a connection was lost. */
-struct lab_session *lab_session(struct lab *l, size_t number);
-struct lab_answer   lab_sql(struct lab_session *s, const char *sql);
+struct lab_session      *lab_session(struct lab *l, size_t number);
+struct lab_answer        lab_sql(struct lab_session *s, const char *sql);
+/* The same in two halves, for statements that run at the same time. `sql` is borrowed until the
+ * answer is there. NULL: the statement still runs, so let time pass. */
+void                     lab_send(struct lab_session *s, const char *sql);
+const struct lab_answer *lab_receive(const struct lab_session *s);
 
 /* ---- faults, which last until lab_mend(); a region is named by its position in the topology ---- */
 

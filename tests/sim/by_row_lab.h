@@ -51,13 +51,16 @@ static inline const char *alter_database(struct world *w, const char *action)
     return w->sql;
 }
 
-/* `nodes` in each region. The sessions' database has the regions a and b. */
-static inline void open_world(struct world *w, size_t nodes, uint64_t round_trip_us, uint64_t seed)
+/* `nodes` in each region. The sessions' database has the regions a and b. With the workload "online"
+ * jobs take a few rows a step. */
+static inline void open_world_for(const char *workload, struct world *w, size_t nodes,
+                                  uint64_t round_trip_us, uint64_t seed)
 {
     *w =
         (struct world){.topology = topology_even(
                            REGIONS, nodes, (struct topology_link){.round_trip_us = round_trip_us})};
     w->lab = lab_open(&(struct simulation_options){.seed = seed,
+                                                   .workload = workload,
                                                    .topology = &w->topology,
                                                    .trace = getenv("LINERA_TRACE") ? trace : NULL},
                       &w->report);
@@ -67,6 +70,11 @@ static inline void open_world(struct world *w, size_t nodes, uint64_t round_trip
              must(w->in[A], "SELECT current_database()").value);
     must(w->in[A], alter_database(w, "SET PRIMARY REGION a"));
     must(w->in[A], alter_database(w, "ADD REGION b"));
+}
+
+static inline void open_world(struct world *w, size_t nodes, uint64_t round_trip_us, uint64_t seed)
+{
+    open_world_for(NULL, w, nodes, round_trip_us, seed);
 }
 
 static inline void close_world(struct world *w)

@@ -2,6 +2,7 @@
 #include "tests/sim/by_row_lab.h"
 
 #include "base/prng.h"
+#include "txn/txn.h"
 
 #define BY_ROW " LOCALITY REGIONAL BY ROW"
 
@@ -246,6 +247,10 @@ static void home_needs_no_other_region(void **state)
         "SELECT count(*) FROM users WHERE linera_region = 'b'",
         "UPDATE users SET n = n + 1, mail = 'o$' WHERE linera_region = 'b' AND id = $",
         "DELETE FROM users WHERE linera_region = 'b' AND id = $",
+        /* The locks of two stores have to be confirmed, but not those on the tables. */
+        "WITH u AS (INSERT INTO users (id, mail) VALUES (5$, 'p$') RETURNING id) "
+        "INSERT INTO posts (author) SELECT id FROM u, pg_sleep(0.015)",
+        "INSERT INTO users (id) SELECT generate_series($00, $20)",
         "SELECT * FROM global WHERE id = 20$",
         "SELECT * FROM global WHERE id IN (20$, 21$)",
         "SELECT * FROM global LIMIT 3",
@@ -274,9 +279,32 @@ static void home_needs_no_other_region(void **state)
     /* The other regions are asked together, and so are the rows of a statement. */
     assert_in_range(trips(&w, w.in[B], "SELECT * FROM global WHERE id IN (10$, 20$, 30$, 31$, 9$)"),
                     1, 2);
-    assert_in_range(trips(&w, w.in[B], "INSERT INTO global VALUES ($)"), 1, 6);
-    assert_in_range(trips(&w, w.in[B], "INSERT INTO global SELECT generate_series($000, $099)"), 1,
-                    6);
+    /* One for the locks, and one to confirm them under the latch. */
+    assert_int_equal(trips(&w, w.in[B], "INSERT INTO global VALUES ($)"), 2);
+    assert_int_equal(trips(&w, w.in[B], "INSERT INTO global SELECT generate_series($000, $099)"),
+                     2);
+    close_world(&w);
+}
+
+/* Its writes do not fit into the gateway's memory, which must not make it ask for each row. */
+static void a_far_load_is_sent_in_batches(void **state)
+{
+    static const char *const statements[] = {
+        "INSERT INTO t SELECT i, i, repeat('x', 100) FROM generate_series(1, 1000) i",
+        "INSERT INTO t SELECT k + 1000, u + 1000, v FROM t",
+        "UPDATE t SET u = -u",
+    };
+    struct world w;
+
+    (void)state;
+    open_world(&w, 1, 20 * MS, 1);
+    must(
+        w.in[C],
+        "CREATE TABLE t (k int PRIMARY KEY, u int UNIQUE, v text) LOCALITY REGIONAL BY TABLE IN b");
+    must(w.in[C], "SET linera.shipping = off");
+    txn_system_set_buffer_size(node_txns(lab_node(w.lab, C + 1)), 128 << 10);
+    for (size_t i = 0; i < ARRAY_LEN(statements); i++)
+        assert_in_range(must(w.in[C], statements[i]).round_trips, 1, 100);
     close_world(&w);
 }
 
@@ -448,6 +476,166 @@ static void answers_are_those_of_plain_tables(void **state)
         compare_seed(seed);
 }
 
+/* ---- writers beside jobs ---- */
+
+enum { WRITERS = 2 * REGIONS };
+
+struct writer {
+    struct lab_session *session;
+    struct buf          sql;
+    bool                is_busy;
+};
+
+struct race {
+    struct world  w;
+    struct prng   rng;
+    struct writer writers[WRITERS];
+    uint64_t      rivals_us; /* from then on writers try to repeat values of u */
+    unsigned      written, built, refused;
+};
+
+/* These keep u equal to k, so they make no duplicate. */
+static const char *const harmless[] = {
+    "INSERT INTO t SELECT x, x, 0, '?' FROM (VALUES (#)) s (x)",
+    "INSERT INTO t SELECT x, x, 0, '?' FROM (VALUES (#)) s (x) ON CONFLICT (k) DO UPDATE SET r = "
+    "excluded.r",
+    "UPDATE t SET r = '?' WHERE k = #",
+    "UPDATE t SET r = '?', v = v + 1 WHERE u = #",
+    "UPDATE t SET k = x, u = x, r = '?' FROM (VALUES (#)) s (x) WHERE k = #",
+    "DELETE FROM t WHERE k = #",
+};
+static const char *const rivals[] = {
+    "UPDATE t SET u = #, r = '?' WHERE k = #",
+    "INSERT INTO t VALUES (-1 - #, #, 0, '?')",
+};
+
+static void serve_writer(struct race *r, struct writer *w, bool continues)
+{
+    const struct lab_answer *a = w->is_busy ? lab_receive(w->session) : NULL;
+    bool                     has_rivals = sim_now_us(lab_sim(r->w.lab)) >= r->rivals_us;
+    struct prng              values;
+
+    if (a != NULL && strstr("00000 23505 40001 40P01", a->sqlstate) == NULL)
+        fail_msg("%s: %s %s", buf_cstr(&w->sql), a->sqlstate, a->message);
+    if (a != NULL) {
+        r->written += strcmp(a->sqlstate, "00000") == 0;
+        w->is_busy = false;
+    }
+    if (w->is_busy || !continues || prng_below(&r->rng, 20) > 0)
+        return;
+    prng_init(&values, prng_next(&r->rng));
+    buf_reset(&w->sql);
+    expand(has_rivals && prng_below(&r->rng, 2) == 0
+               ? rivals[prng_below(&r->rng, ARRAY_LEN(rivals))]
+               : harmless[prng_below(&r->rng, ARRAY_LEN(harmless))],
+           "", values, &w->sql);
+    lab_send(w->session, buf_cstr(&w->sql));
+    w->is_busy = true;
+}
+
+/* Returns whether a writer is busy. */
+static bool serve_writers(struct race *r, bool continues)
+{
+    bool is_busy = false;
+
+    lab_pass(r->w.lab, 2 * MS);
+    for (struct writer *w = r->writers; w < r->writers + WRITERS; w++) {
+        serve_writer(r, w, continues);
+        is_busy |= w->is_busy;
+    }
+    return is_busy;
+}
+
+#define BY_U "SELECT string_agg(u || r || k, ' ' ORDER BY u, k) FROM t WHERE "
+
+static void race_with(struct race *r, const char *change, bool has_rivals)
+{
+    struct lab_session      *s = r->w.in[prng_below(&r->rng, REGIONS)];
+    SCOPED(buf) struct buf   rows = {0};
+    const struct lab_answer *a;
+
+    must(s, "CREATE TABLE t (k int PRIMARY KEY, u int, v int, r text)" BY_ROW " AS r");
+    must(s, "INSERT INTO t SELECT i, i, 0, chr(97 + i % 3) FROM generate_series(0, 17) i");
+    if (strstr(change, "UNIQUE") == NULL)
+        must(s, "CREATE UNIQUE INDEX ON t (u)");
+    r->rivals_us =
+        has_rivals ? sim_now_us(lab_sim(r->w.lab)) + prng_below(&r->rng, 1000 * MS) : UINT64_MAX;
+    lab_send(s, change);
+    for (int i = 0; (a = lab_receive(s)) == NULL; i++) /* a copy in such steps may never catch up */
+        (void)serve_writers(r, i < 1000);
+    for (int i = 0; serve_writers(r, i < 50) || i < 50; i++)
+        ;
+    if (has_rivals && strcmp(a->sqlstate, "23505") == 0) {
+        r->refused++;
+    } else if (strcmp(a->sqlstate, "00000") != 0) {
+        fail_msg("%s: %s %s", change, a->sqlstate, a->message);
+    } else {
+        r->built++;
+        gives(s, "SELECT count(*) - count(DISTINCT u + 0) FROM t", "0");
+        buf_append_cstr(&rows, must(s, BY_U "u + 0 >= 0").value);
+        must(s, "SET enable_seqscan = off");
+        gives(s, BY_U "u >= 0", buf_cstr(&rows));
+        must(s, "RESET enable_seqscan");
+    }
+    gives(s, "SELECT count(*) - count(DISTINCT k + 0) FROM t", "0");
+    must(s, "DROP TABLE t");
+}
+
+static void keys_stay_unique_beside_jobs(void **state)
+{
+    static const char *const jobs[] = {
+        "CREATE UNIQUE INDEX CONCURRENTLY ON t (u)",
+        "CREATE UNIQUE INDEX CONCURRENTLY ON t (u) INCLUDE (v) WITH (shards = 2)",
+        "ALTER TABLE t ADD UNIQUE (u)",
+        "ALTER TABLE t ALTER v TYPE bigint",
+    };
+    static const char *const levels[] = {"serializable", "repeatable read", "read committed"};
+    unsigned long long       seed, to;
+
+    (void)state;
+    for (test_seed_range(&seed, &to, 1); test_at_seed(seed, to); seed++) {
+        struct race r = {0};
+
+        prng_init(&r.rng, seed);
+        open_world_for("online", &r.w, 1, 2 * MS, seed);
+        must(r.w.in[A], alter_database(&r.w, "ADD REGION c"));
+        for (size_t i = 0; i < WRITERS; i++) {
+            r.writers[i].session = lab_session(r.w.lab, 1 + i % REGIONS);
+            snprintf(r.w.sql, sizeof r.w.sql, "SET default_transaction_isolation = '%s'",
+                     levels[prng_below(&r.rng, ARRAY_LEN(levels))]);
+            must(r.writers[i].session, r.w.sql);
+        }
+        for (size_t i = 0; i < ARRAY_LEN(jobs); i++)
+            race_with(&r, jobs[i], (seed + i) % 2 == 0);
+        assert_true(r.written > 20 && r.built >= 2);
+        for (size_t i = 0; i < WRITERS; i++)
+            buf_deinit(&r.writers[i].sql);
+        close_world(&r.w);
+    }
+}
+
+/* The inserts are faster than the job, and go to a region that is not the last one. */
+static void a_build_does_not_chase_inserts(void **state)
+{
+    struct world w;
+    int          rounds = 0;
+
+    (void)state;
+    open_world_for("online", &w, 1, 2 * MS, 1);
+    must(w.in[A], "CREATE TABLE t (k serial PRIMARY KEY, v int)" BY_ROW);
+    must(w.in[A], "INSERT INTO t (v) SELECT generate_series(1, 20)");
+    must(w.in[B], "INSERT INTO t (v) SELECT generate_series(1, 20)");
+    lab_send(w.in[C], "CREATE INDEX CONCURRENTLY i ON t (v) WHERE v > 0");
+    for (; lab_receive(w.in[C]) == NULL; rounds++) {
+        assert_in_range(rounds, 0, 400);
+        must(w.in[A], "INSERT INTO t (v) VALUES (0), (0), (0), (0)");
+        lab_pass(w.lab, 10 * MS);
+    }
+    assert_string_equal(lab_receive(w.in[C])->sqlstate, "00000");
+    gives(w.in[B], "SET enable_seqscan = off; SELECT count(*) FROM t WHERE v > 0", "40");
+    close_world(&w);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -465,8 +653,13 @@ int main(int argc, char **argv)
           a_key_is_locked_everywhere),
         T("reads and writes at home take no round trip between regions",
           home_needs_no_other_region),
+        T("a large write through a far gateway takes no round trip for each row",
+          a_far_load_is_sent_in_batches),
         T("random statements give the answers and errors of plain tables",
           answers_are_those_of_plain_tables),
+        T("keys stay unique over all regions while writers work beside a job",
+          keys_stay_unique_beside_jobs),
+        T("a build ends while a region gets ascending keys", a_build_does_not_chase_inserts),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -1,6 +1,7 @@
 /* PLACEMENT RESTRICTED: what the disks of other regions get of a pinned row (docs/security.md).
  *
- * A marked value is "mArK", the region of its row, and a digest. Every write to a disk is searched, so
+ * A marked value is "mArK", the region of its row, and a digest. Primary keys and indexed columns
+ * have them too. The tables are too small to be split, since the border of a range may leave. Every write to a disk is searched, so
  * files that have no name, or are gone by the end, count too. */
 #include "tests/sim/by_row_lab.h"
 
@@ -50,10 +51,12 @@ static void open_pinned(struct pinned *p)
     for (size_t i = 0; i < MACHINES; i++) {
         p->disks[i].region = (char)('a' + i % REGIONS);
         sim_disk_watch(lab_machine(p->w.lab, i + 1), search, &p->disks[i]);
-        txn_system_set_buffer_size(node_txns(lab_node(p->w.lab, i + 1)), 512 << 10);
+        txn_system_set_buffer_size(node_txns(lab_node(p->w.lab, i + 1)), 64 << 10);
     }
     for (size_t i = 0; i < REGIONS; i++)
-        must(p->w.in[i], "SET linera.shipping = off; SET work_mem = '64kB'");
+        must(p->w.in[i], "SET linera.shipping = off; SET work_mem = '64kB'; "
+                         "SET linera.enable_large_pieces = off");
+    must(p->w.in[A], "CREATE TABLE before (n int) LOCALITY REGIONAL BY TABLE IN a");
 }
 
 static void run(struct pinned *p, size_t region, const char *sql)
@@ -76,11 +79,18 @@ static void close_pinned(struct pinned *p, size_t home)
     close_world(&p->w);
 }
 
-/* The table t (k, v, r) has its rows in region b. */
+#define COLUMNS "(id text PRIMARY KEY, k int, v text, r text)"
+/* The rows i = from .. to; `region` may use i. */
+#define ROWS(region, from, to)                                                                     \
+    " SELECT left(" MARKED(region, "i") ", 30), i, " MARKED(                                       \
+        region, "-i") ", " region " FROM generate_series(" #from ", " #to ") i"
+
+/* The table t has rows in region b. */
 static void work_from_abroad(struct pinned *p)
 {
-    run(p, C,
-        "INSERT INTO t SELECT i, " MARKED("'b'", "i") ", 'b' FROM generate_series(1, 1500) i");
+    char restore[128];
+
+    run(p, C, "INSERT INTO t" ROWS("'b'", 1, 500));
     run(p, A, "UPDATE t SET v = v || 'x'");
     run(p, C, "SELECT count(*) FROM (SELECT * FROM t ORDER BY reverse(v) OFFSET 1) x");
     run(p, A, "SELECT count(*) FROM (SELECT DISTINCT v || '' FROM t) x JOIN t ON v = \"?column?\"");
@@ -89,13 +99,36 @@ static void work_from_abroad(struct pinned *p)
     run(p, C, "CREATE INDEX CONCURRENTLY ON t (k) INCLUDE (v)");
     run(p, A, "CREATE UNIQUE INDEX CONCURRENTLY ON t (v)");
     run(p, C, "BEGIN; CREATE INDEX ON t (v DESC); COMMIT");
-    run(p, A, "INSERT INTO t VALUES (0, " MARKED("'b'", "0") ", 'b')");
-    run(p, C, "UPDATE t SET v = v || 'y' WHERE k % 100 = 0");
+    run(p, A, "INSERT INTO t" ROWS("'b'", 0, 0));
+    run(p, C, "UPDATE t SET v = v || 'y', id = id || 'y' WHERE k % 100 = 0");
     run(p, C, "ALTER TABLE t ALTER k TYPE bigint");
-    run(p, A, "DELETE FROM t WHERE k > 1480");
-    run(p, C,
-        "BEGIN; TRUNCATE t; INSERT INTO t SELECT i, " MARKED(
-            "'b'", "i") ", 'b' FROM generate_series(1, 600) i; COMMIT");
+    run(p, A, "DELETE FROM t WHERE k > 480");
+    snprintf(restore, sizeof restore, "RESTORE TABLE t TO SYSTEM TIME '%s'",
+             must(p->w.in[A], "SELECT linera_hlc()").value);
+    run(p, C, "BEGIN; TRUNCATE t; INSERT INTO t" ROWS("'b'", 1, 200) "; COMMIT");
+    run(p, A, restore);
+}
+
+/* The other parts of these commits lie in other regions, before the rows of t and behind them. */
+static void write_with_others(struct pinned *p)
+{
+    static const char *const others[] = {
+        "UPDATE before SET n = n + 1", "UPDATE behind SET n = n + 1", "UPDATE global SET n = n + 1",
+        "NOTIFY news", "COMMENT ON TABLE behind IS 'x'"};
+    char sql[200];
+
+    run(p, A, "CREATE TABLE behind (n int) LOCALITY REGIONAL BY TABLE IN a");
+    run(p, A, "CREATE TABLE global (n int) LOCALITY GLOBAL");
+    run(p, A,
+        "INSERT INTO before VALUES (0); INSERT INTO behind VALUES (0); INSERT INTO global VALUES "
+        "(0)");
+    for (size_t i = 0; i < 2 * ARRAY_LEN(others); i++) {
+        snprintf(sql, sizeof sql, "BEGIN; UPDATE t SET v = v || 'z' WHERE k = 7; %s; COMMIT",
+                 others[i / 2]);
+        run(p, i % 2 == 0 ? B : C, sql);
+    }
+    gives(p->w.in[A], "SELECT a.n + b.n + g.n FROM before b, behind a, global g", "6");
+    gives(p->w.in[A], "SELECT right(v, 11) FROM t WHERE k = 7", "xzzzzzzzzzz");
 }
 
 static void a_table_stays_at_home(void **state)
@@ -104,9 +137,9 @@ static void a_table_stays_at_home(void **state)
 
     (void)state;
     open_pinned(&p);
-    run(&p, C,
-        "CREATE TABLE t (k int PRIMARY KEY, v text, r text) LOCALITY REGIONAL BY TABLE IN b");
+    run(&p, C, "CREATE TABLE t " COLUMNS " LOCALITY REGIONAL BY TABLE IN b");
     work_from_abroad(&p);
+    write_with_others(&p);
     close_pinned(&p, B);
 }
 
@@ -116,14 +149,14 @@ static void rows_stay_at_home(void **state)
 
     (void)state;
     open_pinned(&p);
-    run(&p, C, "CREATE TABLE t (k int PRIMARY KEY, v text, r text) LOCALITY REGIONAL BY ROW AS r");
-    run(&p, C,
-        "INSERT INTO t SELECT -i, " MARKED("'a'", "i") ", 'a' FROM generate_series(1, 50) i");
+    run(&p, C, "CREATE TABLE t " COLUMNS " LOCALITY REGIONAL BY ROW AS r");
+    run(&p, C, "INSERT INTO t" ROWS("'a'", -200, -1));
     work_from_abroad(&p);
+    write_with_others(&p);
     must(p.w.in[A], alter_database(&p.w, "ADD REGION c"));
-    run(&p, A,
-        "INSERT INTO t SELECT -i, " MARKED(
-            "chr(97 + i % 3)", "-i") ", chr(97 + i % 3) FROM generate_series(1, 900) i");
+    run(&p, A, "INSERT INTO t" ROWS("chr(97 + i % 3)", 2000, 2002));
+    run(&p, A, "INSERT INTO t" ROWS("chr(97 + i % 3)", 3000, 3600));
+    run(&p, B, "CREATE INDEX CONCURRENTLY ON t (id, v)");
     close_pinned(&p, C);
 }
 

@@ -7,6 +7,7 @@
 #include "sql/catalog/change.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/row_regions.h"
+#include "sql/types/keywords.h"
 
 enum {
     ZONE_VOTERS = 3,
@@ -17,6 +18,7 @@ enum {
     MUSTS_US = 60 * 1000 * 1000,
     SWEEP_US = 60 * 1000 * 1000,
     SWEEP_ROWS_MAX = 10000,
+    CHECKPOINT_KEY_ID = 0, /* no index has it */
 };
 
 /* A row that was written ahead lasts so long; a job renews it at half of that. */
@@ -156,15 +158,20 @@ static bool next_span(struct arena *a, const struct table_desc *t, uint32_t key_
     return true;
 }
 
-/* `x` is NULL for a change log. */
+/* `x` is NULL for a change log and for checkpoints. */
 static void paint_index(struct arena *a, const struct database_desc *d, const struct table_desc *t,
-                        const struct index_desc *x, struct storage_zones *s)
+                        const struct index_desc *x, uint32_t key_id, struct storage_zones *s)
 {
     struct region_span span = {0};
 
-    for (const char *rest = t->regions;
-         next_span(a, t, x != NULL ? x->key_id : t->log_key_id, &rest, &span);)
+    for (const char *rest = t->regions; next_span(a, t, key_id, &rest, &span);)
         storage_zones_paint(a, s, span.from, span.to, placement_rule(a, d, t, x, span.region));
+}
+
+/* A checkpoint has keys of one region's rows. A place for it takes a range in each region. */
+static bool divides_checkpoints(const struct database_desc *d, const struct table_desc *t)
+{
+    return t->region_column != 0 && placement_pins(d, t);
 }
 
 /* The last part of a row has the rule of the table itself: no index reaches so far. */
@@ -185,9 +192,11 @@ static struct storage_zones rules_over(struct arena *a, const struct database_de
             storage_zones_paint(a, &s, old->parts[i].from, old->parts[i + 1].from,
                                 old->parts[i].rule);
     for (size_t i = 0; i < t->index_count; i++)
-        paint_index(a, d, t, &t->indexes[i], &s);
+        paint_index(a, d, t, &t->indexes[i], t->indexes[i].key_id, &s);
     if (t->region_column != 0 && t->log_key_id != 0)
-        paint_index(a, d, t, NULL, &s);
+        paint_index(a, d, t, NULL, t->log_key_id, &s);
+    if (divides_checkpoints(d, t))
+        paint_index(a, d, t, NULL, CHECKPOINT_KEY_ID, &s);
     return s;
 }
 
@@ -227,8 +236,12 @@ const char *placement_locality_text(struct arena *a, const struct table_desc *t)
 {
     if (t->locality == LOCALITY_GLOBAL)
         return "GLOBAL";
-    if (t->locality == LOCALITY_BY_ROW)
-        return "REGIONAL BY ROW";
+    if (t->locality == LOCALITY_BY_ROW) {
+        SCOPED(buf) struct buf column = {.heap = arena_heap(a)};
+
+        reg_quote_identifier(slice_cstr(t->columns[t->region_column - 1].name), &column);
+        return arena_printf(a, "REGIONAL BY ROW AS %s", buf_cstr(&column));
+    }
     return t->home_region != NULL ? arena_printf(a, "REGIONAL BY TABLE IN \"%s\"", t->home_region)
                                   : NULL;
 }
@@ -410,13 +423,17 @@ status catalog_place(struct catalog_view *v, const struct table_desc *const *tab
     return STATUS_OK;
 }
 
-slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, uint64_t storage_id)
+slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, uint64_t storage_id,
+                               slice position)
 {
+    SCOPED(buf) struct buf  key = {.heap = arena_heap(a)};
     struct zones           *z = zones_of_view(v);
-    slice                   key = storage_key(a, storage_id, index_start(a, 0));
-    const struct zone_rule *rule = z != NULL ? zone_map_find(zones_map(z), key)->rule : NULL;
+    const struct zone_rule *rule;
 
-    return rule != NULL && zone_rule_has_musts(rule) ? key : SLICE_EMPTY;
+    key_append_index(&key, storage_id, CHECKPOINT_KEY_ID);
+    buf_append_slice(&key, division_of(position));
+    rule = z != NULL ? zone_map_find(zones_map(z), buf_slice(&key))->rule : NULL;
+    return rule != NULL && zone_rule_has_musts(rule) ? arena_copy(a, buf_slice(&key)) : SLICE_EMPTY;
 }
 
 /* Only the spans of the new regions get their rules ahead: the transaction may still roll back a change
@@ -435,10 +452,14 @@ static status place_regions(struct catalog_view *v, struct arena *a, const struc
     TRY_RETURN(zones_refresh(z));
     row = zone_map_get(zones_map(z), t->storage_id);
     wanted = row != NULL ? storage_zones_copy(a, row) : placement_of_table(a, database_of(v, t), t);
-    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
-        struct region_span span = {0};
+    for (size_t i = 0; i < t->index_count + divides_checkpoints(database_of(v, t), t); i++) {
+        const struct index_desc *x = i < t->index_count ? &t->indexes[i] : NULL;
+        uint32_t                 key_id = x != NULL ? x->key_id : CHECKPOINT_KEY_ID;
+        struct region_span       span = {0};
 
-        for (const char *rest = t->regions; next_span(a, t, x->key_id, &rest, &span);) {
+        for (const char *rest = t->regions; next_span(a, t, key_id, &rest, &span);) {
+            if (key_id == 1 && span.from.size == 0 && divides_checkpoints(database_of(v, t), t))
+                span.from = index_start(a, key_id);
             if (regions_have(old_regions, slice_cstr(span.region)))
                 continue;
             storage_zones_paint(a, &wanted, span.from, span.to,

@@ -68,8 +68,10 @@ status MAY_YIELD catalog_place(struct catalog_view *v, const struct table_desc *
                                size_t count) MUST_CHECK;
 
 /* Where a job stores a checkpoint that has keys of the storage (job_move_checkpoint()): before its
- * first index, so under the same musts. In `a`; empty if the storage has no must. */
-slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, uint64_t storage_id);
+ * first index, under the same musts as `position`, which is a key without its index's prefix. In `a`;
+ * empty if there is no must. */
+slice placement_checkpoint_key(const struct catalog_view *v, struct arena *a, uint64_t storage_id,
+                               slice position);
 
 /* For a table that is REGIONAL BY ROW, and held exclusively or new. If it lacks regions of its
  * database, replace *t by a copy in `a` that has them, and place their keys as catalog_place() does. */

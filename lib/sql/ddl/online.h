@@ -50,8 +50,9 @@ struct online {
     job_record              *job;
     online_change           *change;
     const struct table_desc *table;
-    size_t                   index; /* position of the job's index; 0: it has none */
-    const struct table_desc *copy;  /* NULL: the rows stay where they are */
+    uint64_t                 storage_id; /* of the table when the step began; 0: it is not held */
+    size_t                   index;      /* position of the job's index; 0: it has none */
+    const struct table_desc *copy;       /* NULL: the rows stay where they are */
 };
 
 /* online_job.c */

@@ -47,7 +47,7 @@ static const char *phase_of(const struct online *o)
 void online_enter(struct online *o, enum online_stage stage)
 {
     o->change->stage = stage;
-    o->change->position.len = 0;
+    o->change->position.len = o->change->last_row.len = 0;
     o->change->records = 0;
 }
 
@@ -277,8 +277,7 @@ static status advance(struct online *o)
     if (o->job->is_undone)
         return remove_garbage(o);
     TRY_RETURN(hold(o, o->job->table_oid, HOLD_READ, &o->table));
-    TRY_RETURN(job_move_checkpoint(o->d.c->txn, o->job,
-                                   placement_checkpoint_key(o->d.v, o->d.a, o->table->storage_id)));
+    o->storage_id = o->table->storage_id;
     if (o->change->referenced_oid != 0)
         TRY_RETURN(hold(o, o->change->referenced_oid, HOLD_WRITE, &referenced));
     if (o->job->index_oid != 0)
@@ -321,6 +320,10 @@ status ddl_job_step(struct sql_context *c, struct arena *a, struct job_step *ste
     if (o.change->has_tiny_pieces)
         step->pause_us = env_rand_below(c->env, TRIAL_PAUSE_US);
     st = advance(&o);
+    if (st_ok(st) && o.storage_id != 0)
+        st = job_move_checkpoint(
+            c->txn, o.job,
+            placement_checkpoint_key(c->catalog, a, o.storage_id, pb_slice(o.change->position)));
     o.job->phase = arena_strdup(a, phase_of(&o));
     o.job->checkpoint = pb_bytes(message_pack(m, a));
     object_unref(copy);

@@ -62,11 +62,15 @@ static status give_way_to_writers(const struct online *o)
 }
 
 /* Rows behind today's last one come from writers that log them. Without this bound the fill would
- * chase the inserts of an ascending key, and might never reach their end. */
-static status note_last_row(struct work *w)
+ * chase the inserts of an ascending key, and might never reach their end. Each division has an end of
+ * its own. */
+static status note_last_row(struct work *w, slice label)
 {
-    struct table_scan scan = {
-        .index = &table_layout_of(w->table)->indexes[0], .reverse = true, .limit_hint = 1};
+    struct table_scan  scan = {.index = &table_layout_of(w->table)->indexes[0],
+                               .start = label,
+                               .end = key_prefix_end(w->o->d.a, label),
+                               .reverse = true,
+                               .limit_hint = 1};
     struct txn_cursor *cursor;
     slice              key, value;
     status             st;
@@ -78,6 +82,33 @@ static status note_last_row(struct work *w)
             pb_bytes(arena_copy(w->o->d.a, slice_from(key, scan.index->prefix.size)));
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Empty: that was the last. */
+static slice division_behind(const struct table_layout *l, slice label)
+{
+    for (size_t i = 0; i < l->divisions.count; i++)
+        if (slice_cmp(l->divisions.labels[i], label) > 0)
+            return l->divisions.labels[i];
+    return SLICE_EMPTY;
+}
+
+/* The checkpoint then has keys of one division only, so it can be stored in that region. */
+static status skip_logged_rows(struct work *w)
+{
+    const struct table_layout *l = table_layout_of(w->table);
+    online_change             *change = w->o->change;
+    slice                      label = row_division(l, w->piece.next);
+
+    if (!slice_eq(label, row_division(l, pb_slice(change->last_row))))
+        change->last_row.len = 0;
+    if (w->piece.next.size > 0 && change->last_row.len == 0)
+        TRY_RETURN(note_last_row(w, label));
+    if (change->last_row.len > 0 && slice_cmp(w->piece.next, pb_slice(change->last_row)) > 0) {
+        w->piece.next = arena_copy(w->o->d.a, division_behind(l, label));
+        change->last_row.len = 0;
+    }
+    return STATUS_OK;
 }
 
 /* Of an index of the table, or of its change log. */
@@ -148,10 +179,8 @@ static status fill(struct work *w)
         TRY_RETURN(index_is_private(&o->d, o->table, o->index));
         TRY_RETURN(table_fill_index(w->table, o->index, size, &w->piece));
     }
-    if (o->change->pieces++ == 0 && w->piece.next.size > 0)
-        TRY_RETURN(note_last_row(w));
-    if (o->change->last_row.len > 0 && slice_cmp(w->piece.next, pb_slice(o->change->last_row)) > 0)
-        w->piece.next = SLICE_EMPTY;
+    o->change->pieces++;
+    TRY_RETURN(skip_logged_rows(w));
     if (o->copy == NULL && o->table->indexes[o->index].unique)
         TRY_RETURN(tally_entries(w));
     count_rows(w);

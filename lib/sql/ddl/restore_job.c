@@ -206,7 +206,8 @@ static status copy_piece(struct restore *r, struct job_step *step)
     plan->key = pb_bytes(piece.is_last ? SLICE_EMPTY : piece.key);
     TRY_RETURN(job_move_checkpoint(
         d->c->txn, step->job,
-        piece.is_last ? SLICE_EMPTY : placement_checkpoint_key(d->v, d->a, plan->storage_id)));
+        piece.is_last ? SLICE_EMPTY
+                      : placement_checkpoint_key(d->v, d->a, plan->storage_id, piece.key)));
     plan->has_rows = piece.is_last;
     step->job->done += piece.rows;
     step->gives_way = !bypasses_log && !step->is_quiet;
