@@ -20,7 +20,7 @@ struct spreader {
 
 /* A table to spread. */
 struct work {
-    slice  keys[SHARDS_MAX], start, end;
+    slice *keys, start, end;
     size_t count;
 };
 
@@ -31,7 +31,7 @@ static status find_keys(const struct spreader *s, struct arena *a, uint32_t oid,
     status         st;
 
     TRY_RETURN(tables_open_newest(s->plane->catalog, a, &t));
-    st = tables_find_row(t, s->plane->env, a, name, NULL, 0, out->keys, &out->count);
+    st = tables_find_row(t, s->plane->env, a, name, NULL, 0, &out->keys, &out->count);
     if (st_ok(st))
         st = tables_find(t, a, name, &out->start, &out->end);
     tables_close(t);

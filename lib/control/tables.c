@@ -5,8 +5,10 @@
 
 #include "base/buf.h"
 #include "base/sort.h"
+#include "range/division.h"
 #include "range/keys.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/row_regions.h"
 #include "sql/context.h"
 #include "sql/eval/services.h"
 #include "sql/table/table.h"
@@ -278,14 +280,34 @@ static status append_part(const struct index_desc *x, size_t at, struct sql_cont
     return STATUS_OK;
 }
 
+/* The list of the regions in which a key can begin with these values; NULL: the table has none. */
+static status find_regions(const struct table_desc *d, const struct index_desc *x,
+                           const char *const *values, size_t count, const char **out)
+{
+    *out = d->regions;
+    for (size_t i = 0; i < count && d->region_column != 0; i++) {
+        if (x->parts[i].column != d->region_column)
+            continue;
+        if (!regions_have(d->regions, slice_cstr(values[i])))
+            return status_hint(status_new(ST_INVALID_PARAMETER_VALUE,
+                                          "table \"%s\" has no region \"%.100s\"", d->name,
+                                          values[i]),
+                               "its regions are %s", d->regions);
+        *out = values[i];
+    }
+    return STATUS_OK;
+}
+
 status tables_find_row(const struct tables *t, struct env *env, struct arena *a, const char *name,
-                       const char *const *values, size_t count, slice keys[SHARDS_MAX],
-                       size_t *key_count)
+                       const char *const *values, size_t count, slice **keys, size_t *key_count)
 {
     SCOPED(buf) struct buf   parts = {0}, key = {0};
     struct sql_context       c = {.env = env, .catalog = t->view, .services = &sql_services};
     const struct index_desc *x;
     struct place             at;
+    const char              *regions;
+    slice                    region = SLICE_EMPTY;
+    size_t                   capacity = 0;
 
     TRY_RETURN(find_place(t, a, name, &at));
     x = at.index != NULL ? at.index : &at.table->indexes[0];
@@ -297,20 +319,28 @@ status tables_find_row(const struct tables *t, struct env *env, struct arena *a,
                           x->part_count, count);
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(append_part(x, i, &c, a, values[i], &parts));
-    *key_count = MAX(x->shard_count, 1U);
-    for (unsigned shard = 0; shard < *key_count; shard++) {
-        bool is_first = shard == 0 && count == 0;
+    TRY_RETURN(find_regions(at.table, x, values, count, &regions));
+    *keys = NULL;
+    *key_count = 0;
+    (void)regions_next(&regions, &region);
+    do {
+        for (unsigned shard = 0; shard < MAX(x->shard_count, 1U); shard++) {
+            bool is_first = *key_count == 0 && count == 0;
 
-        buf_reset(&key);
-        if (at.index == NULL && is_first)
-            key_append_table(&key, at.table->storage_id);
-        else
-            key_append_index(&key, at.table->storage_id, x->key_id);
-        if (x->shard_count > 0 && !is_first)
-            shard_append(&key, shard);
-        buf_append_slice(&key, buf_slice(&parts));
-        keys[shard] = arena_copy(a, buf_slice(&key));
-    }
+            buf_reset(&key);
+            if (at.index == NULL && is_first)
+                key_append_table(&key, at.table->storage_id);
+            else
+                key_append_index(&key, at.table->storage_id, x->key_id);
+            if (region.size > 0 && !is_first)
+                division_append(&key, region);
+            if (x->shard_count > 0 && (shard > 0 || count > 0))
+                shard_append(&key, shard);
+            buf_append_slice(&key, buf_slice(&parts));
+            ARENA_GROW(a, *keys, *key_count, capacity);
+            (*keys)[(*key_count)++] = arena_copy(a, buf_slice(&key));
+        }
+    } while (regions_next(&regions, &region));
     return STATUS_OK;
 }
 

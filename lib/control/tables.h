@@ -53,11 +53,12 @@ struct sharded_table *tables_list_sharded(const struct tables *t, struct arena *
                                           size_t *count);
 
 /* The first key of the rows, or of an index's entries, whose key begins with these values, as
- * texts; without values that of the table or index. A sharded index has one such key in each shard.
+ * texts; without values that of the table or index. An index has one such key in each shard, and in
+ * each region that the values allow if the table is REGIONAL BY ROW. *keys is sorted, and in `a`.
  * Errors as tables_find(), and those of the values' types. SYNTAX_ERROR: there are more values than
- * the key has columns. */
+ * the key has columns. INVALID_PARAMETER_VALUE: the table lacks the region that a value names. */
 status tables_find_row(const struct tables *t, struct env *env, struct arena *a, const char *name,
-                       const char *const *values, size_t count, slice keys[SHARDS_MAX],
-                       size_t *key_count) MUST_CHECK;
+                       const char *const *values, size_t count, slice **keys, size_t *key_count)
+    MUST_CHECK;
 
 #endif

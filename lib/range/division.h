@@ -3,7 +3,7 @@
  *     05 <storage id> <index id> | 7d | name | 00 | shard, if any | columns
  *
  * No value of base/keyenc.h and no other entry begins with 7d, so a key shows its division without a
- * schema. Labels sort as their names do. */
+ * schema. Labels sort as their names do. key_print() writes /table/52/1/@name/<hex>. */
 #ifndef LINERA_RANGE_DIVISION_H
 #define LINERA_RANGE_DIVISION_H
 

@@ -6,9 +6,11 @@
 #include "base/ascii.h"
 #include "base/compiler.h"
 #include "base/keyenc.h"
+#include "range/division.h"
 #include "range/shard.h"
 
 #define SHARD_WORD "/shard"
+#define LABEL_WORD "/@"
 
 size_t key_put_ordered_u64(void *p, uint64_t v)
 {
@@ -185,6 +187,15 @@ static bool is_table_prefix(slice key, uint64_t *storage_id)
            rest.size == 0;
 }
 
+/* Whether take_label() would read it back. */
+static bool is_printable(slice label)
+{
+    for (size_t i = 1; i + 1 < label.size; i++)
+        if (label.data[i] <= ' ' || label.data[i] > '~' || label.data[i] == '/')
+            return false;
+    return label.size > 0;
+}
+
 const char *key_print(struct arena *a, slice key)
 {
     static const char digits[] = "0123456789abcdef";
@@ -203,6 +214,11 @@ const char *key_print(struct arena *a, slice key)
     if (key_take_index(&rest, &storage_id, &index_id)) {
         head = arena_printf(a, "/table/%llu/%llu", (unsigned long long)storage_id,
                             (unsigned long long)index_id);
+        if (is_printable(division_of(rest))) {
+            slice name = division_name(division_take(&rest));
+
+            head = arena_printf(a, "%s" LABEL_WORD "%.*s", head, (int)name.size, name.data);
+        }
         if (shard_take(&rest, &shard))
             head = arena_printf(a, "%s" SHARD_WORD "%u", head, shard);
     } else {
@@ -234,6 +250,19 @@ static bool take_id(const char **text, struct buf *b)
     buf_put_ordered_u64(b, id);
     *text = end;
     return true;
+}
+
+/* "/@<name>" off the front, if it is there. */
+static void take_label(const char **text, struct buf *b)
+{
+    slice name;
+
+    if (strncmp(*text, LABEL_WORD, strlen(LABEL_WORD)) != 0)
+        return;
+    *text += strlen(LABEL_WORD);
+    name = slice_make(*text, strcspn(*text, "/"));
+    division_append(b, name);
+    *text += name.size;
 }
 
 /* "/shard<number>" off the front, if it is there. */
@@ -280,8 +309,10 @@ static bool parse_key(const char *text, struct buf *b)
         if (spaces[i].space == KEY_SPACE_TABLE && *text != '\0' &&
             (!take_id(&text, b) || (*text != '\0' && !take_id(&text, b))))
             return false;
-        if (spaces[i].space == KEY_SPACE_TABLE)
+        if (spaces[i].space == KEY_SPACE_TABLE) {
+            take_label(&text, b);
             take_shard(&text, b);
+        }
         break;
     }
     return (*text == '/' || *text == '\0') && take_hex(text, b);

@@ -4,7 +4,8 @@ WITH wanted AS (SELECT $1::oid[] AS tables, $1::oid[] IS NULL AS everything, $2:
     -- The target's name is known only when the dump is loaded.
     E'SELECT %L || pg_catalog.quote_ident(pg_catalog.current_database()) || %L\n\\gexec' AS on_database,
     -- An expression that matches may name a type or relation that comes later, so it is added after all of them.
-    '::(reg|"|\w+\.)' AS looks_ahead),
+    '::(reg|"|\w+\.)' AS looks_ahead,
+    'default_to_database_primary_region(gateway_region())' AS default_region),
 members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e'),
 user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'),
 schemas AS (SELECT s.* FROM user_schemas s, wanted WHERE everything),
@@ -39,7 +40,7 @@ sequences AS (
 columns AS (
     SELECT a.*, r.name AS table_name, r.relkind, r.reloftype, format_type(atttypid, atttypmod) AS type, e.expression,
         CASE WHEN attcollation NOT IN (0, t.typcollation) THEN ' COLLATE ' || attcollation::regcollation END AS collation,
-        attgenerated = '' AND (relkind <> 'r' OR (e.expression ~ looks_ahead
+        attgenerated = '' AND (relkind <> 'r' OR e.expression = default_region OR (e.expression ~ looks_ahead
             AND regexp_replace(e.expression, '^''([^'']|'''')*''::', '') IS DISTINCT FROM CASE WHEN t.typtype = 'e' THEN t.oid::regtype::text END
             AND NOT (e.expression ~ '^nextval\(''[^'']*''::regclass\)$' AND e.oid IN (
                 SELECT objid FROM pg_depend JOIN sequences s ON s.oid = refobjid WHERE classid = 'pg_attrdef'::regclass AND NOT is_identity))))
@@ -218,7 +219,9 @@ WHERE id <> needed ORDER BY id, by_query, name, needed
 , placed AS (SELECT oid, name, kind FROM relations UNION ALL SELECT indexrelid, name, 'INDEX' FROM indexes WHERE indisprimary)
 SELECT concat(what, ' of ', r.name) AS name, true AS own, format('ALTER %s %s %s', r.kind, r.name, clause) AS sql
 FROM linera_catalog.placement p JOIN placed r USING (oid), LATERAL (
-    SELECT 'the locality' AS what, 'SET LOCALITY ' || locality AS clause WHERE locality IS NOT NULL
+    SELECT 'the locality' AS what, 'SET LOCALITY ' || locality AS clause
+        WHERE locality IS NOT NULL
+            AND EXISTS (SELECT FROM linera_catalog.placement WHERE database_name = current_database() AND primary_region IS NOT NULL)
     UNION ALL SELECT 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
 WHERE p.kind <> 'database' ORDER BY r.name, what
 
@@ -245,10 +248,15 @@ FROM linera_catalog.placement p JOIN indexes i ON indexrelid = p.oid WHERE p.kin
 
 --@ views: those that have only a stub so far
 
+--@ after: the defaults of region columns
+SELECT format('the default of %s.%I', table_name, attname) AS name, true AS own,
+    format('ALTER TABLE %s ALTER COLUMN %I SET DEFAULT %s', table_name, attname, expression) AS sql
+FROM columns, wanted WHERE has_late_default AND expression = default_region ORDER BY 1
+
 --@ after: all else that belongs to a table or domain
 SELECT sql FROM (
     SELECT 1 AS step, format('ALTER TABLE %s ALTER COLUMN %I SET DEFAULT %s', table_name, attname, expression) AS sql FROM columns
-        WHERE has_late_default AND expression IS NOT NULL
+        WHERE has_late_default AND expression <> (SELECT default_region FROM wanted)
     UNION ALL SELECT 1, format('ALTER DOMAIN %s SET DEFAULT %s', name, pg_get_expr(typdefaultbin, 0)) FROM types, wanted
         WHERE pg_get_expr(typdefaultbin, 0) ~ looks_ahead
     UNION ALL SELECT 2, format('ALTER %s %s ADD %s', CASE conrelid WHEN 0 THEN 'DOMAIN' ELSE 'TABLE' END, owner_name, definition) FROM constraints

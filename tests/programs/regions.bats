@@ -85,6 +85,52 @@ END
     [[ $stderr == *'the regions of the database'*'the locality of public.t'*'the zone rule of public.t_v_key'* ]]
 }
 
+@test "dumps, copies and backups keep the region of each row, and a split knows the regions" {
+    local rows="select string_agg(k || \"the place\", ' ' order by k) from t" db
+    three_regions
+    q 'create database d primary region eu regions us'
+    PGDATABASE=d answers <<'END'
+create table t (k int primary key, u int unique, "the place" text) locality regional by row as "the place" =>
+insert into t values (1, 1, 'eu'), (2, 2, 'us') =>
+create table plain (k int) locality regional by row; insert into plain values (1, 'us') =>
+END
+    linera-dump sql d >"$BATS_TEST_TMPDIR/dump.sql"
+    q 'create database e'
+    linera-dump restore --database e <"$BATS_TEST_TMPDIR/dump.sql"
+    q 'create database f template d'
+    for db in e f; do
+        diff <(placement d) <(placement $db)
+        diff -I '^--' "$BATS_TEST_TMPDIR/dump.sql" <(linera-dump sql $db)
+        [ "$(in_db $db "insert into t values (3, 3); $rows" | tail -n 1)" = '1eu 2us 3eu' ]
+        PGDATABASE=$db answers <<<"insert into t values (4, 2, 'eu') => 23505"
+    done
+    [[ $(linera-dump sql d --for postgresql 2>/dev/null) != *gateway_region* ]]
+
+    admin range split d.public.t 7
+    [ "$(admin range list --table d.public.t -F json | jq -r '.ranges[].start' | grep -c '/1/@\(eu\|us\)/1907$')" -eq 2 ]
+}
+
+@test "a restore keeps the regions of rows, also without placement" {
+    new_node --locality region=eu
+    q 'create database d primary region eu placement restricted'
+    in_db d 'create table t (k int primary key) locality regional by row; insert into t values (1)'
+    admin backup create "$BACKUPS/all" --with-restricted
+
+    new_node --locality region=eu
+    admin restore "$BACKUPS/all"
+    [[ $(placement d) == *'REGIONAL BY ROW AS linera_region'* && $(in_db d 'table t') = '1|eu' ]]
+
+    new_node
+    admin restore "$BACKUPS/all" --without-placement
+    linera-dump sql d >"$BATS_TEST_TMPDIR/dump.sql"
+    q 'create database e'
+    linera-dump restore --database e <"$BATS_TEST_TMPDIR/dump.sql"
+    PGDATABASE=d answers <<'END'
+insert into t values (2); table t => 1|eu 2|eu
+alter table t set locality regional by table; insert into t values (3, 'mars'); table t => 1|eu 2|eu 3|mars
+END
+}
+
 @test "linera-admin zone sets rules, and check and doctor say what is not met" {
     three_regions
     q 'create table t (k int primary key); insert into t values (1)'

@@ -9,6 +9,7 @@
 #include "control/split.h"
 #include "control/state.h"
 #include "control/tables.h"
+#include "range/division.h"
 #include "range/keys.h"
 #include "txn/txn.h"
 
@@ -46,7 +47,7 @@ static const char *print_bound(const struct call *c, slice key)
     if (key.size == 0)
         return NULL;
     if (c->is_admin || !key_take_index(&rest, &storage_id, &index_id) || rest.size == 0 ||
-        shard_start(key).size == key.size)
+        shard_start(key).size == key.size || division_start(key).size == key.size)
         return key_print(c->arena, key);
     return arena_printf(c->arena, "%s/...", key_print(c->arena, key_group(key)));
 }
@@ -219,7 +220,7 @@ status serve_range_split(struct call *c)
     return answer_range(c, id);
 }
 
-static status find_row(const struct call *c, slice keys[SHARDS_MAX], size_t *key_count)
+static status find_row(const struct call *c, slice **keys, size_t *key_count)
 {
     const cJSON   *given = call_value(c, "values"), *value;
     const char   **values = ARENA_ARRAY(c->arena, const char *, cJSON_GetArraySize(given) + 1);
@@ -235,14 +236,14 @@ static status find_row(const struct call *c, slice keys[SHARDS_MAX], size_t *key
     return st;
 }
 
-/* A sharded index is split in each shard. A call that has failed halfway can be repeated. */
+/* An index is split in each region and shard. A call that has failed halfway can be repeated. */
 status serve_table_split(struct call *c)
 {
-    slice    keys[SHARDS_MAX];
+    slice   *keys;
     size_t   count;
     uint64_t last = 0;
 
-    TRY_RETURN(find_row(c, keys, &count));
+    TRY_RETURN(find_row(c, &keys, &count));
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(split_at(c->plane, keys[i], &last));
     return last != 0 ? answer_range(c, last)

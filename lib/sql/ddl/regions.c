@@ -282,7 +282,9 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
     TRY_RETURN(catalog_database_by_oid(d->v, t->database_oid, &database));
     if (database == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "the database has been dropped");
-    TRY_RETURN(need_primary(database));
+    /* A restore or a copy may have brought such a table into a database without regions. */
+    if (t->region_column == 0 || p->locality == OWN_GLOBAL || p->locality == OWN_BY_ROW)
+        TRY_RETURN(need_primary(database));
     l = database_regions(d->a, database);
     if (p->home_region != NULL && !region_list_has(&l, p->home_region))
         return not_added(database, p->home_region);

@@ -65,6 +65,9 @@ static void keys_as_text(void **state)
     }
     assert_st_ok(key_parse(a, "/table/300", &back));
     assert_true(slice_eq_cstr(back, "\x05\x02\x01\x2c"));
+    assert_st_ok(key_parse(a, "/table/1/2/@eu/shard3/61", &back));
+    assert_string_equal(key_print(a, back), "/table/1/2/@eu/shard3/61");
+    assert_true(slice_starts_with(back, SLICE_LIT("\x05\x01\x01\x01\x02}eu\0")));
     assert_st_ok(key_parse(a, "/system", &back));
     assert_true(slice_eq_cstr(back, "\x04"));
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)

@@ -129,6 +129,16 @@ static void take_turn(const struct recovery *r)
         env_yield(r->env);
 }
 
+/* The usual default needs a primary region. New rows get the table's first region instead. */
+static void fix_default_region(struct arena *a, struct table_desc *t)
+{
+    struct column_desc *c = &t->columns[t->region_column - 1];
+
+    if (c->default_text != NULL &&
+        strstr(c->default_text, "default_to_database_primary_region") != NULL)
+        c->default_text = arena_printf(a, "'%.*s'", (int)strcspn(t->regions, ","), t->regions);
+}
+
 static void drop_placement(struct arena *a, struct descriptor *x)
 {
     if (x->kind == OBJECT_DATABASE) {
@@ -144,6 +154,8 @@ static void drop_placement(struct arena *a, struct descriptor *x)
         t->home_region = t->zone = NULL;
         /* A table that is divided by row has the regions in its keys. */
         t->locality = t->locality == LOCALITY_BY_ROW ? LOCALITY_BY_ROW : LOCALITY_BY_TABLE;
+        if (t->region_column != 0)
+            fix_default_region(a, t);
         for (size_t i = 0; i < t->index_count; i++)
             t->indexes[i].zone = NULL;
         x->table = t;
