@@ -170,7 +170,8 @@ status eval_too_old(void)
 }
 
 /* Each store has a threshold of its own, so one that has just got the lease may have dropped more
- * than the one that the transaction began with. */
+ * than the one that the transaction began with. A read checks again when it is done: it may have
+ * waited for seconds, and a gateway that is silent holds no threshold back. */
 static status check_threshold(struct evaluator *e, const struct kv_read *read, struct kv_span span)
 {
     if (UNLIKELY(read->as_of))
@@ -242,7 +243,7 @@ status eval_get(struct evaluator *e, const struct kv_read *read, slice key, uint
         TRY_RETURN(check_threshold(e, read, span));
         TRY_RETURN(get_version(e, read, key, hash, out));
     } while (UNLIKELY(read->as_of) && eval_past_is_in_doubt(e, span));
-    return UNLIKELY(read->as_of) ? eval_check_past(e, span, read->ts) : STATUS_OK;
+    return check_threshold(e, read, span);
 }
 
 static status await_writes(struct evaluator *e, slice key, uint64_t hash)
@@ -483,7 +484,7 @@ status eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan
     TRY_RETURN(scan_span(e, read, scan));
     if (UNLIKELY(scan->changed_after != 0))
         return eval_check_past(e, span, scan->changed_after);
-    return UNLIKELY(read->as_of) ? eval_check_past(e, span, read->ts) : STATUS_OK;
+    return check_threshold(e, read, span);
 }
 
 /* ---- refresh ---- */

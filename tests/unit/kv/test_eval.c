@@ -2,6 +2,7 @@
 #include "tests/common/txn_fixture.h"
 
 #include "kv/hash.h"
+#include "kv/store/eval_internal.h"
 #include "range/keys.h"
 
 static struct latch_point point(const char *key)
@@ -169,11 +170,60 @@ TXN_TEST(certain)
              "a scan w z -> x=1", "a commit");
 }
 
+struct late_read {
+    struct txn_fixture *f;
+    struct kv_read      read;
+    bool                scans;
+    enum status_code    code;
+};
+
+static void late_read_main(struct env *env, void *arg)
+{
+    struct late_read   *r = arg;
+    slice               key = SLICE_LIT("x");
+    struct engine_value v;
+    struct kv_scan      scan = {.start = key,
+                                .end = SLICE_LIT("y"),
+                                .rows_max = 1,
+                                .bytes_max = SIZE_MAX,
+                                .arena = r->f->arena};
+    status              st = r->scans ? eval_scan(r->f->evaluator, &r->read, &scan)
+                                      : eval_get(r->f->evaluator, &r->read, key, key_hash(key), &v);
+
+    (void)env;
+    r->code = status_code(st);
+    st_clear(st);
+}
+
+/* The reader stands for a gateway that has fallen silent, and so holds no threshold back. */
+TXN_TEST(gc_beside_wait)
+{
+    for (int scans = 0; scans < 2; scans++) {
+        struct latch_point x = point("x");
+        struct latch       latch = {.points = &x, .point_count = 1};
+        struct late_read   r = {.f = f, .scans = scans};
+        struct fiber      *reader;
+
+        txn_fixture_put(f, "x", "1");
+        r.read.ts = r.read.limit = hlc_last(f->clock);
+        txn_fixture_put(f, "x", "2");
+        assert_st_ok(latches_acquire(&f->evaluator->latches, &latch));
+        latch.ts = r.read.ts;
+        assert_st_ok(env_spawn(f->env, "reader", late_read_main, &r, &reader));
+        settle(f->env);
+        assert_st_ok(eval_gc_run(f->evaluator, hlc_last(f->clock)));
+        latches_release(&f->evaluator->latches, &latch);
+        fiber_join(reader);
+        assert_int_equal(r.code, ST_SERIALIZATION);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("latches keep writers apart, and readers at or above them out", latches),
         T("garbage goes, and nobody reads below the threshold", gc),
+        T("neither does a read that has waited while the threshold rose", gc_beside_wait),
         T("the background fiber keeps a hot key small", gc_in_background),
         T("limits do not hide the end of a scan", scan_ends),
         T("uncertain versions are seen or are an error", uncertain),
