@@ -29,6 +29,8 @@ struct workload {
     bool (*start)(struct client *c);
     /* Do one operation: client_invoke(), then statements. */
     void (*operate)(struct client *c);
+    /* The same for one that only reads; may be NULL. */
+    void (*read)(struct client *c);
     /* Read what operation `i` behind the end shall read; false: there is nothing more. */
     bool (*read_last)(struct client *c, uint64_t i);
 };

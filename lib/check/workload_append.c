@@ -98,6 +98,11 @@ static void operate(struct client *c)
     perform(c, steps, count);
 }
 
+static void read_any(struct client *c)
+{
+    perform(c, &(struct step){.key = client_read_key(c)}, 1);
+}
+
 static bool read_last(struct client *c, uint64_t i)
 {
     struct step steps[READS_AT_END];
@@ -110,5 +115,8 @@ static bool read_last(struct client *c, uint64_t i)
     return count > 0;
 }
 
-const struct workload workload_append = {
-    .name = "append", .tables = tables, .operate = operate, .read_last = read_last};
+const struct workload workload_append = {.name = "append",
+                                         .tables = tables,
+                                         .operate = operate,
+                                         .read = read_any,
+                                         .read_last = read_last};

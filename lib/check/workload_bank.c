@@ -86,4 +86,5 @@ const struct workload workload_bank = {.name = "bank",
                                        .tables = tables,
                                        .describe = describe,
                                        .operate = operate,
+                                       .read = read_all_accounts,
                                        .read_last = read_last};

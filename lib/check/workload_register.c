@@ -70,6 +70,11 @@ static void operate(struct client *c)
         compare_and_set(c, key, atomic_fetch_add(&c->work->counter, 1));
 }
 
+static void read_any(struct client *c)
+{
+    read_key(c, client_read_key(c));
+}
+
 static bool read_last(struct client *c, uint64_t i)
 {
     if (i >= c->work->next_key)
@@ -78,5 +83,8 @@ static bool read_last(struct client *c, uint64_t i)
     return true;
 }
 
-const struct workload workload_register = {
-    .name = "register", .tables = tables, .operate = operate, .read_last = read_last};
+const struct workload workload_register = {.name = "register",
+                                           .tables = tables,
+                                           .operate = operate,
+                                           .read = read_any,
+                                           .read_last = read_last};

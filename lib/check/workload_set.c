@@ -38,6 +38,11 @@ static void operate(struct client *c)
         client_succeed(c);
 }
 
+static void read_any(struct client *c)
+{
+    read_set(c, client_read_key(c));
+}
+
 static bool read_last(struct client *c, uint64_t i)
 {
     if (i >= c->work->next_key)
@@ -47,4 +52,4 @@ static bool read_last(struct client *c, uint64_t i)
 }
 
 const struct workload workload_set = {
-    .name = "set", .tables = tables, .operate = operate, .read_last = read_last};
+    .name = "set", .tables = tables, .operate = operate, .read = read_any, .read_last = read_last};

@@ -404,6 +404,7 @@ static status start_transactions(struct node *n)
     struct kv_options o = {.clock = n->clock,
                            .engine = n->engine,
                            .bugs = n->options.bugs,
+                           .loan_bugs = n->options.loan_bugs,
                            .eager_loans = n->options.eager_loans,
                            .nodes = nodes_to_ask,
                            .nodes_ctx = n,

@@ -64,6 +64,7 @@ struct node_options {
     uint32_t bugs;  /* planted ones, for simulations that must notice them; of all layers */
     bool     ignores_pins; /* a planted bug: history is collected under a pin */
     uint32_t backup_bugs;  /* planted ones of backup/backup.h */
+    uint32_t loan_bugs;    /* planted ones of kv/options.h */
     bool     tiny_jobs;    /* for simulations: see sql_server_options */
     bool     eager_loans;  /* for simulations: see kv_options */
     /* For simulations: see store_options. */

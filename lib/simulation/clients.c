@@ -5,6 +5,7 @@
 enum {
     TIMEOUT_US = 5 * SECOND_US, /* for each answer */
     THINK_US = 20 * MS,
+    WATCH_US = 150 * MS, /* between the reads of a watcher */
     RECONNECT_US = 50 * MS,
     KEYS = 6,
     KEY_SIZE = 40,
@@ -80,6 +81,8 @@ static enum client_answer ask(struct client *client, const char *sql)
         return CLIENT_LOST;
     st = send_statement(c, sql);
     if (!st_ok(st)) {
+        simulation_say(c->s, "client %zu at n%d: %s -> %s", client_number(client),
+                       client->target + 1, sql, status_message(st));
         client_set_error(client, status_sqlstate(st), status_message(st));
         st_clear(st);
         disconnect(c);
@@ -215,6 +218,32 @@ static void client_main(struct env *env, void *arg)
     s->clients_left--;
 }
 
+static size_t first_watcher(const struct simulation *s)
+{
+    return s->o.clients + simulation_nodes_max(s);
+}
+
+/* A client that only reads, and stays in one region. The others soon wait for a write when their
+ * region is cut off, and would miss what it answers then. */
+static void watcher_main(struct env *env, void *arg)
+{
+    struct fiber_client *c = arg;
+    struct simulation   *s = c->s;
+    size_t               region = client_number(&c->client) - first_watcher(s);
+
+    while (!s->load_over) {
+        size_t member = client_below(&c->client, s->member_count);
+
+        if (c->pg == NULL && (s->members[member].region != region || !connect_to(c, member)))
+            continue;
+        s->work.workload->read(&c->client);
+        complete(c);
+        st_clear(env_sleep_us(env, client_below(&c->client, WATCH_US)));
+    }
+    disconnect(c);
+    s->clients_left--;
+}
+
 /* Whatever happens meanwhile: all statements may be repeated. */
 static void make_tables(struct fiber_client *c)
 {
@@ -240,11 +269,14 @@ static void clients_main(struct env *env, void *arg)
     while (s->changes_schemas && !stores_are_whole(s, NULL)) /* these runs are short */
         st_clear(env_sleep_us(env, RECONNECT_US));
     make_tables(&s->clients[0]);
+    placement_begin(s, env);
     work_describe(&s->work);
     s->tables_made = true;
     s->clients_left = s->o.clients;
     for (size_t i = 0; i < s->o.clients; i++)
         simulation_spawn(env, "client", client_main, &s->clients[i]);
+    for (size_t i = first_watcher(s); i < s->client_count; i++, s->clients_left++)
+        simulation_spawn(env, "watcher", watcher_main, &s->clients[i]);
 }
 
 static void write_line(void *ctx, slice line)

@@ -27,9 +27,11 @@ void eager_begin(struct member *m)
     struct cluster *c = node_cluster(m->node);
     bool            is_over = m->s->load_over;
     uint64_t        version = is_over ? 2 : 1;
+    /* Between regions a shorter window would have no whole transaction. */
+    const char     *window_ms = is_over ? "150" : m->s->o.topology != NULL ? "400" : "100";
 
     if (is_over || is_wanted(m->s))
-        cluster_put_setting(c, "range.load_window_ms", is_over ? "150" : "100", version);
+        cluster_put_setting(c, "range.load_window_ms", window_ms, version);
     for (size_t i = 0; i < ARRAY_LEN(settings) && is_wanted(m->s); i++)
         cluster_put_setting(c, settings[i].name, is_over ? settings[i].calm : settings[i].eager,
                             version);

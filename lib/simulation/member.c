@@ -159,6 +159,7 @@ static status start(struct member *m, struct env *env)
         .eager_loans = m->s->o.seed % 2 == 0 && !m->s->is_by_hand,
         .bugs = m->s->o.bugs,
         .ignores_pins = (m->s->o.own_bugs & SIMULATION_BUG_IGNORES_PINS) != 0,
+        .loan_bugs = m->s->o.loan_bugs,
         .backup_bugs = m->s->o.backup_bugs,
         .on_apply = m->number != STRANGER ? on_apply : NULL,
         .on_apply_ctx = m,

@@ -8,8 +8,10 @@
 #include "simulation/simulation_internal.h"
 
 enum {
-    TURN_US = 800 * MS, /* from one deed to the next, at most */
-    STIR_US = 300 * MS, /* the same for stir() */
+    TURN_US = 800 * MS,         /* from one deed to the next, at most */
+    STIR_US = 300 * MS,         /* the same for stir() */
+    REGIONS_US = 4 * SECOND_US, /* and for stir_regions() */
+    UNHEARD_MOVES = 4,
     PAUSE_US = 3 * SECOND_US,
     APART_US = 1000 * MS,
     FAR_US = 40 * MS,
@@ -339,13 +341,39 @@ static void mend_something(struct simulation *s)
     }
 }
 
+/* Far nodes need seconds to recover. Under all faults alike their clients get next to nothing done, and
+ * most changes of placement fail. So the seeds of such runs take turns. */
+enum weather {
+    STORM,
+    SHOWERS, /* links and disks are mended more often */
+    BREEZE,  /* and other faults take the place of most that end a process */
+};
+
+static enum weather weather_of(const struct simulation *s)
+{
+    static const enum weather turns[] = {STORM, BREEZE, SHOWERS, BREEZE};
+
+    if ((s->o.faults & 1u << SIMULATION_PLACEMENT) == 0)
+        return STORM;
+    return turns[hash_u64(~s->o.seed) % ARRAY_LEN(turns)];
+}
+
+static bool is_spared(struct simulation *s, uint64_t fault)
+{
+    const uint32_t deadly = 1u << SIMULATION_KILL | 1u << SIMULATION_POWER |
+                            1u << SIMULATION_BLACKOUT | 1u << SIMULATION_DISK_ERROR |
+                            1u << SIMULATION_OLD | 1u << SIMULATION_REGION_KILL;
+
+    return weather_of(s) == BREEZE && (deadly & 1u << fault) != 0 && below(s, 6) != 0;
+}
+
 static void inject_something(struct simulation *s)
 {
     uint64_t f;
 
     do
         f = below(s, s->o.topology != NULL ? SIMULATION_FAULT_COUNT : SIMULATION_LOCAL_FAULT_COUNT);
-    while ((s->o.faults & 1u << f) == 0);
+    while ((s->o.faults & 1u << f) == 0 || is_spared(s, f));
     s->result->faults++;
     inject[f](s);
 }
@@ -360,7 +388,8 @@ static void strike(struct sim *sim, void *simulation)
     struct simulation                 *s = simulation;
     uint64_t                           which = sim_rand_below(sim, 4 * ARRAY_LEN(sudden));
 
-    if (s->mischief_over || which >= ARRAY_LEN(sudden) || (s->o.faults & 1u << sudden[which]) == 0)
+    if (s->mischief_over || which >= ARRAY_LEN(sudden) ||
+        (s->o.faults & 1u << sudden[which]) == 0 || is_spared(s, sudden[which]))
         return;
     simulation_say(s, "in the middle of a change:");
     s->result->faults++;
@@ -472,12 +501,55 @@ static void stir(struct sim *sim, void *arg)
     sim_after_us(sim, below(s, STIR_US), stir, s);
 }
 
+static void mend_soon(struct sim *sim, void *simulation)
+{
+    (void)sim;
+    mend_links(simulation);
+}
+
+static void mend_often(struct sim *sim, void *arg)
+{
+    struct simulation *s = arg;
+
+    if (s->mischief_over)
+        return;
+    mend_links(s);
+    for (size_t i = 0; i < s->member_count; i++)
+        mend_disk(&s->members[i]);
+    sim_after_us(sim, below(s, REGIONS_US), mend_often, s);
+}
+
+/* As stir(), for regions. Changes of placement take seconds, so most of those that turn() begins fail.
+ * A region that misses a move of a lease still has its loans. */
+static void stir_regions(struct sim *sim, void *arg)
+{
+    const uint32_t     unheard = 1u << SIMULATION_LEASE | 1u << SIMULATION_REGION_CUT;
+    struct simulation *s = arg;
+    uint64_t           which = below(s, 6);
+
+    if (s->mischief_over)
+        return;
+    if (s->tables_made && which < 3) {
+        placement_change(s);
+    } else if (s->tables_made && which == 3 && (unheard & ~s->o.faults) == 0) {
+        region_cut_any(s);
+        for (int i = 0; i < UNHEARD_MOVES; i++)
+            change_lease(s);
+        sim_after_us(sim, APART_US + below(s, APART_US), mend_soon, s);
+    }
+    sim_after_us(sim, below(s, REGIONS_US), stir_regions, s);
+}
+
 void nemesis_start(struct simulation *s)
 {
     if (s->o.faults != 0)
         sim_after_us(s->sim, TURN_US, turn, s);
     if (s->changes_schemas)
         sim_after_us(s->sim, 0, stir, s);
+    if ((s->o.faults & 1u << SIMULATION_PLACEMENT) != 0)
+        sim_after_us(s->sim, TURN_US, stir_regions, s);
+    if (weather_of(s) != STORM)
+        sim_after_us(s->sim, TURN_US, mend_often, s);
 }
 
 void nemesis_stop(struct simulation *s)

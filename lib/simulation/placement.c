@@ -1,10 +1,10 @@
 /* Zone rules that change while everything breaks.
  *
- * The fault gives the workload's database other regions, goals and rules, or works on the table
- * "pinned". That table forbids the last region from its birth, and all its values have a mark. No
- * range of it may ever have a replica there, and no marked value may ever arrive there. In the end all
- * rules must be met as far as the nodes allow. Rules always allow three nodes, so that the loss of a
- * store is survived. */
+ * The fault gives the workload's database other regions, goals and rules, changes the localities of
+ * its tables (locality.c), or works on the table "pinned". That table forbids the last region from
+ * its birth, and all its values have a mark. No range of it may ever have a replica there, and no
+ * marked value may ever arrive there. In the end all rules must be met as far as the nodes allow.
+ * Rules always allow three nodes, so that the loss of a store is survived. */
 #include <string.h>
 
 #include "cluster/ranges.h"
@@ -18,7 +18,7 @@
 
 #define MARK "pinned-value-"
 
-enum { ALLOWED_MIN = 3, QUERY_US = 20 * SECOND_US };
+enum { ALLOWED_MIN = 3, QUERY_US = 20 * SECOND_US, RETRY_US = 100 * MS };
 
 static size_t last_region(const struct simulation *s)
 {
@@ -78,7 +78,8 @@ static void put_rules(struct simulation *s, struct buf *sql)
     put_regions(s, home, sql);
     if (choice <= 1 && regions >= 3)
         buf_append_cstr(sql, "ALTER DATABASE postgres SURVIVE REGION FAILURE");
-    else if (choice == 2 && home != last_region(s) && may_allow(s, members_in(s, home)))
+    else if (choice == 2 && s->placement.may_restrict && home != last_region(s) &&
+             may_allow(s, members_in(s, home)))
         buf_append_cstr(sql, "ALTER DATABASE postgres PLACEMENT RESTRICTED");
     else if (choice == 3 && may_allow(s, s->member_count - members_in(s, other)))
         buf_printf(sql, "ALTER DATABASE postgres CONFIGURE ZONE USING 'forbid=region=%s'", name);
@@ -105,30 +106,75 @@ static void put_pinned(struct simulation *s, struct buf *sql)
                region_name(s, last_region(s)), changes[sim_rand_below(s->sim, ARRAY_LEN(changes))]);
 }
 
+/* One that serves, if there is any. */
+static const struct member *any_gateway(struct simulation *s)
+{
+    size_t first = sim_rand_below(s->sim, s->member_count), i = 0;
+
+    while (i < s->member_count && !member_serves(&s->members[(first + i) % s->member_count]))
+        i++;
+    return &s->members[(first + i) % s->member_count];
+}
+
+/* Returns whether it is known to be done. */
+static bool run_sql(struct simulation *s, struct env *env, const char *sql)
+{
+    const struct member *m = any_gateway(s);
+    struct pg_client    *c = NULL;
+    status               st = pg_connect(env, member_name(m), SIMULATION_SQL_PORT, QUERY_US, &c);
+    bool                 is_done;
+
+    simulation_say(s, "%s begins: %s", member_name(m), sql);
+    if (st_ok(st))
+        st = pg_query(c, sql);
+    is_done = st_ok(st) && pg_sqlstate(c) == NULL;
+    simulation_say(s, "%s: %s: %s", member_name(m), sql,
+                   is_done     ? "done"
+                   : st_ok(st) ? pg_message(c)
+                               : status_message(st));
+    if (st_ok(st) && !is_done && strcmp(pg_sqlstate(c), "XX000") == 0)
+        simulation_fail(s, "internal error (%s): %s", pg_message(c), sql);
+    st_clear(st);
+    pg_close(c);
+    return is_done;
+}
+
+static bool has_fault(const struct simulation *s)
+{
+    return s->o.topology != NULL && (s->o.faults & 1u << SIMULATION_PLACEMENT) != 0;
+}
+
+void placement_begin(struct simulation *s, struct env *env)
+{
+    SCOPED(buf) struct buf sql = {.heap = env_heap(env)};
+
+    if (!has_fault(s))
+        return;
+    for (size_t i = 0; i < last_region(s); i++)
+        s->placement.may_restrict |= members_in(s, i) >= ALLOWED_MIN && s->o.seed % 2 == 1;
+    if (s->changes_schemas || sim_rand_below(s->sim, 8) == 0)
+        return;
+    put_regions(s, sim_rand_below(s->sim, s->o.topology->region_count), &sql);
+    if (s->o.topology->region_count >= 3 && sim_rand_below(s->sim, 3) != 0)
+        buf_append_cstr(&sql, "ALTER DATABASE postgres SURVIVE REGION FAILURE;");
+    locality_put_all(s, &sql);
+    while (!members_all_serve(s) || !run_sql(s, env, buf_cstr(&sql)))
+        st_clear(env_sleep_us(env, RETRY_US));
+}
+
 static void change_main(struct env *env, void *arg)
 {
     struct simulation     *s = arg;
-    const struct member   *m = &s->members[sim_rand_below(s->sim, s->member_count)];
     SCOPED(buf) struct buf sql = {.heap = env_heap(env)};
-    struct pg_client      *c = NULL;
-    status                 st;
+    uint64_t               choice = sim_rand_below(s->sim, 5);
 
     /* The workloads that change schemas know all tables. */
-    if (sim_rand_below(s->sim, 2) == 0 && !s->changes_schemas &&
+    if (choice == 0 && !s->changes_schemas &&
         may_allow(s, s->member_count - members_in(s, last_region(s))))
         put_pinned(s, &sql);
-    else
+    else if (choice <= 1 || !locality_put_change(s, &sql))
         put_rules(s, &sql);
-    st = pg_connect(env, member_name(m), SIMULATION_SQL_PORT, QUERY_US, &c);
-    if (st_ok(st))
-        st = pg_query(c, buf_cstr(&sql));
-    simulation_say(s, "%s: %s: %s", member_name(m), buf_cstr(&sql),
-                   !st_ok(st)               ? status_message(st)
-                   : pg_sqlstate(c) != NULL ? pg_message(c)
-                                            : "done");
-    s->result->placements += st_ok(st) && pg_sqlstate(c) == NULL;
-    st_clear(st);
-    pg_close(c);
+    s->result->placements += run_sql(s, env, buf_cstr(&sql));
     s->placement.changing--;
 }
 
@@ -269,7 +315,7 @@ bool verify_placement(struct simulation *s, uint64_t patience_us)
     uint64_t     until_us = sim_now_us(s->sim) + patience_us;
     struct look *l = ARENA_NEW(s->arena, struct look);
 
-    if (s->o.topology == NULL || (s->o.faults & 1u << SIMULATION_PLACEMENT) == 0)
+    if (!has_fault(s))
         return true;
     l->why = &s->placement.why;
     do {

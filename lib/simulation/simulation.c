@@ -149,7 +149,8 @@ static bool old_copy_was_refused(void *simulation)
 
 static bool run(struct simulation *s)
 {
-    if (!await(s, tables_are_made, FOUND_US, "there is no cluster"))
+    if (!await(s, tables_are_made, s->o.topology != NULL ? HEAL_US : FOUND_US,
+               "there is no cluster"))
         return false;
     simulation_pass(s, s->o.load_us);
     if (s->o.awaits_old_copy && !await(s, old_copy_was_refused, 10 * (uint64_t)HEAL_US,
@@ -248,6 +249,8 @@ static void set_defaults(struct simulation *s, const struct simulation_options *
     s->changes_schemas = s->workload != NULL;
     if (s->workload == NULL)
         s->workload = workload_find(s->o.workload);
+    if ((s->o.faults & 1u << SIMULATION_PLACEMENT) != 0 && s->workload->read != NULL)
+        s->client_count += o->topology->region_count;
 }
 
 static void sum_up(struct simulation *s)
@@ -270,8 +273,9 @@ static void sum_up(struct simulation *s)
         return;
     }
     if (s->o.topology != NULL)
-        buf_printf(s->report, "%zu regions, %llu elections, ", s->o.topology->region_count,
-                   (unsigned long long)r->elections);
+        buf_printf(s->report, "%zu regions, %llu elections, %llu placements, ",
+                   s->o.topology->region_count, (unsigned long long)r->elections,
+                   (unsigned long long)r->placements);
     buf_printf(
         s->report,
         "%zu nodes, %s: %llu ok, %llu failed, %llu unknown, %llu shipped, %llu of them lost%s%s\n",

@@ -41,7 +41,7 @@ enum { SIMULATION_LOCAL_NODES_MAX = 8, SIMULATION_NODES_MAX = TOPOLOGY_NODES_MAX
     X(REGION_KILL, "region-kill", "a region loses its power for up to five seconds")               \
     X(REGION_CUT, "region-cut", "a region is cut off from the others")                             \
     X(REGION_SLOW, "region-slow", "the round trips to a region take up to 200 ms more")            \
-    X(PLACEMENT, "placement", "the regions of the database or its zone rules change")
+    X(PLACEMENT, "placement", "regions, zone rules or the localities of tables change")
 
 enum simulation_fault {
 #define X(name, text, what) SIMULATION_##name,
@@ -118,6 +118,7 @@ struct simulation_options {
     uint32_t    bugs;        /* planted ones; see node_options.bugs */
     uint32_t    own_bugs;    /* SIMULATION_BUG_... */
     uint32_t    backup_bugs; /* of backup/backup.h */
+    uint32_t    loan_bugs;   /* of kv/options.h */
     bool        disaster;    /* in the end two stores are lost at once, and given up */
     /* A line of some node's log, or of what is done to the cluster; NULL: nobody reads them. */
     void (*trace)(void *ctx, const char *line, size_t size);
@@ -139,8 +140,8 @@ struct simulation_result {
     uint64_t    jobs;                  /* that have run */
     uint64_t    shipped, shipped_lost; /* transactions, as struct sql_counters has them */
     uint64_t    elections;             /* after the tables were made, but for handed-over leases */
-    uint64_t    placements;            /* changes of zone rules, and of a table that has one */
-    uint64_t    old_copies;            /* that were refused ten times */
+    uint64_t    placements; /* changes of zone rules and localities, and of their tables */
+    uint64_t    old_copies; /* that were refused ten times */
     uint64_t    exercised[EXERCISE_COUNT];
 };
 

@@ -68,10 +68,11 @@ struct simulation {
     struct buf             history;
     struct recorder        recorder;
     struct work            work;
-    struct fiber_client   *clients; /* and one more for each node, for the last reads */
-    size_t                 client_count;
-    bool                   tables_made, load_over;
-    size_t                 clients_left;
+    struct fiber_client
+          *clients; /* then one for each node, for the last reads; then the watchers */
+    size_t client_count;
+    bool   tables_made, load_over;
+    size_t clients_left;
 
     /* Where a copy of a disk lies. */
     struct sim_node *shelf;
@@ -85,6 +86,7 @@ struct simulation {
     struct {
         unsigned   changing;       /* fibers */
         bool       needs_all;      /* a rule has allowed only three nodes, so none may leave */
+        bool       may_restrict;   /* then all tables are at home in the primary region */
         uint64_t   pinned_storage; /* the newest that has got marked values; 0: none */
         struct buf why;
     } placement;
@@ -221,12 +223,21 @@ void change_replicas(struct simulation *s);
 
 /* ---- placement.c; only placement_change() needs a topology */
 
-void placement_change(struct simulation *s);
+/* When the tables are made: in most seeds with the fault, give them regions and localities. */
+void MAY_YIELD placement_begin(struct simulation *s, struct env *env);
+void           placement_change(struct simulation *s);
 /* What enters the member's store; and a range as its leaseholder has it. */
-void placement_hear(struct member *m, const struct arrival *a);
-void placement_see(struct simulation *s, const struct range_desc *d);
+void           placement_hear(struct member *m, const struct arrival *a);
+void           placement_see(struct simulation *s, const struct range_desc *d);
 /* When clients have ended: whether all zone rules come to be met. Runs the simulation. */
-bool verify_placement(struct simulation *s, uint64_t patience_us);
+bool           verify_placement(struct simulation *s, uint64_t patience_us);
+
+/* ---- locality.c */
+
+/* Append statements that give each table of the workload some locality. */
+void locality_put_all(struct simulation *s, struct buf *sql);
+/* Append one that changes a locality, moves rows or builds indexes. False: there is no table. */
+bool locality_put_change(struct simulation *s, struct buf *sql);
 
 /* ---- window.c */
 

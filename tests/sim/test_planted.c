@@ -2,6 +2,7 @@
  * have directed tests: test_shipping.c, and tests/unit/raft for a second vote in a term. */
 #include "tests/sim/cluster_seeds.h"
 
+#include "kv/options.h"
 #include "ship/twin.h"
 #include "range/store.h"
 
@@ -58,10 +59,46 @@ static void planted(void **state)
         test_notices(notices, planted_now->bug, planted_now->name, PLANTED_SEEDS);
 }
 
+/* ---- in regions ---- */
+
+static bool fails_in_regions(uint64_t seed, uint32_t bug)
+{
+    static const char               text[] = "region a nodes=2\nregion b nodes=2\nregion c\n"
+                                             "between a b round-trip=60ms\nbetween b c round-trip=80ms\n"
+                                             "between a c round-trip=140ms\n";
+    SCOPED(buf) struct buf          report = {0};
+    struct topology                 topology;
+    const struct simulation_options o = {.seed = seed,
+                                         .faults = FAULT(PLACEMENT) | FAULT(REGION_CUT) |
+                                                   FAULT(LEASE) | FAULT(RESET),
+                                         .workload = "register",
+                                         .loan_bugs = bug,
+                                         .topology = &topology};
+    struct simulation_result        result;
+
+    assert_st_ok(topology_parse(slice_cstr(text), &topology));
+    simulation_run(&o, &report, NULL, &result);
+    return result.failed;
+}
+
+static bool notices_in_regions(uint64_t seed, uint32_t bug)
+{
+    return test_fails_apart(fails_in_regions, seed, bug) &&
+           !test_fails_apart(fails_in_regions, seed, 0);
+}
+
+static void planted_in_regions(void **state)
+{
+    (void)state;
+    test_notices_from(1, notices_in_regions, LOAN_BUG_EARLY_GLOBAL,
+                      "a GLOBAL write that is acknowledged too early", PLANTED_SEEDS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("planted bugs are noticed", planted),
+        T("a planted bug of GLOBAL tables is noticed in regions", planted_in_regions),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);
