@@ -24,6 +24,9 @@ void kv_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool i
 status MAY_YIELD kv_begin_global(struct kv *kv) MUST_CHECK;
 /* It is no longer global: have later writes go above all reads so far. Errors as kv_refresh(). */
 status MAY_YIELD kv_end_global(struct kv *kv, uint64_t storage_id) MUST_CHECK;
+/* The node has learned of that, or of the storage's end: stop renewing its long loans, whose borrowers
+ * every write warns. Does not yield. */
+void             kv_forget_global(struct kv *kv, uint64_t storage_id);
 
 /* No long loan lasts longer: 1.2 s. */
 static inline uint64_t long_loan_max_us(const struct kv_options *o)

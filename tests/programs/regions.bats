@@ -68,6 +68,7 @@ alter index missing configure zone discard => 42P01
 create view v as select; alter table v configure zone discard => 42809
 alter table t configure zone using 'replicas=3'; alter table t configure zone using 'leases=region=us' =>
 alter index t_v_key configure zone using 'forbid=region=eu'; alter index t_pkey configure zone using 'voters=1' =>
+create table g (k int primary key) locality global; insert into g values (1) =>
 alter database d configure zone using 'survive=node'; insert into t values (1, 1) =>
 select zone from linera_catalog.placement where name = 't' => replicas=3 leases=region=us
 END
@@ -75,14 +76,15 @@ END
     q 'create database e'
     linera-dump restore --database e <"$BATS_TEST_TMPDIR/dump.sql"
     q 'create database f template d'
-    [ "$(placement d | wc -l)" -eq 4 ]
+    [ "$(placement d | wc -l)" -eq 5 ]
+    grep -q 'public.g SET LOCALITY GLOBAL' "$BATS_TEST_TMPDIR/dump.sql"
     diff <(placement d) <(placement e)
     diff <(placement d) <(placement f)
 
     run --separate-stderr linera-dump sql d --for postgresql
     [[ $output != *REGION* && $output != *ZONE* ]]
     # shellcheck disable=SC2154
-    [[ $stderr == *'the regions of the database'*'the locality of public.t'*'the zone rule of public.t_v_key'* ]]
+    [[ $stderr == *'the regions of the database'*'the locality of public.g'*'the locality of public.t'*'the zone rule of public.t_v_key'* ]]
 }
 
 @test "dumps, copies and backups keep the region of each row, and a split knows the regions" {

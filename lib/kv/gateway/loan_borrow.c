@@ -441,6 +441,18 @@ static struct slot *long_slot_new(struct kv *kv, slice key, const struct range_c
     return s;
 }
 
+void kv_forget_global(struct kv *kv, uint64_t storage_id)
+{
+    uint64_t name;
+    void    *slot;
+
+    for (size_t at = 0;
+         kv->borrower != NULL && umap_next(&kv->borrower->long_slots, &at, &name, &slot);) {
+        if (marks_have_key((struct global_marks){&storage_id, 1}, ((struct slot *)slot)->key))
+            long_slot_free(kv, slot);
+    }
+}
+
 /* As loan_for(), for a key of an index. */
 static struct borrowed *long_loan_for(struct kv *kv, slice key, uint64_t now_us)
 {

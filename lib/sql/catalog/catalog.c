@@ -1,6 +1,7 @@
 #include "sql/catalog/internal.h"
 
 #include "kv/catalog_lease.h"
+#include "kv/global.h"
 #include "range/keys.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/temporary.h"
@@ -104,6 +105,10 @@ void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, str
         c->version_lasting = ++c->version_last;
     if (kind == OBJECT_TABLE && before != NULL && o == NULL)
         changes_forget(c, before, NULL);
+    if (kind == OBJECT_TABLE && before != NULL && before->table->locality == LOCALITY_GLOBAL &&
+        (o == NULL || o->table->locality != LOCALITY_GLOBAL ||
+         o->table->storage_id != before->table->storage_id))
+        kv_forget_global(txn_system_kv(c->txns), before->table->storage_id);
     if (kind == OBJECT_STATISTICS && (before != NULL || o != NULL))
         changes_forget(c, before, o);
     if (before != NULL)

@@ -381,5 +381,9 @@ void view_undo_holds(struct catalog_view *v, txn_savepoint_id savepoint)
         if (h->since >= savepoint)
             h->object = NULL;
         h->hold = HOLD_READ;
+        /* A change of locality may have been undone, and with it the lock that its mark needs. */
+        if (h->object != NULL && !umap_has(&v->overlay, key))
+            txn_mark_global(v->txn, h->object->table->storage_id,
+                            h->object->table->locality == LOCALITY_GLOBAL);
     }
 }
