@@ -45,6 +45,20 @@ uint64_t MAY_YIELD kv_watch_head(struct kv *kv, struct arena *a, slice *value);
 typedef void kv_head_recall_fn(void *ctx);
 void         kv_on_head_recall(struct kv *kv, kv_head_recall_fn *fn, void *ctx);
 
+/* ---- for others that cache what a shared lock protects ---- */
+
+/* Not 0: the lease holds a lock on the key, and has held it since any call that gave the same number. */
+uint64_t kv_leased_lock(const struct kv *kv, slice key);
+
+struct lessee {
+    uint64_t node, lease_us;
+};
+
+/* Have the stored list of lessees show this node; and read that list, into `a`. */
+status MAY_YIELD kv_enrol(struct kv *kv) MUST_CHECK;
+status MAY_YIELD kv_list_lessees(struct kv *kv, struct arena *a, struct lessee **out, size_t *count)
+    MUST_CHECK;
+
 /* ---- for both ends ---- */
 
 /* Subspaces of /system. Formats: docs/formats.md. */
@@ -90,9 +104,5 @@ static inline bool lease_may_conflict(slice key, enum lock_strength strength)
     return strength > LOCK_SHARE && key.data[0] == KEY_SPACE_SYSTEM &&
            (is_leased_descriptor(key) || slice_eq(key, leased_head()));
 }
-
-struct lessee {
-    uint64_t node, lease_us;
-};
 
 #endif

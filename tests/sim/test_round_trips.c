@@ -333,6 +333,7 @@ static void global_reads(void **state)
     expect(&w, &(struct expected){"table h", 0, 0}, 1);
     must(&w, 1, "alter table h set locality regional by table");
     expect(&w, &(struct expected){"table h", 0, 1}, 1);
+    assert_int_equal(count_trips(&w, 1, "update h set k = k"), 1); /* no loan is left to warn */
     close_world(&w);
 }
 
@@ -364,6 +365,89 @@ static void global_cut_off(void **state)
         }
         lab_pass(w.lab, 20 * SECOND_US);
     }
+    close_world(&w);
+}
+
+/* ---- notifications ---- */
+
+struct listener {
+    struct world     *w;
+    size_t            machine;
+    const char       *sql;
+    struct pg_client *pg;
+    unsigned          heard;
+};
+
+static void listener_main(struct env *env, void *arg)
+{
+    struct listener *l = arg;
+
+    if (l->pg == NULL)
+        assert_st_ok(pg_connect(env, sim_node_name(lab_machine(l->w->lab, l->machine)), 5432,
+                                10 * SECOND_US, &l->pg));
+    if (l->sql == NULL) {
+        pg_close(l->pg);
+        return;
+    }
+    assert_st_ok(pg_query(l->pg, l->sql));
+    assert_null(pg_sqlstate(l->pg));
+    for (slice rest = pg_notifications(l->pg); rest.size > 0;
+         rest = slice_from(rest, strlen(rest.data) + 1))
+        l->heard++;
+}
+
+/* NULL: hang up. */
+static void tell(struct listener *l, const char *sql)
+{
+    l->sql = sql;
+    lab_run(l->w->lab, l->machine, listener_main, l);
+}
+
+/* Until every node has a census that lacks the channel. */
+static void await_silence(struct world *w, const char *sql)
+{
+    for (int round = 0; round < 2; round++) {
+        lab_pass(w->lab, round == 0 ? 10 * SECOND_US : SECOND_US);
+        for (size_t machine = 1; machine <= MACHINES; machine++)
+            must(w, machine, sql);
+    }
+    for (size_t machine = 1; machine <= MACHINES; machine++)
+        assert_int_equal(must(w, machine, sql).round_trips, 0);
+}
+
+static void notifications(void **state)
+{
+    static const char write[] = "update t set v = 1 where k = -1; notify c, '#'";
+    struct world      w;
+    struct listener   l = {.w = &w, .machine = 3};
+
+    (void)state;
+    open_world(&w, 2, 1, 0);
+    tell(&l, "listen other");
+    await_silence(&w, "notify c");
+    assert_int_equal(count_trips(&w, 1, write), 1);
+    for (int round = 0; round < 2; round++) {
+        l.heard = 0;
+        tell(&l, "listen c");
+        for (size_t machine = 1; machine <= MACHINES; machine++)
+            must(&w, machine, round == 0 ? "notify c, '#'" : write);
+        lab_pass(w.lab, SECOND_US);
+        tell(&l, "unlisten c");
+        assert_int_equal(l.heard, MACHINES);
+        await_silence(&w, "notify c");
+    }
+    /* A node that was cut off has missed the recall. */
+    l.heard = 0;
+    lab_cut_region(w.lab, 0);
+    lab_pass(w.lab, 3 * SECOND_US);
+    tell(&l, "listen c");
+    lab_mend(w.lab);
+    must(&w, 1, "notify c");
+    lab_pass(w.lab, SECOND_US);
+    tell(&l, "select");
+    assert_int_equal(l.heard, 1);
+    assert_in_range(count_trips(&w, 6, "notify c"), 1, 3);
+    tell(&l, NULL);
     close_world(&w);
 }
 
@@ -470,6 +554,8 @@ int main(int argc, char **argv)
         T("the parts of a long transaction do not count as abandoned", long_transactions),
         T("GLOBAL tables are read without one, and written with one more", global_reads),
         T("GLOBAL tables show no stale row in a region that is cut off", global_cut_off),
+        T("NOTIFY takes none while nobody listens, and a new listener misses nothing",
+          notifications),
         T("a far write whose twin is lost runs once, and is reported truly", lost_twins),
         T("a planted bug is noticed", planted),
     };

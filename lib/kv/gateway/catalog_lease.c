@@ -35,6 +35,7 @@ struct cover {
 struct leased_lock {
     enum lock_strength held, wanted;
     bool               is_leaving; /* it covers nobody further, and is to be given back */
+    uint64_t           serial;     /* for kv_leased_lock() */
     uint64_t           used_us;
     struct list        covers;
 };
@@ -73,6 +74,7 @@ struct catalog_leases {
     struct list        all;
     struct env_cond    changed; /* a request has ended, or a lease */
     uint64_t           started_us;
+    uint64_t           last_serial;   /* of a lock */
     uint64_t           enrolled_us;   /* the length that the list of lessees shows; 0: none */
     uint64_t           enrol_from_us; /* the next attempt; UINT64_MAX while one runs */
     struct fiber      *enroller;
@@ -108,6 +110,12 @@ static void enrol_main(struct env *env, void *arg)
         kv->leases->enrolled_us = MAX(kv->leases->enrolled_us, us);
     kv->leases->enrol_from_us = st_ok(st) ? 0 : env_deadline(env, ENROL_PAUSE_US);
     st_clear(st);
+}
+
+status kv_enrol(struct kv *kv)
+{
+    return kv->leases->enrolled_us != 0 ? STATUS_OK
+                                        : lessees_add(kv, lease_wanted_us(&kv->options));
 }
 
 /* Invariant 4. */
@@ -538,7 +546,21 @@ static bool is_in_demand(struct kv *kv, const struct kv_lock *q, uint64_t now_us
     return true;
 }
 
-/* Invariant 2. */
+/* Invariant 2. `k` may be NULL. */
+static bool is_firm(const struct catalog_lease *l, const struct leased_lock *k, uint64_t now_us)
+{
+    return k != NULL && !k->is_leaving && k->held != LOCK_NONE && !l->is_closed &&
+           now_us < l->grant->promised_us;
+}
+
+uint64_t kv_leased_lock(const struct kv *kv, slice key)
+{
+    const struct catalog_lease *l = lease_of(kv, key);
+    const struct leased_lock   *k = l != NULL ? hmap_get(&l->locks, key) : NULL;
+
+    return is_firm(l, k, env_mono_us(kv->env)) ? k->serial : 0;
+}
+
 static bool try_cover(struct catalog_lease *l, struct kv_txn *t, struct kv_lock *q)
 {
     struct kv          *kv = l->kv;
@@ -546,8 +568,7 @@ static bool try_cover(struct catalog_lease *l, struct kv_txn *t, struct kv_lock 
     uint64_t            now_us = env_mono_us(kv->env);
     struct cover       *c;
 
-    if (k == NULL || k->is_leaving || k->held < q->strength || l->is_closed ||
-        now_us >= l->grant->promised_us)
+    if (!is_firm(l, k, now_us) || k->held < q->strength)
         return false;
     if (l->answered == l->number && now_us - l->asked_us > (l->grant->promised_us - now_us))
         lease_wake(l);
@@ -572,6 +593,7 @@ static struct catalog_lease *want_lock(struct kv *kv, const struct kv_lock *q)
         return NULL;
     if (k == NULL) {
         k = heap_must_alloc(env_heap(kv->env), 1, sizeof *k);
+        k->serial = ++kv->leases->last_serial;
         list_init(&k->covers);
         hmap_put(&l->locks, q->key, k);
     }

@@ -66,7 +66,7 @@ static status scan_lessees(struct kv *kv, struct kv_txn *t, struct arena *a, str
     }
 }
 
-status gateway_list_lessees(struct kv *kv, struct arena *a, struct lessee **out, size_t *count)
+status kv_list_lessees(struct kv *kv, struct arena *a, struct lessee **out, size_t *count)
 {
     struct kv_txn  t = {.owner.id = env_rand64(kv->env) | 1, .snapshot = 1};
     struct listing l = {0};
@@ -76,4 +76,9 @@ status gateway_list_lessees(struct kv *kv, struct arena *a, struct lessee **out,
     *out = l.all;
     *count = l.count;
     return st;
+}
+
+status gateway_list_lessees(struct kv *kv, struct arena *a, struct lessee **out, size_t *count)
+{
+    return kv_list_lessees(kv, a, out, count);
 }

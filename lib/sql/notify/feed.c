@@ -5,7 +5,6 @@
 #include "env/request.h"
 #include "kv/kv.h"
 #include "sql/notify/lanes.h"
-#include "sql/notify/notify.pb-c.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -31,6 +30,7 @@ struct feed {
     struct env          *env;
     struct txn_system   *txns;
     struct mem_account  *account;
+    struct census       *census;
     struct fiber        *fiber; /* NULL before the first use */
     struct env_cond      work, progress;
     struct list          subscribers;
@@ -285,8 +285,10 @@ static void note_news(struct feed *f)
 
 static void on_news(void *feed, const struct rpc_peer *from, const ProtobufCMessage *message)
 {
-    (void)from, (void)message;
-    note_news(feed);
+    struct feed *f = feed;
+
+    if (!census_hear(f->census, from->node_id, (const Notify__News *)message))
+        note_news(f);
 }
 
 static status await_read(struct feed *f, uint64_t timeout_us)
@@ -374,7 +376,7 @@ static void tell_nodes(struct feed *f)
             (void)rpc_send(kv_rpc(kv_of(f)), nodes[i], RPC_NOTIFY, &m.base);
 }
 
-void feed_appended(struct feed *f, unsigned lane, bool has_committed)
+void feed_appended(struct feed *f, unsigned lane, bool has_committed, bool listens)
 {
     f->appenders[lane]--;
     if (f->untrimmed == 0) {
@@ -385,17 +387,34 @@ void feed_appended(struct feed *f, unsigned lane, bool has_committed)
     if (!has_committed)
         return;
     tell_nodes(f);
-    if (!list_empty(&f->subscribers))
+    if (!listens && census_is_used(f->census))
+        note_news(f);
+    else if (!list_empty(&f->subscribers))
         st_clear(await_read(f, ECHO_US));
 }
 
 /* ---- life ---- */
+
+static void list_channels(void *feed, struct channel_set *out)
+{
+    LIST_FOR_EACH (it, &((struct feed *)feed)->subscribers) {
+        struct subscriber *x = CONTAINER_OF(it, struct subscriber, link);
+
+        x->list(x, out);
+    }
+}
+
+struct census *feed_census(const struct feed *f)
+{
+    return f->census;
+}
 
 struct feed *feed_new(struct env *env, struct txn_system *txns, struct mem_account *account)
 {
     struct feed *f = heap_must_alloc(env_heap(env), 1, sizeof *f);
 
     *f = (struct feed){.env = env, .txns = txns, .account = account};
+    f->census = census_new(env, txns, list_channels, f);
     env_cond_init(&f->work);
     env_cond_init(&f->progress);
     list_init(&f->subscribers);
@@ -411,6 +430,7 @@ void feed_free(struct feed *f)
     ASSERT(list_empty(&f->subscribers));
     if (kv_rpc(kv_of(f)) != NULL)
         rpc_off(kv_rpc(kv_of(f)), RPC_NOTIFY);
+    census_free(f->census);
     f->is_stopping = true;
     if (f->fiber != NULL) {
         fiber_cancel(f->fiber);

@@ -9,7 +9,7 @@
 #define LINERA_SQL_NOTIFY_FEED_H
 
 #include "base/list.h"
-#include "txn/txn.h"
+#include "sql/notify/census.h"
 
 struct feed;
 struct feed_entry;
@@ -22,6 +22,8 @@ struct notification {
 /* Zeroed and given its functions by the owner. None of them may yield. */
 struct subscriber {
     bool (*wants)(struct subscriber *x, const struct notification *n);
+    /* Add its channels, and those that its transaction may add. */
+    void (*list)(struct subscriber *x, struct channel_set *out);
     void (*wake)(struct subscriber *x);
     /* It has missed notifications and is no longer subscribed; `why` is taken over. */
     void (*dropped)(struct subscriber *x, status why);
@@ -43,8 +45,10 @@ void MAY_YIELD feed_free(struct feed *f);
  * end, with *lane, also after an error. */
 status MAY_YIELD feed_append(struct feed *f, struct txn *t, const struct notification *list,
                              size_t count, unsigned *lane) MUST_CHECK;
-/* Tell all nodes. If it has committed, wait a moment until this node's subscribers have it. */
-void MAY_YIELD   feed_appended(struct feed *f, unsigned lane, bool has_committed);
+/* Tell all nodes. If it has committed, wait a moment until this node's subscribers have it. Where
+ * nodes are far apart, only a sender that `listens` waits. */
+void MAY_YIELD   feed_appended(struct feed *f, unsigned lane, bool has_committed, bool listens);
+struct census   *feed_census(const struct feed *f);
 
 bool             feed_has_subscribers(const struct feed *f);
 /* Subscribing twice, and leaving twice, do nothing. */

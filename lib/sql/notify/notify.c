@@ -197,6 +197,31 @@ static bool adds_channel(const struct notifier *n, const struct command *c)
     return c->verb == LISTEN && hmap_get(&n->channels, channel_of(c)) == NULL;
 }
 
+static void add_channels(const struct notifier *n, enum verb verb, struct channel_set *out)
+{
+    for (size_t i = 0; i < n->count; i++)
+        if (n->commands[i]->verb == verb)
+            channel_set_add(out, n->context->database_oid, channel_of(n->commands[i]));
+}
+
+static void list_channels(struct subscriber *x, struct channel_set *out)
+{
+    const struct notifier *n = notifier_of(x);
+    slice                  channel;
+
+    for (size_t position = 0; notify_next_channel(n, &position, &channel);)
+        channel_set_add(out, n->context->database_oid, channel);
+    add_channels(n, LISTEN, out);
+}
+
+static status admit(struct notifier *n)
+{
+    struct channel_set channels = {0};
+
+    add_channels(n, LISTEN, &channels);
+    return census_admit(feed_census(n->feed), &channels);
+}
+
 /* New channels count from the end of the log, and before the commit, which may notify them. */
 static status begin_listening(struct notifier *n)
 {
@@ -208,6 +233,7 @@ static status begin_listening(struct notifier *n)
     if (first == n->count)
         return STATUS_OK;
     TRY_RETURN(feed_subscribe(f, &n->subscriber));
+    TRY_RETURN(admit(n));
     TRY_RETURN(feed_sync(f));
     for (size_t i = first; i < n->count; i++)
         if (adds_channel(n, n->commands[i]))
@@ -236,22 +262,37 @@ static status append(struct notifier *n)
     return feed_append(n->feed, n->context->txn, list, count, &n->lane);
 }
 
-/* A commit without writes takes effect at once. If nobody listens then, its notifications need not be
- * stored. Only a node without peers knows that. */
-static bool is_unheard(const struct notifier *n)
+static status ask_census(const struct notifier *n, bool *is_unheard)
+{
+    struct channel_set channels = {0};
+
+    add_channels(n, NOTIFY, &channels);
+    return census_is_unheard(feed_census(n->feed), n->context->txn, &channels, is_unheard);
+}
+
+/* Notifications that nobody listens to need not be stored. A node without peers knows that for a
+ * commit without writes, which takes effect at once. */
+static status find_unheard(const struct notifier *n, bool *is_unheard)
 {
     uint64_t nodes[2];
 
-    return kv_nodes(txn_system_kv(n->txns), nodes, ARRAY_LEN(nodes)) <= 1 &&
-           !txn_has_writes(n->context->txn) && !feed_has_subscribers(n->feed);
+    if (census_is_used(feed_census(n->feed)))
+        return ask_census(n, is_unheard);
+    *is_unheard = kv_nodes(txn_system_kv(n->txns), nodes, ARRAY_LEN(nodes)) <= 1 &&
+                  !txn_has_writes(n->context->txn) && !feed_has_subscribers(n->feed);
+    return STATUS_OK;
 }
 
 status notify_before_commit(struct notifier *n)
 {
+    bool is_unheard = true;
+
     if (LIKELY(notify_mark(n) == 0))
         return STATUS_OK;
     TRY_RETURN(begin_listening(n));
-    return hmap_count(&n->sent) > 0 && !is_unheard(n) ? append(n) : STATUS_OK;
+    if (hmap_count(&n->sent) > 0)
+        TRY_RETURN(find_unheard(n, &is_unheard));
+    return is_unheard ? STATUS_OK : append(n);
 }
 
 static void apply(struct notifier *n, const struct command *c)
@@ -278,7 +319,7 @@ void notify_after_commit(struct notifier *n, bool has_committed)
     if (hmap_count(&n->channels) == 0)
         feed_leave(&n->subscriber);
     if (n->has_lane)
-        feed_appended(n->feed, n->lane, has_committed);
+        feed_appended(n->feed, n->lane, has_committed, notify_is_listening(n));
     n->has_lane = false;
 }
 
@@ -289,12 +330,13 @@ struct notifier *notifier_new(struct feed *feed, struct txn_system *txns, struct
 {
     struct notifier *n = heap_must_alloc(env_heap(c->env), 1, sizeof *n);
 
-    *n = (struct notifier){.subscriber = {.wants = wants, .wake = wake, .dropped = dropped},
-                           .feed = feed,
-                           .txns = txns,
-                           .context = c,
-                           .heap = env_heap(c->env),
-                           .on_dropped = on_dropped};
+    *n = (struct notifier){
+        .subscriber = {.wants = wants, .list = list_channels, .wake = wake, .dropped = dropped},
+        .feed = feed,
+        .txns = txns,
+        .context = c,
+        .heap = env_heap(c->env),
+        .on_dropped = on_dropped};
     hmap_init(&n->channels, n->heap);
     hmap_init(&n->coming, n->heap);
     hmap_init(&n->sent, n->heap);
