@@ -109,7 +109,7 @@ END
     [[ $(linera-dump sql d --for postgresql 2>/dev/null) != *gateway_region* ]]
 
     admin range split d.public.t 7
-    [ "$(admin range list --table d.public.t -F json | jq -r '.ranges[].start' | grep -c '/1/@\(eu\|us\)/1907$')" -eq 2 ]
+    [ "$(admin range list --table d.public.t -F json | jq -r '.ranges[].start_key' | grep -c '/1/@\(eu\|us\)/1907$')" -eq 2 ]
 }
 
 @test "a restore keeps the regions of rows, also without placement" {

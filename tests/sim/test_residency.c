@@ -155,6 +155,8 @@ static void rows_stay_at_home(void **state)
     write_with_others(&p);
     must(p.w.in[A], alter_database(&p.w, "ADD REGION c"));
     run(&p, A, "INSERT INTO t" ROWS("chr(97 + i % 3)", 2000, 2002));
+    /* These rows leave memory, but are few enough to go with the decision. */
+    run(&p, A, "INSERT INTO t" ROWS("chr(97 + i % 3)", 2100, 2120));
     run(&p, A, "INSERT INTO t" ROWS("chr(97 + i % 3)", 3000, 3600));
     run(&p, B, "CREATE INDEX CONCURRENTLY ON t (id, v)");
     close_pinned(&p, C);

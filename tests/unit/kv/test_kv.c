@@ -1,6 +1,7 @@
 /* Transactions whose keys are elsewhere: one case each, on three nodes with make-believe
  * replication. The lists and accounts of tests/sim are what finds the cases that nobody thought of.
  */
+#include "kv/gateway/gateway.h"
 #include "kv/store/eval_internal.h"
 #include "tests/common/lease_world.h"
 
@@ -1012,6 +1013,64 @@ static void losses_at_each_step(void **state)
     }
 }
 
+enum { PREPARED_TXN = 6 };
+
+static void prepare_key(struct order *o)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(o->n->env), NULL);
+    struct engine_batch         batch;
+    struct latch                latch;
+    struct local_prepare p = {.txn_id = PREPARED_TXN, .latch = &latch, .anchor = SLICE_LIT("a")};
+    bool                 moved;
+
+    engine_batch_init(&batch, env_heap(o->n->env));
+    assert_st_ok(engine_batch_put(&batch, slice_cstr(o->key), 0, SLICE_LIT("1")));
+    p.batch = engine_batch_encoded(&batch);
+    assert_st_ok(batch_latch(o->n->env, p.batch, a, &latch));
+    end(o, local_prepare(o->n->kv->store, &p, &moved));
+    assert_false(moved);
+    engine_batch_deinit(&batch);
+}
+
+/* Commit the parts in [key, value). */
+static void resolve_keys(struct order *o)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(o->n->env), NULL);
+    slice  name = span_name(a, (struct kv_span){slice_cstr(o->key), slice_cstr(o->value)});
+    hlc_ts ts;
+
+    assert_st_ok(hlc_now(o->n->kv->options.clock, &ts));
+    end(o, gateway_resolve(o->n->kv, PREPARED_TXN, ts, &name, 1));
+}
+
+/* The ranges are others than those of the names, as after splits and merges. */
+static void parts_in_a_span(void **state)
+{
+    static const char *const bounds[] = {"g", "m"};
+    struct scene             s;
+    struct order             first = {.n = &s.w.nodes[1]}, second = {.n = &s.w.nodes[2]};
+
+    (void)state;
+    scene_open(&s, bounds, ARRAY_LEN(bounds));
+    lease_world_move(&s.w, 2, 2);
+    sim_run_us(s.sim, 20 * MS);
+    assert_int_equal(run(&s, &first, prepare_key, "d", NULL), ST_SUCCESS);
+    assert_int_equal(run(&s, &second, prepare_key, "n", NULL), ST_SUCCESS);
+    assert_int_equal(run(&s, &second, prepare_key, "p", NULL), ST_SUCCESS);
+    assert_int_equal(run(&s, &second, prepare_key, "x", NULL), ST_SUCCESS);
+    lease_world_move(&s.w, 0, 2);
+    lease_world_move(&s.w, 2, 1);
+    assert_int_equal(run(&s, &second, resolve_keys, "b", "x"), ST_SUCCESS);
+    assert_true(list_empty(&kv_evaluator(second.n->kv)->held.all));
+    assert_null(held_find(kv_evaluator(first.n->kv), HELD_PREPARED, PREPARED_TXN, SLICE_LIT("p")));
+    assert_non_null(
+        held_find(kv_evaluator(first.n->kv), HELD_PREPARED, PREPARED_TXN, SLICE_LIT("x")));
+    assert_int_equal(run(&s, &second, resolve_keys, "q", ""), ST_SUCCESS);
+    assert_int_equal(run(&s, &first, scan, NULL, NULL), ST_SUCCESS);
+    assert_string_equal(first.text, "d=1 n=1 p=1 x=1 ");
+    scene_close(&s);
+}
+
 enum { FENCED_TXN = 7 };
 
 static struct range_lease lease_at(struct order *o, slice key)
@@ -1275,6 +1334,7 @@ int main(void)
           losses_at_each_step),
         T("a fence follows its lease as it shrinks, also while its record changes its form",
           fences_follow_leases),
+        T("a decision reaches all parts in the span that it names, and no others", parts_in_a_span),
         T("a decision that was given up but is applied later counts for all parts",
           abandoned_decision),
         T("a commit that was given up keeps its keys until it is applied", abandoned_commit),
