@@ -10,6 +10,7 @@ setup() { export LINERA_CLUSTER; }
 three_regions() {
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     linera-cluster start --regions eu,us,ap --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn >/dev/null 3>&-
+    # shellcheck disable=SC2034 # admin() reads it
     HTTP_PORT=$(cluster_file | jq -r '.nodes[0].http | split(":") | last')
     PGPORT=$(cluster_file | jq -r '.nodes[0].sql | split(":") | last')
     export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=defaultdb
@@ -18,10 +19,11 @@ three_regions() {
 
 # Each line is "STATEMENT => its SQLSTATE, or its rows".
 answers() {
-    local line got
+    local line got wanted
     while read -r line; do
         got=$(psql -X -q -At -v VERBOSITY=sqlstate -c 'set client_min_messages = error' -c "${line% =>*}" 2>&1 | sed 's/^ERROR: *//' | paste -sd ' ')
-        [ "$got" = "$(sed 's/.*=> *//' <<<"$line")" ] || { echo "$line, not $got"; return 1; }
+        wanted=${line##*=>}
+        [ "$got" = "${wanted# }" ] || { echo "$line, not $got"; return 1; }
     done
 }
 
