@@ -250,7 +250,8 @@ static void note_status(struct replica *r)
         if (st.role == RAFT_LEADER && r->role != RAFT_LEADER)
             metric_add(&s->metrics.elections, 1);
         if (st.role == RAFT_LEADER && (r->role != RAFT_LEADER || st.term != r->term))
-            s->elections += !st.by_transfer && st.term > LOG_START_TERM;
+            s->elections +=
+                !st.by_transfer && st.term > LOG_START_TERM && r->desc->replica_count > 1;
         if (st.role != RAFT_LEADER || st.term != r->term)
             proposals_orphan(r);
         log_debug(env_log(s->env), "a range has another leader or term",

@@ -14,7 +14,8 @@ enum {
     MARK_US = 250 * MS,
     EQUAL_US = 30 * SECOND_US,
     IDLE_US = 30 * SECOND_US,
-    REST_US = 12 * SECOND_US, /* nodes look after their ranges every five */
+    FAR_IDLE_US = 45 * SECOND_US, /* a store keeps an interrupted snapshot of a far one for 40 */
+    REST_US = 12 * SECOND_US,     /* nodes look after their ranges every five */
     RANGES_MAX = 64,
 };
 
@@ -295,7 +296,7 @@ static bool await_idle(const struct member *m, uint64_t until_us, struct buf *wo
 
 bool verify_idle(struct simulation *s)
 {
-    uint64_t until_us = sim_now_us(s->sim) + IDLE_US;
+    uint64_t until_us = sim_now_us(s->sim) + (s->o.topology != NULL ? FAR_IDLE_US : IDLE_US);
     bool     is_idle = true;
 
     for (size_t i = 0; i < s->member_count; i++) {

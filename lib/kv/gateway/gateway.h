@@ -212,6 +212,9 @@ bool MAY_YIELD borrowed_scan(struct kv *kv, struct kv_txn *t, const struct kv_re
 /* The leaseholder has answered the scan: many rows count as many reads. Does not yield. */
 void borrower_note_scan(struct kv *kv, const struct kv_scan *scan);
 
+/* How many of the background fibers renew a long loan, which they do without any client. */
+size_t borrower_long_renewals(const struct kv *kv);
+
 /* After background_stop(). */
 void MAY_YIELD borrower_stop(struct kv *kv);
 /* No background fiber may be running. */

@@ -441,6 +441,21 @@ static struct slot *long_slot_new(struct kv *kv, slice key, const struct range_c
     return s;
 }
 
+size_t borrower_long_renewals(const struct kv *kv)
+{
+    size_t   count = 0;
+    uint64_t id;
+    void    *value;
+
+    for (size_t at = 0;
+         kv->borrower != NULL && umap_next(&kv->borrower->loans, &at, &id, &value);) {
+        const struct borrowed *b = value;
+
+        count += b->long_us != 0 && b->is_asking;
+    }
+    return count;
+}
+
 void kv_forget_global(struct kv *kv, uint64_t storage_id)
 {
     uint64_t name;

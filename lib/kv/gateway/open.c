@@ -229,6 +229,7 @@ void kv_work(const struct kv *kv, struct kv_work *out)
     LIST_FOR_EACH (it, &kv->travellers)
         out->travellers++;
     out->travellers -= leases_travelling(kv);
+    out->background -= borrower_long_renewals(kv);
 }
 
 struct lock_edge *kv_list_waits(const struct kv *kv, struct arena *a, size_t *count)
