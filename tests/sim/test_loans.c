@@ -475,7 +475,7 @@ static void planted(void **state)
     test_notices(fails, LOAN_BUG_NO_PUSH, "a write below a borrower's reads", 500);
     test_notices(fails, LOAN_BUG_UNSETTLED, "reads beside writes that precede the loan", 500);
     test_notices(fails, LOAN_BUG_NOT_APPLIED, "reads of a replica that is behind", 500);
-    test_notices_from(12, fails, LOAN_BUG_NO_WAIT, "a silent borrower that is ignored", 500);
+    test_notices_from(17, fails, LOAN_BUG_NO_WAIT, "a silent borrower that is ignored", 500);
     test_notices_from(34, fails, LOAN_BUG_NO_LIMIT, "a write below the limit of an expired loan",
                       500);
     test_notices(fails, LOAN_BUG_NO_GAP, "a loan that continues after it has missed a write", 500);

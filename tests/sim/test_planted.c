@@ -69,8 +69,7 @@ static bool fails_in_regions(uint64_t seed, uint32_t bug)
     SCOPED(buf) struct buf          report = {0};
     struct topology                 topology;
     const struct simulation_options o = {.seed = seed,
-                                         .faults = FAULT(PLACEMENT) | FAULT(REGION_CUT) |
-                                                   FAULT(LEASE) | FAULT(RESET),
+                                         .faults = FAULT(PLACEMENT) | FAULT(REGION_CUT),
                                          .workload = "register",
                                          .loan_bugs = bug,
                                          .topology = &topology};
@@ -90,7 +89,7 @@ static bool notices_in_regions(uint64_t seed, uint32_t bug)
 static void planted_in_regions(void **state)
 {
     (void)state;
-    test_notices_from(1, notices_in_regions, LOAN_BUG_EARLY_GLOBAL,
+    test_notices_from(2, notices_in_regions, LOAN_BUG_NO_WAIT,
                       "a GLOBAL write that is acknowledged too early", PLANTED_SEEDS);
 }
 

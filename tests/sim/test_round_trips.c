@@ -337,6 +337,18 @@ static void global_reads(void **state)
     close_world(&w);
 }
 
+/* The lock that a long loan needs has gone with the change. */
+static void global_undone(void **state)
+{
+    struct world w;
+
+    (void)state;
+    open_global(&w, 1);
+    must(&w, 2, "begin; table h; savepoint s; alter table h set locality global; rollback to s");
+    assert_int_not_equal(count_trips(&w, 2, "table h"), 0);
+    close_world(&w);
+}
+
 /* Each region in turn is cut off while it has loans. It must fail, or wait until it is back. */
 static void global_cut_off(void **state)
 {
@@ -553,6 +565,7 @@ int main(int argc, char **argv)
         T("EXPLAIN ANALYZE counts them", explain_counts),
         T("the parts of a long transaction do not count as abandoned", long_transactions),
         T("GLOBAL tables are read without one, and written with one more", global_reads),
+        T("a table is not GLOBAL after a rollback to a savepoint", global_undone),
         T("GLOBAL tables show no stale row in a region that is cut off", global_cut_off),
         T("NOTIFY takes none while nobody listens, and a new listener misses nothing",
           notifications),

@@ -144,7 +144,9 @@ static void warning_init(struct warning *w, const struct loan *l, const struct l
                          hlc_ts ts)
 {
     w->node = l->node;
-    w->until_us = MAX(l->until_us, env_deadline(w->store->env, WARNING_US));
+    w->until_us = env_deadline(w->store->env, WARNING_US);
+    if (!loan_has_bug(&w->store->options, LOAN_BUG_NO_WAIT))
+        w->until_us = MAX(w->until_us, l->until_us);
     linera__loan__request__init(&w->request);
     linera__loan__warning__init(&w->m);
     w->request.id = l->id;
