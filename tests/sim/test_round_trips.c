@@ -285,19 +285,6 @@ static void explain_counts(void **state)
     close_world(&w);
 }
 
-/* The commit has two phases, and the sweep for abandoned parts comes between them. */
-static void long_transactions(void **state)
-{
-    struct world w;
-
-    (void)state;
-    open_world(&w, 2, 1, 0);
-    for (int i = 0; i < 6; i++)
-        must(&w, 3,
-             "update t set v = 1 where k = -1; select pg_sleep(3.1); comment on table u is '#'");
-    close_world(&w);
-}
-
 /* ---- GLOBAL tables ---- */
 
 static void open_global(struct world *w, uint64_t seed)
@@ -563,7 +550,6 @@ int main(int argc, char **argv)
         T("writes take no more by the extended protocol, or at READ COMMITTED", other_ways),
         T("a login and a look at the catalog take none", logins),
         T("EXPLAIN ANALYZE counts them", explain_counts),
-        T("the parts of a long transaction do not count as abandoned", long_transactions),
         T("GLOBAL tables are read without one, and written with one more", global_reads),
         T("a table is not GLOBAL after a rollback to a savepoint", global_undone),
         T("GLOBAL tables show no stale row in a region that is cut off", global_cut_off),

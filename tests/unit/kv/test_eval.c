@@ -218,6 +218,27 @@ TXN_TEST(gc_beside_wait)
     }
 }
 
+/* The sweep for abandoned parts goes by `made`. */
+TXN_TEST(age_of_part)
+{
+    struct eval_commit  c = {.txn_id = 7};
+    struct engine_batch batch;
+    const struct held  *part;
+    slice               key = SLICE_LIT("x");
+    hlc_ts              later;
+
+    assert_int_equal(replicator_find(f->replicator, key, &c.lease, &(uint64_t){0}), RANGE_HERE);
+    engine_batch_init(&batch, env_heap(f->env));
+    assert_st_ok(hlc_now(f->clock, &c.ts));
+    assert_st_ok(hlc_now(f->clock, &later));
+    assert_st_ok(engine_batch_put(&batch, key, c.ts, SLICE_LIT("1")));
+    assert_st_ok(eval_prepare(f->evaluator, &c, SLICE_LIT("a"), engine_batch_encoded(&batch)));
+    part = CONTAINER_OF(f->evaluator->held.all.next, struct held, link);
+    assert_true(c.ts < later && part->made >= later);
+    assert_st_ok(eval_resolve(f->evaluator, &c.lease, key, c.txn_id, 0));
+    engine_batch_deinit(&batch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +246,7 @@ int main(void)
         T("garbage goes, and nobody reads below the threshold", gc),
         T("neither does a read that has waited while the threshold rose", gc_beside_wait),
         T("the background fiber keeps a hot key small", gc_in_background),
+        T("a part is as old as its preparation, however old its timestamp is", age_of_part),
         T("limits do not hide the end of a scan", scan_ends),
         T("uncertain versions are seen or are an error", uncertain),
         T("versions of the own lease are never uncertain", certain),
