@@ -5,7 +5,8 @@
  *
  *     replay: LINERA_SEEDS=17 LINERA_TEST='the title' build/test/tests/sim/test_txn
  *
- * LINERA_TEST selects tests by title, with the wildcards * and ?. test.h includes this file. */
+ * LINERA_TEST selects tests by title and LINERA_SKIP leaves them out, with the wildcards * and ?.
+ * test.h includes this file. */
 #ifndef LINERA_TESTS_COMMON_SEEDS_H
 #define LINERA_TESTS_COMMON_SEEDS_H
 

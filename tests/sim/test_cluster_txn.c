@@ -517,15 +517,15 @@ static void planted_in_parallel_commits(void **state)
         const char    *name;
     } bugs[] = {
         {STAGE_BUG_NO_PROOF, 1, "a pushed part that does not prove the reads"},
-        {STAGE_BUG_OWN_TS, 2, "parts that commit at their own timestamps"},
+        {STAGE_BUG_OWN_TS, 7, "parts that commit at their own timestamps"},
         {STAGE_BUG_NO_VALUES, 1, "reads that miss the values of open latches"},
         {STAGE_BUG_NO_RESTORE, 1, "a new lease that does not latch staged parts"},
         {STAGE_BUG_NO_REFUSAL, 69, "a missing part that is staged later"},
         {STAGE_BUG_NO_MARKER, 1, "a resolved part without a marker"},
-        {STAGE_BUG_EARLY_FORGET, 104, "markers that go too early"},
-        {STAGE_BUG_NO_FOLLOW, 6, "recovery that looks at one part"},
+        {STAGE_BUG_EARLY_FORGET, 112, "markers that go too early"},
+        {STAGE_BUG_NO_FOLLOW, 9, "recovery that looks at one part"},
         {STAGE_BUG_NO_CONFIRM, 62, "parts that do not confirm the locks"},
-        {STAGE_BUG_NO_PROBE, 40, "a lost answer that counts as not committed"},
+        {STAGE_BUG_NO_PROBE, 60, "a lost answer that counts as not committed"},
         {STAGE_BUG_NO_ORDER, 1,
          "a write that goes before the versions of a latch that it has passed"},
     };
@@ -550,9 +550,9 @@ static void notices_from(uint64_t first, enum kv_bug bug, const char *name)
 static void planted_in_batches(void **state)
 {
     (void)state;
-    notices_from(113, KV_BUG_BATCH_UNCLAIMED, "locks of a batch without claims");
-    notices_from(345, KV_BUG_BATCH_UNNOTED, "reads of a batch that are not recorded");
-    notices_from(501, KV_BUG_BATCH_STALE, "answers that outlive their snapshot");
+    notices_from(119, KV_BUG_BATCH_UNCLAIMED, "locks of a batch without claims");
+    notices_from(369, KV_BUG_BATCH_UNNOTED, "reads of a batch that are not recorded");
+    notices_from(547, KV_BUG_BATCH_STALE, "answers that outlive their snapshot");
     notices_from(3, KV_BUG_BATCH_UNSETTLED, "deferred locks that are not taken");
 }
 

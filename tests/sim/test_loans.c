@@ -476,10 +476,10 @@ static void planted(void **state)
     test_notices(fails, LOAN_BUG_UNSETTLED, "reads beside writes that precede the loan", 500);
     test_notices(fails, LOAN_BUG_NOT_APPLIED, "reads of a replica that is behind", 500);
     test_notices_from(17, fails, LOAN_BUG_NO_WAIT, "a silent borrower that is ignored", 500);
-    test_notices_from(34, fails, LOAN_BUG_NO_LIMIT, "a write below the limit of an expired loan",
+    test_notices_from(38, fails, LOAN_BUG_NO_LIMIT, "a write below the limit of an expired loan",
                       500);
     test_notices(fails, LOAN_BUG_NO_GAP, "a loan that continues after it has missed a write", 500);
-    test_notices_from(108, fails, LOAN_BUG_NOT_PRESUMED, "loans that a new lease ignores", 500);
+    test_notices_from(112, fails, LOAN_BUG_NOT_PRESUMED, "loans that a new lease ignores", 500);
     test_notices(global_fails, LOAN_BUG_EARLY_GLOBAL,
                  "a global write that a new lease acknowledges too early", 500);
     test_notices(global_fails, LOAN_BUG_NO_WAIT,

@@ -1069,8 +1069,8 @@ static void planted(void **state)
         {"absorbs a replica that is behind", STORE_BUG_MERGE_NO_CATCH_UP, 1},
         {"unseals before the merge is decided", STORE_BUG_MERGE_EARLY_UNSEAL, 131},
         {"never unseals", STORE_BUG_MERGE_NO_UNSEAL, 1},
-        {"removes a replica that is yet to be absorbed", STORE_BUG_MERGE_EARLY_REMOVAL, 27},
-        {"removes a log that a replay needs", STORE_BUG_MERGE_EARLY_LOG, 1},
+        {"removes a replica that is yet to be absorbed", STORE_BUG_MERGE_EARLY_REMOVAL, 89},
+        {"removes a log that a replay needs", STORE_BUG_MERGE_EARLY_LOG, 4},
     };
 
     (void)state;

@@ -410,7 +410,7 @@ static void planted(void **state)
     (void)state;
     test_notices(fails, TWIN_BUG_NO_TICKET, "a shipped commit without a ticket", 500);
     test_notices(fails, TRAVEL_BUG_FORGETS, "a block that continues without its twin", 500);
-    test_notices_from(107, fails, TICKET_BUG_NO_FENCE, "a commit settled without its fence", 500);
+    test_notices_from(124, fails, TICKET_BUG_NO_FENCE, "a commit settled without its fence", 500);
 }
 
 /* ---- requests that come twice ---- */
