@@ -54,3 +54,17 @@ bool txn_has_several_homes(const struct txn *t, const struct latch *writes)
             return true;
     return false;
 }
+
+bool txn_may_have_several_homes(const struct txn *t)
+{
+    const struct keymap_node *first = keymap_first(&t->buffer.map);
+
+    if (LIKELY(t->pinned == NULL))
+        return false;
+    if (t->buffer.live > LATCH_POINTS_MAX || t->buffer.range_deletes != NULL)
+        return true;
+    for (const struct keymap_node *n = first; n != NULL; n = keymap_next(n))
+        if (!slice_eq(home_of(t, keymap_key(n)), home_of(t, keymap_key(first))))
+            return true;
+    return false;
+}

@@ -26,7 +26,8 @@ static bool take_fields(slice bytes, struct fields *out)
            out->key.size <= TXN_KEY_SIZE_MAX;
 }
 
-/* Empty if some writes have left the buffer. */
+/* Where the commit will be decided. Empty if some writes have left the buffer, or if the decision will
+ * lie at an anchor of the system (pinned.h): the range of a written key would not know it. */
 static slice first_key(const struct txn *t)
 {
     const struct keymap_node *n = keymap_first(&t->buffer.map);
@@ -40,6 +41,8 @@ static slice first_key(const struct txn *t)
     for (const struct range_delete *d = t->buffer.range_deletes; d != NULL; d = d->older)
         if (key.size == 0 || slice_cmp(d->start, key) < 0)
             key = d->start;
+    if (key.size > 0 && (uint8_t)key.data[0] > KEY_SPACE_SYSTEM && txn_may_have_several_homes(t))
+        return SLICE_EMPTY;
     return key;
 }
 

@@ -141,6 +141,8 @@ struct txn {
 
 /* Whether some of the keys are pinned to a region, and others are not pinned to that one. */
 bool txn_has_several_homes(const struct txn *t, const struct latch *writes);
+/* True whenever a commit of the buffer would find that, and sometimes if it would not. */
+bool txn_may_have_several_homes(const struct txn *t);
 
 struct txn_cursor {
     struct list         link;

@@ -5,7 +5,9 @@
  * files that have no name, or are gone by the end, count too. */
 #include "tests/sim/by_row_lab.h"
 
-#include "txn/txn.h"
+#include "range/keys.h"
+#include "txn/pinned.h"
+#include "txn/ticket.h"
 
 enum { NODES = 2, MACHINES = NODES * REGIONS };
 
@@ -162,11 +164,54 @@ static void rows_stay_at_home(void **state)
     close_pinned(&p, C);
 }
 
+/* Commit a key in each of two storages, and ask for the outcome as a node does that has lost its twin. */
+static enum status_code settle(struct env *env, struct txn_system *txns, const char *second_home)
+{
+    struct txn_ticket ticket = {0};
+    uint64_t          since_us = env_mono_us(env);
+    struct txn       *t;
+    enum status_code  code;
+    status            st;
+
+    assert_st_ok(txn_begin(txns, NULL, &t));
+    for (uint64_t storage = 900000; storage < 900002; storage++) {
+        SCOPED(buf) struct buf key = {0};
+
+        txn_mark_pinned(t, storage, storage == 900000 ? "a" : second_home);
+        key_append_index(&key, storage, 1);
+        assert_st_ok(txn_put(t, buf_slice(&key), SLICE_LIT("row")));
+    }
+    assert_st_ok(txn_ticket_renew(t, &ticket, NULL));
+    assert_st_ok(txn_commit(t));
+    txn_free(t);
+    st = txn_ticket_settle(txns, buf_slice(&ticket.bytes), since_us);
+    code = status_code(st);
+    st_clear(st);
+    buf_deinit(&ticket.bytes);
+    return code;
+}
+
+static void tickets_main(struct env *env, void *txns)
+{
+    assert_int_equal(settle(env, txns, "a"), ST_SUCCESS);
+    assert_int_equal(settle(env, txns, "b"), ST_OUTCOME_UNKNOWN);
+}
+
+static void tickets_deny_no_commit(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 1, 2 * MS, 1);
+    lab_run(w.lab, 2, tickets_main, node_txns(lab_node(w.lab, 2)));
+    close_world(&w);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         T("no disk of another region gets a value of a pinned table", a_table_stays_at_home),
         T("no disk of another region gets a value of a pinned row", rows_stay_at_home),
+        T("a ticket names no key whose range would not know the decision", tickets_deny_no_commit),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);
