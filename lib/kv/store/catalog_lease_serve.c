@@ -432,6 +432,13 @@ status leases_recall(struct kv_store *store, slice key, bool until_gone)
     return STATUS_OK;
 }
 
+status leases_outlast_former_lives(struct kv_store *store, slice key)
+{
+    return is_leased_descriptor(key) && !kv_has_bug(&store->options, KV_BUG_FORMER_LEASES)
+               ? sleep_until(store->env, store->leases.former_lives_us)
+               : STATUS_OK;
+}
+
 void leases_granted_free(struct kv_store *store)
 {
     uint64_t node;

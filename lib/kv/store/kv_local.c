@@ -265,6 +265,8 @@ status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *
     DASSERT(!got.granted || store->options.rpc == NULL ||
             !replicator_holds(store->replicator, &l->lease) ||
             (local_keeps_locks_of(store, l->key) && !tenure_is_collecting(store, l->key)));
+    if (UNLIKELY(got.waited) && st_ok(st) && got.granted && lease_may_conflict(l->key, l->strength))
+        st = leases_outlast_former_lives(store, l->key);
     if (st_ok(st) && got.granted && l->read)
         st = read_locked(store, l);
     return finish(store, &l->lease, st, moved);

@@ -331,6 +331,9 @@ void search_deadlocks(struct kv_store *store);
  * those of their transactions. Locks of gateways that do not answer stay, unless `until_gone`. When
  * this returns nothing was granted since. CANCELLED. */
 status MAY_YIELD leases_recall(struct kv_store *store, slice key, bool until_gone) MUST_CHECK;
+/* After such a lock has waited: a gateway may have restarted meanwhile, which ends the locks of its
+ * lease but not its promise. CANCELLED. */
+status MAY_YIELD leases_outlast_former_lives(struct kv_store *store, slice key) MUST_CHECK;
 void             leases_granted_free(struct kv_store *store);
 
 /* ---- loan_lend.c, loan_read.c ---- */
