@@ -90,6 +90,8 @@ void             plan_deinit(struct plan *p);
  * take such rows. A node cannot know where a URL keeps its data. */
 status MAY_YIELD plan_check_restricted(struct backups *b, const checkpoint_record *c,
                                        uint32_t database_oid, hlc_ts ts) MUST_CHECK;
+/* The same for the link under way: at its end, and for a segment at any time within it. */
+status MAY_YIELD plan_check_link(struct backups *b, const checkpoint_record *c) MUST_CHECK;
 /* The position of the first life that ends above `key`. */
 size_t           lives_find(span_life *const *lives, size_t count, slice key);
 

@@ -362,7 +362,7 @@ status link_advance(struct step *k)
     struct round r = {.k = k, .l = k->c->link, .plan = &k->run->plan};
 
     TRY_RETURN(plan_make(k->b, r.l->header, &k->run->plan));
-    TRY_RETURN(plan_check_restricted(k->b, k->c, r.l->header->database_oid, r.l->header->to));
+    TRY_RETURN(plan_check_link(k->b, k->c));
     TRY_RETURN(file_receipts(k));
     return r.l->stage == STAGE(RANGES) ? write_lanes(&r) : write_own_piece(&r);
 }

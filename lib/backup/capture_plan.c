@@ -79,6 +79,28 @@ status plan_check_restricted(struct backups *b, const checkpoint_record *c, uint
     return st;
 }
 
+static status refuse_restricted_version(void *database_oid, const struct txn_version *v)
+{
+    return v->is_tombstone ? STATUS_OK : refuse_restricted(database_oid, v->key, v->value);
+}
+
+status plan_check_link(struct backups *b, const checkpoint_record *c)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    header_record              *h = c->link->header;
+    struct kv_span              span = descriptors_of(a, OBJECT_DATABASE);
+    struct txn                 *t;
+    status                      st;
+
+    TRY_RETURN(plan_check_restricted(b, c, h->database_oid, h->to));
+    if (c->with_restricted || h->kind != LINK_SEGMENT)
+        return STATUS_OK;
+    TRY_RETURN(capture_read_at(b, h->from, &t));
+    st = txn_scan_versions(t, &span, 1, h->to, refuse_restricted_version, &h->database_oid);
+    txn_free(t);
+    return st;
+}
+
 /* A span enters or leaves with a commit. */
 struct turn {
     slice  start;

@@ -191,3 +191,18 @@ END
     admin restore "$BACKUPS/all" --without-placement
     [ "$(placement d)$(in_db d 'table t')" = 1 ]
 }
+
+@test "an archive takes no rows of a restricted database that comes and goes between two of its writes" {
+    local job
+    new_node --locality region=eu
+    job=$(admin backup archive "$BACKUPS/brief" --interval 100ms -F json | jq .job.id)
+    archive_is() { [ "$(admin backup status -F json | jq -r '.places[0].archive')" = "$1" ]; }
+    until_true 30 archive_is current
+    admin job pause "$job"
+    q 'create database d primary region eu placement restricted'
+    in_db d 'create table t as select 1'
+    q 'drop database d'
+    admin job resume "$job"
+    is_refused() { admin backup status -F json | jq -r '.places[0].problem' | grep -q -- --with-restricted; }
+    until_true 30 is_refused
+}
