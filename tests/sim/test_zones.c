@@ -362,6 +362,57 @@ static void rows_main(UNUSED struct env *env, void *arg)
     q->answer = arena_printf(q->w->a, "%zu", count);
 }
 
+static void required_main(UNUSED struct env *env, void *arg)
+{
+    struct question            *q = arg;
+    struct zones               *z = zones_of(node_txns(lab_node(q->w->lab, 1)));
+    const struct storage_zones *row;
+
+    assert_st_ok(zones_refresh(z));
+    q->answer = "";
+    for (size_t i = 0; (row = zone_map_row(zones_map(z), i)) != NULL; i++) {
+        for (size_t k = 0; k < row->part_count; k++) {
+            const char *must = strstr(row->parts[k].rule, "require=region=");
+
+            q->answer = arena_printf(q->w->a, "%s%s%c", q->answer, i > 0 && k == 0 ? " " : "",
+                                     must != NULL ? must[strlen("require=region=")] : '-');
+        }
+    }
+}
+
+/* A word for each storage, with the region that each of its parts requires. */
+static const char *required(struct world *w)
+{
+    struct question q = {.w = w};
+
+    lab_run(w->lab, 1, required_main, &q);
+    return q.answer;
+}
+
+/* The third storage has the primary key, the index and the log of its build. */
+static void the_past_stays_at_home(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 1);
+    must(&w, "ALTER DATABASE postgres PRIMARY REGION a; ALTER DATABASE postgres ADD REGION b");
+    must(&w, "CREATE TABLE t (k int PRIMARY KEY, v int) LOCALITY REGIONAL BY TABLE IN b");
+    must(&w, "INSERT INTO t VALUES (1, 1)");
+    must(&w, "ALTER TABLE t SET LOCALITY REGIONAL BY ROW");
+    must(&w, "TRUNCATE t");
+    must(&w, "CREATE INDEX i ON t (v)");
+    must(&w, "ALTER DATABASE postgres PLACEMENT RESTRICTED");
+    assert_string_equal(required(&w), "b aba abababa");
+    must(&w, "DROP INDEX i");
+    must(&w, "ALTER DATABASE postgres SET PRIMARY REGION b");
+    assert_string_equal(required(&w), "b aba ababab");
+    must(&w, "ALTER DATABASE postgres SET PRIMARY REGION a");
+    lab_pass(w.lab, 70 * SECOND_US);
+    must(&w, "CREATE TABLE after ()");
+    assert_string_equal(required(&w), "b aba abababa a");
+    close_world(&w);
+}
+
 static void rows_are_swept(UNUSED void **state)
 {
     struct world    w;
@@ -410,6 +461,8 @@ int main(void)
         T("a table and an index follow their rules, and only committed ones", follows_goals),
         T("tables and the catalog survive the primary region, and leases come home", survives_home),
         T("a range whose home is lost for good goes on from its non-voters", non_voters_recover),
+        T("former storage and dropped indexes keep their homes, and obey new musts",
+          the_past_stays_at_home),
         T("no kind of new storage leaves a restricted value on another region's disk",
           new_storage_is_placed),
         T("neither repair nor a hand breaks a must", musts_hold),

@@ -180,6 +180,36 @@ static const char *own_rule(const struct storage_zones *s)
     return s->parts[s->part_count - 1].rule;
 }
 
+/* The region of the database that a rule requires, or else wants the lease in. NULL: neither. */
+static const char *home_by_rule(struct arena *a, const struct database_desc *d,
+                                const struct zone_rule *r)
+{
+    const struct zone_places *p = r->require.count > 0 ? &r->require : &r->leases;
+    struct region_list        all = database_regions(a, d);
+    const char               *name =
+        p->count > 0 ? arena_cstr(a, locality_value(p->items[0].tiers, "region")) : "";
+
+    return region_list_has(&all, name) ? name : NULL;
+}
+
+/* The rule for keys that no descriptor names any more, and that have had `old`. They stay in their
+ * home, which only that rule still knows. But they obey the musts that the table has got since. */
+static const char *rule_of_past(struct arena *a, const struct database_desc *d,
+                                const struct table_desc *t, const char *old)
+{
+    struct zone_rule was = {0}, now = {0};
+
+    follow_text(a, old, &was);
+    follow_text(a, placement_rule(a, d, t, NULL, home_by_rule(a, d, &was)), &now);
+    if (!zone_rule_has_musts(&now))
+        return old;
+    if (was.require.count > 0)
+        now.require = was.require;
+    if (now.forbid.count == 0)
+        now.forbid = was.forbid;
+    return zone_rule_print(a, &now);
+}
+
 /* An index that is dropped, or not committed yet, keeps the rules that it has in `old`. */
 static struct storage_zones rules_over(struct arena *a, const struct database_desc *d,
                                        const struct table_desc *t, const struct storage_zones *old)
@@ -187,10 +217,16 @@ static struct storage_zones rules_over(struct arena *a, const struct database_de
     struct storage_zones s =
         storage_zones_make(a, t->storage_id, placement_rule(a, d, t, NULL, t->home_region));
 
-    for (size_t i = 0; old != NULL && i + 1 < old->part_count; i++)
-        if (strcmp(old->parts[i].rule, own_rule(old)) != 0)
-            storage_zones_paint(a, &s, old->parts[i].from, old->parts[i + 1].from,
-                                old->parts[i].rule);
+    for (size_t i = 0; old != NULL && i < old->part_count; i++) {
+        slice from = old->parts[i].from;
+        slice to =
+            i + 1 < old->part_count ? old->parts[i + 1].from : index_start(a, t->next_key_id);
+
+        /* In a divided table, keys with the table's own rule have a home of their own too. */
+        if (slice_cmp(from, to) < 0 &&
+            (t->region_column != 0 || strcmp(old->parts[i].rule, own_rule(old)) != 0))
+            storage_zones_paint(a, &s, from, to, rule_of_past(a, d, t, old->parts[i].rule));
+    }
     for (size_t i = 0; i < t->index_count; i++)
         paint_index(a, d, t, &t->indexes[i], t->indexes[i].key_id, &s);
     if (t->region_column != 0 && t->log_key_id != 0)
@@ -581,7 +617,21 @@ static void plan_other_tables(struct plan *p)
             plan_table(p, value);
 }
 
-/* The past of a table follows the table. A dropped table keeps its rules. */
+static void plan_retired_parts(struct plan *p, const struct table_desc *t,
+                               const struct storage_zones *row)
+{
+    const struct database_desc *d = database_of(p->v, t);
+    struct arena               *a = p->scratch;
+    struct storage_zones        wanted =
+        storage_zones_make(a, row->storage_id, rule_of_past(a, d, t, own_rule(row)));
+
+    for (size_t i = 0; i + 1 < row->part_count; i++)
+        storage_zones_paint(a, &wanted, row->parts[i].from, row->parts[i + 1].from,
+                            rule_of_past(a, d, t, row->parts[i].rule));
+    plan_row(p, &wanted);
+}
+
+/* The past of a table follows the table, if both have one home. A dropped table keeps its rules. */
 static void plan_retired(struct plan *p, const struct history_retired *r)
 {
     const struct object        *o = last_version(p->v, OBJECT_TABLE, r->table_oid);
@@ -590,8 +640,12 @@ static void plan_retired(struct plan *p, const struct history_retired *r)
     struct storage_zones        wanted;
 
     if (r->key_id != 0 || (o != NULL && o->table->storage_id == r->storage_id) ||
-        (row != NULL && (o == NULL || row->part_count > 1)))
+        (row != NULL && o == NULL))
         return;
+    if (row != NULL && (row->part_count > 1 || o->table->region_column != 0)) {
+        plan_retired_parts(p, o->table, row);
+        return;
+    }
     if (o != NULL)
         rule = placement_rule(p->scratch, database_of(p->v, o->table), o->table, NULL,
                               o->table->home_region);
