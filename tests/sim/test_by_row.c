@@ -62,6 +62,32 @@ static void the_column_is_kept(void **state)
     fails(s, "INSERT INTO t VALUES (10, 'a')", "23505");
     must(s, "CREATE MATERIALIZED VIEW m AS SELECT 1");
     fails(s, "ALTER TABLE m SET" BY_ROW, "0A000");
+    must(s, "CREATE TYPE pair AS (k int, r text); CREATE TABLE typed OF pair");
+    fails(s, "CREATE TABLE u OF pair" BY_ROW, "42809");
+    fails(s, "ALTER TABLE typed SET" BY_ROW, "42809");
+    must(s, "CREATE TABLE u OF pair" BY_ROW " AS r");
+    close_world(&w);
+}
+
+/* A move waits for KEY SHARE before it has any other lock, so the holder may still update the row. */
+static void a_move_locks_the_key(void **state)
+{
+    struct world w;
+
+    (void)state;
+    open_world(&w, 1, 2 * MS, 1);
+    must(w.in[A], "CREATE TABLE t (k int PRIMARY KEY, v int)" BY_ROW);
+    must(w.in[A], "INSERT INTO t VALUES (1, 0)");
+    must(w.in[A], "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT FROM t FOR KEY SHARE");
+    must(w.in[B], "SET default_transaction_isolation = 'read committed'");
+    lab_send(w.in[B], "UPDATE t SET linera_region = 'b'");
+    lab_pass(w.lab, 200 * MS);
+    must(w.in[A], "UPDATE t SET v = 1; COMMIT");
+    for (int i = 0; i < 100 && lab_receive(w.in[B]) == NULL; i++)
+        lab_pass(w.lab, 100 * MS);
+    assert_non_null(lab_receive(w.in[B]));
+    assert_string_equal(lab_receive(w.in[B])->sqlstate, "00000");
+    gives(w.in[C], "SELECT v || linera_region FROM t", "1b");
     close_world(&w);
 }
 
@@ -642,6 +668,7 @@ int main(int argc, char **argv)
         T("a row gets its gateway's region, also in a shipped transaction, and no unknown one",
           the_gateway_gives_the_region),
         T("the region column is text and not null, and stays so", the_column_is_kept),
+        T("a row that is to move is locked as if its key changed", a_move_locks_the_key),
         T("a table keeps its rows through SET LOCALITY, ADD REGION, DROP REGION and UNDROP",
           localities_and_regions_change),
         T("the past of a table can be read and restored, whatever its locality is today",

@@ -13,8 +13,16 @@
 
 /* ---- the column ---- */
 
+status by_row_refuse_typed(void)
+{
+    return status_hint(status_new(ST_WRONG_OBJECT_TYPE, "cannot add column to typed table"),
+                       "Name a column of the type with REGIONAL BY ROW AS.");
+}
+
 static status add_column(const struct ddl *d, struct table_desc *t, struct column_desc **out)
 {
+    if (t->of_type != 0)
+        return by_row_refuse_typed();
     if (t->column_count >= COLUMNS_MAX)
         return status_new(ST_TOO_MANY_COLUMNS, "tables can have at most %d columns", COLUMNS_MAX);
     *out = draft_add_column(d, t);

@@ -8,6 +8,9 @@
  * the gateway's region as its default if it has none. `name` NULL: linera_region, added if missing. */
 status by_row_set_column(const struct ddl *d, struct table_desc *t, const char *name) MUST_CHECK;
 
+/* The error for a typed table that lacks the column. */
+status by_row_refuse_typed(void) MUST_CHECK;
+
 /* Put `t`, which differs from `before` in its locality. If its keys change, rewrite the rows. */
 status by_row_alter(const struct ddl *d, const struct table_desc *before, struct table_desc *t)
     MUST_CHECK;

@@ -1,6 +1,7 @@
 /* Composite types, which are relations without rows, and the tables that are made OF one. */
 #include "cluster/version.h"
 #include "sql/ddl/alter.h"
+#include "sql/ddl/by_row.h"
 #include "sql/ddl/named.h"
 
 #define CHANGE(kind) PG_QUERY__ALTER_TABLE_TYPE__AT_##kind
@@ -264,6 +265,9 @@ status ddl_create_typed_table(const struct ddl *d, const PgQuery__Node *n)
             continue;
         struct table_desc *t = table_desc_copy(d->a, changes[i].after, 0);
 
+        if (t->region_column != 0 &&
+            table_column_by_name(type, t->columns[t->region_column - 1].name) == NULL)
+            return by_row_refuse_typed();
         t->of_type = type->oid;
         for (size_t k = 0; k < t->column_count; k++)
             t->columns[k].collation = table_column_by_name(type, t->columns[k].name)->collation;

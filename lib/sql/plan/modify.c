@@ -256,6 +256,11 @@ static status resolve_conflict(struct level *lv, struct plan_modify *m, struct e
 /* Does the change touch a column that a unique index, and so maybe a foreign key, looks at? */
 static bool touches_key(const struct plan_modify *m, size_t first, size_t count)
 {
+    for (size_t s = first; s < first + count; s++) {
+        if (m->layout->desc->region_column != 0 &&
+            m->assignments[s].column == m->layout->desc->region_column)
+            return true;
+    }
     for (size_t i = 0; i < m->layout->index_count; i++) {
         const struct index_desc *ix = m->layout->indexes[i].desc;
 

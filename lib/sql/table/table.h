@@ -118,7 +118,8 @@ status table_open(struct sql_context *c, struct arena *a, const struct table_lay
 /* Release what does not live in the arena (key buffers). Accepts NULL. */
 void   table_close(struct table *t);
 
-/* Whether the column is part of a unique index, so that a foreign key may point at it. */
+/* Whether the column is part of a unique index, so that a foreign key may point at it, or is the
+ * region column, whose change moves the row. */
 bool table_is_key_column(const struct table_layout *l, int16_t column);
 
 const struct table_layout *table_layout_of(const struct table *t);

@@ -269,6 +269,8 @@ const struct table_layout *table_layout_of(const struct table *t)
 
 bool table_is_key_column(const struct table_layout *l, int16_t column)
 {
+    if (column > 0 && column == l->desc->region_column)
+        return true;
     for (size_t i = 0; i < l->index_count; i++) {
         for (size_t k = 0; l->indexes[i].desc->unique && k < l->indexes[i].part_count; k++) {
             if (l->indexes[i].parts[k].column == column)
