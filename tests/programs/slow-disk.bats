@@ -46,10 +46,11 @@ finds() { grep -qx "$2" <(findings "$1"); }
         refute ready_says 3 '"ready"'
         read -rt 0.4 <> <(:) || true
     done
+    linera-chaos inject disk-slow 3 --by 8s # at 2.5 s the node falls silent only for moments
     named_while_silent() { [ "$(findings 1 | grep -v 'null$' | xargs)" = 'slow-disk 3' ] && tail -1 "$BATS_TEST_TMPDIR/found" | grep -q under-replicated; }
     until_true 60 named_while_silent
     linera-chaos heal 3>&-
-    run -1 grep -E 'kept the worker.* us=2[4-9][0-9]{5} cpu_us=[0-9]{1,4}\b' <(linera-cluster logs 3)
+    run -1 grep -E 'kept the worker.* us=(2[4-9]|79|8[0-9])[0-9]{5} cpu_us=[0-9]{1,4}\b' <(linera-cluster logs 3)
 }
 
 @test "a node is not ready while its disk stalls, or while it reaches no quorum" {
