@@ -190,7 +190,8 @@ paths:
     get:
       summary: "The round trips between all nodes."
       description: "Each is the lowest of the last four seconds, as the first node has measured it. The format table is a matrix in milliseconds; the
-        others have a row for each pair. For superusers and members of pg_monitor. Command: linera-admin node latency."
+        others have a row for each pair. Until an upgrade from 0.2.0 is finalized, only the node that is asked has its row filled. For superusers and
+        members of pg_monitor. Command: linera-admin node latency."
       responses:
         "200":
           description: "Done."
@@ -430,8 +431,8 @@ paths:
     post:
       summary: "Split a table's range at the beginning of a row."
       description: "The answer is the new range. In place of the table, linera-admin takes a key as \"range list\" prints it. A sharded key is split
-        in each of its shards, without values at their beginnings; the answer is the last new range. For superusers. Command: linera-admin range
-        split."
+        in each of its shards, without values at their beginnings. A table that is REGIONAL BY ROW is split in each region, unless a value names one.
+        The answer is then the last new range. For superusers. Command: linera-admin range split."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true

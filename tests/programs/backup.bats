@@ -19,7 +19,7 @@ load backup-verbs
     job=$(linera-admin backup create "$URL-2" --database shop --table orders --detach | cut -f 1)
     soon has succeeded json .job.state job show "$job"
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" "url=$URL" \
-        archives faults warnings notes findings schedules sessions refusals tokens entries
+        archives faults warnings notes findings schedules sessions refusals tokens entries violations
 
     new_node
     [ "$(json .job.state restore "$URL")" = succeeded ]

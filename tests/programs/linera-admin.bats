@@ -215,13 +215,10 @@ teardown() {
         [ "$status" -eq 2 ]
         [ "${#stderr_lines[@]}" -eq 1 ]
     done
-    for later in 'zone list' 'debug zip'; do
-        # shellcheck disable=SC2086 # words
-        run --separate-stderr linera-admin $later
-        [ "$status" -eq 1 ]
-        [[ "$stderr" == *'is not supported yet'* ]]
-        [ "${#stderr_lines[@]}" -eq 1 ]
-    done
+    run --separate-stderr linera-admin debug zip
+    [ "$status" -eq 1 ]
+    [[ "$stderr" == *'is not supported yet'* ]]
+    [ "${#stderr_lines[@]}" -eq 1 ]
 }
 
 @test "a node by itself answers every question, and says why it cannot do what takes two" {
@@ -248,7 +245,7 @@ teardown() {
     crash_report 'select 2'
     linera-admin settings set audit.classes control
     linera-admin token create postgres
-    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs notes places schedules
+    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs notes places schedules violations
     kill -INT "$psql"
 }
 
