@@ -446,7 +446,7 @@ static void reads_go_to_the_nearest(void **state)
     for (int kills = 0; kills <= 1; kills++) {
         struct world        w;
         struct lab_session *s;
-        size_t              followers[3], count = 0, gateway = 0;
+        size_t              followers[3] = {0}, count = 0, gateway = 0;
 
         (void)state;
         open_world(&w, topology_even(4, 1, (struct topology_link){.round_trip_us = 20 * MS}), 1);

@@ -1047,7 +1047,7 @@ static void resolve_keys(struct order *o)
 static void parts_in_a_span(void **state)
 {
     static const char *const bounds[] = {"g", "m"};
-    struct scene             s;
+    struct scene             s = {0};
     struct order             first = {.n = &s.w.nodes[1]}, second = {.n = &s.w.nodes[2]};
 
     (void)state;
