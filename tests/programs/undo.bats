@@ -259,6 +259,7 @@ is_true() { [ "$(on 1 "select $1" 60s)" = t ]; }
 
 @test "a restore survives its node, and every node shows the DDL without its literals" {
     three_nodes
+    lead_from 2 # a waiter loses its place in the queue when the lease moves
     on 2 "alter table t add v text default 'marked'; create index by_v on t (v)" 60s
     local time
     time=$(on 2 'select clock_timestamp()')
