@@ -63,8 +63,8 @@ enum job_order { JOB_PAUSE, JOB_RESUME, JOB_CANCEL };
  * UNDEFINED_OBJECT. WRONG_STATE: it is too late for the order. */
 status MAY_YIELD job_order(struct env *env, struct txn_system *s, uint64_t id, enum job_order order,
                            struct arena *a, job_record **out) MUST_CHECK;
-/* OK also if it is too late. Callers cannot tell that from WRONG_STATE, which a clock that was set back
- * gives too. */
+/* As job_order() with JOB_CANCEL, but a job that has ended is no error. So WRONG_STATE means that the
+ * node has refused, as after its clock was set back. */
 status MAY_YIELD job_cancel_unless_ended(struct env *env, struct txn_system *s, uint64_t id)
     MUST_CHECK;
 

@@ -62,7 +62,8 @@ uint32_t catalog_view_enter(struct catalog_view *v, uint32_t database);
 status MAY_YIELD sequence_position_then(struct catalog_view *v, struct txn *reader,
                                         const struct table_desc  *sequence,
                                         struct sequence_position *out, bool *was_set) MUST_CHECK;
-/* A position behind the values of all rows that `reader` sees: today's, unless it was set since. */
+/* Today's position, so that a copy repeats no value of a row that `reader` sees. If the sequence
+ * cycles or was set since, the position at the time of `reader`. */
 status MAY_YIELD sequence_position_for_copy(struct catalog_view *v, struct txn *reader,
                                             const struct table_desc  *sequence,
                                             struct sequence_position *out) MUST_CHECK;
