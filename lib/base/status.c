@@ -10,6 +10,7 @@
 struct status_object {
     enum status_code     code;
     bool                 is_static;
+    char                 sqlstate[6]; /* empty: that of the code */
     const char          *message;
     struct status_fields fields;
 };
@@ -163,6 +164,44 @@ status status_context(status st, const char *fmt, ...)
     SET_FIELD(st, context, fmt);
 }
 
+status status_add_context(status st, const char *fmt, ...)
+{
+    enum { CONTEXT_SIZE_MAX = 64 << 10 };
+    va_list args;
+    char   *line;
+
+    if (!has_fields(st) ||
+        (st->fields.context != NULL && strlen(st->fields.context) > CONTEXT_SIZE_MAX))
+        return st;
+    va_start(args, fmt);
+    line = text_vprintf(fmt, args);
+    va_end(args);
+    if (st->fields.context == NULL) {
+        st->fields.context = line;
+        return st;
+    }
+    field_set(&st->fields.context, text_printf("%s\n%s", st->fields.context, line));
+    heap_free(line);
+    return st;
+}
+
+status status_in_query(status st, const char *query, size_t size)
+{
+    if (!has_fields(st) || st->fields.position == 0)
+        return st;
+    field_set(&st->fields.query, text_printf("%.*s", (int)size, query));
+    st->fields.query_position = st->fields.position;
+    st->fields.position = 0;
+    return st;
+}
+
+status status_show_as(status st, const char *sqlstate)
+{
+    if (has_fields(st))
+        snprintf(st->sqlstate, sizeof st->sqlstate, "%.5s", sqlstate);
+    return st;
+}
+
 status status_at(status st, int position)
 {
     if (has_fields(st) && st->fields.position == 0)
@@ -211,6 +250,9 @@ status status_copy(status st)
     field_copy(&copy->fields.context, st->fields.context);
     field_copy(&copy->fields.routine, st->fields.routine);
     copy->fields.position = st->fields.position;
+    field_copy(&copy->fields.query, st->fields.query);
+    copy->fields.query_position = st->fields.query_position;
+    memcpy(copy->sqlstate, st->sqlstate, sizeof copy->sqlstate);
     return copy;
 }
 
@@ -221,7 +263,8 @@ enum status_code status_code(status st)
 
 const char *status_sqlstate(status st)
 {
-    return codes[status_code(st)].sqlstate;
+    return has_fields(st) && st->sqlstate[0] != '\0' ? st->sqlstate
+                                                     : codes[status_code(st)].sqlstate;
 }
 
 const char *status_message(status st)
@@ -264,5 +307,6 @@ void st_clear(status st)
     field_set(&st->fields.type, NULL);
     field_set(&st->fields.constraint, NULL);
     field_set(&st->fields.routine, NULL);
+    field_set(&st->fields.query, NULL);
     heap_free(st);
 }

@@ -171,6 +171,14 @@ typedef struct status_object *status;
     X(EXCLUSION_VIOLATION, "23P01", false, "a row conflicts with another row")                     \
     X(EXTERNAL_ROUTINE, "39000", false, "a library could not do what a function asked")            \
     X(NONSTANDARD_ESCAPE, "22P06", false, "a plain string has a backslash that is an escape")      \
+    X(INVALID_FUNCTION_DEFINITION, "42P13", false, "a function definition is not valid")           \
+    X(FUNCTION_WITHOUT_RETURN, "2F005", false, "a function has ended without RETURN")              \
+    X(CASE_NOT_FOUND, "20000", false, "no branch of a CASE statement fits")                        \
+    X(NO_ACTIVE_HANDLER, "0Z002", false, "no exception is being handled")                          \
+    X(TRIGGER_PROTOCOL, "39P01", false, "a trigger function is not used as it must be")            \
+    X(NO_DATA_FOUND, "P0002", false, "a query that must give a row gave none")                     \
+    X(TOO_MANY_ROWS, "P0003", false, "a query that must give one row gave more")                   \
+    X(ASSERT_FAILURE, "P0004", false, "an ASSERT statement has failed")                            \
     X(UNSAFE_ENUM_VALUE, "55P04", false, "an enum value is not committed yet")
 
 enum status_code {
@@ -186,6 +194,8 @@ struct status_fields {
     const char *schema, *table, *column, *type, *constraint;
     const char *routine; /* the function of PostgreSQL's, where clients tell cases apart by it */
     int position; /* character position in the statement text, from 1 as in PostgreSQL; 0: none */
+    const char *query;          /* a statement of a routine, in which the error was found */
+    int         query_position; /* as `position`, in that text */
 };
 
 #define STATUS_OK ((status)0)
@@ -229,6 +239,13 @@ status status_wrap(status st, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 status status_detail(status st, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 status status_hint(status st, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 status status_context(status st, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
+/* Add a line below the context: callers add theirs on the way out. A very long context stays as it is. */
+status status_add_context(status st, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
+/* If the status has a position, say that it counts in `query`, and not in the client's text. */
+status status_in_query(status st, const char *query, size_t size) MUST_CHECK;
+/* Show these five characters as its SQLSTATE. The code stays, so that an error which a user raises is
+ * never taken for a conflict or a fault of the node. */
+status status_show_as(status st, const char *sqlstate) MUST_CHECK;
 /* Set the position unless the status has one already: the innermost place wins. */
 status status_at(status st, int position) MUST_CHECK;
 /* Add to the position, if there is one: the error was found in a part of a longer text. */

@@ -416,6 +416,11 @@ void wire_put_error(struct wire *w, char type, const char *severity, status st)
         snprintf(position, sizeof position, "%d", f->position);
         put_field(w, 'P', position);
     }
+    if (f->query != NULL) {
+        snprintf(position, sizeof position, "%d", f->query_position);
+        put_field(w, 'p', position);
+        put_field(w, 'q', f->query);
+    }
     put_field(w, 'W', f->context);
     put_field(w, 's', f->schema);
     put_field(w, 't', f->table);

@@ -251,6 +251,8 @@ static status error_status(const Rpc__Error *e)
                              text_or_null(e->constraint_name));
     if (e->routine[0] != '\0')
         st = status_routine(st, e->routine);
+    if (status_code(st) == ST_RAISE_EXCEPTION && strlen(e->sqlstate) == 5)
+        st = status_show_as(st, e->sqlstate);
     return e->position > 0 ? status_at(st, e->position) : st;
 }
 

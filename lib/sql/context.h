@@ -20,6 +20,7 @@ struct sequence_session;
 struct sql_context;
 struct sql_facts; /* sql/facts.h */
 struct sql_session;
+struct trigger_call; /* write/trigger.h */
 struct txn;
 struct undo_list; /* statement/undo.h */
 
@@ -77,9 +78,10 @@ struct sql_context {
     struct txn                *txn;      /* the running transaction; NULL outside of one */
     /* The node's zones (types/timezone.h); NULL: only UTC and offsets are known. */
     struct time_zones         *time_zones;
-    struct deferred_checks *deferred; /* foreign keys to check at commit; the session's. NULL: all
+    struct deferred_checks *deferred;   /* foreign keys to check at commit; the session's. NULL: all
                                          are checked when their statement ends */
-    struct undo_list       *undo;     /* what is taken back with the writes; NULL: nothing */
+    struct undo_list       *undo;       /* what is taken back with the writes; NULL: nothing */
+    const struct trigger_call *trigger; /* the innermost one that runs; NULL: none */
     uint32_t busy_table; /* set with a 40001: another attempt must wait for this table's job */
     struct sql_settings settings;
     struct {

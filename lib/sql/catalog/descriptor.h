@@ -306,6 +306,7 @@ enum table_locality { LOCALITY_BY_TABLE, LOCALITY_GLOBAL, LOCALITY_BY_ROW, LOCAL
 
 struct policy_desc;   /* catalog/policy.h */
 struct rule_desc;     /* catalog/rule.h */
+struct trigger_desc;  /* catalog/trigger.h */
 struct virtual_table; /* catalog/builtin/virtual.h: rows made up on demand */
 
 struct table_desc {
@@ -356,17 +357,19 @@ struct table_desc {
     struct policy_desc     *policies; /* sorted by name */
     size_t                  rule_count;
     const struct rule_desc *rules; /* sorted by name */
-    size_t                  option_count;
-    const char            **options; /* views: name=value, as in pg_class.reloptions */
-    enum table_locality     locality;
-    const char             *home_region; /* REGIONAL BY TABLE IN; NULL: the primary region */
-    const char             *zone;        /* as that of an index */
+    size_t                  trigger_count;
+    const struct trigger_desc   *triggers; /* sorted by name */
+    size_t                       option_count;
+    const char                 **options; /* views: name=value, as in pg_class.reloptions */
+    enum table_locality          locality;
+    const char                  *home_region; /* REGIONAL BY TABLE IN; NULL: the primary region */
+    const char                  *zone;        /* as that of an index */
     /* REGIONAL BY ROW: the column that divides all indexes (table/table_divisions.h), and the values
      * that it may have, as in a database. Other tables have 0 and NULL. */
-    int16_t                 region_column;
-    const char             *regions;
+    int16_t                      region_column;
+    const char                  *regions;
     /* Sequences: their value lives under their storage_id. */
-    struct sequence_desc    sequence;
+    struct sequence_desc         sequence;
     /* Rows made up on demand: pg_catalog and information_schema, and sequences. NULL for what is
      * stored. */
     const struct virtual_table  *virtual_table;
