@@ -51,7 +51,10 @@ enum rpc_class {
     X(ERASE, 59, KV, CALL, NODE, "has a node erase old versions, and asks how far it is")          \
     X(EVENTS, 60, KV, CALL, NODE, "the events that only this node has seen")                       \
     X(BACKUP, 61, SNAPSHOT, CALL, NODE, "has a node write a piece of a backup")                    \
-    X(ZONES, 62, KV, CALL, NODE, "whether a range obeys its zone rules, at its leaseholder")
+    X(ZONES, 62, KV, CALL, NODE, "whether a range obeys its zone rules, at its leaseholder")       \
+    X(SURVEY, 63, KV, CALL, NODE, "what a node's sessions, statements and disk are doing")         \
+    X(CONSOLE, 65, KV, CALL, NODE, "a node's throughput of a day, and faults for it")              \
+    X(TRACES, 70, KV, CALL, NODE, "the traces that a node has kept")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),

@@ -21,7 +21,7 @@
 #include "rpc/version.h"
 
 enum {
-    RPC_METHOD_MAX = 64,              /* numbers are below */
+    RPC_METHOD_MAX = 128,             /* numbers are below */
     RPC_PING_US = 1000 * 1000,        /* how often a link shows that it lives */
     RPC_SILENCE_US = 5 * 1000 * 1000, /* a connection without a sign of life for so long is dead */
     RPC_STRANGER_MESSAGE_MAX = 64 << 10, /* before the hello, and from peers that are no nodes */
