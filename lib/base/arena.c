@@ -23,6 +23,12 @@ struct chunk {
 
 _Static_assert(sizeof(struct chunk) % ALIGNMENT == 0, "chunk data is aligned");
 
+struct ending {
+    struct ending *next;
+    void (*fn)(void *arg);
+    void *arg;
+};
+
 struct arena {
     struct heap        *heap;
     struct mem_account *account;
@@ -30,6 +36,7 @@ struct arena {
     char               *at, *end;
     size_t              chunk_size_next;
     size_t              size;
+    struct ending      *endings;
 };
 
 struct arena *arena_new(struct heap *heap, struct mem_account *account)
@@ -52,10 +59,29 @@ static void chunk_free(struct arena *a, struct chunk *c)
         mem_account_pause(a->account);
 }
 
+void arena_on_end(struct arena *a, void (*fn)(void *arg), void *arg)
+{
+    struct ending *e = arena_alloc(a, sizeof *e);
+
+    *e = (struct ending){a->endings, fn, arg};
+    a->endings = e;
+}
+
+static inline void run_endings(struct arena *a)
+{
+    while (UNLIKELY(a->endings != NULL)) {
+        struct ending *e = a->endings;
+
+        a->endings = e->next;
+        e->fn(e->arg);
+    }
+}
+
 void arena_free(struct arena *a)
 {
     if (a == NULL)
         return;
+    run_endings(a);
     while (a->chunks != NULL) {
         struct chunk *c = a->chunks;
 
@@ -76,6 +102,7 @@ void arena_reset(struct arena *a)
 {
     struct chunk *kept = NULL;
 
+    run_endings(a);
     while (a->chunks != NULL) {
         struct chunk *c = a->chunks;
 
@@ -157,6 +184,7 @@ void arena_adopt(struct arena *a, struct arena *from)
 {
     struct chunk **last = &a->chunks;
 
+    ASSERT(from->endings == NULL);
     while (*last != NULL) /* behind its own: allocation goes on in the first */
         last = &(*last)->next;
     *last = from->chunks;

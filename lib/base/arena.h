@@ -30,6 +30,8 @@ struct arena *arena_new(struct heap *heap, struct mem_account *account);
 void          arena_free(struct arena *a);
 /* Forget everything allocated; keeps one chunk for the next use. */
 void          arena_reset(struct arena *a);
+/* Call `fn` before the next reset or free, the latest of such calls first. It must not use the arena. */
+void          arena_on_end(struct arena *a, void (*fn)(void *arg), void *arg);
 
 /* `size` bytes, aligned to 16, not zeroed. Never NULL. */
 void                      *arena_alloc(struct arena *a, size_t size);

@@ -47,6 +47,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(HELD_RECORDS, 3, "one record for all latches that outlive a lease")                          \
     X(CLOSED_TIMESTAMPS, 3, "reads of the past at followers")                                      \
     X(BACKUPS, 3, "backups")                                                                       \
+    X(ROUTINES, 3, "functions and procedures")                                                     \
     X(TRIGGERS, 3, "triggers")                                                                     \
     X(ZONES, 3, "regions and zone rules")
 

@@ -12,10 +12,16 @@
 #include "base/status.h"
 #include "sql/datum.h"
 
+struct bind_variables; /* bind/variables.h */
 struct catalog;
 struct catalog_view;
 struct deferred_checks; /* write/write.h */
 struct env;
+struct execution;
+struct frame;         /* routine/language.h */
+struct routine_calls; /* sql/routine_calls.h */
+struct routine_host;  /* routine/host.h */
+struct routine_state;
 struct sequence_session;
 struct sql_context;
 struct sql_facts; /* sql/facts.h */
@@ -104,6 +110,19 @@ struct sql_context {
     bool        touched_outside;
     bool        queried;      /* the transaction has begun to read or write */
     uint32_t    planner_bugs; /* planted by tests: plan/check.h */
+
+    const struct routine_calls *routines;      /* NULL: functions of users cannot be called */
+    const struct routine_host  *host;          /* NULL: they can run only queries and writes */
+    struct routine_state       *routine_state; /* NULL before the first call */
+    struct frame               *frame;         /* the innermost call that runs; NULL: none */
+    /* While a routine runs a utility statement: the variables that its queries may name. */
+    struct bind_variables      *variables;
+    struct execution           *executions; /* the open ones, the newest first */
+    /* The table whose rows are rebuilt, checked or sampled. Functions then run as its owner, with a
+     * fixed search path. `table` 0: none. */
+    struct upkeep {
+        uint32_t table, owner;
+    } upkeep;
 
     /* Behind sql_check_interrupts(). NULL: nothing interrupts the statement. */
     status (*check_interrupts)(struct sql_context *c);

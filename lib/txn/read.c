@@ -283,7 +283,8 @@ static status give_key(struct txn *t, const struct kv_lock *l, hlc_ts seen_ts, s
 static void give_own(const struct txn *t, const struct own_write *own, struct arena *a,
                      struct txn_row *out)
 {
-    out->own_command = own->seq == t->seq;
+    out->own_command = txn_is_own_command(t, own->seq);
+    out->by_nested = out->own_command && own->seq != t->seq && nest_has_written(t, own->seq);
     give_own_value(own, a, &out->value, &out->found);
 }
 
@@ -313,6 +314,8 @@ void txn_unlock_since(struct txn *t, uint32_t mark)
 {
     uint32_t stage = t->batches != NULL ? MAX(mark, t->batches->kept_stage) : mark;
 
+    if (UNLIKELY(t->nested_stage > mark)) /* nested statements may have written since */
+        return;
     if (t->batches == NULL || t->asked_stage >= stage)
         unlock_from(t, stage);
 }

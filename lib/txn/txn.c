@@ -383,6 +383,8 @@ bool txn_reads_before(const struct txn *t, hlc_ts ts)
 
 static void next_command(struct txn *t)
 {
+    if (UNLIKELY(t->nesting.first_seq != 0))
+        nest_end_command(t);
     /* Numbers are spent on writes only, so that 32 bits last. */
     if (t->wrote_in_step)
         t->seq++;
@@ -695,6 +697,7 @@ void txn_set_last_step(struct txn *t, txn_last_step_fn *fn, void *arg)
 
 static void txn_end(struct txn *t, enum txn_event event)
 {
+    nest_end_command(t);
     ASSERT(list_empty(&t->cursors));
     ASSERT(t->state != TXN_ENDED);
     t->state = TXN_ENDED;
@@ -787,6 +790,7 @@ status txn_commit(struct txn *t)
     status st = txn_check(t);
 
     ASSERT(t->state != TXN_ENDED && t->state != TXN_COMMITTING);
+    nest_end_command(t);
     if (st_ok(st) && t->last_step != NULL) {
         t->read_only = t->as_of; /* SET TRANSACTION READ ONLY may have followed the writes */
         st = t->last_step(t->last_step_arg);

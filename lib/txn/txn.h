@@ -200,6 +200,8 @@ struct txn_row {
     bool  is_unseen;
     /* The running statement itself has written the key; `found` and `value` are what it wrote. */
     bool  own_command;
+    /* ... or, to be exact, a statement that it has run through a function or a trigger (nest.h). */
+    bool  by_nested;
 };
 status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength strength,
                              enum lock_wait wait, struct arena *a, struct txn_row *out) MUST_CHECK;

@@ -6,6 +6,7 @@
 #include "kv/kv.h"
 #include "txn/buffer.h"
 #include "txn/lessons.h"
+#include "txn/nest.h"
 #include "txn/readset.h"
 #include "txn/txn.h"
 #include "txn/usage.h"
@@ -73,6 +74,10 @@ struct private_span {
 
 enum { TXN_GUARDS_MAX = 32 };
 
+struct seq_span {
+    uint32_t first, end;
+};
+
 struct txn {
     struct list        link;
     struct txn_system *system;
@@ -119,12 +124,17 @@ struct txn {
     uint32_t             defer_depth; /* of txn_defer_begin() */
     uint32_t             steps;       /* calls of txn_step() */
     uint32_t             asked_stage; /* of locks, when one was last asked for */
-    uint32_t       followed_in; /* trail.c: `steps` + 1 when a statement last followed a move */
+    uint32_t           followed_in; /* trail.c: `steps` + 1 when a statement last followed a move */
+    /* nest.c */
+    struct txn_nesting nesting;
+    struct seq_span   *nested; /* what nested statements have written under, rising; in `arena` */
+    size_t             nested_count, nested_capacity;
+    uint32_t           nested_stage; /* of locks, when nested statements last began */
     /* exempt.c */
-    struct readset loose_reads; /* empty unless a cursor keeps them */
-    size_t         loose_cursor_count;
-    bool           is_loose;
-    bool           has_shared_writes;
+    struct readset     loose_reads; /* empty unless a cursor keeps them */
+    size_t             loose_cursor_count;
+    bool               is_loose;
+    bool               has_shared_writes;
     struct private_span *unshared;
     /* adaptive.c */
     struct txn_trace    *trace;  /* NULL: not followed */
@@ -185,6 +195,17 @@ static inline uint32_t txn_read_seq(const struct txn *t)
 {
     return UNLIKELY(t->view != NULL) ? t->view->seq : t->seq;
 }
+
+/* Whether the running statement has made the write of that number, also through nested ones. */
+static inline bool txn_is_own_command(const struct txn *t, uint32_t seq)
+{
+    return seq == t->seq || (UNLIKELY(t->nesting.first_seq != 0) && seq >= t->nesting.first_seq);
+}
+
+/* nest.c: whether a nested one has. */
+bool nest_has_written(const struct txn *t, uint32_t seq);
+/* nest.c: the command ends, and with it the view that was kept for it. */
+void nest_end_command(struct txn *t);
 
 /* Where a read without a lock is remembered. */
 static inline struct readset *txn_plain_reads(struct txn *t)

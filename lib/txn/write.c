@@ -303,12 +303,12 @@ status txn_note_insert_read(struct txn *t, const struct kv_lock *l)
     return txn_fail(t, kv_note_read(t->system->kv, &t->kv, l, t->read_ts));
 }
 
-static void give_existing(const struct own_write *own, uint32_t seq, struct arena *a,
+static void give_existing(const struct txn *t, const struct own_write *own, struct arena *a,
                           struct txn_existing *out)
 {
     out->exists = !own->tombstone;
     out->own_deletion = own->tombstone;
-    out->own_command = out->exists && own->seq == seq;
+    out->own_command = out->exists && txn_is_own_command(t, own->seq);
     if (out->exists && a != NULL)
         out->value = arena_copy(a, own->value);
 }
@@ -353,7 +353,7 @@ static status look_before_insert(struct txn *t, struct place *p, struct arena *a
     TRY_RETURN(lock_node(t, p, o != NULL ? MAY_DEFER : ASK_NOW));
     TRY_RETURN(find_own_at(t, p->node, key, a, &own));
     if (own.is_one) {
-        give_existing(&own, t->seq, a, out);
+        give_existing(t, &own, a, out);
     } else if (p->state == IS_DEFERRED) {
         p->deferred->objector = o;
         p->deferred->tag = o->tag;
@@ -395,7 +395,7 @@ status txn_keep_absent(struct txn *t, slice key, struct arena *a, struct txn_obj
     }
     TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
     if (own.is_one)
-        give_existing(&own, t->seq, a, out);
+        give_existing(t, &own, a, out);
     return STATUS_OK;
 }
 

@@ -26,11 +26,12 @@ struct bind_literals {
 struct bind_params {
     uint32_t
         *types; /* grows in the binder's arena: known types in, decided types out; 0: to be found */
-    size_t                count;
-    bool                  fixed;         /* more parameters than count are an error */
-    bool                  are_literals;  /* an error where a literal would mean something else */
-    struct bind_literals *literals;      /* NULL: all are read */
-    bool                  ignores_rules; /* the INSERT of COPY */
+    size_t                 count;
+    bool                   fixed;         /* more parameters than count are an error */
+    bool                   are_literals;  /* an error where a literal would mean something else */
+    struct bind_literals  *literals;      /* NULL: all are read */
+    bool                   ignores_rules; /* the INSERT of COPY */
+    struct bind_variables *variables;     /* the statement is a routine's; NULL: it is not */
 };
 
 /* Bind one SELECT, VALUES, INSERT, UPDATE or DELETE. The result lives in `a`. `text` is the whole

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "sql/catalog/history/past_internal.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/rule.h"
 #include "sql/catalog/search.h"
 #include "sql/types/user.h"
@@ -146,8 +147,27 @@ static void add_table(struct mention_list *l, const struct table_desc *t)
     }
 }
 
+static void add_routine(struct mention_list *l, const struct named_desc *n)
+{
+    const struct routine_desc *r = n->routine;
+
+    add(l, mention_of_name(MENTION_NAME, n->schema_oid, r->key));
+    add_use(l, r->result_type);
+    add_use(l, r->aggregate.transition);
+    add_use(l, r->aggregate.final);
+    add_use(l, r->aggregate.state_type);
+    for (size_t i = 0; i < r->arg_count; i++) {
+        add_use(l, r->args[i].type);
+        add_text(l, r->args[i].default_text);
+    }
+    for (size_t i = 0; i < r->statement_count; i++)
+        add_query(l, &r->statements[i]);
+}
+
 static void add_named(struct mention_list *l, const struct named_desc *n)
 {
+    if (n->kind == OBJECT_ROUTINE)
+        add_routine(l, n);
     if (n->kind == OBJECT_EXTENSION) {
         add(l, mention_of_extension(n->database_oid, n->number));
         add(l, mention_term(MENTION_PARENT, n->schema_oid)); /* it goes with its schema */

@@ -4,6 +4,7 @@
 
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/routine.h"
 #include "sql/types/type.h"
 
 #define STORED_OBJECT "........object."
@@ -20,11 +21,17 @@ static const struct {
     [OBJECT_SEARCH_CONFIG] = {"text search configuration", 3602},
     [OBJECT_SEARCH_DICTIONARY] = {"text search dictionary", 3600},
     [OBJECT_EXTENDED_STATISTICS] = {"statistics object", 3381},
+    [OBJECT_ROUTINE] = {"function", 1255},
 };
 
 uint32_t named_parent(const struct named_desc *n)
 {
     return n->kind == OBJECT_EXTENSION ? n->database_oid : n->schema_oid;
+}
+
+const char *named_key(const struct named_desc *n)
+{
+    return n->kind == OBJECT_ROUTINE ? n->routine->key : n->name;
 }
 
 const char *named_kind_name(enum object_kind kind)
@@ -107,6 +114,8 @@ bool catalog_named_is_visible(struct catalog_view *v, const struct named_desc *n
     const struct named_desc    *found = NULL;
     uint32_t                    oid = n->oid;
 
+    if (n->kind == OBJECT_ROUTINE)
+        return catalog_routine_is_visible(v, n);
     st_clear(catalog_find_named(v, n->kind, NULL, arena_strdup(a, n->name), &found));
     return found != NULL && found->oid == oid;
 }

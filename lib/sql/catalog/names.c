@@ -2,6 +2,7 @@
  * that has it, which for an index is its table's. */
 #include "range/keys.h"
 #include "sql/catalog/head.h"
+#include "sql/catalog/named.h"
 #include "sql/catalog/temporary.h"
 
 /* The next stored name of `o`, which may be NULL; *position starts at 0. NULL after the last. */
@@ -11,7 +12,7 @@ static const char *next_name(const struct object *o, size_t *position)
         return NULL;
     if (*position == 0) {
         ++*position;
-        return object_name(o);
+        return object_kind_is_named(o->kind) ? named_key(o->named) : object_name(o);
     }
     while (o->kind == OBJECT_TABLE && *position <= o->table->index_count) {
         const struct index_desc *x = &o->table->indexes[(*position)++ - 1];

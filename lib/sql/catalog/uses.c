@@ -7,6 +7,7 @@
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/search.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/rule.h"
@@ -104,10 +105,26 @@ struct uses table_uses(const struct catalog_view *v, struct arena *a, const stru
     return s.found;
 }
 
+static void note_routine(struct search *s, const struct routine_desc *r)
+{
+    note(s, USE_WHOLE, 0, r->result_type);
+    note(s, USE_WHOLE, 0, r->aggregate.transition);
+    note(s, USE_WHOLE, 0, r->aggregate.final);
+    note(s, USE_WHOLE, 0, r->aggregate.state_type);
+    for (size_t i = 0; i < r->arg_count; i++) {
+        note(s, USE_WHOLE, 0, r->args[i].type);
+        note_text(s, USE_WHOLE, 0, r->args[i].default_text);
+    }
+    for (size_t i = 0; i < r->statement_count; i++)
+        note_text(s, USE_WHOLE, 0, r->statements[i].text);
+}
+
 struct uses named_uses(const struct catalog_view *v, struct arena *a, const struct named_desc *n)
 {
     struct search s = {.v = v, .a = a};
 
+    if (n->kind == OBJECT_ROUTINE)
+        note_routine(&s, n->routine);
     for (size_t i = 0; i < n->need_count; i++)
         if (!n->needs[i].is_part && n->needs[i].kind != OBJECT_TABLE)
             note(&s, USE_WHOLE, 0, n->needs[i].oid);
@@ -194,6 +211,9 @@ status view_hold_used_by_named(struct catalog_view *v, const struct named_desc *
     const struct named_desc    *before = catalog_peek_named(v, n->oid);
 
     TRY_RETURN(confirm_type(v, n->type.over));
+    for (size_t i = 0; n->kind == OBJECT_ROUTINE && i <= n->routine->arg_count; i++)
+        TRY_RETURN(confirm_type(v, i < n->routine->arg_count ? n->routine->args[i].type
+                                                             : n->routine->result_type));
     return hold_new(v, named_uses(v, a, n),
                     before != NULL ? named_uses(v, a, before) : (struct uses){0});
 }

@@ -107,6 +107,7 @@ static status walk_data(const struct walk *w, Linera__Catalog__Named *n)
     case OBJECT_TYPE:
     case OBJECT_COLLATION:
     case OBJECT_SEARCH_DICTIONARY:
+    case OBJECT_ROUTINE:
         return STATUS_OK;
     case OBJECT_TABLE:
     case OBJECT_SCHEMA:

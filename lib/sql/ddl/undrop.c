@@ -268,7 +268,7 @@ static status place_named(struct undrop *u, const struct revival *r, struct name
         return claim_free_name(d, n->kind, n->schema_oid, n->name, &n->name);
     if (n->kind == OBJECT_TYPE)
         return type_claim_name(d, n->schema_oid, n->name);
-    TRY_RETURN(catalog_claim_name(d->v, n->kind, named_parent(n), n->name, &taken));
+    TRY_RETURN(catalog_claim_name(d->v, n->kind, named_parent(n), named_key(n), &taken));
     return taken == 0
                ? STATUS_OK
                : status_new(ST_DUPLICATE_OBJECT, "%s already exists", descriptor_label(d, r->was));

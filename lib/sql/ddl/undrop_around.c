@@ -228,7 +228,7 @@ static status check_fit(const struct undrop *u, struct deletion *from, struct de
 static status check_place(const struct ddl *d, struct descriptor x)
 {
     bool        is_relation = x.kind == OBJECT_TABLE;
-    const char *name = is_relation ? x.table->name : x.named->name;
+    const char *name = is_relation ? x.table->name : named_key(x.named);
     uint32_t    schema = descriptor_schema(x), taken;
 
     if (catalog_peek_schema(d->v, schema) == NULL)

@@ -35,6 +35,7 @@ struct eval_context {
     size_t       effects;          /* compiled calls whose number and order can be observed */
     bool         needs_own_turn;   /* one is not nextval(), or a call tells statements apart */
     bool         changes_settings; /* set_config() is among them */
+    bool         is_reused;        /* by later statements: only what is immutable may be kept */
     struct eval *open_case; /* the innermost CASE with a shared operand that is being compiled */
 };
 

@@ -4,6 +4,7 @@
 #include "env/env.h"
 #include "sql/exec/spill.h"
 #include "sql/types/type.h"
+#include "txn/nest.h"
 #include "txn/txn.h"
 
 enum { PAGE_SIZE = 128 << 10, GIVEN_MAX = 256 };
@@ -171,11 +172,12 @@ status cursor_rows_get(struct cursor_rows *r, uint64_t position, bool backward, 
 
 status execution_rewind(struct execution *x)
 {
-    status st;
+    struct txn_cursor *around;
+    status             st;
 
-    txn_use_view(x->c->txn, x->view);
+    around = txn_swap_view(x->c->txn, x->view);
     st = op_rewind(x->root);
-    txn_use_view(x->c->txn, NULL);
+    (void)txn_swap_view(x->c->txn, around);
     x->pending = NULL;
     x->done = false;
     x->row_count = 0;

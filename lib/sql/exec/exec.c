@@ -10,6 +10,7 @@
 #include "sql/sequence/sequence.h"
 #include "sql/exec/op.h"
 #include "sql/write/write.h"
+#include "txn/nest.h"
 #include "txn/past.h"
 
 static struct heap *heap_of(struct sql_context *c)
@@ -193,16 +194,17 @@ static status write_first(struct execution *x)
 
 static status next_batch(struct execution *x)
 {
-    status st;
+    struct txn_cursor *around;
+    status             st;
 
     if (x->plan->query->companion_count > 0 && !x->has_run_companions)
         return execution_with_companions(x, next_batch);
     TRY_RETURN(write_first(x));
     if (x->view == NULL)
         return op_next(x->root, &x->pending);
-    txn_use_view(x->c->txn, x->view);
+    around = txn_swap_view(x->c->txn, x->view);
     st = op_next(x->root, &x->pending);
-    txn_use_view(x->c->txn, NULL);
+    (void)txn_swap_view(x->c->txn, around);
     return st;
 }
 

@@ -70,30 +70,36 @@ struct aggregate {
     bool is_compact;
 };
 
+struct named_desc; /* catalog/named.h */
+
 struct function {
-    uint32_t                oid;
-    const char             *name;
-    enum function_kind      kind;
-    enum volatility         volatility;
-    bool                    strict;
-    bool                    returns_set;
-    bool                    ordered_set; /* an aggregate: WITHIN GROUP gives the last argument */
-    bool                    variadic; /* the last parameter takes any number of its element type */
-    uint32_t                result_type;
-    uint8_t                 arg_count;
-    uint8_t                 default_count; /* how many trailing arguments may be left out */
-    const uint32_t         *arg_types;
-    const char *const      *arg_names; /* NULL: none */
-    const datum            *defaults;  /* values of the trailing defaults; NULL: none */
+    uint32_t                 oid;
+    const char              *name;
+    enum function_kind       kind;
+    enum volatility          volatility;
+    bool                     strict;
+    bool                     returns_set;
+    bool                     ordered_set; /* an aggregate: WITHIN GROUP gives the last argument */
+    bool                     variadic; /* the last parameter takes any number of its element type */
+    uint32_t                 result_type;
+    uint8_t                  arg_count;
+    uint8_t                  default_count; /* how many trailing arguments may be left out */
+    const uint32_t          *arg_types;
+    const char *const       *arg_names; /* NULL: none */
+    const datum             *defaults;  /* values of the trailing defaults; NULL: none */
     /* OUT columns of a set-returning function with several; NULL when the result is one column. */
-    size_t                  column_count;
-    const uint32_t         *column_types;
-    const char *const      *column_names;
-    fn_scalar               scalar;
-    fn_batch                batch; /* may be NULL */
-    fn_set                  set;
-    const struct aggregate *aggregate;
-    const char             *source; /* pg_proc.prosrc */
+    size_t                   column_count;
+    const uint32_t          *column_types;
+    const char *const       *column_names;
+    fn_scalar                scalar;
+    fn_batch                 batch; /* may be NULL */
+    fn_set                   set;
+    const struct aggregate  *aggregate;
+    const char              *source; /* pg_proc.prosrc */
+    /* Of a user's function (catalog/routine.h); else NULL. Its `name` is then the one for stored texts,
+     * so that no code takes it for a built-in one. Such a struct exists once for each call that was
+     * bound: compare OIDs, not pointers. */
+    const struct named_desc *user;
 };
 
 struct operator_def {

@@ -30,7 +30,8 @@ struct planned {
     bool         *table_is_written;
     bool          wants_keys; /* as the statement did when it was bound */
     size_t        key_count;
-    const struct cursor_key *keys; /* they follow the statement's columns in each batch */
+    const struct cursor_key     *keys;      /* they follow the statement's columns in each batch */
+    const struct bind_variables *variables; /* those that its parameters stand for; or NULL */
 };
 
 enum { OTHER_PLANS_MAX = 3 };
@@ -51,6 +52,8 @@ struct prepared {
     bool                 forbids_params; /* $1 is an error */
     bool                 is_shape;       /* its parameters stand for literals (normalise.h) */
     bool                 ignores_rules;  /* the INSERT of COPY */
+    /* For a statement of a routine: each binding starts from a copy of this. Borrowed; or NULL. */
+    const struct bind_variables *variables;
     bool
         wants_keys; /* its rows carry their keys, for WHERE CURRENT OF; a change makes plans stale */
     struct planned *bound;       /* between prepared_bind() and prepared_plan() */

@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "sql/catalog/stored/encode_access.h"
+#include "sql/catalog/stored/encode_routine.h"
 #include "sql/catalog/types.h"
 
 /* protobuf-c has nothing const; it only reads what it packs. */
@@ -102,10 +103,14 @@ Linera__Catalog__Named *encode_named(struct arena *a, const struct named_desc *d
         m->needs[m->n_needs] = encode_need(a, &d->needs[m->n_needs]);
     if (d->kind == OBJECT_TYPE)
         m->type = encode_type(a, &d->type);
+    if (d->kind == OBJECT_ROUTINE)
+        m->routine = encode_routine(a, d->routine);
     if (before != NULL)
         carry_unknown(&m->base, &before->base);
     if (before != NULL && m->type != NULL && before->type != NULL)
         carry_unknown(&m->type->base, &before->type->base);
+    if (before != NULL && m->routine != NULL && before->routine != NULL)
+        carry_unknown(&m->routine->base, &before->routine->base);
     return m;
 }
 
@@ -198,7 +203,10 @@ status decode_named(struct arena *a, const Linera__Catalog__Named *m, struct obj
     for (size_t i = 0; i < m->n_needs; i++)
         d->needs[i] = (struct named_need){(enum object_kind)m->needs[i]->kind, m->needs[i]->oid,
                                           (int16_t)m->needs[i]->column, m->needs[i]->is_part};
+    if (d->kind == OBJECT_ROUTINE)
+        d->routine = decode_routine(a, m->routine, m->name);
     if (has_field_zero(&m->base) || o->oid < OID_FIRST_USER || o->oid >= OID_ARRAY_OFFSET ||
+        (d->kind == OBJECT_ROUTINE && (d->routine == NULL || has_field_zero(&m->routine->base))) ||
         (d->kind == OBJECT_TYPE && (m->type == NULL || !decode_type(a, m->type, &d->type))))
         return status_new(ST_CORRUPT, "descriptor %u (\"%s\") is damaged", o->oid, d->name);
     o->kind = d->kind;

@@ -87,7 +87,7 @@ static struct view_source *decode_sources(struct arena *a, Linera__Catalog__View
 
 /* ---- policies ---- */
 
-static Linera__Catalog__Query *encode_clause(struct arena *a, const struct stored_query *d)
+Linera__Catalog__Query *encode_clause(struct arena *a, const struct stored_query *d)
 {
     if (d->text == NULL)
         return NULL;
@@ -102,7 +102,7 @@ static Linera__Catalog__Query *encode_clause(struct arena *a, const struct store
     return m;
 }
 
-static struct stored_query decode_clause(struct arena *a, const Linera__Catalog__Query *m)
+struct stored_query decode_clause(struct arena *a, const Linera__Catalog__Query *m)
 {
     if (m == NULL)
         return (struct stored_query){0};

@@ -1,0 +1,45 @@
+/* lib/sql/bind/variables.h: names in a statement that mean variables of the routine around it. The
+ * binder makes each a parameter. */
+#ifndef LINERA_SQL_BIND_VARIABLES_H
+#define LINERA_SQL_BIND_VARIABLES_H
+
+#include "sql/context.h"
+
+struct record_shape; /* types/record.h */
+
+struct variable {
+    int      slot; /* the language's own number for the variable, or for a field of one */
+    uint32_t type;
+    int32_t  typmod;
+    uint32_t collation; /* 0: the type's own */
+    /* How many of the names it has taken; 0: there is no such variable. The binder takes the others
+     * for fields. */
+    size_t   name_count;
+    /* Of a variable of type record: its fields at this moment, for `r.*` and `(r).f`. The binder
+     * copies it. NULL: unknown. */
+    const struct record_shape *shape;
+};
+
+/* What a name means that is both a column and a variable. */
+enum variable_conflict { VARIABLE_ERROR, VARIABLE_WINS, VARIABLE_COLUMN_WINS };
+
+/* `scope` is the language's, and says where the statement stands. *out is zeroed. Both MAY_YIELD. */
+struct variable_finder {
+    /* For a.b.c, and for a.b.* without its star. An error is dropped if a column has the name. */
+    status (*by_name)(void *frame, const void *scope, const char *const *names, size_t count,
+                      struct variable *out);
+    /* For $number; name_count is 1 if it exists. */
+    status (*by_number)(void *frame, const void *scope, int number, struct variable *out);
+};
+
+/* For struct bind_params. The variables that a statement uses are its parameters, in this order. */
+struct bind_variables {
+    const struct variable_finder *finder;
+    void                         *frame;
+    const void                   *scope;
+    enum variable_conflict        conflict;
+    size_t                        count, capacity; /* the binder fills the list, in its arena */
+    struct variable              *used;
+};
+
+#endif
