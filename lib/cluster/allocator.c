@@ -59,9 +59,9 @@ static size_t shared_tiers(const char *a, const char *b)
     size_t count = 0;
 
     while (*a != '\0') {
-        size_t size = strcspn(a, ",");
+        size_t size = locality_tier_size(a);
 
-        if (strcspn(b, ",") != size || memcmp(a, b, size) != 0)
+        if (locality_tier_size(b) != size || memcmp(a, b, size) != 0)
             break;
         count++;
         a += size + (a[size] == ',');
@@ -95,7 +95,8 @@ uint64_t allocator_rank(const struct allocator_input *in, const struct allocator
     return figure * 256 + hash_u64(in->range->id << 20 ^ n->id) % (BLUR_MIN * 256 + figure * 16);
 }
 
-const struct allocator_node *allocator_best_home(const struct allocator_input *in, uint64_t leaving)
+const struct allocator_node *allocator_best_home(const struct allocator_input *in, uint64_t leaving,
+                                                 size_t crowd_below)
 {
     const struct allocator_node *best = NULL;
     size_t                       best_crowd = 0;
@@ -109,6 +110,8 @@ const struct allocator_node *allocator_best_home(const struct allocator_input *i
         if (!allocator_can_take(in, n))
             continue;
         c = allocator_crowd(in, n, leaving);
+        if (c >= crowd_below)
+            continue;
         rank = allocator_rank(in, n, n->ranges);
         if ((best == NULL || c < best_crowd || (c == best_crowd && rank < best_rank)) &&
             zone_allows_swap(in, leaving, n)) {
@@ -214,7 +217,7 @@ static bool substitute(const struct allocator_input *in, struct allocator_decisi
 
         if (!is_given_up(n))
             continue;
-        home = enough ? NULL : allocator_best_home(in, id);
+        home = enough ? NULL : allocator_best_home(in, id, SIZE_MAX);
         /* The leaseholder's goes when its lease has gone, to the replica that comes now. */
         if (home == NULL && (!enough || !is_burden(in, n) || id == in->leaseholder))
             continue;
@@ -258,7 +261,7 @@ static bool fit_number(const struct allocator_input *in, struct allocator_decisi
     const struct allocator_node *home;
     uint64_t                     gone;
 
-    if (have < want && (home = allocator_best_home(in, 0)) != NULL) {
+    if (have < want && (home = allocator_best_home(in, 0, SIZE_MAX)) != NULL) {
         *out = allocator_change_replicas(in, 0, home->id, "the range has too few replicas");
         return true;
     }

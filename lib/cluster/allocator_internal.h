@@ -49,9 +49,10 @@ size_t   allocator_crowd(const struct allocator_input *in, const struct allocato
  * range, or all leaseholders would choose the same node. */
 uint64_t allocator_rank(const struct allocator_input *in, const struct allocator_node *n,
                         uint64_t figure);
-/* The best home for one more replica when the one on `leaving` goes; NULL: there is none. */
-const struct allocator_node *allocator_best_home(const struct allocator_input *in,
-                                                 uint64_t                      leaving);
+/* The best home for one more replica when the one on `leaving` goes, among those in a crowd
+ * below `crowd_below`; NULL: there is none. */
+const struct allocator_node *allocator_best_home(const struct allocator_input *in, uint64_t leaving,
+                                                 size_t crowd_below);
 
 /* ---- balance.c ---- */
 

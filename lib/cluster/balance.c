@@ -347,8 +347,7 @@ static bool spread_domains(const struct allocator_input *in, struct allocator_de
         const struct allocator_node *n = follower_at(in, i), *to;
         size_t                       crowd = n != NULL ? allocator_crowd(in, n, n->id) : 0;
 
-        if (crowd > 0 && (to = allocator_best_home(in, n->id)) != NULL &&
-            allocator_crowd(in, to, n->id) < crowd)
+        if (crowd > 0 && (to = allocator_best_home(in, n->id, crowd)) != NULL)
             return decide(in, &m, n, to, "another replica is in the same failure domain", out);
     }
     return false;

@@ -40,12 +40,17 @@ const char *zone_survival_name(enum zone_survival s)
 
 /* ---- localities ---- */
 
+size_t locality_tier_size(const char *tiers)
+{
+    return (size_t)(strchrnul(tiers, ',') - tiers);
+}
+
 /* Take the first tier off *rest. False at the end. */
 static bool next_tier(const char **rest, slice *tier)
 {
     if (*rest == NULL || **rest == '\0')
         return false;
-    *tier = slice_make(*rest, strcspn(*rest, ","));
+    *tier = slice_make(*rest, locality_tier_size(*rest));
     *rest += tier->size + ((*rest)[tier->size] == ',');
     return true;
 }

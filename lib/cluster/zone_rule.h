@@ -56,6 +56,7 @@ static inline bool zone_rule_has_musts(const struct zone_rule *r)
 
 /* ---- localities: "region=eu,zone=a", the widest tier first. NULL has no tiers ---- */
 
+size_t locality_tier_size(const char *tiers); /* of the first one */
 bool   locality_is_in(const char *locality, const char *tiers);
 /* The position of the first place that has the locality; p->count if none has. */
 size_t locality_find(const char *locality, const struct zone_places *p);
