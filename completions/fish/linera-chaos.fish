@@ -36,6 +36,7 @@ complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s w -l workload -
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l seeds -x -d 'a range, as 1..100'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s n -l nodes -x -d 'how many'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l minutes -x -d 'of simulated time'
+complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l seconds -x -d 'of simulated time'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s f -l faults -x -a 'kill power blackout pause partition latency reset clock disk-slow disk-full disk-error lease split move disk-rot disk-loss disk-old join leave region-kill region-cut region-slow placement none' -d 'only this one'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s j -l jobs -x -d 'seeds at a time'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l trace -r -d 'what nodes log'

@@ -13,7 +13,8 @@
 #include "check/check.h"
 #include "simulation/simulation.h"
 
-enum { JOBS_MAX = 1024, NODES_MIN = 1, NODES_USUAL = 3, MINUTE_US = 60 * 1000 * 1000 };
+enum { JOBS_MAX = 1024, NODES_MIN = 1, NODES_USUAL = 3 };
+enum { SECOND_US = 1000 * 1000, MINUTE_US = 60 * SECOND_US };
 enum { TOPOLOGY_SIZE_MAX = 64 << 10 };
 
 #define NOT_GIVEN UINT64_MAX
@@ -98,7 +99,9 @@ static void tell_replay(const struct batch *b, uint64_t seed)
     } else if (o->nodes != 0) {
         buf_printf(&line, " --nodes %zu", o->nodes);
     }
-    if (o->load_us != 0)
+    if (o->load_us % MINUTE_US != 0)
+        buf_printf(&line, " --seconds %llu", (unsigned long long)(o->load_us / SECOND_US));
+    else if (o->load_us != 0)
         buf_printf(&line, " --minutes %llu", (unsigned long long)(o->load_us / MINUTE_US));
     if (o->workload != NULL)
         buf_printf(&line, " --workload %s", o->workload);
@@ -224,7 +227,7 @@ static status read_topology(struct batch *b)
 int sim_main(int argc, char **argv)
 {
     static struct batch     b;
-    uint64_t                seed = 1, nodes = NOT_GIVEN, minutes = NOT_GIVEN;
+    uint64_t                seed = 1, nodes = NOT_GIVEN, minutes = NOT_GIVEN, seconds = NOT_GIVEN;
     const char             *seeds = NULL;
     const struct cli_option table[] = {
         {"seed", 0, CLI_NUMBER, "N", "the same seed is the same run; default 1", NULL, &seed},
@@ -234,6 +237,7 @@ int sim_main(int argc, char **argv)
          NULL, &b.topology_path},
         {"minutes", 0, CLI_NUMBER, "M",
          "of simulated time in which things break; default 1, for backup 6 s", NULL, &minutes},
+        {"seconds", 0, CLI_NUMBER, "S", "the same in seconds", NULL, &seconds},
         {"workload", 'w', CLI_CHOICE, "MODEL", "what clients do; default: as the seed has it",
          CHECK_MODELS "|backup", &b.options.workload},
         {"faults", 'f', CLI_LIST, "FAULT", "only this one; may be repeated; default all", NULL,
@@ -266,6 +270,8 @@ int sim_main(int argc, char **argv)
         b.jobs < 1 || b.jobs > JOBS_MAX)
         return cli_usage_error(PROGRAM, "--nodes is from %d to %d, --jobs from 1 to %d", NODES_MIN,
                                SIMULATION_LOCAL_NODES_MAX, JOBS_MAX);
+    if (minutes != NOT_GIVEN && seconds != NOT_GIVEN)
+        return cli_usage_error(PROGRAM, "give --minutes or --seconds, not both");
     if (b.trace != NULL && b.to > b.from)
         return cli_usage_error(PROGRAM, "--trace is for one --seed");
     st = b.topology_path != NULL ? read_topology(&b) : STATUS_OK;
@@ -280,5 +286,7 @@ int sim_main(int argc, char **argv)
         b.options.nodes = nodes;
     if (minutes != NOT_GIVEN)
         b.options.load_us = minutes * MINUTE_US;
+    if (seconds != NOT_GIVEN)
+        b.options.load_us = seconds * SECOND_US;
     return run_all(&b);
 }

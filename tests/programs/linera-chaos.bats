@@ -298,4 +298,7 @@ END
     run -5 --separate-stderr prlimit --cpu=1 --core=0 linera-chaos sim --seeds 7..7 --minutes 600 --workload bank --faults kill
     [[ "$output" == "seed 7 FAILED: the process ended by signal"* ]]
     [ "$stderr" = "replay: linera-chaos sim --seed 7 --nodes 3 --minutes 600 --workload bank --faults kill" ]
+    run -5 --separate-stderr prlimit --cpu=1 --core=0 linera-chaos sim --seeds 7..7 --seconds 36001
+    [ "$stderr" = "replay: linera-chaos sim --seed 7 --nodes 3 --seconds 36001" ]
+    run -2 linera-chaos sim --minutes 1 --seconds 1
 }
