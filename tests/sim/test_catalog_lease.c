@@ -255,11 +255,78 @@ static void planted(void **state)
     test_notices(fails, KV_BUG_FORMER_LEASES, "former leases are ignored", 20);
 }
 
+/* Node 3 holds a table, and dies. Node 1 asks for the table alone, and then node 3 is back. */
+struct restart {
+    struct world w;
+    uint64_t     lease_us, died_us, granted_us;
+};
+
+static void take_table(struct lease_node *n, char table, enum lock_strength strength)
+{
+    const char  key[] = {KEY_SPACE_SYSTEM, LEASED_DESCRIPTORS, table};
+    struct txn *t;
+    bool        skipped;
+
+    assert_st_ok(txn_begin(n->txns, NULL, &t));
+    assert_st_ok(txn_lock(t, slice_make(key, sizeof key), strength, LOCK_WAIT, &skipped));
+    txn_free(t);
+}
+
+static void serve_around_restart(struct lease_node *n)
+{
+    struct restart *r = n->arg;
+
+    if (n->id == 3 && r->died_us != 0) {
+        take_table(n, 'b', LOCK_SHARE);
+    } else if (n->id == 3) {
+        for (;; st_clear(env_sleep_us(n->env, 10 * MS))) {
+            take_table(n, 'a', LOCK_SHARE);
+            r->lease_us = kv_catalog_lease_us(n->kv);
+        }
+    } else if (n->id == 1) {
+        while (r->died_us == 0)
+            st_clear(env_sleep_us(n->env, MS));
+        take_table(n, 'a', LOCK_UPDATE);
+        r->granted_us = sim_now_us(r->w.sim);
+    }
+}
+
+static bool outlasts_promise(uint32_t bugs)
+{
+    struct restart r = {.w = {.sim = sim_new(1, NULL)}};
+
+    lease_world_init(&r.w.leases, r.w.sim, NULL, 0);
+    r.w.leases.kv_bugs = bugs;
+    r.w.leases.promise_us = 60 * MS; /* for the longest lease */
+    for (int i = 0; i < NODES; i++)
+        lease_world_add(&r.w.leases, true, serve_around_restart, &r);
+    part_nodes(&r.w);
+    (void)sim_run_us(r.w.sim, 5 * SECOND_US);
+    r.died_us = sim_now_us(r.w.sim);
+    lease_world_crash(&r.w.leases, 3);
+    (void)sim_run_us(r.w.sim, 2 * FAR_US);
+    lease_world_restart(&r.w.leases, 3);
+    (void)sim_run_us(r.w.sim, 5 * SECOND_US);
+    sim_free(r.w.sim);
+    lease_world_free(&r.w.leases);
+    assert_true(r.granted_us > r.died_us);
+    return r.granted_us - r.died_us >= r.lease_us / 2; /* it was renewed at half its time */
+}
+
+static void restart_keeps_promise(void **state)
+{
+    (void)state;
+    assert_true(outlasts_promise(0));
+    assert_false(outlasts_promise(KV_BUG_FORMER_LEASES));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("no lock is held twice, none is left, and no watch misses a write, under faults", seeds),
         T("most shared locks take no message, near or far", saves_messages),
+        T("a lock that waits for a gateway which restarts outlasts its promise",
+          restart_keeps_promise),
         T("planted bugs are noticed", planted),
     };
 
