@@ -257,19 +257,8 @@ static status resolve_conflict(struct level *lv, struct plan_modify *m, struct e
 static bool touches_key(const struct plan_modify *m, size_t first, size_t count)
 {
     for (size_t s = first; s < first + count; s++) {
-        if (m->layout->desc->region_column != 0 &&
-            m->assignments[s].column == m->layout->desc->region_column)
+        if (table_is_key_column(m->layout, m->assignments[s].column))
             return true;
-    }
-    for (size_t i = 0; i < m->layout->index_count; i++) {
-        const struct index_desc *ix = m->layout->indexes[i].desc;
-
-        for (size_t k = 0; ix->unique && k < ix->part_count; k++) {
-            for (size_t s = first; s < first + count; s++) {
-                if (m->assignments[s].column == ix->parts[k].column)
-                    return true;
-            }
-        }
     }
     return false;
 }
