@@ -58,6 +58,11 @@ status http_admit(const struct http_request *r)
     return STATUS_OK;
 }
 
+bool http_is_gone(const struct http_request *r)
+{
+    return r->connection != NULL && conn_peer_gone(r->connection->wire.conn);
+}
+
 /* Behind the others of its address, unless it was evicted meanwhile. */
 static void return_to_lobby(struct http_connection *c)
 {

@@ -33,6 +33,7 @@ struct http_request {
     } arguments[HTTP_ARGUMENTS_MAX];
     struct buf  body;
     /* Headers; NULL: missing. */
+    const char *content_type, *requested_with;
     const char *host, *origin, *authorization, *idempotency_key;
 
     const char             *peer;       /* as conn_peer() names it */
@@ -56,6 +57,9 @@ typedef void MAY_YIELD http_serve_fn(void *ctx, const struct http_request *r,
 /* The sender has proved its rights: keep its connection until it has the answer.
  * CANNOT_CONNECT_NOW: too many such requests are under way. */
 status http_admit(const struct http_request *r) MUST_CHECK;
+
+/* Whether the sender is known to have hung up. */
+bool http_is_gone(const struct http_request *r);
 
 struct http_options {
     const char    *host;

@@ -78,16 +78,25 @@ static void answer_problem(struct http_reply *out, int code, cJSON *o)
     out->content_type = "application/problem+json";
 }
 
+cJSON *http_valid_text(slice text)
+{
+    SCOPED(buf) struct buf copy = {0};
+    size_t                 bad;
+
+    while (!utf8_is_valid(text, &bad)) {
+        buf_append(&copy, text.data, bad);
+        buf_put_u8(&copy, '?');
+        text = slice_from(text, bad + 1);
+    }
+    if (text.size > 0)
+        buf_append_slice(&copy, text);
+    return cJSON_CreateString(buf_cstr(&copy));
+}
+
 /* An error may repeat what was sent, and JSON takes UTF-8 only. */
 static void add_valid_text(cJSON *o, const char *name, const char *text)
 {
-    char  *copy = heap_strdup(NULL, text);
-    size_t bad;
-
-    while (!utf8_is_valid(slice_cstr(copy), &bad))
-        copy[bad] = '?';
-    cJSON_AddStringToObject(o, name, copy);
-    heap_free(copy);
+    cJSON_AddItemToObject(o, name, http_valid_text(slice_cstr(text)));
 }
 
 static cJSON *describe_problem(int code, const char *title, const char *text)
@@ -149,11 +158,27 @@ static const struct {
     {ST_OUTCOME_UNKNOWN, 504, "outcome unknown"},
 };
 
+void http_problem_with(struct http_reply *out, int code, const char *title, status st, cJSON *more)
+{
+    cJSON *o = describe_problem(code, title, status_message(st));
+
+    cJSON_AddStringToObject(o, "sqlstate", status_sqlstate(st));
+    if (status_fields(st)->hint != NULL)
+        add_valid_text(o, "hint", status_fields(st)->hint);
+    while (more != NULL && more->child != NULL) {
+        cJSON *member = cJSON_DetachItemViaPointer(more, more->child);
+
+        cJSON_AddItemToArray(o, member); /* it keeps its name */
+    }
+    cJSON_Delete(more);
+    st_clear(st);
+    answer_problem(out, code, o);
+}
+
 void http_problem_of(struct http_reply *out, status st)
 {
     int         code = 500;
     const char *title = "failed";
-    cJSON      *o;
 
     for (size_t i = 0; i < ARRAY_LEN(problems); i++) {
         if (problems[i].code == status_code(st)) {
@@ -161,10 +186,5 @@ void http_problem_of(struct http_reply *out, status st)
             title = problems[i].title;
         }
     }
-    o = describe_problem(code, title, status_message(st));
-    cJSON_AddStringToObject(o, "sqlstate", status_sqlstate(st));
-    if (status_fields(st)->hint != NULL)
-        add_valid_text(o, "hint", status_fields(st)->hint);
-    st_clear(st);
-    answer_problem(out, code, o);
+    http_problem_with(out, code, title, st, NULL);
 }

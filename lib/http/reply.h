@@ -14,6 +14,8 @@ void http_problem(struct http_reply *out, int code, const char *title, const cha
     PRINTF(4, 5);
 /* The problem that an error is; frees it. */
 void http_problem_of(struct http_reply *out, status st);
+/* The same with this HTTP status. `more`, which is freed, has further members. */
+void http_problem_with(struct http_reply *out, int code, const char *title, status st, cJSON *more);
 /* Answer with a document, which is freed. */
 void http_json(struct http_reply *out, cJSON *document);
 
@@ -22,6 +24,8 @@ cJSON *http_document(void);
 /* HTTP_UNKNOWN is null, as is a NULL text, a time of 0. */
 void   http_add_number(cJSON *o, const char *name, uint64_t number);
 void   http_add_text(cJSON *o, const char *name, const char *text);
+/* A JSON string of any bytes: those that are not UTF-8 become question marks. */
+cJSON *http_valid_text(slice text);
 /* RFC 3339 in UTC, from microseconds since 1970. */
 void   http_add_time(cJSON *o, const char *name, uint64_t wall_us);
 /* NULL: there is no further page. */

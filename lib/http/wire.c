@@ -258,6 +258,8 @@ static status take_header(struct reading *r, slice name, slice line)
         {"Origin", &r->request->origin},
         {"Authorization", &r->request->authorization},
         {"Idempotency-Key", &r->request->idempotency_key},
+        {"Content-Type", &r->request->content_type},
+        {"X-Requested-With", &r->request->requested_with},
         {"Content-Length", &r->content_length},
         {"Transfer-Encoding", &r->transfer_encoding},
         {"Expect", &r->expect},
@@ -398,6 +400,7 @@ status http_wire_read(struct http_wire *w, struct arena *a, uint64_t deadline_us
     w->wants_no_body = false;
     TRY_RETURN(read_request_line(&r));
     TRY_RETURN(read_headers(&r, false));
+    w->is_from_script = out->requested_with != NULL;
     TRY_RETURN(settle_host(&r));
     return read_body(&r);
 }
@@ -421,6 +424,7 @@ static const char *reason_phrase(int code)
         {409, "Conflict"},
         {413, "Content Too Large"},
         {414, "URI Too Long"},
+        {415, "Unsupported Media Type"},
         {422, "Unprocessable Content"},
         {429, "Too Many Requests"},
         {431, "Request Header Fields Too Large"},
@@ -461,6 +465,20 @@ static void put_date(struct buf *head, uint64_t wall_us)
                    strftime(line, sizeof line, "Date: %a, %d %b %Y %H:%M:%S GMT\r\n", &parts));
 }
 
+/* Trusted types without a policy: no script can turn a text into markup. */
+void http_wire_put_guards(struct buf *head)
+{
+    buf_append_cstr(head, "Cache-Control: no-store\r\n"
+                          "X-Content-Type-Options: nosniff\r\n"
+                          "Content-Security-Policy: default-src 'none'; script-src 'self'; "
+                          "style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
+                          "form-action 'none'; frame-ancestors 'none'; "
+                          "require-trusted-types-for 'script'; trusted-types 'none'\r\n"
+                          "X-Frame-Options: DENY\r\n"
+                          "Cross-Origin-Resource-Policy: same-origin\r\n"
+                          "Referrer-Policy: same-origin\r\n");
+}
+
 status http_wire_write(struct http_wire *w, const struct http_reply *reply, uint64_t deadline_us)
 {
     SCOPED(buf) struct buf head = {.heap = w->in.heap};
@@ -468,13 +486,14 @@ status http_wire_write(struct http_wire *w, const struct http_reply *reply, uint
 
     buf_printf(&head, "HTTP/1.1 %d %s\r\n", reply->code, reason_phrase(reply->code));
     put_date(&head, env_wall_us(w->env));
-    buf_append_cstr(&head, "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
+    http_wire_put_guards(&head);
     if (reply->code != 204)
         buf_printf(&head, "Content-Type: %s\r\nContent-Length: %zu\r\n", reply->content_type,
                    reply->body.size);
+    if (reply->code == 401 && !w->is_from_script) /* a browser would open its own dialog */
+        buf_append_cstr(&head, "WWW-Authenticate: Basic realm=\"LineraDB\", charset=\"UTF-8\"\r\n");
     if (reply->code == 401)
-        buf_append_cstr(&head, "WWW-Authenticate: Basic realm=\"LineraDB\", charset=\"UTF-8\"\r\n"
-                               "WWW-Authenticate: Bearer realm=\"LineraDB\"\r\n");
+        buf_append_cstr(&head, "WWW-Authenticate: Bearer realm=\"LineraDB\"\r\n");
     if (reply->code == 405)
         put_allow(&head, reply->allowed);
     if (reply->replayed)

@@ -16,12 +16,16 @@ struct http_wire {
     size_t       taken;
     /* Of the last request. */
     bool         wants_no_body, is_last;
+    bool         is_from_script; /* of a page that asks for passwords by itself */
 };
 
 /* Read the next request into *out, whose body is empty; its texts are in `a`. PROTOCOL_VIOLATION:
  * *problem says what is wrong, and must be the last reply. Other errors: no reply is due. */
 status MAY_YIELD http_wire_read(struct http_wire *w, struct arena *a, uint64_t deadline_us,
                                 struct http_request *out, struct http_reply *problem) MUST_CHECK;
+
+/* Append the headers that every reply has for browsers: no cache, no frame, no foreign code. */
+void http_wire_put_guards(struct buf *head);
 
 status MAY_YIELD http_wire_write(struct http_wire *w, const struct http_reply *reply,
                                  uint64_t deadline_us) MUST_CHECK;
