@@ -121,11 +121,16 @@ static status read_again(struct sql_context *c, struct arena *a, void *attempt)
     return account_read(c, attempt, &(struct rule_query){0});
 }
 
+status account_load(struct login *l, struct login_attempt *t)
+{
+    return login_transact(l, t, read_again, t);
+}
+
 status account_is_unchanged(struct login *l, struct login_attempt *t, bool *out)
 {
     struct login_account before = t->account;
 
-    TRY_RETURN(login_transact(l, t, read_again, t));
+    TRY_RETURN(account_load(l, t));
     *out = t->account.oid == before.oid && t->account.password != NULL && before.password != NULL &&
            strcmp(t->account.password, before.password) == 0;
     return STATUS_OK;

@@ -144,19 +144,19 @@ status bearer_revoke(struct sql_context *c, struct arena *a, const char *id)
     return txn_delete(c->txn, key);
 }
 
-status bearer_find(struct sql_context *c, struct arena *a, slice token, const char **role)
+status bearer_find(struct sql_context *c, struct arena *a, slice token, struct bearer *out)
 {
     struct digest hash = digest_of(token);
     struct bearer b = {0};
     slice         value;
     bool          found;
 
-    *role = NULL;
+    *out = b;
     TRY_RETURN(txn_get(c->txn, key_of(a, id_of(a, &hash)), a, &value, &found));
     if (!found)
         return STATUS_OK;
     TRY_RETURN(decode(c, a, value, &b));
     if (secret_eq(digest_slice(&hash), slice_make(value.data + AT_HASH, DIGEST_SIZE)))
-        *role = b.role;
+        *out = b;
     return STATUS_OK;
 }

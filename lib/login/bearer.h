@@ -33,8 +33,8 @@ typedef uint32_t bearer_heir_fn(void *arg, uint32_t role);
  * here, or is here already. NO_DATA: the key is not that of a token. CORRUPT. */
 status MAY_YIELD bearer_restore(struct sql_context *c, struct arena *a, slice key, slice value,
                                 bearer_heir_fn *heir, void *arg) MUST_CHECK;
-/* *role is NULL unless the token is valid. */
-status MAY_YIELD bearer_find(struct sql_context *c, struct arena *a, slice token, const char **role)
-    MUST_CHECK;
+/* out->role is NULL unless the token is valid. */
+status MAY_YIELD bearer_find(struct sql_context *c, struct arena *a, slice token,
+                             struct bearer *out) MUST_CHECK;
 
 #endif

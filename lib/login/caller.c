@@ -2,13 +2,33 @@
 
 #include <strings.h>
 
+#include "base/assert.h"
 #include "base/utf8.h"
 #include "cluster/setting_read.h"
 #include "login/bearer.h"
 #include "login/login_internal.h"
+#include "sql/catalog/catalog.h"
 
 /* Outlasts the longest pause after failures, and an election. */
 enum { PATIENCE_US = THROTTLE_PAUSE_MAX_US + 1000 * 1000 };
+
+/* One request on its way to a caller. */
+struct visit {
+    struct login                *login;
+    const struct caller_request *request;
+    struct login_attempt         attempt;
+    enum caller_proof            proof;
+    uint64_t                     until_us; /* the end of its token or session */
+};
+
+const char *caller_proof_name(enum caller_proof proof)
+{
+    static const char *const names[] = {
+        [PROOF_NONE] = "trust",  [PROOF_CERTIFICATE] = "certificate", [PROOF_PASSWORD] = "password",
+        [PROOF_TOKEN] = "token", [PROOF_SESSION] = "session",         [PROOF_LINK] = "link"};
+
+    return names[proof];
+}
 
 static status needs_credentials(void)
 {
@@ -38,118 +58,308 @@ static status by_address(struct login *l, struct login_attempt *t)
 
 /* ---- as a role ---- */
 
-/* By the certificate or a rule of trust. */
-static status by_name(struct login *l, struct login_attempt *t, const char *user)
+/* A node that applies no rules does not read the account either. */
+static status begin(struct visit *v)
 {
+    const struct login_options *o = &v->login->options;
+
+    TRY_RETURN(login_begin(v->login, &v->attempt));
+    if (o->is_insecure || (o->is_admin_only && v->request->needs_credential))
+        return account_load(v->login, &v->attempt);
+    return STATUS_OK;
+}
+
+/* By the certificate or a rule of trust. */
+static status by_name(struct visit *v, const char *user)
+{
+    struct login_attempt *t = &v->attempt;
+
     t->user = user;
-    TRY_RETURN(login_begin(l, t));
-    return t->asks == AUTH_TRUST ? STATUS_OK : needs_credentials();
+    TRY_RETURN(begin(v));
+    if (t->asks != AUTH_TRUST)
+        return needs_credentials();
+    if (t->client.name != NULL &&
+        (strcmp(t->client.name, user) == 0 || strcmp(t->method, auth_method_name(AUTH_CERT)) == 0))
+        v->proof = PROOF_CERTIFICATE;
+    return STATUS_OK;
 }
 
 /* RFC 7617. An empty password only names the role. Any other is checked, whatever the rule asks. */
-static status by_password(struct login *l, struct login_attempt *t, slice encoded)
+static status by_password(struct visit *v, slice encoded)
 {
-    slice  rest, user;
-    size_t bad;
+    struct login_attempt *t = &v->attempt;
+    slice                 rest, user;
+    size_t                bad;
 
     if (!base64_parse(t->arena, encoded, &rest) || memchr(rest.data, '\0', rest.size) != NULL ||
         !words_take_until(&rest, ':', &user) || !utf8_is_valid(user, &bad))
         return status_new(ST_INVALID_AUTHORIZATION,
                           "Basic credentials must be USER:PASSWORD in base64");
     if (rest.size == 0)
-        return by_name(l, t, arena_cstr(t->arena, user));
+        return by_name(v, arena_cstr(t->arena, user));
     t->user = arena_cstr(t->arena, user);
-    TRY_RETURN(login_begin(l, t));
-    return login_judge_password(l, t, rest);
+    v->proof = PROOF_PASSWORD;
+    TRY_RETURN(begin(v));
+    return login_judge_password(v->login, t, rest);
 }
 
-struct token_search {
-    struct login_attempt *attempt;
-    slice                 token;
-};
-
-static status find_token(struct sql_context *c, struct arena *a, void *arg)
+/* Nobody guesses 256 bits, so valid secrets need not wait behind the wrong ones. */
+static status refuse_secret(struct visit *v, const char *message)
 {
-    struct token_search *s = arg;
+    struct login        *l = v->login;
+    struct digest        hash = digest_of(caller_bearer(v->request));
+    struct throttle_turn turn;
+
+    remembered_forget(l, digest_slice(&hash));
+    TRY_RETURN(throttle_take_turn(l->throttle,
+                                  throttle_pair(l->throttle, v->attempt.client.peer, SLICE_LIT("")),
+                                  v->attempt.deadline_us, &turn));
+    throttle_punish(l->throttle, &turn);
+    return status_new(ST_INVALID_PASSWORD, "%s", message);
+}
+
+static status find_token(struct sql_context *c, struct arena *a, void *visit)
+{
+    struct visit *v = visit;
+    uint64_t      now_us = env_wall_us(c->env);
+    struct bearer b;
 
     (void)a;
-    return bearer_find(c, s->attempt->arena, s->token, &s->attempt->user);
+    TRY_RETURN(bearer_find(c, v->attempt.arena, caller_bearer(v->request), &b));
+    v->attempt.user = b.role;
+    v->until_us = env_mono_us(c->env) + (MAX(b.expires_us, now_us) - now_us);
+    return STATUS_OK;
 }
 
 /* RFC 6750. A token stands in for its role's password, so the rules and VALID UNTIL apply. */
-static status by_token(struct login *l, struct login_attempt *t, slice token)
+static status by_token(struct visit *v)
 {
-    struct token_search  s = {.attempt = t, .token = token};
-    struct throttle_turn turn;
+    struct login_attempt *t = &v->attempt;
 
-    TRY_RETURN(login_transact(l, t, find_token, &s));
+    v->proof = PROOF_TOKEN;
+    TRY_RETURN(login_transact(v->login, t, find_token, v));
     if (t->user != NULL)
-        TRY_RETURN(login_begin(l, t));
-    t->method = "token";
+        TRY_RETURN(begin(v));
+    t->method = caller_proof_name(v->proof);
     if (t->user != NULL && !t->account.has_expired)
         return STATUS_OK;
-    /* Nobody guesses 256 bits, so valid tokens need not wait behind the wrong ones. */
-    TRY_RETURN(throttle_take_turn(l->throttle,
-                                  throttle_pair(l->throttle, t->client.peer, SLICE_LIT("")),
-                                  t->deadline_us, &turn));
-    throttle_punish(l->throttle, &turn);
-    return status_new(ST_INVALID_PASSWORD, "the token is unknown, revoked or expired");
+    return refuse_secret(v, "the token is unknown, revoked or expired");
+}
+
+struct role_search {
+    struct login_attempt *attempt;
+    uint32_t              oid;
+};
+
+static status find_role(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct role_search *s = arg;
+    const struct role_desc   *role;
+
+    (void)a;
+    TRY_RETURN(catalog_role_by_oid(c->catalog, s->oid, &role));
+    s->attempt->user = role != NULL ? arena_strdup(s->attempt->arena, role->name) : NULL;
+    return STATUS_OK;
+}
+
+static bool fits_pass(const struct login_account *account, const struct pass *p)
+{
+    struct digest password = pass_hash_password(account);
+
+    return account->oid == p->role && !account->has_expired &&
+           secret_eq(digest_slice(&password), digest_slice(&p->password));
+}
+
+static status by_pass(struct visit *v)
+{
+    struct login         *l = v->login;
+    struct login_attempt *t = &v->attempt;
+    struct digest         hash = digest_of(caller_bearer(v->request));
+    struct pass          *p = pass_find(l, &hash);
+    const char           *ended = v->request->takes_link
+                                      ? "the link was used, has expired, or is that of another node"
+                                      : "the session has ended";
+
+    if (p == NULL || (p->is_link && !v->request->takes_link))
+        return refuse_secret(v, ended);
+    v->proof = p->is_link ? PROOF_LINK : PROOF_SESSION;
+    v->until_us = p->until_us;
+    TRY_RETURN(login_transact(l, t, find_role, &(struct role_search){t, p->role}));
+    if (t->user != NULL)
+        TRY_RETURN(begin(v));
+    t->method = caller_proof_name(v->proof);
+    p = pass_find(l, &hash); /* another request may have ended it meanwhile */
+    if (p == NULL)
+        return refuse_secret(v, ended);
+    if (!fits_pass(&t->account, p)) {
+        pass_remove(l, p);
+        return refuse_secret(v, ended);
+    }
+    if (p->is_link)
+        pass_remove(l, p);
+    return STATUS_OK;
 }
 
 static bool take_scheme(const char *header, const char *scheme, slice *rest)
 {
     size_t size = strlen(scheme);
 
-    if (strncasecmp(header, scheme, size) != 0 || header[size] != ' ')
+    if (header == NULL || strncasecmp(header, scheme, size) != 0 || header[size] != ' ')
         return false;
     *rest = slice_cstr(header + size + strspn(header + size, " "));
     return true;
 }
 
-static status by_header(struct login *l, struct login_attempt *t, const char *header)
+slice caller_bearer(const struct caller_request *r)
 {
     slice rest;
 
-    if (!t->client.has_tls && !peer_is_loopback(t->client.peer))
+    return take_scheme(r->authorization, "Bearer", &rest) ? rest : SLICE_LIT("");
+}
+
+static bool shows_pass(const struct caller_request *r)
+{
+    return slice_starts_with(caller_bearer(r), SLICE_LIT(PASS_PREFIX));
+}
+
+static status by_header(struct visit *v)
+{
+    const struct caller_request *r = v->request;
+    slice                        rest;
+
+    if (!r->client.has_tls && !peer_is_loopback(r->client.peer) && !v->login->options.is_insecure)
         return status_hint(status_new(ST_INVALID_AUTHORIZATION, "passwords and tokens need TLS"),
                            "Use https://.");
-    if (take_scheme(header, "Basic", &rest))
-        return by_password(l, t, rest);
-    if (take_scheme(header, "Bearer", &rest))
-        return by_token(l, t, rest);
+    if (take_scheme(r->authorization, "Basic", &rest))
+        return by_password(v, rest);
+    if (take_scheme(r->authorization, "Bearer", &rest))
+        return shows_pass(r) ? by_pass(v) : by_token(v);
     return status_new(ST_INVALID_AUTHORIZATION, "the Authorization header must be Basic or Bearer");
 }
 
-/* On success t->user is the caller's role, or NULL for an operator. */
-static status identify(struct login *l, struct login_attempt *t, const struct caller_request *r)
+static status lacks_credential(void)
 {
-    const char *header = r->authorization;
+    return status_hint(
+        status_new(ST_INVALID_AUTHORIZATION,
+                   "the request needs a certificate, a password or a token, also from a trusted "
+                   "address"),
+        "\"linera-admin token create ROLE\" makes a token.");
+}
 
-    TRY_RETURN(login_check_admin_only(l, t));
-    if (l->options.is_insecure || (header == NULL && t->client.is_administrator)) {
-        t->method = l->options.is_insecure ? "insecure" : "admin-cert";
-        return STATUS_OK;
-    }
-    if (header == NULL && t->client.name == NULL)
-        return by_address(l, t);
-    TRY_RETURN(header != NULL ? by_header(l, t, header) : by_name(l, t, t->client.name));
+static status as_role(struct visit *v)
+{
+    const struct caller_request *r = v->request;
+    const struct login_attempt  *t = &v->attempt;
+
+    TRY_RETURN(r->authorization != NULL ? by_header(v) : by_name(v, r->client.name));
+    if (r->needs_credential && v->proof == PROOF_NONE)
+        return lacks_credential();
     if (!t->account.can_login)
         return status_new(ST_INVALID_AUTHORIZATION,
                           "role \"%s\" does not exist or is not permitted to log in", t->user);
     return STATUS_OK;
 }
 
+/* On success the attempt's user is the caller's role, or NULL for an operator. */
+static status identify(struct visit *v)
+{
+    const struct caller_request *r = v->request;
+    struct login_attempt        *t = &v->attempt;
+    bool                         is_anonymous = r->authorization == NULL && r->client.name == NULL;
+
+    TRY_RETURN(login_check_admin_only(v->login, t));
+    if (r->needs_credential)
+        return is_anonymous ? lacks_credential() : as_role(v);
+    if (v->login->options.is_insecure && !shows_pass(r)) {
+        t->method = "insecure";
+        return STATUS_OK;
+    }
+    if (r->authorization == NULL && r->client.is_administrator) {
+        t->method = "admin-cert";
+        v->proof = PROOF_CERTIFICATE;
+        return STATUS_OK;
+    }
+    return is_anonymous ? by_address(v->login, t) : as_role(v);
+}
+
+/* ---- with and without the ranges ---- */
+
+static bool is_refusal(status st)
+{
+    return status_code(st) == ST_INVALID_AUTHORIZATION || status_code(st) == ST_INVALID_PASSWORD;
+}
+
+static bool is_outage(status st)
+{
+    enum status_code code = status_code(st);
+
+    return code == ST_CANNOT_CONNECT_NOW || code == ST_CONNECTION_FAILURE ||
+           code == ST_CONNECTION_REFUSED || code == ST_OUTCOME_UNKNOWN || code == ST_TIMED_OUT;
+}
+
+static struct caller caller_of(const struct visit *v)
+{
+    const struct login_attempt *t = &v->attempt;
+
+    return (struct caller){.rights = t->user == NULL || t->account.is_superuser ? RIGHTS_ADMIN
+                                     : t->account.is_monitor                    ? RIGHTS_MONITOR
+                                                                                : RIGHTS_ROLE,
+                           .role = t->user,
+                           .proof = v->proof,
+                           .account = t->account};
+}
+
+static status identify_or_recall(struct visit *v, struct caller *out)
+{
+    struct login                *l = v->login;
+    const struct caller_request *r = v->request;
+    struct arena                *a = v->attempt.arena;
+    bool                         has_secret;
+    struct digest                hash;
+    status                       st;
+
+    if (r->takes_remembered && l->has_outage && remembered_recall(l, a, r, out))
+        return STATUS_OK;
+    st = identify(v);
+    has_secret = v->proof == PROOF_TOKEN || v->proof == PROOF_SESSION;
+    if (st_ok(st)) {
+        *out = caller_of(v);
+        if (has_secret)
+            remembered_note(l, r, out, v->until_us);
+    } else if (has_secret && is_refusal(st)) {
+        hash = digest_of(caller_bearer(r));
+        remembered_forget(l, digest_slice(&hash));
+    } else if (r->takes_remembered && is_outage(st) && remembered_recall(l, a, r, out)) {
+        remembered_begin_outage(l);
+        st_clear(st);
+        return STATUS_OK;
+    }
+    return st;
+}
+
 status login_identify_caller(struct login *l, struct arena *a, const struct caller_request *r,
                              struct caller *out)
 {
-    struct login_attempt t = {
-        .arena = a, .client = r->client, .deadline_us = env_deadline(l->env, PATIENCE_US)};
+    struct visit v = {.login = l,
+                      .request = r,
+                      .attempt = {.arena = a,
+                                  .client = r->client,
+                                  .deadline_us = env_deadline(l->env, PATIENCE_US)}};
 
     *out = (struct caller){0};
-    TRY_RETURN(login_end(l, &t, identify(l, &t, r)));
-    out->role = t.user;
-    out->rights = t.user == NULL || t.account.is_superuser ? RIGHTS_ADMIN
-                  : t.account.is_monitor                   ? RIGHTS_MONITOR
-                                                           : RIGHTS_ROLE;
+    return login_end(l, &v.attempt, identify_or_recall(&v, out));
+}
+
+status login_enter_database(struct login *l, struct login_attempt *t, const struct caller *caller)
+{
+    ASSERT(caller->proof != PROOF_NONE);
+    ASSERT(!caller->is_remembered);
+    t->user = caller->role;
+    t->deadline_us = env_deadline(l->env, PATIENCE_US);
+    TRY_RETURN(login_begin(l, t));
+    t->method = caller_proof_name(caller->proof);
+    if (t->asks != AUTH_TRUST && caller->proof < PROOF_PASSWORD)
+        return status_new(ST_INVALID_AUTHORIZATION,
+                          "the rules ask for a password for database \"%s\"", t->database);
     return STATUS_OK;
 }

@@ -7,14 +7,35 @@
 /* Each includes those before it. */
 enum caller_rights { RIGHTS_NONE, RIGHTS_ROLE, RIGHTS_MONITOR, RIGHTS_ADMIN };
 
+/* What the caller has shown. All from PROOF_PASSWORD on count as the role's password. */
+enum caller_proof {
+    PROOF_NONE, /* it is trusted */
+    PROOF_CERTIFICATE,
+    PROOF_PASSWORD,
+    PROOF_TOKEN,
+    PROOF_SESSION,
+    PROOF_LINK,
+};
+
+const char *caller_proof_name(enum caller_proof proof);
+
 struct caller {
-    enum caller_rights rights;
-    const char        *role; /* NULL: an operator without an account */
+    enum caller_rights   rights;
+    const char          *role; /* NULL: an operator without an account */
+    enum caller_proof    proof;
+    bool                 is_remembered; /* from before an outage: `account` is empty */
+    struct login_account account;
 };
 
 struct caller_request {
     struct login_client client;
     const char         *authorization; /* the header; NULL: there is none */
+
+    bool needs_credential; /* trust does not suffice, and the caller must have a role */
+    bool takes_link;       /* which is then used up */
+    /* While the accounts cannot be read, accept a token or a session that was verified within the
+     * last hour. The caller then has the rights of a monitor at most. */
+    bool takes_remembered;
 };
 
 /* *out is in `a`, and has no rights after an error.
@@ -23,5 +44,13 @@ struct caller_request {
 status MAY_YIELD login_identify_caller(struct login *l, struct arena *a,
                                        const struct caller_request *r, struct caller *out)
     MUST_CHECK;
+
+/* Apply the rules for t->database to a caller that has shown a credential; in place of
+ * login_begin(), and with its errors. login_end() must follow. */
+status MAY_YIELD login_enter_database(struct login *l, struct login_attempt *t,
+                                      const struct caller *caller) MUST_CHECK;
+
+/* The token with this id was revoked: do not accept it during an outage. */
+void login_forget_token(struct login *l, const char *id);
 
 #endif

@@ -23,6 +23,7 @@ struct login *login_new(struct env *env, const struct login_options *options)
     l->options = *options;
     l->throttle = throttle_new(env);
     l->refusal_limit.interval_us = REFUSAL_LOG_INTERVAL_US;
+    env_cond_init(&l->outage_began);
     env_mutex_init(&l->hash_thread);
     for (size_t i = 0; i < HASH_QUEUES; i++)
         env_mutex_init(&l->hash_queues[i]);
@@ -35,6 +36,8 @@ void login_free(struct login *l)
 {
     if (l == NULL)
         return;
+    remembered_stop(l);
+    env_cond_deinit(&l->outage_began);
     if (l->options.metrics != NULL)
         metrics_remove(l->options.metrics, &l->metrics);
     for (size_t i = 0; i < HASH_QUEUES; i++)

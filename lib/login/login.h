@@ -25,7 +25,7 @@ struct login_options {
 };
 
 struct login *login_new(struct env *env, const struct login_options *options);
-/* No attempt may be under way. Accepts NULL. */
+/* No attempt may be under way. Accepts NULL. MAY_YIELD. */
 void          login_free(struct login *l);
 /* `sql` is borrowed. Until this call no account can be checked. */
 void          login_set_sql(struct login *l, const struct background *sql);

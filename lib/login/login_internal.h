@@ -5,10 +5,12 @@
 #include "auth/throttle.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "login/login.h"
+#include "login/caller.h"
 #include "sql/statement/background.h"
 
-enum { HASH_QUEUES = 64 };
+enum { HASH_QUEUES = 64, PASSES_MAX = 256, REMEMBERED_MAX = 128 };
+
+#define PASS_PREFIX "linera_console_"
 
 #define LOGIN_METRICS(X)                                                                           \
     X(COUNTER, allowed, "login_allowed_total", "Logins and HTTP requests that were let in.")       \
@@ -16,6 +18,22 @@ enum { HASH_QUEUES = 64 };
 
 struct login_metrics {
     LOGIN_METRICS(METRIC_FIELD)
+};
+
+/* pass.h. Zeroes: a free place. */
+struct pass {
+    struct digest hash, password;
+    uint64_t      until_us; /* env_mono_us() */
+    uint32_t      role;
+    bool          is_link;
+};
+
+/* A token or a session, as one client has shown it. Zeroes: a free place. */
+struct remembered {
+    struct digest     hash, client;
+    uint64_t          until_us; /* env_mono_us() */
+    enum caller_proof proof;
+    char              role[64];
 };
 
 struct login {
@@ -30,7 +48,38 @@ struct login {
     struct env_mutex         hash_queues[HASH_QUEUES], hash_thread;
     struct login_metrics     metrics;
     struct log_limit         refusal_limit;
+
+    struct pass       passes[PASSES_MAX];
+    struct remembered remembered[REMEMBERED_MAX];
+    bool              has_outage; /* the accounts cannot be read */
+    struct env_cond   outage_began;
+    struct fiber     *probe; /* NULL before the first outage */
 };
+
+/* ---- caller.c ---- */
+
+/* What follows "Bearer"; empty if the request has no such header. */
+slice caller_bearer(const struct caller_request *r);
+
+/* ---- pass.c ---- */
+
+/* Valid until the caller yields. NULL: it is unknown, or has ended. */
+struct pass  *pass_find(struct login *l, const struct digest *hash);
+void          pass_remove(struct login *l, struct pass *p);
+struct digest pass_hash_password(const struct login_account *account);
+
+/* ---- remembered.c ---- */
+
+/* The request's token or session was verified; it ends at `until_us` of env_mono_us(). */
+void remembered_note(struct login *l, const struct caller_request *r, const struct caller *caller,
+                     uint64_t until_us);
+/* False: it is not remembered, and *out is untouched. */
+bool remembered_recall(struct login *l, struct arena *a, const struct caller_request *r,
+                       struct caller *out);
+void remembered_forget(struct login *l, slice hash);
+/* Set l->has_outage until the ranges answer again. */
+void remembered_begin_outage(struct login *l);
+void MAY_YIELD remembered_stop(struct login *l);
 
 /* ---- login.c ---- */
 
@@ -71,6 +120,8 @@ status MAY_YIELD account_read(struct sql_context *c, struct login_attempt *t, st
     MUST_CHECK;
 /* Fill t->account.verifier, with the same work for real and invented users. */
 status MAY_YIELD account_load_verifier(struct login *l, struct login_attempt *t) MUST_CHECK;
+/* Fill t->account in a transaction of its own. */
+status MAY_YIELD account_load(struct login *l, struct login_attempt *t) MUST_CHECK;
 /* Read the role again. *out: it is the same role with the same password. */
 status MAY_YIELD account_is_unchanged(struct login *l, struct login_attempt *t, bool *out)
     MUST_CHECK;
