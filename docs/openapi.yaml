@@ -1887,7 +1887,7 @@ paths:
     post:
       summary: "Make a token with which a program calls the control plane as a role."
       description: "The token is shown only once. Send it as \"Authorization: Bearer TOKEN\", or put it in LINERA_API_TOKEN. It stands in for the
-        role's password, and opens no SQL connection. For superusers. Command: linera-admin token create."
+        role's password, also for SQL over HTTP, but not on the SQL port. For superusers. Command: linera-admin token create."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
@@ -2201,6 +2201,119 @@ paths:
       responses:
         "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/StatementPage"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/sql:
+    post:
+      summary: "Run SQL in a session of its own."
+      description: "It needs Content-Type: application/json, and a password, token or certificate, also from a trusted address. It takes no
+        Idempotency-Key. Rules for logins, limits of the role and the audit log apply as on the SQL port.\nSeveral statements are one transaction,
+        unless they say otherwise. A transaction that stays open is rolled back, and is an error. Values come in PostgreSQL's text form. Rows beyond
+        the limit or beyond 4 MiB are dropped; their statement runs to its end. Hanging up cancels the statement. Runs with the SQL privileges of the
+        caller's role."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [sql]
+              properties:
+                sql: {type: string, description: "The statements; with params, exactly one."}
+                params: {type: array, items: {type: string}, maxItems: 1000, description: "The values of $1, $2 and so on."}
+                database: {type: string, description: "Default: defaultdb."}
+                as_of: {type: string, description: "Read the past, as with the setting linera.as_of."}
+                limit: {type: integer, minimum: 1, maximum: 100000, description: "Rows of each result; default 1000."}
+      responses:
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/SqlAnswer"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /:
+    get:
+      summary: "The console's page."
+      description: "It has no data: it asks the other routes with its reader's account. Needs no credentials."
+      responses: {"200": {$ref: "#/components/responses/File"}, default: {$ref: "#/components/responses/Problem"}}
+  "/console/{file}":
+    get:
+      summary: "A script, style sheet or picture of the console."
+      description: "Needs no credentials."
+      parameters: [{name: file, in: path, required: true, description: "Its name.", schema: {type: string}, example: "main.js"}]
+      responses: {"200": {$ref: "#/components/responses/File"}, default: {$ref: "#/components/responses/Problem"}}
+  "/openapi.yaml":
+    get:
+      summary: "This description of the control plane."
+      description: "Needs no credentials."
+      responses: {"200": {$ref: "#/components/responses/File"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/console/links:
+    post:
+      summary: "Print a link that logs in to the console."
+      description: "The link works once, for 15 minutes, at the node that has made it. For superusers. Command: linera-admin console."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {type: object, properties: {role: {type: string, description: "Whom it logs in; default: the caller, or the first superuser."}}}
+      responses:
+        "201":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, link]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  link:
+                    type: object
+                    additionalProperties: true
+                    properties: {url: {type: [string, "null"]}, role: {type: [string, "null"]}, expires: {type: [string, "null"]}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/console/session:
+    post:
+      summary: "Open a session of the console."
+      description: "Send a password, or the secret of a link as a bearer token. The answer has a bearer token for this node. The session ends after 12
+        hours, with a change of the role's password, and when the node stops. Runs with the SQL privileges of the caller's role."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      responses:
+        "201":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, session]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  session:
+                    type: object
+                    additionalProperties: true
+                    properties: {token: {type: [string, "null"]}, role: {type: [string, "null"]}, expires: {type: [string, "null"]}}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      summary: "Who the caller is, and what it may do."
+      description: "Runs with the SQL privileges of the caller's role."
+      responses:
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Caller"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: "End the session whose token the request shows."
+      description: "It works without a quorum. The answer does not tell whether there was such a session. Needs no credentials."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/throughput:
+    get:
+      summary: "Statements and their latency at each node, for up to a day."
+      description: "Each node keeps its own figures in memory, and loses them when it stops. For superusers and members of pg_monitor."
+      parameters:
+        -
+          name: window
+          in: query
+          description: "10m has a step of 2 s, the others of a minute; default 10m."
+          schema: {type: string, enum: ["10m", "1h", "24h"]}
+      responses:
+        "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Throughput"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/faults:
     get:
       summary: "The faults that this node suffers, the oldest first."
@@ -2246,12 +2359,45 @@ paths:
       description: "404 unless the node was started with --chaos. For superusers."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/faults/cut:
+    post:
+      summary: "Cut some nodes off from all others, for a while."
+      description: "The nodes on this node's side get the faults, so this node can also end them. 404 unless the nodes were started with --chaos. For
+        superusers."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [nodes]
+              properties:
+                nodes: {type: array, items: {type: integer, minimum: 1}, maxItems: 64, description: "The nodes on one side."}
+                for_ms: {type: integer, minimum: 1, maximum: 3600000, description: "The cut ends by itself after so long; default 30000."}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/faults/heal:
+    post:
+      summary: "End all faults of the nodes that this node reaches."
+      description: "It starts no node. 404 unless the nodes were started with --chaos. For superusers."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/faults/kill:
+    post:
+      summary: "End a node's process as kill -9 does."
+      description: "The node stays down until somebody starts it. 404 unless the nodes were started with --chaos. For superusers."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {type: object, required: [node], properties: {node: {type: integer, minimum: 1, description: "The node."}}}}
+      responses: {"204": {description: "Done."}, default: {$ref: "#/components/responses/Problem"}}
 # End of what is made.
 components:
   securitySchemes:
     certificate: {type: mutualTLS, description: "From linera-admin cert create-client. An administrator's needs no quorum."}
     password: {type: http, scheme: basic, description: "A role and its password."}
-    token: {type: http, scheme: bearer, description: "From linera-admin token create."}
+    token: {type: http, scheme: bearer, description: "From linera-admin token create, or of a session of the console."}
   parameters:
     IdempotencyKey:
       name: Idempotency-Key
@@ -2322,6 +2468,9 @@ components:
               version: {type: integer}
               findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
               notes: {type: array, items: {$ref: "#/components/schemas/Finding"}}
+    File:
+      description: The file.
+      content: {text/html: {}, text/css: {}, text/javascript: {}, image/svg+xml: {}, application/yaml: {}, text/plain: {}}
     Metrics: {description: Metrics., content: {text/plain: {schema: {type: string}}}}
     Problem:
       description: |
@@ -2331,6 +2480,7 @@ components:
         404: the object does not exist.
         409: it cannot be done now; the hint says what would help.
         413: the body is larger than 64 KiB.
+        415: the body of /api/v1/sql is not declared as JSON.
         501: not supported.
         503: the node waits for its cluster, stops, or is too busy.
         504: the outcome is not known.
@@ -2606,6 +2756,59 @@ components:
         p50_us: {type: integer, description: Half of the calls took no longer; off by an eighth at the most.}
         p99_us: {type: integer}
         last_seen: {$ref: "#/components/schemas/Time"}
+    Caller:
+      type: object
+      properties:
+        version: {type: integer}
+        role: {type: [string, "null"], description: "Null for an operator without an account."}
+        rights: {type: string, enum: [role, monitor, admin]}
+        proof: {type: string, enum: [trust, certificate, password, token, session]}
+        remembered: {type: boolean, description: "The accounts cannot be read, and the node goes by an earlier request."}
+        chaos: {type: boolean, description: "The caller may inject faults."}
+    Throughput:
+      type: object
+      properties:
+        version: {type: integer}
+        start: {$ref: "#/components/schemas/Time"}
+        step_us: {type: integer}
+        nodes:
+          type: array
+          items:
+            type: object
+            properties:
+              node: {type: integer}
+              answered: {type: boolean}
+              statements: {$ref: "#/components/schemas/Steps"}
+              errors: {$ref: "#/components/schemas/Steps"}
+              p50_us: {$ref: "#/components/schemas/Steps"}
+              p99_us: {$ref: "#/components/schemas/Steps"}
+    Steps: {type: array, items: {type: [integer, "null"]}, description: "Of the statements that ended in each step from the start on; null: not known."}
+    SqlAnswer:
+      type: object
+      properties:
+        version: {type: integer}
+        results:
+          type: array
+          description: One for each statement.
+          items:
+            type: object
+            properties:
+              command: {type: string, description: "PostgreSQL's command tag, such as SELECT 3."}
+              columns:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    name: {type: string}
+                    type: {type: [string, "null"], description: "Null for a type that is not built in."}
+                    type_oid: {type: integer}
+              rows: {type: array, items: {type: array, items: {type: [string, "null"]}}}
+              truncated: {type: boolean, description: Some rows were dropped.}
+        notices:
+          type: array
+          description: The first 100.
+          items: {type: object, properties: {severity: {type: string}, sqlstate: {type: string}, message: {type: string}}}
+        duration_us: {type: integer}
     Status:
       type: object
       properties:
@@ -2620,3 +2823,5 @@ components:
         detail: {type: string}
         sqlstate: {type: string, description: Not always there.}
         hint: {type: string, description: Not always there.}
+        sql_detail: {type: string, description: "Of a statement of /api/v1/sql, if it has one."}
+        position: {type: integer, description: "The character of its text that the error points at, from 1."}

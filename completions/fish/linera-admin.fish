@@ -15,7 +15,7 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node clock statement range zone job backup restore user role cert join-token token key audit upgrade'
+        case ''; set found 'init status doctor recover top events version operations settings node clock statement range zone job backup restore user role cert join-token token key audit upgrade console'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
         case 'statement/'; set found 'list allow'
@@ -137,6 +137,7 @@ function __linera_admin_words
         case 'events/*-'; set found '--follow'
         case 'restore/*--key'; set found ':files'
         case 'restore/*-'; set found '--as-of --backup --database --table --into --without-placement --key --detach'
+        case 'console/'; set found ':user list'
         case '*--certs'; set found ':files'
         case '*-F' '*--format'; set found 'table csv tsv json ndjson markdown vertical unaligned html'
     end

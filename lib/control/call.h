@@ -12,16 +12,19 @@
 #include "control/plane.h"
 #include "http/reply.h"
 
+struct caller;
+
 struct call {
     struct control_plane      *plane;
     const struct operation    *operation;
     const struct http_request *request; /* has the peer's address */
-    const char        *role; /* the caller's; NULL: an operator who is trusted without an account */
-    bool               is_admin; /* may see rows and literals */
-    struct arena      *arena;    /* lives as long as the call */
-    cJSON             *values;   /* the parameters that were given, by name; secrets too */
-    cJSON             *answer;   /* has its "version" */
-    struct http_reply *reply;    /* a handler that fills this in has answered by itself */
+    const char *role;     /* the caller's; NULL: an operator who is trusted without an account */
+    bool        is_admin; /* may see rows and literals */
+    const struct caller *caller; /* login/caller.h; NULL: anybody, or another node */
+    struct arena        *arena;  /* lives as long as the call */
+    cJSON               *values; /* the parameters that were given, by name; secrets too */
+    cJSON               *answer; /* has its "version" */
+    struct http_reply   *reply;  /* a handler that fills this in has answered by itself */
 };
 
 typedef status MAY_YIELD call_handler(struct call *c);

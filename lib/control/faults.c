@@ -3,17 +3,19 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "env/crash.h"
 #include "env/env.h"
 #include "env/file.h"
 #include "rpc/rpc.h"
 
-enum { FAULTS_MAX = 64, RETRANSMIT_US = 200 * 1000 };
+enum { FAULTS_MAX = 64, RETRANSMIT_US = 200 * 1000, LAST_WORDS_US = 100 * 1000 };
 
 struct faults {
     struct env     *env;
     struct rpc     *rpc;
     struct fiber   *keeper; /* ends those whose time is over */
     struct env_cond changed;
+    bool            is_doomed;
     size_t          count;
     struct suffered {
         struct node_fault fault;
@@ -114,6 +116,13 @@ void faults_end_all(struct faults *all)
     apply(all);
 }
 
+void faults_kill(struct faults *all)
+{
+    log_warn(env_log(all->env), "the node was asked to kill itself");
+    all->is_doomed = true;
+    env_signal(all->env, &all->changed);
+}
+
 /* Returns when the next one ends; 0: none does by itself. */
 static uint64_t end_those_due(struct faults *all)
 {
@@ -140,8 +149,12 @@ static void keeper_main(struct env *env, void *arg)
 {
     struct faults *all = arg;
 
-    while (!env_cancelled(env))
+    while (!env_cancelled(env) && !all->is_doomed)
         st_clear(env_wait(env, &all->changed, end_those_due(all)));
+    if (all->is_doomed) {
+        st_clear(env_sleep_us(env, LAST_WORDS_US));
+        crash_kill();
+    }
 }
 
 status faults_start(struct env *env, struct rpc *rpc, struct faults **out)

@@ -48,5 +48,7 @@ status faults_add(struct faults *all, const struct node_fault *f) MUST_CHECK;
 /* In the arena, oldest first. */
 void faults_list(const struct faults *all, struct arena *a, struct node_fault **out, size_t *count);
 void faults_end_all(struct faults *all);
+/* End the process as kill -9 does, after a moment in which an answer can leave. */
+void faults_kill(struct faults *all);
 
 #endif

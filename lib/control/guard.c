@@ -2,9 +2,9 @@
 
 #include <strings.h>
 
+#include "base/assert.h"
 #include "cluster/settings.h"
 #include "env/tls.h"
-#include "login/caller.h"
 
 /* ---- the site ---- */
 
@@ -85,23 +85,34 @@ static const struct {
     [FOR_ROLE] = {RIGHTS_ROLE, "a role"},
 };
 
+struct caller_request guard_credentials(const struct call *c)
+{
+    return (struct caller_request){.client = login_client_of(c->request->peer, c->request->tls),
+                                   .authorization = c->request->authorization,
+                                   .needs_credential = c->operation->needs_credential,
+                                   .takes_link = c->operation->takes_link,
+                                   .takes_remembered = c->operation->is_own_state};
+}
+
 status guard_caller(struct call *c)
 {
     enum operation_privilege privilege = c->operation->privilege;
     const struct tls_info   *tls = c->request->tls;
-    struct caller_request    asked = {.client = login_client_of(c->request->peer, tls),
-                                      .authorization = c->request->authorization};
-    struct caller            caller;
+    struct caller_request    asked = guard_credentials(c);
+    struct caller           *caller;
 
+    ASSERT(!c->operation->is_own_state || c->operation->method == HTTP_GET);
     if (privilege == FOR_ANYBODY)
         return STATUS_OK;
     if (privilege == FOR_NODE && tls != NULL && tls->peer.kind == TLS_NODE)
         return http_admit(c->request);
-    TRY_RETURN(login_identify_caller(c->plane->login, c->arena, &asked, &caller));
-    c->role = caller.role;
-    c->is_admin = caller.rights == RIGHTS_ADMIN;
-    if (caller.rights < needs[privilege].rights)
+    caller = ARENA_NEW(c->arena, struct caller);
+    TRY_RETURN(login_identify_caller(c->plane->login, c->arena, &asked, caller));
+    c->caller = caller;
+    c->role = caller->role;
+    c->is_admin = caller->rights == RIGHTS_ADMIN;
+    if (caller->rights < needs[privilege].rights)
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied: role \"%s\" must be %s",
-                          caller.role, needs[privilege].who);
+                          caller->role, needs[privilege].who);
     return http_admit(c->request);
 }

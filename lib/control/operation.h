@@ -100,9 +100,14 @@ struct operation {
     const char              *path; /* "/api/v1/nodes/{node}/drain"; NULL: only a verb */
     enum operation_privilege privilege;
     enum operation_need      need;
-    const char              *text;       /* one line, lower case, no full stop */
-    const char              *details;    /* whole sentences; "\n" ends a paragraph; may be NULL */
-    const struct parameter  *parameters; /* up to one without a name; may be NULL */
+    bool needs_credential; /* a trusted address does not suffice, and the caller has a role */
+    bool takes_link;       /* a link of the console is a credential here */
+    /* It reads only what nodes have in memory. So without a quorum it also answers the tokens and
+     * sessions that this node has verified before. */
+    bool is_own_state;
+    const char             *text;       /* one line, lower case, no full stop */
+    const char             *details;    /* whole sentences; "\n" ends a paragraph; may be NULL */
+    const struct parameter *parameters; /* up to one without a name; may be NULL */
 
     enum operation_show         show;
     const char                 *member;  /* of the answer; NULL: the answer itself */

@@ -2,17 +2,21 @@
 
 #include "audit/audit.h"
 #include "control/guard.h"
+#include "control/throughput.h"
 #include "env/env.h"
 #include "http/idempotency.h"
 #include "login/login.h"
 
 void control_plane_init(struct control_plane *p, struct env *env)
 {
-    *p = (struct control_plane){.env = env, .done = idempotency_new(env_heap(env))};
+    *p = (struct control_plane){.env = env,
+                                .done = idempotency_new(env_heap(env)),
+                                .throughput = throughput_new(env_heap(env))};
 }
 
 void control_plane_deinit(struct control_plane *p)
 {
+    throughput_free(p->throughput);
     idempotency_free(p->done);
 }
 
@@ -31,7 +35,7 @@ static const struct operation *find_route(const struct http_request *r, struct h
         allowed |= o->method;
     }
     if (allowed == 0)
-        http_problem(out, 404, "not found", "there is no such page; docs/openapi.yaml lists them");
+        http_problem(out, 404, "not found", "there is no such page; /openapi.yaml lists them");
     else
         http_problem(out, 405, "method not allowed", "%s does not take this method", r->path);
     out->allowed = allowed;
@@ -72,6 +76,8 @@ static void run_once(struct call *c)
 
     if (r->method == HTTP_GET || r->idempotency_key == NULL) {
         run(c);
+    } else if (c->operation->needs_credential) { /* the answer is a session, or is large */
+        http_problem(c->reply, 400, "invalid key", "%s takes no Idempotency-Key", r->path);
     } else if (strlen(r->idempotency_key) > HTTP_KEY_MAX) {
         http_problem(c->reply, 400, "invalid key", "an Idempotency-Key has %d characters at most",
                      HTTP_KEY_MAX);

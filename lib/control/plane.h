@@ -41,6 +41,8 @@ struct control_plane {
     struct founding founding;       /* while the node waits for a cluster */
     uint64_t        ddl_position;   /* of the last record of DDL among the events */
     struct idempotency *done;       /* owned */
+    struct throughput  *throughput; /* owned */
+    size_t              sql_request_count; /* under way */
 };
 
 void control_plane_init(struct control_plane *p, struct env *env);

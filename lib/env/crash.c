@@ -210,6 +210,11 @@ void crash_stay_down(void)
     crash.options.again = false;
 }
 
+void crash_kill(void)
+{
+    raise(SIGKILL);
+}
+
 void crash_start_again(void)
 {
     const struct crash_record *r = crash.record;

@@ -100,6 +100,9 @@ void                 crash_note_shape(struct env *env, const struct crash_shape 
 /* The process ends by itself now. */
 void                 crash_unwatch(void);
 
+/* End the process with SIGKILL: it leaves no report, and does not start again. */
+void crash_kill(void);
+
 /* Replace the process by a new one of the same program, arguments and process id, after a while
  * that grows from time to time. Returns when that is not wanted (crash_options.again), or not
  * possible. */

@@ -17,7 +17,9 @@
 #include "control/faults.h"
 #include "control/plane.h"
 #include "control/refusals.h"
+#include "control/remote.h"
 #include "control/spreader.h"
+#include "control/throughput.h"
 #include "env/env.h"
 #include "env/file.h"
 #include "env/memory.h"
@@ -87,6 +89,17 @@ static void leave_descriptors(struct node *n)
                          kv_u64("connections", ended));
 }
 
+/* Without a control plane nobody could ask for it. */
+static void note_throughput(struct node *n)
+{
+    struct sql_counters counters;
+
+    if (n->http == NULL || n->control.sql == NULL || n->control.is_stopping)
+        return;
+    sql_server_counters(n->sql, &counters);
+    throughput_note(n->control.throughput, env_wall_us(n->env), &counters);
+}
+
 static void upkeep(struct env *env, void *arg)
 {
     struct node *n = arg;
@@ -105,6 +118,7 @@ static void upkeep(struct env *env, void *arg)
         }
         damage_watch(n);
         leave_descriptors(n);
+        note_throughput(n);
         st = env_wait(env, &n->upkeep_wake, env_deadline(env, CLOCK_UPKEEP_US));
         if (status_code(st) == ST_CANCELLED) { /* the node stops */
             st_clear(st);
@@ -519,6 +533,7 @@ static status start_control(struct node *n)
     n->control.audit = n->audit;
     n->control.store = n->store;
     n->control.faults = n->faults;
+    remote_start(&n->control);
     TRY_RETURN(start_http(n));
     login_set_audit(n->login, n->audit);
     return STATUS_OK;
@@ -844,6 +859,7 @@ void node_stop(struct node *n, uint64_t grace_us)
         pgwire_server_stop(n->pgwire, grace_us);
     shipper_stop(n->shipper, deadline_us);
     http_server_stop(n->http);
+    remote_stop(&n->control);
     spreader_stop(n->spreader);
     login_free(n->login);
     faults_stop(n->faults);

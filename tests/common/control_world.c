@@ -153,7 +153,10 @@ const char *control_node_ask(struct control_node *n, slice request, const char *
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct question             q = {.to = n,
-                                     .request = {.idempotency_key = arena_strdup(a, key), .peer = "127.0.0.1"}};
+                                     .request = {.idempotency_key = arena_strdup(a, key),
+                                                 .host = "127.0.0.1",
+                                                 .authorization = n->authorization,
+                                                 .peer = "127.0.0.1"}};
 
     parse_request(arena_cstr(a, request), request.size, &q.request);
     if (!st_ok(env_spawn(sim_node_env(n->machine), "question", ask_main, &q, NULL)))

@@ -14,8 +14,9 @@ struct control_node {
     struct sim_node    *machine;
     char                name[8];
     struct node_options options;
-    struct node        *node;   /* NULL until it has started */
-    struct buf          answer; /* the last */
+    struct node        *node;          /* NULL until it has started */
+    struct buf          answer;        /* the last */
+    const char         *authorization; /* the header of its requests; NULL: none */
 };
 
 struct control_world {

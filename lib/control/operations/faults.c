@@ -5,6 +5,8 @@
 
 #include "base/assert.h"
 #include "control/call.h"
+#include "control/remote.h"
+#include "control/state.h"
 
 static const char *const kinds[NODE_FAULT_KIND_COUNT] = {
 #define X(kind, name) [NODE_FAULT_##kind] = name,
@@ -136,6 +138,85 @@ status serve_faults_end(struct call *c)
 {
     TRY_RETURN(check_chaos(c));
     faults_end_all(c->plane->faults);
+    c->reply->code = c->operation->code;
+    return STATUS_OK;
+}
+
+/* ---- on other nodes ---- */
+
+static status check_node(const struct call *c, uint64_t id)
+{
+    if (!cluster_node(c->plane->cluster, id, &(struct cluster_node){0}))
+        return status_new(ST_UNDEFINED_OBJECT, "there is no node %llu", (unsigned long long)id);
+    return STATUS_OK;
+}
+
+static bool is_listed(const cJSON *ids, uint64_t id)
+{
+    for (const cJSON *item = ids->child; item != NULL; item = item->next)
+        if ((uint64_t)item->valuedouble == id)
+            return true;
+    return false;
+}
+
+/* The peers of the fault: the nodes on the other side than this one. */
+static status list_far_side(const struct call *c, const cJSON *side, struct node_fault *f)
+{
+    const struct cluster *cluster = c->plane->cluster;
+    struct cluster_node   n;
+
+    for (const cJSON *item = side->child; item != NULL; item = item->next)
+        TRY_RETURN(check_node(c, (uint64_t)item->valuedouble));
+    for (uint64_t id = 0; cluster_next_node(cluster, id, &n); id = n.id) {
+        if (n.state >= NODE_LOST || is_listed(side, n.id) == is_listed(side, cluster_self(cluster)))
+            continue;
+        if (f->peer_count == NODE_FAULT_PEERS_MAX)
+            return status_new(ST_INVALID_PARAMETER_VALUE, "the other side has more than %d nodes",
+                              NODE_FAULT_PEERS_MAX);
+        f->peers[f->peer_count++] = n.id;
+    }
+    if (f->peer_count == 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "no node is left on the other side");
+    return STATUS_OK;
+}
+
+status serve_fault_cut(struct call *c)
+{
+    enum { CUT_MS = 30000 };
+    const cJSON         *side = call_value(c, "nodes");
+    bool                 has_self = is_listed(side, cluster_self(c->plane->cluster));
+    struct node_fault    f = {.for_ms = call_number(c, "for_ms", CUT_MS)};
+    size_t               count;
+    struct cluster_node *nodes = state_list_nodes(c->plane, c->arena, &count);
+
+    TRY_RETURN(check_chaos(c));
+    TRY_RETURN(list_far_side(c, side, &f));
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i].live && is_listed(side, nodes[i].id) == has_self)
+            TRY_RETURN(remote_cut(c->plane, nodes[i].id, &f));
+    c->reply->code = c->operation->code;
+    return STATUS_OK;
+}
+
+/* A node without --chaos has no faults, and one that cannot be reached must not stop the others. */
+status serve_fault_heal(struct call *c)
+{
+    size_t               count;
+    struct cluster_node *nodes = state_list_nodes(c->plane, c->arena, &count);
+
+    TRY_RETURN(check_chaos(c));
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i].live)
+            st_clear(remote_heal(c->plane, nodes[i].id));
+    c->reply->code = c->operation->code;
+    return STATUS_OK;
+}
+
+status serve_fault_kill(struct call *c)
+{
+    TRY_RETURN(check_chaos(c));
+    TRY_RETURN(check_node(c, call_number(c, "node", 0)));
+    TRY_RETURN(remote_kill(c->plane, call_number(c, "node", 0)));
     c->reply->code = c->operation->code;
     return STATUS_OK;
 }

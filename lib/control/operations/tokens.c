@@ -2,6 +2,7 @@
 #include "cluster/version.h"
 #include "control/call.h"
 #include "login/bearer.h"
+#include "login/caller.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 
@@ -85,5 +86,7 @@ static status revoke_token(struct sql_context *s, struct arena *a, void *arg)
 
 status serve_token_revoke(struct call *c)
 {
-    return transact(revoke_token, &(struct token_work){.call = c});
+    TRY_RETURN(transact(revoke_token, &(struct token_work){.call = c}));
+    login_forget_token(c->plane->login, call_text(c, "id"));
+    return STATUS_OK;
 }

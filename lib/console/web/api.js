@@ -1,0 +1,71 @@
+// The control plane, asked with the reader's own account.
+//
+// The session's token stays in this tab's storage and travels in a header. A cookie would also go to every other port of this host.
+
+const TOKEN = 'linera.token';
+
+export class Problem extends Error {
+    // Status 0: the node did not answer.
+    constructor(document) {
+        super(document.detail);
+        Object.assign(this, document);
+    }
+}
+
+export const state = {
+    caller: null, // the answer of /console/session; null: not logged in
+    cluster: null, // the last answer of /cluster
+    isPaused: false,
+    onRefused() {}, // the credential no longer works
+};
+
+export const isAdmin = () => state.caller?.rights === 'admin';
+export const hasToken = () => sessionStorage.getItem(TOKEN) !== null;
+export const keepToken = token => (token === null ? sessionStorage.removeItem(TOKEN) : sessionStorage.setItem(TOKEN, token));
+
+export async function call(method, path, {body, signal, authorization} = {}) {
+    const headers = {'X-Requested-With': 'console'},
+        token = sessionStorage.getItem(TOKEN);
+    let reply, document;
+
+    if (authorization || token) headers.Authorization = authorization ?? `Bearer ${token}`;
+    if (body !== undefined) headers['Content-Type'] = 'application/json';
+    try {
+        reply = await fetch(`api/v1/${path}`, {method, headers, signal, body: body && JSON.stringify(body)});
+        document = reply.status === 204 ? {} : await reply.json();
+    } catch {
+        throw new Problem({status: 0, detail: 'the node does not answer'});
+    }
+    if (reply.ok) return document;
+    const problem = new Problem({detail: reply.statusText, ...document, status: reply.status});
+
+    if (reply.status === 401 && authorization === undefined && token === sessionStorage.getItem(TOKEN)) state.onRefused(problem);
+    throw problem;
+}
+
+// A frozen node takes connections and never answers, so a read has a time limit.
+export function get(path, query = {}, signal = new AbortController().signal) {
+    const given = new URLSearchParams(Object.entries(query).filter(([, value]) => value != null && value !== '')).toString();
+
+    return call('GET', given ? `${path}?${given}` : path, {signal: AbortSignal.any([signal, AbortSignal.timeout(20000)])});
+}
+
+export const post = (path, body = {}, signal) => call('POST', path, {body, signal});
+
+async function openSession(authorization) {
+    keepToken((await call('POST', 'console/session', {authorization})).session.token);
+}
+
+export const logInByLink = secret => openSession(`Bearer ${secret}`);
+export const logInByPassword = (role, password) =>
+    openSession(`Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${role}:${password}`)))}`);
+
+export async function logInByToken(token) {
+    await call('GET', 'console/session', {authorization: `Bearer ${token}`});
+    keepToken(token);
+}
+
+export async function logOut() {
+    await call('DELETE', 'console/session', {signal: AbortSignal.timeout(3000)}).catch(() => {});
+    keepToken(null);
+}

@@ -1,0 +1,57 @@
+// What the cluster remembers of its backups, and when the next ones are due.
+import {h} from './dom.js';
+import * as format from './format.js';
+import {badge, card, code, empty, heading, live, table} from './ui.js';
+
+const problem = row => row.problem && h('small.failed', format.sentence(row.problem));
+
+function drawPlaces({places}) {
+    if (places.length === 0) return empty('This cluster has no backup. Make one with ', h('code', 'linera-admin backup create URL'), '.');
+    return table(
+        'Last backups',
+        [
+            ['Place', place => [code(place.url), h('small', place.scope), problem(place)], 'wide'],
+            ['Last backup', place => format.time(place.last_time, false)],
+            ['Restore tried', place => (place.proven_time ? format.time(place.proven_time, false) : 'never'), 'minor'],
+            [
+                'Archive',
+                place => [place.archive ?? 'none', place.archive_lag_us !== null && h('small', `${format.roughly(place.archive_lag_us)} behind`)],
+                'minor',
+            ],
+        ],
+        places,
+    );
+}
+
+function drawSchedules({schedules}) {
+    if (schedules.length === 0)
+        return empty('There is no schedule. Make one with ', h('code', 'linera-admin backup schedule create NAME URL --every 1d'), '.');
+    return table(
+        'Schedules',
+        [
+            ['Schedule', schedule => [h('b', schedule.name), code(schedule.url), problem(schedule)], 'wide'],
+            ['State', schedule => badge(schedule.state, {failing: 'bad', paused: 'warning', running: 'good'}[schedule.state])],
+            ['Every', schedule => format.duration(schedule.every_us), 'minor'],
+            ['Last success', schedule => format.time(schedule.last_success, false), 'minor'],
+            ['Next', schedule => format.time(schedule.next, false), 'minor'],
+        ],
+        schedules,
+        schedule => schedule.name,
+    );
+}
+
+export function backups(page) {
+    return [
+        heading('Backups', 'Copies on other nodes protect against a lost machine. Only a backup protects against a lost cluster.'),
+        card(
+            'Last backups',
+            'An archive also saves the changes between backups, so that any moment can be restored.',
+            live(page, ask => ask('backups/status'), drawPlaces, 5000),
+        ),
+        card(
+            'Schedules',
+            null,
+            live(page, ask => ask('backup-schedules'), drawSchedules, 5000),
+        ),
+    ];
+}

@@ -1,0 +1,66 @@
+// Numbers and times for people. What is not known is a dash.
+
+const UNKNOWN = '–';
+const short = value => value.toLocaleString('en', value < 100 ? {maximumSignificantDigits: value < 1 ? 2 : 3} : {maximumFractionDigits: 0});
+
+export const number = value => (value == null ? UNKNOWN : short(value));
+export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
+export const compact = value => value.toLocaleString('en', {notation: 'compact', maximumSignificantDigits: 3});
+
+function scaled(value, units) {
+    if (value == null) return UNKNOWN;
+    const [size, unit] = units.findLast(([least]) => value >= least) ?? units[0];
+
+    return `${short(value / size)}\u00a0${unit}`;
+}
+
+export const bytes = value =>
+    scaled(
+        value,
+        ['B', 'KiB', 'MiB', 'GiB', 'TiB'].map((unit, i) => [1024 ** i, unit]),
+    );
+export const duration = us =>
+    us === 0
+        ? '0'
+        : scaled(us, [
+              [1, 'µs'],
+              [1e3, 'ms'],
+              [1e6, 's'],
+              [60e6, 'min'],
+              [3600e6, 'h'],
+              [86400e6, 'd'],
+          ]);
+
+// For ages, where a fraction would only flicker.
+export function roughly(us) {
+    if (us == null) return UNKNOWN;
+    const [size, unit] = [
+        [86400e6, 'd'],
+        [3600e6, 'h'],
+        [60e6, 'min'],
+    ].find(([least]) => us >= 2 * least) ?? [1e6, 's'];
+
+    return `${Math.floor(us / size)}\u00a0${unit}`;
+}
+
+// In the reader's time zone; with the day unless that is today.
+export function time(when, hasSeconds = true) {
+    if (when == null) return UNKNOWN;
+    const date = new Date(when);
+    const clock = date.toLocaleTimeString('en-GB', {hour: '2-digit', minute: '2-digit', second: hasSeconds ? '2-digit' : undefined});
+
+    return date.toDateString() === new Date().toDateString()
+        ? clock
+        : `${date.toLocaleDateString('en-GB', {day: 'numeric', month: 'short'})}, ${clock}`;
+}
+
+// The node's messages begin in lower case and have no full stop. One that has a command is left without it.
+export function sentence(text) {
+    if (!text) return '';
+    const begun = /^[a-z]+[ :,]/.test(text) ? text[0].toUpperCase() + text.slice(1) : text;
+
+    return /[.?!]$|linera-/.test(text) ? begun : begun + '.';
+}
+
+export const nodes = ids => `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`;
+export const sum = values => values.reduce((total, value) => total + (value ?? 0), 0);

@@ -1,0 +1,209 @@
+// The frame around the pages: the menu, who is logged in, and which page the address names.
+import {get, hasToken, keepToken, logInByLink, logOut, state} from './api.js';
+import {backups} from './backups.js';
+import {h, replace, update} from './dom.js';
+import {events} from './events.js';
+import * as format from './format.js';
+import {jobs} from './jobs.js';
+import {login} from './login.js';
+import {map} from './map.js';
+import {overview} from './overview.js';
+import {sessions} from './sessions.js';
+import {sql} from './sql.js';
+import {statements} from './statements.js';
+import {traces} from './traces.js';
+import {empty, explain, heading, isMember, note, repeat} from './ui.js';
+
+// A page is a function of {signal, id, restart} that returns its elements. The signal ends its requests. "#/traces/ID" gives it the id.
+const PAGES = [
+    ['', 'Overview', overview],
+    ['map', 'Map', map],
+    ['statements', 'Statements', statements],
+    ['sessions', 'Sessions', sessions],
+    ['traces', 'Traces', traces],
+    ['jobs', 'Jobs', jobs],
+    ['backups', 'Backups', backups],
+    ['events', 'Events', events],
+    ['sql', 'SQL', sql],
+];
+const THEMES = ['auto', 'light', 'dark'];
+const RIGHTS = {admin: 'may do everything', monitor: 'may watch', role: 'may run SQL'};
+
+const main = document.querySelector('main'),
+    nav = document.querySelector('nav');
+const account = document.getElementById('account'),
+    banner = document.getElementById('banner');
+let visit = new AbortController(),
+    watch = new AbortController();
+let lastRefusal = null; // why the last link or session did not work
+
+function show(title, draw, id) {
+    visit.abort();
+    visit = new AbortController();
+    document.title = `${title} · LineraDB`;
+    replace(main, draw({signal: visit.signal, id, restart: start}));
+}
+
+function route() {
+    const [, name = '', id] = location.hash.split('/');
+    const [path, title, draw] = PAGES.find(([known]) => known === name) ?? PAGES[0];
+
+    update(
+        nav,
+        PAGES.map(([to, label]) => h('a', {'href': `#/${to}`, 'aria-current': to === path && 'page'}, label)),
+    );
+    show(title, draw, /^[0-9a-f]+$/.test(id ?? '') ? id : null);
+}
+
+// ---- the corner ----
+
+const theme = () => localStorage.getItem('linera.theme') ?? THEMES[0];
+
+function applyTheme() {
+    document.documentElement.dataset.theme = theme();
+    dispatchEvent(new Event('themechange'));
+}
+
+function drawAccount() {
+    const caller = state.caller,
+        then = deed => () => {
+            deed();
+            drawAccount();
+        };
+    const nextTheme = () => {
+        localStorage.setItem('linera.theme', THEMES[(THEMES.indexOf(theme()) + 1) % THEMES.length]);
+        applyTheme();
+    };
+
+    update(
+        account,
+        caller &&
+            h(
+                'p',
+                h('b', caller.role ?? 'Operator'),
+                h('span', RIGHTS[caller.rights]),
+                state.cluster?.node && h('span', `asking node ${state.cluster.node}`),
+            ),
+        h(
+            'div.buttons',
+            caller &&
+                h(
+                    'button.small',
+                    {
+                        onclick: then(() => {
+                            state.isPaused = !state.isPaused;
+                        }),
+                    },
+                    state.isPaused ? 'Resume updates' : 'Pause updates',
+                ),
+            h('button.small', {onclick: then(nextTheme)}, `Theme: ${theme()}`),
+            caller && hasToken() && h('button.small', {onclick: () => logOut().then(() => start())}, 'Log out'),
+        ),
+    );
+}
+
+function otherConsoles() {
+    const others =
+        state.cluster?.nodes.filter(node => node.id !== state.cluster.node && isMember(node) && /^[\w.:[\]-]+$/.test(node.http ?? '')) ?? [];
+
+    return (
+        others.length > 0 && [
+            ' Try ',
+            others.map((node, i) => [i > 0 && ', ', h('a', {href: `${location.protocol}//${node.http}/`}, `node ${node.id}`)]),
+            '.',
+        ]
+    );
+}
+
+async function lookAround(signal) {
+    try {
+        state.caller = await get('console/session', {}, signal);
+        if (state.caller.rights !== 'role') state.cluster = await get('cluster', {}, signal);
+        update(
+            banner,
+            state.caller.remembered &&
+                note(
+                    'warning',
+                    h('b', 'This node cannot read the accounts. '),
+                    'It remembers you for up to an hour, and shows what it knows. Actions and SQL need a quorum.',
+                ),
+        );
+        drawAccount();
+    } catch (problem) {
+        if (!signal.aborted) update(banner, note('bad', h('b', format.sentence(problem.message)), otherConsoles()));
+    }
+}
+
+// ---- logging in ----
+
+function forgetCaller() {
+    watch.abort();
+    state.caller = state.cluster = null;
+    replace(nav);
+    replace(banner);
+    drawAccount();
+}
+
+function waitForNode(problem) {
+    show('Waiting', page => {
+        const timer = setTimeout(start, 3000);
+
+        page.signal.addEventListener('abort', () => clearTimeout(timer));
+        return [
+            heading(
+                'This node cannot let you in yet',
+                'The console keeps trying. Without a quorum, a node only accepts the sessions that it ' +
+                    'has verified in the last hour. "linera-admin doctor" works with an administrator\'s certificate.',
+            ),
+            explain(problem),
+        ];
+    });
+}
+
+// The secret leaves the address before anything else happens, and so stays out of the history.
+async function useLink() {
+    const secret = /^#link=(\w+)$/.exec(location.hash)?.[1];
+
+    if (secret === undefined) return;
+    history.replaceState(null, '', '#/');
+    await logInByLink(secret).catch(problem => {
+        lastRefusal = problem;
+    });
+}
+
+async function start() {
+    state.onRefused = () => {};
+    visit.abort();
+    forgetCaller();
+    await useLink();
+    try {
+        state.caller = await get('console/session');
+    } catch (problem) {
+        if (problem.status !== 401) return waitForNode(problem);
+        return hasToken() ? endSession(problem) : show('Log in', page => login(page, lastRefusal));
+    }
+    lastRefusal = null;
+    state.onRefused = endSession;
+    watch = new AbortController();
+    repeat(watch, 4000, lookAround);
+    drawAccount();
+    route();
+}
+
+// A trusted address needs no session, so the node is asked once more without it.
+function endSession(problem) {
+    lastRefusal = problem;
+    keepToken(null);
+    return start();
+}
+
+addEventListener('hashchange', () => {
+    if (location.hash.startsWith('#link=')) return start();
+    if (state.caller === null) return;
+    route();
+    main.querySelector('h1').focus();
+});
+document.getElementById('skip').onclick = () => main.querySelector('h1')?.focus();
+applyTheme();
+replace(main, empty('Asking the node…'));
+start();

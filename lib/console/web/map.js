@@ -1,0 +1,341 @@
+// Nodes by region, with a square for each range. It asks for one page of ranges, however many the cluster has.
+import {state} from './api.js';
+import {h, update} from './dom.js';
+import * as format from './format.js';
+import {action, badge, card, code, empty, facts, heading, isMember, live, missing, nodeBadge, regionOf, table} from './ui.js';
+
+const RANGES_SHOWN = 120,
+    MOVES_SHOWN = 6,
+    CUT_MS = 30000,
+    FRESH_MS = 5000;
+
+const nameOf = range => range.table ?? (range.start_key === null ? 'catalog and system' : range.start_key);
+
+// ---- what has changed while the page was open ----
+
+class Moves {
+    list = [];
+    #before = new Map();
+    #changedAt = new Map(); // "range/node" -> time
+
+    #add(range, node, text) {
+        this.#changedAt.set(`${range.id}/${node}`, Date.now());
+        this.list = [{at: Date.now(), text}, ...this.list].slice(0, MOVES_SHOWN);
+    }
+
+    compare(ranges) {
+        for (const [key, at] of this.#changedAt) if (Date.now() - at > FRESH_MS) this.#changedAt.delete(key);
+        for (const range of ranges) {
+            const old = this.#before.get(range.id);
+
+            for (const node of range.nodes)
+                if (old && !old.nodes.includes(node)) this.#add(range, node, `Node ${node} got a copy of range ${range.id}.`);
+            if (old?.leaseholder && range.leaseholder && range.leaseholder !== old.leaseholder)
+                this.#add(range, range.leaseholder, `The lease of range ${range.id} went from node ${old.leaseholder} to node ${range.leaseholder}.`);
+        }
+        this.#before = new Map(
+            ranges.map(range => [range.id, {nodes: range.nodes, leaseholder: range.leaseholder ?? this.#before.get(range.id)?.leaseholder}]),
+        );
+    }
+
+    isFresh(range, node) {
+        return this.#changedAt.has(`${range.id}/${node.id}`);
+    }
+}
+
+// ---- the picture ----
+
+function square(range, node, moves) {
+    const kind = !range.nodes.includes(node.id)
+        ? 'absent'
+        : !node.live
+          ? 'silent'
+          : !range.quorum
+            ? 'stuck'
+            : range.leaseholder === node.id
+              ? 'lease'
+              : 'copy';
+
+    return h(`span.square.${kind}${moves.isFresh(range, node) ? '.fresh' : ''}`, {
+        'title': `Range ${range.id}: ${nameOf(range)}`,
+        'data-range': range.id,
+    });
+}
+
+const cutButton = (label, name, nodes) =>
+    action(label, {
+        what: `${label} ${name}`,
+        path: 'faults/cut',
+        body: {nodes: nodes.map(node => node.id), for_ms: CUT_MS},
+        done: `The cut of ${name} ends in ${CUT_MS / 1000} seconds.`,
+        consequence:
+            `For ${CUT_MS / 1000} seconds no message passes between ${name} and the others. ` + 'The side with most copies of a range serves it.',
+    });
+
+const killButton = node =>
+    action('Kill', {
+        what: `Kill node ${node.id}`,
+        path: 'faults/kill',
+        body: {node: node.id},
+        done: `Node ${node.id} was killed.`,
+        consequence: [
+            'Its process ends at once, as in a crash. It stays down until you start it, for example with ',
+            h('code', `linera-cluster restart ${node.id}`),
+            '.',
+        ],
+    });
+
+function drawNode(node, cluster, ranges, moves) {
+    const isAsked = node.id === cluster.node;
+
+    return h(
+        `div.node${node.live ? '' : '.down'}`,
+        {'data-key': node.id},
+        h('div.title', h('h3', `Node ${node.id}`), nodeBadge(node)),
+        h(
+            'p.lead',
+            node.live
+                ? `${format.count(node.leases, 'lease')}, ${format.number(node.ranges)} ${node.ranges === 1 ? 'copy' : 'copies'}`
+                : node.silence_ms === null
+                  ? 'Does not answer'
+                  : `Silent for ${format.roughly(1000 * node.silence_ms)}`,
+            isAsked && ' · serves this page',
+        ),
+        h(
+            'div.squares',
+            {'aria-hidden': 'true'},
+            ranges.map(range => square(range, node, moves)),
+        ),
+        state.caller.chaos &&
+            node.live &&
+            cluster.nodes.length > 1 &&
+            h('div.buttons', cutButton('Cut off', `node ${node.id}`, [node]), !isAsked && killButton(node)),
+    );
+}
+
+function drawRegions(cluster, ranges, moves) {
+    const regions = new Map();
+
+    for (const node of cluster.nodes.filter(isMember)) regions.set(regionOf(node), [...(regions.get(regionOf(node)) ?? []), node]);
+    return h(
+        'div.regions',
+        [...regions].map(([name, nodes]) =>
+            h(
+                'section.region',
+                {'data-key': `${name}`, 'style': {'--nodes': Math.min(nodes.length, 3)}},
+                h(
+                    'div.title',
+                    h('h2', name ?? (regions.size > 1 ? 'No region' : 'Nodes')),
+                    state.caller.chaos && regions.size > 1 && cutButton('Cut off', `region ${name ?? 'none'}`, nodes),
+                ),
+                h(
+                    'div.nodes',
+                    nodes.map(node => drawNode(node, cluster, ranges, moves)),
+                ),
+            ),
+        ),
+    );
+}
+
+const legend = () =>
+    h(
+        'ul.key',
+        [
+            ['lease', 'has the lease'],
+            ['copy', 'has a copy'],
+            ['absent', 'has no copy'],
+            ['silent', 'copy on a silent node'],
+            ['stuck', 'no quorum'],
+        ].map(([kind, text]) => h('li', h(`span.square.${kind}`), text)),
+    );
+
+function drawFaults(faults) {
+    const cuts = faults.filter(fault => fault.kind === 'partition');
+
+    return (
+        faults.length > 0 &&
+        h(
+            'div.note.warning.title',
+            cuts.length > 0
+                ? `On purpose, this node is cut off from ${cuts.map(cut => (cut.peers ? format.nodes(cut.peers) : 'all others')).join(' and ')}.`
+                : `On purpose, this node suffers: ${faults.map(fault => fault.kind).join(', ')}.`,
+            action('Heal', {what: 'Heal all faults', path: 'faults/heal', done: 'The faults have ended.'}),
+        )
+    );
+}
+
+// The squares of one range light up on all nodes.
+function pointAt(picture, event) {
+    for (const lit of picture.querySelectorAll('.lit')) lit.classList.remove('lit');
+    if (event.target.dataset.range)
+        for (const same of picture.querySelectorAll(`[data-range="${event.target.dataset.range}"]`)) same.classList.add('lit');
+}
+
+// ---- the lists ----
+
+const rangeLink = id => h('a', {'href': `#/map/${id}`, 'aria-label': `Range ${id}`}, id);
+
+function drawRanges(ranges) {
+    return table(
+        'Ranges',
+        [
+            ['Range', range => rangeLink(range.id)],
+            ['Begins in', range => code(nameOf(range)), 'wide'],
+            [
+                'Lease',
+                range => (!range.quorum ? badge('no quorum', 'bad') : range.leaseholder ? `node ${range.leaseholder}` : badge('none', 'warning')),
+            ],
+            ['Copies', range => range.nodes.toSorted((a, b) => a - b).join(', '), 'minor'],
+            ['Size', range => format.bytes(range.size_bytes), 'number minor'],
+            ['Reads/s', range => format.number(range.reads_per_second), 'number minor'],
+            ['Writes/s', range => format.number(range.writes_per_second), 'number minor'],
+        ],
+        ranges,
+        range => range.id,
+    );
+}
+
+function drawBusiest({ranges, missing_nodes}) {
+    const hottest = ({keys: [key]}) => (key ? `${key.percent} %${key.waiters > 0 ? `, ${key.waiters} waiting` : ''}` : '–');
+
+    return [
+        missing(missing_nodes),
+        ranges.length === 0
+            ? empty('No range is busy.')
+            : table(
+                  'Busiest ranges',
+                  [
+                      ['Range', range => rangeLink(range.id)],
+                      ['Table', range => range.keys[0]?.table ?? range.table, 'words'],
+                      [
+                          'Mostly',
+                          ({statements: [first]}) => first && h('a.plain', {href: `#/statements/${first.id}`}, code(first.statement)),
+                          'wide minor',
+                      ],
+                      ['Busiest key', hottest, 'number'],
+                      ['Reads/s', range => format.number(range.reads_per_second), 'number minor'],
+                      ['Writes/s', range => format.number(range.writes_per_second), 'number minor'],
+                  ],
+                  ranges,
+                  range => range.id,
+              ),
+    ];
+}
+
+function oneRange(page) {
+    return [
+        h('a.back', {href: '#/map'}, 'Map'),
+        heading(`Range ${page.id}`, 'What it holds, and why it moves, splits or stays.'),
+        live(
+            page,
+            ask => Promise.all([ask(`ranges/${page.id}`), ask(`ranges/${page.id}/why`)]),
+            ([{range}, {why}]) =>
+                h(
+                    'div.pair',
+                    card(
+                        'What it is',
+                        null,
+                        facts(
+                            ['Table', range.table],
+                            ['From', range.start_key ?? 'the first key'],
+                            ['To', range.end_key ?? 'the last key'],
+                            ['Lease', range.leaseholder ? `node ${range.leaseholder}` : 'none'],
+                            ['Size', format.bytes(range.size_bytes)],
+                            ['Copies', range.replicas.map(copy => `node ${copy.node} (${copy.type}${copy.live ? '' : ', silent'})`).join(', ')],
+                            [
+                                'Load',
+                                `${format.count(range.reads_per_second, 'read')} and ${format.count(range.writes_per_second, 'write')} a second`,
+                            ],
+                        ),
+                    ),
+                    card(
+                        'Why',
+                        null,
+                        facts(
+                            ...[
+                                ['Copies', why.replicas],
+                                ['Lease', why.lease],
+                                ['Split', why.split],
+                                ['Merge', why.merge],
+                                ['Last change', why.last_change],
+                                ['Advice', why.advice],
+                            ].map(([name, text]) => [name, format.sentence(text)]),
+                        ),
+                    ),
+                ),
+        ),
+    ];
+}
+
+export function map(page) {
+    if (page.id !== null) return oneRange(page);
+    const moves = new Moves(),
+        list = h('div.stack'),
+        pager = h('div.buttons');
+    const filter = h('input', {type: 'search', placeholder: 'All tables', onchange: () => turnTo([])});
+    let cursors = []; // of the pages before this one, and of this one
+
+    function turnTo(next) {
+        cursors = next;
+        picture.refresh();
+    }
+
+    const load = ask =>
+        Promise.all([
+            ask('cluster'),
+            ask('ranges', {limit: RANGES_SHOWN, table: filter.value.trim(), cursor: cursors.at(-1)}),
+            state.caller.chaos ? ask('faults') : {faults: []},
+        ]);
+    const picture = live(
+        page,
+        load,
+        ([cluster, {ranges, next_cursor}, {faults}]) => {
+            moves.compare(ranges);
+            update(list, drawRanges(ranges));
+            update(
+                pager,
+                (cursors.length > 0 || next_cursor !== null) && [
+                    h(
+                        'span.lead',
+                        `Ranges ${cursors.length * RANGES_SHOWN + 1} to ${cursors.length * RANGES_SHOWN + ranges.length}, in order of key`,
+                    ),
+                    h('button.small', {disabled: cursors.length === 0, onclick: () => turnTo(cursors.slice(0, -1))}, 'Previous'),
+                    h('button.small', {disabled: next_cursor === null, onclick: () => turnTo([...cursors, next_cursor])}, 'Next'),
+                ],
+            );
+            return [
+                drawFaults(faults),
+                drawRegions(cluster, ranges, moves),
+                legend(),
+                moves.list.length > 0 &&
+                    h(
+                        'ul.moves',
+                        moves.list.map(move => h('li', h('span.lead', format.time(move.at)), ' ', move.text)),
+                    ),
+            ];
+        },
+        1000,
+    );
+    const top = heading(
+        'Map',
+        'Tables are cut into ranges, one square each. A range has copies on several nodes, and needs most of them: its quorum. ' +
+            'The copy with the lease serves its reads and writes.',
+    );
+
+    if (state.caller.rights === 'role') return [top, picture];
+    picture.onpointerover = event => pointAt(picture, event);
+    picture.onclick = event => {
+        if (event.target.dataset.range) location.hash = `#/map/${event.target.dataset.range}`;
+    };
+    return [
+        top,
+        h('div.toolbar', h('label.inline', 'Table', filter), pager),
+        picture,
+        card(
+            'Busiest ranges',
+            'A busy range splits by itself, unless one key gets most of its requests.',
+            live(page, ask => ask('hot-ranges', {limit: 5}), drawBusiest, 4000),
+        ),
+        card('Ranges on the map', null, list),
+    ];
+}

@@ -1,0 +1,244 @@
+// The first page: is anything wrong, and how much work is being done?
+import {state} from './api.js';
+import {chart} from './chart.js';
+import {h, update} from './dom.js';
+import * as format from './format.js';
+import {badge, card, choice, endButton, heading, isMember, live, missing, nodeBadge, regionOf, table, tiles} from './ui.js';
+
+// ---- health ----
+
+// For the doctor's rules that most incidents show. Of the others, the finding itself is the headline.
+const HEADLINES = {
+    'cluster-waiting': 'The cluster is not founded yet',
+    'quorum-lost': 'The quorum is lost: some data cannot be read or written',
+    'cut-off': 'A node is cut off',
+    'node-down': 'A node is down',
+    'slow-disk': 'A disk is slow',
+    'store-read-only': 'A disk is full',
+    'store-stopped': 'A store has stopped',
+    'disk-nearly-full': 'A disk is nearly full',
+    'under-replicated': 'Some data has too few copies',
+    'blocker': 'A session blocks others',
+    'long-transaction': 'A transaction stays open',
+    'hot-key': 'One key is hot',
+    'worker-stalled': 'A node stalls',
+};
+const PAGE_OF_RULE = {
+    'blocker': 'sessions',
+    'long-transaction': 'sessions',
+    'hot-key': 'map',
+    'node-down': 'map',
+    'quorum-lost': 'map',
+    'cut-off': 'map',
+};
+const TONES = {error: 'bad', warning: 'warning', note: 'plain'};
+
+// One fault often has a finding for each of many ranges. The first stands for them.
+function fold(findings) {
+    const groups = new Map();
+
+    findings.forEach((finding, i) => {
+        const key = finding.range !== null || findings[i - 1]?.range != null ? finding.rule : i;
+
+        if (groups.has(key)) groups.get(key).hasMore = true;
+        else groups.set(key, {...finding});
+    });
+    return [...groups.values()];
+}
+
+function advice(finding) {
+    const page = PAGE_OF_RULE[finding.rule];
+
+    return [
+        finding.advice && h('p.advice', h('b', 'What to do: '), format.sentence(finding.advice)),
+        (page || finding.session) &&
+            h(
+                'div.buttons',
+                {'data-key': `${finding.session}`},
+                finding.session && endButton(finding.session),
+                page && h('a', {href: `#/${page}`}, `See the ${page}`),
+            ),
+    ];
+}
+
+const what = finding => format.sentence(finding.what) + (finding.hasMore ? ' Other ranges have the same fault.' : '');
+
+function drawHealth({findings, notes}) {
+    const [worst, ...others] = fold(findings),
+        tone = worst ? TONES[worst.severity] : 'good',
+        rest = [...others, ...notes];
+    const headline = !worst ? 'The cluster is healthy' : (HEADLINES[worst.rule] ?? what(worst));
+
+    return h(
+        `section.card.health.${tone}`,
+        h(
+            'div.verdict',
+            h('span.sign', {'aria-hidden': 'true'}, worst ? '!' : '✓'),
+            h(
+                'div.stack',
+                h('div', {role: 'status'}, h('h2', headline)),
+                !worst
+                    ? h('p', 'The doctor has looked at the nodes, ranges, disks, clocks, sessions and jobs, and has found no fault.')
+                    : [HEADLINES[worst.rule] && h('p', what(worst)), advice(worst)],
+            ),
+        ),
+        rest.length > 0 &&
+            h(
+                'ul.findings',
+                rest.map(finding => h('li', badge(finding.severity, TONES[finding.severity]), h('div', h('p', what(finding)), advice(finding)))),
+            ),
+    );
+}
+
+// ---- throughput and latency ----
+
+// A node forgets its figures when it stops, just when they are of interest. So this tab keeps what it has seen: step -> node -> slot -> sample.
+const seen = new Map();
+const STEPS_MIN = 30,
+    STEPS_MAX = 1440;
+
+function remember(answer) {
+    const first = (Date.parse(answer.start) * 1000) / answer.step_us,
+        length = answer.nodes[0]?.statements.length ?? 0;
+    const nodes = seen.get(answer.step_us) ?? seen.set(answer.step_us, new Map()).get(answer.step_us);
+
+    for (const n of answer.nodes) {
+        const slots = nodes.get(n.node) ?? nodes.set(n.node, new Map()).get(n.node);
+
+        n.statements.forEach((count, i) => count !== null && slots.set(first + i, [count, n.errors[i], n.p50_us[i], n.p99_us[i]]));
+        for (const slot of slots.keys()) if (slot < first + length - STEPS_MAX) slots.delete(slot);
+    }
+    const all = Array.from({length}, (_, i) => [first + i, [...nodes.values()].map(slots => slots.get(first + i)).filter(Boolean)]);
+    const firstKnown = all.findIndex(([, samples]) => samples.length > 0);
+
+    return all.slice(Math.min(firstKnown < 0 ? length : firstKnown, length - STEPS_MIN)); // a young cluster fills the chart too
+}
+
+// Rates add up. Quantiles do not, so each is that of the slowest node.
+function columnsOf(answer) {
+    const slots = remember(answer),
+        seconds = answer.step_us / 1e6;
+    const rate = i => slots.map(([, samples]) => (samples.length > 0 ? format.sum(samples.map(sample => sample[i])) / seconds : null));
+    const worst = i => slots.map(([, samples]) => Math.max(0, ...samples.map(sample => sample[i])) || null);
+
+    return {times: slots.map(([slot]) => (slot + 1) * seconds), statements: rate(0), errors: rate(1), p50: worst(2), p99: worst(3)};
+}
+
+function work(page, onFigures) {
+    const rates = chart(
+        page,
+        'Statements a second',
+        [
+            {name: 'All', tone: 'first'},
+            {name: 'Failed', tone: 'failed'},
+        ],
+        format.number,
+        format.compact,
+    );
+    const latency = chart(
+        page,
+        'Latency',
+        [
+            {name: 'Median', tone: 'first'},
+            {name: '99th percentile', tone: 'second'},
+        ],
+        format.duration,
+    );
+    const period = choice('Period', {'10m': '10 minutes', '1h': 'Hour', '24h': 'Day'}, () => gaps.refresh());
+    const gaps = live(
+        page,
+        ask => ask('throughput', {window: period.value}),
+        answer => {
+            const {times, statements, errors, p50, p99} = columnsOf(answer);
+
+            rates.show(times, statements, errors);
+            latency.show(times, p50, p99);
+            onFigures(statements.at(-1), p99.at(-1));
+            return missing(answer.nodes.filter(node => !node.answered).map(node => node.node));
+        },
+    );
+
+    return [
+        h('div.toolbar', h('h2', 'Work'), period),
+        gaps,
+        h(
+            'div.pair',
+            card('Statements a second', 'Of all nodes together.', rates),
+            card('Latency', 'How long a statement takes at the slowest node.', latency),
+        ),
+    ];
+}
+
+// ---- nodes ----
+
+function drawNodes(nodes) {
+    const known = text => node => (node.live ? text(node) : '–');
+
+    return table(
+        'Nodes',
+        [
+            ['Node', node => h('b', node.id)],
+            ['State', nodeBadge],
+            ...(nodes.some(regionOf) ? [['Region', regionOf]] : []),
+            ['SQL address', node => node.sql, 'minor'],
+            ['Copies', known(node => format.number(node.ranges)), 'number minor'],
+            ['Leases', known(node => format.number(node.leases)), 'number minor'],
+            ['Stored', node => format.bytes(node.disk_used_bytes), 'number minor'],
+            ['Disk left', node => format.bytes(node.disk_available_bytes), 'number'],
+            ['Up for', node => format.roughly(node.uptime_us), 'number minor'],
+        ],
+        nodes,
+        node => node.id,
+    );
+}
+
+export function overview(page) {
+    const health = live(page, ask => ask('findings'), drawHealth, 3000),
+        summary = h('div');
+    let nodes = [],
+        rate,
+        p99;
+
+    function drawSummary() {
+        const regions = new Set(nodes.map(regionOf).filter(Boolean)).size;
+
+        update(
+            summary,
+            tiles(
+                [
+                    'Nodes up',
+                    nodes.length > 0 ? `${nodes.filter(node => node.live).length} of ${nodes.length}` : '–',
+                    regions > 0 && `in ${format.count(regions, 'region')}`,
+                ],
+                ['Statements', format.number(rate), 'a second'],
+                ['Latency', format.duration(p99), '99 of 100 are faster'],
+                ['Stored', format.bytes(format.sum(nodes.map(node => node.disk_used_bytes))), 'with all copies'],
+            ),
+        );
+    }
+
+    if (state.caller.rights === 'role') return [heading('Overview'), health];
+    drawSummary();
+    return [
+        heading('Overview'),
+        health,
+        summary,
+        work(page, (...figures) => {
+            [rate, p99] = figures;
+            drawSummary();
+        }),
+        card(
+            'Nodes',
+            null,
+            live(
+                page,
+                ask => ask('nodes'),
+                answer => {
+                    nodes = answer.nodes.filter(isMember);
+                    drawSummary();
+                    return drawNodes(nodes);
+                },
+            ),
+        ),
+    ];
+}

@@ -1,0 +1,235 @@
+// The parts that pages are made of.
+import {get, isAdmin, post, state} from './api.js';
+import {h, replace, update} from './dom.js';
+import * as format from './format.js';
+
+export const heading = (title, lead) => h('div.heading', h('h1', {tabindex: -1}, title), lead && h('p', lead));
+
+export function card(title, lead, ...content) {
+    return h('section.card', h('h2', title), lead && h('p.lead', lead), content);
+}
+
+// Tones are good, warning, bad and plain. The text says it too, for those who do not see the colour.
+export const badge = (text, tone = 'plain') => h(`span.badge.${tone}`, text);
+export const empty = (...text) => h('p.empty', text);
+export const note = (tone, ...text) => h(`p.note.${tone}`, text);
+export const code = text => h('code.clip', {title: text}, text);
+export const bar = share => h('span.bar', {'aria-hidden': 'true'}, h('span', {style: {width: `${Math.min(100, 100 * share || 0).toFixed(1)}%`}}));
+export const tiles = (...items) =>
+    h(
+        'dl.tiles',
+        items.map(([name, value, more]) => h('div', h('dt', name), h('dd.value', value), more && h('dd', more))),
+    );
+export const facts = (...items) =>
+    h(
+        'dl.facts',
+        items.filter(([, value]) => value).map(([name, value]) => h('div', h('dt', name), h('dd', value))),
+    );
+
+export function missing(ids) {
+    return ids?.length > 0 && note('warning', `This leaves out ${format.nodes(ids)}, which did not answer.`);
+}
+
+// A column is [title, cell of a row, classes]. "number" aligns to the right, "minor" hides it on a phone, "wide" takes the spare room.
+export function table(name, columns, rows, keyOf = () => null) {
+    return h(
+        'div.scroll',
+        {'tabindex': 0, 'role': 'group', 'aria-label': name},
+        h(
+            'table',
+            h(
+                'thead',
+                h(
+                    'tr',
+                    columns.map(([title, , classes]) => h('th', {scope: 'col', class: classes}, title || h('span.unseen', 'Actions'))),
+                ),
+            ),
+            h(
+                'tbody',
+                rows.map(row =>
+                    h(
+                        'tr',
+                        {'data-key': keyOf(row)},
+                        columns.map(([, cell, classes]) => h('td', {class: classes}, cell(row))),
+                    ),
+                ),
+            ),
+        ),
+    );
+}
+
+// Radio buttons that look like one control. `options` maps values to labels; the first is chosen. Returns it with a `value`.
+export function choice(name, options, onChange) {
+    const group = h(
+        'div.choice',
+        {'role': 'radiogroup', 'aria-label': name},
+        Object.entries(options).map(([value, label], i) =>
+            h(
+                'label',
+                h('input', {
+                    type: 'radio',
+                    name,
+                    checked: i === 0,
+                    onchange() {
+                        group.value = value;
+                        onChange();
+                    },
+                }),
+                h('span', label),
+            ),
+        ),
+    );
+
+    group.value = Object.keys(options)[0];
+    return group;
+}
+
+export function explain(problem) {
+    if (problem.status === 403 && state.caller?.rights === 'role')
+        return note('plain', format.sentence(problem.message), ' You can still ', h('a', {href: '#/sql'}, 'run SQL'), '.');
+    return note(problem.status === 403 ? 'plain' : 'bad', format.sentence(problem.message), ' ', problem.hint);
+}
+
+// ---- parts that follow the cluster ----
+
+function sleep(ms, signal) {
+    return new Promise(resolve => {
+        const timer = setTimeout(end, ms);
+
+        function end() {
+            clearTimeout(timer);
+            signal.removeEventListener('abort', end);
+            resolve();
+        }
+        signal.addEventListener('abort', end);
+    });
+}
+
+// Call `step(signal)` now, and `everyMs` after each end, until the page is left. Returns a function that starts it over at once.
+export function repeat(page, everyMs, step) {
+    let turn;
+
+    async function run() {
+        turn?.abort();
+        turn = new AbortController();
+        const signal = AbortSignal.any([page.signal, turn.signal]);
+
+        for (let isFirst = true; !signal.aborted; isFirst = false) {
+            if (isFirst || !(document.hidden || state.isPaused)) await step(signal);
+            if (!signal.aborted) await sleep(everyMs, signal);
+        }
+    }
+    run();
+    return run;
+}
+
+// An element that shows `draw(await load(ask))`, again and again. Each asks by itself, so one that hangs stops no other. After a
+// failure it keeps what it had, and says how old that is. Its refresh() asks at once.
+export function live(page, load, draw, everyMs = 2000) {
+    const trouble = h('div'),
+        content = h('div.stack', empty('Asking…')),
+        element = h('div.live', {'aria-busy': 'true'}, trouble, content);
+    let answeredAt = null;
+
+    function fail(problem) {
+        if (problem.status === undefined) throw problem; // a fault of the console
+        if (problem.status >= 400 && problem.status < 500) answeredAt = null;
+        if (answeredAt === null) replace(content);
+        update(
+            trouble,
+            answeredAt === null ? explain(problem) : note('warning', `This is from ${format.time(answeredAt)}. `, format.sentence(problem.message)),
+        );
+        element.classList.add('stale');
+    }
+
+    element.refresh = repeat(page, everyMs, async signal => {
+        try {
+            const answer = await load((path, query) => get(path, query, signal));
+
+            if (signal.aborted) return;
+            update(content, draw(answer));
+            replace(trouble);
+            element.classList.remove('stale');
+            answeredAt = Date.now();
+        } catch (problem) {
+            if (signal.aborted) return;
+            fail(problem);
+        }
+        element.removeAttribute('aria-busy');
+    });
+    return element;
+}
+
+// ---- actions ----
+
+let toastTimer;
+
+export function toast(text, tone = 'plain') {
+    const place = document.getElementById('toast');
+
+    replace(place, note(tone, text));
+    clearTimeout(toastTimer);
+    toastTimer = setTimeout(() => replace(place), 10000);
+}
+
+function confirmed(question, consequence, verb) {
+    return new Promise(resolve => {
+        const dialog = h(
+            'dialog',
+            {
+                'aria-labelledby': 'question',
+                'onclose'() {
+                    dialog.remove();
+                    resolve(dialog.returnValue === 'yes');
+                },
+            },
+            h('h2', {id: 'question'}, question),
+            h('p', consequence),
+            h(
+                'div.buttons',
+                h('button', {autofocus: true, onclick: () => dialog.close()}, 'Go back'),
+                h('button.danger', {onclick: () => dialog.close('yes')}, verb),
+            ),
+        );
+
+        document.body.append(dialog);
+        dialog.showModal();
+    });
+}
+
+// A button that posts to `path`, for superusers. `what` names the deed for the question; with a `consequence` it asks first.
+export function action(label, {what, consequence, path, body, done}) {
+    async function onclick() {
+        if (consequence && !(await confirmed(`${what}?`, consequence, label))) return;
+        await post(path, body).then(
+            () => toast(done),
+            problem => toast(format.sentence(problem.message), 'bad'),
+        );
+    }
+    return isAdmin() && h('button.small', {'aria-label': what, onclick}, label);
+}
+
+export const cancelButton = id =>
+    action('Cancel', {
+        what: `Cancel the statement of session ${id}`,
+        path: `sessions/${id}/cancel`,
+        done: `Session ${id} was told to cancel its statement.`,
+        consequence: 'The statement fails, and the client stays connected.',
+    });
+
+export const endButton = id =>
+    action('End session', {
+        what: `End session ${id}`,
+        path: `sessions/${id}/kill`,
+        done: `Session ${id} was ended.`,
+        consequence: 'Its transaction is rolled back, its locks are released, and its client is disconnected.',
+    });
+
+export function nodeBadge(node) {
+    if (node.state === 'lost' || node.state === 'decommissioned') return badge(node.state);
+    if (!node.live) return badge('down', 'bad');
+    return node.state === 'active' ? badge('up', 'good') : badge(node.state, 'warning');
+}
+
+export const isMember = node => node.state !== 'lost' && node.state !== 'decommissioned';
+export const regionOf = node => /(?:^|,)region=([^,]*)/.exec(node.locality ?? '')?.[1] ?? null;

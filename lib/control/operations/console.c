@@ -1,0 +1,196 @@
+/* The console: its files, its sessions, and the figures of its charts. */
+#include <inttypes.h>
+
+#include "console/files.h"
+#include "control/guard.h"
+#include "control/remote.h"
+#include "control/state.h"
+#include "kv/fan_out.h"
+#include "login/pass.h"
+
+/* ---- files ---- */
+
+static status answer_file(struct call *c, const char *name)
+{
+    const struct console_file *f = console_find_file(name);
+
+    if (f == NULL)
+        return status_new(ST_UNDEFINED_OBJECT, "the console has no such file");
+    c->reply->code = 200;
+    c->reply->content_type = console_content_type(f);
+    buf_append(&c->reply->body, f->data, f->size);
+    return STATUS_OK;
+}
+
+status serve_console(struct call *c)
+{
+    return answer_file(c, "index.html");
+}
+
+status serve_console_file(struct call *c)
+{
+    return answer_file(c, call_text(c, "file"));
+}
+
+status serve_openapi(struct call *c)
+{
+    return answer_file(c, "openapi.yaml");
+}
+
+/* ---- sessions ---- */
+
+static cJSON *add_pass(struct call *c, const char *member, const struct new_pass *p)
+{
+    cJSON *o = cJSON_AddObjectToObject(c->answer, member);
+
+    http_add_text(o, "role", p->role);
+    http_add_time(o, "expires", p->expires_us);
+    return o;
+}
+
+/* The secret is in the fragment, which a browser sends to no server and no proxy. */
+status serve_console_link(struct call *c)
+{
+    const struct http_request *r = c->request;
+    struct caller_request      asked = guard_credentials(c);
+    const char                *role = call_text(c, "role");
+    struct new_pass            link;
+
+    if (r->host == NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "a link needs the header Host");
+    TRY_RETURN(
+        pass_make_link(c->plane->login, c->arena, &asked, role != NULL ? role : c->role, &link));
+    http_add_text(add_pass(c, "link", &link), "url",
+                  arena_printf(c->arena, "%s://%s/#link=%s", r->tls != NULL ? "https" : "http",
+                               r->host, link.secret));
+    return STATUS_OK;
+}
+
+/* A session from a session would never end, and one from a token or certificate would outlive their
+ * revocation. */
+status serve_console_login(struct call *c)
+{
+    struct new_pass session;
+
+    if (c->caller->proof != PROOF_PASSWORD && c->caller->proof != PROOF_LINK)
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "only a password or a link opens a session");
+    session = pass_open_session(c->plane->login, c->arena, c->caller);
+    http_add_text(add_pass(c, "session", &session), "token", session.secret);
+    return STATUS_OK;
+}
+
+status serve_console_caller(struct call *c)
+{
+    static const char *const rights[] = {
+        [RIGHTS_ROLE] = "role", [RIGHTS_MONITOR] = "monitor", [RIGHTS_ADMIN] = "admin"};
+
+    http_add_text(c->answer, "role", c->role);
+    http_add_text(c->answer, "rights", rights[c->caller->rights]);
+    http_add_text(c->answer, "proof", caller_proof_name(c->caller->proof));
+    cJSON_AddBoolToObject(c->answer, "remembered", c->caller->is_remembered);
+    cJSON_AddBoolToObject(c->answer, "chaos", c->is_admin && c->plane->faults != NULL);
+    return STATUS_OK;
+}
+
+status serve_console_logout(struct call *c)
+{
+    struct caller_request asked = guard_credentials(c);
+
+    (void)pass_end(c->plane->login, &asked);
+    c->reply->code = c->operation->code;
+    return STATUS_OK;
+}
+
+/* ---- throughput ---- */
+
+struct question {
+    struct control_plane      *plane;
+    const struct remote_slots *slots;
+    const struct cluster_node *node;
+    struct throughput_sample  *samples;
+    bool                       is_answered;
+};
+
+static void ask(struct env *env, void *arg)
+{
+    struct question *q = arg;
+    status           st;
+
+    (void)env;
+    if (!q->node->live)
+        return;
+    st = remote_throughput(q->plane, q->node->id, q->slots, q->samples);
+    q->is_answered = st_ok(st);
+    st_clear(st);
+}
+
+/* As text: a day of one node would be 5,760 items of cJSON. */
+static void add_column(cJSON *o, const char *name, const struct question *q, size_t offset)
+{
+    SCOPED(buf) struct buf text = {.heap = env_heap(q->plane->env)};
+
+    for (size_t i = 0; i < q->slots->count; i++) {
+        uint32_t value;
+
+        memcpy(&value, (const char *)&q->samples[i] + offset, sizeof value);
+        buf_put_u8(&text, i == 0 ? '[' : ',');
+        if (q->samples[i].slot != 0)
+            buf_printf(&text, "%" PRIu32, value);
+        else
+            buf_append_cstr(&text, "null");
+    }
+    buf_put_u8(&text, ']');
+    cJSON_AddRawToObject(o, name, buf_cstr(&text));
+}
+
+static cJSON *describe_samples(const struct question *q)
+{
+    cJSON *o = cJSON_CreateObject();
+
+    http_add_number(o, "node", q->node->id);
+    cJSON_AddBoolToObject(o, "answered", q->is_answered);
+    add_column(o, "statements", q, offsetof(struct throughput_sample, statements));
+    add_column(o, "errors", q, offsetof(struct throughput_sample, errors));
+    add_column(o, "p50_us", q, offsetof(struct throughput_sample, p50_us));
+    add_column(o, "p99_us", q, offsetof(struct throughput_sample, p99_us));
+    return o;
+}
+
+/* The last slot is one that all nodes have closed, although their clocks differ. */
+static struct remote_slots choose_slots(const struct call *c)
+{
+    enum { LATE_US = 700 * 1000 };
+    static const struct remote_slots windows[] = {
+        {THROUGHPUT_FINE_US, .count = THROUGHPUT_FINE_SLOTS},
+        {THROUGHPUT_COARSE_US, .count = 60},
+        {THROUGHPUT_COARSE_US, .count = THROUGHPUT_COARSE_SLOTS}};
+    struct remote_slots slots = windows[call_choice(c, "window")];
+
+    slots.first = (env_wall_us(c->plane->env) - LATE_US) / slots.step_us - slots.count;
+    return slots;
+}
+
+status serve_throughput(struct call *c)
+{
+    struct remote_slots  slots = choose_slots(c);
+    size_t               node_count, count = 0;
+    struct cluster_node *nodes = state_list_nodes(c->plane, c->arena, &node_count);
+    struct question     *all = ARENA_ARRAY(c->arena, struct question, node_count + 1);
+    cJSON               *list;
+
+    for (size_t i = 0; i < node_count; i++)
+        if (nodes[i].state < NODE_LOST)
+            all[count++] = (struct question){
+                c->plane, &slots, &nodes[i],
+                .samples = ARENA_ARRAY(c->arena, struct throughput_sample, slots.count)};
+    if (count > 0)
+        fan_out(c->plane->env, "throughput", ask, all, count, sizeof *all);
+    http_add_time(c->answer, "start", slots.first * slots.step_us);
+    http_add_number(c->answer, "step_us", slots.step_us);
+    list = cJSON_AddArrayToObject(c->answer, "nodes");
+    for (size_t i = 0; i < count; i++) {
+        cJSON_AddItemToArray(list, describe_samples(&all[i]));
+        env_yield(c->plane->env);
+    }
+    return STATUS_OK;
+}

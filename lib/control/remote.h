@@ -1,0 +1,33 @@
+/* lib/control/remote.h: what the console needs of other nodes: their throughput, and faults for them.
+ *
+ * Each call also takes this node's id. Errors are those of rpc_call(), and WRONG_STATE for another
+ * node until the upgrade from 0.2.0 is finalized. */
+#ifndef LINERA_CONTROL_REMOTE_H
+#define LINERA_CONTROL_REMOTE_H
+
+#include "control/faults.h"
+#include "control/plane.h"
+#include "control/throughput.h"
+
+/* Answer other nodes; p->rpc must be set. */
+void           remote_start(struct control_plane *p);
+/* Accepts a plane that was not started. */
+void MAY_YIELD remote_stop(struct control_plane *p);
+
+struct remote_slots {
+    uint64_t step_us, first;
+    uint32_t count; /* at most THROUGHPUT_COARSE_SLOTS */
+};
+
+/* Fill out[i] for the slot `first + i`. The other items stay as they are. */
+status MAY_YIELD remote_throughput(struct control_plane *p, uint64_t node_id,
+                                   const struct remote_slots *slots, struct throughput_sample *out)
+    MUST_CHECK;
+
+/* UNDEFINED_OBJECT: that node runs without --chaos. Of `f`, the peers and `for_ms` count. */
+status MAY_YIELD remote_cut(struct control_plane *p, uint64_t node_id, const struct node_fault *f)
+    MUST_CHECK;
+status MAY_YIELD remote_heal(struct control_plane *p, uint64_t node_id) MUST_CHECK;
+status MAY_YIELD remote_kill(struct control_plane *p, uint64_t node_id) MUST_CHECK;
+
+#endif

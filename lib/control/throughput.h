@@ -1,0 +1,37 @@
+/* lib/control/throughput.h: how many statements this node has run in the last day, and how fast.
+ *
+ * In memory only, so it works without a quorum and with a full disk. Time is cut into *slots* of one
+ * step, counted from 1970: the slots of all nodes line up. */
+#ifndef LINERA_CONTROL_THROUGHPUT_H
+#define LINERA_CONTROL_THROUGHPUT_H
+
+#include "base/heap.h"
+
+struct sql_counters;
+struct throughput;
+
+/* Two steps are kept: the fine one for ten minutes, the coarse one for a day. */
+enum {
+    THROUGHPUT_FINE_US = 2 * 1000 * 1000,
+    THROUGHPUT_FINE_SLOTS = 300,
+    THROUGHPUT_COARSE_US = 60 * 1000 * 1000,
+    THROUGHPUT_COARSE_SLOTS = 24 * 60,
+};
+
+/* Of the statements that have ended in one slot. The quantiles are 0 if there was none. */
+struct throughput_sample {
+    uint64_t slot;
+    uint32_t statements, errors, p50_us, p99_us;
+};
+
+struct throughput *throughput_new(struct heap *heap);
+void               throughput_free(struct throughput *t);
+
+/* Tell the totals, several times in each fine step. A slot gets its sample when it is over. */
+void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_counters *totals);
+
+/* Valid until the next note. NULL: the node has no such step, or does not know that slot. */
+const struct throughput_sample *throughput_at(const struct throughput *t, uint64_t step_us,
+                                              uint64_t slot);
+
+#endif

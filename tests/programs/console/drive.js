@@ -1,0 +1,427 @@
+// drive.js SCENE...: use the console as its readers would, on the cluster of tests/long/console.bats.
+// With CONSOLE_PICTURES=DIR it leaves a screenshot of each page there: light and dark, wide and narrow.
+import assert from 'node:assert/strict';
+import {execFile, spawn} from 'node:child_process';
+import {readFileSync} from 'node:fs';
+import {createServer} from 'node:http';
+import {promisify} from 'node:util';
+import {PAGES, assertNoTrouble, launch, openTab, runSql, settle, visit} from './browser.js';
+
+const NODES = process.env.LINERA_HTTP.split(','),
+    ORIGIN = NODES[0];
+const MARKUP = '<script>alert(1)</script><img src=x onerror=alert(2)>';
+const WIDE = {width: 1280, height: 860},
+    NARROW = {width: 390, height: 760};
+const AXE = readFileSync(new URL('node_modules/axe-core/axe.min.js', import.meta.url), 'utf8');
+
+const run = async (...words) => (await promisify(execFile)(words[0], words.slice(1))).stdout.trim();
+const sql = text => run('psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-c', text);
+const button = (tab, name) => tab.getByRole('button', {name, exact: true});
+const browser = await launch(),
+    clients = [];
+
+// A client that stays until its input ends.
+function client(text) {
+    const psql = spawn('psql', ['-XAtq'], {stdio: ['pipe', 'pipe', 'ignore']});
+
+    clients.push(psql);
+    psql.stdin.write(`${text};\n\\echo done\n`);
+    return new Promise(resolve => psql.stdout.on('data', data => `${data}`.includes('done') && resolve()));
+}
+
+function load(script, ...options) {
+    const pgbench = spawn('pgbench', ['-n', '-T', '600', '-f', '-', ...options], {stdio: ['pipe', 'ignore', 'ignore']});
+
+    clients.push(pgbench);
+    pgbench.stdin.end(script);
+}
+
+const endClients = () => clients.splice(0).forEach(child => child.kill());
+
+async function logIn(role) {
+    const tab = await openTab(browser, ORIGIN);
+
+    await tab.getByLabel('Role').fill(role);
+    await tab.getByLabel('Password').fill(`${role}-secret`);
+    await tab.keyboard.press('Enter');
+    await settle(tab, 'Overview');
+    return tab;
+}
+
+async function confirm(tab, opener) {
+    await opener.click();
+    await tab.locator('dialog button.danger').click();
+}
+
+// In both themes and sizes: no page is wider than its window, and axe finds nothing that would hinder a reader.
+async function inspect(tab, name) {
+    await tab.evaluate(AXE);
+    for (const [colorScheme, size] of [
+        ['light', WIDE],
+        ['dark', NARROW],
+        ...(process.env.CONSOLE_PICTURES
+            ? [
+                  ['dark', WIDE],
+                  ['light', NARROW],
+              ]
+            : []),
+    ]) {
+        await tab.emulateMedia({colorScheme, reducedMotion: 'reduce'});
+        await tab.setViewportSize(size);
+        await tab.evaluate(() => new Promise(requestAnimationFrame));
+        if (process.env.CONSOLE_PICTURES)
+            await tab.screenshot({
+                path: `${process.env.CONSOLE_PICTURES}/${name}-${colorScheme}-${size === WIDE ? 'wide' : 'narrow'}.png`,
+                fullPage: true,
+            });
+        if ((colorScheme === 'light') !== (size === WIDE)) continue;
+        const {violations} = await tab.evaluate(() => window.axe.run({preload: false, resultTypes: ['violations']}));
+
+        tab.faults.push(...violations.map(v => `${name}, ${colorScheme}: ${v.id} at ${v.nodes[0].html}`));
+        if (await tab.evaluate(() => document.documentElement.scrollWidth > innerWidth))
+            tab.faults.push(`${name} is wider than ${size.width} pixels`);
+    }
+    await tab.setViewportSize(WIDE);
+    await tab.emulateMedia({colorScheme: 'light'});
+    assert.deepEqual(tab.faults, []);
+}
+
+// The headline of the first page, which nobody reloads.
+async function headline(tab, pattern, seconds = 30) {
+    const begin = Date.now(),
+        verdict = tab.locator('.verdict');
+
+    await verdict
+        .locator('h2', {hasText: pattern})
+        .waitFor({timeout: 1000 * seconds})
+        .catch(async error => {
+            throw new Error(`no ${pattern} in: ${await tab.locator('.sheet').innerText()}`, {cause: error});
+        });
+    console.log(`  after ${Math.round((Date.now() - begin) / 1000)} s: ${(await verdict.innerText()).replace(/\s+/g, ' ')}`);
+}
+
+const healthy = tab => headline(tab, /healthy/, 120);
+
+async function inject(node, fault) {
+    const files = `${process.env.LINERA_CERTS}/client.postgres`;
+
+    await run(
+        'curl',
+        '-sf',
+        '--cacert',
+        `${process.env.LINERA_CERTS}/ca.crt`,
+        '--cert',
+        `${files}.crt`,
+        '--key',
+        `${files}.key`,
+        ...(fault ? ['-d', JSON.stringify(fault)] : ['-X', 'DELETE']),
+        `${NODES[node - 1]}/api/v1/faults`,
+    );
+}
+
+const SOME_WORK = '\\set k random(1, 2000)\nSELECT balance FROM accounts WHERE id = :k;\nUPDATE accounts SET balance = balance + 1 WHERE id = :k;\n';
+const JOIN =
+    'SELECT a.owner, count(*), sum(o.total)\n' +
+    'FROM accounts a JOIN orders o ON o.account = a.id\nWHERE o.total > 20\nGROUP BY 1 ORDER BY 3 DESC LIMIT 5';
+
+async function block() {
+    await client('BEGIN; UPDATE accounts SET balance = 0 WHERE id = 5000');
+    return {waiter: client('UPDATE accounts SET balance = 1 WHERE id = 5000')};
+}
+
+const scenes = {
+    async 'pages'() {
+        load(SOME_WORK, '-R', '20');
+        await sql(`${JOIN}`);
+        await sql('UPDATE accounts SET balance = balance + 1 WHERE id % 500 = 0 AND pg_sleep(0.3) IS NOT NULL');
+        await block();
+        const tab = await openTab(browser, ORIGIN);
+
+        await settle(tab, 'Log in');
+        await inspect(tab, 'login');
+        await tab.goto(await run('linera-cluster', 'console'));
+        for (const title of [...PAGES.slice(1), PAGES[0]]) {
+            await visit(tab, title);
+            await assertNoTrouble(tab);
+            await inspect(tab, title.toLowerCase());
+        }
+    },
+
+    async 'details'() {
+        await sql(JOIN);
+        await sql('UPDATE accounts SET balance = balance + 1 WHERE id % 500 = 0 AND pg_sleep(0.3) IS NOT NULL');
+        const tab = await logIn('postgres');
+
+        for (const [title, link, detail, part] of [
+            ['Map', /^1$/, 'Range 1', '.facts'],
+            ['Statements', /JOIN orders/, 'Statement', '.step'],
+            ['Traces', /pg_sleep/, 'Trace', '.track'],
+        ]) {
+            await visit(tab, title);
+            await tab.locator('main td a', {hasText: link}).first().click();
+            await settle(tab, detail);
+            await tab.locator(part).first().waitFor();
+            await inspect(tab, `one-${detail.split(' ')[0].toLowerCase()}`);
+        }
+    },
+
+    async 'sql'() {
+        await sql("CREATE TABLE notes (k int PRIMARY KEY, v text); INSERT INTO notes VALUES (1, 'before')");
+        const tab = await logIn('postgres'),
+            slider = tab.getByRole('slider');
+
+        await visit(tab, 'SQL');
+        await runSql(tab, JOIN, 'Show the plan');
+        assert((await tab.locator('.plan ul ul .step').count()) > 1);
+        await runSql(tab, `EXPLAIN ANALYZE ${JOIN}`);
+        await tab.getByText('% of the time').first().waitFor();
+        await inspect(tab, 'sql-plan');
+        await runSql(tab, JOIN);
+        await inspect(tab, 'sql-rows');
+        await runSql(tab, 'SELECT 1; DELETE FROM notes', 'Show the plan');
+        await runSql(tab, "SELECT 'ü🙂',\n  nothing FROM notes");
+        assert.equal(await tab.locator('mark').textContent(), 'nothing');
+        await inspect(tab, 'sql-error');
+
+        await sql('SELECT pg_sleep(5)'); // the slider's first step must find the table
+        await runSql(tab, "UPDATE notes SET v = v || ' and after'");
+        await slider.press('ArrowLeft');
+        await slider.press('ArrowRight'); // must not repeat the UPDATE
+        await runSql(tab, 'SELECT v FROM notes');
+        await slider.press('ArrowLeft');
+        await tab.getByRole('cell', {name: 'before', exact: true}).waitFor();
+        await slider.press('End');
+        await tab.getByRole('cell', {name: 'before and after', exact: true}).waitFor();
+
+        await tab.locator('textarea').fill('SELECT pg_sleep(600)');
+        await tab.locator('textarea').press('Control+Enter');
+        await button(tab, 'Stop').click();
+        await tab.getByText('Stopped.').waitFor();
+        assert.deepEqual(tab.faults, []);
+    },
+
+    async 'rights'() {
+        await sql("SELECT 'marked literal'");
+        await client("BEGIN; SELECT 'marked literal'");
+        for (const role of ['alice', 'watcher']) {
+            const tab = await logIn(role);
+
+            for (const title of PAGES) {
+                await visit(tab, title);
+                const text = await tab.locator('main').innerText();
+
+                assert.equal(
+                    /Permission denied/.test(text),
+                    role === 'alice' ? title !== 'SQL' : title === 'Backups',
+                    `${role} on ${title}: ${text}`,
+                );
+                assert.doesNotMatch(text, /marked literal|End session|Kill|Cut off/);
+                if (role === 'alice') assert.doesNotMatch(text, /accounts|127\.0\.0\.1/);
+            }
+            await runSql(tab, 'TABLE accounts');
+            await tab.getByText('(42501)').waitFor();
+            await sql(`ALTER ROLE ${role} PASSWORD '${role}-secret'`); // a new salt
+            await settle(tab, 'Log in');
+            await tab.getByText('The session has ended.').waitFor();
+            await tab.close();
+        }
+    },
+
+    async 'markup'() {
+        const name = `"${MARKUP}"`;
+
+        await sql(`CREATE USER ${name}; CREATE TABLE ${name} (${name} int PRIMARY KEY, v text); INSERT INTO ${name} VALUES (1, '${MARKUP}')`);
+        await sql(`CREATE INDEX CONCURRENTLY ON ${name} (v)`);
+        await run('linera-admin', 'range', 'split', await sql(`SELECT '${name}'::regclass::oid`), '1');
+        await sql(`SELECT pg_sleep(1.5) FROM ${name}`);
+        await client(`SET application_name = '${MARKUP}'; BEGIN; UPDATE ${name} SET v = v`);
+        client(`UPDATE ${name} SET v = v`);
+        const tab = await logIn('postgres');
+
+        for (const title of ['Map', 'Statements', 'Sessions', 'Traces', 'Jobs', 'Events']) {
+            await visit(tab, title);
+            await tab.getByText(MARKUP).first().waitFor();
+            assert.equal(await tab.locator('main script, main img').count(), 0);
+        }
+        await visit(tab, 'SQL');
+        for (const [text, how] of [[`TABLE ${name}`], [`TABLE ${name}`, 'Show the plan'], [`SELECT '${MARKUP}'::int`]]) {
+            await runSql(tab, text, how);
+            assert((await tab.locator('main > .stack').last().innerText()).includes(MARKUP));
+            assert.equal(await tab.locator('main script, main img').count(), 0);
+        }
+        assert.deepEqual(tab.faults, []);
+        await assert.rejects(
+            tab.evaluate(text => {
+                document.body.innerHTML = text;
+            }, MARKUP),
+            /TrustedHTML/,
+        ); // the second line of defence
+    },
+
+    // The other site is a server of this test. It even knows a token.
+    async 'origin'() {
+        const site = createServer((request, reply) => reply.setHeader('Content-Type', 'text/html').end(`<iframe src="${ORIGIN}/"></iframe>`));
+        const token = await run('linera-admin', 'token', 'create', 'postgres');
+
+        await new Promise(resolve => site.listen(0, '127.0.0.1', resolve));
+        try {
+            const tab = await openTab(browser, `http://127.0.0.1:${site.address().port}/`);
+            const outcomes = await tab.evaluate(
+                ([origin, secret]) => {
+                    const body = '{"sql": "CREATE TABLE forged ()"}',
+                        headers = {'Content-Type': 'application/json', 'Authorization': `Bearer ${secret}`};
+
+                    return Promise.all(
+                        [
+                            fetch(`${origin}/api/v1/sql`, {method: 'POST', headers, body}),
+                            fetch(`${origin}/health`),
+                            fetch(`${origin}/api/v1/sql`, {method: 'POST', mode: 'no-cors', credentials: 'include', body}),
+                        ].map(sent =>
+                            sent.then(
+                                () => 'read',
+                                () => 'refused',
+                            ),
+                        ),
+                    );
+                },
+                [ORIGIN, token],
+            );
+
+            assert.deepEqual(outcomes, ['refused', 'refused', 'refused']);
+            assert.equal(await sql("SELECT to_regclass('forged')"), '');
+            assert.match(tab.faults.join(), /frame-ancestors/);
+        } finally {
+            site.closeAllConnections();
+            site.close();
+        }
+    },
+
+    // The answers are made up from real ones: 10,000 ranges and 1,000 sessions, in pages. The build is taken for one without uPlot.
+    async 'large'() {
+        await client('SELECT 1');
+        const tab = await logIn('postgres');
+        const multiply = (member, total) => async route => {
+            const answer = await (await route.fetch()).json(),
+                limit = Number(new URL(route.request().url()).searchParams.get('limit'));
+            const items = Array.from({length: Math.min(total, limit)}, (_, i) => ({...answer[member][i % answer[member].length], id: i + 1}));
+
+            assert(limit > 0 && limit <= 200);
+            await route.fulfill({json: {...answer, [member]: items, total, next_cursor: '1'}});
+        };
+
+        await tab.route(/v1\/ranges\?/, multiply('ranges', 10000));
+        await tab.route(/cluster\/sessions\?/, multiply('sessions', 1000));
+        await tab.route(/uplot\.js$/, route => route.fulfill({path: `${process.env.CONSOLE_FILES}/uplot.js`}));
+        await tab.reload();
+        await tab.locator('.plot svg .line').first().waitFor({state: 'attached'});
+        await inspect(tab, 'plain-charts');
+        for (const title of ['Map', 'Sessions']) {
+            const begin = Date.now();
+
+            await visit(tab, title);
+            console.log(`  ${title}: ${await tab.locator('tbody tr').count()} rows after ${Date.now() - begin} ms`);
+        }
+        await tab.unrouteAll({behavior: 'ignoreErrors'});
+    },
+
+    async 'chaos'() {
+        const tab = await logIn('postgres'),
+            node = id => tab.locator(`.node[data-key="${id}"]`);
+
+        await visit(tab, 'Map');
+        await confirm(tab, button(tab, 'Cut off region asia'));
+        await node(3).getByText('down').waitFor();
+        await button(tab, 'Heal all faults').click();
+        await node(3).getByText('up', {exact: true}).waitFor();
+        await run('linera-admin', 'range', 'lease', '1', '--to', '2');
+        await node(2).locator('.lease[data-range="1"]').waitFor();
+        await confirm(tab, button(tab, 'Kill node 2'));
+        await node(2).getByText('down').waitFor();
+        await tab
+            .getByText(/The lease of range 1 went from node 2/)
+            .first()
+            .waitFor();
+        await inspect(tab, 'map-killed');
+        assert.match(await run('linera-cluster', 'status'), /^2 +down/m);
+        for (const title of PAGES) {
+            await visit(tab, title);
+            await tab.locator('.stale').first().waitFor({state: 'detached'});
+        }
+        await run('linera-cluster', 'restart', '2');
+        await visit(tab, 'Overview');
+        await healthy(tab);
+    },
+
+    // ---- incidents: the first page names the cause within 30 s, and its advice ends it ----
+
+    async 'blocker'() {
+        const tab = await logIn('postgres'),
+            {waiter} = await block();
+
+        await headline(tab, /blocks others/);
+        await confirm(tab, tab.locator('.verdict').getByRole('button'));
+        await waiter;
+        await healthy(tab);
+    },
+
+    async 'hot-key'() {
+        const tab = await logIn('watcher');
+
+        load('UPDATE accounts SET balance = balance + 1 WHERE id = 7;\n', '-c', '8');
+        await headline(tab, /key is hot/);
+        endClients();
+        await healthy(tab);
+    },
+
+    async 'slow-disk'() {
+        const tab = await logIn('watcher');
+
+        load(SOME_WORK, '-R', '5');
+        await inject(3, {kind: 'disk-slow', ms: 400});
+        await headline(tab, /disk is slow/);
+        await inject(3, null);
+        await healthy(tab);
+    },
+
+    async 'full-disk'() {
+        const tab = await logIn('watcher');
+
+        load(SOME_WORK, '-R', '5');
+        await inject(3, {kind: 'disk-full'});
+        await headline(tab, /disk is full/);
+        await inject(3, null);
+        await healthy(tab);
+    },
+
+    async 'lost-nodes'() {
+        const tab = await logIn('postgres');
+
+        await run('linera-cluster', 'kill', '3');
+        await headline(tab, /node is down/);
+        await run('linera-cluster', 'kill', '2');
+        await headline(tab, /quorum is lost/);
+        await tab.getByText('This node cannot read the accounts.').waitFor();
+        await tab.reload();
+        await settle(tab, 'Overview');
+        await inspect(tab, 'quorum-lost');
+        for (const title of ['Map', 'Statements', 'Sessions', 'Traces', 'Events', 'Overview']) {
+            await visit(tab, title);
+            await assertNoTrouble(tab);
+        }
+        await run('linera-cluster', 'start');
+        await healthy(tab);
+        await tab.getByText('may do everything').waitFor();
+    },
+};
+
+try {
+    for (const name of process.argv.slice(2)) {
+        console.log(name);
+        await scenes[name]();
+        endClients();
+        await Promise.all(browser.contexts().map(context => context.close()));
+    }
+} finally {
+    endClients();
+    await browser.close();
+}
