@@ -7,6 +7,13 @@
 struct fn_call;
 struct language; /* routine/language.h */
 
+/* The owner of a context has one, zeroed at first. Copies of the context share it. */
+struct routine_state {
+    struct routine_cache *cache;
+    uint64_t              generations; /* of settings, that SET clauses have made */
+    uint64_t              unnamed_cursors;
+};
+
 /* All but the first two MAY_YIELD. */
 struct routine_calls {
     /* NULL: this version cannot run the language. */

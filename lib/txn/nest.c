@@ -41,6 +41,11 @@ bool nest_has_written(const struct txn *t, uint32_t seq)
     return low < t->nested_count && t->nested[low].first <= seq;
 }
 
+bool txn_has_nested_writes(const struct txn *t)
+{
+    return t->nested_count > t->nesting.first_span;
+}
+
 status txn_nest_settle(struct txn *t)
 {
     TRY_RETURN(txn_settle(t));

@@ -31,6 +31,9 @@ status MAY_YIELD txn_nest_settle(struct txn *t) MUST_CHECK;
 /* Also after an error. Savepoints of the inner statements must have ended. */
 void             txn_nest_end(struct txn *t, const struct txn_nest *n);
 
+/* Whether nested statements of the running one have written anything. */
+bool txn_has_nested_writes(const struct txn *t);
+
 /* As txn_use_view(), whether a view is in use or not. Returns that view, or NULL. */
 struct txn_cursor *txn_swap_view(struct txn *t, struct txn_cursor *view);
 

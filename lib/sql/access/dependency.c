@@ -102,7 +102,9 @@ status role_dependencies(struct catalog_view *v, struct arena *a, uint32_t role,
     TRY_RETURN(catalog_list_all_named(v, a, &named, &count));
     for (size_t i = 0; i < count; i++)
         in_object(&s, named[i]->database_oid,
-                  (struct acl_target){.kind = ACL_ON_TYPE, .oid = named[i]->oid},
+                  (struct acl_target){.kind = named[i]->kind == OBJECT_ROUTINE ? ACL_ON_FUNCTION
+                                                                               : ACL_ON_TYPE,
+                                      .oid = named[i]->oid},
                   named[i]->owner_oid, named[i]->acl);
     return STATUS_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "sql/access/role_set.h"
 #include "sql/catalog/history/past.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/types.h"
 #include "sql/func/function.h"
@@ -148,7 +149,7 @@ static void find_named(const struct catalog_view *v, struct securable *s)
 
     s->is_stored = true;
     if (n != NULL) {
-        s->noun = named_kind_name(n->kind);
+        s->noun = n->kind == OBJECT_ROUTINE ? routine_noun(n->routine) : named_kind_name(n->kind);
         s->name = n->name;
         s->owner = n->owner_oid;
         s->acl = n->acl;
@@ -164,6 +165,7 @@ static const struct acl_target fixed[] = {
     {.kind = ACL_ON_LANGUAGE, .oid = 12, .name = "internal"},
     {.kind = ACL_ON_LANGUAGE, .oid = 13, .name = "c"},
     {.kind = ACL_ON_LANGUAGE, .oid = OID_LANGUAGE_SQL, .name = "sql"},
+    {.kind = ACL_ON_LANGUAGE, .oid = OID_LANGUAGE_PLPGSQL, .name = "plpgsql"},
     {.kind = ACL_ON_TABLESPACE, .oid = OID_TABLESPACE_DEFAULT, .name = "pg_default"},
     {.kind = ACL_ON_TABLESPACE, .oid = OID_TABLESPACE_GLOBAL, .name = "pg_global"},
 };
@@ -215,7 +217,10 @@ bool securable_find(const struct catalog_view *v, struct acl_target target, stru
         find_database(catalog_peek_database(v, target.oid), out);
         break;
     case ACL_ON_FUNCTION:
-        find_function(function_by_oid(target.oid), out);
+        if (catalog_routine_version(v, target.oid) != 0)
+            find_named(v, out);
+        else
+            find_function(function_by_oid(target.oid), out);
         break;
     default:
         out->target.oid = target.kind == ACL_ON_TYPE ? acl_type_of(target.oid) : target.oid;

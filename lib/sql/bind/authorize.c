@@ -6,6 +6,7 @@
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/policy.h"
 #include "sql/catalog/history/past.h"
+#include "sql/catalog/named.h"
 #include "sql/catalog/temporary.h"
 
 struct listed {
@@ -130,6 +131,13 @@ static bool visit_child(struct expr **child, void *ctx)
 
     if ((e->kind == EXPR_COLUMN && !note_column(f, e)) || !check_value(f->z, e))
         return false;
+    if (fn != NULL && fn->user != NULL && f->z->filtered != NULL) {
+        f->z->st =
+            status_new(ST_FEATURE_NOT_SUPPORTED,
+                       "cannot read the past of table \"%s\", because its policy calls function %s",
+                       f->z->filtered->name, fn->user->name);
+        return false;
+    }
     if (fn != NULL && !f->is_unread)
         note_function(f->z, fn);
     if (e->kind == EXPR_SUBQUERY && !visit_inner(e->subquery.query, NULL, ctx))

@@ -3,6 +3,7 @@
 #include "env/env.h"
 #include "sql/access/access.h"
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/routine_internal.h"
 
 /* clang-format off */
 /*                          generic name         for aggregates and sets          subqueries       agg  set    columns */
@@ -35,6 +36,7 @@ static const struct {
     [CLAUSE_VALUES_SINGLE]    = {"VALUES", "VALUES", NULL, false, true, true},
     [CLAUSE_MERGE_WHEN]       = {"MERGE WHEN", "MERGE WHEN conditions", NULL, false, false, true},
     [CLAUSE_POLICY]           = {"POLICY", "policy expressions", NULL, false, false, true},
+    [CLAUSE_CALL]             = {"CALL", "CALL arguments", "CALL argument", false, false, true},
     [CLAUSE_CHECK]            = {"CHECK", "check constraints", "check constraint", false, false, true},
     [CLAUSE_DEFAULT]          = {"DEFAULT", "DEFAULT expressions", "DEFAULT expression", false, false, false},
     [CLAUSE_INDEX_EXPRESSION] = {"index expression", "index expressions", "index expression", false, false, true},
@@ -254,7 +256,11 @@ status bind_statement(struct sql_context *c, struct arena *a, const PgQuery__Nod
     struct binder b = {.c = c, .a = a, .text = slice_cstr(text), .params = params};
     struct query *q;
 
-    TRY_RETURN(bind_query_node(&b, NULL, node, false, CLAUSE_OTHER, &q));
+    variables_begin(&b);
+    TRY_RETURN(bind_query_node(&b, NULL, node, b.variables != NULL && b.variables->target != NULL,
+                               CLAUSE_OTHER, &q));
+    if (b.variables != NULL)
+        TRY_RETURN(variables_end(&b, q));
     TRY_RETURN(apply_rules(&b, node, &q));
     TRY_RETURN(params_check(&b));
     if (params != NULL) {
@@ -333,6 +339,10 @@ static status bind_alone(struct binder *b, const PgQuery__Node *node,
 static status coerce_alone(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
                            struct expr **out)
 {
+    if (type == OID_UNKNOWN) { /* the default of a polymorphic argument */
+        *out = e;
+        return STATUS_OK;
+    }
     if (type == 0) {
         *out = e;
         if (e->type == OID_UNKNOWN)
@@ -345,10 +355,11 @@ static status coerce_alone(struct binder *b, struct expr *e, uint32_t type, int3
 static status bind_and_coerce(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                               const char *text, const struct table_desc *table,
                               uint32_t target_type, int32_t target_typmod, const char *what,
-                              struct expr **out)
+                              bool is_stored, struct expr **out)
 {
-    struct binder b = {.c = c, .a = a, .text = slice_cstr(text == NULL ? "" : text)};
-    struct expr  *e;
+    struct binder b = {
+        .c = c, .a = a, .text = slice_cstr(text == NULL ? "" : text), .is_stored = is_stored};
+    struct expr *e;
 
     TRY_RETURN(bind_alone(&b, node, table, clause_of(what), &e));
     TRY_RETURN(coerce_alone(&b, e, target_type, target_typmod, out));
@@ -378,16 +389,22 @@ static bool may_call(struct expr **child, void *ctx)
 
 /* Checks and index expressions run for every writer, and in jobs as the bootstrap role. So the role
  * that writes one down must be able to call its functions. */
+status expr_check_execute(struct sql_context *c, struct expr *e)
+{
+    struct callable w = {.c = c};
+
+    if (c->catalog != NULL)
+        (void)may_call(&e, &w);
+    return w.st;
+}
+
 status bind_expression_node(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                             const char *text, const struct table_desc *table, uint32_t target_type,
                             int32_t target_typmod, const char *what, struct expr **out)
 {
-    struct callable w = {.c = c};
-
-    TRY_RETURN(bind_and_coerce(c, a, node, text, table, target_type, target_typmod, what, out));
-    if (c->catalog != NULL)
-        (void)may_call(out, &w);
-    return w.st;
+    TRY_RETURN(
+        bind_and_coerce(c, a, node, text, table, target_type, target_typmod, what, false, out));
+    return expr_check_execute(c, *out);
 }
 
 status bind_expression_text(struct sql_context *c, struct arena *a, const char *expression_text,
@@ -403,7 +420,7 @@ status bind_expression_text(struct sql_context *c, struct arena *a, const char *
         return status_new(ST_CORRUPT, "a stored expression cannot be read: %s", expression_text);
     return bind_and_coerce(c, a,
                            parsed.statements[0].node->select_stmt->target_list[0]->res_target->val,
-                           text, table, target_type, target_typmod, NULL, out);
+                           text, table, target_type, target_typmod, NULL, true, out);
 }
 
 status bind_type_name(struct sql_context *c, const PgQuery__Node *type_name, const char *text,

@@ -46,6 +46,7 @@ enum clause {
     CLAUSE_VALUES_SINGLE, /* the one row of INSERT ... VALUES: sets are allowed */
     CLAUSE_MERGE_WHEN,
     CLAUSE_POLICY,
+    CLAUSE_CALL,
     CLAUSE_CHECK,
     CLAUSE_DEFAULT,
     CLAUSE_INDEX_EXPRESSION,
@@ -68,6 +69,9 @@ struct binder {
     size_t repeats;      /* how often IN and BETWEEN around bind the expression at hand; 0: once */
     bool   views_closed; /* views are not replaced by their queries */
     bool   collates;     /* COLLATE was written somewhere */
+    bool   is_stored;    /* the text is a stored expression */
+    bool   converts_by_text;             /* an assignment that has no cast goes through text */
+    struct bind_variables   *variables;  /* of the routine whose statement this is; NULL: none */
     const struct table_desc *view;       /* whose text this is, NULL: none */
     const struct binder     *outer;      /* what reads that view */
     const struct scope      *rule_scope; /* of OLD and NEW, around the statement; NULL: no rule's */

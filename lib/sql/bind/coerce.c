@@ -447,6 +447,15 @@ static bool can_coerce_one(uint32_t from, uint32_t to, enum cast_context context
     return can_coerce(1, &from, &to, context);
 }
 
+static status coerce_by_text(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
+                             struct expr **out)
+{
+    uint32_t base = type_base_oid(type);
+
+    e = cast_expr(b, e, CAST_BY_IO, NULL, base, -1, true, -1);
+    return coerce_to_target(b, e, type, typmod, CAST_ASSIGNMENT, true, -1, out);
+}
+
 status coerce_to_target(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
                         enum cast_context context, bool implicit, int location, struct expr **out)
 {
@@ -455,7 +464,9 @@ status coerce_to_target(struct binder *b, struct expr *e, uint32_t type, int32_t
 
     *out = NULL;
     if (!can_coerce_one(e->type, type, context))
-        return STATUS_OK;
+        return b->converts_by_text && context == CAST_ASSIGNMENT
+                   ? coerce_by_text(b, e, type, typmod, out)
+                   : STATUS_OK;
     TRY_RETURN(coerce_type(b, in, type, typmod, context, implicit, location, &e));
     /* PostgreSQL shows one cast for the two functions of '...'::varchar(3). */
     hidden = e != in && e->kind != EXPR_CONST;

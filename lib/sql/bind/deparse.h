@@ -52,6 +52,7 @@ struct deparse {
     struct expr *const         *outer_exprs;
     const struct query *const  *outer_queries;
     const char *const          *subplan_names; /* by plan_id */
+    const struct named_desc    *routine;       /* whose inputs the parameters are; NULL: none */
     bool                        qualify, pretty;
     bool                        breaks; /* each clause has a line of its own */
     int                         wrap; /* lists go on in a new line behind this column; -1: never */
@@ -64,6 +65,7 @@ struct deparse {
 
 /* An expression; _shown: without an implicit cast at its top, unless `implicit`. */
 void        deparse_put(struct deparse *d, const struct expr *e);
+void        deparse_put_function(struct deparse *d, const struct function *f); /* its name */
 /* With commas between them. */
 void        deparse_put_list(struct deparse *d, struct expr *const *args, size_t count);
 void        deparse_put_shown(struct deparse *d, const struct expr *e, bool implicit);

@@ -1,6 +1,7 @@
 #include "env/env.h"
 #include "sql/bind/deparse.h"
 #include "sql/bind/stored_form.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/collation.h"
 #include "sql/types/keywords.h"
@@ -331,6 +332,35 @@ static void put_operator_name(struct deparse *d, const struct operator_def *op)
     buf_printf(d->out, ".%s)", op->name);
 }
 
+void deparse_put_function(struct deparse *d, const struct function *f)
+{
+    if (f->user == NULL || d->qualify)
+        deparse_put_name(d, f->name);
+    else
+        put(d, routine_name(d->c->catalog, d->a, f->user, false));
+}
+
+static void put_parameter(struct deparse *d, int number)
+{
+    const struct routine_desc *r = d->routine != NULL ? d->routine->routine : NULL;
+    int                        inputs = 0;
+
+    for (size_t i = 0; r != NULL && i < r->arg_count; i++) {
+        if (!arg_is_input(&r->args[i]) || ++inputs != number || r->args[i].name == NULL)
+            continue;
+        for (const struct deparse_level *l = d->level; l != NULL; l = l->parent) {
+            if (l->q->table_count > 0) { /* a column could have the same name */
+                deparse_put_name(d, d->routine->name);
+                put(d, ".");
+                break;
+            }
+        }
+        deparse_put_name(d, r->args[i].name);
+        return;
+    }
+    buf_printf(d->out, "$%d", number);
+}
+
 static void put_function_name(struct deparse *d, const struct expr *e)
 {
     const char *schema = schema_to_print(d, e->call.fn->oid);
@@ -342,7 +372,7 @@ static void put_function_name(struct deparse *d, const struct expr *e)
     if (e->call.is_constructor)
         deparse_put_type(d, e->type, -1);
     else
-        deparse_put_name(d, e->call.fn->name);
+        deparse_put_function(d, e->call.fn);
 }
 
 static void put_operator(struct deparse *d, const struct expr *e)
@@ -769,7 +799,7 @@ static void put_by_kind(struct deparse *d, const struct expr *e)
         deparse_put_constant(d, e, false);
         return;
     case EXPR_PARAM:
-        buf_printf(d->out, "$%d", e->param.number);
+        put_parameter(d, e->param.number);
         return;
     case EXPR_COLUMN: /* printed already */
         return;

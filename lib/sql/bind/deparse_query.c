@@ -1,4 +1,5 @@
 #include "sql/bind/deparse.h"
+#include "sql/bind/in_routine.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/stored_form.h"
 #include "sql/catalog/first_release.h"
@@ -854,5 +855,23 @@ status deparse_query(struct sql_context *c, struct arena *a, const struct query 
     if (form == DEPARSE_STORED)
         TRY_RETURN(stored_form_admit_query(c, q));
     deparse_put_query(&d, q);
+    return d.st;
+}
+
+status deparse_atomic_statement(struct sql_context *c, struct arena *a, const struct named_desc *n,
+                                const struct query *q, bool is_return, struct buf *out)
+{
+    struct deparse       d = {.c = c, .a = a, .out = out, .routine = n, .breaks = !is_return};
+    struct deparse_level level = {.q = q};
+
+    if (!is_return) {
+        d.indent = 1;
+        d.names.ignored = true;
+        deparse_put_query(&d, q);
+        return d.st;
+    }
+    deparse_name_tables(&d, &level);
+    d.level = &level;
+    deparse_put(&d, q->targets[0].expr);
     return d.st;
 }

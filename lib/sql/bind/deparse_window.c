@@ -25,7 +25,7 @@ void deparse_put_aggregate(struct deparse *d, const struct expr *e)
     if (expr_is_grouping(e))
         put(d, "GROUPING");
     else
-        deparse_put_name(d, e->aggregate.fn->name);
+        deparse_put_function(d, e->aggregate.fn);
     put(d, e->aggregate.distinct ? "(DISTINCT " : "(");
     put(d, e->aggregate.star ? "*" : "");
     deparse_put_list(d, e->aggregate.args,
@@ -120,7 +120,7 @@ static void put_definition(struct deparse *d, const struct expr *w)
 
 void deparse_put_window(struct deparse *d, const struct expr *e)
 {
-    deparse_put_name(d, e->window.fn->name);
+    deparse_put_function(d, e->window.fn);
     put(d, e->window.arg_count == 0 && e->window.fn->kind == FUNCTION_AGGREGATE ? "(*" : "(");
     deparse_put_list(d, e->window.args, e->window.arg_count);
     put_filter(d, e->window.filter);

@@ -6,6 +6,11 @@
 #include "sql/types/type.h"
 #include "sql/bind/window.h"
 
+static bool same_function(const struct function *a, const struct function *b)
+{
+    return a == b || (a->user != NULL && b->user != NULL && a->oid == b->oid);
+}
+
 static bool equal_queries(const struct query *a, const struct query *b);
 
 static bool equal_or_null(const struct expr *a, const struct expr *b)
@@ -84,8 +89,8 @@ static bool equal_order(const struct sort_key *a, size_t a_count, const struct s
 
 static bool equal_aggregate(const struct expr *a, const struct expr *b)
 {
-    if (a->aggregate.fn != b->aggregate.fn || a->aggregate.star != b->aggregate.star ||
-        a->aggregate.distinct != b->aggregate.distinct ||
+    if (!same_function(a->aggregate.fn, b->aggregate.fn) ||
+        a->aggregate.star != b->aggregate.star || a->aggregate.distinct != b->aggregate.distinct ||
         a->aggregate.levels_up != b->aggregate.levels_up ||
         a->aggregate.sort_arg_count != b->aggregate.sort_arg_count ||
         !equal_order(a->aggregate.order, a->aggregate.order_count, b->aggregate.order,
@@ -224,7 +229,7 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
         return a->outer.position == b->outer.position;
     case EXPR_CALL:
     case EXPR_SET_CALL:
-        return a->call.fn == b->call.fn && a->call.op == b->call.op &&
+        return same_function(a->call.fn, b->call.fn) && a->call.op == b->call.op &&
                a->call.variadic_array == b->call.variadic_array &&
                equal_arrays(a->call.args, b->call.args, a->call.arg_count, b->call.arg_count);
     case EXPR_CAST:
@@ -257,8 +262,8 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
     case EXPR_FIELD:
         return expr_equal_parts(a, b);
     case EXPR_WINDOW:
-        return a->window.fn == b->window.fn && expr_same_window(a, b) && expr_same_frame(a, b) &&
-               equal_or_null(a->window.filter, b->window.filter) &&
+        return same_function(a->window.fn, b->window.fn) && expr_same_window(a, b) &&
+               expr_same_frame(a, b) && equal_or_null(a->window.filter, b->window.filter) &&
                equal_arrays(a->window.args, b->window.args, a->window.arg_count,
                             b->window.arg_count);
     case EXPR_AGGREGATE:

@@ -1,4 +1,5 @@
 #include "sql/bind/parts.h"
+#include "sql/bind/routine_internal.h"
 #include "sql/catalog/named.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/bind/row_equality.h"
@@ -12,6 +13,8 @@ struct match {
     uint32_t              *types;    /* of the call's arguments, in the call's order */
     int                   *places;   /* which parameter each argument of the call is */
     bool                   expanded; /* arguments from arg_count - 1 on form the variadic array */
+    int                    rank;     /* of its schema in the search path */
+    bool                   is_ambiguous; /* another function of that schema takes the same types */
 };
 
 struct call {
@@ -24,6 +27,8 @@ struct call {
     const char             **names; /* NULL: positional */
     uint32_t                *types;
     size_t                   named_count;
+    bool                     is_statement; /* CALL */
+    bool is_internal; /* the binder has made it, and means a built-in function */
 };
 
 static uint32_t element_type(uint32_t array)
@@ -56,6 +61,8 @@ static bool match_named(const struct call *c, const struct function *f, struct m
 {
     uint8_t used[FUNCTION_ARGS_MAX] = {0};
 
+    if (f->user != NULL && f->variadic && !c->n->func_variadic)
+        return false;
     for (size_t i = 0; i < c->count; i++) {
         int place = c->names[i] == NULL ? (int)i : parameter_named(f, c->names[i]);
 
@@ -86,6 +93,9 @@ static bool match_positional(const struct call *c, const struct function *f, boo
         return false;
     } else if (f->variadic && !c->n->func_variadic && f->arg_types[f->arg_count - 1] == OID_ANY) {
         return false; /* "any" takes arguments as they are; the expanded form is the only one */
+    } else if (f->user != NULL) {
+        if (f->variadic && !c->n->func_variadic && c->count == f->arg_count)
+            return false;
     } else if (c->n->func_variadic && (!f->variadic || c->count != f->arg_count)) {
         return false;
     }
@@ -99,35 +109,44 @@ static bool match_positional(const struct call *c, const struct function *f, boo
     return true;
 }
 
-/* Two ways to read the same argument types: the one without the variadic array wins. */
-static bool is_shadowed(const struct match *m, size_t count, const struct match *new, size_t args)
+/* Of two ways to read the same argument types, the earlier schema wins, and then the way without the
+ * variadic array. */
+static void add_match(struct match *m, size_t *count, const struct match *new, size_t args)
 {
-    for (size_t i = 0; i < count; i++)
-        if (memcmp(m[i].types, new->types, args * sizeof *m->types) == 0 && new->expanded &&
-            !m[i].expanded)
-            return true;
-    return false;
+    for (struct match *old = m; old < m + *count; old++) {
+        bool of_users = old->fn->user != NULL || new->fn->user != NULL;
+
+        if (memcmp(old->types, new->types, args * sizeof *m->types) != 0 ||
+            (!of_users && old->expanded == new->expanded))
+            continue;
+        if (new->rank < old->rank)
+            *old = *new;
+        else if (new->rank == old->rank &&new->expanded == old->expanded)
+            old->is_ambiguous = true;
+        return;
+    }
+    m[(*count)++] = *new;
 }
 
 static size_t gather_matches(struct binder *b, const struct call *c,
-                             const struct function *const *fns, size_t fn_count, struct match **out)
+                             const struct ranked_functions *fns, struct match **out)
 {
     size_t        count = 0;
-    struct match *m = ARENA_ARRAY(b->a, struct match, fn_count * 2 + 1);
+    struct match *m = ARENA_ARRAY(b->a, struct match, fns->count * 2 + 1);
 
-    for (size_t i = 0; i < fn_count * 2; i++) {
-        const struct function *f = fns[i % fn_count];
-        struct match new = {.fn = f};
+    for (size_t i = 0; i < fns->count * 2; i++) {
+        const struct function *f = fns->items[i % fns->count];
+        struct match new = {.fn = f, .rank = fns->ranks[i % fns->count]};
         bool ok;
 
         new.types = ARENA_ARRAY(b->a, uint32_t, c->count + 1);
         new.places = ARENA_ARRAY(b->a, int, c->count + 1);
         if (c->named_count > 0)
-            ok = i < fn_count && match_named(c, f, &new);
+            ok = i < fns->count && match_named(c, f, &new);
         else
-            ok = match_positional(c, f, i >= fn_count, &new);
-        if (ok && !is_shadowed(m, count, &new, c->count))
-            m[count++] = new;
+            ok = match_positional(c, f, i >= fns->count, &new);
+        if (ok)
+            add_match(m, &count, &new, c->count);
     }
     *out = m;
     return count;
@@ -146,13 +165,19 @@ static const char *signature(struct binder *b, const struct call *c)
 
 static status no_such_function(struct binder *b, const struct call *c, bool ambiguous)
 {
-    status st;
+    const char *noun = c->is_statement ? "procedure" : "function";
+    status      st;
 
     if (ambiguous)
         st = status_hint(
-            status_new(ST_AMBIGUOUS_FUNCTION, "function %s is not unique", signature(b, c)),
-            "Could not choose a best candidate function. You might need to add explicit type "
-            "casts.");
+            status_new(ST_AMBIGUOUS_FUNCTION, "%s %s is not unique", noun, signature(b, c)),
+            "Could not choose a best candidate %s. You might need to add explicit type casts.",
+            noun);
+    else if (c->is_statement)
+        st = status_hint(
+            status_new(ST_UNDEFINED_FUNCTION, "procedure %s does not exist", signature(b, c)),
+            "No procedure matches the given name and argument types. You might need to add "
+            "explicit type casts.");
     else
         st = status_hint(
             status_new(ST_UNDEFINED_FUNCTION, "function %s does not exist", signature(b, c)),
@@ -187,19 +212,20 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
     return coerce_to_target(b, c->args[0], t->oid, -1, CAST_EXPLICIT, false, c->n->location, out);
 }
 
-static status choose(struct scope *s, const struct call *c, const struct match **out,
-                     struct expr **as_cast)
+static status choose_among(struct scope *s, const struct call *c, bool is_last_try,
+                           const struct match **out, struct expr **as_cast)
 {
-    struct binder                *b = s->b;
-    struct match                 *m;
-    const struct function *const *fns;
-    size_t                        count, left;
-    struct candidate             *candidates;
-    const struct candidate       *best;
+    struct binder          *b = s->b;
+    struct match           *m;
+    struct ranked_functions fns;
+    size_t                  count, left;
+    struct candidate       *candidates;
+    const struct candidate *best;
 
     *out = NULL;
-    TRY_RETURN(functions_in_scope(b, c->schema, c->name, &fns, &count));
-    count = gather_matches(b, c, fns, count, &m);
+    TRY_RETURN(functions_and_routines(b, c->is_internal ? "pg_catalog" : c->schema, c->name,
+                                      is_last_try, &fns));
+    count = gather_matches(b, c, &fns, &m);
     candidates = ARENA_ARRAY(b->a, struct candidate, count + 1);
     for (size_t i = 0; i < count; i++) {
         if (memcmp(m[i].types, c->types, c->count * sizeof *m->types) == 0) {
@@ -221,6 +247,19 @@ static status choose(struct scope *s, const struct call *c, const struct match *
     return STATUS_OK;
 }
 
+/* A call of a built-in function does not ask other nodes for new overloads, unless it would fail. */
+static status choose(struct scope *s, const struct call *c, const struct match **out,
+                     struct expr **as_cast)
+{
+    status st = choose_among(s, c, false, out, as_cast);
+
+    if (status_code(st) == ST_UNDEFINED_FUNCTION || status_code(st) == ST_AMBIGUOUS_FUNCTION) {
+        st_clear(st);
+        st = choose_among(s, c, true, out, as_cast);
+    }
+    return st_ok(st) && *out != NULL && (*out)->is_ambiguous ? no_such_function(s->b, c, true) : st;
+}
+
 /* ---- arguments ---- */
 
 /* The variadic parameter's arguments as one ARRAY[]. */
@@ -235,6 +274,37 @@ static struct expr *array_of_rest(struct binder *b, struct expr **args, size_t c
     e->list.args = args;
     e->list.count = count;
     return e;
+}
+
+/* The call with the defaults of a user's function behind its own arguments: they help to decide
+ * polymorphic types. */
+static status add_defaults(struct binder *b, struct call *c, struct match *m)
+{
+    const struct function *f = m->fn;
+    struct call            written = *c;
+    struct match           matched = *m;
+    bool                   is_given[FUNCTION_ARGS_MAX] = {0};
+
+    c->args = ARENA_ARRAY(b->a, struct expr *, f->arg_count);
+    c->types = ARENA_ARRAY(b->a, uint32_t, f->arg_count);
+    m->types = ARENA_ARRAY(b->a, uint32_t, f->arg_count);
+    m->places = ARENA_ARRAY(b->a, int, f->arg_count);
+    for (size_t i = 0; i < written.count; i++) {
+        c->args[i] = written.args[i];
+        m->places[i] = matched.places[i];
+        is_given[m->places[i]] = true;
+    }
+    for (size_t place = 0; place < f->arg_count; place++) {
+        if (is_given[place])
+            continue;
+        TRY_RETURN(routine_default(b, f, place, &c->args[c->count]));
+        m->places[c->count++] = (int)place;
+    }
+    for (size_t i = 0; i < c->count; i++) {
+        c->types[i] = c->args[i]->type;
+        m->types[i] = f->arg_types[m->places[i]];
+    }
+    return STATUS_OK;
 }
 
 /* Coerced arguments in the function's order, defaults filled in. */
@@ -549,6 +619,12 @@ static status make_aggregate(struct scope *s, const struct call *c, const struct
                                     c->shown));
     if (f->returns_set)
         return binder_unsupported(b, n->location, "aggregates may not return sets");
+    for (size_t i = 0; f->user != NULL && n->over == NULL && i < count; i++)
+        if (expr_contains(args[i], EXPR_SET_CALL))
+            return binder_unsupported(
+                b, args[i]->location,
+                "aggregate function calls cannot contain set-returning function calls");
+    s->in_aggregate |= f->user != NULL && n->over == NULL; /* for its ORDER BY */
     if (n->over != NULL)
         return make_window_call(s, c, f, args, count, result, out);
     e = expr_new(b->a, EXPR_AGGREGATE, result, -1, n->location);
@@ -657,6 +733,30 @@ static bool may_read_catalog(const struct function *f)
     return false;
 }
 
+static status check_procedure(struct binder *b, const struct call *c, const struct function *f)
+{
+    bool is_procedure = f != NULL && f->user != NULL && f->user->routine->kind == ROUTINE_PROCEDURE;
+
+    if (is_procedure == c->is_statement)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_OBJECT_TYPE, "%s is %sa procedure", signature(b, c),
+                                  is_procedure ? "" : "not "),
+                       is_procedure ? "To call a procedure, use CALL."
+                                    : "To call a function, use SELECT.");
+}
+
+static status lay_out_for_user(struct binder *b, struct call c, struct match m, uint32_t *result,
+                               struct expr ***args, size_t *count, const struct function **f)
+{
+    if (c.count < m.fn->arg_count)
+        TRY_RETURN(add_defaults(b, &c, &m));
+    TRY_RETURN(lay_out_arguments(b, &c, &m, result, args, count));
+    if (m.expanded && (*args)[*count - 1]->type == 0)
+        return status_new(ST_UNDEFINED_OBJECT, "could not find array type for data type %s",
+                          type_text(b, (*args)[*count - 1]->list.args[0]->type));
+    return routine_specialize(b, m.fn, *args, f);
+}
+
 static status make_call(struct scope *s, const struct call *c, const struct match *m,
                         struct expr **out)
 {
@@ -665,8 +765,10 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
     struct expr          **args, *e;
     size_t                 count;
 
+    TRY_RETURN(check_procedure(s->b, c, f));
     TRY_RETURN(check_variadic_array(s->b, c, f));
-    TRY_RETURN(lay_out_arguments(s->b, c, m, &result, &args, &count));
+    TRY_RETURN(f->user != NULL ? lay_out_for_user(s->b, *c, *m, &result, &args, &count, &f)
+                               : lay_out_arguments(s->b, c, m, &result, &args, &count));
     if (f->kind == FUNCTION_AGGREGATE)
         return make_aggregate(s, c, f, args, count, result, out);
     if (f->kind == FUNCTION_WINDOW) {
@@ -687,7 +789,7 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
     e->call.fn = f;
     e->call.args = args;
     e->call.arg_count = count;
-    e->call.variadic_array = c->n->func_variadic;
+    e->call.variadic_array = f->user != NULL ? f->variadic && c->count >= count : c->n->func_variadic;
     if (!m->expanded && (c->named_count > 0 || c->count < count)) {
         e->call.written = m->places;
         e->call.written_count = c->count;
@@ -714,9 +816,10 @@ static status check_schema(struct scope *s, const char *schema)
                      : status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", schema);
 }
 
-status bind_func_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
+static status bind_written_call(struct scope *s, const PgQuery__FuncCall *n, bool is_statement,
+                                struct expr **out)
 {
-    struct call         c = {.n = n};
+    struct call         c = {.n = n, .is_statement = is_statement};
     const struct match *m;
     struct expr        *as_cast = NULL;
     bool                was_in_aggregate = s->in_aggregate, is_aggregate = false;
@@ -738,19 +841,57 @@ status bind_func_call(struct scope *s, const PgQuery__FuncCall *n, struct expr *
         st = choose(s, &c, &m, &as_cast);
     if (!is_aggregate)
         s->in_aggregate = was_in_aggregate;
-    if (st_ok(st) && as_cast != NULL)
+    if (st_ok(st) && as_cast != NULL) {
         *out = as_cast;
-    else if (st_ok(st))
+        st = check_procedure(s->b, &c, NULL);
+    } else if (st_ok(st))
         st = make_call(s, &c, m, out);
     s->in_aggregate = was_in_aggregate;
     return binder_at(s->b, n->location, st);
 }
 
+status bind_func_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
+{
+    return bind_written_call(s, n, false, out);
+}
+
+status bind_call_statement(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
+{
+    return bind_written_call(s, n, true, out);
+}
+
+status choose_support_function(struct binder *b, PgQuery__Node *const *name, size_t name_count,
+                               uint32_t *types, size_t count, const struct function **out)
+{
+    PgQuery__FuncCall   n = PG_QUERY__FUNC_CALL__INIT;
+    struct call         c = {.n = &n,
+                             .name = node_string(name[name_count - 1]),
+                             .schema = name_count > 1 ? node_string(name[name_count - 2]) : NULL,
+                             .shown = names_join(b->a, name, name_count),
+                             .count = count,
+                             .names = ARENA_ARRAY(b->a, const char *, count + 1),
+                             .types = types};
+    const struct match *m;
+    struct expr        *as_cast = NULL;
+
+    n.location = -1;
+    n.agg_star = true; /* so that it is no cast */
+    TRY_RETURN(choose(scope_new(b, NULL, QUERY_SELECT), &c, &m, &as_cast));
+    *out = m->fn;
+    if (m->fn->kind != FUNCTION_SCALAR || m->fn->arg_count != count || m->expanded ||
+        (m->fn->user != NULL && m->fn->user->routine->kind != ROUTINE_FUNCTION))
+        return no_such_function(b, &c, false);
+    return m->fn->returns_set
+               ? status_new(ST_DATATYPE_MISMATCH, "function %s returns a set", signature(b, &c))
+               : STATUS_OK;
+}
+
 status bind_call(struct scope *s, const char *name, struct expr **args, size_t count, int location,
                  struct expr **out)
 {
-    PgQuery__FuncCall   n = PG_QUERY__FUNC_CALL__INIT;
-    struct call         c = {.n = &n, .name = name, .shown = name, .count = count, .args = args};
+    PgQuery__FuncCall n = PG_QUERY__FUNC_CALL__INIT;
+    struct call       c = {
+              .n = &n, .name = name, .shown = name, .count = count, .args = args, .is_internal = true};
     const struct match *m;
     struct expr        *as_cast = NULL;
 

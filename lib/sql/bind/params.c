@@ -1,4 +1,5 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/routine_internal.h"
 
 /* Parameters without a declared type take the one of the first place that decides; a later place
  * that wants another is an error, as in PostgreSQL's parse_param.c. */
@@ -33,6 +34,8 @@ status bind_param_ref(struct scope *s, const PgQuery__ParamRef *r, struct expr *
     struct expr   *e;
     uint32_t       type;
 
+    if (b->variables != NULL)
+        return variable_by_number(s, r, out);
     if (b->params == NULL || r->number <= 0 || r->number > PARAMS_MAX ||
         (b->params->fixed && (size_t)r->number > b->params->count))
         return binder_at(

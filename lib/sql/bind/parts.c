@@ -1,5 +1,6 @@
 #include "sql/bind/parts.h"
 
+#include "sql/bind/routine_internal.h"
 #include "sql/catalog/types.h"
 #include "sql/types/array.h"
 #include "sql/types/container.h"
@@ -242,6 +243,8 @@ status expr_fields(struct scope *s, const struct expr *e, const struct record_sh
             *out = shape_of_row(a, e);
         else if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL)
             *out = shape_of_call(a, e);
+        else if (e->kind == EXPR_PARAM)
+            *out = variable_shape(s->b, e);
         else if (e->kind == EXPR_COLUMN && e->column.column == 0)
             *out =
                 shape_of_entry(a, level_up(level, e->column.levels_up)->q->tables[e->column.table]);
@@ -280,8 +283,8 @@ static struct expr *column_of_whole_row(struct scope *s, const struct expr *row,
     return NULL;
 }
 
-static struct expr *field_at(struct binder *b, struct expr *record,
-                             const struct record_shape *shape, size_t at)
+struct expr *field_at(struct binder *b, struct expr *record, const struct record_shape *shape,
+                      size_t at)
 {
     struct expr *e =
         expr_new(b->a, EXPR_FIELD, shape->types[at], shape->typmods[at], record->location);

@@ -15,12 +15,14 @@ status expr_fields(struct scope *s, const struct expr *e, const struct record_sh
 /* (record).name */
 status bind_field(struct scope *s, struct expr *record, const char *name, struct expr **out)
     MUST_CHECK;
+struct expr *field_at(struct binder *b, struct expr *record, const struct record_shape *shape,
+                      size_t at);
 /* Whether the node is (x).*, and its fields as expressions and names, in the binder's arena. */
-bool   is_field_star(const PgQuery__Node *n);
-status bind_field_star(struct scope *s, const PgQuery__Node *n, struct expr ***exprs,
-                       const char ***names, size_t *count) MUST_CHECK;
+bool         is_field_star(const PgQuery__Node *n);
+status       bind_field_star(struct scope *s, const PgQuery__Node *n, struct expr ***exprs,
+                             const char ***names, size_t *count) MUST_CHECK;
 /* Give a reference to the whole row of `t` its type and the names of its fields. */
-void   describe_whole_row(struct binder *b, const struct table_ref *t, struct expr *e);
+void         describe_whole_row(struct binder *b, const struct table_ref *t, struct expr *e);
 
 /* How many of the steps, from the first, are subscripts. */
 size_t count_subscripts(PgQuery__Node *const *steps, size_t count);

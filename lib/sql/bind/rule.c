@@ -200,7 +200,7 @@ static status use_real_target(struct binder *b, struct query *q)
 
 status rule_finish_statement(struct binder *b, const PgQuery__Node *n, struct query *q)
 {
-    if (b->rule_scope == NULL || !query_writes(q))
+    if ((b->rule_scope == NULL && !(b->views_closed && b->variables != NULL)) || !query_writes(q))
         return STATUS_OK;
     if (b->views_closed && q->kind == QUERY_INSERT)
         TRY_RETURN(insert_as_written(b, n->insert_stmt, q));
@@ -208,7 +208,7 @@ status rule_finish_statement(struct binder *b, const PgQuery__Node *n, struct qu
         TRY_RETURN(sets_as_written(b, q->tables[q->target_table]->table,
                                    n->update_stmt->target_list, n->update_stmt->n_target_list,
                                    &q->assignments, &q->assignment_count));
-    return use_real_target(b, q);
+    return b->rule_scope != NULL ? use_real_target(b, q) : STATUS_OK;
 }
 
 /* ---- binding ---- */

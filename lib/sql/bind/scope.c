@@ -1,6 +1,7 @@
 #include "sql/bind/parts.h"
 
 #include "base/codec.h"
+#include "sql/bind/routine_internal.h"
 #include "sql/bind/xmax.h"
 
 /* Names to columns: what PostgreSQL's parse_relation.c decides, with its errors and hints. */
@@ -559,7 +560,7 @@ static status qualified_ref(struct scope *s, const char *schema, const char *tab
     return STATUS_OK;
 }
 
-status scope_column_ref(struct scope *s, const PgQuery__ColumnRef *r, struct expr **out)
+static status column_ref(struct scope *s, const PgQuery__ColumnRef *r, struct expr **out)
 {
     PgQuery__Node *const *f = r->fields;
     size_t                n = r->n_fields;
@@ -584,4 +585,16 @@ status scope_column_ref(struct scope *s, const PgQuery__ColumnRef *r, struct exp
                      status_new(ST_SYNTAX_ERROR,
                                 "improper qualified name (too many dotted names): %s",
                                 names_join(s->b->a, f, n)));
+}
+
+status scope_column_ref(struct scope *s, const PgQuery__ColumnRef *r, struct expr **out)
+{
+    if (LIKELY(s->b->variables == NULL))
+        return column_ref(s, r, out);
+    if (s->b->variables->conflict == VARIABLE_WINS) {
+        TRY_RETURN(variable_by_name(s, r, out));
+        if (*out != NULL)
+            return STATUS_OK;
+    }
+    return variable_or_column(s, r, column_ref(s, r, out), out);
 }

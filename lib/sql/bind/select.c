@@ -1,4 +1,6 @@
 #include "sql/bind/parts.h"
+#include "sql/bind/routine_internal.h"
+#include "sql/types/record.h"
 
 /* ---- target lists ---- */
 
@@ -223,6 +225,24 @@ static status expand_star(struct scope *s, int location, struct target_list *l)
                      status_new(ST_SYNTAX_ERROR, "SELECT * with no tables specified is not valid"));
 }
 
+/* r.* where r is a variable of a routine. */
+static status expand_variable_star(struct scope *s, const PgQuery__ColumnRef *r, struct expr *row,
+                                   struct target_list *l)
+{
+    const struct record_shape *shape;
+
+    TRY_RETURN(expr_fields(s, row, &shape));
+    if (shape == NULL)
+        return status_new(ST_WRONG_OBJECT_TYPE, "record type has not been registered");
+    for (size_t i = 0; i < shape->count; i++) {
+        if (i > 0)
+            TRY_RETURN(variable_by_name(s, r, &row));
+        *append_target(s->b->a, l) =
+            (struct target){.expr = field_at(s->b, row, shape, i), .name = shape->names[i]};
+    }
+    return STATUS_OK;
+}
+
 static status expand_table_star(struct scope *s, const PgQuery__ColumnRef *r, struct target_list *l)
 {
     const char        *name = node_string(r->fields[r->n_fields - 2]);
@@ -230,9 +250,14 @@ static status expand_table_star(struct scope *s, const PgQuery__ColumnRef *r, st
     struct scope_item *item;
     struct scope      *at;
     struct table_ref  *t;
+    struct expr       *row = NULL;
     int                levels;
 
     TRY_RETURN(scope_find_item(s, schema, name, r->location, &item, &at, &levels));
+    if (s->b->variables != NULL && (item == NULL || s->b->variables->conflict == VARIABLE_WINS))
+        TRY_RETURN(variable_by_name(s, r, &row));
+    if (row != NULL)
+        return expand_variable_star(s, r, row, l);
     if (item == NULL)
         return scope_missing_table(s, schema, name, r->location);
     t = at->q->tables[item->table];

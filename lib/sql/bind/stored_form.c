@@ -43,7 +43,8 @@ static bool are_old_operators(const struct operator_def *const *ops, size_t coun
 
 static bool is_old_function(const struct function *f, struct novelty *n)
 {
-    return first_release_has_function(f->oid) || found(n, "such function", f->name);
+    return f->user != NULL || first_release_has_function(f->oid) ||
+           found(n, "such function", f->name);
 }
 
 /* Sorting, grouping and DISTINCT name no operator, but need those of the type. */

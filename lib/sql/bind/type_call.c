@@ -1,5 +1,6 @@
 /* Calls of what is no function: mood('ok'), floatrange(1, 2), name(person). */
 #include "sql/bind/parts.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/types.h"
 
 /* The constructors of numrange and nummultirange, which go by the result type of the call. */
@@ -126,11 +127,16 @@ static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct
 
 status bind_any_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
 {
-    size_t functions;
-    status st;
+    const char *name = node_string(n->funcname[n->n_funcname - 1]);
+    size_t      functions;
+    status      st;
 
     *out = NULL;
-    (void)functions_by_name(slice_cstr(node_string(n->funcname[n->n_funcname - 1])), &functions);
+    (void)functions_by_name(slice_cstr(name), &functions);
+    if (functions == 0 && s->b->c->catalog != NULL) {
+        TRY_RETURN(catalog_view_prove(s->b->c->catalog));
+        functions = catalog_knows_routine(s->b->c->catalog, name) || stored_object_oid(name) != 0;
+    }
     if (functions == 0 && is_plain(n))
         TRY_RETURN(bind_otherwise(s, n, out));
     if (*out != NULL)

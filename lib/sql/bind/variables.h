@@ -5,7 +5,16 @@
 
 #include "sql/context.h"
 
+struct PgQuery__ResTarget;
 struct record_shape; /* types/record.h */
+struct stored_query; /* catalog/policy.h */
+
+struct value {
+    datum    datum;
+    bool     null;
+    uint32_t type;
+    int32_t  typmod;
+};
 
 struct variable {
     int      slot; /* the language's own number for the variable, or for a field of one */
@@ -38,8 +47,16 @@ struct bind_variables {
     void                         *frame;
     const void                   *scope;
     enum variable_conflict        conflict;
-    size_t                        count, capacity; /* the binder fills the list, in its arena */
-    struct variable              *used;
+    /* Not NULL: variables become constants with these values, and no parameters. */
+    status (*read)(void *frame, int slot, struct value *out);
+    bool                             keeps_numbers; /* the parameter of a slot is $(slot + 1) */
+    const struct stored_query       *stored;        /* the text is this one's; else NULL */
+    /* Not NULL: the statement's one column is assigned to this part of a variable, which has so many
+     * names. The column then is the whole new value. */
+    const struct PgQuery__ResTarget *target;
+    size_t                           target_names;
+    size_t                           count, capacity; /* the binder fills the list, in its arena */
+    struct variable                 *used;
 };
 
 #endif

@@ -26,7 +26,7 @@ static status check_cte(struct scope *s, const PgQuery__CommonTableExpr *c)
         return binder_unsupported(
             s->b, c->location,
             "WITH clause containing a data-modifying statement must be at the top level");
-    if (writes && s->b->views_closed && s->b->rule_scope == NULL)
+    if (writes && s->b->views_closed && s->b->rule_scope == NULL && s->b->variables == NULL)
         return binder_unsupported(s->b, -1,
                                   "views must not contain data-modifying statements in WITH");
     return STATUS_OK;

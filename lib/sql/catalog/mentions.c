@@ -152,6 +152,7 @@ static void add_routine(struct mention_list *l, const struct named_desc *n)
     const struct routine_desc *r = n->routine;
 
     add(l, mention_of_name(MENTION_NAME, n->schema_oid, r->key));
+    add(l, mention_of_name(MENTION_NAME, 0, n->name));
     add_use(l, r->result_type);
     add_use(l, r->aggregate.transition);
     add_use(l, r->aggregate.final);

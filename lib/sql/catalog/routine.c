@@ -98,6 +98,16 @@ uint64_t catalog_routine_version(const struct catalog_view *v, uint32_t oid)
     return o != NULL ? o->version : 0;
 }
 
+bool catalog_knows_routine(const struct catalog_view *v, const char *name)
+{
+    struct mention_cursor c = mentions_open(v, mention_of_name(MENTION_NAME, 0, name));
+
+    for (const struct object *o; (o = mentions_next(&c)) != NULL;)
+        if (o->kind == OBJECT_ROUTINE && o->named->database_oid == v->database_oid)
+            return true;
+    return false;
+}
+
 static bool is_listed(const struct routines *list, uint32_t oid)
 {
     for (size_t i = 0; i < list->count; i++)
@@ -269,14 +279,16 @@ static void list_columns(struct arena *a, const struct routine_desc *d, struct f
     uint32_t    *types = ARENA_ARRAY(a, uint32_t, d->arg_count + 1);
     const char **names = ARENA_ARRAY(a, const char *, d->arg_count + 1);
     size_t       count = 0;
+    bool         has_name = false;
 
     for (const struct routine_arg *arg = d->args; arg < d->args + d->arg_count; arg++) {
         if (!arg_is_output(arg))
             continue;
+        has_name = arg->name != NULL && arg->type != OID_RECORD;
         types[count++] = arg->type;
         names[count - 1] = arg->name != NULL ? arg->name : arena_printf(a, "column%zu", count);
     }
-    if (count < (d->kind == ROUTINE_PROCEDURE ? 1 : 2))
+    if (count == 0 || (count == 1 && d->kind != ROUTINE_PROCEDURE && !has_name))
         return;
     f->column_count = count;
     f->column_types = types;

@@ -7,7 +7,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/func/function.h"
 
-enum { OID_LANGUAGE_PLPGSQL = 13540 };
+enum { OID_LANGUAGE_INTERNAL = 12, OID_LANGUAGE_PLPGSQL = 13540 };
 
 /* These two are stored, with the letters of pg_proc. */
 enum routine_kind { ROUTINE_FUNCTION = 'f', ROUTINE_PROCEDURE = 'p', ROUTINE_AGGREGATE = 'a' };
@@ -67,6 +67,11 @@ static inline bool routine_takes(const struct routine_desc *d, const struct rout
     return arg_is_input(arg) || d->kind == ROUTINE_PROCEDURE;
 }
 
+static inline const char *function_shown_name(const struct function *f)
+{
+    return f->user != NULL ? f->user->name : f->name;
+}
+
 /* The name with the types of the inputs, in `a`. */
 const char          *routine_key(struct arena *a, const char *name, const struct routine_desc *d);
 /* "function", "procedure" or "aggregate". */
@@ -96,6 +101,8 @@ struct routines {
  * name may be a stored one. */
 status MAY_YIELD catalog_find_routines(struct catalog_view *v, struct arena *a, const char *schema,
                                        const char *name, struct routines *out) MUST_CHECK;
+/* Whether the node knows a routine of that name in any schema. It does not prove the catalog. */
+bool             catalog_knows_routine(const struct catalog_view *v, const char *name);
 /* As catalog_pin_named(); NULL if the OID is not a routine's. `v` may be NULL. */
 const struct named_desc *catalog_pin_routine(struct catalog_view *v, uint32_t oid);
 /* It changes with each change of the descriptor; 0: there is no such routine. */

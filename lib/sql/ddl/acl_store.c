@@ -57,6 +57,8 @@ static status hold_descriptor(const struct ddl *d, const struct acl_target *targ
         TRY_RETURN(catalog_hold_for_update(d->v, OBJECT_SCHEMA, target->oid));
         return catalog_schema_by_oid(d->v, target->oid, &schema);
     }
+    if (target->kind == ACL_ON_FUNCTION)
+        return named_hold_any(d, target->oid, false, &(struct named_desc *){0});
     if (target->kind == ACL_ON_TYPE)
         return hold_type(d, acl_type_of(target->oid));
     let_writers_in(d, true);
@@ -198,7 +200,7 @@ status acl_batch_write(const struct ddl *d, const struct acl_batch *b)
             return status_new(ST_SERIALIZATION,
                               "could not serialize access due to a concurrent drop of %s %s",
                               s->noun, s->name);
-        else if (s->target.kind == ACL_ON_TYPE)
+        else if (s->target.kind == ACL_ON_TYPE || s->target.kind == ACL_ON_FUNCTION)
             TRY_RETURN(write_type(d, &b->items[at++]));
         else if (is_relation(s->target.kind))
             TRY_RETURN(write_relation(d, b, &at));

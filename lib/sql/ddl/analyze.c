@@ -422,6 +422,7 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
     struct txn_cursor      *loose;
     bool                    was_loose, is_purged;
     hlc_ts                  since;
+    struct upkeep           upkeep = c->upkeep;
     status                  st;
 
     if (t->kind != RELATION_TABLE || t->virtual_table != NULL)
@@ -431,7 +432,9 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
     since = txn_read_ts(c->txn);
     TRY_RETURN(txn_open_loose(c->txn, &loose));
     was_loose = txn_set_loose(c->txn, true);
+    c->upkeep = (struct upkeep){t->oid, t->owner_oid};
     st = take_statistics(c, a, t, &out);
+    c->upkeep = upkeep;
     txn_set_loose(c->txn, was_loose);
     txn_cursor_close(loose);
     TRY_RETURN(st);

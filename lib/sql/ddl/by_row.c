@@ -97,7 +97,7 @@ status by_row_alter(const struct ddl *d, const struct table_desc *before, struct
         t->columns[i].missing_text = NULL; /* every row is written with all its columns */
     TRY_RETURN(catalog_new_storage(d->v, t));
     TRY_RETURN(catalog_put_table(d->v, t));
-    struct actor user = ddl_act_as(d, t->owner_oid); /* indexes and checks are the owner's */
+    struct actor user = ddl_act_for(d, t); /* indexes and checks are the owner's */
     status       st = rewrite_table(d, before, t, computed);
 
     ddl_act_again(d, user);

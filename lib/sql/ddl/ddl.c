@@ -9,6 +9,7 @@
 #include "sql/ddl/policy.h"
 #include "sql/ddl/purge.h"
 #include "sql/ddl/regions.h"
+#include "sql/ddl/routine.h"
 #include "sql/ddl/rule.h"
 #include "sql/ddl/undo.h"
 #include "sql/ddl/view_upgrade.h"
@@ -21,7 +22,9 @@ static status drop_any(const struct ddl *d, const PgQuery__DropStmt *s)
     status st;
 
     TRY_RETURN(extension_drop_views(d, s));
-    st = named_drop(d, s);
+    st = routine_drop(d, s);
+    if (st == STATUS_NO_DATA)
+        st = named_drop(d, s);
     if (st == STATUS_NO_DATA)
         st = drop_absent(d, s);
     return st == STATUS_NO_DATA ? ddl_drop(d, s) : st;

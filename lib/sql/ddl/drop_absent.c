@@ -45,15 +45,6 @@ static status find_by_name(const struct ddl *d, const struct kind *k, const PgQu
     return absent(k->noun, name.name);
 }
 
-static status find_function(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
-{
-    const PgQuery__ObjectWithArgs *o = object->object_with_args;
-    uint32_t                       oid;
-
-    TRY_RETURN(check_schema(d, name_of_parts(o->objname, o->n_objname)));
-    return ddl_find_function(d, o, k->noun, &oid);
-}
-
 /* An operand that is NONE has no type. */
 static status find_type(const struct ddl *d, const PgQuery__Node *name, uint32_t *type)
 {
@@ -160,21 +151,17 @@ static status find_foreign_table(const struct ddl *d, const struct kind *k,
 static const struct kind kinds[] = {
     KIND(ACCESS_METHOD, "DROP ACCESS METHOD", "access method", find_by_name,
          " heap btree hash gist gin spgist brin "),
-    KIND(AGGREGATE, "DROP AGGREGATE", "aggregate", find_function, NULL),
     KIND(CAST, "DROP CAST", "cast", find_cast, NULL),
     KIND(CONVERSION, "DROP CONVERSION", "conversion", find_by_name, NULL),
     KIND(EVENT_TRIGGER, "DROP EVENT TRIGGER", "event trigger", find_by_name, NULL),
     KIND(FDW, "DROP FOREIGN DATA WRAPPER", "foreign-data wrapper", find_by_name, NULL),
     KIND(FOREIGN_SERVER, "DROP SERVER", "server", find_by_name, NULL),
     KIND(FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table", find_foreign_table, NULL),
-    KIND(FUNCTION, "DROP FUNCTION", "function", find_function, NULL),
     KIND(LANGUAGE, "DROP LANGUAGE", "language", find_by_name, " internal c sql plpgsql "),
     KIND(OPCLASS, "DROP OPERATOR CLASS", "operator class", find_class, NULL),
     KIND(OPERATOR, "DROP OPERATOR", "operator", find_operator, NULL),
     KIND(OPFAMILY, "DROP OPERATOR FAMILY", "operator family", find_class, NULL),
-    KIND(PROCEDURE, "DROP PROCEDURE", "procedure", find_function, NULL),
     KIND(PUBLICATION, "DROP PUBLICATION", "publication", find_by_name, NULL),
-    KIND(ROUTINE, "DROP ROUTINE", "routine", find_function, NULL),
     KIND(TRANSFORM, "DROP TRANSFORM", "transform", find_transform, NULL),
     KIND(TRIGGER, "DROP TRIGGER", "trigger", find_trigger, NULL),
     KIND(TSPARSER, "DROP TEXT SEARCH PARSER", "text search parser", find_by_name, " default "),

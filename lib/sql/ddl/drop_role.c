@@ -180,7 +180,7 @@ static status doom_owned(const struct ddl *d, const struct role_dependency *x, s
             doom(d, list, DROP_SCHEMA, schema->oid);
         return STATUS_OK;
     }
-    if (x->target.kind == ACL_ON_TYPE) {
+    if (x->target.kind == ACL_ON_TYPE || x->target.kind == ACL_ON_FUNCTION) {
         struct named_desc *n;
 
         TRY_RETURN(named_hold_any(d, x->target.oid, true, &n));

@@ -3,6 +3,7 @@
 
 #include "sql/ddl/privileges.h"
 #include "sql/catalog/types.h"
+#include "sql/ddl/routine.h"
 #include "sql/func/function.h"
 
 #define OBJECT(kind) PG_QUERY__OBJECT_TYPE__OBJECT_##kind
@@ -62,48 +63,6 @@ static status find_relation(const struct ddl *d, const PgQuery__RangeVar *rv,
     return STATUS_OK;
 }
 
-static bool takes(const struct function *f, const uint32_t *types, size_t count)
-{
-    return f->arg_count == count &&
-           (count == 0 || memcmp(f->arg_types, types, count * sizeof *types) == 0);
-}
-
-status ddl_find_function(const struct ddl *d, const PgQuery__ObjectWithArgs *o, const char *noun,
-                         uint32_t *oid)
-{
-    const char *name = ddl_node_string(o->objname[o->n_objname - 1]), *arguments = "";
-    const char *schema = o->n_objname > 1 ? ddl_node_string(o->objname[o->n_objname - 2]) : NULL;
-    uint32_t   *types = ARENA_ARRAY(d->a, uint32_t, o->n_objargs + 1);
-    size_t      count, found = 0;
-    int32_t     typmod;
-    const struct function *const *all = functions_by_name(slice_cstr(name), &count);
-
-    if (o->n_objargs > FUNCTION_ARGS_MAX)
-        return status_new(ST_TOO_MANY_ARGUMENTS, "functions cannot have more than %d arguments",
-                          FUNCTION_ARGS_MAX);
-    for (size_t i = 0; i < o->n_objargs; i++) {
-        TRY_RETURN(bind_type_name(d->c, o->objargs[i], d->text, &types[i], &typmod));
-        arguments = arena_printf(d->a, "%s%s%s", arguments, i > 0 ? ", " : "",
-                                 type_format(d->a, types[i], -1));
-    }
-    for (size_t i = 0; i < count; i++) {
-        if ((!o->args_unspecified && !takes(all[i], types, o->n_objargs)) ||
-            !catalog_builtin_is_in(d->v, all[i]->oid, schema))
-            continue;
-        *oid = all[i]->oid;
-        found++;
-    }
-    if (found == 0)
-        return status_new(ST_UNDEFINED_FUNCTION, "%s %s(%s) does not exist", noun, name, arguments);
-    if (o->args_unspecified && found > 1)
-        return status_hint(
-            status_new(ST_AMBIGUOUS_FUNCTION, "function name \"%s\" is not unique", name),
-            "Specify the argument list to select the function unambiguously.");
-    return ddl_equal(noun, "procedure")
-               ? status_new(ST_WRONG_OBJECT_TYPE, "%s(%s) is not a procedure", name, arguments)
-               : STATUS_OK;
-}
-
 static status find_type(const struct ddl *d, const PgQuery__Node *names, bool is_domain,
                         uint32_t *oid)
 {
@@ -125,7 +84,7 @@ static status find_type(const struct ddl *d, const PgQuery__Node *names, bool is
 static status find_language(const char *name, uint32_t *oid)
 {
     TRY_RETURN(securable_fixed_oid(ACL_ON_LANGUAGE, name, oid));
-    if (*oid == OID_LANGUAGE_SQL)
+    if (*oid == OID_LANGUAGE_SQL || *oid == OID_LANGUAGE_PLPGSQL)
         return STATUS_OK;
     return status_detail(status_new(ST_WRONG_OBJECT_TYPE, "language \"%s\" is not trusted", name),
                          "Only superusers can use untrusted languages.");
@@ -159,8 +118,7 @@ static status find_object(const struct ddl *d, PgQuery__ObjectType type, const P
     case ACL_ON_DATABASE:
         return ddl_database_oid(d, name, &out->oid);
     case ACL_ON_FUNCTION:
-        return ddl_find_function(d, n->object_with_args,
-                                 type == OBJECT(PROCEDURE) ? "procedure" : "function", &out->oid);
+        return routine_find(d, n->object_with_args, type, &out->oid);
     case ACL_ON_TYPE:
         return find_type(d, n, type == OBJECT(DOMAIN), &out->oid);
     case ACL_ON_LANGUAGE:
@@ -176,6 +134,21 @@ static status find_object(const struct ddl *d, PgQuery__ObjectType type, const P
 }
 
 /* ---- ALL ... IN SCHEMA ---- */
+
+static status add_routines(const struct ddl *d, PgQuery__ObjectType type, uint32_t schema,
+                           struct acl_targets *out)
+{
+    const struct named_desc **all;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_ROUTINE, &all, &count));
+    for (size_t i = 0; i < count; i++)
+        if (all[i]->schema_oid == schema &&
+            (type == OBJECT(ROUTINE) ||
+             (all[i]->routine->kind == ROUTINE_PROCEDURE) == (type == OBJECT(PROCEDURE))))
+            add(d, out, (struct acl_target){.kind = ACL_ON_FUNCTION, .oid = all[i]->oid});
+    return STATUS_OK;
+}
 
 static status add_contents(const struct ddl *d, PgQuery__ObjectType type, const char *name,
                            struct acl_targets *out)
@@ -193,7 +166,7 @@ static status add_contents(const struct ddl *d, PgQuery__ObjectType type, const 
 
         for (size_t i = 0; has_any && (f = function_at(i)) != NULL; i++)
             add(d, out, (struct acl_target){.kind = kind, .oid = f->oid});
-        return STATUS_OK;
+        return add_routines(d, type, schema, out);
     }
     TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
     for (size_t i = 0; i < count; i++)

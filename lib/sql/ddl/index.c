@@ -249,7 +249,7 @@ static status fill(const struct ddl *d, const struct table_desc *t, size_t posit
 {
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(index_is_new(d, t, position));
-    struct actor user = ddl_act_as(d, t->owner_oid);
+    struct actor user = ddl_act_for(d, t);
     status       st = table_backfill_index(d->c, t, position);
 
     if (st_ok(st))

@@ -86,10 +86,14 @@ status ddl_check_owns(const struct ddl *d, enum acl_kind kind, uint32_t oid) MUS
 
 /* Work as another role until ddl_act_again() gets the result. */
 struct actor {
-    uint32_t    oid;
-    const char *name;
+    uint32_t      oid;
+    const char   *name;
+    struct upkeep upkeep;
 };
+/* Meanwhile no function of a user's can be called. */
 struct actor ddl_act_as(const struct ddl *d, uint32_t role);
+/* As the owner of a table whose indexes, checks or query are computed, functions of users included. */
+struct actor ddl_act_for(const struct ddl *d, const struct table_desc *t);
 void         ddl_act_again(const struct ddl *d, struct actor before);
 
 /* The list of a new object of `owner`; NULL: the default of its kind. */

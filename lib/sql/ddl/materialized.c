@@ -333,7 +333,7 @@ static status populate(struct refresh *r, const struct table_desc *before,
                        const struct table_desc *t)
 {
     struct sql_context *c = r->d->c;
-    struct actor        user = ddl_act_as(r->d, t->owner_oid);
+    struct actor        user = ddl_act_for(r->d, t);
     status (*setting_set)(struct sql_context *, slice, slice, bool) = c->setting_set;
     status st;
 

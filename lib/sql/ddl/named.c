@@ -2,6 +2,7 @@
 
 #include "cluster/version.h"
 #include "sql/ddl/privileges.h"
+#include "sql/ddl/routine.h"
 #include "sql/types/keywords.h"
 
 #define OBJECT(kind) PG_QUERY__OBJECT_TYPE__OBJECT_##kind
@@ -20,6 +21,10 @@ static const struct kind_of_statement {
     {OBJECT(TSDICTIONARY), OBJECT_SEARCH_DICTIONARY, "ALTER TEXT SEARCH DICTIONARY",
      "DROP TEXT SEARCH DICTIONARY"},
     {OBJECT(STATISTIC_EXT), OBJECT_EXTENDED_STATISTICS, "ALTER STATISTICS", "DROP STATISTICS"},
+    {OBJECT(FUNCTION), OBJECT_ROUTINE, "ALTER FUNCTION", NULL},
+    {OBJECT(PROCEDURE), OBJECT_ROUTINE, "ALTER PROCEDURE", NULL},
+    {OBJECT(ROUTINE), OBJECT_ROUTINE, "ALTER ROUTINE", NULL},
+    {OBJECT(AGGREGATE), OBJECT_ROUTINE, "ALTER AGGREGATE", NULL},
 };
 
 /* NULL: the statement is about something else. */
@@ -45,6 +50,8 @@ struct written_name name_of_node(const PgQuery__Node *n)
 
     if (n->node_case == PG_QUERY__NODE__NODE_TYPE_NAME)
         return name_of_parts(n->type_name->names, n->type_name->n_names);
+    if (n->node_case == PG_QUERY__NODE__NODE_OBJECT_WITH_ARGS)
+        return name_of_parts(n->object_with_args->objname, n->object_with_args->n_objname);
     node_names(n, &name.schema, &name.name);
     return name;
 }
@@ -72,6 +79,8 @@ const char *named_describe(const struct ddl *d, const struct named_desc *n)
 
     if (n->kind == OBJECT_TYPE)
         return arena_printf(d->a, "type %s", type_name(d, n->oid));
+    if (n->kind == OBJECT_ROUTINE)
+        return arena_printf(d->a, "function %s", routine_signature(d->v, d->a, n));
     buf_init_in(&text, d->a);
     buf_printf(&text, "%s ", named_kind_name(n->kind));
     if (!catalog_named_is_visible(d->v, n)) {
@@ -223,7 +232,9 @@ static status check_owns(const struct ddl *d, uint32_t oid, bool to_drop)
         return STATUS_OK;
     if (n != NULL && n->kind != OBJECT_TYPE)
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of %s %s",
-                          named_kind_name(n->kind), n->name);
+                          n->kind == OBJECT_ROUTINE ? routine_noun(n->routine)
+                                                    : named_kind_name(n->kind),
+                          n->name);
     return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of type %s", type_name(d, oid));
 }
 
@@ -263,6 +274,13 @@ status named_hold(const struct ddl *d, uint32_t oid, bool exclusive, struct name
     TRY_RETURN(check_owns(d, oid, false));
     TRY_RETURN(named_hold_any(d, oid, exclusive, out));
     return check_owns(d, oid, false);
+}
+
+status named_hold_to_drop(const struct ddl *d, enum object_kind kind, uint32_t oid)
+{
+    TRY_RETURN(check_owns(d, oid, true));
+    TRY_RETURN(catalog_hold(d->v, kind, oid, true));
+    return check_owns(d, oid, true);
 }
 
 status named_for_change(const struct ddl *d, enum object_kind kind, struct written_name name,
@@ -311,6 +329,8 @@ static status find_subject(const struct ddl *d, const struct kind_of_statement *
     uint32_t oid;
 
     *out = (struct subject){0};
+    if (k->kind == OBJECT_ROUTINE)
+        return routine_for_change(d, object->object_with_args, k->written, &out->named);
     if (k->kind != OBJECT_TYPE)
         return named_for_change(d, k->kind, name_of_node(object), false, &out->named);
     TRY_RETURN(type_find_own(d, name_of_node(object), &oid));
@@ -343,7 +363,9 @@ static status move(const struct ddl *d, const struct subject *x, uint32_t schema
         TRY_RETURN(ddl_claim_relation(d, catalog_peek_schema(d->v, *in), *called, NULL));
         return catalog_put_table(d->v, x->relation);
     }
-    if (x->named->kind != OBJECT_EXTENSION)
+    if (x->named->kind == OBJECT_ROUTINE)
+        TRY_RETURN(routine_claim_name(d, x->named));
+    else if (x->named->kind != OBJECT_EXTENSION)
         TRY_RETURN(claim_name(d, x->named->kind, *in, *called));
     return catalog_put_named(d->v, x->named);
 }

@@ -32,6 +32,8 @@ status named_hold(const struct ddl *d, uint32_t oid, bool exclusive, struct name
 /* The same for any role. */
 status named_hold_any(const struct ddl *d, uint32_t oid, bool exclusive, struct named_desc **out)
     MUST_CHECK;
+/* Hold it exclusively, for its owner or the owner of its schema. */
+status      named_hold_to_drop(const struct ddl *d, enum object_kind kind, uint32_t oid) MUST_CHECK;
 /* "type mood", with the schema where the search path needs it. */
 const char *named_describe(const struct ddl *d, const struct named_desc *n);
 /* Make `owner`, who is held, the owner. No rights are checked. */

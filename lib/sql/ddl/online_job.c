@@ -195,7 +195,7 @@ static status publish(struct online *o)
 /* The expressions are the owner's, so they run with the owner's rights. */
 static status work_as_owner(struct online *o)
 {
-    struct actor system = ddl_act_as(&o->d, o->table->owner_oid);
+    struct actor system = ddl_act_for(&o->d, o->table);
     status       st = online_work(o);
 
     ddl_act_again(&o->d, system);

@@ -121,7 +121,7 @@ static status reassign(const struct ddl *d, const struct role_dependency *x, uin
         return schema_set_owner(d, arena_strdup(d->a, s.name), owner);
     if (x->target.kind == ACL_ON_DATABASE)
         return database_set_owner(d, arena_strdup(d->a, s.name), owner);
-    if (x->target.kind == ACL_ON_TYPE) {
+    if (x->target.kind == ACL_ON_TYPE || x->target.kind == ACL_ON_FUNCTION) {
         struct named_desc *n;
 
         TRY_RETURN(named_hold_any(d, x->target.oid, false, &n));

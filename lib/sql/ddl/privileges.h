@@ -108,9 +108,6 @@ struct acl_targets {
 enum acl_kind grant_kind(PgQuery__ObjectType type);
 status grant_objects(const struct ddl *d, const PgQuery__GrantStmt *s, struct acl_targets *out)
     MUST_CHECK;
-/* A built-in function by its name and arguments. `noun` is for messages: "function", "procedure" ... */
-status ddl_find_function(const struct ddl *d, const PgQuery__ObjectWithArgs *o, const char *noun,
-                         uint32_t *oid) MUST_CHECK;
 
 /* ---- grant.c ---- */
 

@@ -32,7 +32,7 @@ static status rewrite(const struct ddl *d, uint32_t oid)
     for (size_t i = 0; i < t->column_count; i++)
         t->columns[i].missing_text = NULL;
     TRY_RETURN(catalog_put_table(d->v, t));
-    struct actor user = ddl_act_as(d, t->owner_oid); /* its checks and indexes are computed */
+    struct actor user = ddl_act_for(d, t); /* its checks and indexes are computed */
     status       st = rewrite_table(d, before, t, NULL);
 
     ddl_act_again(d, user);

@@ -244,7 +244,7 @@ static status rewrite(const struct conversion *x, uint32_t oid)
     }
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(catalog_remove_statistics(d->v, oid));
-    struct actor user = ddl_act_as(d, t->owner_oid); /* its checks and indexes are computed */
+    struct actor user = ddl_act_for(d, t); /* its checks and indexes are computed */
     status       st = rewrite_table(d, before, t, computed);
 
     for (size_t i = 1; st_ok(st) && i < t->index_count; i++)

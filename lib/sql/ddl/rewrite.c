@@ -489,12 +489,16 @@ status rewrite_table(const struct ddl *d, const struct table_desc *before,
                      const struct table_desc *after, struct expr **computed)
 {
     struct writer w = {0};
+    struct upkeep upkeep = d->c->upkeep;
     status        st;
 
     ASSERT(before->storage_id != after->storage_id);
     TRY_RETURN(storage_is_new(d, after));
     TRY_RETURN(writer_open(d, before, after, computed, &w));
+    /* The new rows get the owner's checks and indexes. */
+    d->c->upkeep = (struct upkeep){after->oid, after->owner_oid};
     st = read_piece(d, before, &w.piece, true, write_row, &w);
+    d->c->upkeep = upkeep;
     if (d->c->sequences != NULL)
         sequence_drop_unused(d->c->sequences);
     table_close(w.table);

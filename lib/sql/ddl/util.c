@@ -168,15 +168,25 @@ status ddl_check_owns(const struct ddl *d, enum acl_kind kind, uint32_t oid)
 struct actor ddl_act_as(const struct ddl *d, uint32_t role)
 {
     const struct role_desc *r = catalog_peek_role(d->v, role);
-    struct actor            before = {d->c->user_oid, d->c->user};
+    struct actor            before = {d->c->user_oid, d->c->user, d->c->upkeep};
 
+    d->c->upkeep = (struct upkeep){.owner = role};
     d->c->user_oid = role;
     d->c->user = r != NULL ? arena_strdup(d->a, r->name) : "";
     return before;
 }
 
+struct actor ddl_act_for(const struct ddl *d, const struct table_desc *t)
+{
+    struct actor before = ddl_act_as(d, t->owner_oid);
+
+    d->c->upkeep.table = t->oid;
+    return before;
+}
+
 void ddl_act_again(const struct ddl *d, struct actor before)
 {
+    d->c->upkeep = before.upkeep;
     d->c->user_oid = before.oid;
     d->c->user = before.name;
 }

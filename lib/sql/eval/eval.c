@@ -328,7 +328,7 @@ static void note_effect(struct eval_context *ec, const struct function *fn)
     static const char *const harmless[] = {"random", "gen_random_uuid", "clock_timestamp"};
 
     if (fn->volatility == VOLATILITY_STABLE)
-        ec->needs_own_turn |= strcmp(fn->name, "statement_timestamp") == 0;
+        ec->needs_own_turn |= fn->user != NULL || strcmp(fn->name, "statement_timestamp") == 0;
     if (fn->volatility != VOLATILITY_VOLATILE)
         return;
     for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
@@ -336,7 +336,7 @@ static void note_effect(struct eval_context *ec, const struct function *fn)
             return;
     ec->effects++;
     ec->needs_own_turn |= strcmp(fn->name, "nextval") != 0;
-    ec->changes_settings |= strcmp(fn->name, "set_config") == 0;
+    ec->changes_settings |= fn->user != NULL || strcmp(fn->name, "set_config") == 0;
 }
 
 static status compile_call(struct eval *e)
@@ -568,6 +568,8 @@ static status once_one(struct eval *e, const struct eval_row *row, struct arena 
  * row asks, and kept: now() - interval '1 day' costs nothing after that. */
 static void keep_if_fixed(struct eval *e)
 {
+    if (e->context->is_reused && expr_own_volatility(e->expr) != VOLATILITY_IMMUTABLE)
+        return;
     switch (e->expr->kind) {
     case EXPR_CONST:
         e->is_fixed = true;

@@ -7,6 +7,7 @@
 #include "history/history.h"
 #include "sql/bind/authorize.h"
 #include "sql/catalog/history/past.h"
+#include "sql/exec/running.h"
 #include "sql/sequence/sequence.h"
 #include "sql/exec/op.h"
 #include "sql/write/write.h"
@@ -61,6 +62,37 @@ struct sql_context *execution_context_for(const struct execution *x, const struc
     return x->c;
 }
 
+/* Call `work`, in which functions may run statements. */
+static status as_running(struct execution *x, status (*work)(struct execution *x))
+{
+    status st;
+
+    x->around = x->c->executions;
+    x->c->executions = x;
+    st = work(x);
+    x->c->executions = x->around;
+    return st;
+}
+
+const struct execution *execution_around(const struct execution *x)
+{
+    return x->around;
+}
+
+const struct query_access *execution_access(const struct execution *x)
+{
+    return x->plan->query->access;
+}
+
+bool execution_is_running(const struct execution *x)
+{
+    const struct execution *each = x != NULL ? x->c->executions : NULL;
+
+    while (each != NULL && each != x)
+        each = each->around;
+    return each != NULL;
+}
+
 /* A statement that runs after others is started by execution_with_companions(). */
 static status open_ops(struct execution *x)
 {
@@ -103,7 +135,7 @@ static status open_execution(struct sql_context *c, const struct plan *p, const 
     if (instrument)
         x->stats = ARENA_ARRAY(a, struct op_stats *, p->node_count);
     x->subplans = ARENA_ARRAY(a, struct subplan_state *, p->subplan_count);
-    st = open_ops(x);
+    st = as_running(x, open_ops);
     if (!st_ok(st)) {
         execution_close(x);
         return st;
@@ -212,7 +244,7 @@ status execution_next(struct execution *x, size_t rows_max, const struct batch *
 {
     x->is_taken_in_parts = rows_max != 0 && x->plan->root->kind != PLAN_MODIFY;
     if (x->pending == NULL) {
-        status st = x->done ? STATUS_NO_DATA : next_batch(x);
+        status st = x->done ? STATUS_NO_DATA : as_running(x, next_batch);
 
         if (!st_ok(st)) {
             x->done = true;

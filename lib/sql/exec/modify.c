@@ -13,6 +13,7 @@
 #include "sql/table/disclose.h"
 #include "sql/write/write.h"
 #include "txn/adaptive.h"
+#include "txn/nest.h"
 
 struct modify_op {
     struct op                 op;
@@ -289,15 +290,28 @@ static bool needs_stronger_lock(const struct modify_op *o, const struct table_ro
     return false;
 }
 
+static status changed_by_nested(const struct modify_op *o)
+{
+    return status_hint(
+        status_new(
+            ST_TRIGGERED_DATA_CHANGE,
+            "tuple to be %s was already modified by an operation triggered by the current command",
+            o->plan->kind == QUERY_DELETE ? "deleted" : "updated"),
+        "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other "
+        "rows.");
+}
+
 /* Update the locked row to o->row, or delete it if `row` is NULL. A WITH query may have written it
  * while its conditions and new values were computed: then that change stands. */
 static status write_locked(struct modify_op *o, struct table_row *row)
 {
     struct txn_row lock = {0};
 
-    if (o->has_rivals)
+    if (o->has_rivals || UNLIKELY(txn_has_nested_writes(o->op.x->c->txn)))
         TRY_RETURN(table_get_for(write_target_table(o->target), o->old.key, LOCK_NO_KEY_UPDATE,
                                  LOCK_WAIT, o->op.rows, NULL, &lock));
+    if (UNLIKELY(lock.by_nested))
+        return changed_by_nested(o);
     if (!lock.own_command && row != NULL && needs_stronger_lock(o, row))
         TRY_RETURN(table_get_for(write_target_table(o->target), o->old.key, LOCK_UPDATE,
                                  o->has_rivals ? LOCK_WAIT : LOCK_SKIP, o->op.rows, NULL, &lock));
@@ -439,6 +453,8 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
                                  o->has_seen_rows && !o->needs_columns, o->op.rows, &o->old,
                                  &lock));
     o->old.key = key;
+    if (UNLIKELY(lock.by_nested))
+        return changed_by_nested(o);
     /* A second match of UPDATE ... FROM changes nothing. */
     *take = lock.found && !lock.own_command;
     if (!*take || (!o->needs_columns && !lock.changed))

@@ -84,6 +84,7 @@ struct op {
 struct subplan_state;
 
 struct execution {
+    struct execution      *around; /* while it computes: running.h */
     struct sql_context    *c;
     struct sql_context    *present; /* in the past, for what policies read; else NULL */
     const struct plan     *plan;

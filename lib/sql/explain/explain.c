@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "sql/bind/authorize.h"
 #include "sql/bind/deparse.h"
+#include "sql/catalog/routine.h"
 #include "sql/explain/explain_internal.h"
 #include "sql/plan/planner_internal.h"
 
@@ -266,8 +267,9 @@ static void put_name(struct explain *x, const struct plan_node *n)
     case PLAN_FUNCTION_SCAN:
         buf_append_cstr(x->out, "Function Scan");
         put_relation(x,
-                     n->function.call->kind == EXPR_SET_CALL ? n->function.call->call.fn->name
-                                                             : n->function.alias,
+                     n->function.call->kind == EXPR_SET_CALL
+                         ? function_shown_name(n->function.call->call.fn)
+                         : n->function.alias,
                      n->function.alias);
         break;
     case PLAN_VALUES_SCAN:

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/catalog/routine.h"
 #include "sql/explain/document.h"
 #include "sql/explain/explain_internal.h"
 
@@ -143,7 +144,7 @@ static void put_source(struct fields *f, const struct plan_node *n)
         break;
     case PLAN_FUNCTION_SCAN:
         if (n->function.call->kind == EXPR_SET_CALL)
-            document_string(&f->d, "Function Name", n->function.call->call.fn->name);
+            document_string(&f->d, "Function Name", function_shown_name(n->function.call->call.fn));
         document_string(&f->d, "Alias", n->function.alias);
         break;
     case PLAN_VALUES_SCAN:

@@ -36,6 +36,8 @@ static bool computable_visit(struct expr **place, void *ctx)
         w->possible = false;
         return false;
     default:
+        if (expr_function(*place) != NULL && expr_function(*place)->user != NULL)
+            return w->possible = false; /* only a statement that runs may call it */
         return expr_walk_children(*place, computable_visit, ctx);
     }
 }

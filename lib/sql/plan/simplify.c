@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/in_routine.h"
 #include "sql/eval/eval.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/types/type.h"
@@ -100,7 +101,9 @@ static void simplify_call(struct level *lv, struct expr **e)
         *e = x->call.args[0]; /* (a = b) = true would hide a key from joins and indexes */
         return;
     }
-    if (all_const && x->call.fn->volatility == VOLATILITY_IMMUTABLE && x->call.fn->scalar != NULL)
+    /* A user's function may fail, wait or send notices. The executor computes it once instead. */
+    if (all_const && x->call.fn->volatility == VOLATILITY_IMMUTABLE && x->call.fn->scalar != NULL &&
+        x->call.fn->user == NULL)
         fold(lv, e);
 }
 
@@ -252,6 +255,23 @@ struct simplify_walk {
     status        st;
 };
 
+/* A body that cannot be bound gives its error when it is called. */
+static bool inline_function(struct simplify_walk *w, struct expr **e)
+{
+    const struct expr *call = *e;
+
+    if (w->lv->p->c->settings.no_rewrites)
+        return false;
+    w->st = inline_call(w->lv->p->c, w->lv->p->a, e);
+    if (!st_ok(w->st) && strchr("0234", status_sqlstate(w->st)[0]) != NULL &&
+        strncmp(status_sqlstate(w->st), "40", 2) != 0 &&
+        strncmp(status_sqlstate(w->st), "08", 2) != 0) {
+        st_clear(w->st);
+        w->st = STATUS_OK;
+    }
+    return *e != call;
+}
+
 static bool simplify_visit(struct expr **e, void *ctx)
 {
     struct simplify_walk *w = ctx;
@@ -265,6 +285,8 @@ static bool simplify_visit(struct expr **e, void *ctx)
         return false;
     switch ((*e)->kind) {
     case EXPR_CALL:
+        if ((*e)->call.fn->user != NULL && inline_function(w, e))
+            return simplify_visit(e, ctx);
         simplify_call(w->lv, e);
         break;
     case EXPR_AND:

@@ -17,13 +17,6 @@
 #include "sql/statement/runner.h"
 #include "sql/statement/undo.h"
 
-struct value {
-    datum    datum;
-    bool     null;
-    uint32_t type;
-    int32_t  typmod;
-};
-
 /* ---- preparing ---- */
 
 enum nested_form {

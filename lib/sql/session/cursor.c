@@ -6,6 +6,7 @@
  * the rest at the commit. */
 #include "sql/bind/authorize.h"
 #include "sql/exec/cursor_rows.h"
+#include "sql/session/routines.h"
 #include "sql/session/utility.h"
 #include "sql/types/type.h"
 
@@ -166,11 +167,24 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     return STATUS_OK;
 }
 
+status cursor_declare(struct sql_session *s, struct prepared *p, const char *name, int options)
+{
+    struct portal *x = portal_new(s, name, p);
+    status         st = open_cursor(s, x, options);
+
+    if (st_ok(st) && portal_find(s, name) != NULL) /* a function of its query has opened one */
+        st = status_new(ST_DUPLICATE_CURSOR, "cursor \"%s\" already exists", name);
+    if (st_ok(st))
+        hmap_put(&s->portals, slice_cstr(x->name), x);
+    else
+        portal_free(s, x);
+    return st;
+}
+
 status utility_declare(struct sql_session *s, struct utility_call *u)
 {
     const PgQuery__DeclareCursorStmt *stmt = u->node->declare_cursor_stmt;
     struct prepared                  *p;
-    struct portal                    *x;
     status                            st;
 
     p = prepared_new(&s->context, "");
@@ -185,14 +199,8 @@ status utility_declare(struct sql_session *s, struct utility_call *u)
                         "DECLARE CURSOR can only be used in transaction blocks");
     else if (portal_find(s, stmt->portalname) != NULL)
         st = status_new(ST_DUPLICATE_CURSOR, "cursor \"%s\" already exists", stmt->portalname);
-    if (!st_ok(st))
-        goto out;
-    x = portal_new(s, stmt->portalname, p);
-    st = open_cursor(s, x, stmt->options);
-    if (!st_ok(st))
-        portal_free(s, x);
     else
-        hmap_put(&s->portals, slice_cstr(x->name), x);
+        st = cursor_declare(s, p, stmt->portalname, stmt->options);
 
 out:
     prepared_unref(p);

@@ -9,6 +9,7 @@
 
 #include "env/clock_error.h"
 #include "sql/access/access.h"
+#include "sql/routine/host.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/hlc_value.h"
 
@@ -143,6 +144,10 @@ static status change(struct sql_session *s, enum setting_id id, const char *name
     char     text[sizeof "4294967295"];
     uint32_t oid;
 
+    if (routines_fix_role(&s->context) || s->context.upkeep.owner != 0)
+        return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                          "cannot set parameter \"%s\" within security-definer function",
+                          setting_def_at(id)->name);
     if (name != NULL) {
         TRY_RETURN(identity_find(s, id, name, &oid));
         if (!may_become(s, id, oid))

@@ -8,9 +8,11 @@
  * survived them. */
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/exec/running.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/plan/node.h"
 #include "sql/session/held_rows.h"
+#include "sql/session/routines.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
@@ -121,6 +123,11 @@ void portals_mark_held(struct sql_session *s)
         ((struct portal *)x)->is_held = true;
 }
 
+bool portal_is_active(const struct sql_session *s, const struct portal *x)
+{
+    return x == s->utility || x == s->calling_portal || execution_is_running(x->run.execution);
+}
+
 void portals_close_others(struct sql_session *s)
 {
     size_t at = 0;
@@ -128,7 +135,7 @@ void portals_close_others(struct sql_session *s)
     void  *x;
 
     while (hmap_next(&s->portals, &at, &name, &x)) {
-        if (x == s->utility)
+        if (portal_is_active(s, x))
             continue;
         hmap_remove(&s->portals, name);
         portal_free(s, x);
@@ -375,6 +382,8 @@ static status find_columns(struct sql_session *s, struct portal *x)
 
     if (p->node == NULL || statement_ends_transaction(p->node))
         return STATUS_OK;
+    if (statement_is(p->node, STATEMENT_CALL))
+        return call_find_columns(s, x);
     if (!statement_is_plannable(p->node))
         return utility_columns(s, x->run.arena, p->node, &x->columns, &x->column_count,
                                &x->has_rows);

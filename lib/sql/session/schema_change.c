@@ -205,7 +205,7 @@ static bool borrows_descriptors(const struct sql_session *s)
 
 static void forget_old_versions(struct sql_session *s)
 {
-    if (!catalog_has_old_versions(s->view) || borrows_descriptors(s))
+    if (s->context.frame != NULL || !catalog_has_old_versions(s->view) || borrows_descriptors(s))
         return;
     size_t            count = s->savepoints != NULL ? s->savepoints->mark.depth : 0;
     txn_savepoint_id *ids = ARENA_ARRAY(s->scratch, txn_savepoint_id, count + 1);
@@ -230,7 +230,10 @@ static status execute_with(struct sql_session *s, const PgQuery__Node *node, sli
     status st;
 
     forget_old_versions(s);
+    s->is_changing_schema = !statement_is(node, STATEMENT_CREATE_TABLE_AS) &&
+                            !statement_is(node, STATEMENT_SELECT_INTO);
     st = ddl_execute(&s->context, s->scratch, node, text.data, hooks, r);
+    s->is_changing_schema = false;
     if (!txn_is_read_only(s->txn) || r->tag == NULL ||
         (statement_kind(node)->flags & KIND_READ_ONLY_OK))
         return txn_confirm_error(s->txn, st);

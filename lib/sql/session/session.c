@@ -17,8 +17,10 @@
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
 #include "sql/eval/services.h"
+#include "sql/parse/identifiers.h"
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/ddl.h"
+#include "sql/session/routines.h"
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/notify/feed.h"
@@ -108,6 +110,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
         yields_set_disturber(env, DISTURB_PLANS, give_back_all, s);
     s->account.pause = pause_if_due;
     s->background = (struct background){.env = env,
+                                        .routines = &session_routine_calls,
                                         .catalog = c,
                                         .txns = txns,
                                         .account = &s->account,
@@ -357,39 +360,6 @@ static status context_setting_get(struct sql_context *c, slice name, struct aren
     }
     *out = arena_strdup(a, value);
     return STATUS_OK;
-}
-
-/* Split a list of identifiers, quoted or folded to lower case, in place. */
-static size_t split_identifiers(char *text, const char **names, size_t max)
-{
-    size_t n = 0;
-
-    for (char *at = text; *at != '\0' && n < max;) {
-        char *to;
-
-        while (*at == ' ' || *at == ',')
-            at++;
-        if (*at == '\0')
-            break;
-        if (*at == '"') {
-            names[n++] = to = ++at;
-            while (*at != '\0' && (*at != '"' || at[1] == '"')) {
-                if (*at == '"')
-                    at++;
-                *to++ = *at++;
-            }
-            at += *at == '"';
-        } else {
-            names[n++] = to = at;
-            while (*at != '\0' && *at != ',' && *at != ' ') {
-                *to++ = ascii_to_lower(*at);
-                at++;
-            }
-        }
-        at += *at != '\0'; /* the separator, before the terminator takes its place */
-        *to = '\0';
-    }
-    return n;
 }
 
 /* Both parts of a DateStyle, each as it was where the text does not name it. */
@@ -932,6 +902,9 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .account = &s->account,
                                       .session = s,
                                       .services = &sql_services,
+                                      .routines = &session_routine_calls,
+                                      .host = &session_routine_host,
+                                      .routine_state = &s->routines,
                                       .time_zones = server->zones,
                                       .database = s->database,
                                       .user = s->identity.user,
@@ -1027,6 +1000,7 @@ void session_close(struct sql_session *s)
     replay_free(s);
     session_close_all_statements(s);
     spare_forget(s);
+    session_routine_calls.forget(&s->context);
     plan_cache_free(s->plans);
     temp_sweeper_take(s->server->temp_sweeper, &s->temp);
     normalised_deinit(&s->normalised);

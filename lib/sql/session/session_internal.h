@@ -12,6 +12,7 @@
 #include "sql/bind/bind.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
+#include "sql/routine_calls.h"
 #include "sql/session/advisory.h"
 #include "sql/notify/notify.h"
 #include "sql/session/hooks.h"
@@ -260,8 +261,12 @@ struct sql_session {
     uint64_t ready_count;     /* answers that the client has waited for */
     uint64_t statements_version, unnamed_version; /* grow when prepared statements change */
     bool     is_untouched; /* no statement has begun since BEGIN, or since lib/ship has set this */
-    struct commit_cause  cause;
-    struct session_past  past;
+    struct routine_state routines;
+    const struct portal
+                       *calling_portal; /* `utility`, while a routine of it runs such a statement */
+    bool                is_changing_schema; /* DDL runs, other than the query of a new table */
+    struct commit_cause cause;
+    struct session_past past;
     struct session_place place;
     struct travel       *travel; /* NULL: the server has no hooks */
     struct parse_result behind; /* the statements of the simple query that follow the running one */
@@ -572,6 +577,8 @@ status MAY_YIELD            portals_hold(struct sql_session *s) MUST_CHECK;
 void                        portals_mark_held(struct sql_session *s);
 /* All portals that are not held end with their transaction. */
 void                        portals_close_all(struct sql_session *s);
+/* Whether the running statement is its own, or one that it has called. */
+bool                        portal_is_active(const struct sql_session *s, const struct portal *x);
 /* CLOSE ALL: all but the one that runs. */
 void                        portals_close_others(struct sql_session *s);
 /* Whether one has been bound and not executed yet. */

@@ -672,6 +672,27 @@ static void drop_local(struct settings *s, int id)
     heap_free(before);
 }
 
+void settings_end_scope(struct settings *s, size_t mark, size_t count)
+{
+    if (s->undo_count == mark + count) {
+        settings_rollback_to(s, mark);
+        return;
+    }
+    for (size_t i = mark + count; i-- > mark;) {
+        int           id = s->undos[i].id;
+        struct value *v = value_at(s, id);
+        char         *before;
+
+        if (v->local == NULL)
+            continue;
+        before = heap_strdup(s->heap, v->local);
+        push_undo(s, id, SETTING_FOR_TRANSACTION);
+        v->local = keep(s, s->undos[i].local);
+        announce(s, id, before);
+        heap_free(before);
+    }
+}
+
 void settings_end_transaction(struct settings *s, bool committed)
 {
     if (!committed)

@@ -111,6 +111,9 @@ const char *settings_get_custom(const struct settings *s, slice name); /* NULL: 
 /* Savepoints: a mark, and back to it. Transaction ends: committed keeps SET and drops SET LOCAL. */
 size_t settings_mark(const struct settings *s);
 void   settings_rollback_to(struct settings *s, size_t mark);
+/* The first `count` changes behind the mark were the SET clauses of a routine, which ends. Their values go,
+ * unless a SET for the session has replaced them. Later changes of other settings stay. */
+void   settings_end_scope(struct settings *s, size_t mark, size_t count);
 void   settings_end_transaction(struct settings *s, bool committed);
 void   settings_reset_all(struct settings *s);
 

@@ -9,7 +9,6 @@ static const struct {
     enum setting_id id;
     const char     *values;
 } honoured[] = {
-    {SETTING_CHECK_FUNCTION_BODIES, "|off|"},
     {SETTING_CONSTRAINT_EXCLUSION, "|off|"},
     {SETTING_DEFAULT_TABLESPACE, "|pg_default|"},
     {SETTING_STATEMENTS_TRACK, "|all|"},

@@ -4,6 +4,7 @@
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
 #include "sql/parse/respell.h"
+#include "sql/session/routines.h"
 #include "sql/session/utility.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
@@ -121,6 +122,8 @@ status prepared_analyse(struct sql_session *s, struct prepared *p)
         TRY_RETURN(transaction_begin_statement(s));
         TRY_RETURN(past_find_params(s, p));
     }
+    if (statement_is(p->node, STATEMENT_CALL))
+        return call_analyse(s, p);
     if (!statement_is_plannable(p->node)) {
         TRY_RETURN(find_param_types(s, p));
         return utility_columns(s, p->arena, p->node, &p->columns, &p->column_count, &p->has_rows);

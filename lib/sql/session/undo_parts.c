@@ -102,10 +102,8 @@ enum {
 };
 
 static const struct undo_part parts[] = {
-    /* Portals outlive a replay, so COMMIT and ROLLBACK close them themselves. A statement that
-     * can be repeated makes none, so its mark need not visit them. */
-    {UNDO_ROLLBACK_TO | UNDO_SERIES, mark_portals, close_portals, release_portals,
-     .precedes_writes = true},
+    /* Portals outlive a replay, so COMMIT and ROLLBACK close them themselves. */
+    {TO_A_MARK, mark_portals, close_portals, release_portals, .precedes_writes = true},
     /* A failed block still knows their names. */
     {UNDO_ERROR, mark_portals, fail_portals, .precedes_writes = true},
     {ALWAYS, mark_checks, .undo = undo_checks},

@@ -5,6 +5,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
 #include "sql/eval/services.h"
+#include "sql/routine_calls.h"
 #include "sql/sequence/sequence.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/retry.h"
@@ -23,6 +24,7 @@ struct work {
     struct mem_account               account;
     struct arena                    *arena;
     struct plan_cache               *plans;
+    struct routine_state             routines;
     status                           warning; /* the first that the options refuse */
 };
 
@@ -60,6 +62,8 @@ static void attempt_init(struct work *w)
         .env = b->env,
         .account = &w->account,
         .services = &sql_services,
+        .routines = b->routines,
+        .routine_state = &w->routines,
         .time_zones = b->time_zones,
         .settings = {.extra_float_digits = 1, .standard_conforming_strings = true},
         .temp = {.dir = b->temp_dir, .is_encrypted = b->temp_is_encrypted},
@@ -90,6 +94,8 @@ static void attempt_deinit(struct work *w)
     st_clear(w->warning);
     w->warning = STATUS_OK;
     plan_cache_free(w->plans);
+    if (c->routines != NULL)
+        c->routines->forget(c);
     if (c->txn != NULL)
         txn_rollback(c->txn); /* its hooks need the view */
     catalog_view_close(c->catalog);

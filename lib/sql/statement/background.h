@@ -8,13 +8,14 @@
 
 /* What the work needs of its node, all borrowed. Any number of fibers may share one. */
 struct background {
-    struct env         *env;
-    struct catalog     *catalog;
-    struct txn_system  *txns;
-    struct mem_account *account;    /* NULL: nobody pays */
-    struct time_zones  *time_zones; /* NULL: only UTC and offsets are known */
-    const char         *temp_dir;   /* NULL: nothing spills */
-    bool                temp_is_encrypted;
+    struct env                 *env;
+    struct catalog             *catalog;
+    struct txn_system          *txns;
+    struct mem_account         *account;    /* NULL: nobody pays */
+    struct time_zones          *time_zones; /* NULL: only UTC and offsets are known */
+    const char                 *temp_dir;   /* NULL: nothing spills */
+    bool                        temp_is_encrypted;
+    const struct routine_calls *routines; /* NULL: functions of users cannot be called */
 };
 
 /* Zeroes are the defaults. */

@@ -4,6 +4,7 @@
 #include "base/hmap.h"
 #include "env/env.h"
 #include "sql/bind/current_of.h"
+#include "sql/bind/variables.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/history/past.h"
 #include "sql/facts.h"
@@ -119,8 +120,12 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
             return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist",
                               params.types[i]);
     }
+    if (p->variables != NULL) {
+        planned->variables = params.variables = ARENA_NEW(a, struct bind_variables);
+        *params.variables = *p->variables;
+    }
     TRY_RETURN(bind_statement(c, a, p->node, p->text.data, p->forbids_params ? NULL : &params, &q));
-    if (q->param_count > 0)
+    if (q->param_count > 0 && p->variables == NULL)
         prepared_set_param_types(p, q->param_types, q->param_count);
     planned->query = q;
     /* Authorizing and planning let others run; what they change from here on makes the plan stale. */

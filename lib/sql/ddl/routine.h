@@ -1,0 +1,49 @@
+/* lib/sql/ddl/routine.h: statements about functions, procedures and aggregates (catalog/routine.h). For
+ * lib/sql/ddl only. RENAME, SET SCHEMA, OWNER TO and COMMENT are those of named.h. */
+#ifndef LINERA_SQL_DDL_ROUTINE_H
+#define LINERA_SQL_DDL_ROUTINE_H
+
+#include "sql/catalog/routine.h"
+#include "sql/ddl/named.h"
+
+status ddl_create_routine(const struct ddl *d, const PgQuery__CreateFunctionStmt *s) MUST_CHECK;
+status ddl_alter_routine(const struct ddl *d, const PgQuery__AlterFunctionStmt *s) MUST_CHECK;
+status ddl_create_aggregate(const struct ddl *d, const PgQuery__DefineStmt *s) MUST_CHECK;
+/* NO_DATA: the statement is about another kind of object. */
+status routine_drop(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+
+/* ---- routine_find.c ---- */
+
+/* The built-in function or the routine that a statement about this kind of object names. */
+status routine_find(const struct ddl *d, const PgQuery__ObjectWithArgs *o, PgQuery__ObjectType kind,
+                    uint32_t *oid) MUST_CHECK;
+/* A copy of it to change and put, for its owner alone. */
+status routine_for_change(const struct ddl *d, const PgQuery__ObjectWithArgs *o,
+                          PgQuery__ObjectType kind, struct named_desc **out) MUST_CHECK;
+/* Before `n` is put under a new name or in a new schema. DUPLICATE_FUNCTION. */
+status routine_claim_name(const struct ddl *d, const struct named_desc *n) MUST_CHECK;
+/* The type of an argument or a result: %TYPE is allowed, and a typmod does not count. */
+status routine_type(const struct ddl *d, const PgQuery__TypeName *name, uint32_t *out) MUST_CHECK;
+
+/* ---- routine_signature.c ---- */
+
+status routine_read_arguments(const struct ddl *d, PgQuery__Node *const *parameters, size_t count,
+                              struct routine_desc *r) MUST_CHECK;
+/* After that. `written` NULL: there is no RETURNS. */
+status routine_read_result(const struct ddl *d, const PgQuery__TypeName *written,
+                           struct routine_desc *r) MUST_CHECK;
+/* INVALID_FUNCTION_DEFINITION: the type is polymorphic, and no input tells what it stands for. */
+status routine_check_deducible(const struct ddl *d, const struct routine_desc *r, uint32_t type,
+                               const char *what) MUST_CHECK;
+/* What callers that are bound already rely on must stay. */
+status routine_check_replacement(const struct ddl *d, const struct named_desc *old,
+                                 const struct routine_desc *r) MUST_CHECK;
+
+/* ---- routine.c ---- */
+
+/* The object that is to have `r`, whose signature is complete: a new one, or with `replaces` a copy of the
+ * one that has this signature. The caller puts it. */
+status routine_begin(const struct ddl *d, struct written_name name, const struct routine_desc *r,
+                     bool replaces, struct named_desc **out) MUST_CHECK;
+
+#endif

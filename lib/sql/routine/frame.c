@@ -1,0 +1,466 @@
+/* One call: whose rights and which settings it has, what its statements see, and what it leaves behind. */
+#include "env/env.h"
+#include "sql/exec/cursor_rows.h"
+#include "sql/parse/identifiers.h"
+#include "sql/routine/internal.h"
+#include "sql/types/keywords.h"
+#include "sql/types/user.h"
+
+enum { PATH_MAX_NAMES = 64, CONTEXT_LINES_MAX = 200 };
+
+/* What the caller had. */
+struct outside {
+    uint32_t                   user_oid;
+    const char                *user;
+    struct upkeep              upkeep;
+    struct bind_variables     *variables;
+    const struct trigger_call *trigger;
+    bool                       has_settings;
+    struct settings_before     settings;
+    uint64_t                   generation, inner_generation;
+    const char *const         *path; /* without a host */
+    size_t                     path_count;
+};
+
+/* ---- the role ---- */
+
+bool routines_fix_role(const struct sql_context *c)
+{
+    return c->frame != NULL && c->frame->private->fixes_role;
+}
+
+static void become(struct sql_context *c, uint32_t role, const char *name)
+{
+    if (c->user_oid == role && c->user == name)
+        return;
+    c->user_oid = role;
+    c->user = name;
+    if (c->host != NULL)
+        c->host->follow_role(c);
+}
+
+/* The node's own work has all rights, so it calls nothing of a user's unless it acts for a table's owner. */
+static status take_role(struct frame *f, const struct outside *outside)
+{
+    struct sql_context     *c = f->c;
+    bool                    is_definer = f->routine->desc->is_security_definer;
+    uint32_t                oid = is_definer ? f->routine->private->owner : outside->upkeep.owner;
+    const struct role_desc *role;
+
+    if (outside->upkeep.table != 0) {
+        f->private->is_restricted = true;
+        f->private->kept_table = outside->upkeep.table;
+    } else if (outside->upkeep.owner != 0 ||
+               (c->host == NULL && f->outer == NULL && c->user_oid == OID_ROLE_BOOTSTRAP)) {
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "function %s cannot be called here",
+                          f->routine->signature);
+    }
+    if (oid == 0)
+        return STATUS_OK;
+    if ((role = catalog_peek_role(c->catalog, oid)) == NULL)
+        return status_new(ST_UNDEFINED_OBJECT, "role with OID %u does not exist", oid);
+    f->private->fixes_role = true;
+    become(c, oid, arena_strdup(f->arena, role->name));
+    return STATUS_OK;
+}
+
+/* ---- settings ---- */
+
+/* The same in every session and job, and no temporary object can hide anything on it. */
+static const char *path_for_upkeep(struct frame *f, uint32_t table)
+{
+    const struct table_desc  *t = catalog_peek_table(f->c->catalog, table);
+    const struct schema_desc *schema =
+        t != NULL ? catalog_peek_schema(f->c->catalog, t->schema_oid) : NULL;
+    SCOPED(buf) struct buf path = {.heap = arena_heap(f->arena)};
+
+    buf_append_cstr(&path, "pg_catalog, ");
+    if (schema != NULL && !schema->is_temporary) {
+        reg_quote_identifier(slice_cstr(schema->name), &path);
+        buf_append_cstr(&path, ", ");
+    }
+    buf_append_cstr(&path, "public, pg_temp");
+    return arena_cstr(f->arena, buf_slice(&path));
+}
+
+static bool changes_values(const char *name)
+{
+    static const char *const names[] = {
+        "TimeZone", "DateStyle",          "IntervalStyle",        "bytea_output",
+        "role",     "extra_float_digits", "session_authorization"};
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (strcmp(name, names[i]) == 0)
+            return true;
+    return strchr(name, '.') != NULL;
+}
+
+static status set_without_host(struct frame *f, const struct stored_setting *list, size_t count,
+                               struct outside *outside)
+{
+    const char  *path = NULL;
+    const char **names = ARENA_ARRAY(f->arena, const char *, PATH_MAX_NAMES);
+
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(list[i].name, "search_path") == 0)
+            path = list[i].value;
+        else if (changes_values(list[i].name))
+            return status_hint(
+                status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "a job cannot call function %s, which sets \"%s\"",
+                           f->routine->signature, list[i].name),
+                "Run the statement between BEGIN and COMMIT, so that it needs no job.");
+    }
+    outside->path = catalog_view_search_path(f->c->catalog, &outside->path_count);
+    if (path == NULL)
+        return STATUS_OK;
+    count = split_identifiers(arena_strdup(f->arena, path), names, PATH_MAX_NAMES);
+    for (size_t i = 0; i < count; i++)
+        names[i] = strcmp(names[i], "$user") == 0 ? f->c->user : names[i];
+    catalog_view_set_search_path(f->c->catalog, names, count);
+    return STATUS_OK;
+}
+
+/* Plans are kept by the generation of the settings. If each call made two new ones, neither the routine
+ * nor its caller would ever use a plan twice. */
+static void name_generation(struct frame *f, struct outside *outside)
+{
+    struct routine_private *r = f->routine->private;
+    uint64_t                outer = outside->generation + 1;
+
+    if (outside->upkeep.table != 0)
+        outer = hash_u64(outer) + outside->upkeep.table;
+    if (r->outer_generation != outer) {
+        r->outer_generation = outer;
+        r->inner_generation = ++f->c->routine_state->generations << 32;
+    }
+    f->c->settings.generation = outside->inner_generation = r->inner_generation;
+}
+
+static status take_settings(struct frame *f, struct outside *outside)
+{
+    const struct routine_desc *d = f->routine->desc;
+    struct sql_context        *c = f->c;
+    struct stored_setting     *list = d->settings;
+    size_t                     count = d->setting_count;
+
+    if (outside->upkeep.table != 0) {
+        list = ARENA_ARRAY(f->arena, struct stored_setting, ++count);
+        list[0] =
+            (struct stored_setting){0, "search_path", path_for_upkeep(f, outside->upkeep.table)};
+        memcpy(list + 1, d->settings, d->setting_count * sizeof *list);
+    }
+    if (count == 0)
+        return STATUS_OK;
+    outside->generation = c->settings.generation;
+    TRY_RETURN(c->host != NULL ? c->host->set_settings(c, list, count, &outside->settings)
+                               : set_without_host(f, list, count, outside));
+    outside->has_settings = true;
+    name_generation(f, outside);
+    return STATUS_OK;
+}
+
+static void restore_settings(struct frame *f, const struct outside *outside, bool has_succeeded)
+{
+    struct sql_context *c = f->c;
+    bool                has_changed = c->settings.generation != outside->inner_generation;
+
+    if (c->host != NULL)
+        c->host->restore_settings(c, &outside->settings,
+                                  has_succeeded && outside->upkeep.table == 0);
+    else
+        catalog_view_set_search_path(c->catalog, outside->path, outside->path_count);
+    if (has_changed) /* the numbers behind its own are used up */
+        f->routine->private->outer_generation = 0;
+    c->settings.generation = outside->generation + has_changed;
+}
+
+void frame_follow_settings(struct frame *f)
+{
+    if (f->c->host != NULL)
+        f->c->host->follow_settings(f->c);
+}
+
+/* ---- the transaction ---- */
+
+status frame_nest(struct frame *f)
+{
+    struct frame_private *p = f->private;
+
+    if (p->has_nest || !p->needs_nest)
+        return STATUS_OK;
+    TRY_RETURN(txn_nest_begin(f->c->txn, p->is_read_only, &p->nest));
+    p->has_nest = true;
+    return STATUS_OK;
+}
+
+status frame_step(struct frame *f)
+{
+    struct sql_context *c = f->c;
+
+    TRY_RETURN(sql_turn(c));
+    TRY_RETURN(frame_nest(f));
+    frame_follow_settings(f);
+    if (f->private->is_read_only)
+        return STATUS_OK;
+    txn_set_brief(c->txn, false);
+    txn_step(c->txn);
+    catalog_view_step(c->catalog);
+    return c->host != NULL ? c->host->begin_statement(c) : STATUS_OK;
+}
+
+status nested_mark(struct frame *f, struct undo_mark *out)
+{
+    TRY_RETURN(frame_nest(f));
+    if (f->private->is_read_only)
+        TRY_RETURN(txn_nest_settle(f->c->txn));
+    TRY_RETURN(undo_set_mark(f->c, UNDO_ROLLBACK_TO, out));
+    if (f->private->mark_count++ == 0)
+        f->private->first_mark = *out;
+    return STATUS_OK;
+}
+
+status nested_release(struct frame *f, const struct undo_mark *m)
+{
+    ASSERT(f->private->mark_count > 0);
+    f->private->mark_count--;
+    return undo_release(f->c, m);
+}
+
+/* A rollback begins a new statement, which would end the view that a stable routine shares. */
+status nested_undo(struct frame *f, const struct undo_mark *m)
+{
+    struct txn_cursor *view = NULL;
+    status             st;
+
+    loops_stop(f, f->private->mark_count);
+    if (f->private->is_read_only)
+        view = txn_swap_view(f->c->txn, NULL);
+    st = undo_to(f->c, m, UNDO_ROLLBACK_TO);
+    if (view != NULL)
+        (void)txn_swap_view(f->c->txn, view);
+    f->private->mark_count--;
+    return st_ok(st) ? undo_release(f->c, m) : st;
+}
+
+bool nested_may_catch(status st)
+{
+    switch (status_code(st)) {
+    case ST_SERIALIZATION:
+    case ST_DEADLOCK:
+    case ST_CANCELLED:
+    case ST_TIMED_OUT:
+    case ST_CONNECTION_FAILURE:
+    case ST_CONNECTION_REFUSED:
+    case ST_OUTCOME_UNKNOWN:
+    case ST_COMPLETION_UNKNOWN:
+    case ST_IN_FAILED_TRANSACTION:
+    case ST_ADMIN_SHUTDOWN:
+    case ST_CRASH_SHUTDOWN:
+    case ST_CANNOT_CONNECT_NOW:
+        return false;
+    default:
+        return true;
+    }
+}
+
+static status end_transaction(struct frame *f, bool commits, bool chain)
+{
+    struct sql_context *c = f->c;
+
+    if (!f->private->may_commit || c->host == NULL)
+        return status_new(ST_INVALID_TRANSACTION_TERMINATION, "invalid transaction termination");
+    if (c->undo->depth > 0)
+        return status_new(ST_INVALID_TRANSACTION_TERMINATION,
+                          "cannot %s while a subtransaction is active",
+                          commits ? "commit" : "roll back");
+    for (struct frame *each = f; each != NULL; each = each->outer) {
+        ASSERT(!each->private->has_nest);
+        TRY_RETURN(loops_hold(each));
+    }
+    return c->host->end_transaction(c, commits, chain);
+}
+
+status nested_commit(struct frame *f, bool chain)
+{
+    return end_transaction(f, true, chain);
+}
+
+status nested_rollback(struct frame *f, bool chain)
+{
+    return end_transaction(f, false, chain);
+}
+
+/* ---- running ---- */
+
+/* By position among all arguments. */
+static void lay_out(struct frame *f, const struct invocation *call)
+{
+    const struct routine_desc *d = f->routine->desc;
+    datum                     *args;
+    bool                      *nulls;
+
+    f->args = call->args;
+    f->arg_nulls = call->nulls;
+    if (routine_output_count(d) == 0)
+        return;
+    f->args = args = ARENA_ARRAY(f->arena, datum, d->arg_count);
+    f->arg_nulls = nulls = ARENA_ARRAY(f->arena, bool, d->arg_count);
+    for (size_t i = 0, taken = 0; i < d->arg_count; i++) {
+        nulls[i] = !arg_is_input(&d->args[i]) || call->nulls[taken];
+        if (!nulls[i])
+            args[i] = call->args[taken];
+        taken += routine_takes(d, &d->args[i]);
+    }
+}
+
+/* The caller goes back to a mark of its own, or ends the transaction. After a failed COMMIT there is none. */
+static void clean_up(struct frame *f)
+{
+    struct frame_private *p = f->private;
+
+    loops_close(f);
+    if (p->mark_count > 0)
+        st_clear(undo_release(f->c, &p->first_mark));
+    if (p->has_nest)
+        txn_nest_end(f->c->txn, &p->nest);
+}
+
+static status run_body(struct frame *f, struct outside *outside)
+{
+    status st;
+
+    TRY_RETURN(take_role(f, outside));
+    TRY_RETURN(take_settings(f, outside));
+    st = f->routine->private->language->call(f);
+    ASSERT(f->private->mark_count == 0 || !st_ok(st));
+    clean_up(f);
+    if (outside->has_settings)
+        restore_settings(f, outside, st_ok(st));
+    return st;
+}
+
+status frame_run(struct sql_context *c, const struct invocation *call, struct frame_result *result)
+{
+    struct routine            *r = call->routine;
+    const struct routine_desc *d = r->desc;
+    struct frame_private       p = {.is_read_only = d->volatility != VOLATILITY_VOLATILE,
+                                    .needs_nest = !call->is_statement,
+                                    .may_commit = call->may_commit && !d->is_security_definer &&
+                                                  d->setting_count == 0 &&
+                                                  d->language != OID_LANGUAGE_SQL,
+                                    .result = result};
+    struct frame               f = {
+                      .c = c, .outer = c->frame, .routine = r, .trigger = call->trigger, .private = &p};
+    struct outside outside = {c->user_oid, c->user, c->upkeep, c->variables, .trigger = c->trigger};
+    status         st = sql_check_stack(c);
+
+    if (!st_ok(st))
+        return status_hint(st, "A function or a trigger may be calling itself without end.");
+    r->private->references++;
+    if (f.outer != NULL) {
+        p.is_restricted = f.outer->private->is_restricted;
+        p.kept_table = f.outer->private->kept_table;
+        p.fixes_role = f.outer->private->fixes_role;
+    }
+    f.arena = arena_new(env_heap(c->env), c->account);
+    f.result_shape = r->private->shape != NULL ? r->private->shape : call->query_shape;
+    lay_out(&f, call);
+    result->null = true;
+    c->frame = &f;
+    c->upkeep = (struct upkeep){0};
+    c->variables = NULL;
+    c->trigger = call->trigger != NULL ? call->trigger : c->trigger;
+    st = sql_turn(c);
+    if (st_ok(st))
+        st = run_body(&f, &outside);
+    c->frame = f.outer;
+    c->upkeep = outside.upkeep;
+    c->variables = outside.variables;
+    c->trigger = outside.trigger;
+    if (d->is_security_definer || outside.upkeep.table != 0)
+        become(c, outside.user_oid, outside.user);
+    arena_free(f.arena);
+    routine_unref(r);
+    if (UNLIKELY(status_code(st) == ST_OUT_OF_MEMORY) && c->routine_state->cache != NULL)
+        cache_empty(c->routine_state->cache);
+    return st;
+}
+
+/* ---- results ---- */
+
+static uint32_t stored_type(const struct frame *f)
+{
+    return f->trigger != NULL ? OID_RECORD : f->routine->result_type;
+}
+
+static status add_row(struct frame *f, datum value, bool null)
+{
+    struct frame_result *result = f->private->result;
+    struct column        column = {stored_type(f), true, &value, &null};
+
+    if (result->rows == NULL)
+        result->rows = cursor_rows_new(
+            f->c, &(struct result_column){.name = "", .type = column.type, .typmod = -1}, 1);
+    result->row_count++;
+    return cursor_rows_add(result->rows,
+                           &(struct batch){.rows = 1, .column_count = 1, .columns = &column});
+}
+
+status frame_return(struct frame *f, datum value, bool null)
+{
+    struct frame_result *result = f->private->result;
+    const struct type   *t = type_by_oid(stored_type(f));
+
+    if (t == NULL)
+        return status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist", stored_type(f));
+    if (t->oid == OID_VOID)
+        value = (datum){0};
+    if (f->routine->desc->returns_set)
+        return add_row(f, value, null);
+    result->null = null;
+    result->value = value;
+    return null || t->datum_kind != DATUM_SLICE || value.s.size == 0
+               ? STATUS_OK
+               : arena_try_copy(result->arena, value.s, &result->value.s);
+}
+
+status frame_return_fields(struct frame *f, const datum *values, const bool *nulls)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(f->arena), f->c->account);
+    const struct type          *t = type_by_oid(stored_type(f));
+    datum                       row;
+
+    TRY_RETURN(record_build_shaped(a, f->result_shape, values, nulls, &row.s));
+    if (t != NULL && t->kind == TYPE_DOMAIN)
+        TRY_RETURN(domain_check(f->c, t, row, false));
+    return frame_return(f, row, false);
+}
+
+/* ---- CONTEXT ---- */
+
+static void put_line(struct buf *text, const char *line)
+{
+    if (line != NULL)
+        buf_printf(text, "%s%s", text->size > 0 ? "\n" : "", line);
+}
+
+const char *frame_context(const struct frame *f, struct arena *a)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
+
+    for (int lines = 0; f != NULL && lines < CONTEXT_LINES_MAX; f = f->outer, lines++) {
+        if (f->private->running != NULL && lines > 0)
+            put_line(&text, nested_describe(f->private->running, a));
+        if (f->describe != NULL)
+            put_line(&text, f->describe(f->self, a));
+    }
+    return arena_cstr(a, buf_slice(&text));
+}
+
+void frame_notice(struct frame *f, const char *severity, status st)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(f->arena), f->c->account);
+
+    f->c->notice(f->c, severity, status_context(st, "%s", frame_context(f, a)));
+}

@@ -1,0 +1,78 @@
+/* lib/sql/routine/host.h: what routines need of a session, and what a session needs of them. Work without a
+ * client has no host. */
+#ifndef LINERA_SQL_ROUTINE_HOST_H
+#define LINERA_SQL_ROUTINE_HOST_H
+
+#include "sql/routine/nested.h"
+#include "sql/routine_calls.h"
+
+/* What set_settings() has changed. */
+struct settings_before {
+    size_t mark, count;
+};
+
+/* All MAY_YIELD. */
+struct routine_host {
+    /* Before each statement of a volatile routine, which has taken its step. */
+    status (*begin_statement)(struct sql_context *c);
+    /* Before anything is bound: the search path may have changed. */
+    void (*follow_settings)(struct sql_context *c);
+    /* The context has another current user. */
+    void (*follow_role)(struct sql_context *c);
+    /* The SET clauses of a routine. After an error nothing has changed. */
+    status (*set_settings)(struct sql_context *c, const struct stored_setting *list, size_t count,
+                           struct settings_before *out);
+    /* With `keeps_others`, what the body has set for the session, or for other settings, stays. */
+    void (*restore_settings)(struct sql_context *c, const struct settings_before *before,
+                             bool keeps_others);
+    /* Run a statement that is not planned, but no CALL or DO. It sets run->has_rows, the columns, which it
+     * puts into `a`, and row_count, and gives all rows to `sink`. */
+    status (*run)(struct sql_context *c, const PgQuery__Node *node, slice text, struct arena *a,
+                  struct nested_run *run, row_sink_fn *sink, void *sink_arg);
+    bool (*has_cursor)(struct sql_context *c, const char *name);
+    /* `text` is one query. */
+    status (*open_cursor)(struct sql_context *c, const char *name, slice text, unsigned options);
+    /* Commit or roll back, and begin the next transaction. */
+    status (*end_transaction)(struct sql_context *c, bool commits, bool chain);
+};
+
+/* The members of struct routine_calls, but for `language`. */
+void             routines_forget(struct sql_context *c);
+status MAY_YIELD routine_call(struct fn_call *call, const datum *args, const bool *nulls,
+                              datum *out, bool *null) MUST_CHECK;
+status MAY_YIELD routine_call_set(struct fn_call *call, void **cursor, const datum *args,
+                                  const bool *nulls, datum *out, bool *out_nulls) MUST_CHECK;
+status MAY_YIELD routine_call_trigger(struct sql_context *c, uint32_t function_oid,
+                                      uint32_t table_oid, const struct trigger_call *trigger,
+                                      struct arena *a, datum *out, bool *null) MUST_CHECK;
+
+/* Whether a SECURITY DEFINER routine, or work on a table, has fixed the current user. */
+bool routines_fix_role(const struct sql_context *c);
+
+/* ---- CALL and DO. `may_commit`: nothing else has to commit together with the statement ---- */
+
+/* The outputs of a procedure, as one row. */
+struct call_result {
+    size_t                count; /* 0: it has none */
+    struct result_column *columns;
+    struct batch          row;
+};
+
+/* The columns of a call that bind_procedure_call() has given, in `a`. */
+struct call_result procedure_columns(struct arena *a, const struct expr *call);
+/* Compute its arguments, with these values for $1 ..., and run it. *out is in `a`. */
+status MAY_YIELD   procedure_run(struct sql_context *c, struct arena *a, struct expr *call,
+                                 const struct plan_values *params, bool may_commit,
+                                 struct call_result *out) MUST_CHECK;
+status MAY_YIELD   block_run(struct sql_context *c, const PgQuery__DoStmt *stmt, bool may_commit)
+    MUST_CHECK;
+
+/* ---- CREATE FUNCTION ---- */
+
+/* The OID of a language that routines can be written in. UNDEFINED_OBJECT, FEATURE_NOT_SUPPORTED,
+ * INSUFFICIENT_PRIVILEGE. */
+status MAY_YIELD language_find(struct sql_context *c, const char *name, uint32_t *oid) MUST_CHECK;
+/* Check the body of a routine, which the catalog has already. */
+status MAY_YIELD routine_validate(struct sql_context *c, uint32_t oid) MUST_CHECK;
+
+#endif

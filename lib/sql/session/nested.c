@@ -1,0 +1,245 @@
+/* Utility statements inside routines. Their handlers talk to a client, so for the time of one the session
+ * looks like a block whose client is the routine. */
+#include "sql/routine/nested.h"
+
+#include <stdlib.h>
+
+#include "base/ascii.h"
+#include "sql/session/routines.h"
+#include "sql/session/utility.h"
+
+/* Rows go to the routine; notices, and questions about the connection, go to the client. */
+struct capture {
+    struct result_sink  sink;
+    struct result_sink *client;
+    struct arena       *arena;
+    struct nested_run  *run;
+    row_sink_fn        *rows;
+    void               *rows_arg;
+};
+
+static struct capture *capture_of(struct result_sink *k)
+{
+    return CONTAINER_OF(k, struct capture, sink);
+}
+
+static status describe(struct result_sink *k, const struct result_column *columns, size_t count,
+                       const int16_t *formats)
+{
+    struct capture *x = capture_of(k);
+
+    (void)formats;
+    x->run->has_rows = true;
+    x->run->columns = result_columns_copy(x->arena, columns, count);
+    x->run->column_count = count;
+    return STATUS_OK;
+}
+
+static status rows(struct result_sink *k, struct sql_context *c, const struct batch *b,
+                   const int16_t *formats)
+{
+    struct capture *x = capture_of(k);
+
+    (void)c, (void)formats;
+    x->run->row_count += batch_live_count(b);
+    return x->rows(x->rows_arg, b);
+}
+
+static status complete(struct result_sink *k, const char *tag)
+{
+    (void)k, (void)tag;
+    return STATUS_OK;
+}
+
+static status notice(struct result_sink *k, const char *severity, status st)
+{
+    return capture_of(k)->client->notice(capture_of(k)->client, severity, st);
+}
+
+static status parameter_status(struct result_sink *k, const char *name, const char *value)
+{
+    return capture_of(k)->client->parameter_status(capture_of(k)->client, name, value);
+}
+
+static size_t mark(struct result_sink *k)
+{
+    (void)k;
+    return 0;
+}
+
+static bool rewind_to(struct result_sink *k, size_t to)
+{
+    (void)k, (void)to;
+    return false;
+}
+
+static bool is_gone(struct result_sink *k)
+{
+    struct result_sink *client = capture_of(k)->client;
+
+    return client->is_gone != NULL && client->is_gone(client);
+}
+
+static void keep_alive(struct result_sink *k, int idle_s, int interval_s, int count, int unsent_ms)
+{
+    struct result_sink *client = capture_of(k)->client;
+
+    if (client->keep_alive != NULL)
+        client->keep_alive(client, idle_s, interval_s, count, unsent_ms);
+}
+
+/* ---- the session around the statement ---- */
+
+status session_diverged(void)
+{
+    return status_new(ST_SERIALIZATION, "could not serialize access: a function has taken another "
+                                        "course when the transaction ran again");
+}
+
+/* What the client's statement may still do again, after a routine of it has run this one. */
+static status note_effects(struct sql_session *s, const struct statement_kind *k)
+{
+    s->audit.of_effects |= s->audit.classes != 0 && !replay_is_running(s) ? k->audit : 0;
+    if (k->flags & KIND_REPEATABLE)
+        return STATUS_OK;
+    if (replay_is_running(s))
+        return session_diverged();
+    s->context.touched_outside = true;
+    if (k->family == FAMILY_DDL)
+        return STATUS_OK;
+    replay_off(s); /* a replay keeps portals, and a rollback closes them */
+    s->is_final |= k->id != STATEMENT_FETCH && k->id != STATEMENT_MOVE &&
+                   k->id != STATEMENT_CLOSE && k->id != STATEMENT_EXPLAIN &&
+                   k->id != STATEMENT_EXECUTE && k->id != STATEMENT_ANALYZE;
+    return STATUS_OK;
+}
+
+static status admit(struct sql_session *s, const struct statement_kind *k,
+                    const PgQuery__Node *node)
+{
+    const struct portal *cursor = k->id == STATEMENT_FETCH || k->id == STATEMENT_MOVE
+                                      ? portal_find(s, node->fetch_stmt->portalname)
+                                  : k->id == STATEMENT_CLOSE
+                                      ? portal_find(s, node->close_portal_stmt->portalname)
+                                      : NULL;
+
+    if (k->not_in_block != NULL || k->id == STATEMENT_VACUUM)
+        return status_new(ST_ACTIVE_TRANSACTION, "%s cannot be executed from a function",
+                          k->not_in_block != NULL ? k->not_in_block : "VACUUM");
+    if (k->family == FAMILY_DDL && s->is_changing_schema)
+        return status_new(ST_OBJECT_IN_USE,
+                          "cannot change the schema from a function that a schema change calls");
+    if (cursor != NULL && portal_is_active(s, cursor))
+        return k->id == STATEMENT_CLOSE
+                   ? status_new(ST_INVALID_CURSOR_STATE, "cannot drop active portal \"%s\"",
+                                cursor->name)
+                   : portal_cannot_run(cursor);
+    s->is_final |= cursor != NULL && cursor->is_held; /* no rollback moves it back */
+    return note_effects(s, k);
+}
+
+/* The number at the end of "MOVE 3" or "SELECT 12". */
+static uint64_t count_in(const char *tag)
+{
+    const char *last = tag != NULL ? strrchr(tag, ' ') : NULL;
+
+    return last != NULL && ascii_is_digit(last[1]) ? strtoull(last + 1, NULL, 10) : 0;
+}
+
+static status run_captured(struct sql_session *s, const PgQuery__Node *node, slice text,
+                           struct capture *x)
+{
+    const struct portal *utility = s->utility;
+    struct held_rows    *held = s->held;
+    struct arena        *scratch = s->scratch;
+    struct past_read    *past = past_read_ref(s->past.entered);
+    slice                message = s->message;
+    bool                 several = s->several;
+    const char          *tag = NULL;
+    status               st;
+
+    s->sink = &x->sink;
+    s->scratch = arena_new(s->heap, &s->account);
+    s->utility = NULL;
+    s->held = NULL;
+    s->message = SLICE_EMPTY;
+    s->several = true;
+    s->place.may_depart = false;
+    if (utility != NULL)
+        s->calling_portal = utility;
+    st = utility_run(s, node, text, true, &tag);
+    if (st_ok(st) && !x->run->has_rows)
+        x->run->row_count = count_in(tag);
+    if (utility != NULL)
+        s->calling_portal = NULL;
+    arena_free(s->scratch);
+    s->sink = x->client;
+    s->scratch = scratch;
+    s->utility = utility;
+    s->held = held;
+    s->message = message;
+    s->several = several;
+    past_switch(s, past);
+    past_read_unref(past);
+    return st;
+}
+
+status nested_utility_run(struct sql_context *c, const PgQuery__Node *node, slice text,
+                          struct arena *a, struct nested_run *run, row_sink_fn *sink,
+                          void *sink_arg)
+{
+    struct sql_session *s = c->session;
+    struct capture      x = {.sink = {.describe = describe,
+                                      .rows = rows,
+                                      .complete = complete,
+                                      .notice = notice,
+                                      .parameter_status = parameter_status,
+                                      .mark = mark,
+                                      .rewind = rewind_to,
+                                      .is_gone = is_gone,
+                                      .keep_alive = keep_alive},
+                             .client = s->sink,
+                             .arena = a,
+                             .run = run,
+                             .rows = sink,
+                             .rows_arg = sink_arg};
+
+    if (c != &s->context)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "this function can run only queries and writes here");
+    TRY_RETURN(admit(s, statement_kind(node), node));
+    return run_captured(s, node, text, &x);
+}
+
+/* ---- cursors ---- */
+
+bool nested_cursor_exists(struct sql_context *c, const char *name)
+{
+    return portal_find(c->session, name) != NULL;
+}
+
+status nested_cursor_declare(struct sql_context *c, const char *name, slice text, unsigned options)
+{
+    struct sql_session  *s = c->session;
+    const struct portal *utility = s->utility;
+    struct prepared     *p;
+    status               st;
+
+    if (replay_is_running(s))
+        return session_diverged();
+    if (name[0] == '\0')
+        return status_new(ST_INVALID_CURSOR_NAME, "invalid cursor name: must not be empty");
+    replay_off(s);
+    c->touched_outside = true;
+    p = prepared_new(c, "");
+    p->wants_keys = true;
+    s->utility = NULL; /* the parameters of the client's statement are not the cursor's */
+    st = prepared_parse(c, p, text);
+    if (st_ok(st))
+        st = cursor_bind(s, p, (int)options);
+    if (st_ok(st))
+        st = cursor_declare(s, p, name, (int)options);
+    s->utility = utility;
+    prepared_unref(p);
+    return st;
+}

@@ -1,0 +1,237 @@
+/* CALL and DO, and what the statements inside routines need of a session. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "sql/access/access.h"
+#include "sql/bind/in_routine.h"
+#include "sql/routine/host.h"
+#include "sql/session/routines.h"
+#include "sql/session/utility.h"
+
+static const struct language *find_language(uint32_t oid)
+{
+    return oid == OID_LANGUAGE_SQL ? &sql_language : NULL;
+}
+
+const struct routine_calls session_routine_calls = {.language = find_language,
+                                                    .forget = routines_forget,
+                                                    .call = routine_call,
+                                                    .call_set = routine_call_set,
+                                                    .call_trigger = routine_call_trigger};
+
+/* ---- CALL and DO ---- */
+
+/* In a session that reads the past, the whole routine does. */
+static status begin_routine(struct sql_session *s, bool *may_commit)
+{
+    static PgQuery__SelectStmt select = PG_QUERY__SELECT_STMT__INIT;
+    static const PgQuery__Node query = {.node_case = PG_QUERY__NODE__NODE_SELECT_STMT,
+                                        .select_stmt = &select};
+
+    s->place.may_depart = false;
+    *may_commit = !transaction_is_block(s) && !past_is_default(&s->past);
+    return past_is_default(&s->past) ? past_enter(s, &query, SLICE_LIT(""), NULL) : STATUS_OK;
+}
+
+status utility_do(struct sql_session *s, struct utility_call *u)
+{
+    bool may_commit;
+
+    TRY_RETURN(begin_routine(s, &may_commit));
+    return block_run(&s->context, u->node->do_stmt, may_commit);
+}
+
+/* `p` has the types of the parameters; NULL: there are none. */
+static status bind_call(struct sql_session *s, struct arena *a, const PgQuery__Node *node,
+                        slice text, const struct prepared *p, struct bind_params *params,
+                        struct expr **out)
+{
+    *params = (struct bind_params){.count = p != NULL ? p->param_count : 0};
+    params->types = ARENA_ARRAY(a, uint32_t, params->count + 1);
+    for (size_t i = 0; i < params->count; i++)
+        params->types[i] = p->param_types[i];
+    return bind_procedure_call(&s->context, a, node->call_stmt, text.data,
+                               p != NULL ? params : NULL, out);
+}
+
+status call_analyse(struct sql_session *s, struct prepared *p)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, &s->account);
+    struct bind_params          params;
+    struct expr                *call;
+    struct call_result          result;
+
+    TRY_RETURN(transaction_begin_statement(s));
+    TRY_RETURN(bind_call(s, a, p->node, p->text, p, &params, &call));
+    prepared_set_param_types(p, params.types, params.count);
+    result = procedure_columns(p->arena, call);
+    p->columns = result.columns;
+    p->column_count = result.count;
+    p->has_rows = result.count > 0;
+    return STATUS_OK;
+}
+
+status call_find_columns(struct sql_session *s, struct portal *x)
+{
+    const struct prepared *p = x->run.statement;
+    struct bind_params     params;
+    struct expr           *call;
+    struct call_result     result;
+
+    TRY_RETURN(bind_call(s, x->run.arena, p->node, p->text, p, &params, &call));
+    result = procedure_columns(x->run.arena, call);
+    x->columns = result.columns;
+    x->column_count = result.count;
+    x->has_rows = result.count > 0;
+    return STATUS_OK;
+}
+
+static status check_columns(const struct portal *x, const struct call_result *now)
+{
+    bool is_same = x->column_count == now->count;
+
+    for (size_t i = 0; is_same && i < now->count; i++)
+        is_same = x->columns[i].type == now->columns[i].type;
+    return is_same
+               ? STATUS_OK
+               : status_new(ST_FEATURE_NOT_SUPPORTED, "cached plan must not change result type");
+}
+
+status utility_call_procedure(struct sql_session *s, struct utility_call *u)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, &s->account);
+    const struct portal        *x = s->utility;
+    struct plan_values          values = {0};
+    struct bind_params          params;
+    struct expr                *call;
+    struct call_result          result;
+    bool                        may_commit;
+
+    TRY_RETURN(begin_routine(s, &may_commit));
+    TRY_RETURN(
+        bind_call(s, a, u->node, u->text, x != NULL ? x->run.statement : NULL, &params, &call));
+    if (x != NULL) {
+        values = (struct plan_values){x->run.params, x->run.param_nulls, x->run.param_count};
+        result = procedure_columns(a, call);
+        TRY_RETURN(check_columns(x, &result));
+    }
+    TRY_RETURN(procedure_run(&s->context, a, call, &values, may_commit, &result));
+    if (result.count == 0)
+        return STATUS_OK;
+    if (u->describe)
+        TRY_RETURN(s->sink->describe(s->sink, result.columns, result.count, NULL));
+    return session_send_rows(s, &result.row, utility_formats(s, result.count));
+}
+
+/* ---- COMMIT and ROLLBACK ---- */
+
+static status end_and_begin(struct sql_session *s, bool commits, bool chain)
+{
+    struct opening opening = transaction_opening(s);
+    int64_t        start_us = s->context.statement_start_us;
+    status         st = STATUS_OK;
+
+    if (commits)
+        st = transaction_commit(s);
+    else
+        transaction_rollback(s);
+    /* Until a transaction of the statement has ended, all of it may still run again. */
+    s->is_final |= st_ok(st) || status_code(st) == ST_OUTCOME_UNKNOWN;
+    TRY_RETURN(st);
+    replay_reset(s);
+    advisory_sweep(s);
+    if (s->place.is_twin) /* its client's node must learn that the statement cannot begin again */
+        TRY_RETURN(s->server->hooks->between_statements(s));
+    TRY_RETURN(chain ? transaction_open_block(s, &opening) : transaction_begin_statement(s));
+    s->block = BLOCK_IMPLICIT;
+    s->context.statement_start_us = start_us;
+    replay_off(s);
+    return STATUS_OK;
+}
+
+/* The portal of the CALL outlives the transaction. */
+static status end_transaction(struct sql_context *c, bool commits, bool chain)
+{
+    struct sql_session *s = c->session;
+    struct portal      *own = s->utility != NULL ? portal_find(s, s->utility->name) : NULL;
+    status              st;
+
+    if (replay_is_running(s))
+        return session_diverged();
+    if (own != NULL)
+        hmap_remove(&s->portals, slice_cstr(own->name));
+    st = end_and_begin(s, commits, chain);
+    if (own != NULL)
+        hmap_put(&s->portals, slice_cstr(own->name), own);
+    return st;
+}
+
+/* ---- role and settings ---- */
+
+static void follow_settings(struct sql_context *c)
+{
+    if (c->session->search_path_changed && c->session->view != NULL) {
+        session_apply_search_path(c->session);
+        if (c->catalog != c->session->view)
+            past_switch(c->session, c->session->past.entered);
+    }
+}
+
+static status begin_statement(struct sql_context *c)
+{
+    TRY_RETURN(advisory_confirm(c->session));
+    return c->txn == c->session->txn ? advisory_catch_up(c->session) : STATUS_OK;
+}
+
+/* "$user" in the search path points to the name in the identity. */
+static void follow_role(struct sql_context *c)
+{
+    struct sql_session     *s = c->session;
+    const struct role_desc *role = s->view != NULL ? catalog_peek_role(s->view, c->user_oid) : NULL;
+
+    if (role != NULL)
+        snprintf(s->identity.user, sizeof s->identity.user, "%s", role->name);
+    s->identity.is_superuser = role != NULL && role_is_superuser(role);
+}
+
+static void restore_settings(struct sql_context *c, const struct settings_before *before,
+                             bool keeps_others)
+{
+    if (keeps_others)
+        settings_end_scope(c->session->settings, before->mark, before->count);
+    else
+        settings_rollback_to(c->session->settings, before->mark);
+    follow_settings(c);
+}
+
+static status set_settings(struct sql_context *c, const struct stored_setting *list, size_t count,
+                           struct settings_before *out)
+{
+    struct sql_session *s = c->session;
+    status              st = STATUS_OK;
+
+    out->mark = settings_mark(s->settings);
+    for (size_t i = 0; i < count && st_ok(st); i++) {
+        int id = setting_find(slice_cstr(list[i].name));
+
+        st = id >= 0 ? setting_check_privilege(s, (enum setting_id)id) : STATUS_OK;
+        if (st_ok(st))
+            st =
+                session_assign(s, slice_cstr(list[i].name), list[i].value, SETTING_FOR_TRANSACTION);
+    }
+    out->count = settings_mark(s->settings) - out->mark;
+    if (!st_ok(st))
+        settings_rollback_to(s->settings, out->mark);
+    follow_settings(c);
+    return st;
+}
+
+const struct routine_host session_routine_host = {.begin_statement = begin_statement,
+                                                  .follow_settings = follow_settings,
+                                                  .follow_role = follow_role,
+                                                  .set_settings = set_settings,
+                                                  .restore_settings = restore_settings,
+                                                  .run = nested_utility_run,
+                                                  .has_cursor = nested_cursor_exists,
+                                                  .open_cursor = nested_cursor_declare,
+                                                  .end_transaction = end_transaction};

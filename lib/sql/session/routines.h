@@ -1,0 +1,36 @@
+/* lib/sql/session/routines.h: the session's side of functions and procedures. For lib/sql/session only. */
+#ifndef LINERA_SQL_SESSION_ROUTINES_H
+#define LINERA_SQL_SESSION_ROUTINES_H
+
+#include "sql/routine_calls.h"
+#include "sql/session/session_internal.h"
+
+struct nested_run; /* routine/nested.h */
+
+/* ---- routines.c ---- */
+
+extern const struct routine_calls session_routine_calls;
+extern const struct routine_host  session_routine_host;
+
+/* For a CALL of the protocol: the types of its parameters and its columns at Parse, its columns at Bind. */
+status MAY_YIELD call_analyse(struct sql_session *s, struct prepared *p) MUST_CHECK;
+status MAY_YIELD call_find_columns(struct sql_session *s, struct portal *x) MUST_CHECK;
+
+/* ---- nested.c: members of struct routine_host ---- */
+
+status MAY_YIELD nested_utility_run(struct sql_context *c, const PgQuery__Node *node, slice text,
+                                    struct arena *a, struct nested_run *run, row_sink_fn *sink,
+                                    void *sink_arg) MUST_CHECK;
+bool             nested_cursor_exists(struct sql_context *c, const char *name);
+status MAY_YIELD nested_cursor_declare(struct sql_context *c, const char *name, slice text,
+                                       unsigned options) MUST_CHECK;
+/* Ends a replay in which a routine does what cannot be taken back, and did not do the first time. */
+status           session_diverged(void) MUST_CHECK;
+
+/* ---- cursor.c ---- */
+
+/* Open a cursor on `p`, behind cursor_bind(). */
+status MAY_YIELD cursor_declare(struct sql_session *s, struct prepared *p, const char *name,
+                                int options) MUST_CHECK;
+
+#endif
