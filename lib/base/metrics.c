@@ -210,15 +210,42 @@ static void print_name(struct buf *out, struct family *f, const char *suffix, co
     buf_put_u8(out, ' ');
 }
 
-static void print_histogram(struct buf *out, struct family *f, const char *labels,
-                            const struct metric_histogram *h)
+/* A metric of all workers that have it with the same labels. Each bucket is read once, so the counts
+ * never fall from line to line. */
+struct total {
+    uint64_t value; /* of a histogram: its sum. A gauge wraps around */
+    uint64_t buckets[METRIC_BUCKETS];
+};
+
+static void add_to_total(struct total *t, const struct metric_desc *desc, const struct group *g)
 {
-    uint64_t seen = 0; /* each bucket is read once, so the counts never fall from line to line */
+    const void                    *at = g->base + desc->offset;
+    const struct metric_histogram *h = at;
+
+    switch (desc->kind) {
+    case METRIC_COUNTER:
+        t->value += metric_get(at);
+        break;
+    case METRIC_GAUGE:
+        t->value += (uint64_t)metric_gauge_get(at);
+        break;
+    case METRIC_HISTOGRAM:
+        for (size_t i = 0; i < METRIC_BUCKETS; i++)
+            t->buckets[i] += bucket_get(h, i);
+        t->value += atomic_load_explicit(&h->sum, memory_order_relaxed);
+        break;
+    }
+}
+
+static void print_histogram(struct buf *out, struct family *f, const char *labels,
+                            const struct total *t)
+{
+    uint64_t seen = 0;
 
     for (size_t i = 0; i < METRIC_BUCKETS; i++) {
         bool is_infinite = i + 1 == METRIC_BUCKETS;
 
-        seen += bucket_get(h, i);
+        seen += t->buckets[i];
         if (!is_infinite && (i > BUCKET_LAST || (i + 1) % f->bucket_step != 0))
             continue;
         buf_printf(out, "%s_bucket{%s%sle=\"", buf_cstr(&f->name), labels,
@@ -230,33 +257,45 @@ static void print_histogram(struct buf *out, struct family *f, const char *label
         buf_printf(out, "\"} %" PRIu64 "\n", seen);
     }
     print_name(out, f, "_sum", labels);
-    print_amount(out, f, atomic_load_explicit(&h->sum, memory_order_relaxed));
+    print_amount(out, f, t->value);
     buf_put_u8(out, '\n');
     print_name(out, f, "_count", labels);
     buf_printf(out, "%" PRIu64, seen);
 }
 
-static void print_sample(struct buf *out, struct family *f, const struct group *g)
+static void print_sample(struct buf *out, struct family *f, const char *labels,
+                         const struct total *t)
 {
-    const void *at = g->base + f->desc->offset;
-    int64_t     level;
+    bool is_negative = f->desc->kind == METRIC_GAUGE && t->value > INT64_MAX;
 
-    switch (f->desc->kind) {
-    case METRIC_COUNTER:
-        print_name(out, f, "", g->labels);
-        print_amount(out, f, metric_get(at));
-        break;
-    case METRIC_GAUGE:
-        level = metric_gauge_get(at);
-        print_name(out, f, "", g->labels);
-        buf_append_cstr(out, level < 0 ? "-" : "");
-        print_amount(out, f, level < 0 ? 0 - (uint64_t)level : (uint64_t)level);
-        break;
-    case METRIC_HISTOGRAM:
-        print_histogram(out, f, g->labels, at);
-        break;
+    if (f->desc->kind == METRIC_HISTOGRAM) {
+        print_histogram(out, f, labels, t);
+    } else {
+        print_name(out, f, "", labels);
+        buf_append_cstr(out, is_negative ? "-" : "");
+        print_amount(out, f, is_negative ? 0 - t->value : t->value);
     }
     buf_put_u8(out, '\n');
+}
+
+static bool are_one_series(const struct group *a, const struct group *b)
+{
+    return a->descs == b->descs && strcmp(a->labels, b->labels) == 0;
+}
+
+/* The first group of a series prints the sum of all. */
+static void print_series(const struct metrics *m, size_t group, struct family *f, struct buf *out)
+{
+    struct total t = {0};
+
+    for (size_t i = 0; i < m->count; i++) {
+        if (!are_one_series(&m->groups[i], &m->groups[group]))
+            continue;
+        if (i < group)
+            return;
+        add_to_total(&t, f->desc, &m->groups[i]);
+    }
+    print_sample(out, f, m->groups[group].labels, &t);
 }
 
 static bool is_first_of_its_kind(const struct metrics *m, size_t group)
@@ -282,7 +321,7 @@ static void print_groups_like(const struct metrics *m, size_t first, bool standa
         print_heading(out, &f);
         for (size_t i = first; i < m->count; i++)
             if (m->groups[i].descs == m->groups[first].descs)
-                print_sample(out, &f, &m->groups[i]);
+                print_series(m, i, &f, out);
         buf_deinit(&f.name);
     }
 }

@@ -96,7 +96,8 @@ struct metrics *metrics_new(struct heap *heap);
 /* Accepts NULL. What was registered is not touched. */
 void            metrics_free(struct metrics *m);
 /* Show the metrics at `base`, as described by `descs`, with `labels` such as store="1" (may be NULL
- * or empty; copied). `base` is borrowed until metrics_remove(base). */
+ * or empty; copied). `base` is borrowed until metrics_remove(base). Each worker shows its own: those
+ * with the same `descs` and labels are printed as their sum. */
 void metrics_add(struct metrics *m, const struct metric_desc *descs, size_t count, const void *base,
                  const char *labels);
 void metrics_remove(struct metrics *m, const void *base);

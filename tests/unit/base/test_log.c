@@ -144,6 +144,28 @@ static void prometheus_text(void **state)
     metrics_free(m);
 }
 
+static void workers_add_up(void **state)
+{
+    struct test_metrics    a = {0}, b = {0};
+    struct metrics        *m = metrics_new(NULL);
+    SCOPED(buf) struct buf out = {0};
+
+    (void)state;
+    metrics_add(m, descs, ARRAY_LEN(descs), &a, NULL);
+    metrics_add(m, descs, ARRAY_LEN(descs), &b, NULL);
+    metric_add(&a.things, 3);
+    metric_add(&b.things, 4);
+    metric_set(&a.level, 2);
+    metric_set(&b.level, -7);
+    metric_observe(&a.size, 5);
+    metric_observe(&b.size, 100);
+    metrics_print_standard(m, &out);
+    assert_non_null(strstr(buf_cstr(&out), "counter\nlinera_test_things_total 7\n# HELP"));
+    assert_non_null(strstr(buf_cstr(&out), "gauge\nlinera_test_level -5\n# HELP"));
+    assert_non_null(strstr(buf_cstr(&out), "_sum 105\nlinera_test_size_bytes_count 2\n# HELP"));
+    metrics_free(m);
+}
+
 static void standard_names(void **state)
 {
     struct test_metrics    a = {0};
@@ -221,6 +243,7 @@ int main(void)
         T("a JSON line is JSON whatever the fields hold", json_lines),
         T("lines that repeat are held back and counted", held_back_lines),
         T("metrics print as Prometheus reads them", prometheus_text),
+        T("the metrics of several workers print as their sum", workers_add_up),
         T("standard names have the prefix and seconds; short names keep their unit",
           standard_names),
         T("the buckets of a histogram do not depend on its values", fixed_buckets),
