@@ -26,6 +26,15 @@ enum wake { WAKE_SIGNALLED, WAKE_TIMED_OUT, WAKE_CANCELLED };
 
 enum { TIMER_NONE = -1 };
 
+struct recording;
+
+/* spans.h */
+struct fiber_spans {
+    struct recording *recording; /* a reference; NULL: none */
+    uint64_t          serial;    /* of the recording, for as long as the fiber writes to it */
+    uint64_t          parent;    /* the innermost open span */
+};
+
 /* Lives at the top of its own stack, so that an idle fiber costs no further memory. */
 struct fiber {
     struct list        link;     /* in a ready queue or a list of waiters; else to itself */
@@ -54,6 +63,7 @@ struct fiber {
 
     struct request_context request;
     uint64_t               crossings; /* crossings.h */
+    struct fiber_spans     spans;
 #ifdef LINERA_ASAN
     void *fake_stack;
 #endif
@@ -65,6 +75,10 @@ struct fiber {
 /* env_spawn() with a given context. */
 status    fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
                       struct request_context request, struct fiber **out) MUST_CHECK;
+/* As env_record(), for any fiber. */
+void      fiber_record(struct fiber *f, struct recording *r);
+/* The new fiber writes where the running one does, below its open span. */
+void      fiber_inherit_recording(struct fiber *f);
 /* Run the fiber until it waits, yields or ends. From the scheduler's context. False: it has ended,
  * and may be gone. */
 bool      fiber_resume(struct fiber *f);

@@ -100,6 +100,7 @@ NORETURN static void fiber_main(struct transfer t)
     env->sched_context = t.from;
     f->fn(env, f->arg);
     ASSERT(env->no_yield == 0);
+    fiber_record(f, NULL);
     f->state = FIBER_DONE;
     env_broadcast(env, &f->joined);
     leave_fiber(f);
@@ -202,6 +203,8 @@ status fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
     f->fn = fn;
     f->arg = arg;
     f->request = request;
+    if (request.trace != 0)
+        fiber_inherit_recording(f);
     f->stack = stack;
     f->id = ++env->fiber_id_last;
     f->priority = env->running != NULL ? env->running->priority : ENV_PRIORITY_IO;

@@ -11,6 +11,7 @@
 #include "base/sort.h"
 #include "env/confined.h"
 #include "env/env_internal.h"
+#include "env/spans.h"
 
 enum { SYNC_HANGS_US = 1000 * 1000, LIST_SIZE_FIRST = 16 << 10 };
 
@@ -122,12 +123,19 @@ static enum env_lane lane_of_fiber(const struct env *env, const struct env_io *i
 
 static ptrdiff_t io_run(struct env *env, struct env_io *io, enum env_lane lane)
 {
+    bool is_in_fiber = pthread_equal(pthread_self(), env->thread) && env->running != NULL;
+    struct span_timer timer;
+
     ASSERT(lane < ENV_LANE_COUNT);
     if (lane == ENV_INLINE)
         lane = lane_of_fiber(env, io);
-    if (pthread_equal(pthread_self(), env->thread) && env->running != NULL)
+    if (is_in_fiber) {
         io->trusted_size = env->running->trusted_size;
+        span_begin(env, &timer, SPAN_DISK);
+    }
     env->ops->io(env, io, io->trusted_size != 0 ? LANE_CONFINED : lane);
+    if (is_in_fiber)
+        span_end(env, &timer, false);
     return io->result;
 }
 

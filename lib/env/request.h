@@ -16,12 +16,16 @@ enum request_priority {
     REQUEST_LOW = 1,    /* jobs and other background work */
 };
 
+/* Which spans (spans.h) the caller wants with the answer. The numbers are sent between nodes. */
+enum request_spans { REQUEST_NO_SPANS = 0, REQUEST_LONG_SPANS = 1, REQUEST_ALL_SPANS = 2 };
+
 /* Zeroes: the node's own upkeep. */
 struct request_context {
     uint64_t              client; /* the node that the client is connected to; 0: this one */
     uint64_t              trace;  /* tells the request from others in the cluster; 0: no request */
     uint32_t              role;   /* its OID; 0: none. For reports: it grants nothing. */
     enum request_priority priority;
+    enum request_spans    spans; /* only in a call between nodes; each call sets it again */
 };
 
 /* The context of the running fiber; zeroes outside fibers. */

@@ -3,6 +3,7 @@
  * A replica may serve while it leads, has applied an entry of its term, and the stores of a quorum
  * support this store. The end of that time is kept and asked for again only when it has passed, so
  * a request costs one look at the clock, and not even that in a group of one replica. */
+#include "env/spans.h"
 #include "range/keys.h"
 #include "range/pace.h"
 #include "range/store_internal.h"
@@ -355,7 +356,12 @@ static status submit(struct replica *r, uint64_t term, uint8_t type, slice data,
 
 static status conclude(struct store *s, struct proposal *p, uint64_t range_id)
 {
+    struct span_timer timer;
+
+    span_begin(s->env, &timer, SPAN_REPLICATION);
+    timer.span.subject = range_id;
     await(s, p, range_id);
+    span_end(s->env, &timer, !st_ok(p->st));
     env_cond_deinit(&p->done);
     if (st_ok(p->st))
         metric_observe(&s->metrics.commit_us, env_mono_us(s->env) - p->from_us);

@@ -3,6 +3,7 @@
  * Senders append to `out`; the writer takes all of it at once, so that what was sent in one slice
  * of the scheduler, by however many fibers, shares a write. A channel without a connection is this
  * node's way to itself: it reads what it writes. */
+#include "env/spans.h"
 #include "rpc/rpc.pb-c.h"
 #include "rpc/rpc_internal.h"
 
@@ -138,6 +139,16 @@ uint64_t channel_put(struct channel *ch, enum frame_kind kind, uint16_t method, 
     return queued_more(ch, before);
 }
 
+static enum request_spans spans_wanted(const struct channel *ch)
+{
+    enum { VERSION_SPANS = 3 };
+    const struct recording *r = env_recording(ch->rpc->env);
+
+    if (r == NULL || !rpc_has_version(ch->rpc, VERSION_SPANS))
+        return REQUEST_NO_SPANS;
+    return r->is_sampled ? REQUEST_ALL_SPANS : REQUEST_LONG_SPANS;
+}
+
 /* As channel_put(), with the context of the running fiber. Nodes tell it only to each other. */
 static uint64_t put_request(struct channel *ch, uint64_t call, const struct request *q, size_t size)
 {
@@ -146,6 +157,7 @@ static uint64_t put_request(struct channel *ch, uint64_t call, const struct requ
     size_t                 before = ch->out.size;
     bool                   fits = size <= RPC_MESSAGE_MAX - FRAME_CONTEXT_SIZE_MAX;
 
+    context.spans = spans_wanted(ch);
     frame_put_request(&ch->out, &f, fits && is_between_nodes(ch) ? &context : NULL, q->message);
     metric_add(&ch->metrics->messages_sent, 1);
     return queued_more(ch, before);
@@ -454,6 +466,15 @@ static status serve_answer(struct channel *ch, const struct frame *f, slice payl
     return STATUS_OK;
 }
 
+/* A call that has given no heap for it wants no report. */
+static void take_spans(struct channel *ch, const struct frame *f, slice payload)
+{
+    struct call *c = umap_get(&ch->calls, f->call);
+
+    if (c != NULL && c->request->spans.heap != NULL && payload.size <= REPORT_SIZE_MAX)
+        buf_set(&c->request->spans, payload);
+}
+
 static void fail_calls(struct channel *ch, status reason)
 {
     size_t   pos = 0;
@@ -565,6 +586,7 @@ struct served {
     bool              cancelled; /* nobody waits for the answer */
 
     struct request_context context;
+    struct span_timer      timer;
 };
 
 static void handler_enter(struct handler *h)
@@ -597,6 +619,24 @@ static void served_free(struct served *s)
     heap_free(s);
 }
 
+/* The report stands directly before the answer, and is no message of its own for the metrics. */
+static void put_spans(struct served *s)
+{
+    struct channel         *ch = s->channel;
+    const struct recording *r = env_recording(ch->rpc->env);
+    struct frame            f = frame_of(ch, FRAME_SPANS, 0, s->id);
+    size_t                  before = ch->out.size;
+
+    if (r == NULL || !recording_has_report(r, &s->timer.span))
+        return;
+    (void)buf_reserve(&ch->out, FRAME_HEADER_SIZE);
+    buf_advance(&ch->out, FRAME_HEADER_SIZE);
+    recording_report(r, &s->timer.span, &ch->out);
+    f.size = (uint32_t)(ch->out.size - before - FRAME_HEADER_SIZE);
+    frame_put_header(ch->out.data + before, &f);
+    (void)queued_more(ch, before);
+}
+
 static void served_answer(struct served *s, status st, const ProtobufCMessage *answer)
 {
     struct channel *ch = s->channel;
@@ -609,6 +649,7 @@ static void served_answer(struct served *s, status st, const ProtobufCMessage *a
     while (ch->open && !s->cancelled && !channel_has_room(ch, size))
         env_wait_uncancelled(ch->rpc->env, &ch->room);
     if (ch->open && !s->cancelled) {
+        put_spans(s);
         if (st_ok(st))
             (void)channel_put(ch, FRAME_ANSWER, 0, s->id, answer);
         else
@@ -621,15 +662,22 @@ static void served_main(struct env *env, void *arg)
 {
     struct served    *s = arg;
     ProtobufCMessage *answer = NULL;
+    struct recording *r = s->context.spans != REQUEST_NO_SPANS ? recording_new(env) : NULL;
 
     s->fiber = fiber_self(env);
     env_set_request(env, s->context);
+    env_record(env, r);
+    if (r != NULL)
+        r->is_sampled = s->context.spans == REQUEST_ALL_SPANS;
     if (!s->cancelled) {
-        status st =
-            s->handler->on_call(s->handler->ctx, &s->channel->peer, s->request, s->arena, &answer);
+        status st;
 
-        served_answer(s, st, answer);
+        span_begin(env, &s->timer, SPAN_SERVE);
+        s->timer.span.method = (uint16_t)(s->handler - s->channel->rpc->handlers);
+        st = s->handler->on_call(s->handler->ctx, &s->channel->peer, s->request, s->arena, &answer);
+        served_answer(s, span_end_with(env, &s->timer, st), answer);
     }
+    recording_free(r);
     served_free(s);
 }
 
@@ -788,7 +836,8 @@ static void take_cancel(struct channel *ch, const struct frame *f)
 /* Each end has its part: the one that dialled sends the first frame. */
 static bool is_expected(const struct channel *ch, enum frame_kind kind)
 {
-    bool is_answer = kind == FRAME_ANSWER || kind == FRAME_ERROR || kind == FRAME_PONG;
+    bool is_answer =
+        kind == FRAME_ANSWER || kind == FRAME_ERROR || kind == FRAME_PONG || kind == FRAME_SPANS;
 
     return kind != FRAME_HELLO && kind != FRAME_PACKED &&
            (is_loop(ch) || is_answer == ch->dialled || kind == FRAME_ERROR);
@@ -807,6 +856,9 @@ static status serve_frame(struct channel *ch, const struct frame *f, slice paylo
     case FRAME_ANSWER:
     case FRAME_ERROR:
         return serve_answer(ch, f, payload);
+    case FRAME_SPANS:
+        take_spans(ch, f, payload);
+        return STATUS_OK;
     case FRAME_CANCEL:
         take_cancel(ch, f);
         return STATUS_OK;

@@ -36,6 +36,8 @@ static size_t context_put(char *p, const struct request_context *c)
     size += put_varint(p + size, c->client);
     size += put_varint(p + size, c->role);
     size += put_varint(p + size, c->priority);
+    if (c->spans != REQUEST_NO_SPANS)
+        size += put_varint(p + size, c->spans);
     p[CONTEXT_HEAD_SIZE - 1] = (char)(size - CONTEXT_HEAD_SIZE);
     ASSERT(size <= FRAME_CONTEXT_SIZE_MAX);
     return size;
@@ -67,7 +69,7 @@ void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *m
 status frame_take_context(slice *payload, struct request_context *out)
 {
     slice    tag, fields, trace;
-    uint64_t role, priority;
+    uint64_t role, priority, spans;
 
     *out = (struct request_context){0};
     if (payload->size < sizeof(uint16_t) || get_u16le(payload->data) != CONTEXT_TAG)
@@ -79,6 +81,8 @@ status frame_take_context(slice *payload, struct request_context *out)
     out->trace = get_u64le(trace.data);
     out->role = (uint32_t)role;
     out->priority = priority == REQUEST_NORMAL ? REQUEST_NORMAL : REQUEST_LOW;
+    if (take_varint(&fields, &spans))
+        out->spans = (enum request_spans)MIN(spans, (uint64_t)REQUEST_ALL_SPANS);
     return STATUS_OK;
 }
 
@@ -143,7 +147,7 @@ static status header_get(const struct frame_reader *r, const char *p, struct fra
 
     if (crc32c(0, p + 4, FRAME_HEADER_SIZE - 4) != get_u32le(p))
         return status_new(ST_CORRUPT, "the checksum of a frame's header is wrong");
-    if (kind < FRAME_HELLO || kind > FRAME_PACKED)
+    if (kind < FRAME_HELLO || kind > FRAME_SPANS)
         return status_new(ST_PROTOCOL_VIOLATION, "a frame is of the unknown kind %u", kind);
     *out = (struct frame){.kind = (enum frame_kind)kind,
                           .version = (uint8_t)p[12],

@@ -37,7 +37,8 @@ enum { FRAME_HEADER_SIZE = 32, FRAME_CONTEXT_SIZE_MAX = 32 };
     X(CANCEL, 6)  /* nothing: the caller waits no longer */                                        \
     X(PING, 7)    /* nothing; any number */                                                        \
     X(PONG, 8)    /* Clock; the number of the ping */                                              \
-    X(PACKED, 9)  /* other frames, compressed (pack.h); 0 */
+    X(PACKED, 9)  /* other frames, compressed (pack.h); 0 */                                       \
+    X(SPANS, 10)  /* a report of env/spans.h, before the answer to a call that has asked for it */
 
 enum frame_kind {
 #define X(name, number) FRAME_##name = (number),
@@ -64,11 +65,12 @@ void frame_put_header(char *p, const struct frame *f);
  * nor client. It has the form of field 2047 of the message, so a node that knows none skips it.
  *
  *     fa 7f     the field's tag
- *     size      u8, below 128, of the rest; a reader skips what stands behind `priority`
+ *     size      u8, below 128, of the rest; a reader skips what stands behind `spans`
  *     trace     u64
  *     client    varint; 0: the sender
  *     role      varint
- *     priority  varint; one that is not known counts as low */
+ *     priority  varint; one that is not known counts as low
+ *     spans     varint, left out if 0; one that is not known counts as all */
 void   frame_put_request(struct buf *out, const struct frame *f,
                          const struct request_context *context, const ProtobufCMessage *message);
 /* Take the context off the payload of a request; zeroes if it has none. PROTOCOL_VIOLATION. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "env/crossings.h"
+#include "env/spans.h"
 #include "rpc/distance.h"
 #include "rpc/rpc_internal.h"
 
@@ -383,20 +384,29 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
                         const struct rpc_watch *watch, struct arena *arena,
                         const ProtobufCMessageDescriptor *answer, ProtobufCMessage **out)
 {
-    struct request q = {.method = method,
-                        .message = request,
-                        .deadline_us = deadline_us,
-                        .watch = watch,
-                        .arena = arena,
-                        .answer_type = answer};
-    uint64_t       start_us = env_mono_us(r->env);
-    status         st;
+    struct request    q = {.method = method,
+                           .message = request,
+                           .deadline_us = deadline_us,
+                           .watch = watch,
+                           .arena = arena,
+                           .answer_type = answer,
+                           .spans = {.heap = env_heap(r->env)}};
+    uint64_t          start_us = env_mono_us(r->env);
+    struct span_timer timer;
+    status            st;
 
     env_add_crossings(r->env, rpc_is_in_other_region(r, node_id));
     if (deadline_us != 0 && deadline_us < UINT64_MAX / 2)
         q.deadline_us += CALL_TRIPS * rpc_distance_us(r, node_id);
     rpc_enter(r);
+    span_begin(r->env, &timer, SPAN_CALL);
+    timer.span.method = (uint16_t)method;
+    timer.span.subject = node_id;
     st = call_node(r, node_id, &q);
+    if (q.spans.size > 0)
+        span_adopt(r->env, &timer, buf_slice(&q.spans));
+    buf_deinit(&q.spans);
+    span_end(r->env, &timer, !st_ok(st));
     if (st_ok(st) && out != NULL)
         *out = q.answer;
     return call_ended(r, method, st, start_us);

@@ -240,6 +240,7 @@ struct request {
     struct arena                     *arena;
     const ProtobufCMessageDescriptor *answer_type;
     ProtobufCMessage                 *answer;
+    struct buf                        spans; /* the other node's report, if this has a heap */
 };
 
 /* Send the request and wait for the answer; errors as rpc_call(). */

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "env/request.h"
+#include "env/spans.h"
 #include "storage/durable_internal.h"
 #include "storage/log_end.h"
 #include "storage/store_files.h"
@@ -333,7 +334,8 @@ static NOINLINE void enqueue(struct durable *d, struct committer *c)
 
 status durable_write(struct durable *d, const struct log_batch *b, bool sync)
 {
-    struct committer c = {.batch = *b, .sync = sync};
+    struct committer  c = {.batch = *b, .sync = sync};
+    struct span_timer timer;
 
     if (b->bytes.size == 0 && !sync)
         return STATUS_OK;
@@ -341,6 +343,7 @@ status durable_write(struct durable *d, const struct log_batch *b, bool sync)
         d->raft.is_used = true;
     if (b->bytes.size > 0 && sync) /* flushes ask for syncs too, but for none of their own */
         d->has_synced = d->recycles = true;
+    span_begin(d->env, &timer, SPAN_LOG_WRITE);
     enqueue(d, &c);
     while (!c.is_done) {
         if (d->busy || d->pauses > 0) {
@@ -349,7 +352,7 @@ status durable_write(struct durable *d, const struct log_batch *b, bool sync)
         }
         lead(d);
     }
-    return c.st;
+    return span_end_with(d->env, &timer, c.st);
 }
 
 status durable_commit(struct durable *d, slice encoded, bool sync)

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "env/request.h"
+#include "env/spans.h"
 #include "kv/batch.h"
 #include "kv/bulk.h"
 #include "kv/clocks.h"
@@ -799,8 +800,11 @@ status txn_commit(struct txn *t)
         st = txn_settle(t);
     DCHECK(txn_check_invariants(t));
     if (st_ok(st) && txn_has_writes(t)) {
+        struct span_timer timer;
+
         t->state = TXN_COMMITTING;
-        st = txn_fail(t, commit_writes(t));
+        span_begin(t->system->env, &timer, SPAN_COMMIT);
+        st = txn_fail(t, span_end_with(t->system->env, &timer, commit_writes(t)));
     } else if (st_ok(st)) {
         st = txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));
     }

@@ -4,6 +4,7 @@
  * store that does not hold the lease refuses the request and names the leaseholder if it knows
  * it. */
 #include "base/assert.h"
+#include "env/spans.h"
 #include "range/keys.h"
 #include "kv/bulk.h"
 #include "kv/gateway/kv_route.h"
@@ -187,6 +188,8 @@ status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, u
     struct rpc_watch        by_key = {is_vain, &e};
     const struct rpc_watch *watch = q->watch == NULL && q->key.size > 0 ? &by_key : q->watch;
     ProtobufCMessage       *answer = NULL;
+    uint64_t                mark = lock_call_begin(kv->env);
+    status                  st;
 
     q->node = node;
     q->answer = NULL;
@@ -196,9 +199,13 @@ status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, u
         q->sent_us = env_mono_us(kv->env);
     if (t != NULL)
         ask_introduce(kv, t, q, node);
-    TRY_RETURN(rpc_call_watched(kv->options.rpc, node, RPC_KV, &q->request.base,
-                                env_deadline(kv->env, timeout_us), watch, q->arena,
-                                &kv__answer__descriptor, &answer));
+    st = rpc_call_watched(kv->options.rpc, node, RPC_KV, &q->request.base,
+                          env_deadline(kv->env, timeout_us), watch, q->arena,
+                          &kv__answer__descriptor, &answer);
+    if (q->waits && env_recording(kv->env) != NULL)
+        lock_call_end(kv->env, mark,
+                      status_code(st) == ST_OUTCOME_UNKNOWN && kv_health(kv, node) != PEER_SILENT);
+    TRY_RETURN(st);
     q->answer = (Kv__Answer *)answer;
     if (t != NULL)
         ask_learn(kv, t, q);

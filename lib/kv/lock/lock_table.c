@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "env/spans.h"
 #include "kv/lock/advisory_key.h"
 #include "kv/lock/lock_internal.h"
 
@@ -416,9 +417,11 @@ static status acquire_waiting(struct lock_table *t, struct lock *l, struct lock_
                               struct lock_result *out)
 {
     struct lock_waiter w = {.owner = o, .strength = strength, .upgrade = upgrade};
+    struct span_timer  timer;
 
     out->waited = true;
-    TRY_RETURN(wait_for(t, l, &w, timeout_us));
+    span_begin(t->env, &timer, SPAN_LOCK);
+    TRY_RETURN(span_end_with(t->env, &timer, wait_for(t, l, &w, timeout_us)));
     out->dropped = w.dropped;
     out->granted = !w.dropped;
     return STATUS_OK;

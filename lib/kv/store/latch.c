@@ -1,6 +1,7 @@
 #include "kv/store/latch.h"
 
 #include "base/assert.h"
+#include "env/spans.h"
 #include "kv/hash.h"
 
 enum { BUCKETS = 4096 }; /* more points than this in flight are rare: large batches latch spans */
@@ -151,8 +152,13 @@ static struct latch *in_the_way_of(const struct latches *l, const struct latch *
 
 status latches_await(struct latches *l, struct latch *latch)
 {
-    return latch->state == LATCH_UNDECIDED ? env_wait(l->env, &latch->released, 0)
-                                           : l->hasten(l->hasten_ctx, latch);
+    struct span_timer timer;
+    status            st;
+
+    span_begin(l->env, &timer, SPAN_LATCH);
+    st = latch->state == LATCH_UNDECIDED ? env_wait(l->env, &latch->released, 0)
+                                         : l->hasten(l->hasten_ctx, latch);
+    return span_end_with(l->env, &timer, st);
 }
 
 /* ---- writers ---- */

@@ -5,6 +5,7 @@
 
 #include "base/hmap.h"
 #include "env/env.h"
+#include "env/spans.h"
 #include "sql/parse/dialect.h"
 #include "sql/parse/guard.h"
 #include "sql/parse/normalise.h"
@@ -412,9 +413,12 @@ static status run_job(struct env *env, struct parse_job job, struct parse_result
 {
     struct arena *a = job.arena;
     bool          is_large = job.text.size > LARGE_TEXT && env != NULL && fiber_self(env) != NULL;
+    struct span_timer timer;
 
     job.depth_max = env != NULL ? PARSE_DEPTH_MAX : PARSE_DEPTH_SMALL_STACK;
-    TRY_RETURN(is_large ? parse_elsewhere(env, a, &job) : parse_here(env, &job));
+    span_begin(env, &timer, SPAN_PARSE);
+    TRY_RETURN(span_end_with(env, &timer,
+                             is_large ? parse_elsewhere(env, a, &job) : parse_here(env, &job)));
     *out = job.result;
     return arena_check(a);
 }

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "env/env.h"
+#include "env/spans.h"
 #include "sql/bind/current_of.h"
 #include "sql/bind/variables.h"
 #include "sql/catalog/catalog.h"
@@ -149,9 +150,10 @@ status prepared_admit(struct sql_context *c, const struct prepared *p,
 
 status prepared_bind(struct sql_context *c, struct prepared *p)
 {
-    struct arena   *a;
-    struct planned *planned;
-    status          st;
+    struct arena     *a;
+    struct planned   *planned;
+    struct span_timer timer;
+    status            st;
 
     ASSERT(p->bound == NULL);
     if (p->syntax.tree == 0)
@@ -165,7 +167,8 @@ status prepared_bind(struct sql_context *c, struct prepared *p)
     planned_unref(p->planned);
     p->planned = NULL;
     p->plan_used = false;
-    st = bind_into(c, p, planned);
+    span_begin(c->env, &timer, SPAN_BIND);
+    st = span_end_with(c->env, &timer, bind_into(c, p, planned));
     if (st_ok(st))
         p->bound = planned;
     else
@@ -185,14 +188,17 @@ static bool returns_rows(const struct prepared *p)
 
 status prepared_plan(struct sql_context *c, struct prepared *p, const struct plan_values *values)
 {
-    struct planned *planned;
-    status          st;
+    struct planned   *planned;
+    struct span_timer timer;
+    status            st;
 
     if (p->bound == NULL)
         TRY_RETURN(prepared_bind(c, p));
     planned = p->bound;
     p->bound = NULL;
+    span_begin(c->env, &timer, SPAN_PLAN);
     st = plan_query_for(c, planned->arena, planned->query, values, &planned->plan);
+    span_end(c->env, &timer, !st_ok(st));
     if (!st_ok(st)) {
         planned_unref(planned);
         return st;

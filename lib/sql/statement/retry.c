@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "env/spans.h"
 
 enum {
     PAUSE_US = 200, /* doubles with each retry; the pause is random below that */
@@ -22,10 +23,14 @@ bool retry_allows(const struct retry *r, status st)
  * means contention: back off. */
 status retry_pause(struct retry *r, struct env *env)
 {
-    uint64_t us = MIN((uint64_t)PAUSE_US << r->count, (uint64_t)PAUSE_MAX_US);
+    uint64_t          us = MIN((uint64_t)PAUSE_US << r->count, (uint64_t)PAUSE_MAX_US);
+    struct span_timer timer;
 
     ASSERT(r->count < RETRIES_MAX);
-    return r->count++ == 0 ? STATUS_OK : env_sleep_us(env, env_rand_below(env, us));
+    if (r->count++ == 0)
+        return STATUS_OK;
+    span_begin(env, &timer, SPAN_BACKOFF);
+    return span_end_with(env, &timer, env_sleep_us(env, env_rand_below(env, us)));
 }
 
 status retry_run(struct retry *r, struct env *env, status (*attempt)(void *arg), void *arg)
