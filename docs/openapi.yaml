@@ -2314,6 +2314,30 @@ paths:
       responses:
         "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/Throughput"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/traces:
+    get:
+      summary: "Traced statements of all nodes, the newest first."
+      description: "Each node keeps in memory its last 256 slow statements, as many sampled ones, and as many that clients have requested with a
+        traceparent. The settings trace.* say which. No trace has a literal. For superusers and members of pg_monitor. Command: linera-admin trace
+        list."
+      parameters:
+        - {name: min_us, in: query, description: "Only those that took so long.", schema: {type: integer, format: microseconds, minimum: 0}}
+        - {name: limit, in: query, description: "At most so many; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+      responses: {"200": {$ref: "#/components/responses/Traces"}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/traces/{id}":
+    get:
+      summary: "Draw a trace: where the time of its statements went, on all nodes."
+      description: "A client can give several statements one trace; the newest 100 are shown. 404: no node has the trace. For superusers and members
+        of pg_monitor. Command: linera-admin trace."
+      parameters:
+        -
+          name: id
+          in: path
+          required: true
+          description: "32 hexadecimal digits."
+          schema: {type: string}
+          example: "4bf92f3577b34da6a3ce929d0e0e4736"
+      responses: {"200": {$ref: "#/components/responses/Trace"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/faults:
     get:
       summary: "The faults that this node suffers, the oldest first."
@@ -2418,6 +2442,32 @@ components:
             properties:
               version: {type: integer}
               refusals: {type: array, items: {$ref: "#/components/schemas/Refusal"}}
+    Traces:
+      description: Traced statements, the newest first.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [version, traces, missing_nodes]
+            properties:
+              version: {type: integer}
+              traces: {type: array, items: {$ref: "#/components/schemas/TracedStatement"}}
+              missing_nodes: {type: array, items: {type: integer}, description: Nodes that have not answered.}
+    Trace:
+      description: One trace. The spans of each statement follow each other depth first, and siblings by time.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [version, id, started, duration_us, statements, spans, missing_nodes]
+            properties:
+              version: {type: integer}
+              id: {type: string}
+              started: {type: string, format: date-time}
+              duration_us: {type: integer}
+              statements: {type: array, items: {$ref: "#/components/schemas/TracedStatement"}}
+              spans: {type: array, items: {$ref: "#/components/schemas/Span"}}
+              missing_nodes: {type: array, items: {type: integer}, description: Nodes that have not answered.}
     BackupStarted:
       description: The job has begun.
       content:
@@ -2570,6 +2620,47 @@ components:
       properties:
         object: {type: [string, "null"]}
         message: {type: string}
+    TracedStatement:
+      type: object
+      required: [id, node, gateway, started, duration_us, kind, statement, database, user, reason, sqlstate, span_count, dropped_spans, phases]
+      properties:
+        id: {type: string, description: Of its trace.}
+        node: {type: integer, description: The node that ran it.}
+        gateway: {type: [integer, "null"], description: "The client's node, if that has forwarded the transaction."}
+        started: {type: string, format: date-time}
+        duration_us: {type: integer}
+        kind: {type: string, enum: [select, insert, update, delete, commit, ddl, other]}
+        statement: {type: string, description: Without literals.}
+        database: {type: string}
+        user: {type: string}
+        reason: {type: string, enum: [sampled, requested, slow]}
+        sqlstate: {type: [string, "null"], description: Null if it has succeeded.}
+        span_count: {type: integer}
+        dropped_spans: {type: integer, description: Spans beyond the limit; the phases count them.}
+        phases:
+          type: object
+          required: [plan_us, lock_us, replication_us, disk_us, remote_us]
+          properties:
+            plan_us: {type: integer}
+            lock_us: {type: integer}
+            replication_us: {type: integer}
+            disk_us: {type: integer}
+            remote_us: {type: integer}
+    Span:
+      type: object
+      required: [id, parent, depth, name, phase, node, peer, range, start_us, duration_us, failed]
+      properties:
+        id: {type: string}
+        parent: {type: [string, "null"], description: "At depth 0 it is the client's span, or null."}
+        depth: {type: integer}
+        name: {type: string}
+        phase: {type: [string, "null"], enum: [plan, lock, replication, disk, remote, null]}
+        node: {type: integer}
+        peer: {type: [integer, "null"], description: The node that is called.}
+        range: {type: [integer, "null"], description: The range that is replicated.}
+        start_us: {type: integer, description: After the start of the trace.}
+        duration_us: {type: integer}
+        failed: {type: boolean}
     Refusal:
       type: object
       required: [id, state, node, time, held_bytes, statement]

@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --every --format --from --full-every --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --lines --node --note --out --outcome --password-file --public-key --schema --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
+        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --every --format --from --full-every --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --out --outcome --password-file --public-key --schema --slower-than --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,7 +15,7 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node clock statement range zone job backup restore user role cert join-token token key audit upgrade console'
+        case ''; set found 'init status doctor recover top events version operations settings node clock statement range zone job backup restore user role cert join-token token key audit upgrade console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
         case 'statement/'; set found 'list allow'
@@ -32,6 +32,7 @@ function __linera_admin_words
         case 'key/'; set found 'list rotate'
         case 'audit/'; set found 'tail verify'
         case 'upgrade/'; set found 'status finalize'
+        case 'trace/'; set found 'list'
         case 'settings/get/'; set found ':settings'
         case 'settings/set/*-'; set found '--force'
         case 'settings/set/*/'; set found ''
@@ -132,12 +133,14 @@ function __linera_admin_words
         case 'audit/tail/*-'; set found '--lines --node --after --by --class --outcome'
         case 'audit/verify/*--node'; set found ':node list'
         case 'audit/verify/*-'; set found '--node'
+        case 'trace/list/*-'; set found '--slower-than --limit'
         case 'init/*-'; set found '--force'
         case 'recover/*-'; set found '--dry-run --yes'
         case 'events/*-'; set found '--follow'
         case 'restore/*--key'; set found ':files'
         case 'restore/*-'; set found '--as-of --backup --database --table --into --without-placement --key --detach'
         case 'console/'; set found ':user list'
+        case 'trace/'; set found ':trace list'
         case '*--certs'; set found ':files'
         case '*-F' '*--format'; set found 'table csv tsv json ndjson markdown vertical unaligned html'
     end

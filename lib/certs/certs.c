@@ -457,3 +457,8 @@ const char *certs_authorities(const struct certs *c)
 {
     return c->state.authorities;
 }
+
+const char *certs_own_certificate(const struct certs *c)
+{
+    return c->state.node.certificate;
+}

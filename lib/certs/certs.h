@@ -39,9 +39,10 @@ void             certs_attach(struct certs *c, struct cluster *cluster, struct t
 /* `tls` keeps its credentials. Accepts NULL. */
 void MAY_YIELD   certs_close(struct certs *c);
 
-/* Both live until the caller yields. */
+/* These live until the caller yields. The last two are PEM. */
 const Certs__Trust *certs_trust(const struct certs *c);
 const char         *certs_authorities(const struct certs *c);
+const char         *certs_own_certificate(const struct certs *c);
 
 /* ---- for operators, after certs_attach() ----
  * A change is durable on this node and on all that answer when the call returns. The others learn

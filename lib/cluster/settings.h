@@ -52,7 +52,13 @@
     X("range.straddle_percent", "30", 0, 100,                                                      \
       "share of a range's work whose transactions a split or move may divide")                     \
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
-      "MiB a second of a replica's copy on its way to another node")
+      "MiB a second of a replica's copy on its way to another node")                               \
+    X("trace.enabled", "1", 0, 1, "1: statements are timed by kind and by phase, and traced")      \
+    X("trace.per_second", "10", 0, 100000,                                                         \
+      "traces a second that a node samples at most, and as many that clients request")             \
+    X("trace.sample_ppm", "10000", 0, 1000000, "statements in a million that are traced")          \
+    X("trace.slow_ms", "1000", 0, 1000000000,                                                      \
+      "the trace of a statement that takes so long is always kept; 0: never")
 
 #define WINDOW_MS_MAX       (UINT64_C(3650) * 24 * 3600 * 1000)
 #define WINDOW_SETTING      "history.gc_window_ms"

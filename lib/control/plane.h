@@ -27,6 +27,7 @@ struct control_plane {
     struct txn_system *txns;
     struct store_keys *keys;
     struct audit      *audit;
+    struct tracer     *tracer; /* stays NULL on a node that does not trace */
     struct store      *store;  /* stays NULL for a store in memory, which has no Raft groups */
     struct faults     *faults; /* stays NULL without --chaos */
 

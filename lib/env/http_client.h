@@ -10,7 +10,7 @@
 
 /* All is borrowed until the call returns. */
 struct env_http_request {
-    const char        *method, *url; /* a PUT has `body` */
+    const char        *method, *url; /* a PUT or a POST has `body` */
     const char *const *headers;      /* "Name: value", ended by NULL */
     slice              body;
     const char        *ca_file; /* the only authorities to trust; NULL: the system's */

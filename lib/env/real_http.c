@@ -178,7 +178,7 @@ static void set_request(struct transfer *t, struct curl_slist *headers)
     SET(WRITEDATA, t);
     SET(HEADERFUNCTION, on_header);
     SET(HEADERDATA, t->answer);
-    if (strcmp(r->method, "PUT") == 0) {
+    if (strcmp(r->method, "PUT") == 0 || strcmp(r->method, "POST") == 0) {
         SET(UPLOAD, 1L);
         SET(INFILESIZE_LARGE, (curl_off_t)r->body.size);
         SET(READFUNCTION, on_send);

@@ -41,8 +41,10 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/hot_keys.h"
 #include "sql/session/session.h"
+#include "sql/session/timing.h"
 #include "storage/engine.h"
 #include "storage/rekey.h"
+#include "trace/tracer.h"
 #include "txn/txn.h"
 #include "sql/system/cluster.h"
 
@@ -518,6 +520,16 @@ static status start_audit(struct node *n)
     return audit_open(n->env, &o, &n->audit);
 }
 
+static status start_tracer(struct node *n)
+{
+    struct tracer_options o = {.cluster = n->cluster,
+                               .rpc = n->rpc,
+                               .metrics = n->metrics,
+                               .endpoint = n->options.otlp_endpoint};
+
+    return n->options.traces ? tracer_start(n->env, &o, &n->tracer) : STATUS_OK;
+}
+
 /* Before there is SQL: a node that waits for others can say for whom. */
 static status start_control(struct node *n)
 {
@@ -531,6 +543,7 @@ static status start_control(struct node *n)
     n->control.txns = n->txns;
     n->control.keys = n->keys;
     n->control.audit = n->audit;
+    n->control.tracer = n->tracer;
     n->control.store = n->store;
     n->control.faults = n->faults;
     remote_start(&n->control);
@@ -660,6 +673,8 @@ static status start_sql(struct node *n)
         o.sql_memory = env_memory_size() / 4;
     TRY_RETURN(temp_dir_ready(n, a, &o.temp_dir));
     TRY_RETURN(sql_server_new(n->env, n->catalog, n->txns, &o, &n->sql));
+    if (n->tracer != NULL)
+        sql_server_start_timing(n->sql, n->tracer, n->metrics);
     if (n->store != NULL)
         store_on_hand_over(n->store, sequences_on_hand_over, n->catalog);
     refusals_guard(n->refusals, n->sql);
@@ -742,6 +757,7 @@ static status start_layers(struct node *n)
     TRY_RETURN(look_after_cluster(n));
     TRY_RETURN(start_erasures(n));
     TRY_RETURN(start_audit(n));
+    TRY_RETURN(start_tracer(n));
     TRY_RETURN(start_control(n));
     TRY_RETURN(start_catalog(n));
     refresh_rules(n);
@@ -867,6 +883,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     backups_close(n->backups);
     sql_server_free(n->sql);
     n->sql = NULL; /* the upkeep goes on */
+    tracer_stop(n->tracer);
     audit_close(n->audit);
     erasures_stop(n->erasures);
     refusals_part(n->refusals);

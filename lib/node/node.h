@@ -56,7 +56,9 @@ struct node_options {
     struct engine_options engine; /* its sizes (cache_size 0: an eighth of the machine's memory);
                                         the    rest is the node's to say */
     uint64_t sql_memory; /* bytes for statements of all sessions; 0: a quarter of the machine's */
-    struct objstore_access      backup; /* where backups may be; the node sets `metrics` */
+    struct objstore_access      backup;        /* where backups may be; the node sets `metrics` */
+    bool                        traces;        /* time and trace statements */
+    const char                 *otlp_endpoint; /* of the collector for traces; NULL: none */
     uint64_t                    max_clock_offset_us;
     size_t                      connections_max;
     const struct rpc_distances *distances; /* for trials; borrowed, may be NULL */

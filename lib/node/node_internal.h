@@ -55,6 +55,7 @@ struct node {
     struct store_keys   *keys;
     struct login        *login;
     struct audit        *audit;
+    struct tracer       *tracer; /* NULL without options.traces */
     struct control_plane control;
     struct faults       *faults; /* NULL: it takes none */
     struct refusals     *refusals;

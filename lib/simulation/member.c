@@ -155,6 +155,7 @@ static status start(struct member *m, struct env *env)
         .sql_memory = (uint64_t)64 << 20,
         .connections_max = 50,
         .insecure = true,
+        .traces = m->s->o.traces,
         .tiny_jobs = m->s->changes_schemas,
         .eager_loans = m->s->o.seed % 2 == 0 && !m->s->is_by_hand,
         .bugs = m->s->o.bugs,

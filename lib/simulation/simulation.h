@@ -127,6 +127,7 @@ struct simulation_options {
     bool                   awaits_old_copy;
     /* Borrowed. It decides the number of nodes. NULL: all are near, and have no locality. */
     const struct topology *topology;
+    bool                   traces; /* see node_options; the same seed then gives another run */
 };
 
 struct simulation_result {

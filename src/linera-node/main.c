@@ -32,6 +32,7 @@
 #include "rpc/distance.h"
 #include "report.h"
 #include "service.h"
+#include "trace/exporter.h"
 
 #define PROGRAM       "linera-node"
 #define STORE_DEFAULT "linera-data"
@@ -55,6 +56,7 @@ struct arguments {
 
     struct cli_list backup_to;
     const char     *backup_credentials;
+    const char     *otlp_endpoint;
 };
 
 /* Where this node listens. */
@@ -388,6 +390,8 @@ static status start(struct server *s)
                                  .sql_memory = a->sql_memory,
                                  .max_clock_offset_us = a->max_offset_us,
                                  .connections_max = a->connections,
+                                 .traces = true,
+                                 .otlp_endpoint = a->otlp_endpoint,
                                  .chaos = a->chaos,
                                  .distances = a->distances_text != NULL ? &a->distances : NULL,
                                  .on_store_stopped = on_store_stopped,
@@ -591,6 +595,8 @@ int main(int argc, char **argv)
          &a->backup_to},
         {"backup-credentials", 0, CLI_TEXT, "FILE",
          "keys and endpoint of S3 (default: the AWS_* variables)", NULL, &a->backup_credentials},
+        {"otlp-endpoint", 0, CLI_TEXT, "URL",
+         "send traces to this OpenTelemetry collector, by OTLP over HTTP", NULL, &a->otlp_endpoint},
         {0},
     };
     const struct cli cli = {PROGRAM, "[--store DIR] [options]", "The LineraDB server.", options, 0};
@@ -616,6 +622,15 @@ int main(int argc, char **argv)
 
         if (!st_ok(st)) {
             s.exit = cli_usage_error(PROGRAM, "--distances: %s", status_message(st));
+            st_clear(st);
+            return s.exit;
+        }
+    }
+    if (a->otlp_endpoint != NULL) {
+        status st = exporter_check_endpoint(a->otlp_endpoint);
+
+        if (!st_ok(st)) {
+            s.exit = cli_usage_error(PROGRAM, "--otlp-endpoint: %s", status_message(st));
             st_clear(st);
             return s.exit;
         }

@@ -2,6 +2,7 @@
 #include "base/metrics.h"
 #include "cluster/ranges.h"
 #include "control/call.h"
+#include "control/gauges.h"
 #include "control/state.h"
 #include "env/file.h"
 #include "sql/session/session.h"
@@ -127,6 +128,7 @@ static const struct metric_desc statement_us_desc = {
 /* The server counts in plain fields. A copy of them is registered while the page is printed. */
 status serve_metrics(struct call *c)
 {
+    struct gauges      *gauges = gauges_show(c->plane, c->arena);
     struct metrics     *m = c->plane->metrics;
     struct sql_counters n = {0};
     struct txn_stats    txns;
@@ -152,5 +154,6 @@ status serve_metrics(struct call *c)
         metrics_print_standard(m, &c->reply->body);
     metrics_remove(m, n.statement_us);
     metrics_remove(m, &copy);
+    gauges_hide(gauges);
     return STATUS_OK;
 }

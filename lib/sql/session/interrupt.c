@@ -8,6 +8,7 @@
 #include "env/env.h"
 #include "env/request.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/timing.h"
 #include "sql/statement/retry.h"
 
 enum { LOOK_US = 1000 * 1000 }; /* how long a client may be gone before its statement ends */
@@ -97,6 +98,7 @@ void interruptible_begin(struct sql_session *s)
     s->interrupt = INTERRUPT_NONE;
     s->fiber = fiber_self(server->env);
     env_begin_request(server->env, s->context.user_oid, REQUEST_NORMAL);
+    timing_enter(s);
     s->deadline_us = 0;
     s->deadline_kind = INTERRUPT_TIMEOUT;
     if (limit_ms > 0 && (timeout_ms == 0 || limit_ms < timeout_ms)) {

@@ -9,6 +9,7 @@
 #include "sql/parse/respell.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/timing.h"
 #include "sql/statement/retry.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
@@ -24,6 +25,7 @@ void session_show_text(struct sql_session *s, slice text)
 {
     size_t n = MIN(text.size, sizeof s->query_text - 1);
 
+    timing_settle(s); /* it may need the earlier text */
     if (n > 0)
         memcpy(s->query_text, text.data, n);
     s->query_text[n] = '\0';
@@ -37,6 +39,7 @@ static void statement_started(struct sql_session *s, slice text)
     s->statement_rows = 0;
     audited_begin(s);
     interruptible_begin(s);
+    timing_begin(s, text);
     (void)env_set_task(s->server->env, text); /* the message it came in may go during a COPY */
 }
 
@@ -96,6 +99,7 @@ static status statement_ended(struct sql_session *s, status st)
         (void)txn_read_ts(s->txn);
     advisory_sweep(s);
     st = interruptible_end(s, st);
+    timing_end(s, st);
     s->state_change_us = sql_now_us(s->server->env);
     s->has_paid = s->place.may_depart = false;
     if (s->place.is_twin || session_is_departing(s))
@@ -419,6 +423,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
     if (s->block == BLOCK_FAILED && p->node != NULL && !statement_ends_transaction(p->node))
         return in_failed_transaction();
     statement_started(s, p->text);
+    timing_classify(s, p->node);
     s->client_query = p->text;
     s->several = false;
     x->references++; /* COMMIT closes the portal that runs it */
@@ -479,6 +484,19 @@ static status commit_implicit(struct sql_session *s)
     return st;
 }
 
+/* The commit at Sync, or behind the statements of a simple query. */
+static status commit_message(struct sql_session *s, bool retracts_tag)
+{
+    status st;
+
+    timing_begin_commit(s);
+    interruptible_begin(s);
+    st = commit_implicit(s);
+    st = interruptible_end(s, retracts_tag ? committed(s, st) : st);
+    timing_end_commit(s, st);
+    return st;
+}
+
 status session_sync(struct sql_session *s, bool failed)
 {
     if (s->block == BLOCK_NONE)
@@ -486,8 +504,7 @@ status session_sync(struct sql_session *s, bool failed)
             s); /* those of COMMIT and of empty statements have begun no transaction */
     if (failed || s->block != BLOCK_IMPLICIT)
         return STATUS_OK; /* session_note_error() has dealt with it; explicit blocks go on */
-    interruptible_begin(s);
-    return interruptible_end(s, commit_implicit(s));
+    return commit_message(s, false);
 }
 
 /* ---- simple queries ---- */
@@ -887,6 +904,7 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
             note_prelude(s, parsed, &prelude);
             note_statement(s, shape, stmt->text, measure(s, !st_ok(st), 0));
         }
+        timing_classify(s, shape != NULL ? shape->node : stmt->node);
         audit_statement(s, shape != NULL ? shape->node : stmt->node, stmt->text, st);
         prepared_unref(shape);
         st = statement_ended(s, st);
@@ -899,8 +917,7 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         }
     }
     /* All statements of one message are one transaction. */
-    interruptible_begin(s);
-    return interruptible_end(s, committed(s, commit_implicit(s)));
+    return commit_message(s, true);
 }
 
 /* No statement of the query has run. */
@@ -935,6 +952,7 @@ static status simple_query(struct sql_session *s, slice text)
         st = run_simple(s, &q);
         if (!q.shape_unfit) {
             note_statement(s, q.shape, text, measure(s, !st_ok(st), 0));
+            timing_classify(s, q.shape != NULL ? q.shape->node : NULL);
             audit_statement(s, q.shape != NULL ? q.shape->node : NULL, text, st);
         }
         prepared_unref(q.shape);
@@ -966,6 +984,7 @@ static status simple_query(struct sql_session *s, slice text)
         return st;
     }
     statement_started(s, parsed.statements[0].text);
+    timing_classify(s, parsed.statements[0].node);
     s->message = text;
     st = run_parsed(s, &parsed.statements[0]);
     s->message = SLICE_EMPTY;

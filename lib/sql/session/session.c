@@ -21,6 +21,7 @@
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/ddl.h"
 #include "sql/session/routines.h"
+#include "sql/session/timing.h"
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/notify/feed.h"
@@ -157,6 +158,7 @@ void sql_server_free(struct sql_server *s)
     temp_sweeper_stop(s->temp_sweeper);
     job_runner_stop(s->jobs);
     session_watch_stop(s);
+    sql_server_stop_timing(s);
     statement_stats_free(s->stats);
     heap_free(s->temp_dir);
     time_zones_free(s->zones);
@@ -678,6 +680,8 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         break;
     case SETTING_AS_OF:
         return past_apply_as_of(s, value);
+    case SETTING_TRACEPARENT:
+        return timing_check_parent(value);
     case SETTING_READ_AFTER:
         return past_apply_read_after(s, value);
     case SETTING_ROW_SECURITY:
@@ -740,6 +744,7 @@ void session_tell_setting(struct sql_session *s, int id, const char *value)
 void session_get_ready(struct sql_session *s)
 {
     advisory_sweep(s);
+    timing_leave(s);
     s->ready_count++;
     s->place.may_depart = false;
     if (!s->settings_changed || s->place.away != 0)
@@ -988,6 +993,7 @@ void session_close(struct sql_session *s)
     if (s == NULL)
         return;
     s->open = false;
+    timing_close(s);
     if (s->fiber != NULL && s->fiber == fiber_self(s->server->env))
         fiber_set_describe(s->fiber, NULL, NULL);
     if (s->block != BLOCK_NONE)

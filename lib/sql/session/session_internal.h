@@ -106,6 +106,7 @@ struct sql_server {
     struct time_zones          *zones; /* types/timezone.h */
     struct statement_stats     *stats;
     struct metric_histogram     statement_us;
+    struct server_timing       *timing;                  /* timing.h; NULL: there is no tracer */
     uint64_t                    log_position;            /* monitoring.c */
     bool                        log_position_is_current; /* no write has committed here since */
     struct statement_guard      guard;
@@ -250,6 +251,7 @@ struct sql_session {
     struct recoder            recoder;  /* client_encoding */
     struct exported_snapshot *exported; /* snapshots.c */
     slice                     message;  /* the running simple query, if it has one statement */
+    struct session_timing    *timing;   /* timing.h; NULL: nothing was measured yet */
     struct advisory_locks     advisory;
     struct notifier          *notifier;   /* NULL before its first use */
     status                    end_reason; /* of session_end(); owned */

@@ -1,0 +1,19 @@
+/* lib/env/process.h: what the whole process uses of the machine. */
+#ifndef LINERA_ENV_PROCESS_H
+#define LINERA_ENV_PROCESS_H
+
+#include "env/env.h"
+
+/* 0: not known, as in a simulation. */
+struct process_usage {
+    uint64_t cpu_us; /* of all threads */
+    uint64_t resident_bytes, virtual_bytes;
+    uint64_t memory_limit_bytes; /* env_memory_size() */
+    uint64_t threads, cores;
+    uint64_t open_fds, max_fds;
+};
+
+/* Reads small files of /proc, and does not yield. */
+struct process_usage env_process_usage(struct env *env);
+
+#endif

@@ -1,0 +1,51 @@
+/* lib/sql/session/timing.h: the latency of statements by kind and by phase, and their traces
+ * (docs/design/24-telemetry.md).
+ *
+ * A statement's time includes the waits of the Parse and Bind before it, and of the implicit commit
+ * behind it. So it is counted only when the session begins other work, or gets ready. Without a
+ * tracer nothing is measured. Nothing here yields. */
+#ifndef LINERA_SQL_SESSION_TIMING_H
+#define LINERA_SQL_SESSION_TIMING_H
+
+#include "base/metrics.h"
+#include "sql/parse/parse.h"
+#include "trace/parent.h"
+
+struct sql_server;
+struct sql_session;
+struct tracer;
+
+/* Before the first session. Both are borrowed until sql_server_free(). */
+void     sql_server_start_timing(struct sql_server *server, struct tracer *tracer,
+                                 struct metrics *metrics);
+void     sql_server_stop_timing(struct sql_server *server);
+/* The age of the oldest transaction that a client of this node has open; 0: there is none. */
+uint64_t sql_server_oldest_transaction_us(const struct sql_server *server);
+size_t   sql_server_sessions_limit(const struct sql_server *server);
+
+/* ---- for the session, in this order ---- */
+
+/* Count the statement that has ended, if there is one. */
+void timing_settle(struct sql_session *s);
+/* Work for the next statement begins in the running fiber: settle, and record from here on. */
+void timing_enter(struct sql_session *s);
+/* The statement has begun, at s->statement_mono_us. It may begin again before it ends. */
+void timing_begin(struct sql_session *s, slice text);
+/* `node` may be NULL. */
+void timing_classify(struct sql_session *s, const PgQuery__Node *node);
+/* `st` is borrowed. */
+void timing_end(struct sql_session *s, status st);
+/* Around an implicit commit, which counts for the statement that has ended. */
+void timing_begin_commit(struct sql_session *s);
+void timing_end_commit(struct sql_session *s, status st);
+/* The client gets its answer: settle, and stop recording. */
+void timing_leave(struct sql_session *s);
+void timing_close(struct sql_session *s);
+
+/* The id of the running statement's trace, in `out`. NULL: it is neither sampled nor slow so far. */
+const char *timing_trace_id(struct sql_session *s, char out[TRACE_ID_TEXT_SIZE]);
+
+/* For the setting linera.traceparent. INVALID_PARAMETER_VALUE. */
+status timing_check_parent(const char *value) MUST_CHECK;
+
+#endif

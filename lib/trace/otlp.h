@@ -1,0 +1,11 @@
+/* lib/trace/otlp.h: traces in OpenTelemetry's protocol, as binary protobuf. */
+#ifndef LINERA_TRACE_OTLP_H
+#define LINERA_TRACE_OTLP_H
+
+#include "trace/record.h"
+
+/* Append an ExportTraceServiceRequest with the spans of `r`; each node is a resource. Several of
+ * them, one behind the other, are one request. */
+void otlp_put_trace(struct buf *out, const trace_record *r);
+
+#endif
