@@ -45,7 +45,8 @@ struct lock_fact {
     uint32_t           process_id; /* 0: the transaction has no session */
     enum lock_strength strength;
     bool               granted;
-    bool               same_key; /* as the entry before */
+    bool               same_key;  /* as the entry before */
+    uint64_t           waited_us; /* so far; 0 if it is granted, or its node is an older one */
 };
 
 /* One transaction waits for another, which holds the lock or is ahead in its queue. */
@@ -68,7 +69,10 @@ struct activity_query {
     bool     contended_locks; /* all entries of the keys that have a waiter */
     bool     all_locks;
     bool     waits;
-    bool     snapshots; /* older nodes ignore it */
+    bool     snapshots;    /* older nodes ignore it */
+    bool     counters;     /* likewise: catalog/counters.h */
+    bool     statements;   /* likewise: statement/statement_stats.h */
+    uint64_t statement_id; /* only this one, with its plan; 0: all, without plans */
 };
 
 struct activity {
@@ -77,6 +81,12 @@ struct activity {
     struct wait_fact     *waits;
     struct snapshot_fact *snapshots;
     size_t                session_count, lock_count, wait_count, snapshot_count;
+
+    struct counters       *counters;   /* the sums of all nodes, in order of OID */
+    struct statement_info *statements; /* the same, in no order */
+    uint64_t              *missing;    /* the nodes that have not answered */
+    size_t                 counter_count, statement_count, missing_count;
+    uint64_t               statements_evicted;
 };
 
 struct prepared_info {

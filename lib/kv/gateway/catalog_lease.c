@@ -673,8 +673,11 @@ struct lock_info *kv_list_locks(const struct kv *kv, struct arena *a, size_t *co
                 const struct cover *c = CONTAINER_OF(link, struct cover, link);
 
                 ARENA_GROW(a, all, *count, capacity);
-                all[(*count)++] = (struct lock_info){arena_copy(a, key), c->txn->owner.id,
-                                                     c->txn->owner.process_id, c->strength, true};
+                all[(*count)++] = (struct lock_info){.key = arena_copy(a, key),
+                                                     .owner_id = c->txn->owner.id,
+                                                     .process_id = c->txn->owner.process_id,
+                                                     .strength = c->strength,
+                                                     .granted = true};
             }
         }
     }

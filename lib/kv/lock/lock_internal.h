@@ -27,7 +27,8 @@ struct lock_waiter {
     bool                dropped; /* ... because the table was dropped */
     bool                victim;  /* ... because of a deadlock that others have found */
     uint64_t            number, since_us;
-    struct list         link; /* of the table */
+    uint64_t            first_us; /* for reports: when the first of its repeated requests came */
+    struct list         link;     /* of the table */
 };
 
 struct lock {

@@ -74,6 +74,7 @@ static size_t holder_count(const struct lock *l)
 struct lock_info *lock_table_list(const struct lock_table *t, struct arena *a, size_t *count)
 {
     size_t            n = t->waiter_count;
+    uint64_t          now_us = n > 0 ? env_mono_us(t->env) : 0;
     struct lock_info *infos;
 
     for (size_t i = 0; i < t->bucket_count; i++)
@@ -87,8 +88,10 @@ struct lock_info *lock_table_list(const struct lock_table *t, struct arena *a, s
 
             for (const struct lock_hold *h = l->holders; h != NULL; h = h->lock_next)
                 infos[(*count)++] = info_of(key, h->owner, h->strength, true);
-            for (const struct lock_waiter *w = l->waiters; w != NULL; w = w->next)
-                infos[(*count)++] = info_of(key, w->owner, w->strength, false);
+            for (const struct lock_waiter *w = l->waiters; w != NULL; w = w->next) {
+                infos[*count] = info_of(key, w->owner, w->strength, false);
+                infos[(*count)++].waited_us = now_us - w->first_us;
+            }
         }
     ASSERT(*count <= n);
     sort_stable(env_heap(t->env), infos, *count, sizeof *infos, compare_infos, NULL);
@@ -275,6 +278,17 @@ bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_
 
 /* ---- waiting ---- */
 
+static uint64_t first_request_us(const struct lock_waiter *w)
+{
+    enum { REPEAT_US_MAX = 8 * 1000 * 1000 }; /* above the longest attempt of a gateway */
+    const struct lock_owner *o = w->owner;
+
+    return o->is_visitor && o->broken_wait.since_us != 0 && o->broken_wait.hash == w->lock->hash &&
+                   w->since_us - o->broken_wait.since_us < REPEAT_US_MAX
+               ? o->broken_wait.first_us
+               : w->since_us;
+}
+
 static void waiter_insert(struct lock_table *t, struct lock *l, struct lock_waiter *w)
 {
     struct lock_waiter **at = &l->waiters;
@@ -289,6 +303,7 @@ static void waiter_insert(struct lock_table *t, struct lock *l, struct lock_wait
     w->owner->waiting = w;
     w->number = ++t->wait_last;
     w->since_us = env_mono_us(t->env);
+    w->first_us = first_request_us(w);
     list_push_back(&t->waiters, &w->link);
     t->waiter_count++;
 }
@@ -374,6 +389,7 @@ static status not_available(void)
 
 static status wait_result(struct lock_table *t, struct lock_waiter *w, status st)
 {
+    w->owner->broken_wait.since_us = w->done ? 0 : w->since_us;
     if (w->done) {
         st_clear(st);
         if (w->victim)
@@ -385,6 +401,8 @@ static status wait_result(struct lock_table *t, struct lock_waiter *w, status st
     }
     struct lock *l = w->lock;
 
+    w->owner->broken_wait.hash = l->hash;
+    w->owner->broken_wait.first_us = w->first_us;
     waiter_remove(t, w);
     serve(t, l); /* those behind may have waited for this request alone */
     if (status_code(st) != ST_TIMED_OUT)

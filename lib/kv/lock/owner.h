@@ -26,8 +26,12 @@ struct lock_owner {
      * raises it with each savepoint and each rollback to one. */
     uint32_t            stage;
     uint32_t unordered_stage; /* the last in which `holds` changed other than by a new first one */
+    /* Its last wait, if that was cancelled: a gateway gives a call up after some seconds, and repeats it. */
+    struct {
+        uint64_t hash, since_us, first_us;
+    } broken_wait;
     /* Breadth-first search for cycles. */
-    uint64_t mark;
+    uint64_t           mark;
     struct lock_owner *found_by, *queue_next;
 };
 
@@ -45,6 +49,7 @@ struct lock_info {
     uint32_t           process_id;
     enum lock_strength strength;
     bool               granted;
+    uint64_t           waited_us; /* so far; 0 if it is granted */
 };
 
 /* One owner waits for another. */

@@ -1,3 +1,4 @@
+#include "sql/catalog/counters.h"
 #include "sql/catalog/internal.h"
 
 #include "kv/catalog_lease.h"
@@ -220,6 +221,7 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     umap_init(&c->objects, c->heap);
     mentions_init(&c->mentions, c->heap);
     umap_init(&c->changes, c->heap);
+    umap_init(&c->counters, c->heap);
     user_types_open(c->heap);
     umap_init(&c->temp_spaces, c->heap);
     sequences_open(c);
@@ -267,6 +269,7 @@ void catalog_close(struct catalog *c)
     while (umap_next(&c->objects, &pos, &key, &o))
         object_unref(o);
     changes_free(c);
+    counters_free(c);
     umap_deinit(&c->objects);
     mentions_deinit(&c->mentions);
     user_types_close(c->heap);

@@ -55,7 +55,9 @@ struct catalog {
     struct umap        changes;   /* OID of a table -> struct changes *, see statistics.c */
     size_t             due_count; /* of those, that want new statistics; at least */
     struct hot_index   hot[HOT_INDEXES_MAX];
-    bool               has_hot; /* false: all have been told, or have expired */
+    struct umap        counters;      /* counters.c */
+    size_t             counters_kept; /* by the last sweep */
+    bool               has_hot;       /* false: all have been told, or have expired */
     struct sequences   sequences;
     struct list        views_free; /* closed views, kept for reuse */
     size_t             views_free_count;

@@ -1,6 +1,7 @@
 #include "sql/catalog/statistics.h"
 
 #include "kv/kv.h"
+#include "sql/catalog/counters.h"
 #include "sql/catalog/internal.h"
 
 enum { CHANGES_MIN = 500, GROWTH_FACTOR = 4, PAUSE_US = 60 * 1000 * 1000 };
@@ -104,6 +105,14 @@ void changes_forget(struct catalog *c, const struct object *before, const struct
     n = umap_get(&c->changes, oid);
     if (n != NULL)
         *n = (struct changes){.taken_us = env_mono_us(c->env)};
+}
+
+void changes_report(const struct catalog *c, struct counters *table)
+{
+    const struct changes *n = umap_get(&c->changes, table->of.oid);
+
+    table->n[COUNT_CHANGED] = n != NULL ? (int64_t)n->rows : 0;
+    table->n[COUNT_GROWTH] = n != NULL ? n->growth : 0;
 }
 
 void changes_free(struct catalog *c)

@@ -5,6 +5,7 @@
  * rest, and the number of distinct values: as counted where the sample is the whole table, else by
  * the estimator of Haas and Stokes, "Sampling-based estimation of the number of distinct values"
  * (1995), which PostgreSQL uses. */
+#include "sql/catalog/counters.h"
 #include "sql/ddl/internal.h"
 
 #include "base/hmap.h"
@@ -416,6 +417,15 @@ static status take_statistics(struct sql_context *c, struct arena *a, const stru
 
 /* Statistics are estimates, so writers of the table must not make ANALYZE fail. Its snapshot need
  * not move, and the commit does not prove its reads. */
+static void count_analysis(struct sql_context *c, const struct table_desc *t)
+{
+    struct counted table = counted_relation(c->catalog, t, 0);
+    int64_t       *n = counters_of(&table);
+
+    n[c->session != NULL ? COUNT_ANALYZES : COUNT_AUTO_ANALYZES]++;
+    n[c->session != NULL ? COUNT_ANALYZED_US : COUNT_AUTO_ANALYZED_US] = sql_now_us(c->env);
+}
+
 status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_desc *t)
 {
     struct table_statistics out = {0};
@@ -438,6 +448,7 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
     txn_set_loose(c->txn, was_loose);
     txn_cursor_close(loose);
     TRY_RETURN(st);
+    count_analysis(c, t);
     /* The sample may have rows that a PURGE has deleted since. */
     TRY_RETURN(catalog_statistics_were_purged(c->catalog, a, t->oid, since, &is_purged));
     return is_purged ? STATUS_OK : catalog_put_statistics(c->catalog, t->oid, &out);

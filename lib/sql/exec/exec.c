@@ -6,6 +6,7 @@
 #include "env/env.h"
 #include "history/history.h"
 #include "sql/bind/authorize.h"
+#include "sql/catalog/change.h"
 #include "sql/catalog/history/past.h"
 #include "sql/exec/running.h"
 #include "sql/sequence/sequence.h"
@@ -264,10 +265,22 @@ uint64_t execution_row_count(const struct execution *x)
     return x->row_count;
 }
 
+static void count_temporary_files(const struct execution *x)
+{
+    struct counted database =
+        counted_database(catalog_view_catalog(x->c->catalog), x->c->database_oid);
+    int64_t *n = counters_of(&database);
+
+    n[COUNT_TEMP_FILES]++;
+    n[COUNT_TEMP_BYTES] += (int64_t)x->temp_written_bytes;
+}
+
 void execution_close(struct execution *x)
 {
     if (x == NULL)
         return;
+    if (x->temp_written_bytes > 0 && x->c->catalog != NULL)
+        count_temporary_files(x);
     op_close(x->root);
     subplans_close(x);
     write_session_close(x->writes);

@@ -29,7 +29,7 @@ struct modify_op {
     struct batch              raw;
     struct kept_row          *kept;
     size_t                    kept_count, kept_capacity, kept_at;
-    uint64_t                  row_count;
+    uint64_t                  row_count, updated_count, deleted_count;
     struct table_arbiters     arbiters;
     size_t                    effects; /* among its own expressions: see struct eval_context */
     size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
@@ -320,6 +320,7 @@ static status write_locked(struct modify_op *o, struct table_row *row)
         return STATUS_OK;
     TRY_RETURN(row != NULL ? write_update(o->target, &o->old, row)
                            : write_delete(o->target, &o->old));
+    ++*(row != NULL ? &o->updated_count : &o->deleted_count);
     return keep_returning(o, row != NULL ? row : &o->old);
 }
 
@@ -746,13 +747,17 @@ static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
     return st;
 }
 
-/* Roughly: what ON CONFLICT and MERGE do is not told apart. */
-static int64_t growth_of(const struct modify_op *o)
+static void count_rows(const struct modify_op *o)
 {
-    if (o->plan->kind == QUERY_DELETE)
-        return -(int64_t)o->row_count;
-    return o->plan->kind == QUERY_INSERT && o->plan->on_conflict == NULL ? (int64_t)o->row_count
-                                                                         : 0;
+    struct catalog_view *v = o->op.x->c->catalog;
+    struct counted       table = counted_relation(v, o->plan->layout->desc, 0);
+    uint64_t             inserted = o->row_count - o->updated_count - o->deleted_count;
+    int64_t             *n = counters_of(&table);
+
+    n[COUNT_INSERTED] += (int64_t)inserted;
+    n[COUNT_UPDATED] += (int64_t)o->updated_count;
+    n[COUNT_DELETED] += (int64_t)o->deleted_count;
+    catalog_note_changes(v, table.oid, o->row_count, (int64_t)inserted - (int64_t)o->deleted_count);
 }
 
 static status finish(struct modify_op *o)
@@ -763,7 +768,7 @@ static status finish(struct modify_op *o)
         x->row_count = o->row_count;
         TRY_RETURN(execution_finish_writes(x));
     }
-    catalog_note_changes(x->c->catalog, o->plan->layout->desc->oid, o->row_count, growth_of(o));
+    count_rows(o);
     if (o->plan->kind == QUERY_INSERT && !is_series(o)) /* a notice would undo it, and be lost */
         hot_keys_warn(x->c, o->plan->layout->desc);
     return STATUS_OK;

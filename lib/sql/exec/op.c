@@ -95,6 +95,18 @@ static void find_value_takers(struct op *op)
         op->takes_value[i] = expr_takes_value(op->node->outputs[i]);
 }
 
+/* A scan with children only combines theirs. */
+static struct counted counted_by(const struct execution *x, const struct plan_node *n)
+{
+    if (n->kind != PLAN_SCAN || n->child_count > 0)
+        return (struct counted){0};
+    bool is_sequential = n->scan.index == &n->scan.layout->indexes[0] && n->scan.bound_count == 0 &&
+                         !n->scan.reverse && !n->scan.merges_shards;
+
+    return counted_relation(x->c->catalog, n->scan.layout->desc,
+                            is_sequential ? 0 : n->scan.index->desc->oid);
+}
+
 status op_new(struct execution *x, const struct plan_node *n, struct op **out)
 {
     const struct op_class *class = class_of(n->kind);
@@ -102,6 +114,7 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
     op->class = class;
     op->node = n;
     op->x = x;
+    op->counted = counted_by(x, n);
     op->arena = arena_new(arena_heap(x->arena), &x->account);
     op->rows = arena_new(arena_heap(x->arena), &x->account);
     *out = op; /* closed by the caller even when what follows fails */
@@ -127,6 +140,12 @@ void op_close(struct op *op)
 {
     if (op == NULL)
         return;
+    if (op->counted.oid != 0 && op->stats.loops > 0) {
+        int64_t *n = counters_of(&op->counted);
+
+        n[COUNT_SCANS] += (int64_t)op->stats.loops;
+        n[COUNT_ROWS_READ] += (int64_t)op->raw_rows;
+    }
     if (op->class->close != NULL)
         op->class->close(op);
     op_close(op->left);
@@ -231,6 +250,7 @@ static status next_raw(struct op *op, const struct batch **out)
         return status_copy(op->failure);
     st = op->from_cache ? scan_cache_next(op->cache, out) : op->class->next(op, out);
     op->full_passes += st == STATUS_NO_DATA;
+    op->raw_rows += st_ok(st) ? batch_live_count(*out) : 0;
     return st;
 }
 

@@ -6,6 +6,7 @@
 #ifndef LINERA_SQL_EXEC_OP_H
 #define LINERA_SQL_EXEC_OP_H
 
+#include "sql/catalog/counters.h"
 #include "sql/eval/eval.h"
 #include "sql/eval/row_table.h"
 #include "sql/exec/exec.h"
@@ -79,6 +80,8 @@ struct op {
     bool                    is_loose;    /* a scan for SKIP LOCKED: txn/exempt.h */
     bool                   *takes_value; /* by output: expr_takes_value(); NULL: none does */
     struct row_shape        gathered;    /* op_gather() */
+    struct counted          counted;     /* what a scan reads; zeroes for other operators */
+    uint64_t                raw_rows;    /* of all loops, before the filter */
 };
 
 struct subplan_state;

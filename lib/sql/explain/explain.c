@@ -6,6 +6,7 @@
 #include "sql/bind/deparse.h"
 #include "sql/catalog/routine.h"
 #include "sql/explain/explain_internal.h"
+#include "sql/parse/scan.h"
 #include "sql/plan/planner_internal.h"
 
 /* ---- expressions ---- */
@@ -43,6 +44,26 @@ static const char *const *subplan_names(struct explain *x)
     return x->subplan_names;
 }
 
+/* In what was appended from `from` on. */
+static void hide_values(struct explain *x, size_t from)
+{
+    slice              text = arena_copy(x->a, slice_from(buf_slice(x->out), from));
+    const char        *copied = text.data;
+    struct sql_scanner s;
+    struct token       t;
+
+    x->out->size = from;
+    sql_scanner_init(&s, text, x->c->settings.standard_conforming_strings);
+    for (sql_scanner_next(&s, &t); t.kind != TOKEN_END && t.kind != TOKEN_BAD;
+         sql_scanner_next(&s, &t)) {
+        bool is_value = t.kind >= TOKEN_STRING && t.kind <= TOKEN_NUMBER;
+
+        buf_printf(x->out, "%s%.*s", t.start > copied ? " " : "", is_value ? 1 : (int)t.size,
+                   is_value ? "?" : t.start);
+        copied = t.start + t.size;
+    }
+}
+
 void explain_expr(struct explain *x, const struct plan_node *n, const struct expr *e)
 {
     struct deparse_level level = {.q = n->query};
@@ -56,6 +77,7 @@ void explain_expr(struct explain *x, const struct plan_node *n, const struct exp
                               .subplan_names = subplan_names(x)};
     struct name_outer    w = {.e = x, .query = n->query};
     struct expr         *copy = expr_copy(x->a, e);
+    size_t               from = x->out->size;
 
     name_outer_visit(&copy, &w);
     /* Columns of the only table stand by themselves, if no subquery has others. */
@@ -67,6 +89,8 @@ void explain_expr(struct explain *x, const struct plan_node *n, const struct exp
     deparse_name_tables(&d, &level);
     deparse_put(&d, copy);
     st_clear(d.st);
+    if (x->o->hides_values)
+        hide_values(x, from);
 }
 
 static void put_indent(struct explain *x, int indent)
@@ -642,6 +666,21 @@ static void put_settings(struct explain *x)
     buf_append_cstr(x->out, x->o->changed_count > 0 ? "\n" : "");
 }
 
+/* Blocks and messages would tell of rows that a policy hides. */
+static void put_effort(struct explain *x)
+{
+    const struct op_stats *s = x->has_secrets ? NULL : explain_stats(x, x->plan->root);
+
+    if (s != NULL)
+        buf_printf(x->out, "Blocks: read=%llu written=%llu\nMessages: %llu\n",
+                   explain_blocks(s, USAGE_READ), explain_blocks(s, USAGE_WRITTEN),
+                   (unsigned long long)x->o->messages);
+    buf_printf(x->out, "Lock Waits: %llu", (unsigned long long)x->o->lock_waits);
+    if (x->o->lock_waits > 0 && x->o->timing)
+        buf_printf(x->out, " (%.3f ms)", (double)x->o->lock_wait_us / 1000);
+    buf_printf(x->out, "\nReplays: %llu\n", (unsigned long long)x->o->replays);
+}
+
 static bool has_secrets(const struct plan_node *n)
 {
     if (n == NULL)
@@ -672,8 +711,10 @@ status plan_explain(struct sql_context *c, const struct plan *p, const struct ex
         if (options->summary && options->analyze && options->has_regions)
             buf_printf(out, "Round Trips Between Regions: %llu\n",
                        (unsigned long long)options->crossings);
-        if (options->summary && options->analyze)
+        if (options->summary && options->analyze) {
+            put_effort(&x);
             buf_printf(out, "Execution Time: %.3f ms\n", (double)options->execution_us / 1000);
+        }
     }
     arena_free(x.a);
     return STATUS_OK;

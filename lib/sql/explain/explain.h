@@ -16,12 +16,15 @@ struct explain_setting {
  * counts appear as EXPLAIN ANALYZE shows them. */
 struct explain_options {
     bool                          analyze, verbose, costs, buffers, wal, settings, timing, summary;
+    bool                          hides_values; /* "?" stands for each literal */
     enum explain_format           format;
     const struct explain_setting *changed; /* for `settings` */
     size_t                        changed_count;
     uint64_t                      planning_us, execution_us; /* for `summary` */
     bool                          has_regions; /* the summary of ANALYZE shows the next */
     uint64_t crossings; /* round trips between regions, of planning and execution */
+    /* Of the whole statement, its earlier attempts included. */
+    uint64_t messages, lock_waits, lock_wait_us, replays;
 };
 struct execution;
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *x,

@@ -383,6 +383,22 @@ static void put_node(struct fields *f, const struct plan_node *n, const char *re
     document_close(&f->d, node);
 }
 
+static void put_effort(struct fields *f)
+{
+    const struct explain  *x = f->x;
+    const struct op_stats *s = x->has_secrets ? NULL : explain_stats(x, x->plan->root);
+
+    if (s != NULL) {
+        document_number(&f->d, "Blocks Read", (double)explain_blocks(s, USAGE_READ), 0);
+        document_number(&f->d, "Blocks Written", (double)explain_blocks(s, USAGE_WRITTEN), 0);
+        document_number(&f->d, "Messages", (double)x->o->messages, 0);
+    }
+    document_number(&f->d, "Lock Waits", (double)x->o->lock_waits, 0);
+    if (x->o->timing)
+        document_number(&f->d, "Lock Wait Time", (double)x->o->lock_wait_us / 1000, 3);
+    document_number(&f->d, "Replays", (double)x->o->replays, 0);
+}
+
 void explain_fields(struct explain *x)
 {
     struct fields f = {.x = x};
@@ -406,7 +422,9 @@ void explain_fields(struct explain *x)
         document_close(&f.d, document_open(&f.d, "Triggers", NULL, '['));
     if (x->o->summary && x->o->analyze && x->o->has_regions)
         document_number(&f.d, "Round Trips Between Regions", (double)x->o->crossings, 0);
-    if (x->o->summary && x->o->analyze)
+    if (x->o->summary && x->o->analyze) {
+        put_effort(&f);
         document_number(&f.d, "Execution Time", (double)x->o->execution_us / 1000, 3);
+    }
     document_end(&f.d, query);
 }

@@ -2,6 +2,7 @@
 
 #include "kv/kv.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/sums.h"
 #include "txn/snapshots.h"
 
 enum { KEY_PREFIX_MAX = 32 }; /* holds a descriptor's key, and the table and index of a row's */
@@ -73,6 +74,7 @@ static Sessions__Lock *encode_lock(struct arena *a, const struct lock_info *l, b
     m->strength = l->strength;
     m->granted = l->granted;
     m->same_key = same_key;
+    m->waited_us = l->waited_us;
     return m;
 }
 
@@ -146,6 +148,7 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
         describe_waits(a, kv, m);
     if (q->snapshots)
         describe_snapshots(a, server->txns, m);
+    sums_describe(a, server, q, m);
     return m;
 }
 
@@ -218,7 +221,8 @@ static struct lock_fact decode_lock(const Sessions__Lock *m)
                               .process_id = m->process_id,
                               .strength = (enum lock_strength)m->strength,
                               .granted = m->granted,
-                              .same_key = m->same_key};
+                              .same_key = m->same_key,
+                              .waited_us = m->waited_us};
 }
 
 void activity_merge(struct arena *a, Sessions__Answer *const *answers, size_t count,
@@ -252,4 +256,5 @@ void activity_merge(struct arena *a, Sessions__Answer *const *answers, size_t co
                                        m->snapshots[i]->process_id, m->snapshots[i]->is_reader};
     }
     session_infos_sort(arena_heap(a), out->sessions, out->session_count);
+    sums_merge(a, answers, count, out);
 }

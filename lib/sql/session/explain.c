@@ -4,6 +4,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "env/crossings.h"
+#include "env/spans.h"
 #include "kv/kv.h"
 #include "rpc/distance.h"
 #include "sql/catalog/temporary.h"
@@ -184,9 +185,14 @@ static uint64_t lap_us(struct explaining *e)
 
 static status print_run(struct explaining *e, const struct runner *r)
 {
-    const struct rpc *rpc = kv_rpc(sql_server_kv(e->session->server));
+    const struct rpc  *rpc = kv_rpc(sql_server_kv(e->session->server));
+    struct phase_times phases = env_phases(e->session->context.env);
 
     e->options.execution_us = lap_us(e);
+    e->options.messages = phases.count[PHASE_REMOTE];
+    e->options.lock_waits = phases.count[PHASE_LOCK];
+    e->options.lock_wait_us = phases.us[PHASE_LOCK];
+    e->options.replays = e->session->log.replays;
     e->options.crossings = env_crossings(e->session->context.env) - e->crossings;
     e->options.has_regions = e->options.crossings > 0 || rpc_farthest_us(rpc) > 0;
     return plan_explain(r->context, r->planned->plan, r->execution, &e->options, &e->out);

@@ -14,6 +14,13 @@ FN(current_query)
     return *null ? STATUS_OK : fn_return_text(call, s->client_query, out);
 }
 
+void session_count(const struct sql_session *s, enum counter which)
+{
+    struct counted database = counted_database(s->server->catalog, s->context.database_oid);
+
+    counters_of(&database)[which]++;
+}
+
 uint64_t server_log_position(struct sql_server *server, uint64_t heard)
 {
     server->log_position = MAX(server->log_position, heard);

@@ -2,9 +2,12 @@
  * the node that its process id names. No answer is kept beyond its statement. */
 #include "base/assert.h"
 #include "kv/kv.h"
+#include "rpc/version.h"
 #include "sql/access/access.h"
+#include "sql/catalog/counters.h"
 #include "sql/table/index_versions.h"
 #include "sql/session/activity.h"
+#include "sql/session/all_nodes.h"
 #include "sql/session/libraries.h"
 #include "sql/session/session_internal.h"
 
@@ -12,6 +15,7 @@ enum {
     PATIENCE_US = 1000 * 1000, /* for a node's answer */
     REDIAL_US = 20 * 1000,
     LOCKS_SENT_MAX = 100 * 1000,
+    VERSION_RESET = 3,
 };
 
 static struct kv *kv_of(const struct sql_server *server)
@@ -38,6 +42,8 @@ static bool deliver(struct sql_server *server, const Sessions__Signal *m)
             session_cancel(s);
         return true;
     case SESSIONS__SIGNAL__KIND__TERMINATE:
+        if (s->open && !s->terminated)
+            session_count(s, COUNT_SESSIONS_KILLED);
         session_terminate(s);
         return true;
     default:
@@ -62,6 +68,12 @@ static Sessions__Answer *tell_libraries(const struct sql_server *server, struct 
     return m;
 }
 
+static void reset_statements(struct sql_server *server, const Sessions__Reset *m)
+{
+    statement_stats_reset(server->stats, m->database, m->user, m->statement_id,
+                          sql_now_us(server->env));
+}
+
 static status serve(void *server, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
@@ -73,6 +85,9 @@ static status serve(void *server, const struct rpc_peer *from, const ProtobufCMe
         m = activity_describe(a, server, q->query, LOCKS_SENT_MAX);
     } else if (q->libraries) {
         m = tell_libraries(server, a);
+    } else if (q->reset != NULL) {
+        reset_statements(server, q->reset);
+        return STATUS_OK;
     } else if (q->signal != NULL || q->snapshot != NULL) {
         m = ARENA_NEW(a, Sessions__Answer);
         sessions__answer__init(m);
@@ -206,6 +221,22 @@ bool sql_server_cancel(struct sql_server *s, uint32_t process_id, uint32_t secre
     return found;
 }
 
+static Sessions__Signal__Kind kind_of(enum session_signal signal)
+{
+    return signal == SIGNAL_CANCEL ? SESSIONS__SIGNAL__KIND__CANCEL
+                                   : SESSIONS__SIGNAL__KIND__TERMINATE;
+}
+
+status sql_server_signal(struct sql_server *server, enum session_signal signal, uint32_t process_id,
+                         bool *found)
+{
+    Sessions__Signal m = SESSIONS__SIGNAL__INIT;
+
+    m.kind = kind_of(signal);
+    m.process_id = process_id;
+    return send_signal(server, &m, found);
+}
+
 static bool signal_from(struct sql_session *s, Sessions__Signal__Kind kind, uint32_t process_id)
 {
     Sessions__Signal m = SESSIONS__SIGNAL__INIT;
@@ -252,7 +283,8 @@ struct call {
 };
 
 struct survey {
-    struct sql_session *session;
+    struct sql_server  *server;
+    struct sql_session *session; /* NULL: no client is warned */
     struct arena       *arena;
     Sessions__Request   request;
     struct call        *calls;
@@ -265,14 +297,14 @@ static void call_main(struct env *env, void *arg)
     struct call   *call = arg;
     struct survey *v = call->survey;
 
-    call->result = ask(v->session->server, call->node_id, &v->request, v->arena, &call->answer);
+    call->result = ask(v->server, call->node_id, &v->request, v->arena, &call->answer);
     if (--v->pending == 0)
         env_signal(env, &v->done);
 }
 
 static void start_calls(struct survey *v)
 {
-    struct sql_server *server = v->session->server;
+    struct sql_server *server = v->server;
     size_t             count;
     const uint64_t    *ids = list_peers(v->arena, server, &count);
 
@@ -280,7 +312,7 @@ static void start_calls(struct survey *v)
     for (size_t i = 0; i < count; i++) {
         struct call *call = &v->calls[v->count];
 
-        if (umap_has(&v->session->silent_nodes, ids[i]))
+        if (v->session != NULL && umap_has(&v->session->silent_nodes, ids[i]))
             continue;
         *call = (struct call){.survey = v, .node_id = ids[i]};
         call->result = env_spawn(server->env, "session survey", call_main, call, &call->fiber);
@@ -297,7 +329,7 @@ static status run_calls(struct survey *v)
     env_cond_init(&v->done);
     start_calls(v);
     while (v->pending > 0 && st_ok(st))
-        st = env_wait(v->session->server->env, &v->done, 0);
+        st = env_wait(v->server->env, &v->done, 0);
     for (size_t i = 0; i < v->count; i++) {
         if (v->calls[i].fiber == NULL)
             continue;
@@ -309,9 +341,15 @@ static status run_calls(struct survey *v)
     return st;
 }
 
-/* Whether the call has an answer; warns the client about what is missing. */
+/* Whether the call has an answer; warns the client of `s`, if any, about what is missing. */
 static bool take_result(struct sql_session *s, const struct call *call)
 {
+    if (s == NULL) {
+        bool has_answer = st_ok(call->result);
+
+        st_clear(call->result);
+        return has_answer;
+    }
     if (!st_ok(call->result)) {
         give_up(s, call->node_id, call->result);
         return false;
@@ -325,14 +363,9 @@ static bool take_result(struct sql_session *s, const struct call *call)
     return true;
 }
 
-status peers_survey(struct sql_session *s, struct arena *a, const struct activity_query *q,
-                    struct activity *out)
+static Sessions__Query encode_query(const struct activity_query *q)
 {
-    struct survey      v = {.session = s, .arena = a, .request = SESSIONS__REQUEST__INIT};
-    Sessions__Query    m = SESSIONS__QUERY__INIT;
-    Sessions__Answer **answers;
-    size_t             count = 0;
-    status             st;
+    Sessions__Query m = SESSIONS__QUERY__INIT;
 
     m.sessions = q->sessions;
     m.database_oid = q->database_oid;
@@ -342,22 +375,78 @@ status peers_survey(struct sql_session *s, struct arena *a, const struct activit
     m.snapshots = q->snapshots;
     m.all_locks = q->all_locks;
     m.waits = q->waits;
+    m.counters = q->counters;
+    m.statements = q->statements;
+    m.statement_id = q->statement_id;
+    return m;
+}
+
+static status survey(struct sql_server *server, struct sql_session *s, struct arena *a,
+                     const struct activity_query *q, struct activity *out)
+{
+    struct survey      v = {server, s, a, .request = SESSIONS__REQUEST__INIT};
+    Sessions__Query    m = encode_query(q);
+    Sessions__Answer **answers;
+    uint64_t          *missing;
+    size_t             count = 0, missing_count = 0;
+    status             st;
+
     v.request.query = &m;
     st = run_calls(&v);
     answers = ARENA_ARRAY(a, Sessions__Answer *, v.count + 1);
-    for (size_t i = 0; i < v.count; i++)
+    missing = ARENA_ARRAY(a, uint64_t, v.count + 1);
+    for (size_t i = 0; i < v.count; i++) {
         if (take_result(s, &v.calls[i]))
             answers[count++] = v.calls[i].answer;
+        else
+            missing[missing_count++] = v.calls[i].node_id;
+    }
     TRY_RETURN(st);
-    answers[count++] = activity_describe(a, s->server, &m, SIZE_MAX);
+    answers[count++] = activity_describe(a, server, &m, SIZE_MAX);
     activity_merge(a, answers, count, out);
+    out->missing = missing;
+    out->missing_count = missing_count;
     return arena_check(a);
+}
+
+status peers_survey(struct sql_session *s, struct arena *a, const struct activity_query *q,
+                    struct activity *out)
+{
+    return survey(s->server, s, a, q, out);
+}
+
+status sql_server_survey(struct sql_server *server, struct arena *a, const struct activity_query *q,
+                         struct activity *out)
+{
+    return survey(server, NULL, a, q, out);
+}
+
+status peers_reset_statements(struct sql_session *s, const char *database, const char *user,
+                              uint64_t id)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    struct survey               v = {s->server, s, a, .request = SESSIONS__REQUEST__INIT};
+    Sessions__Reset             m;
+    status                      st;
+
+    sessions__reset__init(&m);
+    m.database = arena_strdup(a, database);
+    m.user = arena_strdup(a, user);
+    m.statement_id = id;
+    reset_statements(s->server, &m);
+    if (!rpc_has_version(kv_rpc(kv_of(s->server)), VERSION_RESET))
+        return STATUS_OK;
+    v.request.reset = &m;
+    st = run_calls(&v);
+    for (size_t i = 0; i < v.count; i++)
+        (void)take_result(s, &v.calls[i]);
+    return st;
 }
 
 /* Tell all nodes this one's position, and take the highest of theirs. */
 static status exchange_positions(struct sql_session *s, struct arena *a)
 {
-    struct survey   v = {.session = s, .arena = a, .request = SESSIONS__REQUEST__INIT};
+    struct survey   v = {s->server, s, a, .request = SESSIONS__REQUEST__INIT};
     Sessions__Query m = SESSIONS__QUERY__INIT;
     status          st;
 
@@ -463,9 +552,6 @@ status peers_signal(struct sql_context *c, enum session_signal signal, uint32_t 
             return STATUS_OK;
         TRY_RETURN(check_signal(c, signal, role));
     }
-    *found = signal_from(c->session,
-                         signal == SIGNAL_CANCEL ? SESSIONS__SIGNAL__KIND__CANCEL
-                                                 : SESSIONS__SIGNAL__KIND__TERMINATE,
-                         process_id);
+    *found = signal_from(c->session, kind_of(signal), process_id);
     return STATUS_OK;
 }

@@ -37,6 +37,7 @@ static void statement_started(struct sql_session *s, slice text)
     s->query_start_us = s->state_change_us = sql_now_us(s->server->env);
     s->statement_mono_us = env_mono_us(s->server->env);
     s->statement_rows = 0;
+    statement_log_begin(s, text);
     audited_begin(s);
     interruptible_begin(s);
     timing_begin(s, text);
@@ -84,9 +85,11 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
     p->entry = e;
 }
 
+/* For the node's log and for the audit log. */
 static inline void audit_statement(struct sql_session *s, const PgQuery__Node *node, slice text,
                                    status st)
 {
+    statement_log_end(s, node, text, st);
     if (UNLIKELY(s->audit.classes != 0))
         audited_record(s, node, text, st);
 }
@@ -199,6 +202,7 @@ static inline status run_request(struct sql_session *s, struct request *q)
             return st;
         }
         advisory_undo_statement(s);
+        s->log.replays++;
     }
 }
 
@@ -255,6 +259,7 @@ status portal_send_rows(struct portal *x, uint64_t rows_max, bool *suspended)
     bool   wanted = x->run.statement->has_rows && !x->silent;
     status st = runner_drain(&x->run, rows_max, wanted ? send_batch : NULL, x);
 
+    statement_log_plan(x->run.context->session, &x->run, !st_ok(st));
     /* Suspended even when no row is left: the client asks once more. */
     *suspended = st_ok(st) && rows_max > 0 && x->run.drained == rows_max;
     return st;

@@ -150,6 +150,7 @@ void sql_server_free(struct sql_server *s)
         return;
     ASSERT(s->session_count == 0);
     yields_set_disturber(s->env, DISTURB_PLANS, NULL, NULL);
+    lock_log_stop(s->lock_log);
     peers_stop(s);
     feed_free(s->feed);
     umap_deinit(&s->by_process_id);
@@ -979,6 +980,7 @@ status session_open(struct sql_server *server, const struct session_start *start
     s->start_us = s->context.statement_start_us;
     s->open = true;
     s->settings_changed = true;
+    session_count(s, COUNT_SESSIONS);
     session_get_ready(s);
     *out = s;
     return STATUS_OK;
@@ -992,6 +994,8 @@ void session_close(struct sql_session *s)
 {
     if (s == NULL)
         return;
+    if (s->open && s->txn != NULL && !s->place.is_twin)
+        session_count(s, COUNT_ROLLBACKS);
     s->open = false;
     timing_close(s);
     if (s->fiber != NULL && s->fiber == fiber_self(s->server->env))
@@ -1027,6 +1031,7 @@ void session_close(struct sql_session *s)
     heap_free(s->user);
     heap_free(s->database);
     heap_free(s->client_address);
+    heap_free(s->log.plan);
     heap_free(s->search_path_text);
     audited_deinit(s);
     if (s->travel != NULL)

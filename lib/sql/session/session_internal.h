@@ -10,6 +10,7 @@
 #include "env/env.h"
 #include "jobs/runner.h"
 #include "sql/bind/bind.h"
+#include "sql/catalog/counters.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
 #include "sql/routine_calls.h"
@@ -20,6 +21,7 @@
 #include "sql/session/process_id.h"
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
+#include "sql/session/statement_log.h"
 #include "sql/session/temp_sweeper.h"
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
@@ -105,6 +107,7 @@ struct sql_server {
     uint64_t                    replays_attempted, replays_succeeded, replays_diverged;
     struct time_zones          *zones; /* types/timezone.h */
     struct statement_stats     *stats;
+    struct lock_log            *lock_log; /* NULL before its first use */
     struct metric_histogram     statement_us;
     struct server_timing       *timing;                  /* timing.h; NULL: there is no tracer */
     uint64_t                    log_position;            /* monitoring.c */
@@ -241,6 +244,7 @@ struct sql_session {
     const struct tls_info *tls; /* NULL: the connection is plain */
     struct identity        identity;
     struct audited         audit;
+    struct statement_log   log;
     struct role_usage     *usage;
     uint64_t               limits_digest; /* of the role's settings when they were last read */
     bool                   is_counted;    /* against limits of connections */
@@ -302,6 +306,9 @@ status session_of_call(const struct fn_call *call, struct sql_session **out) MUS
 uint64_t         server_log_position(struct sql_server *server, uint64_t heard);
 /* peers.c: the same of all nodes that answer. */
 status MAY_YIELD peers_log_position(struct sql_session *s, uint64_t *out) MUST_CHECK;
+
+/* monitoring.c: add one to a counter of the session's database. */
+void session_count(const struct sql_session *s, enum counter which);
 
 /* long_names.c: send a notice for each name in the text that the parser cuts. */
 status MAY_YIELD session_note_long_names(struct sql_session *s, slice text) MUST_CHECK;
@@ -458,6 +465,9 @@ void MAY_YIELD   peers_stop(struct sql_server *server);
 /* What all nodes answer, whoever asks. */
 status MAY_YIELD peers_survey(struct sql_session *s, struct arena *a,
                               const struct activity_query *q, struct activity *out) MUST_CHECK;
+/* pg_stat_statements_reset() on all nodes that answer. */
+status MAY_YIELD peers_reset_statements(struct sql_session *s, const char *database,
+                                        const char *user, uint64_t id) MUST_CHECK;
 /* Whether that session of any node has exported the snapshot, in this session's database. */
 status MAY_YIELD peers_find_snapshot(struct sql_session *s, uint32_t process_id, hlc_ts ts,
                                      bool *found) MUST_CHECK;

@@ -1,4 +1,4 @@
-/* The functions of the extension pg_stat_statements, over the statistics that the node keeps anyway. */
+/* The functions of the extension pg_stat_statements, over the statistics that all nodes keep anyway. */
 #include "sql/access/access.h"
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
@@ -22,26 +22,25 @@ enum {
 };
 
 struct listing {
-    struct statement_info *statements;
-    size_t                 count, next;
+    struct activity all;
+    size_t          next;
 };
 
-static status open_stats(struct fn_call *call, struct statement_stats **out)
+static status open_session(struct fn_call *call, struct sql_session **out)
 {
-    if (call->context->session == NULL)
+    *out = call->context->session;
+    if (*out == NULL)
         return status_new(ST_WRONG_STATE, "%s() needs a session", call->fn->name);
-    *out = call->context->session->server->stats;
     return catalog_view_prove(call->context->catalog);
 }
 
-static status list_all(struct fn_call *call, struct arena *a, struct statement_stats **stats,
-                       struct listing *out)
+static status list_all(struct fn_call *call, struct arena *a, struct activity *out)
 {
-    bool more;
+    struct sql_session *s;
 
-    TRY_RETURN(open_stats(call, stats));
-    out->statements = statement_stats_list(*stats, a, &(struct statement_page){.limit = SIZE_MAX},
-                                           &out->count, &more);
+    TRY_RETURN(open_session(call, &s));
+    TRY_RETURN(peers_survey(s, a, &(struct activity_query){.statements = true}, out));
+    statement_infos_sort(s->heap, out->statements, out->statement_count, STATEMENTS_BY_TOTAL_TIME);
     return STATUS_OK;
 }
 
@@ -75,17 +74,16 @@ FN_SET(pg_stat_statements)
 {
     struct sql_context          *c = call->context;
     struct listing              *l = *cursor;
-    struct statement_stats      *stats;
     const struct statement_info *s;
     bool                         may_see;
 
     if (l == NULL) {
         *cursor = l = ARENA_NEW(call->call_arena, struct listing);
-        TRY_RETURN(list_all(call, call->call_arena, &stats, l));
+        TRY_RETURN(list_all(call, call->call_arena, &l->all));
     }
-    if (l->next == l->count)
+    if (l->next == l->all.statement_count)
         return STATUS_NO_DATA;
-    s = &l->statements[l->next++];
+    s = &l->all.statements[l->next++];
     TRY_RETURN(zero_row(call, out));
     TRY_RETURN(find_oids(c->catalog, s, out));
     may_see = out[AT_USER].i == c->user_oid ||
@@ -107,41 +105,55 @@ FN_SET(pg_stat_statements)
 
 FN_SET(pg_stat_statements_info)
 {
-    struct statement_stats *stats;
+    struct activity all;
 
     if (*cursor != NULL)
         return STATUS_NO_DATA;
-    TRY_RETURN(open_stats(call, &stats));
-    *cursor = stats;
-    out[0].i = (int64_t)statement_stats_evicted(stats);
-    out[1].i = statement_stats_reset_us(stats);
+    TRY_RETURN(list_all(call, call->arena, &all));
+    *cursor = call->context->session;
+    out[0].i = (int64_t)all.statements_evicted;
+    out[1].i = statement_stats_reset_us(call->context->session->server->stats);
     out_nulls[1] = out[1].i == 0;
+    return STATUS_OK;
+}
+
+/* The names that entries have in place of these OIDs; NULL: no entry has that OID. */
+static status find_names(struct fn_call *call, const datum *oids, const char **user,
+                         const char **database)
+{
+    struct activity all;
+
+    *user = oids[AT_USER].i == 0 ? "" : NULL;
+    *database = oids[AT_DATABASE].i == 0 ? "" : NULL;
+    if (*user != NULL && *database != NULL)
+        return STATUS_OK;
+    TRY_RETURN(list_all(call, call->arena, &all));
+    for (size_t i = 0; i < all.statement_count; i++) {
+        datum found[2];
+
+        TRY_RETURN(find_oids(call->context->catalog, &all.statements[i], found));
+        if (*user == NULL && found[AT_USER].i == oids[AT_USER].i)
+            *user = all.statements[i].user;
+        if (*database == NULL && found[AT_DATABASE].i == oids[AT_DATABASE].i)
+            *database = all.statements[i].database;
+    }
     return STATUS_OK;
 }
 
 /* (user, database, statement); 0 stands for all. */
 FN(pg_stat_statements_reset)
 {
-    struct sql_context     *c = call->context;
-    struct statement_stats *stats;
-    struct listing          l;
+    struct sql_context *c = call->context;
+    struct sql_session *s;
+    const char         *user, *database;
 
-    TRY_RETURN(list_all(call, call->arena, &stats, &l));
+    TRY_RETURN(open_session(call, &s));
     if (!access_is_superuser(c->catalog, c->user_oid))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for function %s",
                           call->fn->name);
-    for (size_t i = 0; i < l.count; i++) {
-        datum key[3] = {[2].i = (int64_t)l.statements[i].id};
-        bool  is_meant = true;
-
-        TRY_RETURN(find_oids(c->catalog, &l.statements[i], key));
-        for (size_t k = 0; k < ARRAY_LEN(key); k++)
-            is_meant &= args[k].i == 0 || args[k].i == key[k].i;
-        if (is_meant)
-            statement_stats_forget(stats, &l.statements[i]);
-    }
-    if (args[0].i == 0 && args[1].i == 0 && args[2].i == 0)
-        statement_stats_note_reset(stats, sql_now_us(c->env));
+    TRY_RETURN(find_names(call, args, &user, &database));
     out->s = SLICE_EMPTY;
-    return STATUS_OK;
+    return user != NULL && database != NULL
+               ? peers_reset_statements(s, database, user, (uint64_t)args[2].i)
+               : STATUS_OK;
 }

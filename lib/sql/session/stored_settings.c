@@ -116,6 +116,7 @@ static bool waits_for_third_version(enum setting_id id, const char *canonical)
     case SETTING_ENABLE_REGEX_SEARCH:
     case SETTING_ENABLE_REWRITES:
     case SETTING_ENABLE_TERM_STATISTICS:
+    case SETTING_LOG_VALUES:
     case SETTING_PIPELINED_INSERTS:
     case SETTING_RETRY_TIMEOUT:
     case SETTING_SHIP_LARGE_STATEMENTS:

@@ -233,6 +233,14 @@ void transaction_rollback(struct sql_session *s)
     transaction_abandon(s);
 }
 
+/* For a transaction that ends for good, and does not only move to another node. */
+static void count_and_roll_back(struct sql_session *s)
+{
+    if (s->txn != NULL)
+        session_count(s, COUNT_ROLLBACKS);
+    transaction_rollback(s);
+}
+
 static status commit(struct sql_session *s)
 {
     ASSERT(s->series == NULL); /* or rows of statements that have not had their turn would commit */
@@ -266,6 +274,8 @@ status transaction_commit(struct sql_session *s)
     if (!st_ok(st) && s->txn != NULL)
         txn_rollback(s->txn);
     notify_after_commit(s->notifier, st_ok(st));
+    if (s->txn != NULL && (s->open || s->place.is_twin))
+        session_count(s, st_ok(st) ? COUNT_COMMITS : COUNT_ROLLBACKS);
     forget(s);
     settings_end_transaction(s->settings, st_ok(st));
     auto_analyze_wake(s->server);
@@ -296,7 +306,7 @@ status transaction_end_statement(struct sql_session *s, bool failed)
     case BLOCK_IMPLICIT:
         if (!failed)
             return transaction_commit(s);
-        transaction_rollback(s);
+        count_and_roll_back(s);
         return STATUS_OK;
     case BLOCK_EXPLICIT:
         return failed ? fail_block(s) : STATUS_OK;
@@ -509,7 +519,7 @@ status utility_commit(struct sql_session *s, struct utility_call *u)
     status                          st;
 
     if (s->block == BLOCK_FAILED) {
-        transaction_rollback(s);
+        count_and_roll_back(s);
         u->tag = "ROLLBACK"; /* as PostgreSQL answers the COMMIT of a failed block */
         return chain(s, stmt->chain, &own);
     }
@@ -536,7 +546,7 @@ status utility_rollback(struct sql_session *s, struct utility_call *u)
                               "ROLLBACK AND CHAIN can only be used in transaction blocks");
         notice(s, ST_NO_ACTIVE_TRANSACTION, "there is no transaction in progress");
     }
-    transaction_rollback(s);
+    count_and_roll_back(s);
     return chain(s, stmt->chain, &own);
 }
 

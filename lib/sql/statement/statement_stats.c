@@ -1,6 +1,7 @@
 #include "sql/statement/statement_stats.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/arena.h"
@@ -11,7 +12,13 @@
 #include "base/sort.h"
 #include "sql/parse/fingerprint.h"
 
-enum { FINGERPRINT_SIZE_MAX = 4096 };
+enum {
+    FINGERPRINT_SIZE_MAX = 4096,
+    PLAN_SIZE_MAX = 8192,
+    PLAN_WORTH_US = 20 * 1000,
+    PLAN_WORTH_RUNS = 100,
+    PLAN_AGE_US = 60 * 1000 * 1000,
+};
 
 struct statement_entry {
     struct list             link; /* the longest unused first; on its own once it has made room */
@@ -24,7 +31,11 @@ struct statement_entry {
     uint64_t                errors, rows, plans_reused, min_us, max_us;
     int64_t                 last_seen_us;
     double                  squares_us; /* the sum of the squares of the times */
-    struct metric_histogram times_us;   /* its count is the calls, its sum the total */
+    char                   *plan;       /* NULL: none */
+    int64_t                 plan_due_us;
+    uint64_t                plan_runs; /* here, also for clients of other nodes */
+    uint32_t                tables[STATEMENT_TABLES_MAX];
+    struct metric_histogram times_us; /* its count is the calls, its sum the total */
 };
 
 struct statement_stats {
@@ -55,6 +66,7 @@ void statement_entry_unref(struct statement_entry *e)
     if (e == NULL || --e->references > 0)
         return;
     heap_free(e->key);
+    heap_free(e->plan);
     heap_free(e);
 }
 
@@ -147,27 +159,47 @@ void statement_stats_note(struct statement_stats *s, struct statement_entry **he
     metric_observe(&e->times_us, run->elapsed_us);
 }
 
+/* ---- plans ---- */
+
+bool statement_entry_wants_plan(struct statement_entry *e, int64_t now_us, bool is_large_run)
+{
+    return now_us >= e->plan_due_us &&
+           (is_large_run || ++e->plan_runs >= PLAN_WORTH_RUNS ||
+            atomic_load_explicit(&e->times_us.sum, memory_order_relaxed) >= PLAN_WORTH_US);
+}
+
+void statement_stats_keep_plan(struct statement_stats *s, struct statement_entry *e, int64_t now_us,
+                               slice plan, const uint32_t *tables, size_t table_count)
+{
+    size_t size = plan.size;
+
+    if (size > PLAN_SIZE_MAX) { /* whole lines only */
+        const char *end = memrchr(plan.data, '\n', PLAN_SIZE_MAX);
+
+        size = end != NULL ? (size_t)(end - plan.data) + 1 : 0;
+    }
+    heap_free(e->plan);
+    e->plan = heap_must_alloc(s->heap, 1, size + sizeof "...");
+    snprintf(e->plan, size + sizeof "...", "%.*s%s", (int)size, size > 0 ? plan.data : "",
+             size < plan.size ? "..." : "");
+    e->plan_due_us = now_us + PLAN_AGE_US;
+    for (size_t i = 0; i < STATEMENT_TABLES_MAX; i++)
+        e->tables[i] = i < table_count ? tables[i] : 0;
+}
+
 /* ---- lists ---- */
 
-struct ranked {
-    const struct statement_entry *entry;
-    uint64_t                      rank;
-};
-
-static uint64_t rank_of(const struct statement_entry *e, enum statement_order order)
+static uint64_t rank_of(const struct statement_info *x, enum statement_order order)
 {
-    uint64_t calls = atomic_load_explicit(&e->times_us.count, memory_order_relaxed),
-             total_us = atomic_load_explicit(&e->times_us.sum, memory_order_relaxed);
-
     switch (order) {
     case STATEMENTS_BY_TOTAL_TIME:
-        return total_us;
+        return x->total_us;
     case STATEMENTS_BY_MEAN_TIME:
-        return calls > 0 ? total_us / calls : 0;
+        return x->calls > 0 ? x->total_us / x->calls : 0;
     case STATEMENTS_BY_CALLS:
-        return calls;
+        return x->calls;
     case STATEMENTS_BY_LAST_SEEN:
-        return (uint64_t)MAX(e->last_seen_us, 0);
+        return (uint64_t)MAX(x->last_seen_us, 0);
     }
     UNREACHABLE();
 }
@@ -177,32 +209,46 @@ static bool is_before(uint64_t rank, uint64_t id, uint64_t other_rank, uint64_t 
     return rank != other_rank ? rank > other_rank : id < other_id;
 }
 
-static int compare_ranked(const void *a, const void *b, void *ctx)
+static int compare_ranks(const void *a, const void *b, void *ctx)
 {
-    const struct ranked *x = a, *y = b;
+    const struct statement_info *x = a, *y = b;
 
     (void)ctx;
-    if (is_before(x->rank, x->entry->id, y->rank, y->entry->id))
-        return -1;
-    return is_before(y->rank, y->entry->id, x->rank, x->entry->id) ? 1 : 0;
+    return is_before(x->rank, x->id, y->rank, y->id) ? -1
+                                                     : is_before(y->rank, y->id, x->rank, x->id);
+}
+
+void statement_infos_sort(struct heap *heap, struct statement_info *infos, size_t count,
+                          enum statement_order order)
+{
+    for (size_t i = 0; i < count; i++)
+        infos[i].rank = rank_of(&infos[i], order);
+    sort_stable(heap, infos, count, sizeof *infos, compare_ranks, NULL);
 }
 
 /* A bucket's bounds may lie outside of what was seen. */
-static uint64_t quantile(const struct statement_entry *e, double q)
+static uint64_t quantile(const struct statement_info *x, double q)
 {
-    return MAX(e->min_us, MIN(e->max_us, metric_quantile(&e->times_us, q)));
+    return MAX(x->min_us, MIN(x->max_us, metric_quantile(x->times_us, q)));
 }
 
-static void describe(const struct ranked *r, struct arena *a, struct statement_info *out)
+void statement_info_derive(struct statement_info *x)
 {
-    const struct statement_entry *e = r->entry;
-    double                        mean_us;
+    double calls = (double)MAX(x->calls, (uint64_t)1), mean_us = (double)x->total_us / calls;
 
-    *out = (struct statement_info){
+    x->p50_us = quantile(x, 0.5);
+    x->p99_us = quantile(x, 0.99);
+    x->deviation_us = sqrt(fmax(x->squares_us / calls - mean_us * mean_us, 0));
+}
+
+/* Borrows the entry's texts. */
+static struct statement_info describe(const struct statement_entry *e)
+{
+    struct statement_info x = {
         .id = e->id,
-        .database = arena_strdup(a, e->key),
-        .user = arena_strdup(a, e->user),
-        .text = arena_strdup(a, e->text),
+        .database = e->key,
+        .user = e->user,
+        .text = e->text,
         .calls = atomic_load_explicit(&e->times_us.count, memory_order_relaxed),
         .errors = e->errors,
         .rows = e->rows,
@@ -210,38 +256,47 @@ static void describe(const struct ranked *r, struct arena *a, struct statement_i
         .total_us = atomic_load_explicit(&e->times_us.sum, memory_order_relaxed),
         .min_us = e->min_us,
         .max_us = e->max_us,
-        .p50_us = quantile(e, 0.5),
-        .p99_us = quantile(e, 0.99),
         .last_seen_us = e->last_seen_us,
-        .rank = r->rank,
+        .plan = e->plan,
+        .squares_us = e->squares_us,
+        .times_us = &e->times_us,
     };
-    mean_us = (double)out->total_us / (double)out->calls;
-    out->deviation_us = sqrt(fmax(e->squares_us / (double)out->calls - mean_us * mean_us, 0));
+
+    memcpy(x.tables, e->tables, sizeof x.tables);
+    return x;
+}
+
+/* An entry without calls is of a statement that runs for the first time just now, or for another node. */
+static bool is_on_page(const struct statement_info *x, const struct statement_page *page)
+{
+    return (x->calls > 0 || (page->with_plans && x->plan != NULL)) &&
+           (page->id == 0 || page->id == x->id) &&
+           (!page->has_after ||
+            is_before(page->after_rank, page->after_id, rank_of(x, page->order), x->id));
 }
 
 struct statement_info *statement_stats_list(const struct statement_stats *s, struct arena *a,
                                             const struct statement_page *page, size_t *count,
                                             bool *more)
 {
-    struct ranked         *ranked = ARENA_ARRAY(a, struct ranked, hmap_count(&s->by_key) + 1);
-    struct statement_info *infos;
-    size_t                 n = 0;
+    struct statement_info *infos =
+        ARENA_ARRAY(a, struct statement_info, hmap_count(&s->by_key) + 1);
+    size_t n = 0;
 
     LIST_FOR_EACH (it, &s->by_use) {
-        const struct statement_entry *e = CONTAINER_OF(it, struct statement_entry, link);
-        struct ranked                 r = {e, rank_of(e, page->order)};
-
-        /* An entry without calls is of a statement that runs for the first time just now. */
-        if (e->min_us <= e->max_us &&
-            (!page->has_after || is_before(page->after_rank, page->after_id, r.rank, e->id)))
-            ranked[n++] = r;
+        infos[n] = describe(CONTAINER_OF(it, struct statement_entry, link));
+        n += is_on_page(&infos[n], page);
     }
-    sort_stable(s->heap, ranked, n, sizeof *ranked, compare_ranked, NULL);
+    statement_infos_sort(s->heap, infos, n, page->order);
     *count = MIN(n, page->limit);
     *more = n > page->limit;
-    infos = ARENA_ARRAY(a, struct statement_info, *count + 1);
-    for (size_t i = 0; i < *count; i++)
-        describe(&ranked[i], a, &infos[i]);
+    for (struct statement_info *x = infos; x < infos + *count; x++) {
+        x->database = arena_strdup(a, x->database);
+        x->user = arena_strdup(a, x->user);
+        x->text = arena_strdup(a, x->text);
+        x->plan = page->id != 0 && x->plan != NULL ? arena_strdup(a, x->plan) : NULL;
+        statement_info_derive(x);
+    }
     return infos;
 }
 
@@ -252,20 +307,19 @@ uint64_t statement_stats_evicted(const struct statement_stats *s)
 
 /* ---- starting again ---- */
 
-void statement_stats_forget(struct statement_stats *s, const struct statement_info *info)
+void statement_stats_reset(struct statement_stats *s, const char *database, const char *user,
+                           uint64_t id, int64_t now_us)
 {
-    struct statement_entry *e;
+    for (struct list *it = s->by_use.next; it != &s->by_use;) {
+        struct statement_entry *e = CONTAINER_OF(it, struct statement_entry, link);
 
-    begin_key(s, info->database, info->user);
-    buf_append(&s->key, info->text, strlen(info->text) + 1);
-    e = hmap_get(&s->by_key, buf_slice(&s->key));
-    if (e != NULL)
-        unlist(s, e);
-}
-
-void statement_stats_note_reset(struct statement_stats *s, int64_t now_us)
-{
-    s->reset_us = now_us;
+        it = it->next;
+        if ((database[0] == '\0' || strcmp(database, e->key) == 0) &&
+            (user[0] == '\0' || strcmp(user, e->user) == 0) && (id == 0 || id == e->id))
+            unlist(s, e);
+    }
+    if (database[0] == '\0' && user[0] == '\0' && id == 0)
+        s->reset_us = now_us;
 }
 
 int64_t statement_stats_reset_us(const struct statement_stats *s)

@@ -1,5 +1,5 @@
-/* What goes on now: pg_settings, pg_stat_activity, pg_stat_database, pg_locks,
- * pg_blocking_pids(), pg_prepared_statements, pg_cursors. */
+/* What goes on now: pg_settings, pg_stat_activity, pg_locks, pg_blocking_pids(),
+ * pg_prepared_statements, pg_cursors. */
 #include <string.h>
 
 #include "kv/advisory.h"
@@ -171,29 +171,6 @@ status scan_pg_stat_activity(struct rows *r)
         size_t                     at = awaited_lock(&all, s->process_id);
 
         TRY_RETURN(activity_row(r, s, at < all.lock_count ? &all.locks[at] : NULL));
-    }
-    return STATUS_OK;
-}
-
-/* Sessions are counted by database; all else that PostgreSQL counts here, nobody counts. */
-status scan_pg_stat_database(struct rows *r)
-{
-    const struct database_desc **databases;
-    size_t                       count;
-    struct activity              all;
-
-    TRY_RETURN(get_activity(r->c, r->a, (struct activity_query){.sessions = true}, &all));
-    TRY_RETURN(catalog_list_databases(r->v, r->a, &databases, &count));
-    for (size_t i = 0; i < count; i++) {
-        int64_t n = 0;
-
-        for (size_t k = 0; k < all.session_count; k++)
-            n += all.sessions[k].database_oid == databases[i]->oid;
-        row_begin(r);
-        row_int(r, COLUMN_AT(pg_stat_database, datid), databases[i]->oid);
-        row_text(r, COLUMN_AT(pg_stat_database, datname), databases[i]->name);
-        row_int(r, COLUMN_AT(pg_stat_database, numbackends), n);
-        TRY_RETURN(row_end(r));
     }
     return STATUS_OK;
 }

@@ -147,34 +147,3 @@ status scan_pg_tables(struct rows *r)
     }
     return STATUS_OK;
 }
-
-/* pg_stat_user_tables and its kin: which tables there are; nothing is counted. */
-static status stat_rows(struct rows *r, size_t relid, size_t schema, size_t name, bool system)
-{
-    const struct table_desc **list;
-    size_t                    count;
-
-    TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (list[i]->kind != RELATION_TABLE || (!system && list[i]->oid < OID_FIRST_USER))
-            continue;
-        row_begin(r);
-        row_int(r, relid, list[i]->oid);
-        row_text(r, schema, row_schema_name(r, list[i]->schema_oid));
-        row_text(r, name, list[i]->name);
-        TRY_RETURN(row_end(r));
-    }
-    return STATUS_OK;
-}
-
-#define STAT_SCAN(relation, system)                                                                \
-    status scan_##relation(struct rows *r)                                                         \
-    {                                                                                              \
-        return stat_rows(r, COLUMN_AT(relation, relid), COLUMN_AT(relation, schemaname),           \
-                         COLUMN_AT(relation, relname), (system));                                  \
-    }
-
-STAT_SCAN(pg_stat_user_tables, false)
-STAT_SCAN(pg_stat_all_tables, true)
-STAT_SCAN(pg_statio_user_tables, false)
-STAT_SCAN(pg_statio_all_tables, true)

@@ -1,0 +1,110 @@
+#include "sql/catalog/counters.h"
+
+#include "sql/catalog/internal.h"
+
+enum { SWEEP_MIN = 1024 };
+
+struct counted counted_database(struct catalog *c, uint32_t oid)
+{
+    return (struct counted){.catalog = c, .oid = oid, .database_oid = oid};
+}
+
+struct counted counted_relation(struct catalog_view *v, const struct table_desc *t,
+                                uint32_t index_oid)
+{
+    return (struct counted){.catalog = v->catalog,
+                            .oid = index_oid != 0 ? index_oid : t->oid,
+                            .table_oid = t->oid,
+                            .database_oid = t->database_oid};
+}
+
+static uint64_t key_of(const struct counted *x)
+{
+    return counted_key(x->oid, x->table_oid == 0);
+}
+
+static bool is_dropped(const struct catalog *c, const struct counted *x)
+{
+    return !umap_has(&c->objects, x->table_oid != 0 ? object_key(OBJECT_TABLE, x->table_oid)
+                                                    : object_key(OBJECT_DATABASE, x->oid));
+}
+
+/* The sums of a database must not fall when one of its tables is dropped. */
+static void bequeath(struct catalog *c, const struct counters *x)
+{
+    struct counters *database = umap_get(&c->counters, counted_key(x->of.database_oid, true));
+
+    if (database == NULL || database == x)
+        return;
+    database->n[x->of.oid == x->of.table_oid ? COUNT_ROWS_READ : COUNT_ROWS_FETCHED] +=
+        x->n[COUNT_ROWS_READ];
+    for (enum counter k = COUNT_INSERTED; k <= COUNT_DELETED; k++)
+        database->n[k] += x->n[k];
+}
+
+static void sweep(struct catalog *c)
+{
+    uint64_t key;
+    void    *value;
+
+    for (size_t position = 0; umap_next(&c->counters, &position, &key, &value);) {
+        const struct counters *x = value;
+
+        if (!is_dropped(c, &x->of))
+            continue;
+        bequeath(c, x);
+        heap_free(umap_remove(&c->counters, key));
+    }
+    c->counters_kept = umap_count(&c->counters);
+}
+
+int64_t *counters_of(const struct counted *x)
+{
+    struct catalog  *c = x->catalog;
+    struct counters *found = umap_get(&c->counters, key_of(x));
+
+    if (LIKELY(found != NULL))
+        return found->n;
+    if (umap_count(&c->counters) >= 2 * c->counters_kept + SWEEP_MIN)
+        sweep(c);
+    found = heap_must_alloc(c->heap, 1, sizeof *found);
+    *found = (struct counters){.of = *x};
+    found->of.catalog = NULL;
+    umap_put(&c->counters, key_of(x), found);
+    return found->n;
+}
+
+struct counters *counters_list(struct catalog *c, struct arena *a, size_t *count)
+{
+    struct counters *list = ARENA_ARRAY(a, struct counters, umap_count(&c->counters) + 1);
+    uint64_t         key;
+    void            *value;
+
+    *count = 0;
+    for (size_t position = 0; umap_next(&c->counters, &position, &key, &value); ++*count) {
+        list[*count] = *(const struct counters *)value;
+        if (list[*count].of.oid == list[*count].of.table_oid)
+            changes_report(c, &list[*count]);
+    }
+    return list;
+}
+
+void counters_add(struct counters *sum, const int64_t *n, size_t count)
+{
+    for (size_t k = 0; k < MIN(count, (size_t)COUNTER_COUNT); k++) {
+        if (k == COUNT_ANALYZED_US || k == COUNT_AUTO_ANALYZED_US)
+            sum->n[k] = MAX(sum->n[k], n[k]);
+        else
+            sum->n[k] = (int64_t)((uint64_t)sum->n[k] + (uint64_t)n[k]);
+    }
+}
+
+void counters_free(struct catalog *c)
+{
+    uint64_t key;
+    void    *value;
+
+    for (size_t position = 0; umap_next(&c->counters, &position, &key, &value);)
+        heap_free(value);
+    umap_deinit(&c->counters);
+}

@@ -1,0 +1,14 @@
+/* lib/sql/session/sums.h: a node's counters and statistics of statements as parts of a message, and
+ * their sums over the nodes. For activity.c. */
+#ifndef LINERA_SQL_SESSION_SUMS_H
+#define LINERA_SQL_SESSION_SUMS_H
+
+#include "sql/session/activity.h"
+
+void sums_describe(struct arena *a, struct sql_server *server, const Sessions__Query *q,
+                   Sessions__Answer *m);
+/* Fills in the counters and statements of *out, which borrow the answers' strings. */
+void sums_merge(struct arena *a, Sessions__Answer *const *answers, size_t count,
+                struct activity *out);
+
+#endif

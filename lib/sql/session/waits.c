@@ -1,0 +1,75 @@
+/* Which transaction waits for which, from the locks that a survey has found. */
+#include "base/sort.h"
+#include "sql/session/all_nodes.h"
+
+/* A session's advisory locks belong to another transaction than its statements. */
+static bool blocks(const struct lock_fact *other, const struct lock_fact *waiter)
+{
+    return other->txn_id != waiter->txn_id &&
+           (other->process_id == 0 || other->process_id != waiter->process_id) &&
+           lock_conflicts(other->strength, waiter->strength);
+}
+
+/* [first, end) are the entries of the waiter's key. */
+static struct lock_waiting find_blockers(struct arena *a, const struct lock_fact *waiter,
+                                         const struct lock_fact *first, const struct lock_fact *end)
+{
+    const struct lock_fact *found[WAIT_BLOCKERS_MAX], *ahead = NULL;
+    size_t                  count = 0;
+
+    for (const struct lock_fact *l = first; l < end && count < WAIT_BLOCKERS_MAX; l++) {
+        if (l->granted && blocks(l, waiter))
+            found[count++] = l;
+        else if (l->waited_us > (ahead != NULL ? ahead : waiter)->waited_us && blocks(l, waiter))
+            ahead = l;
+    }
+    if (count == 0 && ahead != NULL)
+        found[count++] = ahead;
+    return (struct lock_waiting){
+        waiter, memcpy(arena_alloc(a, count * sizeof *found + 1), found, count * sizeof *found),
+        count};
+}
+
+static int compare_waits(const void *a, const void *b, void *ctx)
+{
+    const struct lock_waiting *x = a, *y = b;
+
+    (void)ctx;
+    return (x->lock->waited_us < y->lock->waited_us) - (x->lock->waited_us > y->lock->waited_us);
+}
+
+struct lock_waiting *activity_waits(struct arena *a, const struct activity *all, size_t *count)
+{
+    struct lock_waiting *waits = ARENA_ARRAY(a, struct lock_waiting, all->lock_count + 1);
+
+    *count = 0;
+    for (size_t first = 0, end = 1; first < all->lock_count; first = end++) {
+        while (end < all->lock_count && all->locks[end].same_key)
+            end++;
+        for (size_t i = first; i < end; i++) {
+            if (!all->locks[i].granted)
+                waits[(*count)++] =
+                    find_blockers(a, &all->locks[i], &all->locks[first], &all->locks[end]);
+        }
+    }
+    sort_stable(arena_heap(a), waits, *count, sizeof *waits, compare_waits, NULL);
+    return waits;
+}
+
+static int compare_to_id(const void *element, const void *key, void *ctx)
+{
+    const struct session_info *s = element;
+
+    (void)ctx;
+    return (s->process_id > *(const uint32_t *)key) - (s->process_id < *(const uint32_t *)key);
+}
+
+const struct session_info *activity_session(const struct activity *all, uint32_t process_id)
+{
+    size_t at = sort_lower_bound(all->sessions, all->session_count, sizeof *all->sessions,
+                                 &process_id, compare_to_id, NULL);
+
+    return at < all->session_count && all->sessions[at].process_id == process_id
+               ? &all->sessions[at]
+               : NULL;
+}
