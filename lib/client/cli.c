@@ -133,52 +133,50 @@ static bool store_number(const char *text, uint64_t *out)
     return errno == 0 && *end == '\0' && end != text && *text != '-';
 }
 
-/* False: the value is not one; a line has been printed. */
-static bool store(const struct cli *c, const struct cli_option *o, const char *value)
+status cli_store(const struct cli_option *o, const char *value)
 {
-    struct cli_list *list;
-    status           st = STATUS_OK;
+    struct cli_list *list = o->value;
 
     switch (o->kind) {
     case CLI_FLAG:
         *(bool *)o->value = true;
-        return true;
+        break;
     case CLI_TEXT:
         *(const char **)o->value = value;
-        return true;
+        break;
     case CLI_LIST:
-        list = o->value;
-        if (list->count == CLI_LIST_MAX) {
-            cli_usage_error(c->program, "--%s can be given %d times at most", o->name,
-                            CLI_LIST_MAX);
-            return false;
-        }
+        if (list->count == CLI_LIST_MAX)
+            return status_new(ST_CONFIG_ERROR, "--%s can be given %d times at most", o->name,
+                              CLI_LIST_MAX);
         list->items[list->count++] = value;
-        return true;
+        break;
     case CLI_CHOICE:
-        if (!is_choice(o->choices, value)) {
-            cli_usage_error(c->program, "--%s takes one of %s, not \"%s\"", o->name, o->choices,
-                            value);
-            return false;
-        }
+        if (!is_choice(o->choices, value))
+            return status_new(ST_CONFIG_ERROR, "--%s takes one of %s, not \"%s\"", o->name,
+                              o->choices, value);
         *(const char **)o->value = value;
-        return true;
+        break;
     case CLI_NUMBER:
-        if (!store_number(value, o->value)) {
-            cli_usage_error(c->program, "--%s takes a whole number, not \"%s\"", o->name, value);
-            return false;
-        }
-        return true;
+        if (!store_number(value, o->value))
+            return status_new(ST_CONFIG_ERROR, "--%s takes a whole number, not \"%s\"", o->name,
+                              value);
+        break;
     case CLI_SIZE:
-        st = format_parse_size(slice_cstr(value), o->value);
-        break;
+        return status_wrap(format_parse_size(slice_cstr(value), o->value), "--%s", o->name);
     case CLI_DURATION:
-        st = format_parse_duration_us(slice_cstr(value), o->value);
-        break;
+        return status_wrap(format_parse_duration_us(slice_cstr(value), o->value), "--%s", o->name);
     }
+    return STATUS_OK;
+}
+
+/* False: the value is not one; a line has been printed. */
+static bool store(const struct cli *c, const struct cli_option *o, const char *value)
+{
+    status st = cli_store(o, value);
+
     if (st_ok(st))
         return true;
-    cli_usage_error(c->program, "--%s: %s", o->name, status_message(st));
+    cli_usage_error(c->program, "%s", status_message(st));
     st_clear(st);
     return false;
 }

@@ -66,6 +66,9 @@ struct cli {
 bool cli_parse(const struct cli *c, int argc, char **argv, const char ***positional,
                size_t *positional_count, int *exit);
 
+/* Give an option a value, which is borrowed, as the command line would. A flag ignores it. */
+status cli_store(const struct cli_option *o, const char *value) MUST_CHECK;
+
 /* "linera-node: <message>; <hint>" on stderr. Frees the status; returns the exit code that fits it.
  */
 int cli_fail(const char *program, status st);

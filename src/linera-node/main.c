@@ -15,6 +15,7 @@
 #include <cjson/cJSON.h>
 #include <sodium.h>
 
+#include "arguments.h"
 #include "backup_places.h"
 #include "base/format.h"
 #include "base/log.h"
@@ -29,35 +30,12 @@
 #include "network.h"
 #include "node/certificates.h"
 #include "node/node.h"
-#include "rpc/distance.h"
 #include "report.h"
 #include "service.h"
-#include "trace/exporter.h"
-
-#define PROGRAM       "linera-node"
-#define STORE_DEFAULT "linera-data"
-#define RPC_DEFAULT   "127.0.0.1:7432"
 
 #define PORTS_VARIABLE "LINERA_PORTS"
 
 enum { STOP_GRACE_US = 10 * 1000 * 1000, PRINT_RETRY_US = 100 * 1000 };
-
-struct arguments {
-    const char *store, *sql, *http, *user, *log_level, *log_format, *pid_file;
-    const char *store_key, *old_store_key, *password_file;
-    const char *rpc, *join, *advertise, *locality, *certs, *token;
-    uint64_t    expect;
-    uint64_t    sql_memory, cache, stores, ready_fd, connections;
-    uint64_t    max_offset_us, key_timeout_us;
-    bool        insecure, admin_only, chaos, restart;
-
-    const char          *distances_text;
-    struct rpc_distances distances;
-
-    struct cli_list backup_to;
-    const char     *backup_credentials;
-    const char     *otlp_endpoint;
-};
 
 /* Where this node listens. */
 struct hosts {
@@ -518,123 +496,16 @@ static int serve(struct server *s)
 
 int main(int argc, char **argv)
 {
-    struct server           s = {.args = {.store = STORE_DEFAULT,
-                                          .key_timeout_us = STORE_KEY_TIMEOUT_US,
-                                          .sql = "127.0.0.1:5432",
-                                          .http = "127.0.0.1:8432",
-                                          .user = NULL,
-                                          .log_level = "info",
-                                          .log_format = "text",
-                                          .ready_fd = UINT64_MAX,
-                                          .connections = 20000}};
-    struct arguments       *a = &s.args;
-    const struct cli_option options[] = {
-        {"store", 's', CLI_TEXT, "DIR",
-         "data directory (default " STORE_DEFAULT "); mem: keeps everything in memory", NULL,
-         &a->store},
-        {"sql", 0, CLI_TEXT, "HOST:PORT", "PostgreSQL protocol (default 127.0.0.1:5432)", NULL,
-         &a->sql},
-        {"http", 0, CLI_TEXT, "HOST:PORT", "control plane and metrics (default 127.0.0.1:8432)",
-         NULL, &a->http},
-        {"user", 'U', CLI_TEXT, "NAME", "first superuser of a new store (default: your user name)",
-         NULL, &a->user},
-        {"sql-memory", 0, CLI_SIZE, "SIZE",
-         "memory for running statements (default: a quarter of the machine's or container's)", NULL,
-         &a->sql_memory},
-        {"connections", 0, CLI_NUMBER, "N", "clients at once (default 20000)", NULL,
-         &a->connections},
-        {"max-offset", 0, CLI_DURATION, "TIME",
-         "largest clock difference between nodes (default 250ms)", NULL, &a->max_offset_us},
-        {"insecure", 0, CLI_FLAG, NULL,
-         "no TLS and no passwords, on any address: for trusted networks", NULL, &a->insecure},
-        {"admin-only", 0, CLI_FLAG, NULL, "let in nothing but an administrator's certificate", NULL,
-         &a->admin_only},
-        {"log-level", 0, CLI_CHOICE, "LEVEL", "what is logged on stderr", "debug|info|warn|error",
-         &a->log_level},
-        {"log-format", 0, CLI_CHOICE, "FORMAT", "how it is logged", "json|text", &a->log_format},
-        {"pid-file", 0, CLI_TEXT, "FILE", "write the process id there when ready", NULL,
-         &a->pid_file},
-        {"ready-fd", 0, CLI_NUMBER, "N",
-         "write a line to this descriptor when ready, then close it", NULL, &a->ready_fd},
-        {"cache", 0, CLI_SIZE, "SIZE",
-         "memory for blocks of the store's tables (default: an eighth of the machine's or "
-         "container's)",
-         NULL, &a->cache},
-        {"store-key", 0, CLI_TEXT, "FILE",
-         "encrypt the store with this key (32 bytes or 64 hex digits); '|COMMAND' prints it", NULL,
-         &a->store_key},
-        {"old-store-key", 0, CLI_TEXT, "FILE", "the previous store key", NULL, &a->old_store_key},
-        {"key-timeout", 0, CLI_DURATION, "TIME",
-         "how long a key command may take, and is tried again (default 20s)", NULL,
-         &a->key_timeout_us},
-        {"stores", 0, CLI_NUMBER, "N", "stores of this node; only 1 is supported", NULL,
-         &a->stores},
-        {"rpc", 0, CLI_TEXT, "HOST:PORT", "node to node (default " RPC_DEFAULT ")", NULL, &a->rpc},
-        {"join", 0, CLI_TEXT, "HOST:PORT,...", "--rpc addresses of the cluster to join", NULL,
-         &a->join},
-        {"expect", 0, CLI_NUMBER, "N",
-         "with --join, on new stores: found a cluster once N of them see each other", NULL,
-         &a->expect},
-        {"advertise", 0, CLI_TEXT, "HOST", "name that other nodes and clients reach this one by",
-         NULL, &a->advertise},
-        {"locality", 0, CLI_TEXT, "KEY=VALUE,...", "where the node is: region=eu-west-1,zone=a",
-         NULL, &a->locality},
-        {"restart", 0, CLI_FLAG, NULL, "after a crash start again, as the same process", NULL,
-         &a->restart},
-        {"distances", 0, CLI_TEXT, "REGION=MS,...",
-         "pretend these round trips to other regions, for trials", NULL, &a->distances_text},
-        {"chaos", 0, CLI_FLAG, NULL, "take faults from linera-chaos, for trials", NULL, &a->chaos},
-        {"password-file", 0, CLI_TEXT, "FILE", "password of the first superuser, if it has none",
-         NULL, &a->password_file},
-        {"certs", 0, CLI_TEXT, "DIR", "directory of certificates (default: certs in the store)",
-         NULL, &a->certs},
-        {"token", 0, CLI_TEXT, "@FILE|TOKEN",
-         "with --join, once: the join token that gets this node its certificate", NULL, &a->token},
-        {"backup-to", 0, CLI_LIST, "PREFIX",
-         "allow backups below this directory or s3://bucket/path; may be repeated", NULL,
-         &a->backup_to},
-        {"backup-credentials", 0, CLI_TEXT, "FILE",
-         "keys and endpoint of S3 (default: the AWS_* variables)", NULL, &a->backup_credentials},
-        {"otlp-endpoint", 0, CLI_TEXT, "URL",
-         "send traces to this OpenTelemetry collector, by OTLP over HTTP", NULL, &a->otlp_endpoint},
-        {0},
-    };
-    const struct cli cli = {PROGRAM, "[--store DIR] [options]", "The LineraDB server.", options, 0};
-    const char     **positional;
-    size_t           count;
+    struct server s = {.argv = argv};
 
     if (argc == 3 && strcmp(argv[1], "--report-crash") == 0) /* by a node that ends */
         return report_crash(argv[2]);
-    s.argv = argv;
     cli_start();
-    if (!cli_parse(&cli, argc, argv, &positional, &count, &s.exit))
-        return s.exit;
-    if (a->stores > 1)
-        return cli_fail(PROGRAM, status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                                        "--stores above 1 is not supported yet"),
-                                             "see docs/limits.md"));
-    if (a->admin_only && a->insecure)
-        return cli_usage_error(PROGRAM, "--admin-only and --insecure exclude each other");
-    if (a->key_timeout_us == 0)
-        return cli_usage_error(PROGRAM, "--key-timeout must be above 0");
-    if (a->distances_text != NULL) {
-        status st = rpc_parse_distances(a->distances_text, &a->distances);
-
-        if (!st_ok(st)) {
-            s.exit = cli_usage_error(PROGRAM, "--distances: %s", status_message(st));
-            st_clear(st);
-            return s.exit;
-        }
+    if (arguments_read(argc, argv, &s.args, &s.exit)) {
+        /* The reader of the log or of the ready line may go; the node stays. */
+        signal(SIGPIPE, SIG_IGN);
+        s.exit = serve(&s);
     }
-    if (a->otlp_endpoint != NULL) {
-        status st = exporter_check_endpoint(a->otlp_endpoint);
-
-        if (!st_ok(st)) {
-            s.exit = cli_usage_error(PROGRAM, "--otlp-endpoint: %s", status_message(st));
-            st_clear(st);
-            return s.exit;
-        }
-    }
-    signal(SIGPIPE, SIG_IGN); /* whoever reads the log or the ready line may go; the node stays */
-    return serve(&s);
+    arguments_deinit(&s.args);
+    return s.exit;
 }

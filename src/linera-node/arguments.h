@@ -1,0 +1,39 @@
+/* src/linera-node/arguments.h: the node's options, from the command line and from --config. */
+#ifndef LINERA_NODE_PROGRAM_ARGUMENTS_H
+#define LINERA_NODE_PROGRAM_ARGUMENTS_H
+
+#include "base/arena.h"
+#include "client/cli.h"
+#include "rpc/distance.h"
+
+#define PROGRAM       "linera-node"
+#define STORE_DEFAULT "linera-data"
+#define RPC_DEFAULT   "127.0.0.1:7432"
+
+struct arguments {
+    const char *store, *sql, *http, *user, *log_level, *log_format, *pid_file;
+    const char *store_key, *old_store_key, *password_file;
+    const char *rpc, *join, *advertise, *locality, *certs, *token;
+    uint64_t    expect;
+    uint64_t    sql_memory, cache, stores, ready_fd, connections;
+    uint64_t    max_offset_us, key_timeout_us;
+    bool        insecure, admin_only, chaos, restart;
+
+    const char          *distances_text;
+    struct rpc_distances distances;
+
+    struct cli_list backup_to;
+    const char     *backup_credentials;
+    const char     *otlp_endpoint;
+
+    const char   *config;
+    bool          prints_config;
+    struct arena *arena; /* the texts of that file */
+};
+
+/* Serves --help, --version and --print-config. False: the program ends with *exit. In either case
+ * arguments_deinit() follows. */
+bool arguments_read(int argc, char **argv, struct arguments *a, int *exit);
+void arguments_deinit(struct arguments *a);
+
+#endif

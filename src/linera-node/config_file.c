@@ -1,0 +1,180 @@
+#include "config_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/ascii.h"
+
+enum { FILE_SIZE_MAX = 1 << 20 };
+
+/* These say how to read the others. */
+static bool belongs_in_file(const struct cli_option *o)
+{
+    return strcmp(o->name, "config") != 0 && strcmp(o->name, "print-config") != 0;
+}
+
+/* ---- reading ---- */
+
+static status store_flag(const struct cli_option *o, slice value)
+{
+    static const char *const words[] = {"false", "true", "off", "on", "no", "yes"};
+
+    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+        if (ascii_eq_any_case(value, words[i])) {
+            *(bool *)o->value = i % 2 == 1;
+            return STATUS_OK;
+        }
+    }
+    return status_new(ST_CONFIG_ERROR, "%s is true or false, not \"%.*s\"", o->name,
+                      SLICE_FMT(value));
+}
+
+static slice without_quotes(slice value)
+{
+    bool is_quoted = value.size >= 2 && (value.data[0] == '"' || value.data[0] == '\'') &&
+                     value.data[value.size - 1] == value.data[0];
+
+    return is_quoted ? slice_make(value.data + 1, value.size - 2) : value;
+}
+
+/* An error repeats no line: it may hold a token. */
+static status take_line(struct arena *a, slice line, const struct cli_option *options, bool *seen)
+{
+    const char *equals = memchr(line.data, '=', line.size);
+    slice       name, value;
+
+    if (equals == NULL || memchr(line.data, '\0', line.size) != NULL)
+        return status_new(ST_CONFIG_ERROR, "expected \"name = value\", in UTF-8");
+    name = ascii_trim(slice_make(line.data, (size_t)(equals - line.data)));
+    value = ascii_trim(slice_from(line, (size_t)(equals - line.data) + 1));
+    if (without_quotes(value).size == value.size && memmem(value.data, value.size, " #", 2) != NULL)
+        return status_new(
+            ST_CONFIG_ERROR,
+            "a comment needs a line of its own, and a value with \" #\" needs quotes");
+    value = without_quotes(value);
+    for (const struct cli_option *o = options; o->name != NULL; o++) {
+        if (!slice_eq(name, slice_cstr(o->name)) || !belongs_in_file(o))
+            continue;
+        if (seen[o - options] && o->kind != CLI_LIST)
+            return status_new(ST_CONFIG_ERROR, "%s is given twice", o->name);
+        if (value.size == 0)
+            return status_new(ST_CONFIG_ERROR, "%s has no value", o->name);
+        seen[o - options] = true;
+        return o->kind == CLI_FLAG ? store_flag(o, value) : cli_store(o, arena_cstr(a, value));
+    }
+    return status_new(ST_CONFIG_ERROR, "unknown option \"%.*s\"", (int)MIN(name.size, (size_t)24),
+                      name.data);
+}
+
+static status read_all(struct arena *a, const char *path, slice *out)
+{
+    char *text = arena_alloc(a, FILE_SIZE_MAX + 1);
+    FILE *f = fopen(path, "r");
+    int   error = errno;
+
+    if (f != NULL) {
+        *out = slice_make(text, fread(text, 1, FILE_SIZE_MAX + 1, f));
+        error = ferror(f) ? errno : out->size > FILE_SIZE_MAX ? EFBIG : 0;
+        fclose(f);
+    }
+    return f != NULL && error == 0
+               ? STATUS_OK
+               : status_new(ST_CONFIG_ERROR, "could not read --config \"%s\": %s", path,
+                            strerror(error));
+}
+
+status config_file_read(struct arena *a, const char *path, const struct cli_option *options)
+{
+    SCOPED(arena) struct arena *scratch = arena_new(NULL, NULL);
+    size_t                      count = 0;
+    bool                       *seen;
+    slice                       rest = SLICE_EMPTY;
+
+    while (options[count].name != NULL)
+        count++;
+    seen = ARENA_ARRAY(scratch, bool, count + 1);
+    TRY_RETURN(read_all(scratch, path, &rest));
+    if (slice_starts_with(rest, SLICE_LIT("\xef\xbb\xbf"))) /* as Windows saves it */
+        rest = slice_from(rest, 3);
+    for (size_t number = 1; rest.size > 0; number++) {
+        const char *end = memchr(rest.data, '\n', rest.size);
+        size_t      size = end != NULL ? (size_t)(end - rest.data) + 1 : rest.size;
+        slice       line = ascii_trim(slice_make(rest.data, size));
+
+        if (line.size > 0 && line.data[0] != '#')
+            TRY_RETURN(status_wrap(take_line(a, line, options, seen), "%s:%zu", path, number));
+        rest = slice_from(rest, size);
+    }
+    return STATUS_OK;
+}
+
+/* ---- printing: an option without a value is a comment ---- */
+
+static void print_text(const struct cli_option *o, const char *text)
+{
+    slice value = slice_cstr(text != NULL ? text : "");
+    bool  needs_quotes = ascii_trim(value).size != value.size ||
+                        without_quotes(value).size != value.size ||
+                        strstr(value.data, " #") != NULL;
+
+    if (value.size == 0)
+        printf("# %s = %s\n", o->name, o->argument);
+    else if (strcmp(o->name, "token") == 0 && value.data[0] != '@')
+        printf("# %s is set, and not shown\n", o->name);
+    else
+        printf(needs_quotes ? "%s = \"%s\"\n" : "%s = %s\n", o->name, text);
+}
+
+/* Exactly, in the largest unit that divides it. */
+static void print_number(const struct cli_option *o, uint64_t n)
+{
+    static const char *const sizes[] = {"", "KiB", "MiB", "GiB"}, *const times[] = {"us", "ms",
+                                                                                    "s"};
+    size_t unit = 0;
+
+    if (n == UINT64_MAX || (n == 0 && o->kind != CLI_NUMBER)) {
+        print_text(o, NULL);
+        return;
+    }
+    for (; o->kind == CLI_SIZE && n % 1024 == 0 && unit + 1 < ARRAY_LEN(sizes); unit++)
+        n /= 1024;
+    for (; o->kind == CLI_DURATION && n % 1000 == 0 && unit + 1 < ARRAY_LEN(times); unit++)
+        n /= 1000;
+    printf("%s = %" PRIu64 "%s\n", o->name, n, o->kind == CLI_DURATION ? times[unit] : sizes[unit]);
+}
+
+static void print_option(const struct cli_option *o)
+{
+    const struct cli_list *list = o->value;
+
+    switch (o->kind) {
+    case CLI_FLAG:
+        printf("%s = %s\n", o->name, *(const bool *)o->value ? "true" : "false");
+        break;
+    case CLI_TEXT:
+    case CLI_CHOICE:
+        print_text(o, *(const char *const *)o->value);
+        break;
+    case CLI_LIST:
+        for (size_t i = 0; i < MAX(list->count, (size_t)1); i++)
+            print_text(o, i < list->count ? list->items[i] : NULL);
+        break;
+    case CLI_NUMBER:
+    case CLI_SIZE:
+    case CLI_DURATION:
+        print_number(o, *(const uint64_t *)o->value);
+        break;
+    }
+}
+
+void config_file_print(const struct cli_option *options)
+{
+    for (const struct cli_option *o = options; o->name != NULL; o++) {
+        if (!belongs_in_file(o))
+            continue;
+        printf("%s# %s\n", o > options ? "\n" : "", o->text);
+        print_option(o);
+    }
+}
