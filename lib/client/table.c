@@ -231,7 +231,7 @@ static void print_lines(const struct table *t, const struct table_style *s)
     FILE *out = s->out;
     bool  markdown = s->format == TABLE_FORMAT_MARKDOWN, header = s->header && !s->bare;
 
-    for (int i = header ? -1 : 0; i < t->rows; i++) {
+    for (int i = header && s->rows_before == 0 ? -1 : 0; i < t->rows; i++) {
         fputs(markdown ? "| " : "", out);
         for (int c = 0; c < t->columns; c++) {
             fputs(c > 0 ? separator(s) : "", out);
@@ -247,8 +247,11 @@ static void print_lines(const struct table *t, const struct table_style *s)
             fputc('\n', out);
         }
     }
+    if (s->has_more)
+        return;
     if (s->format == TABLE_FORMAT_UNALIGNED && header && !s->uncounted)
-        fprintf(out, "(%d row%s)\n", t->rows, t->rows == 1 ? "" : "s");
+        fprintf(out, "(%lld row%s)\n", s->rows_before + t->rows,
+                s->rows_before + t->rows == 1 ? "" : "s");
     if (s->footers != NULL &&
         (s->format == TABLE_FORMAT_UNALIGNED || s->format == TABLE_FORMAT_TSV))
         fputs(s->footers, out);
@@ -260,7 +263,7 @@ static void print_pairs(const struct table *t, const struct table_style *s)
     FILE *out = s->out;
 
     for (int i = 0; i < t->rows; i++) {
-        if (i > 0 && s->format == TABLE_FORMAT_UNALIGNED)
+        if (s->rows_before + i > 0 && s->format == TABLE_FORMAT_UNALIGNED)
             fputc('\n', out);
         for (int c = 0; c < t->columns; c++) {
             put_name(s, t->name(t->source, c));
@@ -275,16 +278,17 @@ static void print_html(const struct table *t, const struct table_style *s)
 {
     FILE *out = s->out;
 
-    fprintf(out, "<table border=\"%d\">\n",
-            (s->frame == TABLE_FRAME_NONE   ? 0
-             : s->frame == TABLE_FRAME_FULL ? 2
-                                            : 1));
-    if (s->title != NULL && !s->bare) {
+    if (s->rows_before == 0)
+        fprintf(out, "<table border=\"%d\">\n",
+                (s->frame == TABLE_FRAME_NONE   ? 0
+                 : s->frame == TABLE_FRAME_FULL ? 2
+                                                : 1));
+    if (s->title != NULL && !s->bare && s->rows_before == 0) {
         fputs("  <caption>", out);
         put_html(out, s->title);
         fputs("</caption>\n", out);
     }
-    for (int i = s->bare ? 0 : -1; i < t->rows; i++) {
+    for (int i = s->bare || s->rows_before > 0 ? 0 : -1; i < t->rows; i++) {
         fputs(i < 0 ? "  <tr>\n" : "  <tr valign=\"top\">\n", out);
         for (int c = 0; c < t->columns; c++) {
             fprintf(out, i < 0 ? "    <th align=\"center\">" : "    <td align=\"%s\">",
@@ -297,9 +301,12 @@ static void print_html(const struct table *t, const struct table_style *s)
         }
         fputs("  </tr>\n", out);
     }
+    if (s->has_more)
+        return;
     fputs("</table>\n", out);
     if (!s->uncounted && !s->bare)
-        fprintf(out, "<p>(%d row%s)<br />\n</p>\n", t->rows, t->rows == 1 ? "" : "s");
+        fprintf(out, "<p>(%lld row%s)<br />\n</p>\n", s->rows_before + t->rows,
+                s->rows_before + t->rows == 1 ? "" : "s");
 }
 
 cJSON *table_json_value(enum table_kind kind, const char *text)
@@ -349,32 +356,25 @@ static void print_json(const struct table *t, const struct table_style *s)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     const char                **keys = distinct_keys(a, t);
-    cJSON                      *document = cJSON_CreateObject(), *rows;
-    char                       *text;
+    bool                        is_document = s->format == TABLE_FORMAT_JSON;
 
-    cJSON_AddNumberToObject(document, "version", 1);
-    rows = cJSON_AddArrayToObject(document, "rows");
+    if (is_document && s->rows_before == 0)
+        fputs("{\"version\":1,\"rows\":[", s->out);
     for (int i = 0; i < t->rows; i++) {
         cJSON *row = cJSON_CreateObject();
+        char  *text;
 
         for (int c = 0; c < t->columns; c++)
             cJSON_AddItemToObject(
                 row, keys[c], table_json_value(t->kind(t->source, c), t->cell(t->source, i, c)));
-        if (s->format == TABLE_FORMAT_NDJSON) {
-            text = cJSON_PrintUnformatted(row);
-            fprintf(s->out, "%s\n", text);
-            cJSON_free(text);
-            cJSON_Delete(row);
-        } else {
-            cJSON_AddItemToArray(rows, row);
-        }
-    }
-    if (s->format == TABLE_FORMAT_JSON) {
-        text = cJSON_PrintUnformatted(document);
-        fprintf(s->out, "%s\n", text);
+        text = cJSON_PrintUnformatted(row);
+        fprintf(s->out, "%s%s%s", is_document && s->rows_before + i > 0 ? "," : "", text,
+                is_document ? "" : "\n");
         cJSON_free(text);
+        cJSON_Delete(row);
     }
-    cJSON_Delete(document);
+    if (is_document && !s->has_more)
+        fputs("]}\n", s->out);
 }
 
 void table_print(const struct table *t, const struct table_style *style)

@@ -61,6 +61,11 @@ struct table_style {
     int               width_max; /* table, vertical: wrap values to fit into it; 0: no limit */
     FILE             *out;
     bool              terminal; /* `out` is one: control characters are shown, not sent */
+
+    /* A long result is printed in parts, none of which but the last may be empty. */
+    long long rows_before;
+    bool      has_more;
+    int      *widths; /* of the columns so far, which only grow; NULL: not kept */
 };
 
 /* Columns of a terminal that the format table takes. Names, numbers and short values are not

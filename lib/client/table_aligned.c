@@ -254,10 +254,10 @@ static void print_title(const struct table_style *s, int width, FILE *out)
     fprintf(out, "%*s%s\n", MAX((width - title_width) / 2, 0), "", s->title);
 }
 
-static void print_row_count(const struct table_style *s, int rows, FILE *out)
+static void print_row_count(const struct table_style *s, long long rows, FILE *out)
 {
     if (!s->uncounted && !s->bare)
-        fprintf(out, "(%d row%s)\n", rows, rows == 1 ? "" : "s");
+        fprintf(out, "(%lld row%s)\n", rows, rows == 1 ? "" : "s");
     if (s->footers != NULL && !s->bare)
         fputs(s->footers, out);
 }
@@ -271,17 +271,23 @@ void table_print_aligned(const struct table *t, const struct table_style *s)
 
     if (rest == NULL)
         abort();
-    print_title(s, total_width(s, widths, columns), out);
-    if (border_of(s) == 2)
-        rule(s, widths, columns, out);
-    if (!s->bare)
-        table_header(t, s, widths);
+    for (int c = 0; s->widths != NULL && c < columns; c++)
+        s->widths[c] = widths[c] = MAX(widths[c], s->widths[c]);
+    if (s->rows_before == 0) {
+        print_title(s, total_width(s, widths, columns), out);
+        if (border_of(s) == 2)
+            rule(s, widths, columns, out);
+        if (!s->bare)
+            table_header(t, s, widths);
+    }
     for (int i = 0; i < t->rows && columns > 0; i++)
         table_row(t, s, i, widths, rest);
-    if (border_of(s) == 2)
-        rule(s, widths, columns, out);
-    print_row_count(s, t->rows, out);
-    fputc('\n', out);
+    if (!s->has_more) {
+        if (border_of(s) == 2)
+            rule(s, widths, columns, out);
+        print_row_count(s, s->rows_before + t->rows, out);
+        fputc('\n', out);
+    }
     free(widths);
     free(rest);
 }
@@ -294,9 +300,9 @@ struct record_widths {
     bool names_break;
 };
 
-static void record_text(const struct table_style *s, int record, char *text, size_t size)
+static void record_text(const struct table_style *s, long long record, char *text, size_t size)
 {
-    snprintf(text, size, border_of(s) == 0 ? "* Record %d" : "[ RECORD %d ]", record);
+    snprintf(text, size, border_of(s) == 0 ? "* Record %lld" : "[ RECORD %lld ]", record);
 }
 
 /* Between a name and its value. */
@@ -338,7 +344,8 @@ static struct record_widths record_widths(const struct table *t, const struct ta
 }
 
 /* "-[ RECORD 1 ]+------": the rule above a record, its text over the rule as far as it reaches. */
-static void record_rule(const struct table_style *s, int record, const struct record_widths *w)
+static void record_rule(const struct table_style *s, long long record,
+                        const struct record_widths *w)
 {
     FILE *out = s->out;
     char  text[64] = "";
@@ -390,8 +397,9 @@ void table_print_vertical(const struct table *t, const struct table_style *s)
 {
     struct record_widths w;
 
-    print_title(s, 0, s->out);
-    if (t->rows == 0) {
+    if (s->rows_before == 0)
+        print_title(s, 0, s->out);
+    if (s->rows_before + t->rows == 0) {
         print_row_count(s, 0, s->out);
         fputc('\n', s->out);
         return;
@@ -399,12 +407,14 @@ void table_print_vertical(const struct table *t, const struct table_style *s)
     w = record_widths(t, s);
     for (int i = 0; i < t->rows; i++) {
         if (!s->bare)
-            record_rule(s, i + 1, &w);
-        else if (border_of(s) == 2 || (i > 0 && border_of(s) > 0))
+            record_rule(s, s->rows_before + i + 1, &w);
+        else if (border_of(s) == 2 || (s->rows_before + i > 0 && border_of(s) > 0))
             record_rule(s, 0, &w);
         for (int c = 0; c < t->columns; c++)
             record_column(s, t->name(t->source, c), table_cell(t, s, i, c), &w);
     }
+    if (s->has_more)
+        return;
     if (border_of(s) == 2)
         record_rule(s, 0, &w);
     if (s->footers != NULL && !s->bare)

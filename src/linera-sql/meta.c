@@ -364,6 +364,7 @@ static const struct meta {
     {"c", do_connect, "[DATABASE|URL [USER [HOST [PORT]]]]", "connect to another database", false},
     {"connect", do_connect, "", NULL, false},
     {"conninfo", do_conninfo, "", "say where we are connected", false},
+    {"status", do_status, "", "the connection, its session and transaction, and the cluster", false},
     {"password", do_password, "[ROLE]", "change a password; neither the node nor the history sees it", false},
 
     {"cd", do_cd, "[DIRECTORY]", "change the directory", false},

@@ -105,6 +105,12 @@ static FILE *pager_open(void)
     return popen(program, "w");
 }
 
+FILE *pager_open_for_long(const struct shell *s)
+{
+    fflush(stdout);
+    return may_page(s) ? pager_open() : NULL;
+}
+
 void page_text(struct shell *s, const char *text, size_t size)
 {
     int   lines = 0, rows = terminal_size().ws_row;
@@ -142,30 +148,40 @@ static void fit(const struct shell *s, const struct table *t, struct table_style
     style->expanded = style->expanded || (is_table && table_width(t, style) > width);
 }
 
-void print_result(struct shell *s, const PGresult *r)
+struct table_style print_style_for(const struct shell *s, const struct table *t)
 {
-    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
-    const struct source         source = {r, nested_is_wanted(s) ? nest(s, a, r) : NULL};
-    const struct table          t = {
-                 .source = &source,
-                 .columns = PQnfields(r),
-                 .rows = PQntuples(r),
-                 .name = column_name,
-                 .cell = cell,
-                 .kind = column_kind,
-    };
     struct table_style style = s->print.style;
+
+    style.terminal = s->out == stdout && isatty(STDOUT_FILENO);
+    fit(s, t, &style);
+    return style;
+}
+
+void print_table(struct shell *s, const struct table *t)
+{
+    struct table_style style = print_style_for(s, t);
     char              *text = NULL;
     size_t             size = 0;
     FILE              *memory = may_page(s) ? open_memstream(&text, &size) : NULL;
 
     style.out = memory != NULL ? memory : s->out;
-    style.terminal = s->out == stdout && isatty(STDOUT_FILENO);
-    fit(s, &t, &style);
-    table_print(&t, &style);
+    table_print(t, &style);
     if (memory == NULL)
         return;
     fclose(memory);
     page_text(s, text, size);
     free(text);
+}
+
+void print_result(struct shell *s, const PGresult *r)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const struct source         source = {r, nested_is_wanted(s) ? nest(s, a, r) : NULL};
+
+    print_table(s, &(struct table){.source = &source,
+                                   .columns = PQnfields(r),
+                                   .rows = PQntuples(r),
+                                   .name = column_name,
+                                   .cell = cell,
+                                   .kind = column_kind});
 }

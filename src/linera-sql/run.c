@@ -190,6 +190,15 @@ static bool keep_row(struct shell *s, const PGresult *r)
     return true;
 }
 
+/* The tag behind the rows of INSERT ... RETURNING and its kin. */
+static bool confirm_rows(struct shell *s, PGresult *r)
+{
+    if (shell_confirms(s) && strncmp(PQcmdStatus(r), "SELECT", 6) != 0 &&
+        strncmp(PQcmdStatus(r), "SHOW", 4) != 0 && !s->print.style.bare)
+        fprintf(s->out, "%s\n", PQcmdStatus(r));
+    return true;
+}
+
 static bool show(struct shell *s, PGresult *r)
 {
     switch (PQresultStatus(r)) {
@@ -197,10 +206,7 @@ static bool show(struct shell *s, PGresult *r)
         if (s->go.what == GO_SET)
             return keep_row(s, r);
         print_result(s, r);
-        if (shell_confirms(s) && strncmp(PQcmdStatus(r), "SELECT", 6) != 0 &&
-            strncmp(PQcmdStatus(r), "SHOW", 4) != 0 && !s->print.style.bare)
-            fprintf(s->out, "%s\n", PQcmdStatus(r)); /* INSERT ... RETURNING */
-        return true;
+        return confirm_rows(s, r);
     case PGRES_COMMAND_OK:
         if (shell_confirms(s) && !s->print.style.bare)
             fprintf(s->out, "%s\n", PQcmdStatus(r));
@@ -327,15 +333,24 @@ static void show_held(struct shell *s, struct held *h)
 /* All results; for \gexec the first is kept for later, when the connection is free again. */
 static bool take_results(struct shell *s, const char *sql, PGresult **cells)
 {
-    PGresult   *r;
-    struct held held = {0};
-    int         copies = 0;
-    bool        good = true;
+    PGresult      *r;
+    struct held    held = {0};
+    int            copies = 0;
+    bool           good = true;
+    struct stream *stream = NULL;
 
+    if (stream_is_wanted(s))
+        (void)PQsetSingleRowMode(s->conn);
     while ((r = PQgetResult(s->conn)) != NULL) {
         ExecStatusType code = PQresultStatus(r);
-        bool           shown;
+        bool           shown, ends_stream = stream != NULL && code == PGRES_TUPLES_OK;
 
+        if (code == PGRES_SINGLE_TUPLE) {
+            stream_add(s, &stream, r);
+            continue;
+        }
+        if (stream != NULL)
+            stream_end(s, &stream, ends_stream);
         if (s->go.what == GO_EXEC && code == PGRES_TUPLES_OK && *cells == NULL) {
             *cells = r;
             continue;
@@ -349,13 +364,15 @@ static bool take_results(struct shell *s, const char *sql, PGresult **cells)
         if (code == PGRES_COPY_OUT)
             show_held(s, &held);
         copies += code == PGRES_COPY_IN;
-        shown = show(s, r);
+        shown = ends_stream ? confirm_rows(s, r) : show(s, r);
         note_outcome(s, r, code != PGRES_FATAL_ERROR && code != PGRES_BAD_RESPONSE);
         good = good && shown;
         keep_or_clear(s, r);
         if (PQstatus(s->conn) == CONNECTION_BAD)
             break;
     }
+    if (stream != NULL)
+        stream_end(s, &stream, false);
     show_held(s, &held);
     if (PQstatus(s->conn) == CONNECTION_BAD)
         return false;

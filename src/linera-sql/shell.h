@@ -250,10 +250,27 @@ void transaction_settle(struct shell *s, const char *sql);
 /* ---- print.c: results ---- */
 
 /* How the JSON formats print a type without parts. */
-enum table_kind print_kind_of(Oid type);
-void            print_result(struct shell *s, const PGresult *r);
+enum table_kind    print_kind_of(Oid type);
+void               print_result(struct shell *s, const PGresult *r);
+/* Print a table to s->out, through the pager if it is long. */
+void               print_table(struct shell *s, const struct table *t);
+/* The style in which that would print it, without `out`. */
+struct table_style print_style_for(const struct shell *s, const struct table *t);
+/* The pager, for output that is surely longer than the terminal; NULL: none is wanted. */
+FILE              *pager_open_for_long(const struct shell *s);
 /* Show text that may be longer than the terminal: through a pager then. */
-void            page_text(struct shell *s, const char *text, size_t size);
+void               page_text(struct shell *s, const char *text, size_t size);
+
+/* ---- stream.c: results that come row by row ---- */
+
+struct stream;
+
+/* Whether the results of the next statement may be printed before they are complete. */
+bool stream_is_wanted(const struct shell *s);
+/* Take a result of one row over. *stream is NULL before the first. */
+void stream_add(struct shell *s, struct stream **stream, PGresult *row);
+/* If the result is complete, print the rest of it. *stream becomes NULL. */
+void stream_end(struct shell *s, struct stream **stream, bool is_complete);
 
 /* ---- backslash commands ---- */
 
@@ -266,6 +283,7 @@ typedef bool meta_fn(struct shell *s, const char *name, const char **args);
 
 meta_fn do_connect, do_conninfo;                                     /* connection.c */
 meta_fn do_password;                                                 /* password.c */
+meta_fn do_status;                                                   /* status.c */
 meta_fn do_describe, do_list, do_role_settings, do_nodes, do_ranges; /* describe.c */
 meta_fn do_go, do_explain, do_watch, do_bind;                        /* go.c */
 meta_fn do_copy;                                                     /* copy.c */
