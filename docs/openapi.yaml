@@ -6,6 +6,7 @@ info:
     Health, metrics and state of a node and its cluster, and what can be done to them. Any node can be asked for anything.
     Errors are RFC 9457 problem documents, with the SQLSTATE and, where one helps, a hint beside their detail.
     Every document has a version; fields may be added to it. What a node does not know is null.
+    Every GET takes the argument redacted=true. A superuser then sees no literal and no key value, as if it were a member of pg_monitor.
     A node with certificates speaks HTTPS on the same port. A caller shows a client certificate, a password or a token, unless the rules
     (the setting auth.rules) trust its address, as they trust loopback by default. Missing or wrong credentials get 401, too many wrong ones 429,
     a role without the right and a foreign Host 403.
@@ -85,6 +86,19 @@ paths:
                   events: {type: array, items: {$ref: "#/components/schemas/Event"}}
                   next_cursor: {$ref: "#/components/schemas/NextCursor"}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/events/stream:
+    get:
+      summary: "Events as they happen, as server-sent events."
+      description: "Each message has the id of an event, and the event as its data. The header Last-Event-ID takes the place of the cursor. The stream
+        ends after a minute, so that the caller's rights are checked again; a client then connects again. For superusers and members of pg_monitor."
+      parameters:
+        - {name: cursor, in: query, description: "Only events with a higher id.", schema: {type: integer, minimum: 0}}
+        -
+          name: duration
+          in: query
+          description: "Microseconds until it ends; 0: send what there is."
+          schema: {type: integer, format: microseconds, minimum: 0, maximum: 60000000}
+      responses: {"200": {$ref: "#/components/responses/EventStream"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/settings:
     get:
       summary: "All settings."
@@ -2201,6 +2215,119 @@ paths:
       responses:
         "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/StatementPage"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/cluster/sessions:
+    get:
+      summary: "The client connections of all nodes, and what they run."
+      description: "Only superusers see the literals of statements, and nobody sees a password. An open session is within a transaction; a waiting one
+        waits for a lock. For superusers and members of pg_monitor. Command: linera-admin session list."
+      parameters:
+        - {name: limit, in: query, description: "Entries of a page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the page before.", schema: {type: integer, minimum: 0}}
+        - {name: state, in: query, description: "Only such sessions.", schema: {type: string, enum: [active, idle, open, waiting]}}
+        - {name: user, in: query, description: "Only the sessions of this role.", schema: {type: string}}
+      responses: {"200": {$ref: "#/components/responses/ClusterSessions"}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/sessions/{session}/cancel":
+    post:
+      summary: "End a session's running statement."
+      description: "Its client gets the error 57014. A session that is idle keeps its transaction and its locks. For superusers. Command: linera-admin
+        session cancel."
+      parameters:
+        -
+          name: session
+          in: path
+          required: true
+          description: "The id of a session on any node."
+          schema: {type: integer, minimum: 1, maximum: 2147483647}
+          example: 1
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, session]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  session:
+                    type: object
+                    additionalProperties: true
+                    properties: {id: {type: [number, "null"]}, node: {type: [number, "null"]}, action: {type: [string, "null"]}}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/sessions/{session}/kill":
+    post:
+      summary: "End a session, and roll its transaction back."
+      description: "For superusers. Command: linera-admin session kill."
+      parameters:
+        -
+          name: session
+          in: path
+          required: true
+          description: "The id of a session on any node."
+          schema: {type: integer, minimum: 1, maximum: 2147483647}
+          example: 1
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, session]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  session:
+                    type: object
+                    additionalProperties: true
+                    properties: {id: {type: [number, "null"]}, node: {type: [number, "null"]}, action: {type: [string, "null"]}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/locks:
+    get:
+      summary: "Who waits for whom, on all nodes."
+      description: "Each tree begins with a session that waits for nobody, at depth 0. Those that wait for it follow, and \"blocks\" counts them. The
+        tree with the longest wait comes first. At most 1,000 sessions are listed. For superusers and members of pg_monitor. Command: linera-admin
+        locks."
+      responses: {"200": {$ref: "#/components/responses/Locks"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/cluster/statements:
+    get:
+      summary: "The statements that cost most, over all nodes."
+      description: "Statements that differ only in their literals count together. Each node counts from its start, or from pg_stat_statements_reset().
+        For superusers and members of pg_monitor. Command: linera-admin statement top."
+      parameters:
+        -
+          name: sort
+          in: query
+          description: "What to sort by, largest first; default total_us."
+          schema: {type: string, enum: [total_us, mean_us, calls, last_seen]}
+        - {name: limit, in: query, description: "So many; default 20.", schema: {type: integer, minimum: 1, maximum: 1000}}
+      responses: {"200": {$ref: "#/components/responses/ClusterStatements"}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/cluster/statements/{statement}":
+    get:
+      summary: "What one kind of statement costs, and its plan."
+      description: "The plan is that of a recent run, without literals. It is kept once the statement has run for 20 ms in all, or 100 times, or has
+        read many rows. For superusers and members of pg_monitor. Command: linera-admin statement show."
+      parameters: [{name: statement, in: path, required: true, description: "Its id in \"statement top\".", schema: {type: string}}]
+      responses: {"200": {$ref: "#/components/responses/ClusterStatement"}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/hot-ranges":
+    get:
+      summary: "The busiest ranges, with their busiest keys and their statements."
+      description: "The figures come from samples of the last range.load_window_ms. The statements are those that have used the table of the busiest
+        key in the last ten seconds. A store in memory takes no samples. For superusers and members of pg_monitor."
+      parameters:
+        - {name: limit, in: query, description: "So many; default 10.", schema: {type: integer, minimum: 1, maximum: 100}}
+        - {name: values, in: query, description: "Show the values of keys; for superusers.", schema: {type: boolean}}
+      responses: {"200": {$ref: "#/components/responses/HotRanges"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/disks/check:
+    post:
+      summary: "Test the disks of all nodes."
+      description: "Each node syncs small writes for up to a second, then writes up to 16 MiB. A disk is slow if half of the syncs take 200 ms. A node
+        that does not answer is a problem too. For superusers. Command: linera-admin check disk."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      responses: {"200": {$ref: "#/components/responses/Disks"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/sql:
     post:
       summary: "Run SQL in a session of its own."
@@ -2507,6 +2634,71 @@ components:
               files: {type: integer}
               size_bytes: {type: integer}
               faults: {type: array, items: {$ref: "#/components/schemas/BackupFault"}}
+    ClusterSessions:
+      description: A page of the sessions of all nodes.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              sessions: {type: array, items: {$ref: "#/components/schemas/ClusterSession"}}
+              total: {type: integer, description: "Of all pages."}
+              next_cursor: {$ref: "#/components/schemas/NextCursor"}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    Locks:
+      description: The trees of waits, in preorder.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              locks: {type: array, items: {$ref: "#/components/schemas/Waiter"}}
+              omitted: {type: integer}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    ClusterStatements:
+      description: The sums over all nodes.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              statements: {type: array, items: {$ref: "#/components/schemas/StatementSum"}}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    ClusterStatement:
+      description: The sum over all nodes, and the member plan, a text or null.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              statement: {$ref: "#/components/schemas/StatementSum"}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    HotRanges:
+      description: The busiest first.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              ranges: {type: array, items: {$ref: "#/components/schemas/HotRange"}}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    Disks:
+      description: One entry for each node.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              disks: {type: array, items: {$ref: "#/components/schemas/Disk"}}
+              problems: {type: array, items: {type: string}}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    EventStream: {description: "Messages whose data is an Event.", content: {text/event-stream: {schema: {type: string}}}}
     Findings:
       description: The faults, and the notes.
       content:
@@ -2814,6 +3006,7 @@ components:
         rule: {type: string}
         node: {type: [integer, "null"]}
         range: {type: [integer, "null"]}
+        session: {type: [integer, "null"]}
         what: {type: string}
         advice: {type: string}
     Session:
@@ -2829,6 +3022,91 @@ components:
         session_start: {$ref: "#/components/schemas/Time"}
         transaction_start: {$ref: "#/components/schemas/Time"}
         query_start: {$ref: "#/components/schemas/Time"}
+    MissingNodes: {type: array, items: {type: integer}, description: The nodes that have not answered in time.}
+    ClusterSession:
+      type: object
+      properties:
+        id: {type: integer}
+        node: {type: integer}
+        user: {type: string}
+        database: {type: string}
+        application_name: {type: string}
+        client_address: {type: string}
+        state: {type: string}
+        query: {type: string}
+        session_start: {$ref: "#/components/schemas/Time"}
+        transaction_start: {$ref: "#/components/schemas/Time"}
+        query_start: {$ref: "#/components/schemas/Time"}
+        transaction_us: {type: [integer, "null"]}
+        state_us: {type: [integer, "null"], description: "For how long it has been in this state."}
+        blocked_by: {type: array, items: {type: integer}, description: "The sessions that it waits for; 0 is a transaction without a client."}
+    Waiter:
+      type: object
+      properties:
+        depth: {type: integer}
+        session: {type: [integer, "null"], description: "Null for a transaction without a client."}
+        node: {type: [integer, "null"]}
+        user: {type: [string, "null"]}
+        database: {type: [string, "null"]}
+        state: {type: [string, "null"]}
+        query: {type: [string, "null"]}
+        transaction_us: {type: [integer, "null"]}
+        blocked_by: {type: array, items: {type: integer}, description: "The sessions that it waits for; 0 is a transaction without a client."}
+        waiting_us: {type: [integer, "null"]}
+        lock: {type: [string, "null"]}
+        object: {type: [string, "null"]}
+        blocks: {type: integer, description: "How many wait for it, directly or not."}
+    StatementSum:
+      type: object
+      additionalProperties: true
+      properties:
+        id: {type: string}
+        database: {type: string}
+        user: {type: string}
+        statement: {type: string}
+        calls: {type: integer}
+        errors: {type: integer}
+        rows: {type: integer}
+        plans_reused: {type: integer}
+        total_us: {type: integer}
+        mean_us: {type: number}
+        min_us: {type: integer}
+        max_us: {type: integer}
+        p50_us: {type: integer}
+        p99_us: {type: integer}
+        last_seen: {$ref: "#/components/schemas/Time"}
+        nodes: {type: array, items: {type: integer}, description: "Those whose clients have run it."}
+    HotRange:
+      type: object
+      properties:
+        id: {type: integer}
+        node: {type: integer, description: "The node that works most for it."}
+        table: {type: [string, "null"], description: "Of its busiest key."}
+        reads_per_second: {type: integer}
+        writes_per_second: {type: integer}
+        cpu_us: {type: integer, description: "Estimated, in a second."}
+        keys: {type: array, items: {$ref: "#/components/schemas/HotKey"}}
+        statements: {type: array, items: {type: object, properties: {id: {type: string}, statement: {type: string}, calls: {type: integer}}}}
+    HotKey:
+      type: object
+      properties:
+        table: {type: [string, "null"]}
+        key: {type: [string, "null"], description: "Null without values=true."}
+        percent: {type: integer, description: "Of the range's work."}
+        reads_per_second: {type: integer}
+        writes_per_second: {type: integer}
+        waiters: {type: integer, description: "For its lock, now."}
+    Disk:
+      type: object
+      properties:
+        node: {type: integer}
+        path: {type: [string, "null"]}
+        used_bytes: {type: [integer, "null"]}
+        available_bytes: {type: [integer, "null"]}
+        sync_us: {type: [integer, "null"], description: "The median."}
+        sync_max_us: {type: [integer, "null"]}
+        write_bytes_per_second: {type: [integer, "null"]}
+        problem: {type: [string, "null"]}
     Statement:
       type: object
       properties:

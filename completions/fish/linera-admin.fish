@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --every --format --from --full-every --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --out --outcome --password-file --public-key --schema --slower-than --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
+        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --every --format --from --full-every --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --of --out --outcome --password-file --public-key --schema --slower-than --sort --state --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,10 +15,10 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node clock statement range zone job backup restore user role cert join-token token key audit upgrade console trace'
+        case ''; set found 'init status doctor recover top events version operations settings node clock statement range zone job backup restore user role cert join-token token key audit upgrade session locks check debug console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
-        case 'statement/'; set found 'list allow'
+        case 'statement/'; set found 'list allow top show'
         case 'range/'; set found 'list show why split merge move lease scatter check'
         case 'zone/'; set found 'list set reset check'
         case 'job/'; set found 'list show pause resume cancel'
@@ -32,6 +32,9 @@ function __linera_admin_words
         case 'key/'; set found 'list rotate'
         case 'audit/'; set found 'tail verify'
         case 'upgrade/'; set found 'status finalize'
+        case 'session/'; set found 'list cancel kill'
+        case 'check/'; set found 'disk'
+        case 'debug/'; set found 'zip'
         case 'trace/'; set found 'list'
         case 'settings/get/'; set found ':settings'
         case 'settings/set/*-'; set found '--force'
@@ -47,7 +50,7 @@ function __linera_admin_words
         case 'node/decommission/'; set found ':node list'
         case 'node/recommission/'; set found ':node list'
         case 'statement/allow/'; set found ':statement list'
-        case 'range/list/*-'; set found '--table --hot'
+        case 'range/list/*-'; set found '--table --hot --values --watch --interval'
         case 'range/show/'; set found ':range list'
         case 'range/why/'; set found ':range list'
         case 'range/merge/'; set found ':range list'
@@ -133,12 +136,24 @@ function __linera_admin_words
         case 'audit/tail/*-'; set found '--lines --node --after --by --class --outcome'
         case 'audit/verify/*--node'; set found ':node list'
         case 'audit/verify/*-'; set found '--node'
+        case 'session/list/*--state'; set found 'active idle open waiting'
+        case 'session/list/*-'; set found '--state --of --watch --interval'
+        case 'session/cancel/'; set found ':session list'
+        case 'session/kill/'; set found ':session list'
+        case 'statement/top/*--sort'; set found 'total_us mean_us calls last_seen'
+        case 'statement/top/*-'; set found '--sort --limit --watch --interval'
+        case 'statement/show/'; set found ':statement top'
+        case 'check/disk/*-'; set found '--watch --interval'
+        case 'debug/zip/*-'; set found '--watch --interval'
+        case 'debug/zip/'; set found ':files'
         case 'trace/list/*-'; set found '--slower-than --limit'
         case 'init/*-'; set found '--force'
+        case 'doctor/*-'; set found '--watch --interval'
         case 'recover/*-'; set found '--dry-run --yes'
-        case 'events/*-'; set found '--follow'
+        case 'events/*-'; set found '--follow --watch --interval'
         case 'restore/*--key'; set found ':files'
         case 'restore/*-'; set found '--as-of --backup --database --table --into --without-placement --key --detach'
+        case 'locks/*-'; set found '--watch --interval'
         case 'console/'; set found ':user list'
         case 'trace/'; set found ':trace list'
         case '*--certs'; set found ':files'

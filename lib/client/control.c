@@ -84,11 +84,19 @@ struct exchange {
     uint64_t           timeout_us;
     struct buf         answer;
     long               code;
+    control_part_fn   *on_part; /* NULL: all goes into `answer`, as a problem always does */
+    void              *ctx;
+    CURL              *curl;
 };
 
 static size_t keep(char *data, size_t size, size_t count, void *ctx)
 {
-    buf_append(ctx, data, size * count);
+    struct exchange *x = ctx;
+
+    curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &x->code);
+    if (x->on_part != NULL && x->code == 200)
+        return x->on_part(x->ctx, slice_make(data, size * count)) ? size * count : 0;
+    buf_append(&x->answer, data, size * count);
     return size * count;
 }
 
@@ -164,6 +172,7 @@ static CURLcode perform(struct control *c, struct exchange *x)
 
     buf_printf(&url, "%s%s%s", scheme_for(c, x->address), x->address, x->path);
     buf_reset(&x->answer);
+    x->curl = c->curl;
     curl_easy_reset(c->curl);
     curl_easy_setopt(c->curl, CURLOPT_URL, buf_cstr(&url));
     curl_easy_setopt(c->curl, CURLOPT_PORT, x->port);
@@ -172,7 +181,7 @@ static CURLcode perform(struct control *c, struct exchange *x)
     if (x->body != NULL)
         curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, x->body);
     curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, keep);
-    curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &x->answer);
+    curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, x);
     curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
     curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)(x->timeout_us / 1000));
     curl_easy_setopt(c->curl, CURLOPT_TCP_KEEPALIVE, 1L); /* some answers take hours */
@@ -343,6 +352,19 @@ status control_call(struct control *c, const char *method, const char *path, con
         st = read_answer(&x, out);
     curl_slist_free_all(x.headers);
     cJSON_free(text);
+    buf_deinit(&x.answer);
+    return st;
+}
+
+status control_stream(struct control *c, const char *path, uint64_t timeout_us, control_part_fn *fn,
+                      void *ctx)
+{
+    struct exchange x = {
+        .method = "GET", .path = path, .timeout_us = timeout_us, .on_part = fn, .ctx = ctx};
+    status st = ask_all(c, &x);
+
+    if (st_ok(st) && x.code >= 300)
+        st = read_answer(&x, NULL);
     buf_deinit(&x.answer);
     return st;
 }

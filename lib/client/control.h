@@ -30,6 +30,12 @@ status control_call(struct control *c, const char *method, const char *path, con
 /* Let the next request begin at the next address: the node in use hangs, or stops. */
 void control_try_another(struct control *c);
 
+/* Gets each piece of an answer as it comes. False ends the request. */
+typedef bool control_part_fn(void *ctx, slice part);
+/* GET an answer that has no end for a while. Errors as control_call(). */
+status control_stream(struct control *c, const char *path, uint64_t timeout_us, control_part_fn *fn,
+                      void *ctx) MUST_CHECK;
+
 /* GET a text from a node, "HOST:PORT". */
 status control_text(struct control *c, const char *address, const char *path, uint64_t timeout_us,
                     struct buf *out) MUST_CHECK;

@@ -16,6 +16,8 @@
 #define CLUSTER_SETTINGS(X)                                                                        \
     X(BACKUP_RATE_SETTING, "256", 0, 1 << 20,                                                      \
       "MiB a second that a node reads for backups; 0: no limit")                                   \
+    X("doctor.long_transaction_ms", "600000", 0, 1000000000,                                       \
+      "the doctor names transactions that are open for longer; 0: never")                          \
     X(WINDOW_SETTING, "14400000", 0, WINDOW_MS_MAX,                                                \
       "for how long the past stays readable, unless a table or database says otherwise")           \
     X("node.batch_requests", "1", 0, 1, "1: a statement sends its locks and reads in batches")     \

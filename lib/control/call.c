@@ -155,6 +155,11 @@ static bool read_query(struct call *c)
         const struct http_argument *given = &c->request->arguments[i];
         const struct parameter     *p = find_in(c, PLACE_QUERY, given->name);
 
+        if (c->request->method == HTTP_GET && strcmp(given->name, "redacted") == 0 &&
+            strcmp(given->value, "true") == 0) {
+            c->is_admin = false; /* any GET takes it: the answer is then that of a monitor */
+            continue;
+        }
         if (p == NULL) {
             http_problem(c->reply, 400, "unknown argument", "%s has no argument \"%s\"",
                          c->request->path, given->name);
@@ -312,4 +317,14 @@ const char *call_statement(const struct call *c, const char *text)
 size_t call_limit(const struct call *c)
 {
     return (size_t)call_number(c, "limit", LIMIT_DEFAULT);
+}
+
+void call_add_missing(struct call *c, const uint64_t *nodes, size_t count)
+{
+    cJSON *list = cJSON_GetObjectItemCaseSensitive(c->answer, "missing_nodes");
+
+    if (list == NULL)
+        list = cJSON_AddArrayToObject(c->answer, "missing_nodes");
+    for (size_t i = 0; i < count; i++)
+        cJSON_AddItemToArray(list, cJSON_CreateNumber((double)nodes[i]));
 }

@@ -54,6 +54,8 @@ const cJSON *call_value(const struct call *c, const char *name);
 int          call_choice(const struct call *c, const char *name);
 /* A statement as the caller may see it: only administrators see its literals. */
 const char  *call_statement(const struct call *c, const char *text);
+/* Add the member "missing_nodes" to the answer: these nodes have not answered. */
+void         call_add_missing(struct call *c, const uint64_t *nodes, size_t count);
 /* The size of a page, from the parameter PAGE_LIMIT. */
 size_t       call_limit(const struct call *c);
 

@@ -27,9 +27,10 @@ struct control_plane {
     struct txn_system *txns;
     struct store_keys *keys;
     struct audit      *audit;
-    struct tracer     *tracer; /* stays NULL on a node that does not trace */
-    struct store      *store;  /* stays NULL for a store in memory, which has no Raft groups */
-    struct faults     *faults; /* stays NULL without --chaos */
+    struct tracer     *tracer;    /* stays NULL on a node that does not trace */
+    struct store      *store;     /* stays NULL for a store in memory, which has no Raft groups */
+    struct faults     *faults;    /* stays NULL without --chaos */
+    struct placement  *placement; /* stays NULL for a store in memory */
 
     /* NEEDS_SQL: NULL until the node has read the catalog, which takes a quorum. */
     struct catalog    *catalog;
@@ -41,6 +42,7 @@ struct control_plane {
     bool            had_copies;     /* every range has had its replicas */
     struct founding founding;       /* while the node waits for a cluster */
     uint64_t        ddl_position;   /* of the last record of DDL among the events */
+    size_t          stream_count;   /* clients that follow the events */
     struct idempotency *done;       /* owned */
     struct throughput  *throughput; /* owned */
     size_t              sql_request_count; /* under way */

@@ -5,9 +5,11 @@
 
 #include "base/buf.h"
 #include "base/sort.h"
+#include "base/utf8.h"
 #include "range/division.h"
 #include "range/keys.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/collation.h"
 #include "sql/catalog/row_regions.h"
 #include "sql/context.h"
 #include "sql/eval/services.h"
@@ -118,16 +120,39 @@ static const char *full_name(const struct tables *t, struct arena *a, const stru
                         schema_name(t, d->schema_oid), d->name);
 }
 
-const char *tables_name_at(const struct tables *t, struct arena *a, slice key)
+static const struct table_desc *table_at(const struct tables *t, slice key)
 {
-    slice    rest = slice_from(key, 1);
+    slice    rest = slice_from(key, MIN(key.size, (size_t)1));
     uint64_t id;
     size_t   at;
 
     if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE || !key_take_ordered_u64(&rest, &id))
         return NULL;
     at = sort_lower_bound(t->list, t->count, sizeof *t->list, &id, compare_to_id, NULL);
-    return at < t->count && t->list[at]->storage_id == id ? full_name(t, a, t->list[at]) : NULL;
+    return at < t->count && t->list[at]->storage_id == id ? t->list[at] : NULL;
+}
+
+const char *tables_name_at(const struct tables *t, struct arena *a, slice key)
+{
+    const struct table_desc *d = table_at(t, key);
+
+    return d != NULL ? full_name(t, a, d) : NULL;
+}
+
+uint32_t tables_oid_at(const struct tables *t, slice key)
+{
+    const struct table_desc *d = table_at(t, key);
+
+    return d != NULL ? d->oid : 0;
+}
+
+const char *tables_name_of(const struct tables *t, struct arena *a, uint32_t oid)
+{
+    for (size_t i = 0; i < t->count; i++) {
+        if (t->list[i]->oid == oid)
+            return full_name(t, a, t->list[i]);
+    }
+    return NULL;
 }
 
 const char *tables_name_in(const struct tables *t, struct arena *a, slice start, slice end)
@@ -263,6 +288,62 @@ status tables_next_indexed(const struct tables *t, struct arena *a, const char *
 }
 
 /* ---- rows ---- */
+
+/* Only types whose keys give their values back, and that print without a session. */
+static bool is_printable(const struct table_desc *d, const struct index_part *part)
+{
+    if (part->column <= 0 || part->descending)
+        return false;
+    if (part->type == OID_TEXT || part->type == OID_VARCHAR)
+        return !collation_may_be_icu(part->collation) &&
+               !collation_may_be_icu(d->columns[part->column - 1].collation);
+    return part->type == OID_INT2 || part->type == OID_INT4 || part->type == OID_INT8 ||
+           part->type == OID_UUID || part->type == OID_BOOL;
+}
+
+static bool print_parts(const struct table_desc *d, const struct index_desc *x,
+                        struct sql_context *c, struct arena *a, slice key, struct buf *out)
+{
+    unsigned shard;
+
+    (void)division_take(&key);
+    (void)shard_take(&key, &shard);
+    for (const struct index_part *part = x->parts; part < x->parts + x->part_count; part++) {
+        const struct type *type = type_by_oid(part->type);
+        datum              value;
+        status             st;
+
+        if (key.size == 0 || !is_printable(d, part))
+            return false;
+        key = slice_from(key, !x->primary); /* the marker; behind that of a null, decoding fails */
+        buf_printf(out, "%s%s = ", out->size > 0 ? ", " : "", d->columns[part->column - 1].name);
+        st = type->key_decode(a, &key, &value);
+        if (st_ok(st))
+            st = type->output(c, type, value, out);
+        if (!st_ok(st)) {
+            st_clear(st);
+            return false;
+        }
+    }
+    return out->size > 0 && utf8_is_valid(buf_slice(out), &(size_t){0});
+}
+
+const char *tables_print_key(const struct tables *t, struct env *env, struct arena *a, slice key)
+{
+    SCOPED(buf) struct buf   text = {.heap = arena_heap(a)};
+    struct sql_context       c = {.env = env};
+    const struct table_desc *d = table_at(t, key);
+    slice                    rest = key;
+    uint64_t                 storage_id, key_id;
+
+    if (d == NULL || !key_take_index(&rest, &storage_id, &key_id))
+        return key_print(a, key);
+    for (const struct index_desc *x = d->indexes; x < d->indexes + d->index_count; x++) {
+        if (x->key_id == key_id && !index_is_inverted(x) && print_parts(d, x, &c, a, rest, &text))
+            return arena_strdup(a, buf_cstr(&text));
+    }
+    return key_print(a, key);
+}
 
 /* A value as the key has it. */
 static status append_part(const struct index_desc *x, size_t at, struct sql_context *c,

@@ -23,7 +23,15 @@ void   tables_close(struct tables *t);
 /* "database.schema.table" of the table that the key belongs to; NULL: none. */
 const char *tables_name_at(const struct tables *t, struct arena *a, slice key);
 
-/* The same of the first table that has keys in [start, end); an empty `end` is the end of all. */
+/* The OID of that table; 0: none. */
+uint32_t    tables_oid_at(const struct tables *t, slice key);
+/* The name of the table with that OID; NULL: none. */
+const char *tables_name_of(const struct tables *t, struct arena *a, uint32_t oid);
+/* "id = 7, kind = a": the values in the key of a row or an index entry. Where the key does not give them
+ * back, what key_print() says. */
+const char *tables_print_key(const struct tables *t, struct env *env, struct arena *a, slice key);
+
+/* The name of the first table that has keys in [start, end); an empty `end` is the end of all. */
 const char *tables_name_in(const struct tables *t, struct arena *a, slice start, slice end);
 
 /* The keys of a table or index, named "t", "schema.t", "database.schema.t" or by its OID in

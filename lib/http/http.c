@@ -76,6 +76,19 @@ static void return_to_lobby(struct http_connection *c)
     lobby_enter(&s->lobby, &c->guest, conn_peer(c->wire.conn));
 }
 
+status http_send_part(const struct http_request *r, struct http_reply *reply)
+{
+    struct http_connection *c = r->connection;
+    status                  st;
+
+    if (c == NULL)
+        return STATUS_OK;
+    c->wire.is_streaming = c->wire.is_last = true;
+    st = http_wire_write(&c->wire, reply, env_deadline(c->server->env, PATIENCE_US));
+    buf_reset(&reply->body);
+    return st;
+}
+
 static status start_tls_if_asked(struct http_connection *c)
 {
     struct http_server *s = c->server;

@@ -34,7 +34,7 @@ struct http_request {
     struct buf  body;
     /* Headers; NULL: missing. */
     const char *content_type, *requested_with;
-    const char *host, *origin, *authorization, *idempotency_key;
+    const char *host, *origin, *authorization, *idempotency_key, *last_event_id;
 
     const char             *peer;       /* as conn_peer() names it */
     const struct tls_info  *tls;        /* NULL: the connection is plain */
@@ -60,6 +60,10 @@ status http_admit(const struct http_request *r) MUST_CHECK;
 
 /* Whether the sender is known to have hung up. */
 bool http_is_gone(const struct http_request *r);
+
+/* Send the reply's body so far, after its head if this is the first call, and empty it. The reply then
+ * has no length, and ends with the connection. Without a connection the body stays, and grows. */
+status MAY_YIELD http_send_part(const struct http_request *r, struct http_reply *reply) MUST_CHECK;
 
 struct http_options {
     const char    *host;

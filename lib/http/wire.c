@@ -260,6 +260,7 @@ static status take_header(struct reading *r, slice name, slice line)
         {"Idempotency-Key", &r->request->idempotency_key},
         {"Content-Type", &r->request->content_type},
         {"X-Requested-With", &r->request->requested_with},
+        {"Last-Event-ID", &r->request->last_event_id},
         {"Content-Length", &r->content_length},
         {"Transfer-Encoding", &r->transfer_encoding},
         {"Expect", &r->expect},
@@ -484,10 +485,18 @@ status http_wire_write(struct http_wire *w, const struct http_reply *reply, uint
     SCOPED(buf) struct buf head = {.heap = w->in.heap};
     slice                  parts[2];
 
+    if (w->has_sent_head) {
+        parts[0] = buf_slice(&reply->body);
+        return w->wants_no_body || parts[0].size == 0 ? STATUS_OK
+                                                      : conn_write(w->conn, parts, 1, deadline_us);
+    }
+    w->has_sent_head = w->is_streaming;
     buf_printf(&head, "HTTP/1.1 %d %s\r\n", reply->code, reason_phrase(reply->code));
     put_date(&head, env_wall_us(w->env));
     http_wire_put_guards(&head);
-    if (reply->code != 204)
+    if (w->is_streaming) /* the second header asks nginx to pass each part on at once */
+        buf_printf(&head, "Content-Type: %s\r\nX-Accel-Buffering: no\r\n", reply->content_type);
+    else if (reply->code != 204)
         buf_printf(&head, "Content-Type: %s\r\nContent-Length: %zu\r\n", reply->content_type,
                    reply->body.size);
     if (reply->code == 401 && !w->is_from_script) /* a browser would open its own dialog */

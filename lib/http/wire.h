@@ -14,6 +14,7 @@ struct http_wire {
     struct conn *conn;
     struct buf   in; /* received; the first `taken` bytes are parsed */
     size_t       taken;
+    bool         is_streaming, has_sent_head; /* the last reply goes out in parts */
     /* Of the last request. */
     bool         wants_no_body, is_last;
     bool         is_from_script; /* of a page that asks for passwords by itself */

@@ -18,6 +18,7 @@
 #include "control/plane.h"
 #include "control/refusals.h"
 #include "control/remote.h"
+#include "control/survey.h"
 #include "control/spreader.h"
 #include "control/throughput.h"
 #include "env/env.h"
@@ -547,6 +548,8 @@ static status start_control(struct node *n)
     n->control.store = n->store;
     n->control.faults = n->faults;
     remote_start(&n->control);
+    n->control.placement = n->placement;
+    survey_start(&n->control);
     TRY_RETURN(start_http(n));
     login_set_audit(n->login, n->audit);
     return STATUS_OK;
@@ -876,6 +879,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     shipper_stop(n->shipper, deadline_us);
     http_server_stop(n->http);
     remote_stop(&n->control);
+    survey_stop(&n->control);
     spreader_stop(n->spreader);
     login_free(n->login);
     faults_stop(n->faults);

@@ -100,6 +100,24 @@ status job_outcome(const cJSON *job) MUST_CHECK;
 /* "backup verify --restore", after its key was read. */
 verb_fn prove_backup;
 
+/* ---- watch.c ---- */
+
+/* Run the verb again and again. Returns only with an error of the first run, or when nobody reads. */
+status watch_verb(struct admin *a, verb_fn *verb) MUST_CHECK;
+
+/* ---- zip.c: an archive in memory ---- */
+
+struct zip {
+    struct buf files, directory;
+    unsigned   count;
+};
+
+/* LIMIT_EXCEEDED: the format has no room for it. */
+status zip_add(struct zip *z, const char *name, slice content) MUST_CHECK;
+/* Then `files` is the archive. */
+void   zip_finish(struct zip *z);
+void   zip_deinit(struct zip *z);
+
 /* ---- request.c ---- */
 
 /* Send the operation's request with its values. *out is the caller's. */
@@ -143,6 +161,8 @@ void print_list(struct admin *a, const cJSON *document, const char *name,
 /* The object of that name, a member a line. */
 void print_object(struct admin *a, const cJSON *document, const char *name,
                   const struct answer_column *columns);
+/* Say on stderr which nodes the document lacks, if it has "missing_nodes". */
+void print_missing(const cJSON *document);
 void print_json(const cJSON *document);
 /* Whether the output is for eyes. */
 bool is_for_eyes(const struct admin *a);

@@ -1,7 +1,6 @@
 /* The verbs for the cluster as a whole. */
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "admin.h"
 #include "base/version.h"
@@ -157,36 +156,6 @@ status verb_doctor(struct admin *a, int *exit)
         *exit = CLI_VIOLATION;
     cJSON_Delete(findings);
     return STATUS_OK;
-}
-
-/* ---- events ---- */
-
-/* What comes later must fit below what is printed already: no frames, no second header. */
-static status follow(struct admin *a, double last)
-{
-    cJSON       *events;
-    const cJSON *e;
-
-    if (a->options.format == TABLE_FORMAT_TABLE)
-        a->options.format = TABLE_FORMAT_TSV;
-    if (a->options.format == TABLE_FORMAT_JSON)
-        a->options.format = TABLE_FORMAT_NDJSON;
-    a->options.header = false;
-    for (;;) {
-        TRY_RETURN(ask(a, &events, "/api/v1/events?limit=1000&cursor=%.0f", last));
-        print_list(a, events, "events", a->operation->columns);
-        if (fflush(stdout) != 0)
-            return STATUS_OK; /* cli_finish() says it */
-        cJSON_ArrayForEach(e, cJSON_GetObjectItem(events, "events")) last = number_of(e, "id");
-        cJSON_Delete(events);
-        arena_reset(a->arena);
-        sleep(1);
-    }
-}
-
-status verb_events(struct admin *a, int *exit)
-{
-    return flag_of(a->values, "follow") ? follow(a, 0) : verb_plain(a, exit);
 }
 
 /* ---- version ---- */

@@ -8,9 +8,6 @@
 
 enum { WORDS_MAX = 256, OPTIONS_MAX = 48, TIMEOUT_US = 600 * 1000 * 1000 };
 
-/* Promised, and not in the table yet (docs/limits.md). */
-static const char *const later[] = {"zone", "debug", "trace"};
-
 int report_error(status st)
 {
     if (status_code(st) != ST_SYNTAX_ERROR)
@@ -180,12 +177,6 @@ static status no_such_verb(struct arena *a, const char *const *words, size_t cou
     verb = count > 1 ? arena_printf(a, "%s %s", words[0], words[1]) : words[0];
     if (count > 2 && is_group(verb))
         verb = arena_printf(a, "%s %s", verb, words[2]);
-    for (size_t i = 0; i < ARRAY_LEN(later); i++) {
-        if (strcmp(later[i], verb) == 0 || strcmp(later[i], words[0]) == 0)
-            return status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "\"%s\" is not supported yet; docs/limits.md lists what is not",
-                              later[i]);
-    }
     return status_new(ST_SYNTAX_ERROR, "there is no \"%s\"", verb);
 }
 

@@ -35,14 +35,15 @@ static status export_credentials(const struct options *o)
 
 static int run(struct admin *a)
 {
-    int    exit = CLI_DONE;
-    status st = export_credentials(&a->options);
+    verb_fn *verb = verbs[a->operation - control_operations];
+    int      exit = CLI_DONE;
+    status   st = export_credentials(&a->options);
 
     make_url_absolute(a);
     if (st_ok(st))
         st = control_open(a->options.http, &a->control);
     if (st_ok(st))
-        st = verbs[a->operation - control_operations](a, &exit);
+        st = flag_of(a->values, "watch") ? watch_verb(a, verb) : verb(a, &exit);
     control_close(a->control);
     if (st_ok(st))
         return exit;

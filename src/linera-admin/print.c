@@ -307,6 +307,18 @@ static void print_value(struct admin *a, const cJSON *document, const struct ope
         printf("%s\n", text != NULL ? text : "");
 }
 
+void print_missing(const cJSON *document)
+{
+    const cJSON *node;
+
+    cJSON_ArrayForEach(node, member_of(document, "missing_nodes"))
+    {
+        (void)cli_flush(stdout);
+        fprintf(stderr, "%s: warning: node %.0f has not answered, and is left out\n", PROGRAM,
+                node->valuedouble);
+    }
+}
+
 void print_answer(struct admin *a, const cJSON *document, int *exit)
 {
     const struct operation *o = a->operation;
@@ -328,6 +340,7 @@ void print_answer(struct admin *a, const cJSON *document, int *exit)
         print_value(a, document, o);
         break;
     }
+    print_missing(document);
     if (o->violation != NULL && cJSON_GetArraySize(member_of(document, o->violation)) > 0)
         *exit = CLI_VIOLATION;
 }

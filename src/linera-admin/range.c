@@ -35,16 +35,112 @@ static void sort_by_load(struct admin *a, cJSON *list)
         cJSON_AddItemToArray(list, items[i]);
 }
 
+static const struct answer_column key_columns[] = {
+    COLUMN("Range", "range", NUMBER),
+    COLUMN("Hot key of", "table", TEXT),
+    COLUMN("Key", "key", TEXT),
+    COLUMN("% of range", "percent", NUMBER),
+    COLUMN("Reads/s", "reads_per_second", NUMBER),
+    COLUMN("Writes/s", "writes_per_second", NUMBER),
+    COLUMN("Waiters", "waiters", NUMBER),
+    {0},
+};
+
+static const struct answer_column statement_columns[] = {
+    COLUMN("Range", "range", NUMBER),
+    MINOR_COLUMN("Id", "id", TEXT),
+    COLUMN("Calls", "calls", NUMBER),
+    COLUMN("Statement on its table", "statement", TEXT),
+    {0},
+};
+
+/* Give each range the members "keys" and "statements", which are empty unless it is among `hot`. */
+static void add_causes(cJSON *ranges, const cJSON *hot)
+{
+    static const char *const names[] = {"keys", "statements"};
+    cJSON                   *range;
+
+    cJSON_ArrayForEach(range, ranges)
+    {
+        const cJSON *same = hot != NULL ? hot->child : NULL;
+
+        while (same != NULL && number_of(same, "id") != number_of(range, "id"))
+            same = same->next;
+        for (size_t i = 0; i < ARRAY_LEN(names); i++)
+            cJSON_AddItemToObject(range, names[i],
+                                  same != NULL
+                                      ? cJSON_Duplicate(cJSON_GetObjectItem(same, names[i]), true)
+                                      : cJSON_CreateArray());
+    }
+}
+
+/* One table of the lists of that name in the busiest ranges. */
+static void print_causes(struct admin *a, const cJSON *ranges, const char *name,
+                         const struct answer_column *columns)
+{
+    cJSON       *all = cJSON_CreateArray();
+    const cJSON *range, *item;
+
+    cJSON_ArrayForEach(range, ranges)
+    {
+        cJSON_ArrayForEach(item, cJSON_GetObjectItem(range, name))
+        {
+            cJSON *row = cJSON_Duplicate(item, true);
+
+            cJSON_AddNumberToObject(row, "range", number_of(range, "id"));
+            if (cJSON_IsNull(cJSON_GetObjectItem(row, "key")))
+                replace_text(row, "key", "(needs --values)");
+            cJSON_AddItemToArray(all, row);
+        }
+    }
+    if (all->child != NULL)
+        print_list(a, all, NULL, columns);
+    cJSON_Delete(all);
+}
+
+/* A node of an earlier release has no such route: *out is then NULL. */
+static status ask_hot(struct admin *a, cJSON **out)
+{
+    status st =
+        ask(a, out, "/api/v1/hot-ranges%s", flag_of(a->values, "values") ? "?values=true" : "");
+
+    if (status_code(st) != ST_UNDEFINED_OBJECT)
+        return st;
+    st_clear(st);
+    *out = NULL;
+    return STATUS_OK;
+}
+
+static status print_hot(struct admin *a, cJSON *answer, int *exit)
+{
+    cJSON *ranges = cJSON_GetObjectItem(answer, "ranges"), *hot;
+
+    TRY_RETURN(ask_hot(a, &hot));
+    sort_by_load(a, ranges);
+    add_causes(ranges, cJSON_GetObjectItem(hot, "ranges"));
+    print_answer(a, answer, exit);
+    if (is_for_eyes(a)) {
+        print_causes(a, ranges, "keys", key_columns);
+        print_causes(a, ranges, "statements", statement_columns);
+    }
+    print_missing(hot);
+    cJSON_Delete(hot);
+    return STATUS_OK;
+}
+
 status verb_range_list(struct admin *a, int *exit)
 {
-    cJSON *ranges;
+    cJSON *answer;
+    status st;
 
-    TRY_RETURN(send_request(a, &ranges));
-    if (flag_of(a->values, "hot"))
-        sort_by_load(a, cJSON_GetObjectItem(ranges, "ranges"));
-    print_answer(a, ranges, exit);
-    cJSON_Delete(ranges);
-    return STATUS_OK;
+    if (flag_of(a->values, "values") && !flag_of(a->values, "hot"))
+        return status_new(ST_SYNTAX_ERROR, "--values needs --hot");
+    if (!flag_of(a->values, "hot"))
+        return verb_plain(a, exit);
+    TRY_RETURN(send_request(a, &answer));
+    st = print_hot(a, answer, exit);
+    cJSON_Delete(answer);
+    return st;
 }
 
 /* ---- one range ---- */

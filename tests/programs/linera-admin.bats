@@ -207,7 +207,7 @@ teardown() {
     [ "${#stderr_lines[@]}" -eq 1 ]
 }
 
-@test "wrong usage is one line and exit 2, what is not there yet one line and exit 1" {
+@test "wrong usage is one line and exit 2" {
     for wrong in '' nosuch 'node' 'node show' 'node show x' 'node list 3' 'status --hot' 'range move 1 --to 2' 'range lease 1'; do
         # shellcheck disable=SC2086 # words
         run --separate-stderr linera-admin $wrong
@@ -215,10 +215,6 @@ teardown() {
         [ "$status" -eq 2 ]
         [ "${#stderr_lines[@]}" -eq 1 ]
     done
-    run --separate-stderr linera-admin debug zip
-    [ "$status" -eq 1 ]
-    [[ "$stderr" == *'is not supported yet'* ]]
-    [ "${#stderr_lines[@]}" -eq 1 ]
 }
 
 @test "a node by itself answers every question, and says why it cannot do what takes two" {

@@ -3,12 +3,18 @@
  * of entries, so that what comes and goes meanwhile neither repeats others nor hides them. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/hmap.h"
+#include "base/utf8.h"
+#include "cluster/membership.h"
 #include "control/call.h"
+#include "control/wait_tree.h"
+#include "sql/session/process_id.h"
 #include "sql/session/session.h"
 
-enum { UNIX_SECONDS_OF_2000 = 946684800 };
+enum { UNIX_SECONDS_OF_2000 = 946684800, WAITERS_SHOWN = 1000, STATEMENTS_SHOWN = 20 };
 
 /* From microseconds since 2000; 0 is null. */
 static void add_sql_time(cJSON *o, const char *name, int64_t us)
@@ -16,7 +22,39 @@ static void add_sql_time(cJSON *o, const char *name, int64_t us)
     http_add_time(o, name, us > 0 ? (uint64_t)us + UNIX_SECONDS_OF_2000 * UINT64_C(1000000) : 0);
 }
 
+/* How long ago, by this node's clock; 0 is null. */
+static void add_age(const struct call *c, cJSON *o, const char *name, int64_t since_us)
+{
+    http_add_number(o, name,
+                    since_us > 0 ? (uint64_t)MAX(sql_now_us(c->plane->env) - since_us, 0)
+                                 : HTTP_UNKNOWN);
+}
+
+static status survey(struct call *c, struct activity_query q, struct activity *out)
+{
+    TRY_RETURN(sql_server_survey(c->plane->sql, c->arena, &q, out));
+    call_add_missing(c, out->missing, out->missing_count);
+    return STATUS_OK;
+}
+
+/* The sessions of a node in memory have ids without a node. */
+static uint64_t node_or_self(const struct call *c, uint64_t node_id)
+{
+    return node_id != 0 ? node_id : cluster_self(c->plane->cluster);
+}
+
 /* ---- sessions ---- */
+
+/* A session keeps the beginning of its statement, which may end within a character. */
+static const char *query_of(const struct call *c, const struct session_info *x)
+{
+    slice  text = slice_cstr(x->query);
+    size_t bad;
+
+    if (!utf8_is_valid(text, &bad))
+        text.size = bad;
+    return call_statement(c, arena_cstr(c->arena, text));
+}
 
 static cJSON *describe_session(const struct call *c, const struct session_info *x)
 {
@@ -28,7 +66,7 @@ static cJSON *describe_session(const struct call *c, const struct session_info *
     cJSON_AddStringToObject(o, "application_name", x->application_name);
     cJSON_AddStringToObject(o, "client_address", x->client_address);
     cJSON_AddStringToObject(o, "state", x->state);
-    cJSON_AddStringToObject(o, "query", call_statement(c, x->query));
+    cJSON_AddStringToObject(o, "query", query_of(c, x));
     add_sql_time(o, "session_start", x->backend_start_us);
     add_sql_time(o, "transaction_start", x->transaction_start_us);
     add_sql_time(o, "query_start", x->query_start_us);
@@ -52,6 +90,154 @@ status serve_sessions(struct call *c)
         sent++;
     }
     http_add_cursor(c->answer, i < count && sent > 0 ? next : NULL);
+    return STATUS_OK;
+}
+
+/* `w` may be NULL. */
+static void add_blockers(cJSON *o, const struct lock_waiting *w)
+{
+    cJSON *list = cJSON_AddArrayToObject(o, "blocked_by");
+
+    for (size_t i = 0; w != NULL && i < w->blocker_count; i++)
+        cJSON_AddItemToArray(list, cJSON_CreateNumber(w->blockers[i]->process_id));
+}
+
+static bool is_wanted(const struct call *c, const struct session_info *x, bool waits)
+{
+    const char *state = call_text(c, "state"), *user = call_text(c, "user");
+
+    if (user != NULL && strcmp(user, x->user) != 0)
+        return false;
+    if (state == NULL)
+        return true;
+    if (strcmp(state, "open") == 0)
+        return strcmp(x->state, "idle") != 0;
+    return strcmp(state, "waiting") == 0 ? waits : strcmp(state, x->state) == 0;
+}
+
+static cJSON *describe_any_session(const struct call *c, const struct session_info *x,
+                                   const struct lock_waiting *w)
+{
+    cJSON *o = describe_session(c, x);
+
+    http_add_number(o, "node", node_or_self(c, process_id_node(x->process_id)));
+    add_age(c, o, "transaction_us", x->transaction_start_us);
+    add_age(c, o, "state_us", MAX(x->state_change_us, x->backend_start_us));
+    add_blockers(o, w);
+    return o;
+}
+
+status serve_cluster_sessions(struct call *c)
+{
+    cJSON               *list = cJSON_AddArrayToObject(c->answer, "sessions");
+    uint64_t             after = call_number(c, "cursor", 0), total = 0;
+    size_t               room = call_limit(c), count;
+    bool                 has_more = false;
+    struct activity      all;
+    struct lock_waiting *waits;
+    struct umap          by_session;
+
+    TRY_RETURN(survey(c, (struct activity_query){.sessions = true, .contended_locks = true}, &all));
+    waits = activity_waits(c->arena, &all, &count);
+    umap_init(&by_session, arena_heap(c->arena));
+    for (size_t i = 0; i < count; i++)
+        umap_put(&by_session, waits[i].lock->process_id, &waits[i]);
+    for (size_t i = 0; i < all.session_count; i++) {
+        const struct session_info *x = &all.sessions[i];
+        const struct lock_waiting *w = umap_get(&by_session, x->process_id);
+
+        if (!is_wanted(c, x, w != NULL))
+            continue;
+        total++;
+        has_more |= x->process_id > after && room == 0;
+        if (x->process_id <= after || room == 0)
+            continue;
+        cJSON_AddItemToArray(list, describe_any_session(c, x, w));
+        after = x->process_id;
+        room--;
+    }
+    umap_deinit(&by_session);
+    http_add_number(c->answer, "total", total);
+    http_add_cursor(c->answer, has_more ? arena_printf(c->arena, "%" PRIu64, after) : NULL);
+    return STATUS_OK;
+}
+
+static status signal_session(struct call *c, enum session_signal signal, const char *action)
+{
+    uint32_t id = (uint32_t)call_number(c, "session", 0);
+    uint64_t node_id = node_or_self(c, process_id_node(id));
+    cJSON   *o = cJSON_AddObjectToObject(c->answer, "session");
+    bool     found;
+    status   st = sql_server_signal(c->plane->sql, signal, id, &found);
+
+    if (!st_ok(st)) {
+        status told = status_new(ST_CANNOT_CONNECT_NOW, "node %" PRIu64 " does not answer: %s",
+                                 node_id, status_message(st));
+
+        st_clear(st);
+        return told;
+    }
+    if (!found)
+        return status_hint(status_new(ST_UNDEFINED_OBJECT, "there is no session %" PRIu32, id),
+                           "see \"linera-admin session list\"");
+    http_add_number(o, "id", id);
+    http_add_number(o, "node", node_id);
+    http_add_text(o, "action", action);
+    return STATUS_OK;
+}
+
+status serve_session_cancel(struct call *c)
+{
+    return signal_session(c, SIGNAL_CANCEL, "cancelled");
+}
+
+status serve_session_kill(struct call *c)
+{
+    return signal_session(c, SIGNAL_TERMINATE, "killed");
+}
+
+/* ---- locks ---- */
+
+static cJSON *describe_waiter(const struct call *c, const struct tables *t, const struct waiter *x)
+{
+    const struct session_info *s = x->session;
+    const struct lock_fact    *l = x->wait != NULL ? x->wait->lock : NULL;
+    cJSON                     *o = cJSON_CreateObject();
+
+    http_add_number(o, "depth", x->depth);
+    http_add_number(o, "session", x->process_id != 0 ? x->process_id : HTTP_UNKNOWN);
+    http_add_number(o, "node",
+                    x->process_id != 0 ? node_or_self(c, process_id_node(x->process_id))
+                                       : HTTP_UNKNOWN);
+    http_add_text(o, "user", s != NULL ? s->user : NULL);
+    http_add_text(o, "database", s != NULL ? s->database : NULL);
+    http_add_text(o, "state", s != NULL ? s->state : NULL);
+    http_add_text(o, "query", s != NULL ? query_of(c, s) : NULL);
+    add_age(c, o, "transaction_us", s != NULL ? s->transaction_start_us : 0);
+    add_blockers(o, x->wait);
+    http_add_number(o, "waiting_us", l != NULL ? l->waited_us : HTTP_UNKNOWN);
+    http_add_text(o, "lock", l != NULL ? lock_strength_name(l->strength) : NULL);
+    http_add_text(o, "object", l != NULL ? lock_object(t, c->arena, l) : NULL);
+    http_add_number(o, "blocks", x->below);
+    return o;
+}
+
+status serve_locks(struct call *c)
+{
+    cJSON               *list = cJSON_AddArrayToObject(c->answer, "locks");
+    struct activity      all;
+    const struct waiter *tree;
+    struct tables       *t;
+    size_t               count, shown;
+
+    TRY_RETURN(survey(c, (struct activity_query){.sessions = true, .contended_locks = true}, &all));
+    tree = wait_tree(c->arena, &all, &count);
+    shown = MIN(count, (size_t)WAITERS_SHOWN);
+    t = tables_open(count > 0 ? c->plane->catalog : NULL, c->arena);
+    for (size_t i = 0; i < shown; i++)
+        cJSON_AddItemToArray(list, describe_waiter(c, t, &tree[i]));
+    tables_close(t);
+    http_add_number(c->answer, "omitted", count - shown);
     return STATUS_OK;
 }
 
@@ -116,5 +302,49 @@ status serve_statements(struct call *c)
     }
     cJSON_AddNumberToObject(c->answer, "evicted", (double)evicted);
     http_add_cursor(c->answer, more ? next : NULL);
+    return STATUS_OK;
+}
+
+static cJSON *describe_sum(const struct call *c, const struct statement_info *x)
+{
+    cJSON *o = describe_statement(x), *nodes = cJSON_AddArrayToObject(o, "nodes");
+
+    for (size_t i = 0; i < x->node_count; i++)
+        cJSON_AddItemToArray(nodes, cJSON_CreateNumber((double)node_or_self(c, x->nodes[i])));
+    return o;
+}
+
+status serve_cluster_statements(struct call *c)
+{
+    cJSON          *list = cJSON_AddArrayToObject(c->answer, "statements");
+    size_t          limit = (size_t)call_number(c, "limit", STATEMENTS_SHOWN);
+    struct activity all;
+
+    TRY_RETURN(survey(c, (struct activity_query){.statements = true}, &all));
+    statement_infos_sort(arena_heap(c->arena), all.statements, all.statement_count,
+                         orders[call_choice(c, "sort")]);
+    for (size_t i = 0; i < MIN(all.statement_count, limit); i++)
+        cJSON_AddItemToArray(list, describe_sum(c, &all.statements[i]));
+    return STATUS_OK;
+}
+
+status serve_cluster_statement(struct call *c)
+{
+    const char     *text = call_text(c, "statement");
+    bool            is_id = strlen(text) == 16 && strspn(text, "0123456789abcdef") == 16;
+    uint64_t        id = is_id ? strtoull(text, NULL, 16) : 0;
+    struct activity all = {0};
+    cJSON          *o;
+
+    if (id != 0)
+        TRY_RETURN(
+            survey(c, (struct activity_query){.statements = true, .statement_id = id}, &all));
+    if (all.statement_count == 0)
+        return status_hint(status_new(ST_UNDEFINED_OBJECT,
+                                      "no node that answers knows a statement \"%.100s\"", text),
+                           "see \"linera-admin statement top\"");
+    o = describe_sum(c, all.statements);
+    http_add_text(o, "plan", all.statements->plan);
+    cJSON_AddItemToObject(c->answer, "statement", o);
     return STATUS_OK;
 }

@@ -1,0 +1,96 @@
+/* A short test of the store's disk: small writes with a sync each, as commits make them, then large
+ * ones, as flushes do. The file has no name while it is written, so nothing stays behind. */
+#include "base/sort.h"
+#include "control/survey.h"
+#include "env/file.h"
+
+enum {
+    SMALL_SIZE = 4 << 10,
+    SMALL_COUNT = 21,
+    LARGE_SIZE = 1 << 20,
+    LARGE_COUNT = 16,
+    PART_US = 1000 * 1000,  /* each of the two parts ends after it */
+    LARGE_ROOM = 256 << 20, /* with less, the test must not be what fills the disk */
+};
+
+static int compare_times(const void *a, const void *b, void *ctx)
+{
+    const uint64_t *x = a, *y = b;
+
+    (void)ctx;
+    return (*x > *y) - (*x < *y);
+}
+
+static status time_syncs(struct env *env, struct env_file *f, const char *bytes, Survey__Disk *out)
+{
+    uint64_t times_us[SMALL_COUNT], until_us = env_deadline(env, PART_US);
+    size_t   count = 0;
+
+    do {
+        uint64_t start_us;
+
+        TRY_RETURN(env_file_write_at(f, bytes, SMALL_SIZE, count * SMALL_SIZE, ENV_LANE_IO));
+        start_us = env_mono_us(env);
+        TRY_RETURN(env_file_sync(f, ENV_LANE_IO));
+        times_us[count++] = MAX(env_mono_us(env) - start_us, (uint64_t)1);
+    } while (count < SMALL_COUNT && env_mono_us(env) < until_us);
+    sort_stable(env_heap(env), times_us, count, sizeof *times_us, compare_times, NULL);
+    out->sync_us = times_us[count / 2];
+    out->sync_max_us = times_us[count - 1];
+    return STATUS_OK;
+}
+
+static status time_writes(struct env *env, struct env_file *f, const char *bytes, Survey__Disk *out)
+{
+    uint64_t start_us = env_mono_us(env), size = 0;
+
+    do {
+        TRY_RETURN(env_file_write_at(f, bytes, LARGE_SIZE, size, ENV_LANE_IO));
+        size += LARGE_SIZE;
+    } while (size < (uint64_t)LARGE_COUNT * LARGE_SIZE && env_mono_us(env) < start_us + PART_US);
+    TRY_RETURN(env_file_sync(f, ENV_LANE_IO));
+    out->bytes_per_second = size * 1000000 / MAX(env_mono_us(env) - start_us, (uint64_t)1);
+    return STATUS_OK;
+}
+
+static status measure(struct env *env, struct arena *a, const char *store, Survey__Disk *out)
+{
+    /* A start empties this directory, should the node end before the name is gone. */
+    const char *dir = arena_printf(a, "%s/tmp", store);
+    const char *path =
+        arena_printf(a, "%s/disk-test-%llx", dir, (unsigned long long)env_rand64(env));
+    uint64_t        *words = ARENA_ARRAY(a, uint64_t, LARGE_SIZE / sizeof *words);
+    struct env_file *f;
+    status           st;
+
+    for (size_t i = 0; i < LARGE_SIZE / sizeof *words; i++) /* a file system may compress */
+        words[i] = env_rand64(env);
+    TRY_RETURN(env_disk_free(env, store, &out->available));
+    TRY_RETURN(env_mkdir_all(env, dir));
+    TRY_RETURN(
+        env_file_open_on(env, path, ENV_WRITE | ENV_CREATE | ENV_EXCLUSIVE, ENV_LANE_IO, &f));
+    st = env_unlink_on(env, path, ENV_LANE_IO);
+    if (st_ok(st))
+        st = time_syncs(env, f, (const char *)words, out);
+    if (st_ok(st) && out->available >= LARGE_ROOM && out->sync_us < SLOW_SYNC_US)
+        st = time_writes(env, f, (const char *)words, out);
+    env_file_close(f);
+    return st;
+}
+
+Survey__Disk *disk_test(struct env *env, struct arena *a, const char *store)
+{
+    SCOPED(arena) struct arena *scratch = arena_new(env_heap(env), NULL);
+    Survey__Disk               *m = ARENA_NEW(a, Survey__Disk);
+    enum env_lane               lane = env_set_file_lane(env, ENV_LANE_IO);
+    status                      st;
+
+    survey__disk__init(m);
+    m->path = arena_strdup(a, store);
+    st = measure(env, scratch, store, m);
+    (void)env_set_file_lane(env, lane);
+    if (!st_ok(st))
+        m->error = arena_strdup(a, status_message(st));
+    st_clear(st);
+    return m;
+}

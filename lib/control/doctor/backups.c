@@ -1,0 +1,125 @@
+/* The doctor's rules on archives and schedules of backups. */
+#include <inttypes.h>
+
+#include "base/format.h"
+#include "control/doctor/rules.h"
+
+enum {
+    GAP_SHOWN_S = DAY_S,
+    LATE_S = 600, /* a schedule with a shorter period may be so late */
+};
+
+static const char *time_text(const struct scene *s, uint64_t wall_us)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(s->a)};
+
+    format_time_us(&text, wall_us);
+    return arena_strdup(s->a, buf_cstr(&text));
+}
+
+static uint64_t seconds_since(const struct scene *s, uint64_t wall_us)
+{
+    uint64_t now_us = env_wall_us(s->plane->env);
+
+    return (now_us - MIN(now_us, wall_us)) / 1000000;
+}
+
+bool doctor_has_stalled(const struct scene *s, const struct place_state *x, struct finding *out)
+{
+    if (x->archive != ARCHIVE_STALLED)
+        return false;
+    out->what = arena_printf(s->a, "the archive at %s has stalled: %s", x->place.url,
+                             x->place.archive_error);
+    out->advice = arena_printf(
+        s->a,
+        "remove the cause; the archive then continues, with a gap if its history has gone. If its "
+        "files are lost for good: linera-admin job cancel %llu, and start the archive again",
+        (unsigned long long)x->place.archive_job);
+    return true;
+}
+
+bool doctor_lags(const struct scene *s, const struct place_state *x, struct finding *out)
+{
+    if (x->archive != ARCHIVE_LAGGING)
+        return false;
+    out->what = arena_printf(s->a, "at %s %s", x->place.url, x->place.archive_error);
+    out->advice = "a large load or a backlog takes its time; otherwise look at the job's node";
+    return true;
+}
+
+bool doctor_is_archive_paused(const struct scene *s, const struct place_state *x,
+                              struct finding *out)
+{
+    out->what = arena_printf(s->a, "the archive at %s is paused", x->place.url);
+    out->advice = arena_printf(s->a,
+                               "if this cluster is to write there: linera-admin job resume %" PRIu64
+                               "; otherwise job cancel %" PRIu64,
+                               x->place.archive_job, x->place.archive_job);
+    return x->archive == ARCHIVE_PAUSED;
+}
+
+/* A gap that has no end yet lasts until its backup is complete. */
+bool doctor_has_archive_gap(const struct scene *s, const struct place_state *x, struct finding *out)
+{
+    const struct backup_place *p = &x->place;
+    bool                       is_open = p->gap_to <= p->gap_from;
+
+    if (p->gap_from == 0 || x->archive == ARCHIVE_NONE ||
+        (!is_open && seconds_since(s, hlc_wall_us(p->gap_to)) > GAP_SHOWN_S))
+        return false;
+    out->what = arena_printf(s->a, "the archive at %s cannot restore the times from %s to %s",
+                             p->url, time_text(s, hlc_wall_us(p->gap_from)),
+                             is_open ? "now" : time_text(s, hlc_wall_us(p->gap_to)));
+    out->advice = "it continues from a new backup; linera-admin events has the cause";
+    return true;
+}
+
+bool doctor_is_failing(const struct scene *s, const schedule_record *x, struct finding *out)
+{
+    const char *name = x->plan->name;
+
+    if (x->is_paused)
+        return false;
+    if (x->error[0] != '\0') {
+        out->what = arena_printf(s->a, "schedule \"%s\" has failed %" PRIu32 " time%s: %s", name,
+                                 x->failures, x->failures == 1 ? "" : "s", x->error);
+        out->advice = arena_printf(
+            s->a, "remove the cause; to retry at once: linera-admin backup schedule resume %s",
+            name);
+        return true;
+    }
+    out->what = arena_printf(s->a, "schedule \"%s\" could not remove old backups: %s", name,
+                             x->retention_error);
+    out->advice = "remove the cause; it tries again after its next backup";
+    return x->retention_error[0] != '\0';
+}
+
+bool doctor_is_late(const struct scene *s, const schedule_record *x, struct finding *out)
+{
+    if (x->is_paused || x->job == 0 || seconds_since(s, x->next_us) < LATE_S)
+        return false;
+    out->what = arena_printf(s->a, "schedule \"%s\" is late: its backup of %s has not ended",
+                             x->plan->name, time_text(s, x->started_us));
+    out->advice = arena_printf(
+        s->a, "see linera-admin job show %" PRIu64 "; if it is only slow, choose a longer period",
+        x->job);
+    return true;
+}
+
+bool doctor_is_schedule_paused(const struct scene *s, const schedule_record *x, struct finding *out)
+{
+    out->what = arena_printf(s->a, "schedule \"%s\" is paused", x->plan->name);
+    out->advice = arena_printf(s->a,
+                               "if this cluster is to write to %s: linera-admin backup schedule "
+                               "resume %s; otherwise remove it",
+                               x->plan->url, x->plan->name);
+    return x->is_paused;
+}
+
+bool doctor_lacks_backups(const struct scene *s, struct finding *out)
+{
+    out->what = s->lack_of_backups;
+    out->advice = "start the nodes with --backup-to, then: linera-admin backup schedule create "
+                  "nightly URL --every 1d";
+    return s->lack_of_backups != NULL;
+}

@@ -1,0 +1,32 @@
+/* The doctor's rules on the versions of libraries. */
+#include <inttypes.h>
+
+#include "cluster/version.h"
+#include "control/doctor/rules.h"
+
+bool doctor_has_other_libraries(const struct scene *s, const struct cluster_node *n,
+                                struct finding *out)
+{
+    const char *changes = s->answers[n - s->nodes] && n->id != s->self
+                              ? libraries_of_node(s->plane, s->a, n->id)
+                              : NULL;
+
+    if (changes == NULL)
+        return false;
+    out->what = arena_printf(s->a, "node %" PRIu64 " has other versions than node %" PRIu64 ": %s",
+                             n->id, s->self, changes);
+    out->advice = "install the same packages on all nodes and restart them, then ask the doctor "
+                  "again; until then their answers and the keys of their indexes may differ";
+    return true;
+}
+
+bool doctor_needs_rebuild(const struct scene *s, const struct changed_index *x, struct finding *out)
+{
+    out->what = arena_printf(s->a, "index %s was built with other versions%s: %s", x->name,
+                             x->is_unused ? ", and no query uses it" : "", x->changes);
+    out->advice = arena_printf(
+        s->a, "when all nodes have the same versions%s, in database %s: REINDEX INDEX %s",
+        gate_is_open(s->plane->txns, GATE_THIRD_FUNCTIONS) ? "" : " and the upgrade is finalized",
+        x->database, x->name);
+    return true;
+}

@@ -1,0 +1,262 @@
+/* The doctor's rules on the cluster and its nodes. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "cluster/allocator.h"
+#include "cluster/zone_rule.h"
+#include "control/doctor/rules.h"
+#include "rpc/distance.h"
+
+enum {
+    CLOCK_PERCENT = 80,          /* of what clocks may differ by: a node beyond it stops serving */
+    REGION_US = 2 * RPC_NEAR_US, /* no round trip inside a region is longer */
+    MUTE_SYNC_US = 1000 * 1000,  /* the clock's bound may run out, and links wait for it */
+    STALL_US = 2 * 1000 * 1000,  /* a node that is mute for so long has lost its leases */
+};
+
+bool doctor_is_waiting(const struct scene *s, struct finding *out)
+{
+    size_t count = s->plane->founding.stores;
+
+    out->what = arena_printf(s->a, "the cluster is not founded: %zu %s", count,
+                             count == 1 ? "node waits" : "nodes wait");
+    out->advice =
+        "for a new cluster, when all nodes are there: linera-admin init; otherwise check --join";
+    return s->cluster == NULL;
+}
+
+/* Most often the directory of a node was emptied, and the node started without --join. No node can
+ * tell which cluster the operator wants, so the advice deletes nothing. */
+bool doctor_is_displaced(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!is_silent(n) || s->found[n - s->nodes] != RPC_FOREIGN)
+        return false;
+    out->what = arena_printf(
+        s->a, "a node of another cluster answers at %s, where node %" PRIu64 " of this cluster was",
+        state_rpc_address(s->a, n), n->id);
+    out->advice = arena_printf(s->a,
+                               "if this cluster has your data, stop the process at %s and start it "
+                               "with the store of node %" PRIu64
+                               ", or with a new directory and --join; keep all directories",
+                               state_rpc_address(s->a, n), n->id);
+    return true;
+}
+
+/* The same, seen from the other side. */
+bool doctor_is_expected_elsewhere(const struct scene *s, struct finding *out)
+{
+    out->what =
+        arena_printf(s->a,
+                     "node %" PRIu64
+                     " of another cluster expects one of its nodes at the address of node %" PRIu64,
+                     rpc_foreign_caller(s->plane->rpc), s->self);
+    out->advice = "if this node has founded a cluster by mistake, start it with a new directory "
+                  "and --join; otherwise stop the other cluster's node; keep all directories";
+    return rpc_foreign_caller(s->plane->rpc) != 0;
+}
+
+bool doctor_has_gap(const struct scene *s, struct finding *out)
+{
+    out->what = "some keys have no replica on any node that answers";
+    out->advice = "start the nodes that are down again, with their stores: they have the only "
+                  "copies; linera-admin recover --dry-run lists the keys";
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (is_silent(&s->nodes[i])) /* otherwise a gap is a split that is under way */
+            return s->has_gap;
+    }
+    return false;
+}
+
+bool doctor_was_copied(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!cluster_has_accepted_copy(s->cluster, n->id) || n->state >= NODE_LOST)
+        return false;
+    out->what = arena_printf(s->a,
+                             "an old copy of the store of node %" PRIu64
+                             " has taken part: commits may be missing, and replicas may differ",
+                             n->id);
+    out->advice =
+        arena_printf(s->a,
+                     "stop the clients; each node keeps its state in the directory kept-%" PRIu64
+                     " of its store; see \"An old copy was accepted\" in the runbook",
+                     n->id);
+    return true;
+}
+
+static bool is_distrusted(const struct scene *s, uint64_t node_id)
+{
+    for (size_t i = 0; i < s->certificates.count; i++)
+        if (s->certificates.nodes[i].node_id == node_id)
+            return s->certificates.nodes[i].is_distrusted;
+    return false;
+}
+
+/* By how much the node's clock is ahead, if that is too much; else 0. */
+static int64_t skew_of(const struct scene *s, const struct cluster_node *n)
+{
+    struct rpc_vitals v = *vitals_of(s, n);
+
+    if (n->id == s->self ||
+        (!v.is_known &&
+         !(n->live && rpc_measured(s->plane->rpc, n->id, &v.round_trip_us, &v.clock_offset_us))))
+        return 0;
+    /* A message that was held up on one of its ways looks like an offset of half the delay. */
+    return (uint64_t)llabs(v.clock_offset_us) >
+                   hlc_max_offset_us(s->plane->clock) / 100 * CLOCK_PERCENT + v.round_trip_us / 2
+               ? v.clock_offset_us
+               : 0;
+}
+
+/* Unless its clock or its disk explains the silence: other rules name those. */
+bool doctor_is_cut_off(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!is_silent(n) || s->found[n - s->nodes] != RPC_PRESENT || skew_of(s, n) != 0 ||
+        vitals_of(s, n)->sync_us >= MUTE_SYNC_US)
+        return false;
+    out->what = arena_printf(s->a,
+                             "node %" PRIu64 " is cut off from node %" PRIu64
+                             ", or stands still: something listens at %s, and does not answer",
+                             n->id, s->self, state_rpc_address(s->a, n));
+    out->advice =
+        is_distrusted(s, n->id)
+            ? "a certificate is refused; restart a node that was down while its authority was "
+              "revoked with --join and --token"
+            : "mend the connection between the nodes, or resume the process; it is not lost";
+    return true;
+}
+
+bool doctor_is_down(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!is_silent(n) || s->found[n - s->nodes] != RPC_ABSENT)
+        return false;
+    out->what = n->silence_us != HTTP_UNKNOWN
+                    ? arena_printf(s->a, "node %" PRIu64 " has been silent for %" PRIu64 " s",
+                                   n->id, n->silence_us / 1000000)
+                    : arena_printf(s->a, "node %" PRIu64 " has not been heard", n->id);
+    if (s->has_gap || s->lacks_quorum)
+        out->advice = "start it again, with its store: it may have commits that no other node has";
+    else
+        out->advice = arena_printf(s->a,
+                                   "start it again; if it is lost for good: linera-admin node "
+                                   "decommission %" PRIu64,
+                                   n->id);
+    return true;
+}
+
+bool doctor_is_off_the_clock(const struct scene *s, const struct cluster_node *n,
+                             struct finding *out)
+{
+    uint64_t max_us = hlc_max_offset_us(s->plane->clock);
+    int64_t  offset_us = skew_of(s, n);
+    uint64_t off = (uint64_t)llabs(offset_us);
+
+    if (offset_us == 0)
+        return false;
+    out->what = arena_printf(
+        s->a,
+        "the clock of node %" PRIu64 " is %" PRIu64 " ms %s that of node %" PRIu64
+        "; more than %" PRIu64 " ms stops a node",
+        n->id, off / 1000, offset_us > 0 ? "ahead of" : "behind", s->self, max_us / 1000);
+    out->advice = "look after the time service (chronyc tracking) on both machines";
+    return true;
+}
+
+/* Replicas and entries go by the localities. Different regions may be near: that does no harm. */
+bool doctor_is_mislabelled(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    slice region = locality_region(n->locality);
+
+    for (const struct cluster_node *m = s->nodes; m < n && n->live; m++) {
+        uint64_t us = MIN(latency_us(s->latencies, (size_t)(n - s->nodes), m->id),
+                          latency_us(s->latencies, (size_t)(m - s->nodes), n->id));
+        slice    other = locality_region(m->locality);
+
+        if (us < REGION_US || (region.size > 0 && other.size > 0 && !slice_eq(region, other)))
+            continue;
+        out->what =
+            arena_printf(s->a, "nodes %" PRIu64 " and %" PRIu64 " are %" PRIu64 " ms apart, but %s",
+                         m->id, n->id, us / 1000,
+                         region.size == 0 || other.size == 0
+                             ? "no locality tells their regions apart"
+                             : arena_printf(s->a, "both say that they are in %.*s",
+                                            (int)region.size, region.data));
+        out->advice = "see linera-admin node latency; restart the node with the right --locality, "
+                      "or look after the network";
+        return true;
+    }
+    return false;
+}
+
+/* The end of a skew is a jump too, so such a clock may show the right time. */
+bool doctor_has_stopped_clock(const struct scene *s, const struct cluster_node *n,
+                              struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "node %" PRIu64 " refuses statements: its clock has stopped after a forward jump",
+        n->id);
+    out->advice = "look after its time service (chronyc tracking); it continues a few seconds "
+                  "after most nodes have its time; restart a node that is alone";
+    return vitals_of(s, n)->clock_stopped;
+}
+
+bool doctor_is_of_another_version(const struct scene *s, const struct cluster_node *n,
+                                  struct finding *out)
+{
+    const struct cluster_node *asked = scene_asked_node(s);
+    const char                *own = asked != NULL ? asked->version : NULL;
+
+    if (!n->live || own == NULL || n->version[0] == '\0' || strcmp(own, n->version) == 0)
+        return false;
+    out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
+                             n->version, s->self, own);
+    out->advice = "finish the upgrade: restart the older ones with the new program, one by one";
+    return true;
+}
+
+bool doctor_has_old_superusers(const struct scene *s, struct finding *out)
+{
+    if (s->old_superusers == NULL)
+        return false;
+    out->what = arena_printf(
+        s->a,
+        "roles from before the upgrade have the rights of a superuser, and can make others: %s",
+        s->old_superusers);
+    out->advice =
+        "grant each what it needs, then: ALTER ROLE name NOSUPERUSER; or confirm it with SUPERUSER";
+    return true;
+}
+
+/* A worker that waits for the processor, or for its memory, uses little time of its own. */
+static bool names_stall(const struct scene *s, const struct cluster_node *n, bool by_computing,
+                        struct finding *out)
+{
+    const Survey__Answer *m = NULL;
+
+    for (size_t i = 0; i < s->survey_count; i++)
+        m = s->surveys[i].node_id == n->id ? s->surveys[i].answer : m;
+    if (m == NULL || m->slice_us < STALL_US || by_computing != (m->slice_cpu_us >= STALL_US / 2))
+        return false;
+    out->what =
+        arena_printf(s->a,
+                     "the worker of node %" PRIu64 " served nobody for %" PRIu64
+                     " ms within the last two minutes: %s",
+                     n->id, m->slice_us / 1000,
+                     by_computing ? arena_printf(s->a, "\"%s\" kept it busy", m->slice_fiber)
+                                  : "its process stood still");
+    out->advice =
+        by_computing
+            ? "the line \"a fiber kept the worker for long\" of its log names the statement; "
+              "avoid it, and report it with linera-admin debug zip"
+            : "look at that machine for swapping, a CPU limit, a paused VM or a stalled disk";
+    return true;
+}
+
+bool doctor_was_kept_busy(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    return names_stall(s, n, true, out);
+}
+
+bool doctor_stood_still(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    return names_stall(s, n, false, out);
+}

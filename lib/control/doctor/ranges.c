@@ -1,0 +1,156 @@
+/* The doctor's rules on ranges and their replicas. */
+#include <inttypes.h>
+
+#include "cluster/allocator.h"
+#include "cluster/zones.h"
+#include "control/doctor/rules.h"
+
+/* "2, 3": the nodes of the replicas that are live, or are not. */
+static const char *list_nodes(const struct scene *s, const struct range_state *r, bool live)
+{
+    const char *text = "";
+
+    for (size_t i = 0; i < r->desc.replica_count; i++) {
+        if (state_is_live(s->cluster, r->desc.replicas[i].node_id) == live)
+            text = arena_printf(s->a, "%s%s%" PRIu64, text, text[0] != '\0' ? ", " : "",
+                                r->desc.replicas[i].node_id);
+    }
+    return text;
+}
+
+/* To give up a node that is there costs what it has acknowledged. */
+static const char *advise_on_quorum(const struct scene *s, const struct range_state *r)
+{
+    const char *missing = list_nodes(s, r, false), *cut_off = scene_list_found(s, RPC_PRESENT);
+
+    if (cut_off[0] != '\0')
+        return arena_printf(
+            s->a, "these nodes are cut off, not lost: %s; mend the connection to them", cut_off);
+    if (scene_list_found(s, RPC_FOREIGN)[0] != '\0')
+        return arena_printf(s->a, "these nodes are not where they were: %s", missing);
+    return arena_printf(s->a,
+                        "start these nodes again, with their stores: %s; if those are lost "
+                        "for good: linera-admin recover",
+                        missing);
+}
+
+bool doctor_has_lost_quorum(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    struct voters v = state_count_voters(s->cluster, &r->desc, REPLICA_INCOMING);
+
+    if (state_has_quorum(s->cluster, &r->desc))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " serves nothing: %zu of its %zu voters live",
+                             r->desc.id, v.live, v.all);
+    out->advice = advise_on_quorum(s, r);
+    return true;
+}
+
+bool doctor_has_no_leader(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    if (r->leaseholder != 0 || !state_has_quorum(s->cluster, &r->desc))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " has no leader", r->desc.id);
+    out->advice = arena_printf(s->a,
+                               "an election takes less than a second: look again; if it stays so, "
+                               "see the logs of nodes %s",
+                               list_nodes(s, r, true));
+    return true;
+}
+
+static size_t member_nodes(const struct scene *s)
+{
+    size_t nodes = 0;
+
+    for (size_t i = 0; i < s->node_count; i++)
+        nodes += s->nodes[i].state <= NODE_DRAINING;
+    return nodes;
+}
+
+/* What the allocator aims at: a cluster of few nodes has as many as make sense. */
+static size_t voters_wanted(const struct scene *s)
+{
+    return allocator_voters(s->replicas_wanted, member_nodes(s));
+}
+
+/* One finding for all ranges: none of them can have its replicas. */
+bool doctor_has_few_nodes(const struct scene *s, struct finding *out)
+{
+    size_t copies = voters_wanted(s), nodes = member_nodes(s);
+
+    if (copies >= s->replicas_wanted)
+        return false;
+    out->what =
+        arena_printf(s->a, "the data has %zu cop%s instead of %" PRIu64 ": there %s %zu node%s",
+                     copies, copies == 1 ? "y" : "ies", s->replicas_wanted,
+                     nodes == 1 ? "is" : "are", nodes, nodes == 1 ? "" : "s");
+    out->advice =
+        arena_printf(s->a,
+                     "add %" PRIu64 " with linera-node --join; if that is meant to be so: "
+                     "linera-admin settings set range.replicas %zu",
+                     s->replicas_wanted - nodes, copies);
+    return true;
+}
+
+static size_t live_nodes(const struct scene *s)
+{
+    size_t live = 0;
+
+    for (size_t i = 0; i < s->node_count; i++)
+        live += s->nodes[i].live && s->nodes[i].state <= NODE_DRAINING;
+    return live;
+}
+
+bool doctor_lacks_replicas(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    struct voters v = state_count_voters(s->cluster, &r->desc, REPLICA_INCOMING);
+    bool has_rule = zone_map_find(zones_map(zones_of(s->plane->txns)), r->desc.start)->rule != NULL;
+    size_t wanted = has_rule ? v.all : voters_wanted(s); /* zone-unmet has the rest */
+
+    if (v.live >= wanted || !state_has_quorum(s->cluster, &r->desc))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " has %zu live replicas instead of %zu",
+                             r->desc.id, v.live, wanted);
+    out->advice = live_nodes(s) > v.live ? "another is made by itself; linera-admin events tells"
+                                         : "start the nodes that are down again, or add one";
+    return true;
+}
+
+/* A range that is on its way to a wish needs nobody. */
+static bool violates_rule(const struct scene *s, const struct range_state *r, bool is_must,
+                          struct finding *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
+    struct zone_violation       v[ZONE_VIOLATIONS_MAX];
+
+    if (ranges_list_violations(s->plane->ranges, a, r, v) == 0 || v->is_must != is_must ||
+        (!is_must && !v->lacks_nodes))
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " %s, against %s: %s", r->desc.id, v->what,
+                             v->field, v->why);
+    out->advice = v->lacks_nodes
+                      ? "add nodes there, or change the rule; linera-admin zone check lists all"
+                      : "it moves by itself; linera-admin zone check says when it is done";
+    return true;
+}
+
+bool doctor_breaks_must(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    return violates_rule(s, r, true, out);
+}
+
+bool doctor_misses_wish(const struct scene *s, const struct range_state *r, struct finding *out)
+{
+    return violates_rule(s, r, false, out);
+}
+
+bool doctor_has_ascending_keys(const struct scene *s, const struct range_state *r,
+                               struct finding *out)
+{
+    if (r->load == NULL || r->load->advice[0] == '\0')
+        return false;
+    out->what = arena_printf(s->a, "range %" PRIu64 " is busy, and no split can divide its load",
+                             r->desc.id);
+    out->advice = arena_strdup(s->a, r->load->advice);
+    return true;
+}

@@ -1,0 +1,77 @@
+/* lib/control/doctor/rules.h: the doctor's rules. Each looks at one subject of the scene, and returns
+ * true if *out says what is wrong with it. operations/findings.c has their names and their order. */
+#ifndef LINERA_CONTROL_DOCTOR_RULES_H
+#define LINERA_CONTROL_DOCTOR_RULES_H
+
+#include "control/doctor/scene.h"
+#include "control/libraries.h"
+#include "http/reply.h"
+
+enum { STATEMENT_SHOWN = 200 }; /* bytes */
+
+struct finding {
+    size_t      rule;
+    uint64_t    node, range, session; /* whom it concerns; 0: nobody */
+    const char *what, *advice;
+};
+
+typedef bool cluster_rule(const struct scene *s, struct finding *out);
+typedef bool node_rule(const struct scene *s, const struct cluster_node *n, struct finding *out);
+typedef bool store_rule(const struct scene *s, const struct cluster_node *n,
+                        const struct store_state *x, struct finding *out);
+typedef bool statement_rule(const struct scene *s, const struct refusal *x, struct finding *out);
+typedef bool job_rule(const struct scene *s, const job_record *j, struct finding *out);
+typedef bool place_rule(const struct scene *s, const struct place_state *x, struct finding *out);
+typedef bool schedule_rule(const struct scene *s, const schedule_record *x, struct finding *out);
+typedef bool index_rule(const struct scene *s, const struct changed_index *x, struct finding *out);
+typedef bool range_rule(const struct scene *s, const struct range_state *r, struct finding *out);
+typedef bool waiter_rule(const struct scene *s, const struct waiter *x, struct finding *out);
+typedef bool session_rule(const struct scene *s, const struct session_info *x, struct finding *out);
+typedef bool busy_rule(const struct scene *s, const struct busy_range *r, struct finding *out);
+
+/* nodes.c */
+cluster_rule doctor_is_waiting, doctor_is_expected_elsewhere, doctor_has_gap,
+    doctor_has_old_superusers;
+node_rule doctor_is_displaced, doctor_was_copied, doctor_is_cut_off, doctor_is_down,
+    doctor_is_off_the_clock, doctor_is_mislabelled, doctor_has_stopped_clock,
+    doctor_is_of_another_version, doctor_was_kept_busy, doctor_stood_still;
+
+/* stores.c */
+node_rule    doctor_has_slow_disk, doctor_is_silent_with_slow_disk, doctor_is_not_encrypted;
+store_rule   doctor_has_stopped, doctor_is_read_only, doctor_cannot_flush, doctor_is_nearly_full;
+cluster_rule doctor_has_shrunk_history;
+
+/* ranges.c */
+range_rule doctor_has_lost_quorum, doctor_has_no_leader, doctor_lacks_replicas, doctor_breaks_must,
+    doctor_misses_wish, doctor_has_ascending_keys;
+cluster_rule doctor_has_few_nodes;
+
+/* crashes.c */
+statement_rule doctor_has_crashed, doctor_has_crashed_twice, doctor_is_suspected, doctor_was_heavy;
+
+/* certificates.c */
+cluster_rule doctor_authority_expires, doctor_trusts_old_authority;
+node_rule    doctor_certificate_expires, doctor_has_broken_certificate, doctor_accepts_plain_peers,
+    doctor_is_insecure;
+
+/* jobs.c */
+job_rule doctor_is_paused, doctor_has_failed, doctor_is_erasure_waiting, doctor_is_backup_stalled,
+    doctor_is_erasure_cancelled;
+
+/* backups.c */
+place_rule    doctor_has_stalled, doctor_lags, doctor_is_archive_paused, doctor_has_archive_gap;
+schedule_rule doctor_is_failing, doctor_is_late, doctor_is_schedule_paused;
+cluster_rule  doctor_lacks_backups;
+
+/* libraries.c */
+node_rule  doctor_has_other_libraries;
+index_rule doctor_needs_rebuild;
+
+/* sessions.c */
+waiter_rule        doctor_blocks_others;
+session_rule       doctor_stays_open;
+busy_rule          doctor_has_hot_key;
+/* The key that doctor_has_hot_key() would name; NULL: none. */
+const Survey__Key *doctor_hot_key_of(const struct scene *s, const struct busy_range *r);
+
+#endif

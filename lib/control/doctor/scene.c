@@ -1,0 +1,263 @@
+#include "control/doctor/scene.h"
+
+#include <inttypes.h>
+
+#include "cluster/settings.h"
+#include "cluster/store_keys.h"
+#include "cluster/version.h"
+#include "control/doctor/rules.h"
+#include "control/patience.h"
+#include "env/file.h"
+#include "kv/fan_out.h"
+#include "rpc/distance.h"
+#include "sql/catalog/catalog.h"
+#include "sql/session/session.h"
+#include "sql/statement/background.h"
+
+enum {
+    ROLES_SHOWN = 10,
+    BUSY_RANGES_ASKED = 20,  /* of each node */
+    BUSY_CPU_US_MIN = 50000, /* a second; one key with less is no fault, whatever the setting */
+    ACQUAINTED_US = 3000000, /* from a start until all others that are up were heard */
+    ACQUAINTED_POLL_US = 50000,
+    QUESTIONS_US = 750000, /* for all nodes to tell their vitals, and whether they encrypt */
+};
+
+const char *scene_list_found(const struct scene *s, enum rpc_presence what)
+{
+    const char *text = "";
+
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (is_silent(&s->nodes[i]) && s->found[i] == what)
+            text = arena_printf(s->a, "%s%s%" PRIu64, text, text[0] != '\0' ? ", " : "",
+                                s->nodes[i].id);
+    }
+    return text;
+}
+
+const struct cluster_node *scene_asked_node(const struct scene *s)
+{
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (s->nodes[i].id == s->self)
+            return &s->nodes[i];
+    }
+    return NULL;
+}
+
+/* Whether the node that is asked has just started and has not heard all others yet. */
+static bool is_new_here(const struct scene *s, uint64_t now_us)
+{
+    const struct cluster_node *asked = scene_asked_node(s);
+
+    if (asked == NULL || now_us - asked->started_us > ACQUAINTED_US)
+        return false;
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (!s->nodes[i].live && s->nodes[i].silence_us == HTTP_UNKNOWN)
+            return true;
+    }
+    return false;
+}
+
+/* A node that has just started would take the nodes that it has not heard yet for down, and
+ * advise to decommission them. */
+static status look_around(struct scene *scene)
+{
+    scene->cluster = scene->plane->cluster;
+    scene->self = cluster_self(scene->cluster);
+    scene->replicas_wanted = cluster_setting_number(scene->cluster, "range.replicas");
+    scene->busy_cpu_us = cluster_setting_number(scene->cluster, "range.busy_cpu_us");
+    scene->busy_cpu_us = MAX(scene->busy_cpu_us, (uint64_t)BUSY_CPU_US_MIN);
+    scene->long_transaction_us =
+        1000 * cluster_setting_number(scene->cluster, "doctor.long_transaction_ms");
+    scene->nodes = state_list_nodes(scene->plane, scene->a, &scene->node_count);
+    while (is_new_here(scene, env_wall_us(scene->plane->env))) {
+        TRY_RETURN(env_sleep_us(scene->plane->env, ACQUAINTED_POLL_US));
+        scene->nodes = state_list_nodes(scene->plane, scene->a, &scene->node_count);
+    }
+    return STATUS_OK;
+}
+
+/* At most some seconds: a machine that is off does not even refuse. */
+static void look_for_silent(struct scene *scene)
+{
+    enum { ASKED_MAX = 8 };
+    size_t asked = 0;
+
+    scene->found = ARENA_ARRAY(scene->a, enum rpc_presence, scene->node_count + 1);
+    for (size_t i = 0; i < scene->node_count; i++) {
+        if (is_silent(&scene->nodes[i]) && asked++ < ASKED_MAX)
+            scene->found[i] = cluster_look_for(scene->cluster, scene->nodes[i].id);
+    }
+}
+
+struct question {
+    struct scene *scene;
+    size_t        node; /* its position */
+    enum {
+        ABOUT_VITALS,
+        ABOUT_ENCRYPTION,
+        ABOUT_ALL_LATENCIES,
+        ABOUT_ALL_LOADS,
+        ABOUT_ALL_SESSIONS
+    } about;
+    uint64_t deadline_us;
+};
+
+/* Gossip is a second or two old, and a clock may have stopped meanwhile. So it serves only for nodes
+ * that do not answer in time. */
+static struct rpc_vitals find_vitals(const struct scene *s, const struct cluster_node *n,
+                                     uint64_t deadline_us)
+{
+    const struct control_plane *p = s->plane;
+    struct rpc_vitals           v;
+
+    if (n->id == s->self)
+        return (struct rpc_vitals){.clock_stopped = hlc_is_stopped(p->clock),
+                                   .sync_us = env_disk_sync_us(p->env)};
+    v = rpc_ask_vitals(p->rpc, n->host, n->port, n->id, deadline_us);
+    if (!v.is_known && n->live)
+        v = (struct rpc_vitals){.clock_stopped = n->load.clock_stopped, .sync_us = n->load.sync_us};
+    return v;
+}
+
+/* A node that does not answer in time counts as neither encrypted nor plain. */
+static void ask_about_encryption(struct scene *s, size_t i, uint64_t deadline_us)
+{
+    bool   is_encrypted = false;
+    status st =
+        store_keys_ask_encrypted(s->plane->keys, s->nodes[i].id, deadline_us, &is_encrypted);
+
+    s->answers[i] = st_ok(st);
+    s->is_plain[i] = st_ok(st) && !is_encrypted;
+    s->encrypted_count += is_encrypted;
+    st_clear(st);
+}
+
+static void survey_sql(const struct scene *s, struct activity_query q, struct activity *out)
+{
+    if (s->plane->sql != NULL)
+        st_clear(sql_server_survey(s->plane->sql, s->a, &q, out));
+}
+
+static void ask_about_loads(struct scene *s)
+{
+    Survey__Request q = SURVEY__REQUEST__INIT;
+    bool            has_hot_key = false;
+
+    q.hot_ranges = BUSY_RANGES_ASKED;
+    s->surveys = survey_nodes(s->plane, s->a, &q, &s->survey_count);
+    s->busy_ranges = hot_ranges_merge(s->a, s->surveys, s->survey_count, &s->busy_range_count);
+    for (size_t i = 0; i < s->busy_range_count; i++)
+        has_hot_key |= doctor_hot_key_of(s, &s->busy_ranges[i]) != NULL;
+    if (has_hot_key)
+        survey_sql(s, (struct activity_query){.statements = true}, &s->statements);
+}
+
+static void ask_about_sessions(struct scene *s)
+{
+    survey_sql(s, (struct activity_query){.sessions = true, .contended_locks = true}, &s->activity);
+    s->waiters = wait_tree(s->a, &s->activity, &s->waiter_count);
+}
+
+static void ask(struct env *env, void *arg)
+{
+    const struct question *q = arg;
+    struct scene          *s = q->scene;
+
+    (void)env;
+    if (q->about == ABOUT_ALL_LATENCIES)
+        s->latencies = latency_survey(s->plane, s->a, s->nodes, s->node_count);
+    else if (q->about == ABOUT_ALL_LOADS)
+        ask_about_loads(s);
+    else if (q->about == ABOUT_ALL_SESSIONS)
+        ask_about_sessions(s);
+    else if (q->about == ABOUT_ENCRYPTION)
+        ask_about_encryption(q->scene, q->node, q->deadline_us);
+    else
+        q->scene->vitals[q->node] =
+            find_vitals(q->scene, &q->scene->nodes[q->node], q->deadline_us);
+}
+
+/* All at once, so that a far or silent node takes no time from the others. */
+static void ask_nodes(struct scene *s)
+{
+    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 3);
+    uint64_t         deadline_us;
+    size_t           count = 0;
+
+    all[count++] = (struct question){s, .about = ABOUT_ALL_LATENCIES};
+    all[count++] = (struct question){s, .about = ABOUT_ALL_LOADS};
+    all[count++] = (struct question){s, .about = ABOUT_ALL_SESSIONS};
+    deadline_us = env_deadline(s->plane->env, QUESTIONS_US + 4 * rpc_farthest_us(s->plane->rpc));
+    s->vitals = ARENA_ARRAY(s->a, struct rpc_vitals, s->node_count + 1);
+    s->answers = ARENA_ARRAY(s->a, bool, s->node_count + 1);
+    s->is_plain = ARENA_ARRAY(s->a, bool, s->node_count + 1);
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (s->nodes[i].live || s->found[i] == RPC_PRESENT)
+            all[count++] = (struct question){s, i, ABOUT_VITALS, deadline_us};
+        if (s->nodes[i].live && s->nodes[i].state < NODE_LOST)
+            all[count++] = (struct question){s, i, ABOUT_ENCRYPTION, deadline_us};
+    }
+    fan_out(s->plane->env, "doctor", ask, all, count, sizeof *all);
+}
+
+static status name_old_superusers(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct scene            *scene = arg;
+    const struct role_desc **roles;
+    const char              *names = NULL;
+    size_t                   count, found = 0;
+
+    TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (!roles[i]->is_unchecked || roles[i]->superuser || found++ >= ROLES_SHOWN)
+            continue;
+        names = names != NULL ? arena_printf(scene->a, "%s, %s", names, roles[i]->name)
+                              : arena_strdup(scene->a, roles[i]->name);
+    }
+    scene->old_superusers =
+        found > ROLES_SHOWN ? arena_printf(scene->a, "%s and %zu more", names, found - ROLES_SHOWN)
+                            : names;
+    return STATUS_OK;
+}
+
+/* Until the upgrade is finalized no role can be limited. */
+static status read_old_superusers(void *arg)
+{
+    const struct control_plane *p = ((struct scene *)arg)->plane;
+
+    if (p->sql == NULL || !gate_is_open(p->txns, GATE_PRIVILEGES))
+        return STATUS_OK;
+    return background_run(sql_server_background(p->sql),
+                          &(struct background_options){.read_only = true}, name_old_superusers,
+                          arg);
+}
+
+status scene_ask_nodes(struct scene *s)
+{
+    TRY_RETURN(look_around(s));
+    look_for_silent(s);
+    ask_nodes(s);
+    if (s->plane->certs != NULL)
+        s->certificates = certs_list(s->plane->certs, s->a);
+    return STATUS_OK;
+}
+
+void scene_read_ranges(struct scene *s)
+{
+    if (!s->lacks_quorum && !s->has_gap)
+        s->jobs = job_watch_list(s->plane->env, s->plane->txns, s->a, &s->job_count);
+    if (s->jobs != NULL) /* the ranges answer */
+        (void)patience_run(s->plane->env, read_old_superusers, s);
+    if (s->jobs != NULL && backup_watch_survey(s->plane, s->a, &s->backups))
+        s->lack_of_backups = backup_watch_lack(s->plane, s->a, &s->backups);
+    refusals_list(s->plane->refusals, s->a, &s->refusals, &s->refusal_count);
+    if (s->waiter_count > 0 || s->busy_range_count > 0)
+        s->tables = tables_open(s->plane->catalog, s->a);
+}
+
+void scene_close(struct scene *s)
+{
+    if (s->tables != NULL)
+        tables_close(s->tables);
+}

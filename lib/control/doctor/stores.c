@@ -1,0 +1,106 @@
+/* The doctor's rules on stores and their disks. */
+#include <inttypes.h>
+
+#include "control/doctor/rules.h"
+#include "history/history.h"
+
+enum {
+    DISK_FREE_PERCENT = 10,       /* compactions need room to write tables again */
+    DISK_FREE_LEAST = 1024 << 20, /* bytes, or half of a smaller disk */
+};
+
+static bool names_slow_disk(const struct scene *s, const struct cluster_node *n,
+                            struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "the disk of node %" PRIu64 " is slow: a sync of its log takes %" PRIu64 " ms%s",
+        n->id, vitals_of(s, n)->sync_us / 1000, is_silent(n) ? ", and the node is silent" : "");
+    out->advice = arena_printf(s->a,
+                               "look at that disk (iostat -x, the kernel's log); meanwhile: "
+                               "linera-admin node drain %" PRIu64,
+                               n->id);
+    return vitals_of(s, n)->sync_us >= SLOW_SYNC_US;
+}
+
+bool doctor_has_slow_disk(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    return !is_silent(n) && names_slow_disk(s, n, out);
+}
+
+bool doctor_is_silent_with_slow_disk(const struct scene *s, const struct cluster_node *n,
+                                     struct finding *out)
+{
+    return is_silent(n) && names_slow_disk(s, n, out);
+}
+
+bool doctor_has_stopped(const struct scene *s, const struct cluster_node *n,
+                        const struct store_state *x, struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "store %" PRIu64 " of node %" PRIu64 " has stopped: its disk failed", n->id, n->id);
+    out->advice = "see the node's log; restart the node when the disk is sound, else replace it";
+    return x->state == ENGINE_STOPPED;
+}
+
+bool doctor_is_read_only(const struct scene *s, const struct cluster_node *n,
+                         const struct store_state *x, struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "store %" PRIu64 " of node %" PRIu64 " takes no writes: its disk is full", n->id,
+        n->id);
+    out->advice = "make room on the disk, or delete rows; writes resume by themselves";
+    return x->state == ENGINE_READ_ONLY;
+}
+
+bool doctor_cannot_flush(const struct scene *s, const struct cluster_node *n,
+                         const struct store_state *x, struct finding *out)
+{
+    out->what = arena_printf(s->a,
+                             "store %" PRIu64 " of node %" PRIu64
+                             " could not write a table: its log and its memory grow",
+                             n->id, n->id);
+    out->advice = "see the node's log; make room on the disk, or raise the limit of file sizes";
+    return n->load.cannot_flush && x->state == ENGINE_RUNNING;
+}
+
+bool doctor_is_nearly_full(const struct scene *s, const struct cluster_node *n,
+                           const struct store_state *x, struct finding *out)
+{
+    uint64_t least = n->load.disk_size != 0 ? MIN((uint64_t)DISK_FREE_LEAST, n->load.disk_size / 2)
+                                            : DISK_FREE_LEAST;
+
+    if (x->state != ENGINE_RUNNING || x->available == HTTP_UNKNOWN ||
+        (x->available >= least &&
+         x->available / DISK_FREE_PERCENT >= (x->used + x->available) / 100))
+        return false;
+    out->what = arena_printf(s->a,
+                             "store %" PRIu64 " of node %" PRIu64 " has %" PRIu64
+                             " MiB left on its disk and uses %" PRIu64,
+                             n->id, n->id, x->available >> 20, x->used >> 20);
+    out->advice = "make room on the disk, or add a node";
+    return true;
+}
+
+bool doctor_has_shrunk_history(const struct scene *s, struct finding *out)
+{
+    uint64_t window_us = history_shrunk_window_us(s->plane->txns);
+
+    out->what = arena_printf(
+        s->a, "a lack of room has shortened the history of tables; the shortest has %" PRIu64 " s",
+        window_us / 1000000);
+    out->advice = "linera-admin events names the node, and linera_catalog.gc_windows the tables; "
+                  "make room, or shorten their gc_window";
+    return window_us != 0;
+}
+
+bool doctor_is_not_encrypted(const struct scene *s, const struct cluster_node *n,
+                             struct finding *out)
+{
+    out->what = arena_printf(
+        s->a, "the store of node %" PRIu64 " is not encrypted, and other stores are", n->id);
+    out->advice = arena_printf(s->a,
+                               "add a node with a new directory and --store-key, then: "
+                               "linera-admin node decommission %" PRIu64,
+                               n->id);
+    return s->is_plain[n - s->nodes] && s->encrypted_count > 0;
+}

@@ -1,0 +1,159 @@
+/* linera-admin debug zip: every page that pg_monitor may read, in one file.
+ *
+ * Each request has "redacted=true", so the node hides from a superuser what it hides from a monitor. This
+ * program removes nothing itself, and a new page needs no code here. */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin.h"
+
+#define API "/api/v1/"
+
+enum { PLANS_MAX = 20, SHORT_TIMEOUT_US = 3 * 1000 * 1000 };
+
+struct report {
+    struct admin *a;
+    struct zip    zip;
+    struct buf    errors;
+};
+
+/* Takes `st` over. Without a quorum several pages never answer: only the first gets the whole time. */
+static void note_error(struct report *r, const char *name, status st)
+{
+    if (status_code(st) == ST_TIMED_OUT)
+        r->a->read_timeout_us = SHORT_TIMEOUT_US;
+    if (!st_ok(st))
+        buf_printf(&r->errors, "%s: %s\n", name, status_message(st));
+    st_clear(st);
+}
+
+static void add_file(struct report *r, const char *name, slice content)
+{
+    note_error(r, name,
+               zip_add(&r->zip, arena_printf(r->a->arena, "linera-debug/%s", name), content));
+}
+
+static void add_document(struct report *r, const char *name, const cJSON *document)
+{
+    char *text = cJSON_Print(document);
+
+    add_file(r, arena_printf(r->a->arena, "%s.json", name), slice_cstr(text));
+    cJSON_free(text);
+}
+
+/* A page that needs no parameter, and has an end. Faults exist only in trials. */
+static bool is_collected(const struct operation *o)
+{
+    if (o->path == NULL || o->method != HTTP_GET || o->privilege != FOR_MONITOR ||
+        strncmp(o->path, API, strlen(API)) != 0 || strcmp(o->path, API "events/stream") == 0 ||
+        strcmp(o->path, API "faults") == 0)
+        return false;
+    FOR_EACH_PARAMETER (p, o) {
+        if (p->required && !p->local)
+            return false;
+    }
+    return true;
+}
+
+static status ask_page(struct admin *a, const struct operation *o, cJSON **out)
+{
+    const struct parameter *limit = operation_parameter(o, "limit");
+
+    if (o->show == SHOW_LIST && operation_parameter(o, "cursor") != NULL)
+        return ask_all(a, o->path, "redacted=true", o->member, out);
+    if (limit != NULL && limit->max != 0)
+        return ask(a, out, "%s?redacted=true&limit=%llu", o->path, (unsigned long long)limit->max);
+    return ask(a, out, "%s?redacted=true", o->path);
+}
+
+static void add_plans(struct report *r, const cJSON *statements)
+{
+    const cJSON *x = cJSON_GetArrayItem(statements, 0);
+
+    for (int i = 0; i < PLANS_MAX && x != NULL && text_of(x, "id") != NULL; i++, x = x->next) {
+        const char *name =
+            arena_printf(r->a->arena, "cluster/statements/%s", escaped(r->a, text_of(x, "id")));
+        cJSON *document = NULL;
+
+        note_error(r, name, ask(r->a, &document, API "%s?redacted=true", name));
+        if (document != NULL)
+            add_document(r, name, document);
+        cJSON_Delete(document);
+    }
+}
+
+static void add_page(struct report *r, const struct operation *o)
+{
+    const char *name = o->path + strlen(API);
+    cJSON      *document = NULL;
+
+    note_error(r, name, ask_page(r->a, o, &document));
+    if (document == NULL)
+        return;
+    add_document(r, name, document);
+    /* Each request would wait for a silent node again. */
+    if (strcmp(name, "cluster/statements") == 0 &&
+        cJSON_GetArraySize(cJSON_GetObjectItem(document, "missing_nodes")) == 0)
+        add_plans(r, cJSON_GetObjectItem(document, "statements"));
+    cJSON_Delete(document);
+}
+
+static void add_metrics(struct report *r, const cJSON *node)
+{
+    SCOPED(buf) struct buf text = {0};
+    const char *name = arena_printf(r->a->arena, "metrics/node-%.0f.txt", number_of(node, "id"));
+    status      st =
+        flag_of(node, "live") && text_of(node, "http") != NULL
+                 ? control_text(r->a->control, text_of(node, "http"), "/metrics", ASK_TIMEOUT_US, &text)
+                 : status_new(ST_CONNECTION_REFUSED, "the node is not live");
+
+    if (st_ok(st))
+        add_file(r, name, buf_slice(&text));
+    note_error(r, name, st);
+}
+
+/* Only its owner may read a new file. */
+static status write_file(const char *path, slice content)
+{
+    bool  is_stdout = strcmp(path, "-") == 0;
+    int   fd = is_stdout ? dup(STDOUT_FILENO) : open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    FILE *f = fd >= 0 ? fdopen(fd, "w") : NULL;
+    bool  is_written = f != NULL && fwrite(content.data, 1, content.size, f) == content.size;
+
+    if (f != NULL && fclose(f) == 0 && is_written)
+        return STATUS_OK;
+    return status_new(ST_IO_ERROR, "could not write \"%s\": %s", path, strerror(errno));
+}
+
+status verb_debug_zip(struct admin *a, int *exit)
+{
+    const char   *path = text_of(a->values, "file");
+    struct report r = {.a = a};
+    cJSON        *cluster;
+    const cJSON  *node;
+    status        st;
+
+    (void)exit;
+    if (strcmp(path, "-") == 0 && (isatty(STDOUT_FILENO) || flag_of(a->values, "watch")))
+        return status_new(ST_SYNTAX_ERROR,
+                          "name a file: an archive is not for a terminal, or for --watch");
+    TRY_RETURN(ask(a, &cluster, API "cluster?redacted=true"));
+    for (size_t i = 0; i < control_operation_count; i++) {
+        if (is_collected(&control_operations[i]))
+            add_page(&r, &control_operations[i]);
+    }
+    cJSON_ArrayForEach(node, cJSON_GetObjectItem(cluster, "nodes")) add_metrics(&r, node);
+    if (r.errors.size > 0)
+        add_file(&r, "errors.txt", arena_copy(a->arena, buf_slice(&r.errors)));
+    zip_finish(&r.zip);
+    st = write_file(path, buf_slice(&r.zip.files));
+    if (st_ok(st))
+        fprintf(stderr, "%s: wrote %u files to %s%s\n", PROGRAM, r.zip.count, path,
+                r.errors.size > 0 ? "; errors.txt says what is missing" : "");
+    cJSON_Delete(cluster);
+    zip_deinit(&r.zip);
+    buf_deinit(&r.errors);
+    return st;
+}

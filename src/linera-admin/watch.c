@@ -1,0 +1,51 @@
+/* --watch: a verb again and again. A terminal shows the last answer; a pipe gets all of them. */
+#include <time.h>
+#include <unistd.h>
+
+#include "admin.h"
+
+enum { INTERVAL_US = 2 * 1000 * 1000, INTERVAL_MIN_US = 100 * 1000, SCREEN_SIZE = 1 << 20 };
+
+static void begin_screen(const struct admin *a)
+{
+    time_t    now = time(NULL);
+    struct tm parts;
+    char      text[16] = "";
+
+    if (localtime_r(&now, &parts) != NULL)
+        strftime(text, sizeof text, "%H:%M:%S", &parts);
+    printf("\033[H\033[2J%s %s, %s; Ctrl-C ends it\n\n", PROGRAM, a->operation->verb, text);
+}
+
+status watch_verb(struct admin *a, verb_fn *verb)
+{
+    static char screen[SCREEN_SIZE];
+    bool        redraws = isatty(STDOUT_FILENO) && is_for_eyes(a);
+    uint64_t    pause_us = cJSON_HasObjectItem(a->values, "interval")
+                               ? (uint64_t)number_of(a->values, "interval")
+                               : INTERVAL_US;
+
+    if (pause_us < INTERVAL_MIN_US)
+        return status_new(ST_SYNTAX_ERROR, "--interval is 100ms at least");
+    if (redraws) /* the old screen stays until the new one is complete */
+        setvbuf(stdout, screen, _IOFBF, sizeof screen);
+    for (bool is_first = true;; is_first = false) {
+        int    exit = CLI_DONE;
+        status st;
+
+        if (redraws)
+            begin_screen(a);
+        st = verb(a, &exit);
+        if (cli_flush(stdout) != 0 || (is_first && !st_ok(st)))
+            return st;
+        if (!st_ok(st)) { /* a node that fails is what one watches for */
+            (void)cli_fail(PROGRAM, st);
+            control_try_another(a->control);
+        }
+        a->options.header &= is_for_eyes(a);
+        arena_reset(a->arena);
+        nanosleep(
+            &(struct timespec){(time_t)(pause_us / 1000000), (long)(pause_us % 1000000) * 1000},
+            NULL);
+    }
+}

@@ -1,0 +1,142 @@
+#!/usr/bin/env bats
+# What an operator sees of sessions, locks and statements: linera-admin, the views pg_stat_*, and the node's log.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+
+setup() {
+    export LINERA_CLUSTER LINERA_HTTP
+    cd "$BATS_TEST_TMPDIR" || return
+}
+
+one_node() {
+    start_node "$@"
+    LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+}
+json() { linera-admin "${@:2}" --format json | jq -rc "$1"; }
+has() { [ "$("${@:2}")" = "$1" ]; }
+logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
+
+@test "any node lists, counts and ends the sessions of all nodes, and says who waits for whom" {
+    three_nodes
+    LINERA_HTTP=http://$(field_of 1 http)
+    connect a 2
+    connect b 3
+    connect c 1
+    say a 'begin; update t set k = k where k = 7'
+    say b 'begin; update t set k = k where k = 8'
+    send b "explain (analyze, format json) update t set k = k where k = 7 \\g plan.json"$'\n'
+    until_true 20 has 2 json '.locks | length' locks
+    send c 'update t set k = k where k = 8'
+    until_true 20 has '[[0,2,2,null],[1,3,1,"a row of defaultdb.public.t"],[2,1,0,"a row of defaultdb.public.t"]]' \
+        json '[.locks[] | [.depth, .node, .blocks, .object]]' locks
+    read -r first second third < <(json '[.locks[].session] | join(" ")' locks)
+    [[ $(linera-admin locks -F table) == *"$first "*"+->$second "*"+--->$third "* ]]
+    has "[[$third,[$second]],[$second,[$first]]]" json '[.sessions[] | [.id, .blocked_by]]' session list --state waiting
+
+    linera-admin session cancel "$third"
+    expect c 57014
+    linera-admin session kill "$first"
+    expect b ''
+    say b commit
+    jq -e '.[0] | ."Lock Waits" > 0 and ."Lock Wait Time" > 0 and ."Blocks Written" == 1 and .Replays == 0 and has("Messages")' plan.json
+    run -1 linera-admin session kill 2999999
+    [[ $output == *'there is no session 2999999'* ]]
+
+    on 1 'create extension pg_stat_statements; create table n (k int primary key, v int); select pg_stat_statements_reset()'
+    for node in 1 2 3; do
+        on "$node" "insert into n values ($node, 0), (1$node, 0)"
+        on "$node" "insert into n values ($node, 0) on conflict (k) do update set v = 1"
+        on "$node" "delete from n where k = 1$node"
+        on "$node" "select pg_sleep(0.02) from n where k = $node"
+    done
+    has '6|3|3|3|6' on 2 "select n_tup_ins, n_tup_upd, n_tup_del, n_live_tup, idx_scan from pg_stat_user_tables where relname = 'n'"
+    has 3 on 3 "select calls from pg_stat_statements where query like 'delete from n%'"
+    has '[3,[1,2,3]]' json '.statements[] | select(.statement | startswith("select pg_sleep")) | [.calls, .nodes]' statement top
+    has 1 on 1 "select sessions_killed from pg_stat_database where datname = 'defaultdb'"
+
+    has '[[1,2,3],[]]' json '[[.disks[] | select(.sync_us > 0).node], .missing_nodes]' check disk
+    linera-cluster kill 3
+    run -5 --separate-stderr linera-admin check disk
+    run -0 --separate-stderr linera-admin session list
+    # shellcheck disable=SC2154 # run sets it
+    [ "$stderr" = 'linera-admin: warning: node 3 has not answered, and is left out' ]
+}
+
+@test "slow statements are logged with their plans, waits with their blockers, and nothing shows a literal or a password" {
+    one_node "$PWD/store" --log-level info --log-format json
+    q "create table t (k text primary key, v int); insert into t values ('MARK', 1), ('b', 2)"
+    psql -Xq -c "set log_statement = 'ddl'" -c "create role r password 'MARK'" -c "update t set v = 1 where k = 'MARK'"
+    has "create role r password \$1" logged statement .statement
+    for _ in 1 2; do
+        psql -Xq -c 'set log_min_duration_statement = 30' -c "select pg_sleep(0.03) from t where k = 'MARK' and v not in (select 7654321)"
+    done
+    [[ $(logged 'slow statement' .plan) == *'Index Scan using t_pkey on t'*'Index Cond: (k = '* ]]
+    id=$(json '.statements[] | select(.statement | startswith("select pg_sleep")).id' statement top)
+    [[ $(linera-admin statement show "$id" -F table) == *'Index Scan using t_pkey on t'* ]]
+
+    psql -Xq -c "begin; update t set v = 3 where k = 'MARK'" -c "select pg_sleep(60), 'MARK'" 3>&- &
+    SESSIONS+=($!)
+    until_true 20 has 1 json '[.sessions[] | select(.query | startswith("select pg_sleep"))] | length' session list
+    psql -Xq -c 'set log_lock_waits = on; set deadlock_timeout = 20' -c "delete from t where k = 'MARK'" 3>&- &
+    SESSIONS+=($!)
+    until_true 20 grep -q 'still waiting for a lock' node.err
+    has "$(json '.locks[0].session' locks) delete from t where k = \$1" logged 'still waiting for a lock' '.blocked_by + " " + .statement'
+    linera-admin session list | grep -q MARK # a superuser may see it
+    linera-admin range split t MARK
+
+    linera-admin debug zip report.zip
+    unzip -q report.zip
+    jq -e '.locks | length == 2' linera-debug/locks.json
+    grep -q linera_sql_statements_total linera-debug/metrics/node-1.txt
+    refute grep -ri -e MARK -e 4d41524b -e 7654321 node.err linera-debug
+
+    psql -Xq -c "set log_statement = 'all'; set linera.log_values = on" -c "select 'SHOWN'" -c "alter role r password 'MARK'" \
+        -c "select 'MARK' as password"
+    grep -q SHOWN node.err
+    refute grep MARK node.err
+    run -1 q 'set role r; set linera.log_values = on'
+}
+
+@test "events come as server-sent events, and --watch repeats a verb" {
+    one_node
+    linera-admin settings set snapshot.rate_mib 4
+    last=$(json '.events[-1].id' events)
+    run -0 curl -sSi -H "Last-Event-ID: $((last - 1))" "$LINERA_HTTP/api/v1/events/stream?duration=0"
+    [[ $output == *'Content-Type: text/event-stream'*"id: $last"$'\ndata: {'*'rate_mib is 4'* ]]
+    [ "$(grep -c ^data: <<<"$output")" = 1 ]
+    [ "$(linera-admin locks --watch --interval 100ms -F json | head -2 | jq -c .locks)" = $'[]\n[]' ]
+    run -2 linera-admin locks --watch --interval 1ms
+}
+
+@test "linera-sql prints a long result in parts that look like one, and \\status says where it is" {
+    one_node
+    for format in table csv json ndjson markdown html unaligned vertical; do
+        sql="select i, nullif(i, 2) as n from generate_series(1, 7) i"
+        diff <(linera-sql -v FETCH_COUNT=0 -F "$format" -c "$sql") <(linera-sql -v FETCH_COUNT=3 -F "$format" -c "$sql")
+    done
+    run -1 --separate-stderr linera-sql -F csv --no-header -c 'select 1 / (5 - i) from generate_series(1, 9) i'
+    [ -z "$output" ]
+    [ "$(linera-sql -F csv --no-header -c 'select generate_series(1, 1000000000000)' | head -1)" = 1 ]
+    run -0 linera-sql -c '\status' -c begin -c '\status'
+    [[ $output == *'Transaction: none'*'Cluster:     1 of 1 nodes live'*'Doctor: '*'Transaction: open'* ]]
+}
+
+@test "linera-node reads its options from a file, the command line wins, and --print-config gives them back" {
+    printf '\xef\xbb\xbf# a node\r\n\r\nconnections = 77\r\ncache=64MiB\nchaos = yes\nlocality = "zone=a #1"\nbackup-to = /a\nbackup-to = /b\ntoken = MARK' >node.conf
+    linera-node --config node.conf --cache 1GiB --backup-to /c --print-config >printed.conf
+    has $'connections = 77\ncache = 1GiB\nlocality = "zone=a #1"\nchaos = true\nbackup-to = /c' \
+        grep -E '^(connections|cache|locality|chaos|backup-to|token) =' printed.conf
+    refute grep MARK printed.conf
+    diff <(grep -v '^#' printed.conf) <(linera-node --config printed.conf --print-config | grep -v '^#')
+    for line in 'colour = red' 'cache = much' 'chaos = perhaps' 'cache' 'user = a # b' 'config = other' 'connections = 2'; do
+        printf 'connections = 1\n%s\n' "$line" >bad.conf
+        run -2 linera-node --config bad.conf --print-config
+        [[ $output == 'linera-node: bad.conf:2: '* ]]
+    done
+    run -2 linera-node --config missing.conf
+    echo 'connections = 77' >node.conf
+    start_node mem: --config node.conf
+    has 77 q 'show max_connections'
+}
