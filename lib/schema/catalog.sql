@@ -59,7 +59,8 @@ constraints AS (
             ELSE definition END AS definition
     FROM (SELECT *, pg_get_constraintdef(oid) AS definition FROM pg_constraint) c LEFT JOIN relations r ON r.oid = conrelid
         LEFT JOIN types t ON t.oid = contypid LEFT JOIN classes i ON i.oid = conindid, wanted
-    WHERE r.oid IS NOT NULL OR t.oid IS NOT NULL),
+    WHERE contype <> 't' AND (r.oid IS NOT NULL OR t.oid IS NOT NULL)),
+triggers AS (SELECT g.*, r.name AS table_name FROM pg_trigger g JOIN relations r ON r.oid = tgrelid WHERE NOT tgisinternal),
 view_uses AS (
     SELECT DISTINCT ev_class AS id, refclassid, refobjid FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE rulename = '_RETURN' AND refobjid <> ev_class),
@@ -84,7 +85,6 @@ UNION ALL SELECT format('%s is of a kind that this program does not know', what)
     UNION ALL SELECT 'type ' || name FROM types WHERE typtype NOT IN ('c', 'd', 'e', 'm', 'r') AND oid NOT IN (SELECT typarray FROM pg_type)
     UNION ALL SELECT format('constraint %I of %s', conname, owner_name) FROM constraints WHERE contype NOT IN ('c', 'f', 'p', 'u', 'x')
     UNION ALL SELECT format('column %I of %s', attname, table_name) FROM columns WHERE attgenerated NOT IN ('', 's')
-    UNION ALL SELECT format('trigger %I of %s', tgname, name) FROM pg_trigger JOIN relations r ON r.oid = tgrelid WHERE NOT tgisinternal
     UNION ALL SELECT format('object %s of %s', objid, classid::regclass) FROM wanted, (
             SELECT classid, objid FROM pg_depend
             UNION SELECT classid, objid FROM pg_shdepend WHERE dbid IN (SELECT oid FROM this_database)
@@ -96,7 +96,8 @@ UNION ALL SELECT format('%s is of a kind that this program does not know', what)
             UNION SELECT 'pg_cast'::regclass, oid FROM pg_cast
             EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i')) o
         WHERE everything AND objid >= 16384 AND classid::regclass::text NOT IN ('pg_attrdef', 'pg_class', 'pg_collation', 'pg_constraint',
-            'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict', 'pg_type')
+            'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict', 'pg_type',
+            'pg_trigger')
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
 ORDER BY 1
 
@@ -274,6 +275,10 @@ SELECT sql FROM (
     UNION ALL SELECT 6, format('ALTER STATISTICS %s SET STATISTICS %s', name, stxstattarget) FROM pg_statistic_ext JOIN others USING (oid)
         WHERE kind = 'STATISTICS' AND stxstattarget >= 0
     UNION ALL SELECT 7, rtrim(pg_get_ruledef(oid), ';') FROM pg_rewrite WHERE rulename <> '_RETURN' AND ev_class IN (SELECT oid FROM relations)
+    UNION ALL SELECT 7, pg_get_triggerdef(oid) FROM triggers
+    UNION ALL SELECT 8, format('ALTER TABLE %s %s TRIGGER %I', table_name,
+            CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'A' THEN 'ENABLE ALWAYS' WHEN 'R' THEN 'ENABLE REPLICA' END, tgname)
+        FROM triggers WHERE tgenabled <> 'O'
     UNION ALL SELECT 8, format('ALTER TABLE %s %s RULE %I', name,
             CASE ev_enabled WHEN 'D' THEN 'DISABLE' WHEN 'A' THEN 'ENABLE ALWAYS' WHEN 'R' THEN 'ENABLE REPLICA' END, rulename)
         FROM pg_rewrite JOIN relations r ON r.oid = ev_class WHERE ev_enabled <> 'O'
@@ -298,6 +303,8 @@ SELECT format('COMMENT ON %s IS %L', what, description) AS sql FROM (
         FROM constraints
     UNION ALL SELECT 'pg_policy'::regclass, p.oid, 0, format('POLICY %I ON %s', polname, name) FROM pg_policy p JOIN relations r ON r.oid = polrelid
     UNION ALL SELECT 'pg_rewrite'::regclass, w.oid, 0, format('RULE %I ON %s', rulename, name) FROM pg_rewrite w JOIN relations r ON r.oid = ev_class
+    UNION ALL SELECT 'pg_trigger'::regclass, oid, 0, format('TRIGGER %I ON %s', tgname, table_name) FROM triggers
+    UNION ALL SELECT 'pg_constraint'::regclass, tgconstraint, 0, format('CONSTRAINT %I ON %s', tgname, table_name) FROM triggers
     UNION ALL SELECT classid, oid, 0, kind || ' ' || name FROM others) o JOIN pg_description USING (classoid, objoid, objsubid)
     WHERE (what, description) <> ('SCHEMA public', 'standard public schema')
 UNION ALL SELECT format(on_database, 'COMMENT ON DATABASE ', format(' IS %L', description))

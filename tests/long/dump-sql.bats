@@ -88,8 +88,7 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
     start_postgres
     local n=0 statement
     for statement in "create function f() returns int language sql as 'select 1'" 'create table p (n int) partition by list (n)' \
-        'create table a (); create table b () inherits (a)' 'create publication p' 'select lo_create(0)' 'create type shell' \
-        'create table t (); create trigger g before update on t for each row execute function suppress_redundant_updates_trigger()'; do
+        'create table a (); create table b () inherits (a)' 'create publication p' 'select lo_create(0)' 'create type shell'; do
         in_postgres run_sql -U postgres -d postgres -c "create database d$((++n))" -c "\\connect d$n" -c "$statement"
         PGUSER=postgres in_postgres run -1 --separate-stderr linera-dump schema "d$n"
         [[ $stderr == *'is of a kind that this program does not know' && -z $output ]]

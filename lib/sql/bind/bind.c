@@ -4,6 +4,7 @@
 #include "sql/access/access.h"
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/routine_internal.h"
+#include "sql/bind/trigger.h"
 
 /* clang-format off */
 /*                          generic name         for aggregates and sets          subqueries       agg  set    columns */
@@ -262,6 +263,7 @@ status bind_statement(struct sql_context *c, struct arena *a, const PgQuery__Nod
     if (b.variables != NULL)
         TRY_RETURN(variables_end(&b, q));
     TRY_RETURN(apply_rules(&b, node, &q));
+    TRY_RETURN(bind_instead_sources(&b, q));
     TRY_RETURN(params_check(&b));
     if (params != NULL) {
         q->param_count = params->count;

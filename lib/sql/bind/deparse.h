@@ -54,7 +54,8 @@ struct deparse {
     const char *const          *subplan_names; /* by plan_id */
     const struct named_desc    *routine;       /* whose inputs the parameters are; NULL: none */
     bool                        qualify, pretty;
-    bool                        breaks; /* each clause has a line of its own */
+    bool                        is_condition; /* a trigger's WHEN, over `old` and `new` */
+    bool                        breaks;       /* each clause has a line of its own */
     int                         wrap; /* lists go on in a new line behind this column; -1: never */
     int                         indent;
     int                         depth;

@@ -932,8 +932,10 @@ status deparse_condition(struct sql_context *c, struct arena *a, const struct qu
     struct deparse       d = deparse_alone(c, a, form, out);
     struct deparse_level level = {.q = q};
 
+    d.is_condition = q->table_count > 1;
     deparse_name_tables(&d, &level);
-    d.level = d.bare = &level;
+    d.level = &level;
+    d.bare = q->table_count == 1 ? &level : NULL;
     deparse_put_shown(&d, q->where, false);
     return d.st;
 }

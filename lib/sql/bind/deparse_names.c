@@ -39,10 +39,11 @@ static bool is_relation(const struct table_ref *t)
     return t->table != NULL;
 }
 
-/* A view's rule has two more tables, which go by these names. */
+/* A view's rule has two more tables, which go by these names. A trigger's WHEN has them itself. */
 static bool is_rule_alias(const struct deparse *d, const char *alias)
 {
-    return !d->qualify && !d->planned && (equal(alias, "old") || equal(alias, "new"));
+    return !d->qualify && !d->planned && !d->is_condition &&
+           (equal(alias, "old") || equal(alias, "new"));
 }
 
 static bool alias_is_taken(const struct naming *n, size_t count, const char *alias)

@@ -2,6 +2,7 @@
 
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/search_cycle.h"
+#include "sql/bind/trigger.h"
 #include "sql/catalog/search.h"
 
 /* What FROM names: relations, views, common table expressions, subqueries. */
@@ -382,7 +383,7 @@ static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct
                              status_new(ST_FEATURE_NOT_SUPPORTED,
                                         "WITH query \"%s\" does not have a RETURNING clause",
                                         r->relname));
-    } else {
+    } else if ((t = transition_table_ref(s->b, r)) == NULL) {
         TRY_RETURN(find_relation(s, r, HOLD_READ, &d));
         if (d->kind == RELATION_VIEW && d->virtual_table == NULL && !s->b->views_closed)
             TRY_RETURN(view_ref(s, d, r->relname, &t));
@@ -426,6 +427,10 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r)
     const struct table_desc *d;
     struct table_ref        *t;
 
+    if (transition_table_ref(s->b, r) != NULL)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "relation \"%s\" cannot be the target of a modifying statement",
+                          r->relname);
     TRY_RETURN(find_relation(s, r, HOLD_WRITE, &d));
     d = with_old_names(s->b, r, d);
     TRY_RETURN(view_chain_find(s, &d));

@@ -3,6 +3,7 @@
  * actions; an UPDATE or DELETE runs after them, so that they still see the old rows. */
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/rule.h"
+#include "sql/bind/trigger.h"
 
 enum { STATEMENTS_MAX = 1000 };
 
@@ -144,12 +145,13 @@ static status keep(struct expansion *x, const struct origin *o, const struct que
 {
     const struct table_desc *t = target_of(q);
     struct query            *rest = query_copy(x->b->a, q);
+    bool                     passes_view = t->view_text != NULL && !triggers_take_over(t, q->kind);
     struct scope            *rule;
 
     for (size_t i = 0; i < t->rule_count; i++) {
         if (!rule_fires(x->b->c, &t->rules[i], event_of(q->kind)) || !t->rules[i].is_instead)
             continue;
-        if (t->view_text != NULL)
+        if (passes_view)
             return status_detail(
                 status_new(ST_WRONG_STATE, "cannot %s view \"%s\"",
                            q->kind == QUERY_INSERT   ? "insert into"
@@ -162,7 +164,7 @@ static status keep(struct expansion *x, const struct origin *o, const struct que
         TRY_RETURN(bind_stored_rule(x->b, t, &t->rules[i], 0, &rule));
         TRY_RETURN(rule_exclude_rows(rule, rest));
     }
-    return t->view_text != NULL ? write_through_view(x, o, q) : emit(x, o, rest);
+    return passes_view ? write_through_view(x, o, q) : emit(x, o, rest);
 }
 
 /* *returning counts the actions that give what the statement returns. */

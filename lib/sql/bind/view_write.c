@@ -4,6 +4,7 @@
 #include "sql/bind/view_write.h"
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/trigger.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/rule.h"
 
@@ -213,7 +214,8 @@ status view_chain_find(struct scope *s, const struct table_desc **t)
     if (relation_is_materialized(*t))
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"",
                           (*t)->name);
-    while ((*t)->view_text != NULL && !rules_take_over(s, *t)) {
+    while ((*t)->view_text != NULL && !rules_take_over(s, *t) &&
+           !triggers_take_over(*t, s->q->kind)) {
         ARENA_GROW(s->b->a, s->steps, s->step_count, capacity);
         TRY_RETURN(read_step(s, *t, &s->steps[s->step_count]));
         *t = s->steps[s->step_count++].next;

@@ -4,7 +4,7 @@
 
 #include "sql/catalog/history/past_internal.h"
 #include "sql/catalog/routine.h"
-#include "sql/catalog/rule.h"
+#include "sql/catalog/trigger.h"
 #include "sql/catalog/search.h"
 #include "sql/types/user.h"
 
@@ -98,6 +98,19 @@ static void add_query(struct mention_list *l, const struct stored_query *q)
         add_use(l, q->depends[i].table_oid);
 }
 
+static void add_trigger(struct mention_list *l, const struct table_desc *t,
+                        const struct trigger_desc *g)
+{
+    add(l, mention_term(MENTION_PART, g->oid));
+    add_use(l, g->function_oid);
+    add_use(l, g->from_table_oid);
+    add_query(l, &g->condition);
+    if (g->constraint_oid == 0)
+        return;
+    add(l, mention_term(MENTION_PART, g->constraint_oid));
+    add(l, mention_of_name(MENTION_CONSTRAINT, t->schema_oid, g->name));
+}
+
 static void add_index(struct mention_list *l, const struct table_desc *t,
                       const struct index_desc *x)
 {
@@ -145,6 +158,8 @@ static void add_table(struct mention_list *l, const struct table_desc *t)
         add(l, mention_term(MENTION_PART, t->rules[i].oid));
         add_query(l, &t->rules[i].definition);
     }
+    for (size_t i = 0; i < t->trigger_count; i++)
+        add_trigger(l, t, &t->triggers[i]);
 }
 
 static void add_routine(struct mention_list *l, const struct named_desc *n)

@@ -10,7 +10,7 @@
 #include "sql/catalog/routine.h"
 #include "sql/catalog/search.h"
 #include "sql/catalog/types.h"
-#include "sql/catalog/rule.h"
+#include "sql/catalog/trigger.h"
 
 struct search {
     const struct catalog_view *v;
@@ -102,6 +102,10 @@ struct uses table_uses(const struct catalog_view *v, struct arena *a, const stru
             note_text(&s, USE_POLICY, t->policies[i].oid, t->policies[i].clauses[k].text);
     for (size_t i = 0; i < t->rule_count; i++)
         note_text(&s, USE_RULE, t->rules[i].oid, t->rules[i].definition.text);
+    for (size_t i = 0; i < t->trigger_count; i++) {
+        note(&s, USE_TRIGGER, t->triggers[i].oid, t->triggers[i].function_oid);
+        note_text(&s, USE_TRIGGER, t->triggers[i].oid, t->triggers[i].condition.text);
+    }
     return s.found;
 }
 

@@ -13,6 +13,7 @@ enum use_part {
     USE_INDEX,
     USE_POLICY,
     USE_RULE,
+    USE_TRIGGER,
 };
 
 struct use {

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "sql/bind/trigger.h"
 #include "sql/catalog/catalog.h"
 #include "sql/copy/copy_binary.h"
 #include "sql/copy/copy_internal.h"
@@ -112,7 +113,8 @@ static status resolve(struct copy *c, slice whole)
     if (relation_is_materialized(c->table))
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot copy %s materialized view \"%s\"",
                           c->stmt->is_from ? "to" : "from", r->relname);
-    if (c->table->kind != RELATION_TABLE)
+    if (c->table->kind != RELATION_TABLE &&
+        !(c->stmt->is_from && triggers_take_over(c->table, QUERY_INSERT)))
         return status_hint(
             status_new(ST_WRONG_OBJECT_TYPE, "cannot copy %s \"%s\"",
                        c->table->kind == RELATION_VIEW ? "view" : "non-table relation", r->relname),

@@ -3,6 +3,7 @@
 
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/ddl/rule.h"
+#include "sql/ddl/trigger.h"
 
 #define AT(name) PG_QUERY__ALTER_TABLE_TYPE__AT_##name
 
@@ -104,7 +105,7 @@ static status set_replica_identity(const struct ddl *d, struct table_desc *t,
     return check_identity_index(t, x);
 }
 
-/* ---- triggers: the only ones are those by which PostgreSQL checks foreign keys ---- */
+/* ---- TRIGGER ALL includes those by which PostgreSQL checks foreign keys ---- */
 
 static status switch_foreign_keys(const struct ddl *d, struct table_desc *t, bool is_disabled)
 {
@@ -139,17 +140,23 @@ static status mark(const struct ddl *d, struct table_desc *t, const PgQuery__Alt
     case AT(ReplicaIdentity):
         return set_replica_identity(d, t, cmd->def->replica_identity_stmt);
     case AT(EnableTrigAll):
+        TRY_RETURN(switch_foreign_keys(d, t, false));
+        return trigger_switch(d, t, NULL, RULE_AT_ORIGIN);
     case AT(DisableTrigAll):
-        return switch_foreign_keys(d, t, cmd->subtype == AT(DisableTrigAll));
+        TRY_RETURN(switch_foreign_keys(d, t, true));
+        return trigger_switch(d, t, NULL, RULE_NEVER);
     case AT(EnableTrigUser):
+        return trigger_switch(d, t, NULL, RULE_AT_ORIGIN);
     case AT(DisableTrigUser):
-        return STATUS_OK;
+        return trigger_switch(d, t, NULL, RULE_NEVER);
     case AT(EnableTrig):
+        return trigger_switch(d, t, cmd->name, RULE_AT_ORIGIN);
     case AT(EnableAlwaysTrig):
+        return trigger_switch(d, t, cmd->name, RULE_ALWAYS);
     case AT(EnableReplicaTrig):
+        return trigger_switch(d, t, cmd->name, RULE_AT_REPLICA);
     case AT(DisableTrig):
-        return status_new(ST_UNDEFINED_OBJECT, "trigger \"%s\" for table \"%s\" does not exist",
-                          cmd->name, t->name);
+        return trigger_switch(d, t, cmd->name, RULE_NEVER);
     case AT(EnableRule):
     case AT(EnableAlwaysRule):
     case AT(EnableReplicaRule):

@@ -10,7 +10,7 @@
 #include "sql/ddl/index.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/undo.h"
-#include "sql/catalog/rule.h"
+#include "sql/catalog/trigger.h"
 
 /* ---- what stands in the way ---- */
 
@@ -45,6 +45,13 @@ status column_refuse_readers(const struct ddl *d, const struct table_desc *t, in
     const struct table_desc **tables = users.tables;
     size_t                    count = users.table_count;
 
+    for (size_t i = 0; i < t->trigger_count; i++)
+        if (trigger_uses_column(t, &t->triggers[i], number))
+            return status_detail(
+                status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "cannot alter type of a column used in a trigger definition"),
+                "trigger %s on table %s depends on column \"%s\"", t->triggers[i].name, t->name,
+                t->columns[number - 1].name);
     for (size_t i = 0; i < count; i++) {
         TRY_RETURN(refuse_policies(tables[i], t, number));
         TRY_RETURN(refuse_rules(tables[i], t, number));

@@ -11,6 +11,7 @@
 #include "sql/ddl/regions.h"
 #include "sql/ddl/routine.h"
 #include "sql/ddl/rule.h"
+#include "sql/ddl/trigger.h"
 #include "sql/ddl/undo.h"
 #include "sql/ddl/view_upgrade.h"
 #include "sql/statement/kind.h"

@@ -3,6 +3,7 @@
  * The order is PostgreSQL's: an object, then what depends on it, by OID, each followed by its own
  * dependents. What belongs to an object without a life of its own (an owned sequence, an index over
  * a dropped column) goes silently; the rest needs CASCADE. */
+#include "sql/ddl/trigger.h"
 #include "sql/ddl/view.h"
 #include "base/hmap.h"
 #include "sql/bind/grouped_keys.h"
@@ -149,6 +150,9 @@ static const char *describe(struct drop *p, const struct drop_item *item)
         return arena_printf(d->a, "policy %s on table %s", policy_by_oid(t, item->sub)->name, name);
     case DROP_RULE:
         return arena_printf(d->a, "rule %s on %s %s", rule_by_oid(t, item->sub)->name, kind, name);
+    case DROP_TRIGGER:
+        return arena_printf(d->a, "trigger %s on %s %s", trigger_by_oid(t, item->sub)->name, kind,
+                            name);
     case DROP_INDEX:
         return arena_printf(d->a, "index %s", index_name(t, item->sub));
     default:
@@ -177,7 +181,23 @@ static bool view_reads(const struct table_desc *view, uint32_t table, int16_t co
     return false;
 }
 
-/* Views, policies and rules. */
+/* A constraint trigger goes silently with the table of its FROM. */
+static status add_triggers(struct drop *p, const struct table_desc *t, uint32_t table, size_t cause)
+{
+    for (size_t i = 0; i < t->trigger_count; i++) {
+        const struct trigger_desc *g = &t->triggers[i];
+        bool                       reads = false;
+
+        for (size_t k = 0; k < g->condition.depends_count; k++)
+            reads |= g->condition.depends[k].table_oid == table;
+        if (reads || g->from_table_oid == table)
+            TRY_RETURN(
+                add_item(p, DROP_TRIGGER, t->oid, g->oid, g->from_table_oid == table, cause));
+    }
+    return STATUS_OK;
+}
+
+/* Views, policies, rules and triggers. */
 static status add_readers(struct drop *p, const struct descriptors *users, uint32_t table,
                           int16_t column, size_t cause)
 {
@@ -192,6 +212,8 @@ static status add_readers(struct drop *p, const struct descriptors *users, uint3
         for (size_t k = 0; k < t->rule_count; k++)
             if (rule_reads(&t->rules[k], table, column))
                 TRY_RETURN(add_item(p, DROP_RULE, t->oid, t->rules[k].oid, false, cause));
+        if (column == 0)
+            TRY_RETURN(add_triggers(p, t, table, cause));
     }
     return STATUS_OK;
 }
@@ -340,7 +362,7 @@ static struct drop_item user_in_table(const struct table_desc *t, const struct u
         [USE_WHOLE] = DROP_RELATION,  [USE_COLUMN] = DROP_COLUMN,
         [USE_DEFAULT] = DROP_DEFAULT, [USE_CONSTRAINT] = DROP_CONSTRAINT,
         [USE_INDEX] = DROP_INDEX,     [USE_POLICY] = DROP_POLICY,
-        [USE_RULE] = DROP_RULE};
+        [USE_RULE] = DROP_RULE,       [USE_TRIGGER] = DROP_TRIGGER};
 
     if (u->part == USE_COLUMN && t->view_text != NULL)
         return (struct drop_item){DROP_RELATION, t->oid, 0};
@@ -556,6 +578,9 @@ static status column_dependents(struct drop *p, const struct table_desc *t, int1
     TRY_RETURN(add_readers(p, &users, t->oid, column, at));
     TRY_RETURN(add_needing(p, &users, t->oid, column, at));
     TRY_RETURN(add_users(p, &users, relation_row_type(t), column, at));
+    for (size_t i = 0; i < t->trigger_count; i++)
+        if (trigger_uses_column(t, &t->triggers[i], column))
+            TRY_RETURN(add_item(p, DROP_TRIGGER, t->oid, t->triggers[i].oid, false, at));
     for (size_t i = 0; i < t->constraint_count; i++)
         if (constraint_uses(&t->constraints[i], column))
             TRY_RETURN(add_item(p, DROP_CONSTRAINT, t->oid, t->constraints[i].oid, true, at));
@@ -734,8 +759,8 @@ static status tell(struct drop *p, bool cascade)
 static status carry_out(const struct drop *p)
 {
     static const enum drop_kind order[] = {
-        DROP_DOMAIN_CHECK, DROP_POLICY, DROP_RULE,     DROP_CONSTRAINT, DROP_INDEX,
-        DROP_DEFAULT,      DROP_COLUMN, DROP_RELATION, DROP_NAMED,      DROP_SCHEMA};
+        DROP_DOMAIN_CHECK, DROP_POLICY, DROP_RULE,     DROP_TRIGGER, DROP_CONSTRAINT, DROP_INDEX,
+        DROP_DEFAULT,      DROP_COLUMN, DROP_RELATION, DROP_NAMED,   DROP_SCHEMA};
 
     for (size_t k = 0; k < ARRAY_LEN(order); k++)
         for (size_t i = p->count; i-- > 0;)
@@ -846,7 +871,8 @@ static bool is_replaced(struct drop *p, const struct drop_item *item, uint32_t t
                                       : NULL;
 
     return (c != NULL && c->kind == CONSTRAINT_FOREIGN) ||
-           (item->oid == table && item->kind != DROP_RULE && item->kind != DROP_POLICY);
+           (item->oid == table && item->kind != DROP_RULE && item->kind != DROP_TRIGGER &&
+            item->kind != DROP_POLICY);
 }
 
 status drop_refuse_readers(const struct ddl *d, const struct drop_item *items, size_t count)
@@ -1012,6 +1038,8 @@ status ddl_drop(const struct ddl *d, const PgQuery__DropStmt *s)
         return ddl_drop_policy(d, s);
     if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_RULE)
         return ddl_drop_rule(d, s);
+    if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_TRIGGER)
+        return ddl_drop_trigger(d, s);
     for (size_t i = 0; i < s->n_objects; i++) {
         bool found;
 

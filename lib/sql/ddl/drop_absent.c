@@ -120,17 +120,6 @@ static status find_class(const struct ddl *d, const struct kind *k, const PgQuer
                       k->noun, name.name, method);
 }
 
-static status find_trigger(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
-{
-    struct written_name table = name_of_parts(object->list->items, object->list->n_items - 1);
-
-    TRY_RETURN(catalog_check_usage(d->v, table.schema));
-    if (catalog_relation_oid(d->v, table.schema, table.name) == 0)
-        return catalog_relation_missing(d->v, table.schema, table.name);
-    return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" for relation \"%s\" does not exist", k->noun,
-                      name_of_node(object).name, table.name);
-}
-
 static status find_foreign_table(const struct ddl *d, const struct kind *k,
                                  const PgQuery__Node *object)
 {
@@ -163,7 +152,6 @@ static const struct kind kinds[] = {
     KIND(OPFAMILY, "DROP OPERATOR FAMILY", "operator family", find_class, NULL),
     KIND(PUBLICATION, "DROP PUBLICATION", "publication", find_by_name, NULL),
     KIND(TRANSFORM, "DROP TRANSFORM", "transform", find_transform, NULL),
-    KIND(TRIGGER, "DROP TRIGGER", "trigger", find_trigger, NULL),
     KIND(TSPARSER, "DROP TEXT SEARCH PARSER", "text search parser", find_by_name, " default "),
     KIND(TSTEMPLATE, "DROP TEXT SEARCH TEMPLATE", "text search template", find_by_name,
          " simple snowball synonym ispell thesaurus "),

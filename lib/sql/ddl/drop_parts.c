@@ -5,6 +5,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
+#include "sql/ddl/trigger.h"
 #include "sql/ddl/view.h"
 #include "sql/table/table.h"
 #include "sql/ddl/policy.h"
@@ -196,6 +197,8 @@ status drop_one(const struct ddl *d, const struct drop_item *item)
         return drop_column(d, item->oid, item->sub);
     case DROP_RULE:
         return rule_remove(d, item->oid, item->sub);
+    case DROP_TRIGGER:
+        return trigger_remove(d, item->oid, item->sub);
     case DROP_POLICY:
         return policy_remove(d, item->oid, item->sub);
     case DROP_DEFAULT:

@@ -3,6 +3,7 @@
 #include "history/history.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/rule.h"
+#include "sql/catalog/trigger.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/rule.h"
@@ -296,6 +297,9 @@ static status check_queries(const struct needs *n, const struct table_desc *t)
                                    t->policies[i].clauses[k].depends_count));
     for (size_t i = 0; i < t->rule_count; i++)
         TRY_RETURN(check_rule(n, &t->rules[i]));
+    for (size_t i = 0; i < t->trigger_count; i++)
+        TRY_RETURN(check_reads(n, t->triggers[i].condition.depends,
+                               t->triggers[i].condition.depends_count));
     return check_reads(n, t->depends, t->depends_count);
 }
 

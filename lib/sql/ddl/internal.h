@@ -335,6 +335,7 @@ enum drop_kind {
     DROP_INDEX,
     DROP_POLICY,
     DROP_RULE,
+    DROP_TRIGGER,
     DROP_DEFAULT,
     DROP_NAMED, /* a type, an extension ...: catalog/named.h */
     DROP_DOMAIN_CHECK
@@ -357,7 +358,6 @@ status drop_one(const struct ddl *d, const struct drop_item *item) MUST_CHECK;
 status ddl_missing_object(const char *statement, PgQuery__ObjectType kind) MUST_CHECK;
 status ddl_missing_change(PgQuery__AlterTableType change) MUST_CHECK;
 status ddl_missing_definition(const struct ddl *d, const PgQuery__DefineStmt *s) MUST_CHECK;
-status ddl_create_trigger(const struct ddl *d, const PgQuery__CreateTrigStmt *s) MUST_CHECK;
 
 /* ---- statements ---- */
 

@@ -93,20 +93,3 @@ status ddl_missing_change(PgQuery__AlterTableType change)
 
     return ddl_unsupported("ALTER TABLE ... %s is not supported", name != NULL ? name : "this");
 }
-
-/* Functions cannot be made, so that most triggers lack theirs; then that is the answer, as in
- * PostgreSQL. */
-status ddl_create_trigger(const struct ddl *d, const PgQuery__CreateTrigStmt *s)
-{
-    static const char *const built_in[] = {"suppress_redundant_updates_trigger",
-                                           "tsvector_update_trigger",
-                                           "tsvector_update_trigger_column"};
-    const char              *name = ddl_node_string(s->funcname[s->n_funcname - 1]);
-    const struct table_desc *t;
-
-    TRY_RETURN(ddl_relation(d, s->relation, WANT_ANY, false, &t));
-    for (size_t i = 0; i < ARRAY_LEN(built_in); i++)
-        if (ddl_equal(name, built_in[i]))
-            return ddl_unsupported("triggers are not supported");
-    return status_new(ST_UNDEFINED_FUNCTION, "function %s() does not exist", name);
-}

@@ -1,4 +1,5 @@
 /* ALTER ... RENAME and SET SCHEMA. */
+#include "sql/ddl/trigger.h"
 #include "sql/ddl/view.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
@@ -305,6 +306,8 @@ status ddl_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
         return ddl_rename_policy(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_RULE:
         return ddl_rename_rule(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_TRIGGER:
+        return ddl_rename_trigger(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         d->result->tag = "ALTER SCHEMA";
         return rename_schema(d, s);

@@ -1,5 +1,5 @@
 /* The last step of RESTORE TABLE. Rows, columns, indexes and constraints are those of the past. Name,
- * owner, grants, policies, rules and options are those of today. */
+ * owner, grants, policies, rules, triggers and options are those of today. */
 #include "sql/ddl/restore.h"
 
 #include "history/erasure.h"
@@ -124,7 +124,7 @@ static status check_needs(struct restore *r, const struct table_desc *t)
     struct descriptor x = {OBJECT_TABLE, t->oid, {&old_parts}};
     status            st;
 
-    old_parts.policy_count = old_parts.rule_count = old_parts.of_type = 0;
+    old_parts.policy_count = old_parts.rule_count = old_parts.trigger_count = old_parts.of_type = 0;
     st = era_check_needs(r->d, &r->era, x, provide, r);
     if (st_ok(st))
         st = era_confirm_extensions(r->d, x);
@@ -504,7 +504,7 @@ static status add_sequences(struct restore *r, struct table_desc *t, struct desc
     return STATUS_OK;
 }
 
-/* It is there to be looked at: nobody else has a grant, and it has no foreign keys and no rules. */
+/* It is there to be looked at: nobody else has a grant, and it has no foreign keys, rules or triggers. */
 static status add_beside(struct restore *r, const struct table_desc *now)
 {
     const struct ddl      *d = r->d;
@@ -518,7 +518,7 @@ static status add_beside(struct restore *r, const struct table_desc *now)
     t = draft_table(r, copier_finished_table(d->a, now), r->plan->name);
     rights_reset(t, now->owner_oid);
     t->schema_oid = r->plan->schema_oid;
-    t->inbound_count = t->rule_count = t->of_type = 0;
+    t->inbound_count = t->rule_count = t->trigger_count = t->of_type = 0;
     if (!policies_fit(r->then, now)) {
         t->policy_count = 0;
         ddl_warning(d, status_new(ST_SUCCESS,

@@ -1,11 +1,13 @@
 /* TRUNCATE and COMMENT ON. */
 #include "sql/ddl/privileges.h"
 
+#include "sql/ddl/trigger.h"
 #include "sql/facts.h"
 #include "sql/table/table.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
 #include "sql/catalog/history/window.h"
+#include "sql/write/trigger.h"
 
 struct targets {
     const struct table_desc **items;
@@ -89,9 +91,34 @@ static status truncate_one(const struct ddl *d, const struct table_desc *before,
     return STATUS_OK;
 }
 
+/* A trigger may change or drop the other tables, so each is looked up again. */
+static status fire_triggers(const struct ddl *d, const struct targets *p, unsigned timing)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const struct table_desc *t = catalog_pin_table(d->v, p->items[i]->oid);
+
+        if (t != NULL)
+            TRY_RETURN(triggers_truncate(d->c, t, timing));
+    }
+    return STATUS_OK;
+}
+
+/* The table as BEFORE triggers have left it. */
+static status truncate_after_triggers(const struct ddl *d, uint32_t oid, bool restart)
+{
+    const struct table_desc *t;
+
+    TRY_RETURN(catalog_hold_by_oid(d->v, oid, HOLD_CHANGE, &t));
+    if (t == NULL)
+        return STATUS_OK;
+    TRY_RETURN(ddl_refuse_in_use(d, t, "TRUNCATE"));
+    return truncate_one(d, t, restart);
+}
+
 status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
 {
     struct targets           p = {0};
+    bool                     fires = false;
     const struct table_desc *t;
 
     for (size_t i = 0; i < s->n_relations; i++) {
@@ -101,11 +128,15 @@ status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
         targets_add(d, &p, t);
     }
     TRY_RETURN(add_referencing(d, &p, s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE));
-    for (size_t i = 0; i < p.count; i++)
+    for (size_t i = 0; i < p.count; i++) {
         TRY_RETURN(ddl_refuse_in_use(d, p.items[i], "TRUNCATE"));
+        fires |= triggers_exist(p.items[i], TRIGGER_BEFORE | TRIGGER_TRUNCATE);
+    }
+    TRY_RETURN(fire_triggers(d, &p, TRIGGER_BEFORE));
     for (size_t i = 0; i < p.count; i++)
-        TRY_RETURN(truncate_one(d, p.items[i], s->restart_seqs));
-    return STATUS_OK;
+        TRY_RETURN(fires ? truncate_after_triggers(d, p.items[i]->oid, s->restart_seqs)
+                         : truncate_one(d, p.items[i], s->restart_seqs));
+    return fire_triggers(d, &p, TRIGGER_AFTER);
 }
 
 /* ---- COMMENT ON ---- */
@@ -162,6 +193,14 @@ static status comment_on_constraint(const struct ddl *d, const PgQuery__CommentS
     TRY_RETURN(find_part(d, s->object, &before, &name));
     t = table_desc_copy(d->a, before, 0);
     at = draft_constraint(t, name);
+    if (at < 0 && trigger_by_name(t, name) != NULL &&
+        trigger_by_name(t, name)->constraint_oid != 0) {
+        struct trigger_desc g = *trigger_by_name(t, name);
+
+        g.constraint_comment = comment_text(s);
+        draft_put_trigger(d, t, &g);
+        return catalog_put_table(d->v, t);
+    }
     if (at < 0)
         return status_new(ST_UNDEFINED_OBJECT, "constraint \"%s\" for table \"%s\" does not exist",
                           name, t->name);
@@ -263,6 +302,8 @@ status ddl_comment(const struct ddl *d, const PgQuery__CommentStmt *s)
         return ddl_comment_on_policy(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_RULE:
         return ddl_comment_on_rule(d, s);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_TRIGGER:
+        return ddl_comment_on_trigger(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_SCHEMA:
         return comment_on_schema(d, s);
     case PG_QUERY__OBJECT_TYPE__OBJECT_DATABASE:

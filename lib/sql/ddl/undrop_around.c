@@ -3,6 +3,7 @@
  * statement succeeds: the rows matter most. */
 #include "sql/catalog/rule.h"
 #include "sql/catalog/uses.h"
+#include "sql/ddl/trigger.h"
 #include "sql/ddl/undrop.h"
 #include "sql/types/user.h"
 
@@ -403,6 +404,25 @@ static status return_rule(struct neighbour *n, const struct rule_desc *r)
     return STATUS_OK;
 }
 
+/* Only with all the columns that it names. */
+static status return_trigger(struct neighbour *n, const struct trigger_desc *g)
+{
+    const struct ddl *d = n->u->d;
+    bool              has_columns = true, returns;
+
+    if (trigger_by_oid(n->now, g->oid) != NULL || trigger_by_name(n->now, g->name) != NULL)
+        return STATUS_OK;
+    for (size_t i = 0; i < g->column_count; i++)
+        has_columns &= !n->now->columns[g->columns[i] - 1].dropped;
+    if (!has_columns)
+        return STATUS_OK;
+    TRY_RETURN(may_return(n, (struct table_desc){.trigger_count = 1, .triggers = g},
+                          part_label(d, "trigger", g->name, n->now), true, &returns));
+    if (returns)
+        draft_put_trigger(d, n->draft, g);
+    return STATUS_OK;
+}
+
 /* A default can return, but not a column: its values may be gone. */
 static status return_column(struct neighbour *n, struct column_desc then)
 {
@@ -443,7 +463,7 @@ static status tell_lost_parts(struct neighbour *n)
 
 static bool may_have_lost_parts(const struct table_desc *then, const struct table_desc *now)
 {
-    bool has_lost = then->policy_count > 0 || then->rule_count > 0;
+    bool has_lost = then->policy_count > 0 || then->rule_count > 0 || then->trigger_count > 0;
 
     for (size_t i = 0; i < then->column_count; i++)
         has_lost |= then->columns[i].default_text != NULL && now->columns[i].default_text == NULL;
@@ -466,6 +486,8 @@ static status return_parts(struct undrop *u, struct deletion *from, const struct
         TRY_RETURN(return_policy(&n, then->policies[i]));
     for (size_t i = 0; i < then->rule_count; i++)
         TRY_RETURN(return_rule(&n, &then->rules[i]));
+    for (size_t i = 0; i < then->trigger_count; i++)
+        TRY_RETURN(return_trigger(&n, &then->triggers[i]));
     for (size_t i = 0; i < then->column_count; i++)
         TRY_RETURN(return_column(&n, then->columns[i]));
     TRY_RETURN(tell_lost_parts(&n));

@@ -1,4 +1,5 @@
 /* What many statements need: names, options, roles, notices. */
+#include "sql/catalog/trigger.h"
 #include "sql/ddl/privileges.h"
 
 #include "sql/facts.h"
@@ -70,13 +71,21 @@ void node_names(const PgQuery__Node *list, const char **schema, const char **nam
     *schema = n > 1 ? ddl_node_string(items[n - 2]) : NULL;
 }
 
+static bool is_firing_on(const struct trigger_call *g, uint32_t table)
+{
+    while (g != NULL && g->table->oid != table)
+        g = g->outer;
+    return g != NULL;
+}
+
 status ddl_refuse_in_use(const struct ddl *d, const struct table_desc *t, const char *statement)
 {
     if (d->c->deferred != NULL && deferred_checks_on(d->c->deferred, t->oid))
         return status_new(ST_OBJECT_IN_USE,
                           "cannot %s \"%s\" because it has pending trigger events", statement,
                           t->name);
-    if (d->c->facts == NULL || !d->c->facts->reads(d->c, t->oid))
+    if (!is_firing_on(d->c->trigger, t->oid) &&
+        (d->c->facts == NULL || !d->c->facts->reads(d->c, t->oid)))
         return STATUS_OK;
     return status_new(ST_OBJECT_IN_USE,
                       "cannot %s \"%s\" because it is being used by active queries in this "

@@ -554,6 +554,8 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
         t->type_acl = before->type_acl;
         t->rule_count = before->rule_count;
         t->rules = before->rules;
+        t->trigger_count = before->trigger_count;
+        t->triggers = before->triggers;
         keep_columns(before, t);
     } else {
         TRY_RETURN(catalog_new_oid(d->v, &t->oid));

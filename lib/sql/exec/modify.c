@@ -7,11 +7,12 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/trigger.h"
 #include "sql/catalog/hot_keys.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/ahead.h"
 #include "sql/table/disclose.h"
-#include "sql/write/write.h"
+#include "sql/write/trigger.h"
 #include "txn/adaptive.h"
 #include "txn/nest.h"
 
@@ -34,10 +35,13 @@ struct modify_op {
     size_t                    effects; /* among its own expressions: see struct eval_context */
     size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
     size_t                    series_row;     /* the next one */
+    unsigned                  events;         /* TRIGGER_INSERT ...; 0: it has no triggers */
     bool needs_columns; /* of the stored row; a plain DELETE has enough with its input */
     bool is_large;      /* a DELETE that has begun to write in bulk */
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
     bool has_rivals;    /* a WITH query writes, and an expression may start it */
+    bool is_view;       /* its rows go to INSTEAD OF triggers */
+    bool fires_before;  /* a BEFORE or INSTEAD OF trigger sees its rows */
     bool done;
     /* How an update locks its row. One that finds its key changed under the weaker lock asks for the
      * stronger. If it has to wait for that, it begins the row again. */
@@ -110,6 +114,49 @@ static const char *command_name(const struct modify_op *o)
     }
 }
 
+/* ---- triggers ---- */
+
+static void note_assigned(struct modify_op *o, size_t first, size_t count)
+{
+    for (size_t i = first; i < first + count; i++)
+        if (o->plan->assignments[i].column > 0)
+            triggers_note_assigned(o->target, o->plan->assignments[i].column);
+}
+
+/* Note the columns that it updates, and return what the statement may do to a row. */
+static unsigned trigger_events(struct modify_op *o)
+{
+    const struct plan_modify *m = o->plan;
+    unsigned                  events = m->kind != QUERY_MERGE ? trigger_event_of(m->kind) : 0;
+
+    if (m->kind == QUERY_UPDATE)
+        note_assigned(o, 0, m->assignment_count);
+    for (size_t i = 0; m->on_conflict != NULL && i < m->on_conflict->set_count; i++)
+        triggers_note_assigned(o->target, m->on_conflict->sets[i].column);
+    if (m->on_conflict != NULL && m->on_conflict->action == CONFLICT_UPDATE)
+        events |= TRIGGER_UPDATE;
+    for (size_t i = 0; i < m->action_count; i++) {
+        if (m->actions[i].kind == QUERY_UPDATE)
+            note_assigned(o, m->actions[i].first, m->actions[i].count);
+        if (m->actions[i].kind != QUERY_SELECT)
+            events |= trigger_event_of(m->actions[i].kind);
+    }
+    return events;
+}
+
+static void open_triggers(struct modify_op *o)
+{
+    o->is_view = write_target_table(o->target) == NULL;
+    if (!write_fires_any(o->target) && !o->is_view)
+        return;
+    o->events = trigger_events(o);
+    o->fires_before =
+        o->is_view || write_fires(o->target, TRIGGER_BEFORE | TRIGGER_ROW | o->events);
+    o->op.x->eval.effects += o->fires_before; /* no call of the input may run ahead of them */
+}
+
+/* ---- opening ---- */
+
 static status modify_open(struct op *op)
 {
     struct modify_op         *o = (struct modify_op *)op;
@@ -131,7 +178,8 @@ static status modify_open(struct op *op)
     if (x->writes == NULL)
         x->writes = write_session_new(x->c, x->arena);
     TRY_RETURN(write_target_open(x->writes, m->write, &o->target));
-    o->needs_columns = m->kind != QUERY_DELETE || m->returning_count > 0 ||
+    open_triggers(o);
+    o->needs_columns = m->kind != QUERY_DELETE || o->is_view || m->returning_count > 0 ||
                        (m->layout->index_count > 1 && m->indexed_count == 0) ||
                        write_delete_needs_columns(o->target);
     o->has_seen_rows = op->node->left->kind == PLAN_SCAN && !op->node->left->scan.keys_only;
@@ -152,7 +200,7 @@ static status modify_open(struct op *op)
     o->effects = x->eval.effects - effects;
     /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order, and
      * no other call comes between them. */
-    if (op->node == x->plan->root && x->eval.effects == 1)
+    if (op->node == x->plan->root && x->eval.effects == 1 && !o->fires_before)
         op->left->has_effects = false;
     if (m->returning_count > 0) {
         batch_init(x, &o->raw, op->node->raw_types, m->returning_count);
@@ -302,7 +350,8 @@ static status changed_by_nested(const struct modify_op *o)
 }
 
 /* Update the locked row to o->row, or delete it if `row` is NULL. A WITH query may have written it
- * while its conditions and new values were computed: then that change stands. */
+ * while its conditions and new values were computed: then that change stands. A row that triggers have
+ * seen cannot begin again. */
 static status write_locked(struct modify_op *o, struct table_row *row)
 {
     struct txn_row lock = {0};
@@ -314,7 +363,8 @@ static status write_locked(struct modify_op *o, struct table_row *row)
         return changed_by_nested(o);
     if (!lock.own_command && row != NULL && needs_stronger_lock(o, row))
         TRY_RETURN(table_get_for(write_target_table(o->target), o->old.key, LOCK_UPDATE,
-                                 o->has_rivals ? LOCK_WAIT : LOCK_SKIP, o->op.rows, NULL, &lock));
+                                 o->has_rivals || o->fires_before ? LOCK_WAIT : LOCK_SKIP,
+                                 o->op.rows, NULL, &lock));
     o->must_redo = lock.skipped;
     if (lock.skipped || (lock.own_command && o->has_rivals))
         return STATUS_OK;
@@ -322,6 +372,28 @@ static status write_locked(struct modify_op *o, struct table_row *row)
                            : write_delete(o->target, &o->old));
     ++*(row != NULL ? &o->updated_count : &o->deleted_count);
     return keep_returning(o, row != NULL ? row : &o->old);
+}
+
+/* o->row is what the statement makes of the locked row. Triggers have the last word. */
+static status update_locked(struct modify_op *o)
+{
+    bool proceeds = true;
+
+    if (o->fires_before)
+        TRY_RETURN(triggers_before_row(o->target, &o->old, &o->row, o->op.rows, &proceeds));
+    if (!proceeds)
+        return STATUS_OK;
+    TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
+    return write_locked(o, &o->row);
+}
+
+static status delete_locked(struct modify_op *o)
+{
+    bool proceeds = true;
+
+    if (o->fires_before)
+        TRY_RETURN(triggers_before_row(o->target, &o->old, NULL, o->op.rows, &proceeds));
+    return proceeds ? write_locked(o, NULL) : STATUS_OK;
 }
 
 /* ---- INSERT ---- */
@@ -379,9 +451,8 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
         TRY_RETURN(eval_one(o->conflict_sets[i], &wide, o->op.rows, &o->row.values[at],
                             &o->row.nulls[at]));
     }
-    TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
     wide_xmax(o, true);
-    return write_locked(o, &o->row);
+    return update_locked(o);
 }
 
 static status insert_or_resolve(struct modify_op *o)
@@ -412,8 +483,16 @@ static status insert_or_resolve(struct modify_op *o)
 
 static status insert_row(struct modify_op *o, size_t first, size_t count)
 {
+    bool proceeds = true;
+
     memset(o->row.nulls, true, o->columns);
     TRY_RETURN(assign(o, first, count));
+    if (o->fires_before)
+        TRY_RETURN(triggers_before_row(o->target, NULL, &o->row, o->op.rows, &proceeds));
+    if (!proceeds)
+        return STATUS_OK;
+    if (o->is_view)
+        return keep_returning(o, &o->row);
     TRY_RETURN(complete_row(o, ROW_CHECK_INSERT));
     if (o->plan->on_conflict != NULL)
         return insert_or_resolve(o);
@@ -471,8 +550,25 @@ static status update_row(struct modify_op *o, size_t first, size_t count)
     memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
     memcpy(o->row.nulls, o->old.nulls, o->columns);
     TRY_RETURN(assign(o, first, count));
-    TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
-    return write_locked(o, &o->row);
+    return update_locked(o);
+}
+
+/* The last assignments give the old row: see bind/trigger.h. */
+static status change_view_row(struct modify_op *o)
+{
+    struct eval_row   wide = wide_row(o);
+    size_t            count = o->plan->assignment_count - o->columns;
+    struct table_row *row = o->plan->kind == QUERY_UPDATE ? &o->row : NULL;
+    bool              proceeds;
+
+    for (size_t i = 0; i < o->columns; i++)
+        TRY_RETURN(eval_one(o->assignments[count + i], &wide, o->op.rows, &o->old.values[i],
+                            &o->old.nulls[i]));
+    memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
+    memcpy(o->row.nulls, o->old.nulls, o->columns);
+    TRY_RETURN(assign(o, 0, count));
+    TRY_RETURN(triggers_before_row(o->target, &o->old, row, o->op.rows, &proceeds));
+    return proceeds ? keep_returning(o, &o->row) : STATUS_OK;
 }
 
 static status change_row(struct modify_op *o, const struct batch *b, size_t at)
@@ -486,7 +582,7 @@ static status change_row(struct modify_op *o, const struct batch *b, size_t at)
     if (!take)
         return STATUS_OK;
     return o->plan->kind == QUERY_UPDATE ? update_row(o, 0, o->plan->assignment_count)
-                                         : write_locked(o, NULL);
+                                         : delete_locked(o);
 }
 
 /* ---- MERGE ---- */
@@ -567,7 +663,7 @@ static status merge_matched(struct modify_op *o, slice key, bool *is_matched)
         return STATUS_OK;
     if (action->kind == QUERY_DELETE) {
         TRY_RETURN(run_checks(o, ROW_CHECK_MERGE_DELETE, &o->old));
-        return write_locked(o, NULL);
+        return delete_locked(o);
     }
     TRY_RETURN(run_checks(o, ROW_CHECK_MERGE_UPDATE, &o->old));
     return update_row(o, action->first, action->count);
@@ -642,6 +738,8 @@ static status expect_conflicts(struct modify_op *o, const struct batch *b)
 {
     struct txn_expected_lock how = table_row_lock(write_target_table(o->target), o->strength);
 
+    if (o->fires_before) /* the keys are not known yet */
+        return STATUS_OK;
     for (size_t i = 0; i < o->plan->assignment_count; i++) {
         if (expr_volatility(o->plan->assignments[i].value) == VOLATILITY_VOLATILE)
             return STATUS_OK;
@@ -703,7 +801,8 @@ static status expect_locks(struct modify_op *o, const struct batch *b)
 /* A plain INSERT defers its locks instead. */
 static bool locks_far_ahead(struct modify_op *o)
 {
-    return (o->plan->kind != QUERY_INSERT || o->plan->on_conflict != NULL) && modify_is_far(&o->op);
+    return !o->is_view && (o->plan->kind != QUERY_INSERT || o->plan->on_conflict != NULL) &&
+           modify_is_far(&o->op);
 }
 
 /* Whether the row gets the assignments that rows_to_assign counts: those of an UPDATE, or those of a
@@ -727,6 +826,8 @@ static status attempt_row(struct modify_op *o, const struct batch *b, size_t at)
     wide_input(o, b, at);
     if (o->plan->kind == QUERY_INSERT)
         return insert_row(o, 0, o->plan->assignment_count);
+    if (o->is_view)
+        return change_view_row(o);
     return o->plan->kind == QUERY_MERGE ? merge_row(o, b, at) : change_row(o, b, at);
 }
 
@@ -764,10 +865,13 @@ static status finish(struct modify_op *o)
 {
     struct execution *x = o->op.x;
 
+    TRY_RETURN(triggers_end(o->target, o->events));
     if (o->op.node == x->plan->root) {
         x->row_count = o->row_count;
         TRY_RETURN(execution_finish_writes(x));
     }
+    if (o->is_view)
+        return STATUS_OK;
     count_rows(o);
     if (o->plan->kind == QUERY_INSERT && !is_series(o)) /* a notice would undo it, and be lost */
         hot_keys_warn(x->c, o->plan->layout->desc);
@@ -778,12 +882,13 @@ static status modify_batch(struct modify_op *o, const struct batch *b)
 {
     struct execution *x = o->op.x;
     struct table     *table = write_target_table(o->target);
-    bool counts = o->effects > 0 && (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_MERGE);
+    bool              counts = o->effects > 0 && !o->fires_before &&
+                  (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_MERGE);
     size_t assigned = 0;
 
     if (o->has_seen_rows && !o->needs_columns)
         TRY_RETURN(table_lock_seen_batch(table, b, &b->columns[o->plan->key_position]));
-    if (x->feed != NULL)
+    if (x->feed != NULL && !o->is_view)
         table_set_tag(table, x->feed->line);
     for (size_t i = 0; counts && i < batch_live_count(b); i++)
         assigned += is_assigned(o, b, batch_live_row(b, i));
@@ -818,7 +923,7 @@ static status adapt_to_size(struct modify_op *o)
     bool bypasses_log;
 
     if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large ||
-        o->op.x->c->settings.no_bulk_deletes)
+        o->events != 0 || o->op.x->c->settings.no_bulk_deletes)
         return STATUS_OK;
     if (!o->has_rivals)
         table_gather_removals(write_target_table(o->target));
@@ -845,7 +950,8 @@ static status modify_rows(struct modify_op *o)
     }
     if (rest != STATUS_NO_DATA)
         return rest;
-    TRY_RETURN(table_finish_removals(write_target_table(o->target)));
+    if (!o->is_view)
+        TRY_RETURN(table_finish_removals(write_target_table(o->target)));
     return finish(o);
 }
 
@@ -855,8 +961,9 @@ static status modify_all(struct modify_op *o)
     struct table     *table = write_target_table(o->target);
     status            st;
 
+    TRY_RETURN(triggers_begin(o->target, o->events));
     /* modify_row() could not give back a lock that came with the scan's read. */
-    if (o->op.left->node->kind == PLAN_SCAN &&
+    if (!o->is_view && o->op.left->node->kind == PLAN_SCAN &&
         (!o->plan->locks_key || o->strength == LOCK_UPDATE) &&
         (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_DELETE)) {
         struct txn_expected_lock how = row_lock(o);
@@ -865,7 +972,7 @@ static status modify_all(struct modify_op *o)
     }
     txn_defer_begin(x->c->txn);
     st = txn_defer_end(x->c->txn, modify_rows(o));
-    if (x->feed != NULL)
+    if (x->feed != NULL && !o->is_view)
         x->feed->failed_line = table_objected_tag(table);
     return st;
 }

@@ -24,7 +24,8 @@ bool execution_suits_series(struct execution *x)
     const struct table_desc *d;
 
     if (root->kind != PLAN_MODIFY || root->modify->kind != QUERY_INSERT ||
-        root->modify->on_conflict != NULL || !is_one_row(root->left))
+        root->modify->on_conflict != NULL || root->modify->layout->desc->trigger_count > 0 ||
+        !is_one_row(root->left))
         return false;
     if (x->plan->subplan_count > 0 || x->plan->query->companion_count > 0 ||
         x->eval.needs_own_turn || modify_has_effects(x->root) || !modify_is_far(x->root))

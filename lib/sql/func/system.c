@@ -334,9 +334,3 @@ FN(pg_jit_available)
     out->b = false;
     return STATUS_OK;
 }
-
-FN(pg_trigger_depth)
-{
-    out->i = 0;
-    return STATUS_OK;
-}

@@ -79,6 +79,12 @@ static status prepare_modification(struct level *lv)
     return STATUS_OK;
 }
 
+/* The rows of a view go to its INSTEAD OF triggers: they have no key, and nothing locks them. */
+static bool changes_stored_rows(const struct query *q)
+{
+    return q->kind != QUERY_INSERT && q->tables[q->target_table]->table->kind != RELATION_VIEW;
+}
+
 struct foreign_leaves {
     struct level *lv;
     struct exprs  list;
@@ -109,13 +115,16 @@ static struct exprs input_of_change(struct level *lv)
     struct query         *q = lv->q;
     struct foreign_leaves w = {.lv = lv};
 
-    exprs_add(lv->p->a, &w.list,
-              expr_column(lv->p->a, q->tables[q->target_table], q->target_table, ROW_KEY_COLUMN));
+    if (changes_stored_rows(q))
+        exprs_add(
+            lv->p->a, &w.list,
+            expr_column(lv->p->a, q->tables[q->target_table], q->target_table, ROW_KEY_COLUMN));
     for (size_t i = 0; i < q->assignment_count; i++)
         add_foreign(&w, q->assignments[i].value);
     for (size_t i = 0; i < q->returning_count; i++)
         add_foreign(&w, q->returning[i].expr);
-    add_foreign(&w, recheck_condition(lv, q->target_table));
+    if (changes_stored_rows(q))
+        add_foreign(&w, recheck_condition(lv, q->target_table));
     return w.list;
 }
 
@@ -158,7 +167,7 @@ static void take_all(struct level *lv, struct expr **row, const struct table_lay
     take_from(lv, row, l, q->where);
     for (size_t i = 0; i < q->row_check_count; i++)
         take_from(lv, row, l, q->row_checks[i].condition);
-    if (q->kind != QUERY_INSERT)
+    if (changes_stored_rows(q))
         take_from(lv, row, l, recheck_condition(lv, q->target_table));
     if (q->on_conflict == NULL)
         return;
@@ -352,7 +361,7 @@ status plan_modification(struct level *lv, struct plan_node **out)
     exprs_add_all(lv->p->a, &wide, &want);
     want_indexed_columns(lv, m, input, &want);
     /* The condition as it is now, before the scan below takes its parts. */
-    if (m->kind != QUERY_INSERT)
+    if (changes_stored_rows(lv->q))
         TRY_RETURN(wide_expr(lv, &wide, recheck_condition(lv, lv->q->target_table), &m->recheck));
     TRY_RETURN(resolve_plan(lv->p, input, want.items, want.count));
     TRY_RETURN(resolve_assignments(lv, m, &wide));

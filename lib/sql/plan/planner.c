@@ -149,6 +149,7 @@ static void complete_from(struct level *lv)
     if (q->kind == QUERY_INSERT && q->source != NULL)
         q->from = from_of_table(lv, q->source_table);
     if ((q->kind == QUERY_UPDATE || q->kind == QUERY_DELETE) &&
+        q->tables[q->target_table]->table->kind != RELATION_VIEW &&
         !from_has(q->from, q->target_table)) {
         struct from_node *target = from_of_table(lv, q->target_table), *j;
 

@@ -1,5 +1,6 @@
 /* One call: whose rights and which settings it has, what its statements see, and what it leaves behind. */
 #include "env/env.h"
+#include "sql/catalog/trigger.h"
 #include "sql/exec/cursor_rows.h"
 #include "sql/parse/identifiers.h"
 #include "sql/routine/internal.h"
@@ -55,6 +56,8 @@ static status take_role(struct frame *f, const struct outside *outside)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "function %s cannot be called here",
                           f->routine->signature);
     }
+    if (oid == 0 && f->trigger != NULL)
+        oid = f->trigger->role;
     if (oid == 0)
         return STATUS_OK;
     if ((role = catalog_peek_role(c->catalog, oid)) == NULL)
@@ -378,7 +381,8 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     c->upkeep = outside.upkeep;
     c->variables = outside.variables;
     c->trigger = outside.trigger;
-    if (d->is_security_definer || outside.upkeep.table != 0)
+    if (d->is_security_definer || outside.upkeep.table != 0 ||
+        (call->trigger != NULL && call->trigger->role != 0))
         become(c, outside.user_oid, outside.user);
     arena_free(f.arena);
     routine_unref(r);

@@ -1,6 +1,7 @@
 /* SET CONSTRAINTS. */
 #include "sql/catalog/change.h"
 #include "sql/catalog/search.h"
+#include "sql/catalog/trigger.h"
 #include "sql/write/write.h"
 #include "sql/session/utility.h"
 
@@ -11,29 +12,39 @@ struct named {
     size_t              count, capacity;
 };
 
+static status add_constraint(struct named *n, const char *name, uint32_t oid, bool is_deferrable)
+{
+    if (!is_deferrable && n->defers)
+        return status_new(ST_WRONG_OBJECT_TYPE, "constraint \"%s\" is not deferrable", name);
+    ARENA_GROW(n->session->scratch, n->oids, n->count, n->capacity);
+    n->oids[n->count++] = oid;
+    return STATUS_OK;
+}
+
+static status add_from_table(struct named *n, const struct table_desc *t, const char *name)
+{
+    const struct trigger_desc *g = trigger_by_name(t, name);
+
+    for (size_t i = 0; i < t->constraint_count; i++)
+        if (strcmp(t->constraints[i].name, name) == 0)
+            TRY_RETURN(
+                add_constraint(n, name, t->constraints[i].oid, t->constraints[i].deferrable));
+    return g != NULL && g->constraint_oid != 0
+               ? add_constraint(n, name, g->constraint_oid, g->deferrable)
+               : STATUS_OK;
+}
+
 /* A name may stand for constraints of several tables. */
 static status add_from_schema(struct named *n, uint32_t schema, const char *name, bool *found)
 {
-    struct arena      *a = n->session->scratch;
+    size_t             before = n->count;
     struct descriptors having =
-        catalog_with_constraint(n->session->context.catalog, a, schema, name);
-    const struct table_desc **tables = having.tables;
+        catalog_with_constraint(n->session->context.catalog, n->session->scratch, schema, name);
 
-    for (size_t i = 0; i < having.table_count; i++) {
-        for (size_t j = 0; tables[i]->schema_oid == schema && j < tables[i]->constraint_count;
-             j++) {
-            const struct constraint_desc *k = &tables[i]->constraints[j];
-
-            if (strcmp(k->name, name) != 0)
-                continue;
-            if (!k->deferrable && n->defers)
-                return status_new(ST_WRONG_OBJECT_TYPE, "constraint \"%s\" is not deferrable",
-                                  name);
-            *found = true;
-            ARENA_GROW(a, n->oids, n->count, n->capacity);
-            n->oids[n->count++] = k->oid;
-        }
-    }
+    for (size_t i = 0; i < having.table_count; i++)
+        if (having.tables[i]->schema_oid == schema)
+            TRY_RETURN(add_from_table(n, having.tables[i], name));
+    *found = n->count > before;
     return STATUS_OK;
 }
 

@@ -1,6 +1,7 @@
 /* SQL functions that look things up in the catalog: visibility, descriptions, privileges, sizes,
  * sequences, names of types and functions. */
 #include "sql/catalog/temporary.h"
+#include "sql/catalog/trigger.h"
 #include "sql/facts.h"
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
@@ -106,8 +107,17 @@ static const char *constraint_comment(struct fn_call *call, uint32_t oid)
 {
     const struct table_desc      *t = table_of_part(call, oid);
     const struct constraint_desc *c = t != NULL ? table_constraint_by_oid(t, oid) : NULL;
+    const struct trigger_desc    *g = t != NULL ? trigger_by_oid(t, oid) : NULL;
 
-    return c != NULL ? c->comment : NULL;
+    return c != NULL ? c->comment : g != NULL && g->oid != oid ? g->constraint_comment : NULL;
+}
+
+static const char *trigger_comment(struct fn_call *call, uint32_t oid)
+{
+    const struct table_desc   *t = table_of_part(call, oid);
+    const struct trigger_desc *g = t != NULL ? trigger_by_oid(t, oid) : NULL;
+
+    return g != NULL && g->oid == oid ? g->comment : NULL;
 }
 
 static const char *policy_comment(struct fn_call *call, uint32_t oid)
@@ -160,6 +170,8 @@ FN(obj_description)
         text = policy_comment(call, oid);
     else if (slice_eq_cstr(args[1].s, "pg_rewrite"))
         text = rule_comment(call, oid);
+    else if (slice_eq_cstr(args[1].s, "pg_trigger"))
+        text = trigger_comment(call, oid);
     if (text == NULL)
         text = named_comment(call->context->catalog, oid);
     out_text(call, out, null, text);

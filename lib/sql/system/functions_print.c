@@ -5,6 +5,7 @@
 #include "sql/catalog/change.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named.h"
+#include "sql/system/pg_triggers.h"
 #include "sql/system/rows.h"
 #include "sql/catalog/search.h"
 #include "sql/system/type_rows.h"
@@ -410,6 +411,11 @@ FN(pg_get_constraintdef)
     if (c != NULL) {
         TRY_RETURN(put_constraint(call, &text, t, c, is_pretty(call, args, 1)));
         put_text(call, out, null, &text);
+        return STATUS_OK;
+    }
+    if (t != NULL && trigger_by_oid(t, oid) != NULL && trigger_by_oid(t, oid)->oid != oid) {
+        *null = false;
+        out->s = slice_cstr(trigger_constraint_text(trigger_by_oid(t, oid)));
         return STATUS_OK;
     }
     TRY_RETURN(domain_check_print(call->context, call->arena, (uint32_t)args[0].i,

@@ -1,6 +1,7 @@
 /* information_schema: what SQL's standard wants to know of databases, schemas, tables, columns,
  * constraints, sequences and views, with PostgreSQL's columns and values. */
 #include "sql/access/access.h"
+#include "sql/bind/trigger.h"
 #include "sql/bind/view_write.h"
 #include "sql/catalog/policy.h"
 #include "sql/system/rows.h"
@@ -136,9 +137,12 @@ static status view_row(struct rows *r, const struct table_desc *t, const struct 
                                            : "CASCADED");
     row_text(r, COLUMN_AT(views, is_updatable), yes_no(w->updates && w->deletes));
     row_text(r, COLUMN_AT(views, is_insertable_into), yes_no(w->inserts));
-    row_text(r, COLUMN_AT(views, is_trigger_updatable), "NO");
-    row_text(r, COLUMN_AT(views, is_trigger_deletable), "NO");
-    row_text(r, COLUMN_AT(views, is_trigger_insertable_into), "NO");
+    row_text(r, COLUMN_AT(views, is_trigger_updatable),
+             yes_no(triggers_take_over(t, QUERY_UPDATE)));
+    row_text(r, COLUMN_AT(views, is_trigger_deletable),
+             yes_no(triggers_take_over(t, QUERY_DELETE)));
+    row_text(r, COLUMN_AT(views, is_trigger_insertable_into),
+             yes_no(triggers_take_over(t, QUERY_INSERT)));
     return row_end(r);
 }
 

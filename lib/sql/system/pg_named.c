@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "sql/system/pg_extensions.h"
 #include "sql/catalog/search.h"
+#include "sql/system/pg_triggers.h"
 #include "sql/system/type_rows.h"
 #include "sql/catalog/uses.h"
 
@@ -141,6 +142,8 @@ static struct address user_address(struct address whole, const struct use *u)
         return (struct address){CLASS_PG_POLICY, u->sub, 0};
     case USE_RULE:
         return (struct address){CLASS_PG_REWRITE, u->sub, 0};
+    case USE_TRIGGER:
+        return (struct address){CLASS_PG_TRIGGER, u->sub, 0};
     case USE_WHOLE:
         break;
     }

@@ -141,7 +141,8 @@ status scan_pg_tables(struct rows *r)
         row_bool(r, COLUMN_AT(pg_tables, hasindexes),
                  t->index_count > 1 || (t->index_count == 1 && t->indexes[0].oid != 0));
         row_bool(r, COLUMN_AT(pg_tables, hasrules), false);
-        row_bool(r, COLUMN_AT(pg_tables, hastriggers), table_has_foreign_keys(t));
+        row_bool(r, COLUMN_AT(pg_tables, hastriggers),
+                 t->trigger_count > 0 || table_has_foreign_keys(t));
         row_bool(r, COLUMN_AT(pg_tables, rowsecurity), t->row_security);
         TRY_RETURN(row_end(r));
     }

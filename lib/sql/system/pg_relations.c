@@ -6,6 +6,7 @@
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/search.h"
 #include "sql/catalog/statistics.h"
+#include "sql/system/pg_triggers.h"
 #include "sql/system/type_rows.h"
 #include "sql/func/function.h"
 #include "sql/catalog/rule.h"
@@ -140,7 +141,8 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_int(r, COLUMN_AT(pg_class, relchecks), (int64_t)count_checks(t));
     row_bool(r, COLUMN_AT(pg_class, relhasrules),
              t->rule_count > 0 || t->kind == RELATION_VIEW || relation_is_materialized(t));
-    row_bool(r, COLUMN_AT(pg_class, relhastriggers), table_has_foreign_keys(t));
+    row_bool(r, COLUMN_AT(pg_class, relhastriggers),
+             t->trigger_count > 0 || table_has_foreign_keys(t));
     row_char(r, COLUMN_AT(pg_class, relreplident),
              t->kind == RELATION_TABLE && t->schema_oid != OID_SCHEMA_PG_CATALOG ? 'd' : 'n');
     if (t->replica_identity != 0)
@@ -474,6 +476,23 @@ static status constraint_row(struct rows *r, const struct table_desc *t,
     return row_end(r);
 }
 
+static status constraint_trigger_rows(struct rows *r, const struct table_desc *t)
+{
+    for (size_t i = 0; i < t->trigger_count; i++) {
+        const struct trigger_desc *g = &t->triggers[i];
+        struct constraint_desc     c = {.oid = g->constraint_oid,
+                                        .kind = (enum constraint_kind)'t',
+                                        .name = g->name,
+                                        .deferrable = g->deferrable,
+                                        .initially_deferred = g->initially_deferred,
+                                        .validated = true};
+
+        if (c.oid != 0)
+            TRY_RETURN(constraint_row(r, t, &c));
+    }
+    return STATUS_OK;
+}
+
 status scan_pg_constraint(struct rows *r)
 {
     const struct table_desc **list;
@@ -485,6 +504,8 @@ status scan_pg_constraint(struct rows *r)
             if (!list[i]->constraints[j].is_unfinished &&
                 rows_want_int(r, COLUMN_AT(pg_constraint, oid), list[i]->constraints[j].oid))
                 TRY_RETURN(constraint_row(r, list[i], &list[i]->constraints[j]));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(constraint_trigger_rows(r, list[i]));
     return domain_constraint_rows(r);
 }
 
@@ -722,6 +743,7 @@ status scan_pg_depend(struct rows *r)
         TRY_RETURN(depends_of_constraints(r, list[i]));
         TRY_RETURN(depends_of_view(r, list[i]));
         TRY_RETURN(depends_of_policies_and_rules(r, list[i]));
+        TRY_RETURN(trigger_depend_rows(r, list[i]));
     }
     return STATUS_OK;
 }
@@ -755,6 +777,13 @@ static status descriptions_of_table(struct rows *r, const struct table_desc *t)
             description_row(r, t->policies[i].oid, CLASS_PG_POLICY, 0, t->policies[i].comment));
     for (size_t i = 0; i < t->rule_count; i++)
         TRY_RETURN(description_row(r, t->rules[i].oid, CLASS_PG_REWRITE, 0, t->rules[i].comment));
+    for (size_t i = 0; i < t->trigger_count; i++) {
+        const struct trigger_desc *g = &t->triggers[i];
+
+        TRY_RETURN(description_row(r, g->oid, CLASS_PG_TRIGGER, 0, g->comment));
+        TRY_RETURN(
+            description_row(r, g->constraint_oid, CLASS_PG_CONSTRAINT, 0, g->constraint_comment));
+    }
     return STATUS_OK;
 }
 

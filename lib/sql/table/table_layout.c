@@ -132,7 +132,7 @@ status table_layout_new(struct sql_context *c, struct arena *a, const struct tab
 {
     struct table_layout *l = ARENA_NEW(a, struct table_layout);
 
-    ASSERT(desc->index_count > 0); /* indexes[0] holds the rows */
+    ASSERT(desc->index_count > 0 || desc->kind == RELATION_VIEW); /* indexes[0] holds the rows */
     l->desc = desc;
     l->column_count = desc->column_count;
     TRY_RETURN(layout_columns(c, a, l));

@@ -1,4 +1,4 @@
-/* Constraints that are checked when the transaction ends.
+/* Constraints that are checked, and triggers that fire, when the transaction ends.
  *
  * One list holds the checks and each SET CONSTRAINTS. It only grows, so that a rollback to a
  * savepoint undoes both by cutting it. */
@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/catalog/trigger.h"
 #include "sql/table/table_ahead.h"
 #include "sql/write/write_internal.h"
 #include "txn/exempt.h"
@@ -25,11 +26,12 @@ struct deferred {
 };
 
 struct deferred_checks {
-    struct heap     *heap;
-    struct arena    *a; /* holds the items and their values; NULL: there are none */
-    struct deferred *items;
-    size_t           count, capacity;
-    size_t           last_setting; /* its position + 1; 0: none */
+    struct heap            *heap;
+    struct arena           *a; /* holds the items and their values; NULL: there are none */
+    struct deferred        *items;
+    size_t                  count, capacity;
+    size_t                  last_setting; /* its position + 1; 0: none */
+    struct constraint_desc *last_timing;  /* of the trigger that was added last; may be NULL */
 };
 
 struct deferred_checks *deferred_checks_new(struct heap *heap)
@@ -122,6 +124,20 @@ static status add_item(struct deferred_checks *d, struct mem_account *account,
     return STATUS_OK;
 }
 
+static void copy_trigger_event(struct deferred_checks *d, const struct fk_event *e,
+                               struct fk_event *to)
+{
+    if (d->last_timing == NULL || d->last_timing->oid != e->constraint->oid) {
+        d->last_timing = ARENA_NEW(d->a, struct constraint_desc);
+        *d->last_timing = *e->constraint;
+    }
+    to->constraint = d->last_timing;
+    to->trigger = ARENA_NEW(d->a, struct trigger_event);
+    to->trigger->event = e->trigger->event;
+    to->trigger->old_row = arena_copy(d->a, e->trigger->old_row);
+    to->trigger->new_row = arena_copy(d->a, e->trigger->new_row);
+}
+
 status deferred_add(struct deferred_checks *d, const struct fk_event *e)
 {
     const struct constraint_desc *k = e->constraint;
@@ -142,6 +158,8 @@ status deferred_add(struct deferred_checks *d, const struct fk_event *e)
     } else if (e->kind == FK_PARENT) {
         to->event.old_values =
             copy_values(d->a, to, to->changed, k->ref_columns, e->old_values, NULL);
+    } else if (e->kind == FK_TRIGGER) {
+        copy_trigger_event(d, e, &to->event);
     }
     return arena_check(d->a);
 }
@@ -156,6 +174,12 @@ static status revive(struct write_session *s, const struct deferred *d, struct f
     *out = d->event;
     *exists = false;
     TRY_RETURN(catalog_table_by_oid(s->c->catalog, d->changed->oid, &changed));
+    if (out->kind == FK_TRIGGER) {
+        out->trigger->trigger =
+            changed != NULL ? trigger_by_oid(changed, out->constraint->oid) : NULL;
+        out->is_due = *exists = out->trigger->trigger != NULL;
+        return *exists ? write_target_for(s, changed, &out->target) : STATUS_OK;
+    }
     TRY_RETURN(catalog_table_by_oid(s->c->catalog, d->event.child->oid, &out->child));
     if (changed == NULL || out->child == NULL)
         return STATUS_OK;
@@ -186,6 +210,8 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
 
         if (!is_due(s->c, item, all))
             continue;
+        if (item->event.kind == FK_TRIGGER) /* it may say SET CONSTRAINTS itself */
+            item->done_at = d->count;
         e = ARENA_NEW(a, struct fk_event);
         TRY_RETURN(revive(s, item, e, &exists));
         if (exists) {
@@ -235,11 +261,26 @@ static status run_from_savepoint(struct sql_context *c, struct deferred_checks *
     return txn_release(c->txn, savepoint);
 }
 
+static bool has_due_trigger(const struct sql_context *c, const struct deferred_checks *d, bool all)
+{
+    for (size_t i = 0; i < d->count; i++)
+        if (d->items[i].event.kind == FK_TRIGGER && is_due(c, &d->items[i], all))
+            return true;
+    return false;
+}
+
 /* Run the checks that wait: all, or those whose constraint is immediate by now. */
 static status run_due(struct sql_context *c, struct deferred_checks *d, bool all)
 {
     txn_step(c->txn);
-    TRY_RETURN(txn_may_miss_commits(c->txn) ? run_from_savepoint(c, d, all) : run_once(c, d, all));
+    if (!txn_may_miss_commits(c->txn)) {
+        TRY_RETURN(run_once(c, d, all));
+    } else if (has_due_trigger(c, d, all)) { /* a savepoint cannot take back all that it may do */
+        TRY_RETURN(txn_take_certain_snapshot(c->txn));
+        TRY_RETURN(run_once(c, d, all));
+    } else {
+        TRY_RETURN(run_from_savepoint(c, d, all));
+    }
     for (size_t i = 0; i < d->count; i++)
         if (is_due(c, &d->items[i], all))
             d->items[i].done_at = d->count;

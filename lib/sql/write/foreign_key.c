@@ -15,6 +15,7 @@
 #include "sql/table/table_ahead.h"
 #include "sql/write/foreign_key_internal.h"
 #include "sql/types/user.h"
+#include "sql/write/trigger.h"
 
 enum { EVENTS_KEPT = 1000, SEARCHES_MAX = 10000 };
 
@@ -136,13 +137,15 @@ static status has_parent(struct write_target *t, const struct constraint_desc *k
                          const struct table_row *row, bool *found);
 
 /* Whether a row with a new primary key may escape a check that is still to come. A deferred
- * or queued check looks for its row under the old key, and a job validates rows in order of key. */
+ * or queued check looks for its row under the old key, and a job validates rows in order of key. Inside a
+ * routine, the statements around it may have such checks. */
 static bool may_escape(const struct write_target *t, const struct constraint_desc *k)
 {
     const struct table_desc      *d = t->plan->layout->desc;
     const struct deferred_checks *waiting = t->session->c->deferred;
 
-    if (t->session->moves_own_row || (!k->validated && d->job != 0 && d->log_key_id == 0))
+    if (t->session->moves_own_row || t->session->c->frame != NULL ||
+        (!k->validated && d->job != 0 && d->log_key_id == 0))
         return true;
     return k->deferrable && waiting != NULL && deferred_checks_count(waiting) > 0 &&
            (k->validated || deferred_checks_on(waiting, d->oid));
@@ -600,6 +603,7 @@ static status revise_row(struct write_session *s, struct write_target *child,
 {
     const struct table_layout *l = child->plan->layout;
     struct table_row           row;
+    bool                       proceeds;
     status                     st;
 
     table_row_init(l, a, &row);
@@ -608,6 +612,9 @@ static status revise_row(struct write_session *s, struct write_target *child,
     TRY_RETURN(set_columns(s, e, fk_action_of(e), l, a, &row));
     if (fk_action_of(e) == FK_SET_DEFAULT)
         TRY_RETURN(refuse_gone_default(s, e, m, &row, a));
+    TRY_RETURN(triggers_before_row(child, old, &row, a, &proceeds));
+    if (!proceeds)
+        return STATUS_OK;
     TRY_RETURN(write_generate(child, a, &row));
     TRY_RETURN(write_check_row(child, a, &row, NULL));
     TRY_RETURN(table_get_written(child->table, old->key, a, NULL, &s->moves_own_row));
@@ -616,10 +623,19 @@ static status revise_row(struct write_session *s, struct write_target *child,
     return st_ok(st) && e->next != NULL ? note_revised(child, old, &row, a) : st;
 }
 
+static status remove_row(struct write_target *child, const struct table_row *old, struct arena *a)
+{
+    bool proceeds;
+
+    TRY_RETURN(triggers_before_row(child, old, NULL, a, &proceeds));
+    return proceeds ? write_delete(child, old) : STATUS_OK;
+}
+
 enum lock_strength fk_child_strength(const struct write_target *child, const struct fk_event *e)
 {
-    bool changes_key =
-        (fk_action_of(e) == FK_CASCADE && e->deletes) || child->plan->generated_count > 0;
+    bool changes_key = (fk_action_of(e) == FK_CASCADE && e->deletes) ||
+                       child->plan->generated_count > 0 ||
+                       write_fires(child, TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE);
 
     if (!fk_changes_children(e))
         return LOCK_KEY_SHARE;
@@ -650,7 +666,7 @@ static status visit_row(struct write_session *s, struct write_target *child,
         return STATUS_OK;
     if (!fk_changes_children(e))
         return parent_violation(s, e);
-    TRY_RETURN(fk_action_of(e) == FK_CASCADE && e->deletes ? write_delete(child, &row)
+    TRY_RETURN(fk_action_of(e) == FK_CASCADE && e->deletes ? remove_row(child, &row, a)
                                                            : revise_row(s, child, e, m, &row, a));
     s->has_acted = true;
     return STATUS_OK;
@@ -706,7 +722,7 @@ static void renew_view(struct write_session *s)
         txn_step_within_statement(s->c->txn);
     s->view++;
     s->moment = (struct txn_moment){0};
-    s->has_acted = s->has_vanished = false;
+    s->has_acted = s->has_vanished = s->has_fired = false;
     umap_deinit(&s->revised);
 }
 
@@ -751,6 +767,24 @@ static status visit_children(struct write_session *s, struct write_target *child
     }
 }
 
+/* For the triggers of its table, an action is a statement. */
+static status act_between_triggers(struct write_session *s, struct write_target *child,
+                                   struct fk_event *e)
+{
+    const struct constraint_desc *k = e->constraint;
+    unsigned event = fk_action_of(e) == FK_CASCADE && e->deletes ? TRIGGER_DELETE : TRIGGER_UPDATE;
+
+    triggers_note_assigned(child, 0);
+    for (size_t i = 0; i < k->column_count; i++)
+        if (sets_column(k, e->deletes, k->columns[i]))
+            triggers_note_assigned(child, k->columns[i]);
+    TRY_RETURN(triggers_begin(child, event));
+    if (s->has_fired)
+        renew_view(s);
+    TRY_RETURN(visit_children(s, child, e));
+    return triggers_end(child, event);
+}
+
 static status run_parent(struct write_session *s, struct fk_event *e)
 {
     struct write_target *child;
@@ -760,6 +794,8 @@ static status run_parent(struct write_session *s, struct fk_event *e)
     if (fk_changes_children(e) && e->depth >= CASCADE_DEPTH_MAX)
         return status_new(ST_STATEMENT_TOO_COMPLEX,
                           "foreign key actions go more than %d levels deep", CASCADE_DEPTH_MAX);
+    if (fk_changes_children(e) && write_fires_any(child))
+        return act_between_triggers(s, child, e);
     if (fk_action_of(e) == FK_NO_ACTION)
         TRY_RETURN(key_is_back(e, &back));
     return back ? STATUS_OK : visit_children(s, child, e);
@@ -772,9 +808,15 @@ static status run_event(struct write_session *s, struct fk_event *e)
     return e->kind == FK_CHILD ? run_child(s, e) : run_parent(s, e);
 }
 
-/* A check fails only on a current view. */
+/* A check fails only on a current view. That is enough for a child's check behind a trigger, so such checks
+ * still share their requests. A search for children must not miss what the trigger has written. */
 status fk_run(struct write_session *s, struct fk_event *e)
 {
+    if (e->kind == FK_TRIGGER)
+        return trigger_run(e);
+    if (s->has_fired && (e->kind != FK_CHILD || e->is_due))
+        renew_view(s);
+    s->has_acted |= s->has_fired;
     for (int searches = 0;;) {
         status st;
 
@@ -836,7 +878,7 @@ static status expect_events(struct write_session *s, struct fk_event *e, const s
 
     txn_expect_list(s->c->txn);
     for (; st_ok(st) && e != end; e = e->next) {
-        if (e->kind != FK_RIVAL && !fk_may_wait(e))
+        if ((e->kind == FK_CHILD || e->kind == FK_PARENT) && !fk_may_wait(e))
             st = e->kind == FK_CHILD ? expect_parent(s, e, pass) : expect_children(s, e, pass);
     }
     return list_has_ended(st);

@@ -70,6 +70,8 @@ status write_plan_new(struct sql_context *c, struct arena *a, const struct table
     p->layout = l;
     TRY_RETURN(plan_checks(c, a, p));
     TRY_RETURN(plan_generated(c, a, p));
+    if (l->desc->trigger_count > 0)
+        TRY_RETURN(trigger_plan_new(c, a, l->desc, &p->triggers));
     *out = p;
     return STATUS_OK;
 }
@@ -95,6 +97,7 @@ void write_session_close(struct write_session *s)
         table_close(t->table);
         arena_free(t->scratch);
         arena_free(t->case_arena);
+        arena_free(t->trigger_scratch);
     }
     s->targets = NULL;
     umap_deinit(&s->revised);
@@ -124,8 +127,13 @@ status write_target_open(struct write_session *s, const struct write_plan *p,
     t->eval = (struct eval_context){.c = s->c, .arena = s->a, .batch_rows = 1};
     t->next = s->targets;
     t->scratch = arena_new(arena_heap(s->a), NULL);
-    TRY_RETURN(table_open(s->c, s->a, p->layout, &t->table));
     s->targets = t;
+    if (p->layout->desc->kind != RELATION_VIEW)
+        TRY_RETURN(table_open(s->c, s->a, p->layout, &t->table));
+    if (p->triggers != NULL) {
+        t->trigger_scratch = arena_new(arena_heap(s->a), arena_account(s->a));
+        TRY_RETURN(trigger_set_open(t));
+    }
     t->checks = ARENA_ARRAY(s->a, struct eval *, p->check_count);
     for (size_t i = 0; i < p->check_count; i++)
         TRY_RETURN(eval_compile(&t->eval, p->checks[i].condition, &t->checks[i]));
@@ -227,6 +235,8 @@ static status note_change(struct write_target *t, const struct table_row *old,
 {
     if (t->has_exclusions)
         TRY_RETURN(rivals_note(t, old, row));
+    if (t->triggers != NULL)
+        return trigger_note(t, old, row);
     return t->has_fks ? fk_note(t, old, row) : STATUS_OK;
 }
 
@@ -254,7 +264,7 @@ bool write_delete_needs_columns(const struct write_target *t)
 {
     const struct table_desc *d = t->plan->layout->desc;
 
-    return t->has_fks || d->log_key_id != 0;
+    return t->has_fks || t->triggers != NULL || d->log_key_id != 0;
 }
 
 status write_delete(struct write_target *t, const struct table_row *old)

@@ -7,6 +7,8 @@
 #include "sql/eval/eval.h"
 #include "sql/table/table.h"
 
+struct trigger_plan;
+
 /* What holds for each row of a table, bound once: part of a plan. Expressions are over the row's
  * columns as slots, attnum - 1. */
 struct write_plan {
@@ -21,6 +23,7 @@ struct write_plan {
         int16_t      column;
         struct expr *value;
     } * generated;
+    const struct trigger_plan *triggers; /* NULL: the relation has none */
 };
 
 /* MAY_YIELD. */
@@ -39,7 +42,7 @@ void                  write_session_close(struct write_session *s);
 struct write_target;
 status        write_target_open(struct write_session *s, const struct write_plan *p,
                                 struct write_target **out) MUST_CHECK;
-struct table *write_target_table(struct write_target *t);
+struct table *write_target_table(struct write_target *t); /* NULL for a view */
 
 /* Compute generated columns. `scratch` holds them, so it must live as long as the row is used. */
 status write_generate(struct write_target *t, struct arena *scratch, struct table_row *row)
@@ -59,8 +62,8 @@ status write_delete(struct write_target *t, const struct table_row *old) MUST_CH
 /* Whether write_delete() reads more of the row than its key and what its indexes are made of. */
 bool   write_delete_needs_columns(const struct write_target *t);
 
-/* The end of the statement: foreign keys are checked, their actions done. Deferred ones are put off
- * to the end of the transaction. */
+/* The end of the statement: foreign keys are checked, their actions done, AFTER triggers fired. Deferred
+ * ones are put off to the end of the transaction. */
 status write_session_finish(struct write_session *s) MUST_CHECK;
 
 /* Before a commit: check what was deferred (c->deferred). */

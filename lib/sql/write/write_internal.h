@@ -1,4 +1,4 @@
-/* lib/sql/write/write_internal.h: shared by write.c, foreign_key.c, rivals.c and deferred.c. */
+/* lib/sql/write/write_internal.h: shared by write.c, foreign_key.c, rivals.c, trigger.c and deferred.c. */
 #ifndef LINERA_SQL_WRITE_WRITE_INTERNAL_H
 #define LINERA_SQL_WRITE_WRITE_INTERNAL_H
 
@@ -10,9 +10,18 @@ enum { CASCADE_DEPTH_MAX = 256 };
 
 /* What a constraint wants to be looked at when the statement ends. */
 enum fk_event_kind {
-    FK_CHILD,  /* a row points somewhere: does its parent exist? */
-    FK_PARENT, /* a row that others may point at is gone, or has another key */
-    FK_RIVAL,  /* a row may conflict with another under a deferrable key or exclusion constraint */
+    FK_CHILD,   /* a row points somewhere: does its parent exist? */
+    FK_PARENT,  /* a row that others may point at is gone, or has another key */
+    FK_RIVAL,   /* a row may conflict with another under a deferrable key or exclusion constraint */
+    FK_TRIGGER, /* an AFTER trigger fires */
+};
+
+struct trigger_event {
+    const struct trigger_desc *trigger;
+    unsigned                   event;
+    slice                      old_row, new_row; /* packed; empty: there is none */
+    struct trigger_group      *group;
+    uint64_t                   end; /* of a statement trigger: which end of its group it is for */
 };
 
 struct fk_event {
@@ -24,12 +33,13 @@ struct fk_event {
     datum                        *old_values; /* of the constraint's columns; PARENT */
     bool                          deletes;
     bool                          is_due; /* it was deferred, and waits no longer */
-    bool                 is_cleared;      /* RIVAL: a check of many rows has found no conflict */
-    datum               *new_values;      /* NULL when the row is deleted */
-    bool                *new_nulls;
-    slice                row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
-    int                  depth;
-    struct scanned_rows *children; /* PARENT: found by a scan for several events; else NULL */
+    bool                  is_cleared;     /* RIVAL: a check of many rows has found no conflict */
+    datum                *new_values;     /* NULL when the row is deleted */
+    bool                 *new_nulls;
+    slice                 row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
+    int                   depth;
+    struct scanned_rows  *children; /* PARENT: found by a scan for several events; else NULL */
+    struct trigger_event *trigger;  /* TRIGGER; its `constraint` has only OID, name and timing */
 };
 
 struct write_target {
@@ -41,6 +51,8 @@ struct write_target {
     bool                     has_fks, has_exclusions;
     struct write_target     *next;
     struct arena            *scratch;
+    struct trigger_set      *triggers;        /* NULL: none is enabled */
+    struct arena            *trigger_scratch; /* NULL: the table has no triggers */
     /* rivals.c: changes that wait for their check. */
     struct exclusion_case   *cases;
     size_t                   case_count, case_capacity, change_count;
@@ -48,17 +60,19 @@ struct write_target {
 };
 
 struct write_session {
-    struct sql_context  *c;
-    struct arena        *a;
-    struct write_target *targets; /* all, also those that cascades opened */
-    struct fk_event     *events, **events_tail;
-    size_t               event_count; /* ever noted */
+    struct sql_context   *c;
+    struct arena         *a;
+    struct write_target  *targets; /* all, also those that cascades opened */
+    struct fk_event      *events, **events_tail;
+    size_t                event_count; /* ever noted */
     /* CHILD events of a large statement, whose parents at other nodes are looked for in one go. */
-    struct fk_event     *unchecked, **unchecked_tail;
-    size_t               unchecked_count;
-    struct arena        *unchecked_arena; /* NULL before the first */
-    struct key_matches  *matches;         /* of the foreign keys looked at */
-    int                  depth;           /* of the cascade being done */
+    struct fk_event      *unchecked, **unchecked_tail;
+    size_t                unchecked_count;
+    struct arena         *unchecked_arena; /* NULL before the first */
+    struct key_matches   *matches;         /* of the foreign keys looked at */
+    int                   depth;           /* of the cascade being done */
+    struct trigger_group *groups;          /* the newest first */
+    bool                  has_fired; /* a trigger may have written what reads do not see yet */
 
     /* How the tables differ from what the events of a round see (foreign_key.c). */
     uint64_t    view;          /* grows whenever what searches have found becomes void */
@@ -91,6 +105,17 @@ bool             fk_may_wait(const struct fk_event *e);
 bool   constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
 /* Take an event over to the end of the transaction. */
 status deferred_add(struct deferred_checks *d, const struct fk_event *e) MUST_CHECK;
+
+/* ---- trigger.c ---- */
+
+status MAY_YIELD trigger_plan_new(struct sql_context *c, struct arena *a,
+                                  const struct table_desc *t, const struct trigger_plan **out)
+    MUST_CHECK;
+status           trigger_set_open(struct write_target *t) MUST_CHECK;
+/* In place of fk_note() where triggers are enabled: both kinds of events, in their order. */
+status MAY_YIELD trigger_note(struct write_target *t, const struct table_row *old,
+                              const struct table_row *row) MUST_CHECK;
+status MAY_YIELD trigger_run(const struct fk_event *e) MUST_CHECK;
 
 /* ---- rivals.c ---- */
 

@@ -6,7 +6,7 @@
 #include "sql/catalog/object.h"
 #include "sql/types/type.h"
 #include "sql/catalog/policy.h"
-#include "sql/catalog/rule.h"
+#include "sql/catalog/trigger.h"
 
 static status damaged(const struct table_desc *t, const char *what)
 {
@@ -179,6 +179,19 @@ static bool division_is_sound(const struct table_desc *t)
            column_can_be_region(&t->columns[t->region_column - 1]);
 }
 
+static bool is_sound_trigger(const struct table_desc *t, const struct trigger_desc *g)
+{
+    bool has_transitions = g->old_table != NULL || g->new_table != NULL;
+
+    for (size_t i = 0; i < g->column_count; i++)
+        if (g->columns[i] < 1 || (size_t)g->columns[i] > t->column_count)
+            return false;
+    return g->name != NULL && g->function_oid != 0 &&
+           (!has_transitions ||
+            (g->constraint_oid == 0 && !g->deferrable &&
+             (g->type & (TRIGGER_BEFORE | TRIGGER_INSTEAD | TRIGGER_TRUNCATE)) == 0));
+}
+
 status table_desc_check(const struct table_desc *t)
 {
     if (t->name == NULL)
@@ -207,6 +220,9 @@ status table_desc_check(const struct table_desc *t)
     for (const struct rule_desc *r = t->rules; r != NULL && r < t->rules + t->rule_count; r++)
         if (r->name == NULL || r->definition.text == NULL || rule_event_name(r->event) == NULL)
             return damaged(t, "a rule without its name, its text or its event");
+    for (size_t i = 0; i < t->trigger_count; i++)
+        if (!is_sound_trigger(t, &t->triggers[i]))
+            return damaged(t, "a trigger that does not fit its relation");
     return STATUS_OK;
 }
 

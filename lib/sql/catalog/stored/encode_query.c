@@ -1,7 +1,7 @@
 #include "sql/catalog/stored/encode_query.h"
 
 #include "rpc/message.h"
-#include "sql/catalog/rule.h"
+#include "sql/catalog/trigger.h"
 
 /* The stored form has an empty text for none. */
 static char *encode_text(struct arena *a, const char *text)
@@ -188,6 +188,61 @@ static struct rule_desc decode_rule(struct arena *a, const Linera__Catalog__Rule
                               .comment = decode_text(m->comment)};
 }
 
+/* ---- triggers ---- */
+
+static Linera__Catalog__Trigger *encode_trigger(struct arena *a, const struct trigger_desc *d)
+{
+    Linera__Catalog__Trigger *m = ARENA_NEW(a, Linera__Catalog__Trigger);
+
+    linera__catalog__trigger__init(m);
+    m->oid = d->oid;
+    m->name = encode_text(a, d->name);
+    m->type = d->type;
+    m->firing = d->firing;
+    m->function_oid = d->function_oid;
+    m->n_arguments = d->argument_count;
+    m->arguments = encode_texts(a, d->arguments, d->argument_count);
+    m->columns = ARENA_ARRAY(a, int32_t, d->column_count + 1);
+    for (; m->n_columns < d->column_count; m->n_columns++)
+        m->columns[m->n_columns] = d->columns[m->n_columns];
+    m->condition = encode_clause(a, &d->condition);
+    m->old_table = encode_text(a, d->old_table);
+    m->new_table = encode_text(a, d->new_table);
+    m->constraint_oid = d->constraint_oid;
+    m->from_table_oid = d->from_table_oid;
+    m->deferrable = d->deferrable;
+    m->initially_deferred = d->initially_deferred;
+    m->comment = encode_text(a, d->comment);
+    m->constraint_comment = encode_text(a, d->constraint_comment);
+    return m;
+}
+
+static struct trigger_desc decode_trigger(struct arena *a, const Linera__Catalog__Trigger *m)
+{
+    struct trigger_desc d = {.oid = m->oid,
+                             .name = decode_text(m->name),
+                             .type = m->type,
+                             .firing = (enum rule_firing)m->firing,
+                             .function_oid = m->function_oid,
+                             .arguments = ARENA_ARRAY(a, const char *, m->n_arguments + 1),
+                             .columns = ARENA_ARRAY(a, int16_t, m->n_columns + 1),
+                             .condition = decode_clause(a, m->condition),
+                             .old_table = decode_text(m->old_table),
+                             .new_table = decode_text(m->new_table),
+                             .constraint_oid = m->constraint_oid,
+                             .from_table_oid = m->from_table_oid,
+                             .deferrable = m->deferrable,
+                             .initially_deferred = m->initially_deferred,
+                             .comment = decode_text(m->comment),
+                             .constraint_comment = decode_text(m->constraint_comment)};
+
+    for (; d.argument_count < m->n_arguments; d.argument_count++)
+        d.arguments[d.argument_count] = m->arguments[d.argument_count];
+    for (; d.column_count < m->n_columns; d.column_count++)
+        d.columns[d.column_count] = (int16_t)m->columns[d.column_count];
+    return d;
+}
+
 /* ---- all ---- */
 
 void encode_table_queries(struct arena *a, const struct table_desc *d, Linera__Catalog__Table *m)
@@ -206,11 +261,16 @@ void encode_table_queries(struct arena *a, const struct table_desc *d, Linera__C
     m->rules = ARENA_ARRAY(a, Linera__Catalog__Rule *, d->rule_count + 1);
     for (size_t i = 0; i < d->rule_count; i++)
         m->rules[i] = encode_rule(a, &d->rules[i]);
+    m->n_triggers = d->trigger_count;
+    m->triggers = ARENA_ARRAY(a, Linera__Catalog__Trigger *, d->trigger_count + 1);
+    for (size_t i = 0; i < d->trigger_count; i++)
+        m->triggers[i] = encode_trigger(a, &d->triggers[i]);
 }
 
 void decode_table_queries(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d)
 {
-    struct rule_desc *rules = ARENA_ARRAY(a, struct rule_desc, m->n_rules + 1);
+    struct rule_desc    *rules = ARENA_ARRAY(a, struct rule_desc, m->n_rules + 1);
+    struct trigger_desc *triggers = ARENA_ARRAY(a, struct trigger_desc, m->n_triggers + 1);
 
     d->depends_count = m->n_depends;
     d->depends = decode_depends(a, m->depends, m->n_depends);
@@ -228,4 +288,8 @@ void decode_table_queries(struct arena *a, const Linera__Catalog__Table *m, stru
     d->rules = rules;
     for (size_t i = 0; i < m->n_rules; i++)
         rules[i] = decode_rule(a, m->rules[i]);
+    d->trigger_count = m->n_triggers;
+    d->triggers = triggers;
+    for (size_t i = 0; i < m->n_triggers; i++)
+        triggers[i] = decode_trigger(a, m->triggers[i]);
 }

@@ -1,0 +1,21 @@
+/* lib/sql/ddl/trigger.h: the statements on triggers. */
+#ifndef LINERA_SQL_DDL_TRIGGER_H
+#define LINERA_SQL_DDL_TRIGGER_H
+
+#include "sql/catalog/trigger.h"
+#include "sql/ddl/internal.h"
+
+status ddl_create_trigger(const struct ddl *d, const PgQuery__CreateTrigStmt *s) MUST_CHECK;
+status ddl_rename_trigger(const struct ddl *d, const PgQuery__RenameStmt *s) MUST_CHECK;
+status ddl_drop_trigger(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+status ddl_comment_on_trigger(const struct ddl *d, const PgQuery__CommentStmt *s) MUST_CHECK;
+
+/* Give a draft this trigger, in place of the one with its OID if there is one. */
+void   draft_put_trigger(const struct ddl *d, struct table_desc *t, const struct trigger_desc *g);
+/* ALTER TABLE ... ENABLE TRIGGER and its kin, on a draft that the caller stores. `name` NULL: all. */
+status trigger_switch(const struct ddl *d, struct table_desc *t, const char *name,
+                      enum rule_firing firing) MUST_CHECK;
+/* For DROP ... CASCADE; does nothing if the trigger is gone. */
+status trigger_remove(const struct ddl *d, uint32_t table, uint32_t trigger) MUST_CHECK;
+
+#endif

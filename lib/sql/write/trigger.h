@@ -1,0 +1,33 @@
+/* lib/sql/write/trigger.h: firing triggers (docs/design/28-triggers.md). A writer calls these around its
+ * rows. AFTER row triggers need no call: write_insert() and its kin queue them with the events of foreign
+ * keys, and write_session_finish() fires them.
+ *
+ * Each function does nothing for a target without enabled triggers. All that return a status MAY_YIELD. */
+#ifndef LINERA_SQL_WRITE_TRIGGER_H
+#define LINERA_SQL_WRITE_TRIGGER_H
+
+#include "sql/catalog/trigger.h"
+#include "sql/write/write.h"
+
+/* Whether a trigger of this timing and level is enabled for one of the events in `type`. */
+bool write_fires(const struct write_target *t, unsigned type);
+bool write_fires_any(const struct write_target *t);
+
+/* The updates that follow assign this column, for UPDATE OF. 0: forget the columns so far. */
+void triggers_note_assigned(struct write_target *t, int16_t column);
+
+/* Before the first row and behind the last one, also if there is none. `events` may have several bits. */
+status triggers_begin(struct write_target *t, unsigned events) MUST_CHECK;
+status triggers_end(struct write_target *t, unsigned events) MUST_CHECK;
+
+/* Fire the BEFORE triggers of a row, or for a view those INSTEAD OF. `old` is NULL for an insert, and must
+ * be locked otherwise; `row` is NULL for a delete. *row gets what they return, in `a`. *proceeds is false
+ * if one returns null. TRIGGERED_DATA_CHANGE: they have changed the old row themselves. */
+status triggers_before_row(struct write_target *t, const struct table_row *old,
+                           struct table_row *row, struct arena *a, bool *proceeds) MUST_CHECK;
+
+/* Fire the TRUNCATE triggers of a table; `timing` is TRIGGER_BEFORE or TRIGGER_AFTER. */
+status triggers_truncate(struct sql_context *c, const struct table_desc *t, unsigned timing)
+    MUST_CHECK;
+
+#endif
