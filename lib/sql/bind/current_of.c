@@ -1,6 +1,7 @@
 #include "sql/bind/current_of.h"
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/routine_internal.h"
 #include "sql/facts.h"
 
 /* ---- keys ---- */
@@ -149,6 +150,27 @@ static struct expr *call_of(struct arena *a, const char *name, fn_scalar scalar,
     return e;
 }
 
+/* Inside a routine, a variable of type refcursor has the name. */
+static status cursor_name(struct scope *s, const char *written, struct expr **out)
+{
+    PgQuery__String    name = PG_QUERY__STRING__INIT;
+    PgQuery__Node      node = PG_QUERY__NODE__INIT, *fields = &node;
+    PgQuery__ColumnRef ref = PG_QUERY__COLUMN_REF__INIT;
+
+    name.sval = arena_strdup(s->b->a, written);
+    node.node_case = NODE(STRING);
+    node.string = &name;
+    ref.n_fields = 1;
+    ref.fields = &fields;
+    ref.location = -1;
+    *out = NULL;
+    if (s->b->variables != NULL)
+        TRY_RETURN(variable_by_name(s, &ref, out));
+    if (*out == NULL || (*out)->type != OID_REFCURSOR)
+        *out = expr_const(s->b->a, OID_TEXT, (datum){.s = slice_cstr(name.sval)}, -1);
+    return STATUS_OK;
+}
+
 status bind_current_of(struct scope *s, const char *cursor, struct expr **out)
 {
     struct arena            *a = s->b->a;
@@ -158,7 +180,7 @@ status bind_current_of(struct scope *s, const char *cursor, struct expr **out)
     if (t->kind != RELATION_TABLE || s->b->c->facts == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "WHERE CURRENT OF on a view is not implemented");
-    args[0] = expr_const(a, OID_TEXT, (datum){.s = arena_copy(a, slice_cstr(cursor))}, -1);
+    TRY_RETURN(cursor_name(s, cursor, &args[0]));
     args[1] = expr_const(a, OID_OID, (datum){.i = t->oid}, -1);
     all->list.args = ARENA_ARRAY(a, struct expr *, key_part_count(t) + 1);
     all->list.args[all->list.count++] = call_of(a, "cursor_has_row", is_on_row, OID_BOOL, args, 2);

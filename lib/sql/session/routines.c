@@ -10,7 +10,9 @@
 
 static const struct language *find_language(uint32_t oid)
 {
-    return oid == OID_LANGUAGE_SQL ? &sql_language : NULL;
+    return oid == OID_LANGUAGE_SQL       ? &sql_language
+           : oid == OID_LANGUAGE_PLPGSQL ? &plpgsql_language
+                                         : NULL;
 }
 
 const struct routine_calls session_routine_calls = {.language = find_language,

@@ -1,0 +1,115 @@
+/* lib/sql/plpgsql/run.h: what the files of the interpreter share. It walks the statements of a program.
+ * All functions MAY_YIELD. */
+#ifndef LINERA_SQL_PLPGSQL_RUN_H
+#define LINERA_SQL_PLPGSQL_RUN_H
+
+#include "sql/plpgsql/program.h"
+
+/* The fields of a row variable, made when one is first asked for. They point into its value. */
+struct pl_fields {
+    const struct record_shape *shape; /* of the last value that had fields; NULL: none had */
+    struct arena              *arena; /* holds a shape that is not borrowed; may be NULL */
+    slice                      names; /* as that value had them packed */
+    bool                       is_current;
+    size_t                     capacity;
+    datum                     *values;
+    bool                      *nulls;
+};
+
+/* A variable in one call. Its value lies in `bytes`, or is borrowed for the whole call. */
+struct pl_cell {
+    struct value     value;
+    struct buf       bytes;
+    struct pl_fields fields;
+};
+
+/* An error whose handler is running. */
+struct pl_caught {
+    status                     error;
+    const struct pl_statement *statement; /* that failed */
+};
+
+/* Why statements are being skipped. */
+enum pl_flow { FLOW_NEXT, FLOW_EXIT, FLOW_CONTINUE, FLOW_RETURN };
+
+struct pl_run {
+    struct frame              *f;
+    struct pl_program         *program;
+    struct pl_cell            *cells;
+    struct arena              *scratch;   /* each statement begins with an empty one */
+    const struct pl_statement *statement; /* the running one; after an error, the one that failed */
+    const struct pl_variable  *declaring; /* gets its first value; else NULL */
+    enum pl_flow               flow;
+    const struct pl_statement *left; /* what FLOW_EXIT or FLOW_CONTINUE is for */
+    const struct pl_caught    *caught;
+    uint64_t                   row_count;
+    bool                       knows_checks; /* the next two are read from the settings */
+    enum pl_check              too_many_rows, uneven_rows;
+};
+
+typedef status pl_run_fn(struct pl_run *r, const struct pl_statement *s);
+
+#define X(kind, handler, words) pl_run_fn pl_run_##handler;
+PL_STATEMENTS(X)
+#undef X
+
+/* ---- run.c ---- */
+
+status pl_run_statements(struct pl_run *r, const struct pl_statement *first) MUST_CHECK;
+/* Run the body of a loop once. *again: the loop continues. */
+status pl_run_round(struct pl_run *r, const struct pl_statement *loop, bool *again) MUST_CHECK;
+
+/* ---- variables.c ---- */
+
+extern const struct nested_variables pl_variables;
+
+void   pl_cells_new(struct pl_run *r);
+void   pl_cells_free(struct pl_run *r);
+/* Give the variable a value of its own type that outlives the call, or needs no memory. */
+void   pl_lend(struct pl_run *r, int variable, datum value, bool null);
+/* The same for a record of that shape, which is borrowed too. An empty `row` is null. */
+void   pl_lend_row(struct pl_run *r, int variable, const struct record_shape *shape, slice row);
+void   pl_set_found(struct pl_run *r, bool found);
+/* Convert, check and copy. The value may lie in the variable itself. */
+status pl_assign(struct pl_run *r, const struct pl_place *place, struct value v) MUST_CHECK;
+status pl_assign_text(struct pl_run *r, const struct pl_place *place, const char *text) MUST_CHECK;
+/* `values` NULL: all are null. `columns` NULL: the values have no names. */
+status pl_assign_row(struct pl_run *r, const struct pl_targets *to,
+                     const struct result_column *columns, const struct value *values, size_t count)
+    MUST_CHECK;
+/* The fields of a packed record, in r->scratch. */
+status pl_unpack(struct pl_run *r, slice record, struct value **out, size_t *count) MUST_CHECK;
+/* The place behind a slot of pl_variables. */
+struct pl_place pl_place_of_slot(const struct pl_program *p, int slot);
+/* Do what a setting says about a doubtful use; `st` is taken over. */
+status          pl_complain(struct pl_run *r, enum pl_check check, status st) MUST_CHECK;
+void            pl_read_checks(struct pl_run *r);
+
+/* ---- run_sql.c: values last as long as r->scratch, or until a variable changes ---- */
+
+/* With is_validating, a position in an error counts in the body. */
+status pl_prepare(struct sql_context *c, struct routine *routine, struct pl_sql *sql) MUST_CHECK;
+status pl_value(struct pl_run *r, struct pl_sql *sql, struct value *out) MUST_CHECK;
+/* Of an expression that is converted to bool. Null does not hold. */
+status pl_holds(struct pl_run *r, struct pl_sql *sql, bool *out) MUST_CHECK;
+/* The value as it is printed; NULL for null. */
+status pl_print(struct pl_run *r, struct value v, const char **out) MUST_CHECK;
+status pl_text(struct pl_run *r, struct pl_sql *sql, const char **out) MUST_CHECK;
+
+/* A query that is ready to run. pl_ready_end() must follow, also after an error. */
+struct pl_ready {
+    struct nested *nested;
+    bool           is_dynamic;
+    struct value  *params;
+};
+status pl_ready_begin(struct pl_run *r, const struct pl_query *q, struct pl_ready *out) MUST_CHECK;
+void   pl_ready_end(struct pl_ready *ready);
+/* 42601 for SELECT ... INTO a table, where rows are wanted. */
+status pl_refuse_select_into(const struct pl_ready *ready) MUST_CHECK;
+
+/* ---- run_return.c ---- */
+
+/* The body has ended without a value: return the output variables, or nothing. */
+status pl_return_at_end(struct pl_run *r) MUST_CHECK;
+
+#endif

@@ -1,0 +1,309 @@
+/* Expressions, and the statements that run SQL. */
+#include <string.h>
+
+#include "sql/plpgsql/run.h"
+
+/* ---- expressions ---- */
+
+status pl_prepare(struct sql_context *c, struct routine *routine, struct pl_sql *sql)
+{
+    status st;
+
+    if (sql->prepared != NULL)
+        return STATUS_OK;
+    st = nested_prepare(c, routine, &sql->source, &sql->prepared);
+    if (st_ok(st))
+        return st;
+    sql->prepared = NULL;
+    if (routine->is_validating)
+        return status_shift(st, parse_position(slice_cstr(routine->desc->body), sql->location) - 1);
+    return status_in_query(st, sql->source.text.data, sql->source.text.size);
+}
+
+status pl_value(struct pl_run *r, struct pl_sql *sql, struct value *out)
+{
+    if (UNLIKELY(sql->prepared == NULL))
+        TRY_RETURN(pl_prepare(r->f->c, r->f->routine, sql));
+    return nested_value(r->f, sql->prepared, r->scratch, out);
+}
+
+status pl_holds(struct pl_run *r, struct pl_sql *sql, bool *out)
+{
+    struct value v;
+
+    TRY_RETURN(pl_value(r, sql, &v));
+    *out = !v.null && v.datum.b;
+    return STATUS_OK;
+}
+
+status pl_print(struct pl_run *r, struct value v, const char **out)
+{
+    const struct type     *t = type_by_oid(v.type);
+    SCOPED(buf) struct buf text = {0};
+    slice                  copy;
+
+    *out = NULL;
+    if (v.null)
+        return STATUS_OK;
+    buf_init_in(&text, r->scratch);
+    TRY_RETURN(t->output(r->f->c, t, v.datum, &text));
+    TRY_RETURN(arena_check(r->scratch));
+    TRY_RETURN(arena_try_copy(r->scratch, buf_slice(&text), &copy));
+    *out = copy.data;
+    return STATUS_OK;
+}
+
+status pl_text(struct pl_run *r, struct pl_sql *sql, const char **out)
+{
+    struct value v;
+
+    TRY_RETURN(pl_value(r, sql, &v));
+    return pl_print(r, v, out);
+}
+
+/* ---- queries ---- */
+
+static status prepare_dynamic(struct pl_run *r, const struct pl_query *q, struct pl_ready *out)
+{
+    const char *text;
+
+    TRY_RETURN(pl_text(r, q->sql, &text));
+    if (text == NULL)
+        return status_new(ST_NULL_NOT_ALLOWED, "query string argument of EXECUTE is null");
+    out->params = ARENA_ARRAY(r->scratch, struct value, q->params.count);
+    for (size_t i = 0; i < q->params.count; i++) {
+        struct value *v = &out->params[i];
+
+        TRY_RETURN(pl_value(r, q->params.items[i], v));
+        if (!v->null)
+            v->datum = datum_copy(r->scratch, type_by_oid(v->type), v->datum);
+    }
+    TRY_RETURN(arena_check(r->scratch));
+    return nested_prepare_dynamic(r->f, slice_cstr(text), out->params, q->params.count,
+                                  &out->nested);
+}
+
+status pl_ready_begin(struct pl_run *r, const struct pl_query *q, struct pl_ready *out)
+{
+    *out = (struct pl_ready){.is_dynamic = q->is_dynamic};
+    if (q->is_dynamic)
+        return prepare_dynamic(r, q, out);
+    TRY_RETURN(pl_prepare(r->f->c, r->f->routine, q->sql));
+    out->nested = q->sql->prepared;
+    return STATUS_OK;
+}
+
+void pl_ready_end(struct pl_ready *ready)
+{
+    if (ready->is_dynamic)
+        nested_free(ready->nested);
+}
+
+static bool is_select_into(const struct pl_ready *ready)
+{
+    const PgQuery__Node *n = nested_node(ready->nested);
+
+    return n != NULL && n->node_case == PG_QUERY__NODE__NODE_SELECT_STMT &&
+           n->select_stmt->into_clause != NULL;
+}
+
+status pl_refuse_select_into(const struct pl_ready *ready)
+{
+    return is_select_into(ready)
+               ? status_new(ST_SYNTAX_ERROR, "SELECT INTO query does not return tuples")
+               : STATUS_OK;
+}
+
+/* ---- one statement ---- */
+
+static status print_param(struct pl_run *r, const char *name, struct value v, struct buf *out)
+{
+    const char *text;
+
+    TRY_RETURN(pl_print(r, v, &text));
+    buf_printf(out, "%s%s = %s", out->size > 0 ? ", " : "", name, text != NULL ? "'" : "NULL");
+    for (; text != NULL && *text != '\0'; text++)
+        buf_append(out, *text == '\'' ? "''" : text, *text == '\'' ? 2 : 1);
+    if (text != NULL)
+        buf_put_u8(out, '\'');
+    return STATUS_OK;
+}
+
+/* #print_strict_params; `error` is taken over. */
+static status with_params(struct pl_run *r, const struct pl_statement *s,
+                          const struct pl_ready *ready, status error)
+{
+    SCOPED(buf) struct buf list = {0};
+
+    buf_init_in(&list, r->scratch);
+    for (size_t i = 0; r->program->prints_params && i < s->query.params.count; i++)
+        st_clear(print_param(r, arena_printf(r->scratch, "$%zu", i + 1), ready->params[i], &list));
+    return list.size > 0 ? status_detail(error, "parameters: %s", buf_cstr(&list)) : error;
+}
+
+static bool writes(const struct pl_ready *ready)
+{
+    const PgQuery__Node *n = nested_node(ready->nested);
+
+    return n != NULL && n->node_case != PG_QUERY__NODE__NODE_SELECT_STMT &&
+           statement_is_plannable(n);
+}
+
+static status take_row(struct pl_run *r, const struct pl_statement *s, const struct pl_ready *ready,
+                       const struct nested_run *run)
+{
+    bool wants_one = s->into.is_strict || (s->kind == PL_SQL && writes(ready));
+
+    if (!run->has_rows)
+        return status_new(ST_SYNTAX_ERROR, "INTO used with a command that cannot return data");
+    if (run->first == NULL && s->into.is_strict)
+        return with_params(r, s, ready, status_new(ST_NO_DATA_FOUND, "query returned no rows"));
+    if (run->row_count > 1 && (wants_one || s->kind == PL_SQL)) {
+        status st = status_hint(status_new(ST_TOO_MANY_ROWS, "query returned more than one row"),
+                                "Make sure the query returns a single row, or use LIMIT 1.");
+
+        TRY_RETURN(pl_complain(r, wants_one ? CHECK_FAILS : r->too_many_rows,
+                               with_params(r, s, ready, st)));
+    }
+    return pl_assign_row(r, &s->into, run->columns, run->first, run->column_count);
+}
+
+static status run_ready(struct pl_run *r, const struct pl_statement *s,
+                        const struct pl_ready *ready)
+{
+    struct nested_run run = {.arena = s->into.count > 0 ? r->scratch : NULL};
+
+    if (s->kind == PL_EXECUTE && is_select_into(ready))
+        return status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED, "EXECUTE of SELECT ... INTO is not implemented"),
+            "You might want to use EXECUTE ... INTO or EXECUTE CREATE TABLE ... AS instead.");
+    if (s->kind == PL_SQL && s->into.count > 0) {
+        pl_read_checks(r);
+        run.rows_max = s->into.is_strict || r->too_many_rows != CHECK_OFF ? 2 : 1;
+    }
+    TRY_RETURN(nested_run(r->f, ready->nested, &run));
+    r->row_count = run.row_count;
+    if (s->kind == PL_SQL && statement_is_plannable(nested_node(ready->nested)))
+        pl_set_found(r, run.row_count > 0);
+    if (s->into.count > 0)
+        return take_row(r, s, ready, &run);
+    if (s->kind == PL_EXECUTE || !run.has_rows)
+        return STATUS_OK;
+    return status_hint(status_new(ST_SYNTAX_ERROR, "query has no destination for result data"),
+                       "If you want to discard the results of a SELECT, use PERFORM instead.");
+}
+
+status pl_run_sql(struct pl_run *r, const struct pl_statement *s)
+{
+    struct pl_ready ready;
+    status          st = pl_ready_begin(r, &s->query, &ready);
+
+    if (st_ok(st))
+        st = run_ready(r, s, &ready);
+    pl_ready_end(&ready);
+    return st;
+}
+
+status pl_run_perform(struct pl_run *r, const struct pl_statement *s)
+{
+    struct nested_run run = {0};
+    struct pl_ready   ready;
+
+    TRY_RETURN(pl_ready_begin(r, &s->query, &ready));
+    TRY_RETURN(pl_refuse_select_into(&ready));
+    TRY_RETURN(nested_run(r->f, ready.nested, &run));
+    r->row_count = run.row_count;
+    pl_set_found(r, run.row_count > 0);
+    return STATUS_OK;
+}
+
+/* ---- CALL and DO ---- */
+
+static status find_outputs(struct pl_run *r, struct nested *call, struct pl_targets *out)
+{
+    const char **names;
+    int         *slots;
+
+    TRY_RETURN(nested_call_targets(r->f, call, r->scratch, &slots, &names, &out->count));
+    out->places = ARENA_ARRAY(r->scratch, struct pl_place, out->count);
+    for (size_t i = 0; i < out->count; i++) {
+        if (slots[i] < 0)
+            return status_new(ST_SYNTAX_ERROR,
+                              "procedure parameter %s is an output parameter but corresponding "
+                              "argument is not writable",
+                              names != NULL && names[i] != NULL
+                                  ? arena_printf(r->scratch, "\"%s\"", names[i])
+                                  : arena_printf(r->scratch, "%zu", i + 1));
+        out->places[i] = pl_place_of_slot(r->program, slots[i]);
+        if (r->program->variables[out->places[i].variable].is_constant)
+            return pl_constant_error(&r->program->variables[out->places[i].variable]);
+    }
+    return STATUS_OK;
+}
+
+status pl_run_call(struct pl_run *r, const struct pl_statement *s)
+{
+    struct nested_run run = {.arena = r->scratch};
+    struct pl_targets outputs = {0};
+    struct pl_ready   ready;
+
+    TRY_RETURN(pl_ready_begin(r, &s->query, &ready));
+    if (s->kind == PL_CALL)
+        TRY_RETURN(find_outputs(r, ready.nested, &outputs));
+    TRY_RETURN(nested_run(r->f, ready.nested, &run));
+    return outputs.count > 0 ? pl_assign_row(r, &outputs, run.columns, run.first, run.column_count)
+                             : STATUS_OK;
+}
+
+/* ---- FOR over a query ---- */
+
+static status assign_from_batch(struct pl_run *r, const struct pl_statement *s,
+                                const struct nested_loop *loop, const struct batch *b, size_t at)
+{
+    size_t                      count;
+    const struct result_column *columns = nested_loop_columns(loop, &count);
+    struct value               *values = ARENA_ARRAY(r->scratch, struct value, count);
+
+    for (size_t i = 0; b != NULL && i < count; i++)
+        values[i] = (struct value){b->columns[i].values[at], b->columns[i].nulls[at],
+                                   columns[i].type, columns[i].typmod};
+    return pl_assign_row(r, &s->into, columns, b != NULL ? values : NULL, count);
+}
+
+static status run_rows(struct pl_run *r, const struct pl_statement *s, struct nested_loop *loop)
+{
+    bool again = true, found = false;
+
+    while (again) {
+        const struct batch *b;
+        status              st = nested_loop_next(loop, &b);
+
+        if (st == STATUS_NO_DATA)
+            break;
+        TRY_RETURN(st);
+        for (size_t i = 0; again && i < batch_live_count(b); i++) {
+            found = true;
+            TRY_RETURN(assign_from_batch(r, s, loop, b, batch_live_row(b, i)));
+            TRY_RETURN(pl_run_round(r, s, &again));
+        }
+    }
+    pl_set_found(r, found);
+    return found ? STATUS_OK : assign_from_batch(r, s, loop, NULL, 0);
+}
+
+status pl_run_for_query(struct pl_run *r, const struct pl_statement *s)
+{
+    struct nested_loop *loop = NULL;
+    struct pl_ready     ready;
+    status              st;
+
+    TRY_RETURN(sql_check_stack(r->f->c));
+    st = pl_ready_begin(r, &s->query, &ready);
+    if (st_ok(st))
+        st = nested_loop_open(r->f, ready.nested, &loop);
+    pl_ready_end(&ready);
+    if (st_ok(st))
+        st = run_rows(r, s, loop);
+    nested_loop_close(loop);
+    return st;
+}

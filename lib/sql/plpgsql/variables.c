@@ -1,0 +1,538 @@
+/* The variables of a call: their values, their fields, and how SQL finds and reads them. */
+#include <string.h>
+
+#include "sql/catalog/types.h"
+#include "sql/plpgsql/run.h"
+
+/* ---- cells ---- */
+
+void pl_cells_new(struct pl_run *r)
+{
+    r->cells = ARENA_ARRAY(r->f->arena, struct pl_cell, r->program->variable_count);
+    for (size_t i = 0; i < r->program->variable_count; i++) {
+        const struct pl_variable *v = &r->program->variables[i];
+
+        r->cells[i].value = (struct value){.null = true, .type = v->type, .typmod = v->typmod};
+    }
+}
+
+void pl_cells_free(struct pl_run *r)
+{
+    for (size_t i = 0; i < r->program->variable_count; i++) {
+        if (r->cells[i].bytes.heap != NULL)
+            buf_deinit(&r->cells[i].bytes);
+        arena_free(r->cells[i].fields.arena);
+    }
+}
+
+void pl_lend(struct pl_run *r, int variable, datum value, bool null)
+{
+    r->cells[variable].value.datum = value;
+    r->cells[variable].value.null = null;
+}
+
+void pl_lend_row(struct pl_run *r, int variable, const struct record_shape *shape, slice row)
+{
+    pl_lend(r, variable, (datum){.s = row}, row.size == 0);
+    r->cells[variable].value.type = shape->type;
+    r->cells[variable].fields.shape = shape;
+}
+
+void pl_set_found(struct pl_run *r, bool found)
+{
+    pl_lend(r, r->program->found, (datum){.b = found}, false);
+}
+
+/* The cell is null after an error. */
+static status copy_bytes(struct pl_run *r, struct pl_cell *cell, slice s)
+{
+    struct buf *b = &cell->bytes;
+
+    if (b->heap == NULL)
+        buf_init_in(b, r->f->arena);
+    if (s.size > 0 && (uintptr_t)s.data - (uintptr_t)b->data < b->size) {
+        memmove(b->data, s.data, s.size);
+        buf_cut(b, s.size);
+    } else {
+        buf_set(b, s);
+    }
+    cell->value.null = b->is_lossy;
+    cell->value.datum.s = s.size > 0 ? buf_slice(b) : slice_cstr("");
+    if (!b->is_lossy)
+        return STATUS_OK;
+    TRY_RETURN(mem_account_check(b->account));
+    return STATUS_OOM;
+}
+
+/* `v` is of the variable's type. */
+static status store(struct pl_run *r, int variable, struct value v)
+{
+    const struct pl_variable *declared = &r->program->variables[variable];
+    struct pl_cell           *cell = &r->cells[variable];
+    bool                      is_slice = declared->is_slice;
+
+    if (v.null && declared->is_not_null)
+        return status_new(ST_NULL_NOT_ALLOWED,
+                          "null value cannot be assigned to variable \"%s\" declared NOT NULL",
+                          declared->name);
+    if (declared->type == 0) {
+        cell->value.type = v.type;
+        cell->value.typmod = v.typmod;
+        is_slice = type_by_oid(v.type)->datum_kind == DATUM_SLICE;
+    }
+    cell->fields.is_current = false;
+    pl_lend(r, variable, v.datum, v.null);
+    return is_slice && !v.null ? copy_bytes(r, cell, v.datum.s) : STATUS_OK;
+}
+
+static status convert(struct pl_run *r, uint32_t type, int32_t typmod, struct value *v)
+{
+    if (v->type == type && (typmod < 0 || v->typmod == typmod))
+        return STATUS_OK;
+    return nested_convert(r->f, r->scratch, type, typmod, v);
+}
+
+/* ---- the fields of a row variable ---- */
+
+static struct arena *fresh_arena(struct pl_run *r, struct pl_fields *fields)
+{
+    fields->shape = NULL;
+    fields->names = SLICE_EMPTY;
+    if (fields->arena == NULL)
+        fields->arena = arena_new(arena_heap(r->f->arena), arena_account(r->f->arena));
+    arena_reset(fields->arena);
+    return fields->arena;
+}
+
+/* The routine itself may have altered the type. */
+static bool has_current_shapes(const struct pl_run *r)
+{
+    return catalog_version(r->f->c->catalog) == r->program->catalog_version;
+}
+
+static status shape_of(struct pl_run *r, struct arena *a, uint32_t type,
+                       const struct record_shape **out)
+{
+    TRY_RETURN(record_shape_of(r->f->c, a, type, out));
+    return *out != NULL ? STATUS_OK
+                        : status_new(ST_UNDEFINED_OBJECT, "type with OID %u does not exist", type);
+}
+
+/* The names of a record point into its value. */
+static void keep_shape(struct pl_fields *fields, const struct record_shape *from)
+{
+    struct record_shape *shape = ARENA_NEW(fields->arena, struct record_shape);
+
+    *shape = *from;
+    shape->names = ARENA_ARRAY(fields->arena, const char *, from->count);
+    for (size_t i = 0; i < from->count; i++)
+        shape->names[i] = arena_strdup(fields->arena, from->names[i]);
+    fields->shape = shape;
+}
+
+static status load_shape(struct pl_run *r, struct pl_fields *fields, uint32_t type)
+{
+    return shape_of(r, fresh_arena(r, fields), type, &fields->shape);
+}
+
+static status derive_shape(struct pl_run *r, struct pl_fields *fields, struct record_view view)
+{
+    struct arena       *a = fresh_arena(r, fields);
+    struct record_shape shape = {.type = OID_RECORD, .count = view.count};
+
+    TRY_RETURN(record_names(r->f->c, a, &view, &shape.names));
+    shape.types = ARENA_ARRAY(a, uint32_t, shape.count);
+    shape.typmods = ARENA_ARRAY(a, int32_t, shape.count);
+    for (size_t i = 0; i < shape.count; i++) {
+        const struct type *t;
+        datum              value;
+        bool               null;
+
+        if (!record_next(&view, &t, &value, &null))
+            return status_new(ST_CORRUPT, "a stored record is damaged");
+        shape.types[i] = t->oid;
+        shape.typmods[i] = -1;
+    }
+    keep_shape(fields, &shape);
+    fields->names = arena_copy(a, view.names);
+    return STATUS_OK;
+}
+
+static void make_room(struct pl_run *r, struct pl_fields *fields)
+{
+    if (fields->values != NULL && fields->capacity >= fields->shape->count)
+        return;
+    fields->capacity = MAX(fields->shape->count, 2 * fields->capacity);
+    fields->values = ARENA_ARRAY(r->f->arena, datum, fields->capacity);
+    fields->nulls = ARENA_ARRAY(r->f->arena, bool, fields->capacity);
+}
+
+/* False: the record does not have the shape. */
+static bool fill_fields(struct pl_run *r, struct pl_fields *fields, struct record_view view)
+{
+    const struct record_shape *shape = fields->shape;
+
+    if (shape == NULL || shape->type != view.type || shape->count != view.count ||
+        !slice_eq(fields->names, view.names))
+        return false;
+    make_room(r, fields);
+    for (size_t i = 0; i < shape->count; i++) {
+        const struct type *t;
+
+        if (!record_next(&view, &t, &fields->values[i], &fields->nulls[i]) ||
+            (t->oid != shape->types[i] && type_base_oid(t->oid) != type_base_oid(shape->types[i])))
+            return false;
+    }
+    return true;
+}
+
+static status unpack_value(struct pl_run *r, const struct pl_variable *v, struct pl_cell *cell)
+{
+    struct record_view view;
+
+    TRY_RETURN(record_open(cell->value.datum.s, &view));
+    if (fill_fields(r, &cell->fields, view))
+        return STATUS_OK;
+    TRY_RETURN(view.type == OID_RECORD ? derive_shape(r, &cell->fields, view)
+                                       : load_shape(r, &cell->fields, view.type));
+    if (fill_fields(r, &cell->fields, view))
+        return STATUS_OK;
+    return status_hint(status_new(ST_DATATYPE_MISMATCH,
+                                  "the type of record \"%s\" has changed since it was assigned",
+                                  v->name),
+                       "Assign the variable again after ALTER.");
+}
+
+static status fields_of(struct pl_run *r, int variable, struct pl_fields **out)
+{
+    const struct pl_variable *v = &r->program->variables[variable];
+    struct pl_cell           *cell = &r->cells[variable];
+    struct pl_fields         *fields = *out = &cell->fields;
+
+    if (fields->is_current)
+        return STATUS_OK;
+    if (v->shape != NULL && has_current_shapes(r))
+        fields->shape = v->shape;
+    else if (v->shape != NULL && cell->value.null)
+        TRY_RETURN(load_shape(r, fields, v->type));
+    if (!cell->value.null) {
+        TRY_RETURN(unpack_value(r, v, cell));
+    } else if (fields->shape != NULL) {
+        make_room(r, fields);
+        memset(fields->nulls, true, fields->shape->count);
+    } else {
+        return status_detail(
+            status_new(ST_WRONG_STATE, "record \"%s\" is not assigned yet", v->name),
+            "The tuple structure of a not-yet-assigned record is indeterminate.");
+    }
+    fields->is_current = true;
+    return STATUS_OK;
+}
+
+/* Move place->position to the field. */
+static status find_field(struct pl_run *r, struct pl_place *place, struct pl_fields **out)
+{
+    const struct record_shape *shape;
+
+    TRY_RETURN(fields_of(r, place->variable, out));
+    shape = (*out)->shape;
+    if (place->position < shape->count && strcmp(shape->names[place->position], place->field) == 0)
+        return STATUS_OK;
+    for (place->position = 0; place->position < shape->count; place->position++)
+        if (strcmp(shape->names[place->position], place->field) == 0)
+            return STATUS_OK;
+    return status_new(ST_UNDEFINED_COLUMN, "record \"%s\" has no field \"%s\"",
+                      r->program->variables[place->variable].name, place->field);
+}
+
+/* ---- assigning ---- */
+
+/* `record` has the fields of the variable's type, if that is not record. */
+static status store_record(struct pl_run *r, int variable, slice record, bool null)
+{
+    const struct pl_variable *v = &r->program->variables[variable];
+    struct pl_cell           *cell = &r->cells[variable];
+    struct record_view        view = {.type = OID_RECORD};
+
+    if (v->type != OID_RECORD && v->type != v->shape->type)
+        TRY_RETURN(domain_check(r->f->c, type_by_oid(v->type), (datum){.s = record}, null));
+    if (!null)
+        TRY_RETURN(record_open(record, &view));
+    TRY_RETURN(store(r, variable, (struct value){.datum.s = record, .null = null}));
+    if (v->type == OID_RECORD)
+        cell->value.type = view.type;
+    if (null)
+        cell->fields.shape = NULL;
+    return STATUS_OK;
+}
+
+static status assign_field(struct pl_run *r, struct pl_place place, struct value v)
+{
+    struct pl_fields *fields;
+    slice             record;
+
+    TRY_RETURN(find_field(r, &place, &fields));
+    TRY_RETURN(convert(r, fields->shape->types[place.position],
+                       fields->shape->typmods[place.position], &v));
+    fields->is_current = false;
+    fields->values[place.position] = v.datum;
+    fields->nulls[place.position] = v.null;
+    TRY_RETURN(
+        record_build_shaped(r->scratch, fields->shape, fields->values, fields->nulls, &record));
+    return store_record(r, place.variable, record, false);
+}
+
+status pl_unpack(struct pl_run *r, slice record, struct value **out, size_t *count)
+{
+    struct record_view view;
+
+    TRY_RETURN(record_open(record, &view));
+    *count = view.count;
+    *out = ARENA_ARRAY(r->scratch, struct value, *count);
+    for (struct value *v = *out; v < *out + *count; v++) {
+        const struct type *t;
+
+        if (!record_next(&view, &t, &v->datum, &v->null))
+            return status_new(ST_CORRUPT, "a stored record is damaged");
+        v->type = t->oid;
+        v->typmod = -1;
+    }
+    return STATUS_OK;
+}
+
+void pl_read_checks(struct pl_run *r)
+{
+    if (r->knows_checks)
+        return;
+    r->knows_checks = true;
+    r->too_many_rows = pl_extra_check(r->f->c, r->scratch, "too_many_rows");
+    r->uneven_rows = pl_extra_check(r->f->c, r->scratch, "strict_multi_assignment");
+}
+
+status pl_complain(struct pl_run *r, enum pl_check check, status st)
+{
+    if (check == CHECK_FAILS)
+        return st;
+    if (check == CHECK_WARNS)
+        frame_notice(r->f, "WARNING", st);
+    else
+        st_clear(st);
+    return STATUS_OK;
+}
+
+static status check_width(struct pl_run *r, size_t given, size_t wanted)
+{
+    if (given == wanted)
+        return STATUS_OK;
+    pl_read_checks(r);
+    return pl_complain(
+        r, r->uneven_rows,
+        status_hint(status_new(ST_DATATYPE_MISMATCH,
+                               "number of source and target fields in assignment does not match"),
+                    "Make sure the query returns the exact list of columns."));
+}
+
+static struct value value_at(const struct value *values, size_t count, size_t position)
+{
+    return values != NULL && position < count
+               ? values[position]
+               : (struct value){.null = true, .type = OID_TEXT, .typmod = -1};
+}
+
+static status assign_composite(struct pl_run *r, int variable, const struct value *values,
+                               size_t count)
+{
+    const struct pl_variable  *v = &r->program->variables[variable];
+    const struct record_shape *shape = v->shape;
+    slice                      record;
+
+    if (!has_current_shapes(r))
+        TRY_RETURN(shape_of(r, r->scratch, v->type, &shape));
+    datum *datums = ARENA_ARRAY(r->scratch, datum, shape->count);
+    bool  *nulls = ARENA_ARRAY(r->scratch, bool, shape->count);
+
+    if (values != NULL)
+        TRY_RETURN(check_width(r, count, shape->count));
+    for (size_t i = 0; i < shape->count; i++) {
+        struct value field = value_at(values, count, i);
+
+        TRY_RETURN(convert(r, shape->types[i], shape->typmods[i], &field));
+        datums[i] = field.datum;
+        nulls[i] = field.null;
+    }
+    TRY_RETURN(record_build_shaped(r->scratch, shape, datums, nulls, &record));
+    return store_record(r, variable, record, false);
+}
+
+static status assign_record(struct pl_run *r, int variable, const struct result_column *columns,
+                            const struct value *values, size_t count)
+{
+    struct record_shape shape = {.type = OID_RECORD, .count = count};
+    datum              *datums = ARENA_ARRAY(r->scratch, datum, count);
+    bool               *nulls = ARENA_ARRAY(r->scratch, bool, count);
+    slice               record;
+
+    shape.names = ARENA_ARRAY(r->scratch, const char *, count);
+    shape.types = ARENA_ARRAY(r->scratch, uint32_t, count);
+    for (size_t i = 0; i < count; i++) {
+        shape.names[i] = columns[i].name;
+        shape.types[i] = columns[i].type;
+        datums[i] = value_at(values, count, i).datum;
+        nulls[i] = value_at(values, count, i).null;
+    }
+    TRY_RETURN(record_build_shaped(r->scratch, &shape, datums, nulls, &record));
+    return store_record(r, variable, record, false);
+}
+
+static status assign_whole_row(struct pl_run *r, int variable, struct value v)
+{
+    const struct pl_variable *declared = &r->program->variables[variable];
+    struct value             *fields;
+    size_t                    count;
+
+    if (v.null)
+        return store_record(r, variable, SLICE_EMPTY, true);
+    if (!type_is_record(v.type) && declared->type == OID_RECORD)
+        return status_new(ST_DATATYPE_MISMATCH,
+                          "cannot assign non-composite value to a record variable");
+    if (!type_is_record(v.type))
+        TRY_RETURN(convert(r, declared->type, -1, &v));
+    if (declared->type == OID_RECORD || v.type == declared->type)
+        return store_record(r, variable, v.datum.s, v.null);
+    TRY_RETURN(pl_unpack(r, v.datum.s, &fields, &count));
+    return assign_composite(r, variable, fields, count);
+}
+
+status pl_assign(struct pl_run *r, const struct pl_place *place, struct value v)
+{
+    const struct pl_variable *declared = &r->program->variables[place->variable];
+
+    if (place->field != NULL)
+        return assign_field(r, *place, v);
+    if (declared->is_row)
+        return assign_whole_row(r, place->variable, v);
+    if (declared->type != 0)
+        TRY_RETURN(convert(r, declared->type, declared->typmod, &v));
+    return store(r, place->variable, v);
+}
+
+status pl_assign_text(struct pl_run *r, const struct pl_place *place, const char *text)
+{
+    struct value v = {.null = text == NULL, .type = OID_TEXT, .typmod = -1};
+
+    v.datum.s = slice_cstr(text != NULL ? text : "");
+    return pl_assign(r, place, v);
+}
+
+status pl_assign_row(struct pl_run *r, const struct pl_targets *to,
+                     const struct result_column *columns, const struct value *values, size_t count)
+{
+    if (to->is_row && r->program->variables[to->places->variable].type == OID_RECORD)
+        return assign_record(r, to->places->variable, columns, values, count);
+    if (to->is_row)
+        return assign_composite(r, to->places->variable, values, count);
+    if (values != NULL)
+        TRY_RETURN(check_width(r, count, to->count));
+    for (size_t i = 0; i < to->count; i++)
+        TRY_RETURN(pl_assign(r, &to->places[i], value_at(values, count, i)));
+    return STATUS_OK;
+}
+
+/* ---- for SQL ---- */
+
+struct pl_place pl_place_of_slot(const struct pl_program *p, int slot)
+{
+    return (size_t)slot < p->variable_count ? (struct pl_place){.variable = slot}
+                                            : *p->fields[(size_t)slot - p->variable_count];
+}
+
+static int slot_of_field(struct pl_run *r, const struct pl_place *place)
+{
+    struct pl_program *p = r->program;
+    struct arena      *a = r->f->routine->arena;
+    size_t             at = 0;
+
+    while (at < p->field_count && (p->fields[at]->variable != place->variable ||
+                                   strcmp(p->fields[at]->field, place->field) != 0))
+        at++;
+    if (at == p->field_count) {
+        ARENA_GROW(a, p->fields, p->field_count, p->field_capacity);
+        p->fields[p->field_count++] = ARENA_NEW(a, struct pl_place);
+        *p->fields[at] = (struct pl_place){place->variable, arena_strdup(a, place->field), 0};
+    }
+    return (int)(p->variable_count + at);
+}
+
+static status describe_field(struct pl_run *r, struct pl_place place, struct variable *out)
+{
+    struct pl_fields *fields;
+
+    TRY_RETURN(find_field(r, &place, &fields));
+    out->slot = slot_of_field(r, &place);
+    out->type = fields->shape->types[place.position];
+    out->typmod = fields->shape->typmods[place.position];
+    if (fields->shape->collations != NULL)
+        out->collation = fields->shape->collations[place.position];
+    return STATUS_OK;
+}
+
+static status describe_variable(struct pl_run *r, int variable, struct variable *out)
+{
+    const struct pl_cell *cell = &r->cells[variable];
+    struct pl_fields     *fields;
+
+    out->slot = variable;
+    out->type = cell->value.type;
+    out->typmod = cell->value.typmod;
+    out->collation = r->program->variables[variable].collation;
+    if (out->type != OID_RECORD || cell->value.null)
+        return STATUS_OK;
+    TRY_RETURN(fields_of(r, variable, &fields));
+    out->shape = fields->shape;
+    return STATUS_OK;
+}
+
+static status find_by_name(void *frame, const void *scope, const char *const *names, size_t count,
+                           struct variable *out)
+{
+    struct pl_run *r = frame;
+    size_t         taken;
+    int            variable = pl_look_up(r->program, scope, names, count, &taken);
+
+    if (variable == PL_NONE)
+        return STATUS_OK;
+    if (taken < count)
+        TRY_RETURN(describe_field(r, (struct pl_place){variable, names[taken++], 0}, out));
+    else
+        TRY_RETURN(describe_variable(r, variable, out));
+    out->name_count = taken;
+    return STATUS_OK;
+}
+
+static status find_by_number(void *frame, const void *scope, int number, struct variable *out)
+{
+    struct pl_run *r = frame;
+    const char    *name = arena_printf(r->scratch, "$%d", number);
+
+    return find_by_name(frame, scope, &name, 1, out);
+}
+
+static status read_slot(void *frame, int slot, struct value *out)
+{
+    struct pl_run    *r = frame;
+    struct pl_place  *place;
+    struct pl_fields *fields;
+
+    if ((size_t)slot < r->program->variable_count) {
+        *out = r->cells[slot].value;
+        return STATUS_OK;
+    }
+    place = r->program->fields[(size_t)slot - r->program->variable_count];
+    TRY_RETURN(find_field(r, place, &fields));
+    *out = (struct value){fields->values[place->position], fields->nulls[place->position],
+                          fields->shape->types[place->position],
+                          fields->shape->typmods[place->position]};
+    return STATUS_OK;
+}
+
+const struct nested_variables pl_variables = {{find_by_name, find_by_number}, read_slot};
