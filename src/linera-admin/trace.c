@@ -70,7 +70,8 @@ static void draw(struct admin *a, cJSON *trace)
                                 draw_bar(a->arena, item, number_of(trace, "duration_us")));
     }
     print_list(a, trace, "statements", statement_columns);
-    putchar('\n');
+    if (a->options.format != TABLE_FORMAT_TABLE) /* that one ends in an empty line */
+        putchar('\n');
     print_list(a, trace, "spans", span_columns);
     if (dropped > 0)
         printf("%.0f further spans are not listed; the phases count them.\n", dropped);
