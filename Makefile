@@ -250,8 +250,10 @@ format-check:
 lint:           ## warnings as errors, layering, cppcheck, shellcheck, formatting
 	@scripts/lint
 
-docs:           ## write the tables of docs/sql.md anew from the sources
+docs:           ## write the tables of docs/sql.md and docs/metrics.md, and the dashboards, from the sources
 	@scripts/sql-reference
+	@scripts/metrics-reference
+	@scripts/dashboards
 .PHONY: docs
 
 # -fprofile-update=atomic: offload threads count as well, and lost updates make impossible numbers.

@@ -1,0 +1,175 @@
+# Alerts for LineraDB. Each has a section in docs/runbook.md, which the annotation "runbook" names.
+# Test a change with: promtool test rules alerts-test.yml
+groups:
+  - name: linera-nodes
+    rules:
+      - alert: LineraQuorumLost
+        expr: >-
+          max by (job) (linera_ranges_unavailable) > 0
+          or avg by (job) (up{job=~"linera.*"}) <= 0.5
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Some data of {{ $labels.job }} has no quorum, or half of its nodes do not answer."
+          runbook: runbook.md#lineraquorumlost
+      - alert: LineraNodeDown
+        expr: up{job=~"linera.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus gets no metrics from {{ $labels.instance }}."
+          runbook: runbook.md#lineranodedown
+      - alert: LineraNodeSilent
+        expr: min by (job, peer) (linera_peer_live) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another node does not hear node {{ $labels.peer }}."
+          runbook: runbook.md#lineranodesilent
+      - alert: LineraNodeRestarts
+        expr: changes(linera_node_start_time_seconds[15m]) >= 2
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has started {{ $value }} times in 15 minutes."
+          runbook: runbook.md#lineranoderestarts
+      - alert: LineraClockOffset
+        expr: >-
+          abs(linera_peer_clock_offset_seconds) - linera_peer_round_trip_seconds / 2
+          > on (job, instance) group_left linera_node_max_clock_offset_seconds / 2
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.instance }} and node {{ $labels.peer }} differ by over half of what is allowed."
+          runbook: runbook.md#lineraclockoffset
+      - alert: LineraOpenFiles
+        expr: linera_process_open_fds / linera_process_max_fds > 0.7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit of open files."
+          runbook: runbook.md#lineraopenfiles
+      - alert: LineraCertificateExpires
+        expr: linera_certificate_remaining_seconds < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.holder }} certificate of {{ $labels.instance }} expires within 14 days."
+          runbook: runbook.md#lineracertificateexpires
+      - alert: LineraTracesNotExported
+        expr: rate(linera_trace_export_failures_total[5m]) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} cannot send its traces to the collector."
+          runbook: runbook.md#lineratracesnotexported
+
+  - name: linera-replication
+    rules:
+      - alert: LineraRangesUnderReplicated
+        expr: sum by (job) (linera_ranges_under_replicated) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} ranges have fewer live replicas than they should."
+          runbook: runbook.md#linerarangesunderreplicated
+      - alert: LineraReplicaLags
+        expr: sum by (job, peer) (linera_replica_lag_entries) > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replicas of node {{ $labels.peer }} are {{ $value }} entries behind."
+          runbook: runbook.md#linerareplicalags
+
+  - name: linera-storage
+    rules:
+      - alert: LineraDiskFull
+        expr: linera_store_writable == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The store of {{ $labels.instance }} takes no writes."
+          runbook: runbook.md#lineradiskfull
+      - alert: LineraDiskNearlyFull
+        expr: >-
+          linera_store_available_bytes < (linera_store_available_bytes + linera_store_used_bytes) / 10
+          or linera_store_available_bytes < 2 ^ 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on its disk."
+          runbook: runbook.md#lineradisknearlyfull
+      - alert: LineraSlowDisk
+        expr: linera_store_sync_seconds >= 0.2
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A sync of the log takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
+          runbook: runbook.md#lineraslowdisk
+
+  - name: linera-sql
+    rules:
+      - alert: LineraStatementsFail
+        expr: sum by (job, cause) (rate(linera_sql_failures_total{cause=~"resources|unavailable|internal"}[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Statements keep failing through no fault of their own. Cause: {{ $labels.cause }}."
+          runbook: runbook.md#linerastatementsfail
+      - alert: LineraConflicts
+        expr: >-
+          sum by (job) (rate(linera_sql_failures_total{cause="conflict"}[5m]))
+          / sum by (job) (rate(linera_sql_latency_seconds_count[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of all statements lose a conflict."
+          runbook: runbook.md#lineraconflicts
+      - alert: LineraSlowStatements
+        expr: histogram_quantile(0.99, sum by (job, le) (rate(linera_sql_latency_seconds_bucket{kind!~"ddl|other"}[5m]))) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "One statement in a hundred takes {{ $value | humanizeDuration }} or longer."
+          runbook: runbook.md#lineraslowstatements
+      - alert: LineraLockWait
+        expr: linera_sql_longest_lock_wait_seconds > 60
+        labels: {severity: warning}
+        annotations:
+          summary: "A statement at {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for a lock."
+          runbook: runbook.md#lineralockwait
+      - alert: LineraLongTransaction
+        expr: linera_sql_oldest_transaction_seconds > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "A client of {{ $labels.instance }} has had a transaction open for {{ $value | humanizeDuration }}."
+          runbook: runbook.md#lineralongtransaction
+      - alert: LineraConnections
+        expr: linera_sql_sessions / linera_sql_sessions_limit >= 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the connections that it admits."
+          runbook: runbook.md#lineraconnections
+
+  - name: linera-backups
+    rules:
+      - alert: LineraBackupFails
+        expr: sum by (job) (rate(linera_backup_failures_total[15m]) + rate(linera_backup_stalls_total[15m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup or an archive has failed, or cannot write."
+          runbook: runbook.md#linerabackupfails
+      - alert: LineraBackupOld
+        expr: min by (job) (linera_backup_age_seconds > 0) > 93600
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup is {{ $value | humanizeDuration }} old."
+          runbook: runbook.md#linerabackupold
+      - alert: LineraArchiveLags
+        expr: min by (job) (linera_backup_archive_lag_seconds > 0) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "An archive is {{ $value | humanizeDuration }} behind."
+          runbook: runbook.md#lineraarchivelags

@@ -1,0 +1,21 @@
+# Prometheus for a cluster with TLS. docs/monitoring.md says how to make the token. Paths are relative to this file.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files: [alerts.yml]
+
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: ["127.0.0.1:9093"]
+
+scrape_configs:
+  # One job for each cluster. The alerts expect its name to begin with "linera".
+  - job_name: linera
+    params: {names: [standard]}
+    scheme: https
+    tls_config: {ca_file: ca.crt}
+    authorization: {credentials_file: linera.token}
+    file_sd_configs:
+      - files: [nodes.yml]
