@@ -30,8 +30,9 @@ struct routine_host {
     status (*run)(struct sql_context *c, const PgQuery__Node *node, slice text, struct arena *a,
                   struct nested_run *run, row_sink_fn *sink, void *sink_arg);
     bool (*has_cursor)(struct sql_context *c, const char *name);
-    /* `text` is one query. */
-    status (*open_cursor)(struct sql_context *c, const char *name, slice text, unsigned options);
+    /* `text` is one query, or EXECUTE of one; `node` is its tree. */
+    status (*open_cursor)(struct sql_context *c, const char *name, const PgQuery__Node *node,
+                          slice text, unsigned options);
     /* Commit or roll back, and begin the next transaction. */
     status (*end_transaction)(struct sql_context *c, bool commits, bool chain);
 };

@@ -363,12 +363,13 @@ static status open_cursor(struct frame *f, struct nested *n, unsigned options, c
 
     if (n->before != NULL)
         return status_new(ST_INVALID_CURSOR_DEFINITION, "cannot open multi-query plan as cursor");
-    if (!statement_is(nested_node(n), STATEMENT_SELECT))
-        return status_new(ST_INVALID_CURSOR_DEFINITION,
-                          "cannot open a cursor for anything but a query");
+    if (!statement_is(nested_node(n), STATEMENT_SELECT) &&
+        !statement_is(nested_node(n), STATEMENT_EXECUTE))
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "a cursor for anything but a query is not supported");
     TRY_RETURN(frame_step(f));
     c->variables = &constants;
-    st = c->host->open_cursor(c, name, n->prepared->text, options);
+    st = c->host->open_cursor(c, name, nested_node(n), n->prepared->text, options);
     c->variables = NULL;
     return nested_blame(n, st);
 }

@@ -218,11 +218,53 @@ bool nested_cursor_exists(struct sql_context *c, const char *name)
     return portal_find(c->session, name) != NULL;
 }
 
-status nested_cursor_declare(struct sql_context *c, const char *name, slice text, unsigned options)
+static status declare_query(struct sql_session *s, const char *name, slice text, unsigned options)
+{
+    struct prepared *p = prepared_new(&s->context, "");
+    status           st = prepared_parse(&s->context, p, text);
+
+    p->wants_keys = true;
+    prepared_inherit_params(s, p);
+    if (st_ok(st) && statement_is(p->node, STATEMENT_PREPARE))
+        p->node = p->node->prepare_stmt->query;
+    if (st_ok(st))
+        st = cursor_bind(s, p, (int)options);
+    if (st_ok(st))
+        st = cursor_declare(s, p, name, (int)options);
+    prepared_unref(p);
+    return st;
+}
+
+/* The cursor gets a statement of its own, and takes the parameters as DECLARE takes those of its portal. */
+static status declare_executed(struct sql_session *s, const char *name, const PgQuery__Node *node,
+                               slice text, unsigned options)
+{
+    struct prepared *p;
+    status           st;
+
+    TRY_RETURN(prepared_find(s, node->execute_stmt->name, &p));
+    if (p == NULL)
+        return statement_missing(s, node->execute_stmt->name);
+    if (!statement_is(p->node, STATEMENT_SELECT))
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "a cursor for anything but a query is not supported");
+    struct portal *values = portal_new(s, "", p);
+
+    st = execute_params(s, node->execute_stmt, text, &values->run);
+    s->context.variables = NULL;
+    s->utility = values;
+    if (st_ok(st))
+        st = declare_query(s, name, p->text, options);
+    s->utility = NULL;
+    portal_free(s, values);
+    return st;
+}
+
+status nested_cursor_declare(struct sql_context *c, const char *name, const PgQuery__Node *node,
+                             slice text, unsigned options)
 {
     struct sql_session  *s = c->session;
     const struct portal *utility = s->utility;
-    struct prepared     *p;
     status               st;
 
     if (replay_is_running(s))
@@ -231,15 +273,9 @@ status nested_cursor_declare(struct sql_context *c, const char *name, slice text
         return status_new(ST_INVALID_CURSOR_NAME, "invalid cursor name: must not be empty");
     replay_off(s);
     c->touched_outside = true;
-    p = prepared_new(c, "");
-    p->wants_keys = true;
     s->utility = NULL; /* the parameters of the client's statement are not the cursor's */
-    st = prepared_parse(c, p, text);
-    if (st_ok(st))
-        st = cursor_bind(s, p, (int)options);
-    if (st_ok(st))
-        st = cursor_declare(s, p, name, (int)options);
+    st = statement_is(node, STATEMENT_EXECUTE) ? declare_executed(s, name, node, text, options)
+                                               : declare_query(s, name, text, options);
     s->utility = utility;
-    prepared_unref(p);
     return st;
 }

@@ -22,10 +22,11 @@ status MAY_YIELD nested_utility_run(struct sql_context *c, const PgQuery__Node *
                                     struct arena *a, struct nested_run *run, row_sink_fn *sink,
                                     void *sink_arg) MUST_CHECK;
 bool             nested_cursor_exists(struct sql_context *c, const char *name);
-status MAY_YIELD nested_cursor_declare(struct sql_context *c, const char *name, slice text,
-                                       unsigned options) MUST_CHECK;
+status MAY_YIELD nested_cursor_declare(struct sql_context *c, const char *name,
+                                       const PgQuery__Node *node, slice text, unsigned options)
+    MUST_CHECK;
 /* Ends a replay in which a routine does what cannot be taken back, and did not do the first time. */
-status           session_diverged(void) MUST_CHECK;
+status session_diverged(void) MUST_CHECK;
 
 /* ---- cursor.c ---- */
 

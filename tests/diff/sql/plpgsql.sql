@@ -167,6 +167,8 @@ FETCH ALL names;
 SELECT opened('names');
 ROLLBACK;
 DO $$ DECLARE c refcursor; BEGIN CLOSE c; END $$;
+PREPARE above (int) AS SELECT id FROM item WHERE id > $1 ORDER BY id;
+DO $$ DECLARE c refcursor; id int; BEGIN OPEN c FOR EXECUTE 'EXECUTE above (1)'; FETCH c INTO id; ASSERT id = 2; END $$;
 
 -- Errors.
 CREATE FUNCTION fails(code text) RETURNS int LANGUAGE plpgsql AS $$
