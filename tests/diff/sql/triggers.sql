@@ -205,3 +205,32 @@ CREATE TRIGGER zz BEFORE UPDATE ON page FOR EACH ROW EXECUTE FUNCTION suppress_r
 INSERT INTO page VALUES ('Fat cats', 'sat on mats'), (NULL, 'dogs') RETURNING words;
 UPDATE page SET body = 'dogs' RETURNING words;
 SELECT suppress_redundant_updates_trigger();
+
+-- A view with an INSTEAD OF trigger asks for the privileges that a table would.
+CREATE ROLE triggers_clerk;
+GRANT UPDATE (name), SELECT (id) ON loud TO triggers_clerk;
+GRANT ALL ON person, log TO triggers_clerk;
+INSERT INTO person VALUES (1, 'eve');
+SET ROLE triggers_clerk;
+UPDATE loud SET name = 'a' WHERE id = 1;
+UPDATE loud SET name = 'b' WHERE name = 'A';
+UPDATE loud SET name = name;
+UPDATE loud SET name = 'c' RETURNING name;
+UPDATE loud SET id = 2;
+DELETE FROM loud;
+RESET ROLE;
+DROP OWNED BY triggers_clerk;
+DROP ROLE triggers_clerk;
+
+-- Many rows: more than a batch, a checked key and a bulk delete.
+CREATE TABLE many (id int PRIMARY KEY, up int REFERENCES many ON DELETE SET NULL, v int);
+CREATE INDEX ON many (up);
+CREATE TABLE tally (n bigint);
+CREATE FUNCTION count_rows() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO tally SELECT count(*) FROM changed; RETURN NULL; END $$;
+CREATE FUNCTION count_row() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO tally VALUES (1); RETURN OLD; END $$;
+CREATE TRIGGER inserted AFTER INSERT ON many REFERENCING NEW TABLE changed EXECUTE FUNCTION count_rows();
+CREATE TRIGGER updated AFTER UPDATE ON many REFERENCING OLD TABLE changed EXECUTE FUNCTION count_rows();
+CREATE TRIGGER deleted BEFORE DELETE ON many FOR EACH ROW EXECUTE FUNCTION count_row();
+INSERT INTO many SELECT g, 1 + g % 3 FROM generate_series(1, 1300) g;
+DELETE FROM many WHERE id <= 1100;
+SELECT n, count(*) FROM tally GROUP BY 1 ORDER BY 1;

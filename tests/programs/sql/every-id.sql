@@ -66,3 +66,6 @@ grant select (word) on ids.simple to pg_monitor;
 revoke usage on type ids.mood from public;
 comment on type ids.mood is 'how it is';
 analyze ids.holder, ids.simple;
+create trigger unchanged before update of mood on ids.simple for each row when (new.mood <> 'sad' and new.word <> 'ids.target'::regclass::text)
+    execute function suppress_redundant_updates_trigger();
+comment on trigger unchanged on ids.simple is 'saves writes';

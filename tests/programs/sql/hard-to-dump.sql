@@ -99,3 +99,12 @@ create index own_n on own (n) with (fillfactor = 80, shards = 3) where n > 0;
 create materialized view own_view with (gc_window = '1h') as select 1 as n;
 alter database hard set gc_window = '2 days';
 alter database hard set linera.shipping = off;
+-- Triggers come behind the rows: this one would change them.
+create table public.watched (id int, "Odd text" text, words tsvector);
+insert into public.watched values (1, 'before', '');
+create trigger "Fill; it" before insert or update of "Odd text" on public.watched for each row when (new."Odd text" <> 'it''s')
+    execute function tsvector_update_trigger(words, 'pg_catalog.simple', 'Odd text');
+create constraint trigger late after delete on public.watched initially deferred for each row execute function suppress_redundant_updates_trigger();
+alter table public.watched disable trigger late, enable always trigger "Fill; it";
+comment on trigger "Fill; it" on public.watched is 'fills words';
+comment on constraint late on public.watched is 'never fires';

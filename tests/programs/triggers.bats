@@ -1,0 +1,58 @@
+#!/usr/bin/env bats
+# Triggers and PL/pgSQL where one server does not show enough: COPY, rights, other nodes. tests/diff/sql has the language.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+
+setup() { export LINERA_CLUSTER; }
+
+# Each row of "item" gets its v doubled, and a row in "audit". Nothing is inserted for v = 0.
+# shellcheck disable=SC2016
+AUDITED='create table item (k int primary key, v int check (v < 100)); create table audit (k int primary key, who name default current_user);
+    create function twice() returns trigger language plpgsql as $$
+        begin if new.v = 0 then return null; end if; new.v := 2 * new.v; return new; end $$;
+    create function audit() returns trigger language plpgsql as $$ begin insert into audit values (coalesce(new.k, -old.k)); return old; end $$;
+    create trigger twice before insert on item for each row execute function twice();
+    create trigger audit after insert on item for each row execute function audit()'
+
+@test "COPY fires triggers, also those of a view" {
+    start_node
+    q "$AUDITED"
+    [ "$(printf '1\t1\n2\t0\n3\t3\n' | psql -X -c 'copy item from stdin')" = 'COPY 2' ]
+    q 'create view shown as select k + 0 as k from item; create trigger audit instead of insert on shown for each row execute function audit()'
+    echo 7 | q 'copy shown from stdin'
+    [ "$(q 'select (select sum(v) from item), (select sum(k) from audit)')" = '8|11' ]
+}
+
+@test "a trigger needs TRIGGER and EXECUTE, and runs as the writer, or in a cascade as the owner" {
+    start_node
+    q "$AUDITED; create role writer login; create role keeper; grant all on item to writer; revoke execute on function twice() from public"
+    PGUSER=writer run -1 q 'create trigger mine before update on audit for each row execute function audit()'
+    [[ $output == *'permission denied for table audit'* ]]
+    PGUSER=writer run -1 q 'create trigger mine before update on item for each row execute function twice()'
+    [[ $output == *'permission denied for function twice'* ]]
+    PGUSER=writer run -1 q 'insert into item values (1, 1)'
+    [[ $output == *'permission denied for table audit'*'PL/pgSQL function audit() line 1 at SQL statement'* ]]
+    q 'grant insert on audit to writer, keeper; create table part (k int references item on delete cascade); alter table part owner to keeper;
+        create trigger audit before delete on part for each row execute function audit()'
+    PGUSER=writer q 'insert into item values (1, 1)'
+    q 'insert into part values (1)'
+    [ "$(PGUSER=writer q 'delete from item; select current_user')" = writer ]
+    [ "$(q 'select string_agg(who, $$ $$ order by k) from audit')" = 'keeper writer' ]
+}
+
+@test "each row fires once through a node without the lease, and a handler gets the error of its own statement" {
+    three_nodes
+    lead_from 1
+    on 2 "$AUDITED"
+    client_of 3 q 'set linera.shipping = off; insert into item select g, g % 10 from generate_series(1, 50) g;
+        insert into item values (51, 1); insert into item values (52, 0); insert into item values (53, 1);
+        do $$ begin
+            for i in 50..54 loop
+                begin insert into item values (i, 1); exception when unique_violation then insert into t values (-i); end;
+            end loop;
+        end $$'
+    [ "$(on 1 'select count(*), sum(v), (select count(*) from audit), (select sum(k) from t where k < 0) from item')" = '50|460|50|-104' ]
+    on 1 'drop trigger twice on item'
+    [ "$(on 3 'insert into item values (60, 0) returning v')" = 0 ]
+}
