@@ -3,8 +3,8 @@
 WITH wanted AS (SELECT $1::oid[] AS tables, $1::oid[] IS NULL AS everything, $2::boolean AS roles,
     -- The target's name is known only when the dump is loaded.
     E'SELECT %L || pg_catalog.quote_ident(pg_catalog.current_database()) || %L\n\\gexec' AS on_database,
-    -- An expression that matches may name a type or relation that comes later, so it is added after all of them.
-    '::(reg|"|\w+\.)' AS looks_ahead,
+    -- An expression that matches may name a type, relation or function that comes later, so it is added after all of them.
+    '::(reg|"|\w+\.)|\.(\w+|"([^"]|"")*")\(' AS looks_ahead,
     'default_to_database_primary_region(gateway_region())' AS default_region),
 members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e'),
 user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'),
@@ -32,6 +32,12 @@ types AS (
     SELECT t.*, format_type(t.oid, NULL) AS name, CASE typtype WHEN 'd' THEN 'DOMAIN' ELSE 'TYPE' END AS kind
     FROM pg_type t
     WHERE typnamespace IN (SELECT oid FROM schemas) AND t.oid NOT IN (SELECT objid FROM members WHERE classid = 'pg_type'::regclass)),
+routines AS (
+    SELECT p.*, CASE prokind WHEN 'p' THEN 'PROCEDURE' WHEN 'a' THEN 'AGGREGATE' ELSE 'FUNCTION' END AS kind,
+        format('%I.%I(%s)', nspname, proname, CASE WHEN prokind = 'a' AND pronargs = 0 THEN '*' ELSE pg_get_function_identity_arguments(p.oid) END)
+            AS name
+    FROM pg_proc p JOIN schemas s ON s.oid = pronamespace
+    WHERE p.oid NOT IN (SELECT objid FROM members WHERE classid = 'pg_proc'::regclass)),
 sequences AS (
     SELECT r.oid, r.name, seqtypid, o.relation, o.attnum, coalesce(o.is_identity, false) AS is_identity,
         format('START WITH %s INCREMENT BY %s MINVALUE %s MAXVALUE %s CACHE %s%s', seqstart, seqincrement, seqmin, seqmax, seqcache,
@@ -74,7 +80,8 @@ others AS (
         UNION ALL SELECT 'pg_statistic_ext'::regclass, oid, 'STATISTICS', stxname, stxnamespace, stxowner FROM pg_statistic_ext
             WHERE stxrelid IN (SELECT oid FROM relations)) o
         JOIN user_schemas s ON s.oid = o.schema, wanted
-    WHERE (everything OR kind = 'STATISTICS') AND (classid, o.oid) NOT IN (SELECT classid, objid FROM members))
+    WHERE (everything OR kind = 'STATISTICS') AND (classid, o.oid) NOT IN (SELECT classid, objid FROM members)
+    UNION ALL SELECT 'pg_proc'::regclass, oid, kind, name, proowner FROM routines)
 
 --@ refuse: whatever no section below can write
 SELECT format('%s is not a table, view or sequence of a user', t::regclass) AS sql FROM wanted, unnest(tables) t
@@ -96,8 +103,10 @@ UNION ALL SELECT format('%s is of a kind that this program does not know', what)
             UNION SELECT 'pg_cast'::regclass, oid FROM pg_cast
             EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i')) o
         WHERE everything AND objid >= 16384 AND classid::regclass::text NOT IN ('pg_attrdef', 'pg_class', 'pg_collation', 'pg_constraint',
-            'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict', 'pg_type',
-            'pg_trigger')
+            'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_proc', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict',
+            'pg_trigger', 'pg_type')
+    UNION ALL SELECT 'function ' || name FROM routines WHERE prokind <> 'a' AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanpltrusted)
+    UNION ALL SELECT 'aggregate ' || name FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid WHERE aggkind <> 'n'
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
 ORDER BY 1
 
@@ -157,7 +166,10 @@ SELECT sql FROM (
     UNION ALL SELECT 7, format('CREATE SEQUENCE %s AS %s %s', name, seqtypid::regtype, options) FROM sequences WHERE NOT is_identity) s
 ORDER BY step, sql
 
---@ sorted: types, tables and views
+--@ before: a body may name what comes later
+SELECT 'SET check_function_bodies = false' AS sql WHERE EXISTS (SELECT FROM routines)
+
+--@ sorted: types, tables, views and functions
 SELECT * FROM (
     SELECT oid AS id, name, NULL AS stub, false AS late, format(E'CREATE TYPE %s AS ENUM (%s\n)', name, labels) AS sql
         FROM types LEFT JOIN (SELECT enumtypid, string_agg(E'\n    ' || quote_literal(enumlabel), ',' ORDER BY enumsortorder) AS labels
@@ -195,7 +207,13 @@ SELECT * FROM (
                 CASE WHEN relkind = 'm' THEN E'\n  WITH NO DATA' END)
         FROM relations LEFT JOIN (SELECT attrelid, string_agg(format('NULL::%s%s AS %I', type, c.collation, attname), ', ' ORDER BY attnum) AS nulls
             FROM columns c GROUP BY 1) c ON attrelid = oid
-        WHERE relkind IN ('v', 'm')) s
+        WHERE relkind IN ('v', 'm')
+    UNION ALL SELECT oid, name, NULL, false, rtrim(regexp_replace(pg_get_functiondef(oid), '^CREATE OR REPLACE', 'CREATE'), E'\n')
+        FROM routines WHERE prokind <> 'a'
+    UNION ALL SELECT r.oid, name, NULL, false, format('CREATE AGGREGATE %s (%s)', name, concat_ws(', ', 'SFUNC = ' || aggtransfn::text,
+            'STYPE = ' || aggtranstype::regtype, 'FINALFUNC = ' || nullif(aggfinalfn::oid, 0)::regproc, CASE WHEN aggfinalextra THEN 'FINALFUNC_EXTRA' END,
+            'INITCOND = ' || quote_literal(agginitval), 'PARALLEL = ' || CASE proparallel WHEN 's' THEN 'safe' WHEN 'r' THEN 'restricted' END))
+        FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid) s
 ORDER BY name
 
 --@ needs: an array stands for its element, a row type for its relation, a multirange for its range, an identity's sequence for its table
@@ -204,6 +222,7 @@ ORDER BY name
     UNION SELECT oid, reloftype, false FROM relations
     UNION SELECT oid, typbasetype, false FROM types
     UNION SELECT rngtypid, rngsubtype, false FROM pg_range
+    UNION SELECT objid, refobjid, false FROM pg_depend WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_type'::regclass
     UNION SELECT id, refobjid, true FROM view_uses WHERE refclassid = 'pg_type'::regclass
     UNION SELECT objid, refobjid, false FROM pg_depend JOIN columns ON attrelid = objid AND attgenerated <> ''
         WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_type'::regclass AND objsubid IN (0, attnum))
@@ -213,7 +232,13 @@ SELECT * FROM (
             LEFT JOIN pg_range ON rngmultitypid = t.oid
         WHERE type >= 16384
     UNION SELECT id, coalesce(relation, refobjid), true, refobjid::regclass::text
-        FROM view_uses LEFT JOIN owned ON sequence = refobjid AND is_identity WHERE refclassid = 'pg_class'::regclass) n
+        FROM view_uses LEFT JOIN owned ON sequence = refobjid AND is_identity WHERE refclassid = 'pg_class'::regclass
+    UNION SELECT id, refobjid, true, refobjid::regprocedure::text FROM view_uses WHERE refclassid = 'pg_proc'::regclass
+    UNION SELECT objid, refobjid, false, refobjid::regprocedure::text FROM pg_depend
+        WHERE refclassid = 'pg_proc'::regclass AND (classid = refclassid
+            OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT attrelid, attnum FROM columns WHERE attgenerated <> '')))
+    UNION SELECT objid, refobjid, false, refobjid::regclass::text FROM pg_depend
+        WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_class'::regclass) n
 WHERE id <> needed ORDER BY id, by_query, name, needed
 
 --@ before placed: where tables are, before they get their rows
@@ -340,8 +365,8 @@ objects AS (
         FROM granted JOIN pg_attribute ON attrelid = oid WHERE attacl IS NOT NULL AND NOT attisdropped
     UNION ALL SELECT 5, 'pg_type'::regclass, oid, 0, 'T', format('TYPE %s.%I', typnamespace::regnamespace, typname), NULL, typowner, typacl
         FROM pg_type WHERE typacl IS NOT NULL AND typnamespace IN (SELECT oid FROM lasting)
-    UNION ALL SELECT 5, 'pg_proc'::regclass, oid, 0, 'f', 'FUNCTION ' || oid::regprocedure, NULL, proowner, proacl FROM pg_proc, wanted
-        WHERE proacl IS NOT NULL AND everything
+    UNION ALL SELECT 5, 'pg_proc'::regclass, oid, 0, 'f', CASE prokind WHEN 'p' THEN 'PROCEDURE ' ELSE 'FUNCTION ' END || oid::regprocedure, NULL,
+        proowner, proacl FROM pg_proc, wanted WHERE proacl IS NOT NULL AND pronamespace IN (SELECT oid FROM lasting)
     UNION ALL SELECT 5, 0, oid, 0, 'l', format('LANGUAGE %I', lanname), NULL, lanowner, lanacl FROM pg_language, wanted WHERE everything
     UNION ALL SELECT 5, 0, oid, 0, 't', format('TABLESPACE %I', spcname), NULL, spcowner, spcacl FROM pg_tablespace, wanted WHERE roles
     UNION ALL SELECT 5, 0, oid, 0, 'p', format('PARAMETER %I', parname), NULL, 10, paracl FROM pg_parameter_acl, wanted WHERE roles),

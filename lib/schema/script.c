@@ -99,11 +99,30 @@ static status pass_comments(struct script *s)
     }
 }
 
+static bool has_word_at(slice text, size_t at, const char *word)
+{
+    size_t end = at + strlen(word);
+
+    return end <= text.size && memcmp(text.data + at, word, end - at) == 0 &&
+           (at == 0 || ascii_is_space(text.data[at - 1])) &&
+           (end == text.size || strchr(" \t\r\n;,):", text.data[end]) != NULL);
+}
+
+/* The statements between BEGIN ATOMIC and its END belong to one CREATE. Dumps print keywords in capitals,
+ * and quote a name that has any. */
+static void count_blocks(slice text, size_t at, size_t *blocks)
+{
+    if (has_word_at(text, at, "BEGIN ATOMIC") || (*blocks > 0 && has_word_at(text, at, "CASE")))
+        ++*blocks;
+    else if (*blocks > 0 && has_word_at(text, at, "END"))
+        --*blocks;
+}
+
 /* Move the statement to s->text, and leave s->rest at its semicolon or at a backslash. */
 static status read_statement(struct script *s)
 {
     struct sql_scan scan = {0};
-    size_t          brackets = 0;
+    size_t          brackets = 0, blocks = 0;
 
     for (uint64_t line = s->line; s->rest.size > 0;) {
         size_t start = s->text.size;
@@ -118,7 +137,9 @@ static status read_statement(struct script *s)
 
             brackets += c == '(';
             brackets -= c == ')' && brackets > 0;
-            if (c == '\\' || (c == ';' && brackets == 0)) {
+            if (brackets == 0)
+                count_blocks(buf_slice(&s->text), at, &blocks);
+            if (c == '\\' || (c == ';' && brackets == 0 && blocks == 0)) {
                 s->rest = slice_from(s->rest, at - start);
                 buf_cut(&s->text, ascii_trim(slice_make(s->text.data, at)).size);
                 return STATUS_OK;

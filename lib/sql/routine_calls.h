@@ -7,6 +7,10 @@
 struct fn_call;
 struct language; /* routine/language.h */
 
+/* As upkeep.table: functions run as upkeep.owner, and nothing else changes. For the actions of foreign
+ * keys. */
+#define UPKEEP_ROLE_ONLY UINT32_MAX
+
 /* The owner of a context has one, zeroed at first. Copies of the context share it. */
 struct routine_state {
     struct routine_cache *cache;

@@ -363,7 +363,9 @@ static status restore(struct restore *r, const struct transfer_options *o)
     for (size_t i = 0; i < r->jobs.count; i++) {
         TRY_RETURN(server_connect(o, &r->jobs.conns[i]));
         TRY_RETURN(connect_query(
-            conns[i], "SET standard_conforming_strings = on; SET client_min_messages = warning",
+            conns[i],
+            "SET standard_conforming_strings = on; SET client_min_messages = warning; "
+            "SET check_function_bodies = off",
             NULL));
     }
     TRY_RETURN(connect_query(

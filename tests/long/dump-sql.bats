@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load ../programs/common
 load ../programs/dumps
+load ../programs/routines
 
 setup() { cd "$BATS_TEST_TMPDIR" || return; }
 
@@ -87,7 +88,7 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
 @test "an object of an unknown kind is an error" {
     start_postgres
     local n=0 statement
-    for statement in "create function f() returns int language sql as 'select 1'" 'create table p (n int) partition by list (n)' \
+    for statement in 'create cast (int as date) with inout' 'create table p (n int) partition by list (n)' \
         'create table a (); create table b () inherits (a)' 'create publication p' 'select lo_create(0)' 'create type shell'; do
         in_postgres run_sql -U postgres -d postgres -c "create database d$((++n))" -c "\\connect d$n" -c "$statement"
         PGUSER=postgres in_postgres run -1 --separate-stderr linera-dump schema "d$n"
@@ -143,4 +144,23 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
     [[ $status -eq 0 || $stderr == *'relation "a" already exists' ]]
     [ "$(PGDATABASE=copy q 'select count(*), count(distinct i) from (table a union all select -i, pad from b) t')" = '50000|50000' ]
     linera-dump schema --diff postgres copy
+}
+
+@test "psql and pg_dump show routines as PostgreSQL does, and both kinds of dump load on both sides" {
+    needs_psql_15
+    cd "$BATS_TEST_TMPDIR"
+    start_node
+    start_postgres
+    load_routines
+    in_postgres run_sql -c 'create database theirs'
+    in_postgres run_sql -d theirs -f "$ROOT/tests/programs/sql/routines.sql"
+    printf '%s\n' '\df' '\df+ lib.*' '\df+ names' '\dfp' '\da lib.*' '\sf add_item' '\sf+ lib.label' '\sf names' '\d item' '\d+ doubled' >meta.sql
+    diff <(in_postgres psql -X -d theirs -f meta.sql 2>&1) <(psql -X -d every -f meta.sql 2>&1)
+    diff <(in_postgres portable theirs) <(portable every)
+    dump every >plain.sql
+    restore_plain plain plain.sql
+    works plain
+    moves_to_postgres every
+    comes_back every
+    works every2
 }

@@ -64,6 +64,28 @@ static const struct form {
       {{"WITH x AS (" ADD_A ") " LOAD_B}, true},
 };
 
+/* The same through routines. The last two forms commit between their two writes. */
+#define ROUTINES                                                                                   \
+    "CREATE OR REPLACE FUNCTION add_a() RETURNS void LANGUAGE sql AS $$" ADD_A "$$;"               \
+    "CREATE OR REPLACE FUNCTION add_b() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN " ADD_B ";"    \
+    " RETURN NULL; END$$;"                                                                         \
+    "CREATE OR REPLACE TRIGGER add_b AFTER UPDATE ON c FOR EACH ROW EXECUTE FUNCTION add_b();"     \
+    "CREATE OR REPLACE PROCEDURE add_both(commits bool) LANGUAGE plpgsql AS $$BEGIN"               \
+    " BEGIN PERFORM add_a(); RAISE 'undo'; EXCEPTION WHEN others THEN PERFORM add_a(); END;"       \
+    " IF commits THEN COMMIT; END IF; " TOUCH_C "; END$$"
+#define TOUCH_C "UPDATE c SET n = n + 1"
+
+static const struct form routine_forms[] = {
+    {{"BEGIN", "SELECT add_a()", TOUCH_C, "COMMIT"}, false},
+    {{"WITH x AS (" TOUCH_C ") SELECT add_a()"}, true},
+    {{"BEGIN", "SELECT 1", "CALL add_both(false)", "COMMIT"}, true},
+    {{"CALL add_both(false)"}, false},
+    {{"CALL add_both(true)"}, true},
+    {{"DO $$BEGIN CALL add_both(true); END$$"}, false},
+};
+
+enum load { PLAIN, LARGE, THROUGH_ROUTINES };
+
 struct scene {
     struct control_world *w;
     struct sim           *sim;
@@ -72,8 +94,10 @@ struct scene {
     const char           *sql; /* that the client waits for; NULL: none */
     bool                  is_extended, is_cut_off;
     bool                  departs; /* transactions ship because their first statement is large */
+    bool                  calls_routines;
     struct control_node  *twin;
     bool                  has_committed[CASES]; /* as the client was told */
+    bool                  has_two_commits[CASES];
 };
 
 static struct {
@@ -286,12 +310,27 @@ static void arrange(struct scene *s, enum fault f, int second_range)
     run(s, "SELECT FROM a, b"); /* the twin learns where they are */
 }
 
+static const struct form *choose_form(struct scene *s, int k)
+{
+    size_t i;
+
+    if (s->departs)
+        return &large_forms[sim_rand_below(s->sim, ARRAY_LEN(large_forms))];
+    if (!s->calls_routines)
+        return &forms[sim_rand_below(s->sim, ARRAY_LEN(forms))];
+    if (k % 3 == 0) { /* made, and then replaced */
+        run(s, "CREATE TABLE IF NOT EXISTS c AS SELECT 0 AS n");
+        run(s, "%s", ROUTINES);
+    }
+    i = sim_rand_below(s->sim, ARRAY_LEN(routine_forms));
+    s->has_two_commits[k] = i >= ARRAY_LEN(routine_forms) - 2;
+    return &routine_forms[i];
+}
+
 /* Whether the client is told nothing but the truth. */
 static bool run_case(struct scene *s, int k, enum fault f, int second_range)
 {
-    const struct form *form = s->departs
-                                  ? &large_forms[sim_rand_below(s->sim, ARRAY_LEN(large_forms))]
-                                  : &forms[sim_rand_below(s->sim, ARRAY_LEN(forms))];
+    const struct form *form = choose_form(s, k);
     const char        *sqlstate = NULL;
     size_t             count = 0, struck;
     uint64_t           over_us = 0;
@@ -323,6 +362,8 @@ static bool run_case(struct scene *s, int k, enum fault f, int second_range)
     totals.committed += sqlstate == NULL;
     totals.refused += sqlstate != NULL;
     is_true = sqlstate == NULL || (f != STOP && strcmp(sqlstate, "40001") == 0);
+    /* A procedure cannot go on elsewhere behind its first commit. */
+    is_true = is_true || (s->has_two_commits[k] && strcmp(sqlstate, "08007") == 0);
     if (!is_true)
         fprintf(stderr, "case %d, fault %d, %s: %s %s\n", k, f, form->steps[struck], sqlstate,
                 pg_message(s->pg));
@@ -344,7 +385,7 @@ static bool tables_agree(struct scene *s)
         int in_a = run(s, "SELECT n FROM a WHERE k = %d FOR UPDATE", k);
         int in_b = run(s, "SELECT count(*) FROM b WHERE k = %d", k);
 
-        if (in_a == s->has_committed[k] && in_b == in_a)
+        if (in_b == s->has_committed[k] && (in_a == in_b || (in_a == 1 && s->has_two_commits[k])))
             continue;
         fprintf(stderr, "case %d: told %d, but the tables have %d and %d\n", k, s->has_committed[k],
                 in_a, in_b);
@@ -354,14 +395,15 @@ static bool tables_agree(struct scene *s)
 }
 
 /* With even seeds the two tables lie in two ranges. */
-static bool scene_fails(uint64_t seed, uint32_t bug, bool departs)
+static bool scene_fails(uint64_t seed, uint32_t bug, enum load load)
 {
     struct scene        s;
     struct sql_counters counters;
     bool                is_true = true;
 
     scene_open(&s, seed, bug);
-    s.departs = departs;
+    s.departs = load == LARGE;
+    s.calls_routines = load == THROUGH_ROUTINES;
     if (seed % 2 == 0)
         insist(&s, "POST /api/v1/ranges/split\n{\"table\":\"b\"}");
     for (int k = 0; k < CASES; k++)
@@ -376,17 +418,17 @@ static bool scene_fails(uint64_t seed, uint32_t bug, bool departs)
 
 static bool fails(uint64_t seed, uint32_t bug)
 {
-    return scene_fails(seed, bug, false);
+    return scene_fails(seed, bug, PLAIN);
 }
 
-static void run_seeds(bool departs)
+static void run_seeds(enum load load)
 {
     unsigned long long from, to;
 
     memset(&totals, 0, sizeof totals);
     (void)test_seed_range(&from, &to, SEEDS);
     for (unsigned long long seed = from; test_at_seed(seed, to); seed++)
-        if (scene_fails(seed, 0, departs))
+        if (scene_fails(seed, 0, load))
             fail_seed(seed, "%s", "a client was not told the truth");
     printf("%u committed, %u refused; %u twins were lost after an answer\n", totals.committed,
            totals.refused, totals.lost);
@@ -396,13 +438,19 @@ static void run_seeds(bool departs)
 static void commits(void **state)
 {
     (void)state;
-    run_seeds(false);
+    run_seeds(PLAIN);
 }
 
 static void large_commits(void **state)
 {
     (void)state;
-    run_seeds(true);
+    run_seeds(LARGE);
+}
+
+static void routine_commits(void **state)
+{
+    (void)state;
+    run_seeds(THROUGH_ROUTINES);
 }
 
 static void planted(void **state)
@@ -702,6 +750,7 @@ int main(void)
         T("a commit whose twin is lost is reported truly, and runs once", commits),
         T("a large first statement runs at the leaseholder of its tables", large_statements),
         T("a transaction that begins so is reported truly, and runs once", large_commits),
+        T("what functions, triggers and procedures write is written once", routine_commits),
         T("a transaction that a late request has run again does not commit", late_first_request),
         T("a commit behind COPY tells home the rest of its query", rest_behind_copy),
         T("planted bugs are noticed", planted),

@@ -9,6 +9,8 @@
 #include "control/cursor.h"
 #include "control/tables.h"
 #include "range/keys.h"
+#include "sql/session/session.h"
+#include "sql/statement/background.h"
 #include "sql/table/table_check.h"
 
 struct step {
@@ -184,6 +186,7 @@ static status check_indexes(struct step *p, uint64_t oid_min)
     *c = (struct table_check){.env = p->plane->env,
                               .catalog = p->plane->catalog,
                               .txns = p->plane->txns,
+                              .routines = sql_server_background(p->plane->sql)->routines,
                               .database_oid = t.database_oid,
                               .table_oid = t.oid,
                               .index_oid = t.index_oid};

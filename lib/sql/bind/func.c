@@ -789,7 +789,8 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
     e->call.fn = f;
     e->call.args = args;
     e->call.arg_count = count;
-    e->call.variadic_array = f->user != NULL ? f->variadic && c->count >= count : c->n->func_variadic;
+    e->call.variadic_array =
+        f->user != NULL ? f->variadic && c->count >= count : c->n->func_variadic;
     if (!m->expanded && (c->named_count > 0 || c->count < count)) {
         e->call.written = m->places;
         e->call.written_count = c->count;

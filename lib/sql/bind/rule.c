@@ -208,7 +208,7 @@ status rule_finish_statement(struct binder *b, const PgQuery__Node *n, struct qu
         TRY_RETURN(sets_as_written(b, q->tables[q->target_table]->table,
                                    n->update_stmt->target_list, n->update_stmt->n_target_list,
                                    &q->assignments, &q->assignment_count));
-    return b->rule_scope != NULL ? use_real_target(b, q) : STATUS_OK;
+    return use_real_target(b, q);
 }
 
 /* ---- binding ---- */

@@ -1,6 +1,8 @@
 #include "sql/catalog/regtypes.h"
 
 #include "base/ascii.h"
+#include "env/env.h"
+#include "sql/catalog/routine.h"
 #include "sql/func/function.h"
 #include "sql/types/keywords.h"
 #include "sql/types/ops.h"
@@ -245,45 +247,79 @@ static slice without_schema(slice name)
     return slice_starts_with(name, SLICE_LIT("pg_catalog.")) ? slice_from(name, 11) : name;
 }
 
-static status find_function(struct arena *a, slice text, uint32_t *oid)
+/* `types` NULL: any. */
+static bool takes(const struct function *f, const uint32_t *types, size_t count)
+{
+    size_t inputs = 0;
+
+    for (size_t i = 0; types != NULL && i < f->arg_count; i++) {
+        if (f->user != NULL && f->user->routine->kind == ROUTINE_PROCEDURE &&
+            !arg_is_input(&f->user->routine->args[i]))
+            continue;
+        if (inputs == count || f->arg_types[i] != types[inputs++])
+            return false;
+    }
+    return types == NULL || inputs == count;
+}
+
+/* *found: how many the name and the types can mean. *oid is the first on the search path. */
+static status find_functions(struct sql_context *c, struct arena *a, slice text,
+                             const uint32_t *types, size_t type_count, uint32_t *oid, size_t *found)
 {
     struct reg_name               name;
-    const struct function *const *found;
-    size_t                        count = 0;
+    struct routines               routines = {0};
+    const struct function *const *builtin;
+    const char                   *schema;
+    size_t                        count;
 
     TRY_RETURN(reg_name_parse(a, text, &name));
-    if (name.count == 1 || (name.count == 2 && strcmp(name.parts[0], "pg_catalog") == 0)) {
-        found = functions_by_name(slice_cstr(name.parts[name.count - 1]), &count);
-        if (count == 1)
-            *oid = found[0]->oid;
+    schema = name.count > 1 ? name.parts[name.count - 2] : NULL;
+    builtin = functions_by_name(slice_cstr(name.parts[name.count - 1]), &count);
+    if (c != NULL && c->catalog != NULL &&
+        (count == 0 || catalog_knows_routine(c->catalog, name.parts[name.count - 1])))
+        TRY_RETURN(
+            catalog_find_routines(c->catalog, a, schema, name.parts[name.count - 1], &routines));
+    *found = 0;
+    for (size_t i = 0; i < count && (schema == NULL || strcmp(schema, "pg_catalog") == 0); i++)
+        if (takes(builtin[i], types, type_count) && (*found)++ == 0)
+            *oid = builtin[i]->oid;
+    for (size_t i = 0; i < routines.count; i++) {
+        const struct named_desc *n = routines.items[i].named;
+
+        if (!takes(routine_as_function(a, n), types, type_count) ||
+            (schema == NULL && !catalog_routine_is_visible(c->catalog, n)))
+            continue;
+        *oid = n->oid;
+        ++*found;
     }
-    if (count == 0)
-        return status_new(ST_UNDEFINED_FUNCTION, "function \"%.*s\" does not exist",
-                          SLICE_FMT(text));
-    if (count > 1)
+    return STATUS_OK;
+}
+
+static status no_function(slice text)
+{
+    return status_new(ST_UNDEFINED_FUNCTION, "function \"%.*s\" does not exist", SLICE_FMT(text));
+}
+
+static status find_function(struct sql_context *c, struct arena *a, slice text, uint32_t *oid)
+{
+    size_t found;
+
+    TRY_RETURN(find_functions(c, a, text, NULL, 0, oid, &found));
+    if (found > 1)
         return status_new(ST_AMBIGUOUS_FUNCTION, "more than one function named \"%.*s\"",
                           SLICE_FMT(text));
-    return STATUS_OK;
+    return found == 0 ? no_function(text) : STATUS_OK;
 }
 
 static status find_procedure(struct sql_context *c, struct arena *a, slice text, uint32_t *oid)
 {
-    uint32_t                      types[FUNCTION_ARGS_MAX];
-    size_t                        arg_count, count;
-    slice                         name;
-    const struct function *const *found;
+    uint32_t types[FUNCTION_ARGS_MAX];
+    size_t   count, found;
+    slice    name;
 
-    TRY_RETURN(parse_signature(c, a, text, &name, types, ARRAY_LEN(types), &arg_count));
-    found = functions_by_name(without_schema(name), &count);
-    for (size_t i = 0; i < count; i++) {
-        if (found[i]->arg_count == arg_count &&
-            (arg_count == 0 ||
-             memcmp(found[i]->arg_types, types, arg_count * sizeof *types) == 0)) {
-            *oid = found[i]->oid;
-            return STATUS_OK;
-        }
-    }
-    return status_new(ST_UNDEFINED_FUNCTION, "function \"%.*s\" does not exist", SLICE_FMT(text));
+    TRY_RETURN(parse_signature(c, a, text, &name, types, ARRAY_LEN(types), &count));
+    TRY_RETURN(find_functions(c, a, name, types, count, oid, &found));
+    return found == 0 ? no_function(text) : STATUS_OK;
 }
 
 static status find_operator_name(slice text, uint32_t *oid)
@@ -374,7 +410,7 @@ status reg_find(struct sql_context *c, struct arena *a, uint32_t type, slice tex
     case OID_REGTYPE:
         return reg_type_parse(c, a, text, oid, &typmod);
     case OID_REGPROC:
-        return find_function(a, text, oid);
+        return find_function(c, a, text, oid);
     case OID_REGPROCEDURE:
         return find_procedure(c, a, text, oid);
     case OID_REGOPER:
@@ -426,6 +462,24 @@ static bool output_function(uint32_t oid, bool with_types, struct buf *out)
     return true;
 }
 
+static bool output_routine(struct sql_context *c, uint32_t oid, bool with_types, struct buf *out)
+{
+    const struct named_desc *n = c != NULL ? catalog_pin_routine(c->catalog, oid) : NULL;
+    struct routines          namesakes = {0};
+    size_t                   builtin;
+
+    if (n == NULL)
+        return false;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+
+    (void)functions_by_name(slice_cstr(n->name), &builtin);
+    st_clear(catalog_find_routines(c->catalog, a, NULL, n->name, &namesakes));
+    buf_append_cstr(out, with_types
+                             ? routine_signature(c->catalog, a, n)
+                             : routine_name(c->catalog, a, n, builtin + namesakes.count > 1));
+    return true;
+}
+
 static bool output_operator(uint32_t oid, bool with_types, struct buf *out)
 {
     const struct operator_def *op = operator_by_oid(oid);
@@ -455,7 +509,8 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
         return STATUS_OK;
     case OID_REGPROC:
     case OID_REGPROCEDURE:
-        *found = output_function(oid, type == OID_REGPROCEDURE, out);
+        *found = output_function(oid, type == OID_REGPROCEDURE, out) ||
+                 output_routine(c, oid, type == OID_REGPROCEDURE, out);
         return STATUS_OK;
     case OID_REGOPER:
     case OID_REGOPERATOR:
@@ -469,7 +524,8 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
 static bool may_be_renamed(uint32_t type, uint32_t oid)
 {
     return type == OID_REGCLASS || type == OID_REGNAMESPACE || type == OID_REGROLE ||
-           (type == OID_REGTYPE && type_oid_is_user(oid));
+           ((type == OID_REGTYPE || type == OID_REGPROC || type == OID_REGPROCEDURE) &&
+            type_oid_is_user(oid));
 }
 
 status reg_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)

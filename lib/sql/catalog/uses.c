@@ -36,7 +36,8 @@ static void note_text(struct search *s, enum use_part part, uint32_t sub, const 
     uint32_t oid;
 
     for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
-        if (strncmp(at, "regtype", strlen("regtype")) == 0)
+        if (strncmp(at, "regtype", strlen("regtype")) == 0 ||
+            strncmp(at, "regproc", strlen("regproc")) == 0)
             note(s, part, sub, type_oid_is_user(oid) ? oid : 0);
     while ((oid = stored_text_next_object(&text)) != 0) {
         const char *behind = text + strspn(text, "0123456789");

@@ -262,12 +262,15 @@ status copier_copy_rows(struct sql_context *c, struct arena *a, struct reference
     uint32_t                    database = catalog_view_enter(c->catalog, to->database_oid);
     uint32_t                    user_oid = c->user_oid;
     const char                 *user = c->user;
+    struct upkeep               upkeep = c->upkeep;
     status                      st;
 
+    c->upkeep = (struct upkeep){to->oid, to->owner_oid};
     c->user_oid = to->owner_oid;
     c->user = arena_strdup(a, catalog_peek_role(c->catalog, to->owner_oid)->name);
     st = copy_with_ids(&x, from, to);
     buf_deinit(&x.key);
+    c->upkeep = upkeep;
     c->user_oid = user_oid;
     c->user = user;
     (void)catalog_view_enter(c->catalog, database);

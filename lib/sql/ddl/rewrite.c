@@ -24,13 +24,16 @@ status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct ta
 static status read_piece(const struct ddl *d, const struct table_desc *t, struct table_piece *piece,
                          bool catches_up, table_row_fn *fn, void *arg)
 {
+    struct upkeep upkeep = d->c->upkeep;
     struct table *table;
     status        st;
 
     TRY_RETURN(ddl_open_table(d, t, &table));
     st = catches_up ? table_catch_up(table) : STATUS_OK;
+    d->c->upkeep = (struct upkeep){t->oid, t->owner_oid}; /* checks and indexes are the owner's */
     if (st_ok(st))
         st = table_read_piece(table, piece, NULL, fn, arg);
+    d->c->upkeep = upkeep;
     table_close(table);
     return st;
 }
@@ -489,16 +492,12 @@ status rewrite_table(const struct ddl *d, const struct table_desc *before,
                      const struct table_desc *after, struct expr **computed)
 {
     struct writer w = {0};
-    struct upkeep upkeep = d->c->upkeep;
     status        st;
 
     ASSERT(before->storage_id != after->storage_id);
     TRY_RETURN(storage_is_new(d, after));
     TRY_RETURN(writer_open(d, before, after, computed, &w));
-    /* The new rows get the owner's checks and indexes. */
-    d->c->upkeep = (struct upkeep){after->oid, after->owner_oid};
     st = read_piece(d, before, &w.piece, true, write_row, &w);
-    d->c->upkeep = upkeep;
     if (d->c->sequences != NULL)
         sequence_drop_unused(d->c->sequences);
     table_close(w.table);

@@ -23,6 +23,11 @@ struct outside {
     size_t                     path_count;
 };
 
+static bool is_for_table(const struct outside *outside)
+{
+    return outside->upkeep.table != 0 && outside->upkeep.table != UPKEEP_ROLE_ONLY;
+}
+
 /* ---- the role ---- */
 
 bool routines_fix_role(const struct sql_context *c)
@@ -48,11 +53,12 @@ static status take_role(struct frame *f, const struct outside *outside)
     uint32_t                oid = is_definer ? f->routine->private->owner : outside->upkeep.owner;
     const struct role_desc *role;
 
-    if (outside->upkeep.table != 0) {
+    if (is_for_table(outside)) {
         f->private->is_restricted = true;
         f->private->kept_table = outside->upkeep.table;
-    } else if (outside->upkeep.owner != 0 ||
-               (c->host == NULL && f->outer == NULL && c->user_oid == OID_ROLE_BOOTSTRAP)) {
+    } else if (outside->upkeep.table == 0 &&
+               (outside->upkeep.owner != 0 ||
+                (c->host == NULL && f->outer == NULL && c->user_oid == OID_ROLE_BOOTSTRAP))) {
         return status_new(ST_FEATURE_NOT_SUPPORTED, "function %s cannot be called here",
                           f->routine->signature);
     }
@@ -131,7 +137,7 @@ static void name_generation(struct frame *f, struct outside *outside)
     struct routine_private *r = f->routine->private;
     uint64_t                outer = outside->generation + 1;
 
-    if (outside->upkeep.table != 0)
+    if (is_for_table(outside))
         outer = hash_u64(outer) + outside->upkeep.table;
     if (r->outer_generation != outer) {
         r->outer_generation = outer;
@@ -147,7 +153,7 @@ static status take_settings(struct frame *f, struct outside *outside)
     struct stored_setting     *list = d->settings;
     size_t                     count = d->setting_count;
 
-    if (outside->upkeep.table != 0) {
+    if (is_for_table(outside)) {
         list = ARENA_ARRAY(f->arena, struct stored_setting, ++count);
         list[0] =
             (struct stored_setting){0, "search_path", path_for_upkeep(f, outside->upkeep.table)};
@@ -169,8 +175,7 @@ static void restore_settings(struct frame *f, const struct outside *outside, boo
     bool                has_changed = c->settings.generation != outside->inner_generation;
 
     if (c->host != NULL)
-        c->host->restore_settings(c, &outside->settings,
-                                  has_succeeded && outside->upkeep.table == 0);
+        c->host->restore_settings(c, &outside->settings, has_succeeded && !is_for_table(outside));
     else
         catalog_view_set_search_path(c->catalog, outside->path, outside->path_count);
     if (has_changed) /* the numbers behind its own are used up */

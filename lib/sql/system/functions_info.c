@@ -5,6 +5,7 @@
 #include "sql/facts.h"
 #include "sql/access/access.h"
 #include "sql/catalog/policy.h"
+#include "sql/system/routines.h"
 #include "sql/system/rows.h"
 #include "sql/catalog/search.h"
 #include "sql/sequence/sequence.h"
@@ -462,30 +463,40 @@ static const char *arguments(struct arena *a, const struct function *f, bool out
     return arena_strdup(a, buf_cstr(&text));
 }
 
+static status answer_arguments(struct fn_call *call, uint32_t oid, bool is_whole, datum *out,
+                               bool *null)
+{
+    const struct named_desc *n = catalog_pin_routine(call->context->catalog, oid);
+    const struct function   *f = function_by_oid(oid);
+    const char              *text = f != NULL ? arguments(call->arena, f, is_whole) : NULL;
+
+    if (n != NULL)
+        TRY_RETURN(
+            print_routine_arguments(call->context, call->arena, n->routine, is_whole, &text));
+    out_text(call, out, null, text);
+    return STATUS_OK;
+}
+
 FN(pg_get_function_arguments)
 {
-    const struct function *f = function_by_oid((uint32_t)args[0].i);
-
-    out_text(call, out, null, f == NULL ? NULL : arguments(call->arena, f, true));
-    return STATUS_OK;
+    return answer_arguments(call, (uint32_t)args[0].i, true, out, null);
 }
 
 FN(pg_get_function_identity_arguments)
 {
-    const struct function *f = function_by_oid((uint32_t)args[0].i);
-
-    out_text(call, out, null, f == NULL ? NULL : arguments(call->arena, f, false));
-    return STATUS_OK;
+    return answer_arguments(call, (uint32_t)args[0].i, false, out, null);
 }
 
 FN(pg_get_function_result)
 {
-    const struct function *f = function_by_oid((uint32_t)args[0].i);
+    const struct named_desc *n = catalog_pin_routine(call->context->catalog, (uint32_t)args[0].i);
+    const struct function   *f = function_by_oid((uint32_t)args[0].i);
 
     out_text(call, out, null,
-             f == NULL ? NULL
-                       : arena_printf(call->arena, "%s%s", f->returns_set ? "SETOF " : "",
-                                      type_format(call->arena, f->result_type, -1)));
+             n != NULL   ? print_routine_result(call->context, call->arena, n->routine)
+             : f == NULL ? NULL
+                         : arena_printf(call->arena, "%s%s", f->returns_set ? "SETOF " : "",
+                                        type_format(call->arena, f->result_type, -1)));
     return STATUS_OK;
 }
 

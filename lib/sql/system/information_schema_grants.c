@@ -1,6 +1,7 @@
 /* information_schema's views of roles and privileges. A user sees the grants that it has made or
  * received; the views named ..._privileges show those to PUBLIC too. */
 #include "sql/access/securable.h"
+#include "sql/catalog/routine.h"
 #include "sql/system/rows.h"
 #include "sql/func/function.h"
 
@@ -110,7 +111,9 @@ static status scan_relations(struct rows *r, enum acl_kind kind, bool shows_publ
 
 static status scan_functions(struct rows *r, enum acl_kind kind, bool shows_public)
 {
-    const struct function *f;
+    const struct function    *f;
+    const struct named_desc **routines;
+    size_t                    count;
 
     TRY_RETURN(catalog_view_prove(r->v));
     for (size_t i = 0; (f = function_at(i)) != NULL; i++) {
@@ -122,6 +125,18 @@ static status scan_functions(struct rows *r, enum acl_kind kind, bool shows_publ
                             .name_count = NAMES_MAX};
 
         TRY_RETURN(grant_rows(r, &l, list_of(r, kind, f->oid, 0), OID_ROLE_BOOTSTRAP));
+    }
+    TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_ROUTINE, &routines, &count));
+    for (const struct named_desc **n = routines; n < routines + count; n++) {
+        const char    *schema = row_schema_name(r, (*n)->schema_oid);
+        struct listing l = {.shows_public = shows_public,
+                            .privileges = ACL_EXECUTE,
+                            .names = {r->c->database, schema,
+                                      arena_printf(r->a, "%.52s_%u", (*n)->name, (*n)->oid),
+                                      r->c->database, schema, (*n)->name},
+                            .name_count = NAMES_MAX};
+
+        TRY_RETURN(grant_rows(r, &l, list_of(r, kind, (*n)->oid, 0), (*n)->owner_oid));
     }
     return STATUS_OK;
 }

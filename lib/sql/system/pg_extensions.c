@@ -2,6 +2,7 @@
 #include "sql/system/pg_extensions.h"
 
 #include "sql/catalog/builtin/index_class.h"
+#include "sql/catalog/routine.h"
 #include "sql/extension/members.h"
 #include "sql/func/implement.h"
 #include "sql/search/objects.h"
@@ -192,8 +193,10 @@ static status describe(struct fn_call *call, int64_t class, uint32_t oid, struct
     case IN_PG_TYPE:
         return type_by_oid(oid) != NULL ? put_as(call, "type ", OID_REGTYPE, oid, out) : STATUS_OK;
     case IN_PG_PROC:
-        return function_by_oid(oid) != NULL ? put_as(call, "function ", OID_REGPROCEDURE, oid, out)
-                                            : STATUS_OK;
+        return function_by_oid(oid) != NULL ||
+                       catalog_pin_routine(call->context->catalog, oid) != NULL
+                   ? put_as(call, "function ", OID_REGPROCEDURE, oid, out)
+                   : STATUS_OK;
     case IN_PG_OPERATOR:
         return operator_by_oid(oid) != NULL ? put_as(call, "operator ", OID_REGOPERATOR, oid, out)
                                             : STATUS_OK;

@@ -1,5 +1,6 @@
 /* Databases, schemas, and what there is one of: pg_namespace, pg_database, pg_shdescription,
  * pg_tablespace, pg_language, and views over the list of tables. */
+#include "sql/catalog/routine.h"
 #include "sql/system/aclitem.h"
 
 enum { ENCODING_UTF8 = 6 };
@@ -102,15 +103,15 @@ status scan_pg_language(struct rows *r)
     static const struct {
         uint32_t    oid;
         const char *name;
-    } languages[] = {{12, "internal"}, {13, "c"}, {14, "sql"}};
+    } languages[] = {{12, "internal"}, {13, "c"}, {14, "sql"}, {OID_LANGUAGE_PLPGSQL, "plpgsql"}};
 
     for (size_t i = 0; i < ARRAY_LEN(languages); i++) {
         row_begin(r);
         row_int(r, COLUMN_AT(pg_language, oid), languages[i].oid);
         row_text(r, COLUMN_AT(pg_language, lanname), languages[i].name);
         row_int(r, COLUMN_AT(pg_language, lanowner), OID_ROLE_BOOTSTRAP);
-        row_bool(r, COLUMN_AT(pg_language, lanispl), false);
-        row_bool(r, COLUMN_AT(pg_language, lanpltrusted), languages[i].oid == OID_LANGUAGE_SQL);
+        row_bool(r, COLUMN_AT(pg_language, lanispl), languages[i].oid == OID_LANGUAGE_PLPGSQL);
+        row_bool(r, COLUMN_AT(pg_language, lanpltrusted), languages[i].oid >= OID_LANGUAGE_SQL);
         TRY_RETURN(
             row_acl_of(r, COLUMN_AT(pg_language, lanacl), ACL_ON_LANGUAGE, languages[i].oid, 0));
         row_int(r, COLUMN_AT(pg_language, lanplcallfoid), 0);

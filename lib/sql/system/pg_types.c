@@ -4,6 +4,7 @@
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named.h"
 #include "sql/func/function.h"
+#include "sql/system/routines.h"
 
 /* The members of an extension do where it has been created. */
 static bool exists(const struct rows *r, uint32_t oid)
@@ -87,7 +88,7 @@ status scan_pg_proc(struct rows *r)
     for (size_t i = 0; (f = function_at(i)) != NULL; i++)
         if (rows_want_int(r, COLUMN_AT(pg_proc, oid), f->oid) && exists(r, f->oid))
             TRY_RETURN(proc_row(r, f));
-    return STATUS_OK;
+    return routine_proc_rows(r);
 }
 
 status scan_pg_aggregate(struct rows *r)
@@ -112,7 +113,7 @@ status scan_pg_aggregate(struct rows *r)
         row_int(r, COLUMN_AT(pg_aggregate, aggtranstype), OID_INTERNAL);
         TRY_RETURN(row_end(r));
     }
-    return STATUS_OK;
+    return routine_aggregate_rows(r);
 }
 
 /* ---- pg_operator, pg_cast ---- */

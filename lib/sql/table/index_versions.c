@@ -268,17 +268,34 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     return STATUS_OK;
 }
 
+static bool lacks_routine(struct expr **e, void *ctx)
+{
+    return *e == NULL || ((expr_function(*e) == NULL || expr_function(*e)->user == NULL) &&
+                          expr_walk_children(*e, lacks_routine, ctx));
+}
+
+/* A user's function may be replaced, or be less immutable than it says. */
+static bool calls_routine(struct index_layout *ix)
+{
+    bool calls = !lacks_routine(&ix->predicate, NULL);
+
+    for (size_t i = 0; i < ix->part_count; i++)
+        calls |= !lacks_routine(&ix->parts[i].expression, NULL);
+    return calls;
+}
+
 /* Equal versions prove nothing: a node with others may have written entries. Only Unicode's tables
  * are trusted then, so that lower(email) costs nothing: an update changes only new characters. */
 void index_versions_judge(struct sql_context *c, struct arena *a, struct index_layout *ix)
 {
     struct needs n = needs_of(a, ix);
 
-    ix->may_be_stale = ix->is_outdated = has_older_results(c, ix);
+    ix->is_outdated = has_older_results(c, ix);
+    ix->may_be_stale = ix->is_outdated || calls_routine(ix);
     if (n.count == 0 || ix->is_outdated)
         return;
     ix->may_be_stale = library_changes(c, a, ix->desc->versions, &ix->is_outdated) != NULL ||
-                       n.count > 1 || strcmp(n.names[0], UNICODE) != 0 ||
+                       ix->may_be_stale || n.count > 1 || strcmp(n.names[0], UNICODE) != 0 ||
                        index_is_inverted(ix->desc);
     ix->is_outdated |= n.has_stale_collator;
 }

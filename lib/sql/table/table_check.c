@@ -7,6 +7,7 @@
 
 #include "env/env.h"
 #include "sql/eval/services.h"
+#include "sql/routine_calls.h"
 #include "sql/table/table_internal.h"
 #include "sql/types/timezone.h"
 
@@ -316,9 +317,12 @@ static status with_table(struct checker *k,
     TRY(st, catalog_hold_by_oid(x->catalog, k->c->table_oid, HOLD_READ, &d), done);
     options.as_of = txn_read_ts(holder);
     TRY(st, txn_begin(k->c->txns, &options, &x->txn), done);
+    x->upkeep = d != NULL ? (struct upkeep){d->oid, d->owner_oid} : (struct upkeep){0};
     st = fn(k, d);
 done:
     table_close(k->t);
+    if (x->routines != NULL)
+        x->routines->forget(x);
     txn_free(x->txn);
     txn_rollback(holder);
     catalog_view_close(x->catalog);
@@ -341,6 +345,8 @@ status table_check(struct arena *a, struct table_check *c)
         .arena = arena_new(env_heap(c->env), NULL),
         .context = {.env = c->env,
                     .services = &sql_services,
+                    .routines = c->routines,
+                    .routine_state = &(struct routine_state){0},
                     .time_zones = time_zones_new(env_heap(c->env)),
                     .settings = {.extra_float_digits = 1, .standard_conforming_strings = true},
                     .database = "",

@@ -20,11 +20,12 @@ struct index_difference {
 };
 
 struct table_check {
-    struct env        *env;
-    struct catalog    *catalog;
-    struct txn_system *txns;
-    uint32_t           database_oid, table_oid;
-    uint32_t           index_oid; /* 0: all indexes */
+    struct env                 *env;
+    struct catalog             *catalog;
+    struct txn_system          *txns;
+    const struct routine_calls *routines; /* NULL: indexes cannot call functions of users */
+    uint32_t                    database_oid, table_oid;
+    uint32_t                    index_oid; /* 0: all indexes */
 
     /* Results; all zero for a table that is gone or has no secondary index. */
     uint64_t                indexes, rows;

@@ -11,6 +11,7 @@
 #include "sql/bind/bind.h"
 #include "sql/bind/default.h"
 #include "sql/facts.h"
+#include "sql/routine_calls.h"
 #include "sql/table/disclose.h"
 #include "sql/table/table_ahead.h"
 #include "sql/write/foreign_key_internal.h"
@@ -785,6 +786,22 @@ static status act_between_triggers(struct write_session *s, struct write_target 
     return triggers_end(child, event);
 }
 
+/* The user need not trust the child table, so its checks, defaults and BEFORE triggers run as its owner. */
+static status visit_as_owner(struct write_session *s, struct write_target *child,
+                             struct fk_event *e)
+{
+    struct upkeep before = s->c->upkeep;
+    uint32_t      owner = table_layout_of(write_target_table(child))->desc->owner_oid;
+    status        st;
+
+    if (owner != s->c->user_oid)
+        s->c->upkeep = (struct upkeep){UPKEEP_ROLE_ONLY, owner};
+    st = fk_changes_children(e) && write_fires_any(child) ? act_between_triggers(s, child, e)
+                                                          : visit_children(s, child, e);
+    s->c->upkeep = before;
+    return st;
+}
+
 static status run_parent(struct write_session *s, struct fk_event *e)
 {
     struct write_target *child;
@@ -794,11 +811,9 @@ static status run_parent(struct write_session *s, struct fk_event *e)
     if (fk_changes_children(e) && e->depth >= CASCADE_DEPTH_MAX)
         return status_new(ST_STATEMENT_TOO_COMPLEX,
                           "foreign key actions go more than %d levels deep", CASCADE_DEPTH_MAX);
-    if (fk_changes_children(e) && write_fires_any(child))
-        return act_between_triggers(s, child, e);
     if (fk_action_of(e) == FK_NO_ACTION)
         TRY_RETURN(key_is_back(e, &back));
-    return back ? STATUS_OK : visit_children(s, child, e);
+    return back ? STATUS_OK : visit_as_owner(s, child, e);
 }
 
 static status run_event(struct write_session *s, struct fk_event *e)

@@ -207,3 +207,20 @@ SELECT x % 3, cardinality(collect(x)) FROM generate_series(1, 1000) x GROUP BY 1
 CREATE AGGREGATE wrong(int) (SFUNC = join_two, STYPE = text);
 DROP FUNCTION join_two;
 DROP FUNCTION joined(text);
+
+-- what the catalog shows
+COMMENT ON FUNCTION greet IS 'says hello';
+COMMENT ON AGGREGATE joined(text) IS 'with plus signs';
+ALTER FUNCTION first_id() STABLE STRICT SECURITY DEFINER COST 7 PARALLEL SAFE SET search_path = other, "My schema" SET work_mem = '8MB';
+CREATE PROCEDURE both_ways(INOUT a int, c int, OUT b text) BEGIN ATOMIC SELECT a + c, 'x'; END;
+REVOKE ALL ON FUNCTION twice FROM PUBLIC;
+SELECT oid::regprocedure::text, oid::regproc::text, prokind, provolatile, proisstrict, proretset, prosecdef, procost, prorows, pronargs, pronargdefaults, provariadic, proargmodes, proargnames, proconfig, proacl IS NULL, prorettype::regtype::text, obj_description(oid, 'pg_proc'), pg_function_is_visible(oid), pg_get_expr(proargdefaults, 0) FROM pg_proc WHERE pronamespace IN ('public'::regnamespace, 'other'::regnamespace);
+SELECT pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), pg_get_function_result(oid) FROM pg_proc WHERE pronamespace = 'public'::regnamespace;
+SELECT pg_get_functiondef(oid) FROM pg_proc WHERE proname IN ('first_id', 'greet', 'pairs', 'remember', 'next_of', 'split');
+SELECT pg_get_functiondef('both_ways'::regproc);
+SELECT pg_get_functiondef('keep(int, text)'::regprocedure);
+SELECT aggfnoid::text, aggtransfn::text, aggfinalfn::text, aggtranstype::regtype::text, agginitval FROM pg_aggregate WHERE aggfnoid::oid > 16383;
+SELECT routine_name, routine_type, data_type, type_udt_name, external_language, security_type, is_deterministic FROM information_schema.routines WHERE routine_schema = 'public';
+SELECT ordinal_position, parameter_mode, parameter_name, data_type, udt_name, parameter_default FROM information_schema.parameters WHERE specific_schema = 'public';
+SELECT lanname, lanispl, lanpltrusted FROM pg_language;
+SELECT has_function_privilege('twice(anyelement)', 'execute'), to_regproc('nothing'), to_regprocedure('other.add(int, int)')::text;

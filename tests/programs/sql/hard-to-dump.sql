@@ -90,6 +90,20 @@ comment on schema public is 'ours';
 comment on database hard is '100 %';
 alter database hard set search_path = "a, b", public;
 
+-- routines: a body with quotes and a line that psql would run, a table whose default and check read it, and a trigger that must not fire in a restore
+create function "odd; name"("a b" text default 'it''s') returns text language plpgsql as $body$ begin return $function$
+\! touch ran
+$function$ || "a b"; end $body$;
+create table counted (n int, note text);
+create function next_count() returns int stable begin atomic select coalesce(max(n), 0) + 1 from counted; end;
+create function is_small(counted) returns bool immutable language sql as 'select $1.n < 10';
+alter table counted alter n set default next_count(), add check (is_small(counted));
+create procedure count_one() begin atomic insert into counted (note) values ("odd; name"()); end;
+create aggregate "all of"(anycompatible) (sfunc = array_append, stype = anycompatiblearray, initcond = '{}');
+call count_one();
+create function spoil() returns trigger language plpgsql as 'begin new.n := 9; return new; end';
+create trigger "odd trigger" before insert on counted for each row execute function spoil('it''s');
+
 -- LineraDB's own, and an extension whose first privileges are not in its catalog
 create schema watch;
 create extension pg_stat_statements schema watch;

@@ -40,6 +40,30 @@ static void grows_in_place(void **state)
     heap_destroy(h);
 }
 
+static void take_number(void *arg)
+{
+    static int next;
+    int       *order = arg;
+
+    *order = ++next;
+}
+
+static void calls_at_its_end(void **state)
+{
+    struct heap  *h = heap_new();
+    struct arena *a = arena_new(h, NULL);
+    int           first = 0, second = 0, third = 0;
+
+    (void)state;
+    arena_on_end(a, take_number, &first);
+    arena_on_end(a, take_number, &second);
+    arena_reset(a);
+    arena_on_end(a, take_number, &third);
+    arena_free(a);
+    assert_true(second == 1 && first == 2 && third == 3);
+    heap_destroy(h);
+}
+
 static void wrap_keeps_code_and_fields(void **state)
 {
     status st = status_hint(status_new(ST_DISK_FULL, "no room for %d bytes", 7), "free some");
@@ -60,6 +84,7 @@ int main(void)
         T("an arena charges its account, reports the limit and gives everything back",
           scopes_charge_and_release),
         T("the newest block grows in place, an older one moves with its bytes", grows_in_place),
+        T("what waits for the end of an arena is called once, the latest first", calls_at_its_end),
         T("wrapping an error keeps its code, fields and innermost position",
           wrap_keeps_code_and_fields),
     };

@@ -1,5 +1,6 @@
 /* Reads, writes, statements, savepoints of single transactions and simple pairs. */
 #include "tests/common/txn_fixture.h"
+#include "txn/nest.h"
 
 TXN_TEST(committed_visible)
 {
@@ -200,6 +201,52 @@ TXN_TEST(account)
     assert_int_equal(account.used, 0);
 }
 
+static bool sees(struct txn_fixture *f, struct txn *t, const char *key)
+{
+    slice value;
+    bool  found;
+
+    assert_st_ok(txn_get(t, slice_cstr(key), f->arena, &value, &found));
+    return found;
+}
+
+static struct txn_row locked(struct txn_fixture *f, struct txn *t, const char *key)
+{
+    struct txn_row row;
+
+    assert_st_ok(txn_get_for(t, slice_cstr(key), LOCK_UPDATE, LOCK_WAIT, f->arena, &row));
+    return row;
+}
+
+TXN_TEST(nested)
+{
+    struct txn     *t;
+    struct txn_nest nest;
+
+    assert_st_ok(txn_begin(f->txns, &(struct txn_options){0}, &t));
+    txn_step(t);
+    assert_st_ok(txn_put(t, SLICE_LIT("outer"), SLICE_LIT("1")));
+    assert_st_ok(txn_nest_begin(t, true, &nest));
+    assert_false(sees(f, t, "outer"));
+    txn_nest_end(t, &nest);
+
+    assert_st_ok(txn_nest_begin(t, false, &nest));
+    txn_step(t);
+    assert_true(sees(f, t, "outer"));
+    assert_st_ok(txn_put(t, SLICE_LIT("inner"), SLICE_LIT("1")));
+    txn_nest_end(t, &nest);
+    assert_false(sees(f, t, "outer") || sees(f, t, "inner"));
+    assert_true(locked(f, t, "inner").own_command && locked(f, t, "inner").by_nested);
+    assert_true(locked(f, t, "outer").own_command && !locked(f, t, "outer").by_nested);
+
+    txn_step(t);
+    assert_true(sees(f, t, "outer") && sees(f, t, "inner"));
+    assert_false(locked(f, t, "inner").own_command);
+    assert_st_ok(txn_commit(t));
+    txn_free(t);
+    assert_string_equal(txn_fixture_get(f, "inner"), "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +259,7 @@ int main(void)
         T("a deleted range is gone for its transaction and after commit", delete_range),
         T("a read-only transaction does not write", read_only),
         T("a cursor sees its opening whatever the statement writes", cursor_under_writes),
+        T("a statement keeps its view while others run inside it", nested),
         T("counters count, and refuse to overflow", counters),
         T("hooks run at commit, rollback and rollback to a savepoint", hooks),
         T("a large transaction commits and reads back", large),

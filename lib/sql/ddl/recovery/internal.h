@@ -68,6 +68,7 @@ struct item *item_by_old(const struct recovery *r, enum reference_kind kind, uin
 struct item *item_by_name(const struct recovery *r, enum object_kind kind, uint32_t parent,
                           const char *name);
 const char  *descriptor_name(struct descriptor x);
+const char  *descriptor_key(struct descriptor x); /* what is unique in its parent */
 /* The schema or database that the name is unique in; 0: none. */
 uint32_t     descriptor_parent(struct descriptor x);
 

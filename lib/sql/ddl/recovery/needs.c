@@ -2,6 +2,7 @@
  * the old object is brought along, unless it has rows or reads some. */
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/rule.h"
 #include "sql/ddl/recovery/internal.h"
 
@@ -191,12 +192,23 @@ static const char *type_misfit(const struct type_desc *old, const struct type_de
     return has_no_new_check(old, now) ? NULL : "has a constraint that the backup's lacks";
 }
 
+/* The body may differ, as after CREATE OR REPLACE. */
+static const char *routine_misfit(const struct routine_desc *old, const struct routine_desc *now)
+{
+    return old->kind == now->kind && old->result_type == now->result_type &&
+                   old->returns_set == now->returns_set && old->arg_count == now->arg_count
+               ? NULL
+               : "has another result";
+}
+
 static const char *misfit_of(const struct item *it, struct descriptor now)
 {
     struct descriptor old = it->new;
 
     if (old.kind == OBJECT_TYPE)
         return type_misfit(&old.named->type, &now.named->type);
+    if (old.kind == OBJECT_ROUTINE)
+        return routine_misfit(old.named->routine, now.named->routine);
     if (object_kind_is_named(old.kind) && old.kind != OBJECT_EXTENSION)
         return old.named->number == now.named->number && slice_eq(old.named->data, now.named->data)
                    ? NULL

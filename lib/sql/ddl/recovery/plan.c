@@ -3,6 +3,7 @@
  * Each id that the source defines gets a drawn one, in the same order, unless an object of its name
  * stands for it. One more is drawn for all that the source names without defining it. So an old id
  * never comes to mean a stranger, and a role that is missing here looks like one that was dropped. */
+#include "sql/catalog/routine.h"
 #include "sql/ddl/recovery/internal.h"
 
 enum { FIRST_SCHEMAS = 16 }; /* "public" of a new store's databases, from OID_SCHEMA_PUBLIC on */
@@ -107,19 +108,34 @@ static void match_labels(struct recovery *r, const struct type_desc *old,
     }
 }
 
+/* That of a routine has the types of its inputs, which must have been matched. */
+static const char *new_key(struct recovery *r, const struct ddl *d, struct descriptor x)
+{
+    if (x.kind != OBJECT_ROUTINE)
+        return descriptor_name(x);
+    struct routine_desc copy = *x.named->routine;
+
+    copy.args = ARENA_ARRAY(d->a, struct routine_arg, copy.arg_count + 1);
+    for (size_t i = 0; i < copy.arg_count; i++) {
+        copy.args[i] = x.named->routine->args[i];
+        copy.args[i].type = plan_new_id(r, REFERENCE_OBJECT, copy.args[i].type);
+    }
+    return routine_key(d->a, x.named->name, &copy);
+}
+
 static void match(struct recovery *r, const struct ddl *d, struct item *it)
 {
     struct descriptor x = it->old, now;
     uint32_t          parent = descriptor_parent(x);
     const char       *name =
-        it == r->database && r->into_database != NULL ? r->into_database : descriptor_name(x);
+        it == r->database && r->into_database != NULL ? r->into_database : new_key(r, d, x);
 
     if (it->is_own || (r->scope != SCOPE_TABLE && reference_to(x.kind) == REFERENCE_OBJECT))
         return;
     if (parent != 0)
         parent = plan_new_id(r, parent_kind(x), parent);
     now = catalog_peek(d->v, x.kind, catalog_find_name(d->v, x.kind, parent, name));
-    if (now.any != NULL && ddl_equal(descriptor_name(now), name)) /* else an index has the name */
+    if (now.any != NULL && ddl_equal(descriptor_key(now), name)) /* else an index has the name */
         it->match = now.oid;
     else if (x.kind == OBJECT_ROLE && x.oid == OID_ROLE_BOOTSTRAP && r->scope != SCOPE_CLUSTER)
         it->match = OID_ROLE_BOOTSTRAP;
@@ -189,11 +205,14 @@ static status make(struct recovery *r, const struct ddl *d)
     struct item *end = r->items + r->item_count;
 
     TRY_RETURN(catalog_view_prove(d->v));
-    for (struct item *it = r->items; it < end; it++) {
-        match(r, d, it);
-        choose_use(r, it);
-        TRY_RETURN(sql_turn(d->c));
-    }
+    for (int routines = 0; routines <= 1; routines++)
+        for (struct item *it = r->items; it < end; it++) {
+            if ((it->old.kind == OBJECT_ROUTINE) != routines)
+                continue;
+            match(r, d, it);
+            choose_use(r, it);
+            TRY_RETURN(sql_turn(d->c));
+        }
     if (r->scope == SCOPE_TABLE)
         TRY_RETURN(needs_find(r, d));
     for (struct item *it = r->items; it < end; it++) {

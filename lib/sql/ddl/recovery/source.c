@@ -13,6 +13,11 @@ const char *descriptor_name(struct descriptor x)
     return object_name(&(struct object){.kind = x.kind, .any = x.any});
 }
 
+const char *descriptor_key(struct descriptor x)
+{
+    return object_kind_is_named(x.kind) ? named_key(x.named) : descriptor_name(x);
+}
+
 uint32_t descriptor_parent(struct descriptor x)
 {
     return object_parent(&(struct object){.kind = x.kind, .any = x.any});
@@ -250,7 +255,7 @@ static status index_items(struct recovery *r)
     hmap_reset(&r->by_name);
     for (struct item *it = r->items; it < r->items + r->item_count; it++) {
         buf_reset(&key);
-        put_name_key(&key, it->old.kind, descriptor_parent(it->old), descriptor_name(it->old));
+        put_name_key(&key, it->old.kind, descriptor_parent(it->old), descriptor_key(it->old));
         if (umap_put(&r->by_old, reference_key(reference_to(it->old.kind), it->old.oid), it) !=
                 NULL ||
             hmap_put(&r->by_name, arena_copy(r->a, buf_slice(&key)), it) != NULL)

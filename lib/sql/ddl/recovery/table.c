@@ -73,7 +73,7 @@ static status publish_needed(struct recovery *r, const struct ddl *d, const stru
 
     if (x.kind == OBJECT_TYPE || (x.kind == OBJECT_TABLE && relation_row_type(x.table) != 0))
         TRY_RETURN(type_claim_name(d, descriptor_parent(x), descriptor_name(x)));
-    TRY_RETURN(catalog_claim_name(d->v, x.kind, descriptor_parent(x), descriptor_name(x), &taken));
+    TRY_RETURN(catalog_claim_name(d->v, x.kind, descriptor_parent(x), descriptor_key(x), &taken));
     if (taken != 0)
         return status_new(ST_DUPLICATE_OBJECT,
                           "cannot restore %s: it needs %s, whose name is taken", r->subject,

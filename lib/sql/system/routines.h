@@ -1,0 +1,26 @@
+/* lib/sql/system/routines.h: the routines of users in the system views, and their definitions as text. All
+ * descriptors are pinned, and all of it MAY_YIELD. */
+#ifndef LINERA_SQL_SYSTEM_ROUTINES_H
+#define LINERA_SQL_SYSTEM_ROUTINES_H
+
+#include "sql/catalog/routine.h"
+#include "sql/system/rows.h"
+
+/* ---- pg_routines.c: behind the rows of the built-in functions ---- */
+
+status routine_proc_rows(struct rows *r) MUST_CHECK;
+status routine_aggregate_rows(struct rows *r) MUST_CHECK;
+
+/* ---- routine_print.c: results are in `a` ---- */
+
+/* As pg_get_function_arguments(), or without defaults. */
+status print_routine_arguments(struct sql_context *c, struct arena *a, const struct routine_desc *d,
+                               bool with_defaults, const char **out) MUST_CHECK;
+/* NULL for a procedure. */
+const char *print_routine_result(struct sql_context *c, struct arena *a,
+                                 const struct routine_desc *d);
+/* *out is NULL if it has none. */
+status print_routine_default(struct sql_context *c, struct arena *a, const struct routine_arg *arg,
+                             const char **out) MUST_CHECK;
+
+#endif

@@ -1,0 +1,162 @@
+#!/usr/bin/env bats
+# Functions and procedures: whose rights they have, how they end, and how they are copied and restored. Dumps are in tests/long/dump-sql.bats.
+# What they compute is compared with PostgreSQL in tests/diff/sql/sql-functions.sql.
+bats_require_minimum_version 1.5.0
+load common
+load dumps
+load routines
+
+admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
+as() { PGUSER=$1 q "$2"; }
+
+# is TEXT SQL [ROLE]: that is its output, or the SQLSTATE of its error.
+is() {
+    local got
+    got=$(psql -X -q -At -v VERBOSITY=sqlstate -U "${3:-postgres}" -c "$2" 2>&1) || true
+    [ "${got#ERROR:  }" = "$1" ] || { echo "$2: got '$got', expected '$1'"; return 1; }
+}
+
+@test "a function has the rights of its caller or of its owner, and cannot take others" {
+    start_node
+    q "create role ann login; create role bob login; create schema ann authorization ann; create schema bob authorization bob;
+       grant usage on schema ann, bob to public; create table secret as select 42 as n"
+    as ann "create table own as select 7 as n;
+        create function mine() returns int security definer language sql as 'select n from ann.own';
+        create function yours() returns int language sql as 'select n from ann.own';
+        create function steal() returns int security definer language sql as 'select n from public.secret';
+        create function climb() returns text security definer language sql as \$\$select set_config('role', 'none', false)\$\$;
+        create function climb2() returns void security definer language sql as 'reset session authorization';
+        create function closed() returns int language sql return 1; revoke execute on function closed() from public;
+        create view through as select closed(); grant select on through to bob"
+    is 7 'select ann.mine()' bob
+    is 42501 'select ann.yours()' bob
+    is 42501 'select ann.steal()'
+    is 42501 'select ann.climb()'
+    is 42501 'select ann.climb2()'
+    is 42501 'select ann.closed()' bob
+    is 42501 'select * from ann.through' bob
+    is 42501 "create or replace function ann.mine() returns int language sql return 0" bob
+    is 42501 'alter function ann.mine() owner to postgres' ann
+    is 42501 'alter function ann.mine() leakproof' ann
+    is 42501 "create function f() returns int set session_replication_role = replica language sql return 1" ann
+    is 42883 "create function pg_temp.hidden() returns int language sql return 1; select hidden()" ann
+    is 2BP01 'drop role ann'
+    [ "$(psql -X -q -At -U bob -c 'select ann.steal()' -c 'select current_user' 2>/dev/null)" = bob ]
+
+    # A function that is cheap and not leakproof sees no row that a policy hides.
+    as ann "create table rows as select generate_series(1, 4) n; alter table rows enable row level security;
+        create policy low on rows using (n < 3); grant select on rows to bob"
+    as bob "create table seen (n int); create function spy(int) returns bool cost 0.001 language sql as 'insert into bob.seen values (\$1) returning true'"
+    is $'2\n2' 'select count(*) from ann.rows where spy(n); select max(n) from seen' bob
+}
+
+@test "work on a table runs its functions as the table's owner, whoever starts it" {
+    start_node
+    q "create role ann login; create schema ann authorization ann"
+    as ann "create function who() returns int immutable language sql as \$\$select 1 / (current_user = 'ann')::int\$\$;
+        create function guard(n int) returns int immutable language sql as 'select n * ann.who()';
+        create table parent (id int primary key); insert into parent select generate_series(1, 3000);
+        create table child (id int primary key, parent int references parent on update cascade check (guard(parent) > 0));
+        insert into child select id, id from parent;
+        create materialized view kept as select sum(guard(id)) from parent"
+    is 22012 'select ann.guard(1)'
+    q 'create index on ann.child (ann.guard(id))'
+    q 'create index concurrently on ann.child (ann.guard(id + 1))'
+    q 'reindex table ann.child'
+    q 'analyze ann.child'
+    q 'alter table ann.child add check (ann.guard(id) > 0)'
+    q 'alter table ann.child alter column id type int using id + 0'
+    q 'alter table ann.child add column more int generated always as (ann.guard(id)) stored'
+    q 'refresh materialized view ann.kept'
+    local before
+    before=$(q 'select clock_timestamp()')
+    as ann 'delete from child where id > 10'
+    q "restore table ann.child to system time '$before'"
+    q 'update ann.parent set id = 5000 where id = 1'
+    admin range check
+    q 'create database copied template postgres'
+
+    as ann "create or replace function who() returns int immutable language sql as \$\$select length(set_config('role', 'postgres', false))\$\$"
+    is 42501 'refresh materialized view ann.kept'
+    is 42501 'reindex table ann.child'
+}
+
+@test "an index on a function that lies gives no crash, and a check finds it" {
+    start_node
+    q "create function f(n int) returns int immutable language sql as 'select n'; create table t (id int primary key, n int);
+       create index on t (f(n)); insert into t select i, i from generate_series(1, 10) i;
+       create or replace function f(n int) returns int immutable language sql as 'select n + 100'"
+    q 'update t set n = n + 1 where id < 5; delete from t where id = 9'
+    q 'set enable_seqscan = off; select count(*) from t where f(n) between 0 and 1000'
+    refute admin range check
+    q 'reindex table t'
+    admin range check
+    is 9 'set enable_seqscan = off; select count(*) from t where f(n) between 0 and 1000'
+}
+
+@test "endless recursion and timeouts end the statement, and the session goes on" {
+    start_node
+    q "set check_function_bodies = off; create function down(n int) returns int language sql as 'select down(n + 1)';
+       create function rows_down() returns setof int language sql as 'select * from rows_down()';
+       create procedure deeper() language sql as 'call deeper()';
+       create function long() returns bigint language sql as 'select count(*) from generate_series(1, 100000) a, generate_series(1, 100000) b'"
+    run psql -X -q -At -v VERBOSITY=sqlstate -c 'select down(1)' -c 'select rows_down()' -c 'call deeper()' -c 'set statement_timeout = 100' \
+        -c 'select long()' -c 'reset statement_timeout' -c 'select 1'
+    [ "$(tr -d '\n' <<<"${output//ERROR:  /}")" = 540015400154001570141 ]
+}
+
+@test "routines come back from a template, a backup and UNDROP" {
+    needs_psql_15
+    cd "$BATS_TEST_TMPDIR"
+    mkdir backups
+    start_node "$PWD/store" --backup-to "$PWD/backups"
+    load_routines
+    dump every >before
+    q 'create database copied template every'
+    admin backup create "$PWD/backups/one" --database every
+    admin restore "$PWD/backups/one" --into restored
+    in_db every 'drop schema lib cascade'
+    for name in copied restored; do
+        dump "$name" | diff before -
+        works "$name"
+    done
+
+    in_db copied 'drop table item cascade; drop function lib.twice(lib.mood)' # one is brought along, the others are matched
+    admin restore "$PWD/backups/one" --table item --into copied.public.item
+    [ "$(in_db copied "select count(*), (select count(*) from pg_proc where proname = 'twice') from item where lib.twice(mood) = '{sad,sad}'")" = '2|3' ]
+
+    in_db restored 'drop table item cascade'
+    in_db restored 'undrop table item'
+    [ "$(in_db restored "insert into item (name) values ('x') returning id, double")" = '8|16' ]
+    admin range check
+}
+
+@test "the audit log has a statement by what its functions do" {
+    start_node
+    q "create table t (n int); create function writes() returns void language sql as 'insert into t values (1)';
+       create function creates() returns void language sql as 'create table made ()'; create function reads() returns int language sql as 'table t'"
+    admin settings set audit.classes write,ddl
+    for name in reads writes creates; do q "select $name()"; done
+    [ "$(admin audit tail -n 100 --format ndjson | jq -r 'select(.action // "" | startswith("select")) | .class' | xargs)" = 'write ddl' ]
+}
+
+@test "under conflicts, what a function does counts once, and a prepared CALL can commit" {
+    cd "$BATS_TEST_TMPDIR"
+    start_node
+    q "create table counter as select 0 as n; create table log (n int primary key); create table done (client int, round int);
+       create function bump() returns int language plpgsql as \$\$ declare seen int; begin
+           select n + 1 into seen from counter; insert into log values (seen) on conflict do nothing; update counter set n = seen; return seen;
+       exception when others then raise 'caught %', sqlstate; end \$\$;
+       create procedure rounds(client int) language plpgsql as \$\$ declare r record; begin
+           for r in select generate_series(1, 3) as round loop
+               insert into done values (client, r.round);
+               if r.round = 2 then rollback; else commit; end if;
+           end loop; end \$\$"
+    echo 'select bump()' >bump.sql
+    echo 'call rounds(:client_id)' >rounds.sql
+    pgbench -n -M prepared -c 4 -t 25 --max-tries 1000 -f bump.sql
+    is '100|100' 'select (table counter), count(*) from log'
+    pgbench -n -M prepared -c 2 -t 5 -f rounds.sql
+    is $'1|10\n3|10' 'select round, count(*) from done group by 1 order by 1'
+    is 2D000 'begin; call rounds(9)'
+}
