@@ -212,11 +212,18 @@ static status sink_empty(struct result_sink *k)
     return STATUS_OK;
 }
 
+/* A loop may raise notices without end. Only a flood is sent early: what has left cannot be taken
+ * back for a retry. */
 static status sink_notice(struct result_sink *k, const char *severity, status st)
 {
-    wire_put_error(sink_of(k)->wire, 'N', severity, st);
+    enum { HELD_SIZE_MAX = 1 << 20 };
+    struct wire *w = sink_of(k)->wire;
+    status       sent = w->out.size >= HELD_SIZE_MAX ? wire_flush(w) : STATUS_OK;
+
+    if (st_ok(sent))
+        wire_put_error(w, 'N', severity, st);
     st_clear(st);
-    return STATUS_OK;
+    return sent;
 }
 
 static status sink_parameter_status(struct result_sink *k, const char *name, const char *value)
