@@ -121,13 +121,18 @@ static status name_releases(struct admin *a, cJSON *mismatch)
 }
 
 /* For eyes a finding is a line, and what to do about it one below: both are too long for a table.
- */
-static void print_findings(FILE *out, const cJSON *list)
+ * They have names and statements of any user. */
+static void print_findings(struct admin *a, FILE *out, const cJSON *list)
 {
     const cJSON *f;
 
-    cJSON_ArrayForEach(f, list) fprintf(out, "%s: %s\n    %s\n", text_of(f, "severity"),
+    cJSON_ArrayForEach(f, list)
+    {
+        const char *text = arena_printf(a->arena, "%s: %s\n    %s\n", text_of(f, "severity"),
                                         text_of(f, "what"), text_of(f, "advice"));
+
+        text_put(out, text, strlen(text), true);
+    }
 }
 
 status verb_doctor(struct admin *a, int *exit)
@@ -148,10 +153,10 @@ status verb_doctor(struct admin *a, int *exit)
     else if (cJSON_GetArraySize(list) == 0)
         printf("nothing is wrong\n");
     else
-        print_findings(stdout, list);
+        print_findings(a, stdout, list);
     fflush(stdout);
     if (a->options.format != TABLE_FORMAT_JSON)
-        print_findings(stderr, cJSON_GetObjectItem(findings, "notes"));
+        print_findings(a, stderr, cJSON_GetObjectItem(findings, "notes"));
     if (cJSON_GetArraySize(list) > 0)
         *exit = CLI_VIOLATION;
     cJSON_Delete(findings);
