@@ -103,6 +103,7 @@ static status statement_ended(struct sql_session *s, status st)
     advisory_sweep(s);
     st = interruptible_end(s, st);
     timing_end(s, st);
+    s->log.text = (slice){0}; /* it is borrowed */
     s->state_change_us = sql_now_us(s->server->env);
     s->has_paid = s->place.may_depart = false;
     if (s->place.is_twin || session_is_departing(s))

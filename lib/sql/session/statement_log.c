@@ -122,7 +122,8 @@ static void offer_to_statistics(struct sql_session *s, const struct runner *r)
 
 void statement_log_plan(struct sql_session *s, const struct runner *r, bool failed)
 {
-    if (r->execution == NULL || replay_is_running(s)) /* a replay runs earlier statements */
+    /* A replay runs earlier statements, and a deferred trigger may run behind the last one. */
+    if (r->execution == NULL || replay_is_running(s) || s->log.text.data == NULL)
         return;
     s->log.has_written |= r->planned->query->access != NULL && r->planned->query->access->writes;
     if (is_slow(s))
