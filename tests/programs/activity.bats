@@ -99,6 +99,32 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     run -1 q 'set role r; set linera.log_values = on'
 }
 
+@test "the doctor shows the control characters of a user's statement, and does not send them to the terminal" {
+    one_node
+    linera-admin settings set doctor.long_transaction_ms 1
+    psql -Xq -c begin -c $'select pg_sleep(60) as "\e[2J"' 3>&- &
+    SESSIONS+=($!)
+    names_it() { [[ $(linera-admin doctor -F table) == *pg_sleep* ]]; }
+    until_true 20 names_it
+    run -5 linera-admin doctor -F table
+    [[ $output == *'"\x1B[2J"'* && $output != *$'\e'* ]]
+}
+
+@test "a flood of notices leaves the node while its statement runs" {
+    one_node
+    psql -Xq -c "do 'begin for i in 1..30 loop raise notice ''%'', repeat(''x'', 100000); end loop; perform pg_sleep(60); end'" 2>notices 3>&- &
+    SESSIONS+=($!)
+    until_true 20 grep -q '^NOTICE:  xxx' notices
+}
+
+@test "a role with CONNECTION LIMIT 0 reads the metrics with its token, and runs no SQL" {
+    one_node
+    q 'create user watcher connection limit 0 in role pg_monitor'
+    token=(-H "Authorization: Bearer $(linera-admin token create watcher)")
+    curl -sf -o /dev/null "${token[@]}" "$LINERA_HTTP/metrics"
+    curl -s "${token[@]}" -H 'Content-Type: application/json' -d '{"sql": "select 1"}' "$LINERA_HTTP/api/v1/sql" | jq -e '.sqlstate == "53300"'
+}
+
 @test "events come as server-sent events, and --watch repeats a verb" {
     one_node
     linera-admin settings set snapshot.rate_mib 4
