@@ -858,6 +858,21 @@ static void close_replication(struct node *n, bool hand_over)
     cluster_close(cluster);
 }
 
+/* SQL over HTTP has the grace of the SQL port. No session may outlive the shipper. */
+static void end_sql_requests(struct node *n, uint64_t deadline_us)
+{
+    enum { POLL_US = 10 * 1000 };
+    status st = STATUS_OK;
+
+    while (n->control.sql_request_count > 0 && env_mono_us(n->env) < deadline_us && st_ok(st))
+        st = env_sleep_us(n->env, POLL_US);
+    st_clear(st);
+    if (n->control.sql_request_count == 0)
+        return;
+    http_server_stop(n->http);
+    n->http = NULL;
+}
+
 void node_stop(struct node *n, uint64_t grace_us)
 {
     if (n == NULL)
@@ -876,6 +891,7 @@ void node_stop(struct node *n, uint64_t grace_us)
 
     if (n->pgwire != NULL)
         pgwire_server_stop(n->pgwire, grace_us);
+    end_sql_requests(n, deadline_us);
     shipper_stop(n->shipper, deadline_us);
     http_server_stop(n->http);
     remote_stop(&n->control);

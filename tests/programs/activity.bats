@@ -125,6 +125,19 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     curl -s "${token[@]}" -H 'Content-Type: application/json' -d '{"sql": "select 1"}' "$LINERA_HTTP/api/v1/sql" | jq -e '.sqlstate == "53300"'
 }
 
+@test "a node that stops lets SQL over HTTP finish" {
+    one_node "$PWD/store"
+    curl -s -H "Authorization: Bearer $(linera-admin token create postgres)" -H 'Content-Type: application/json' \
+        -d '{"sql": "select pg_sleep(1.5)"}' "$LINERA_HTTP/api/v1/sql" >answer.json 3>&- &
+    request=$!
+    has_begun() { [ -s answer.json ] || has 1 json '.sessions | length' session list --state active; }
+    until_true 20 has_begun
+    stop_node
+    [ "$NODE_EXIT" = 0 ]
+    wait "$request"
+    jq -e '.results[0].command == "SELECT 1"' answer.json
+}
+
 @test "events come as server-sent events, and --watch repeats a verb" {
     one_node
     linera-admin settings set snapshot.rate_mib 4

@@ -176,6 +176,8 @@ status serve_sql(struct call *c)
         http_problem(c->reply, 415, "not JSON", "the Content-Type must be application/json");
         return STATUS_OK;
     }
+    if (p->is_stopping) /* the node waits for the requests under way */
+        return status_new(ST_CANNOT_CONNECT_NOW, "the database system is shutting down");
     /* Long statements must leave room for operators. */
     if (p->sql_request_count == REQUESTS_MAX)
         return status_hint(status_new(ST_CANNOT_CONNECT_NOW,
