@@ -56,3 +56,31 @@ AUDITED='create table item (k int primary key, v int check (v < 100)); create ta
     on 1 'drop trigger twice on item'
     [ "$(on 3 'insert into item values (60, 0) returning v')" = 0 ]
 }
+
+@test "work on another role's table defers no trigger to the commit, and leaves the current user as it was" {
+    start_node
+    q "create role ann; create schema ann authorization ann; set role ann; set search_path = ann;
+       create table t as select 1 as i; create table later (i int);
+       create function fire() returns trigger language plpgsql as 'begin return null; end';
+       create constraint trigger fire after insert on later initially deferred for each row execute function fire();
+       create function defer() returns int language sql as 'insert into ann.later values (1) returning 1';
+       create function one(int) returns int immutable language plpgsql as 'begin return 1; end';
+       create index on t (one(i));
+       create materialized view plain as select one(1); create materialized view defers as select defer() with no data"
+    [ "$(q "do 'begin refresh materialized view ann.plain; create table who as select current_user::text; end'; table who" | tail -1)" = postgres ]
+    q "create or replace function ann.one(int) returns int immutable language sql as 'select ann.defer()'"
+    for work in 'refresh materialized view ann.defers' 'begin; reindex table ann.t; commit'; do
+        run ! q "$work"
+        [[ $output == *'cannot fire deferred trigger within security-restricted operation'* ]]
+    done
+}
+
+@test "a BEFORE trigger cannot index a table that a cascade has yet to change" {
+    start_node
+    q "create table parent (i int primary key); create table child (i int references parent on update cascade);
+       insert into parent values (1), (2); insert into child values (1), (2);
+       create function add_index() returns trigger language plpgsql as 'begin if old.i = 2 then create index on child (i); end if; return new; end';
+       create trigger add_index before update on parent for each row execute function add_index()"
+    run -1 q 'update parent set i = i + 10'
+    [[ $output == *'cannot CREATE INDEX "child" because it is being used by active queries'* ]]
+}

@@ -140,6 +140,19 @@ out:
     return st;
 }
 
+/* A function of the query may run DDL. The error takes that back. */
+static status refuse_changed(const struct ddl *d, const struct table_desc *t)
+{
+    const struct table_desc *now = catalog_peek_table(d->v, t->oid);
+
+    if (now != NULL && now->storage_id == t->storage_id && now->column_count == t->column_count &&
+        now->index_count == t->index_count && now->constraint_count == t->constraint_count)
+        return STATUS_OK;
+    return status_new(
+        ST_OBJECT_IN_USE,
+        "cannot change \"%s\" because it is being used by active queries in this session", t->name);
+}
+
 static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQuery__Node *query,
                               const PgQuery__IntoClause *into, struct table_desc *t)
 {
@@ -156,7 +169,8 @@ static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQ
         return STATUS_OK;
     d->result->tag = "SELECT";
     d->result->has_rows = true;
-    return fill(d, p, query, t);
+    TRY_RETURN(fill(d, p, query, t));
+    return refuse_changed(d, t);
 }
 
 /* A copy of the session's statement, which keeps its own plans. */

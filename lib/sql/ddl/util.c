@@ -5,6 +5,8 @@
 #include "sql/facts.h"
 #include "sql/ddl/drop_absent.h"
 #include "sql/ddl/temporary.h"
+#include "sql/exec/running.h"
+#include "sql/routine/host.h"
 #include "sql/write/write.h"
 
 #include <stdio.h>
@@ -84,7 +86,7 @@ status ddl_refuse_in_use(const struct ddl *d, const struct table_desc *t, const 
         return status_new(ST_OBJECT_IN_USE,
                           "cannot %s \"%s\" because it has pending trigger events", statement,
                           t->name);
-    if (!is_firing_on(d->c->trigger, t->oid) &&
+    if (!is_firing_on(d->c->trigger, t->oid) && !executions_use_table(d->c, t->oid) &&
         (d->c->facts == NULL || !d->c->facts->reads(d->c, t->oid)))
         return STATUS_OK;
     return status_new(ST_OBJECT_IN_USE,
@@ -195,9 +197,13 @@ struct actor ddl_act_for(const struct ddl *d, const struct table_desc *t)
 
 void ddl_act_again(const struct ddl *d, struct actor before)
 {
+    bool may_have_called = d->c->upkeep.table != 0;
+
     d->c->upkeep = before.upkeep;
     d->c->user_oid = before.oid;
     d->c->user = before.name;
+    if (may_have_called && d->c->host != NULL) /* a function tells the session of the other role */
+        d->c->host->follow_role(d->c);
 }
 
 /* ---- names ---- */

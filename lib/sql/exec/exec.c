@@ -11,7 +11,7 @@
 #include "sql/exec/running.h"
 #include "sql/sequence/sequence.h"
 #include "sql/exec/op.h"
-#include "sql/write/write.h"
+#include "sql/write/trigger.h"
 #include "txn/nest.h"
 #include "txn/past.h"
 
@@ -92,6 +92,20 @@ bool execution_is_running(const struct execution *x)
     while (each != NULL && each != x)
         each = each->around;
     return each != NULL;
+}
+
+bool executions_use_table(const struct sql_context *c, uint32_t oid)
+{
+    for (const struct execution *x = c->executions; x != NULL; x = x->around) {
+        const struct query_access *access = execution_access(x);
+
+        for (size_t i = 0; access != NULL && i < access->count; i++)
+            if (access->relations[i].oid == oid && access->relations[i].kind == RELATION_TABLE)
+                return true;
+        if (x->writes != NULL && write_session_uses(x->writes, oid))
+            return true;
+    }
+    return false;
 }
 
 /* A statement that runs after others is started by execution_with_companions(). */

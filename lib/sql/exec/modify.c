@@ -199,8 +199,9 @@ static status modify_open(struct op *op)
     TRY_RETURN(open_conflict(o));
     o->effects = x->eval.effects - effects;
     /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order, and
-     * no other call comes between them. */
-    if (op->node == x->plan->root && x->eval.effects == 1 && !o->fires_before)
+     * no other call comes between them. A user's function must see the rows before its own. */
+    if (op->node == x->plan->root && x->eval.effects == 1 && !x->eval.needs_own_turn &&
+        !o->fires_before)
         op->left->has_effects = false;
     if (m->returning_count > 0) {
         batch_init(x, &o->raw, op->node->raw_types, m->returning_count);
@@ -905,10 +906,12 @@ static status modify_batch(struct modify_op *o, const struct batch *b)
 }
 
 /* *rest: what the input has said after the batch, if it was asked. The input runs ahead only if
- * that cannot change the order of calls with effects. */
+ * that cannot change the order of calls with effects, nor what they see. */
 static status modify_far_batch(struct modify_op *o, const struct batch *b, status *rest)
 {
-    if (o->effects == 0 || o->effects == o->op.x->eval.effects)
+    const struct eval_context *all = &o->op.x->eval;
+
+    if (o->effects == all->effects || (o->effects == 0 && !all->needs_own_turn))
         TRY_RETURN(op_gather(o->op.left, o->op.rows, &b, rest));
     if (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT)
         TRY_RETURN(expect_locks(o, b));
@@ -916,7 +919,7 @@ static status modify_far_batch(struct modify_op *o, const struct batch *b, statu
 }
 
 /* A DELETE of many rows sorts the removals of its entries, unless another part of the statement may
- * write the same ones. One of very many rows also commits as a large transaction does. */
+ * write the same ones, or a function may read them. One of very many rows also commits as a large transaction does. */
 static status adapt_to_size(struct modify_op *o)
 {
     enum { GATHER_FROM = 1024, BULK_FROM = 32768 };
@@ -925,7 +928,7 @@ static status adapt_to_size(struct modify_op *o)
     if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large ||
         o->events != 0 || o->op.x->c->settings.no_bulk_deletes)
         return STATUS_OK;
-    if (!o->has_rivals)
+    if (!o->has_rivals && !o->op.x->eval.needs_own_turn)
         table_gather_removals(write_target_table(o->target));
     o->is_large = o->row_count >= BULK_FROM;
     return o->is_large ? txn_expect_bulk(o->op.x->c->txn, &bypasses_log) : STATUS_OK;

@@ -11,5 +11,7 @@ const struct execution    *execution_around(const struct execution *x);
 const struct query_access *execution_access(const struct execution *x);
 /* Accepts NULL. */
 bool                       execution_is_running(const struct execution *x);
+/* Whether one of them reads or writes the table, or has checks or cascades left for it. */
+bool                       executions_use_table(const struct sql_context *c, uint32_t oid);
 
 #endif

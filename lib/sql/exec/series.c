@@ -1,5 +1,6 @@
 /* Whether the runs of an INSERT can become one insert when their parameters are known in advance. */
 #include "sql/exec/ahead.h"
+#include "sql/write/write.h"
 #include "txn/adaptive.h"
 
 /* The rows of a feed are checked behind the last one, so a later row could hide an earlier one's fault. */
@@ -10,6 +11,23 @@ static bool references_itself(const struct table_desc *d)
             d->constraints[i].ref_table_oid == d->oid)
             return true;
     }
+    return false;
+}
+
+static bool calls_no_routine(struct expr **e, void *unused)
+{
+    const struct function *f = expr_function(*e);
+
+    return (f == NULL || f->user == NULL || f->volatility == VOLATILITY_IMMUTABLE) &&
+           expr_walk_children(*e, calls_no_routine, unused);
+}
+
+/* A user's function may read the rows of the runs before its own. */
+static bool has_changing_check(const struct write_plan *p)
+{
+    for (size_t i = 0; i < p->check_count; i++)
+        if (!calls_no_routine(&p->checks[i].condition, NULL))
+            return true;
     return false;
 }
 
@@ -33,5 +51,5 @@ bool execution_suits_series(struct execution *x)
     d = root->modify->layout->desc;
     if (txn_note_locked_row(x->c->txn, d->oid).level != GUARD_NONE) /* its writers must queue */
         return false;
-    return !references_itself(d);
+    return !references_itself(d) && !has_changing_check(root->modify->write);
 }

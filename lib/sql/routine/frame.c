@@ -6,6 +6,7 @@
 #include "sql/routine/internal.h"
 #include "sql/types/keywords.h"
 #include "sql/types/user.h"
+#include "sql/write/trigger.h"
 
 enum { PATH_MAX_NAMES = 64, CONTEXT_LINES_MAX = 200 };
 
@@ -334,13 +335,26 @@ static void clean_up(struct frame *f)
         txn_nest_end(f->c->txn, &p->nest);
 }
 
+/* A deferred trigger would fire with the rights of the role that has started the work on the table. */
+static status call_body(struct frame *f)
+{
+    const struct deferred_checks *deferred = f->private->is_restricted ? f->c->deferred : NULL;
+    size_t                        count = deferred != NULL ? deferred_checks_count(deferred) : 0;
+
+    TRY_RETURN(f->routine->private->language->call(f));
+    if (deferred != NULL && deferred_has_trigger_since(deferred, count))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                          "cannot fire deferred trigger within security-restricted operation");
+    return STATUS_OK;
+}
+
 static status run_body(struct frame *f, struct outside *outside)
 {
     status st;
 
     TRY_RETURN(take_role(f, outside));
     TRY_RETURN(take_settings(f, outside));
-    st = f->routine->private->language->call(f);
+    st = call_body(f);
     ASSERT(f->private->mark_count == 0 || !st_ok(st));
     clean_up(f);
     if (outside->has_settings)

@@ -92,7 +92,8 @@ void portals_close_all(struct sql_session *s)
         hmap_reset(&s->portals);
 }
 
-status portals_hold(struct sql_session *s)
+/* *has_run: a cursor has made rows. Its functions may have opened others, which the pass can miss. */
+static status hold_once(struct sql_session *s, bool *has_run)
 {
     size_t at = 0;
     slice  name;
@@ -103,12 +104,22 @@ status portals_hold(struct sql_session *s)
 
         if (x->is_held)
             continue;
-        if (x->is_holdable && !x->failed) {
-            TRY_RETURN(cursor_hold(x));
-        } else {
+        if (!x->is_holdable || x->failed) {
             hmap_remove(&s->portals, name);
             portal_free(s, x);
+        } else if (x->run.planned != NULL) {
+            *has_run = true;
+            TRY_RETURN(cursor_hold(x));
         }
+    }
+    return STATUS_OK;
+}
+
+status portals_hold(struct sql_session *s)
+{
+    for (bool has_run = true; has_run;) {
+        has_run = false;
+        TRY_RETURN(hold_once(s, &has_run));
     }
     return STATUS_OK;
 }

@@ -241,12 +241,22 @@ static void count_and_roll_back(struct sql_session *s)
     transaction_rollback(s);
 }
 
+/* A deferred trigger may open cursors, and the functions of a cursor may defer checks. */
+static status finish_cursors_and_checks(struct sql_session *s)
+{
+    for (;;) {
+        TRY_RETURN(portals_hold(s));
+        past_switch(s, NULL);
+        if (deferred_checks_count(s->context.deferred) == 0)
+            return STATUS_OK;
+        TRY_RETURN(deferred_checks_run(&s->context, s->context.deferred));
+    }
+}
+
 static status commit(struct sql_session *s)
 {
     ASSERT(s->series == NULL); /* or rows of statements that have not had their turn would commit */
-    TRY_RETURN(portals_hold(s));
-    past_switch(s, NULL);
-    TRY_RETURN(deferred_checks_run(&s->context, s->context.deferred));
+    TRY_RETURN(finish_cursors_and_checks(s));
     TRY_RETURN(ddl_on_commit(&s->context));
     TRY_RETURN(notify_before_commit(s->notifier));
     TRY_RETURN(advisory_fence(s));

@@ -8,6 +8,7 @@
 #include "env/env.h"
 #include "sql/catalog/trigger.h"
 #include "sql/table/table_ahead.h"
+#include "sql/write/trigger.h"
 #include "sql/write/write_internal.h"
 #include "txn/exempt.h"
 
@@ -68,6 +69,14 @@ bool deferred_checks_on(const struct deferred_checks *d, uint32_t table_oid)
 {
     for (size_t i = 0; i < d->count; i++)
         if (is_waiting(&d->items[i]) && d->items[i].changed->oid == table_oid)
+            return true;
+    return false;
+}
+
+bool deferred_has_trigger_since(const struct deferred_checks *d, size_t count)
+{
+    for (size_t i = count; i < d->count; i++)
+        if (is_waiting(&d->items[i]) && d->items[i].event.kind == FK_TRIGGER)
             return true;
     return false;
 }

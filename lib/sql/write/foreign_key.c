@@ -933,12 +933,29 @@ static status run_round(struct write_session *s)
     s->events = NULL;
     s->events_tail = &s->events;
     for (; e != NULL; e = e->next) {
+        s->round = e;
         s->depth = e->depth + 1;
         if (e == unexpected)
             TRY_RETURN(fk_expect(s, e, &unexpected));
         TRY_RETURN(fk_may_wait(e) ? deferred_add(s->c->deferred, e) : fk_run(s, e));
     }
+    s->round = NULL;
     return STATUS_OK;
+}
+
+static bool has_event_for(const struct fk_event *e, uint32_t child_oid)
+{
+    while (e != NULL && (e->kind != FK_PARENT || e->child->oid != child_oid))
+        e = e->next;
+    return e != NULL;
+}
+
+bool write_session_uses(const struct write_session *s, uint32_t table_oid)
+{
+    for (const struct write_target *t = s->targets; t != NULL; t = t->next)
+        if (t->plan->layout->desc->oid == table_oid)
+            return true;
+    return has_event_for(s->round, table_oid) || has_event_for(s->events, table_oid);
 }
 
 status write_session_finish(struct write_session *s)

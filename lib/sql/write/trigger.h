@@ -30,4 +30,9 @@ status triggers_before_row(struct write_target *t, const struct table_row *old,
 status triggers_truncate(struct sql_context *c, const struct table_desc *t, unsigned timing)
     MUST_CHECK;
 
+/* Whether the statement has opened the table, or has an event for it. A trigger must then not alter it. */
+bool write_session_uses(const struct write_session *s, uint32_t table_oid);
+/* Whether a trigger has been deferred since deferred_checks_count() was `count`. */
+bool deferred_has_trigger_since(const struct deferred_checks *d, size_t count);
+
 #endif

@@ -64,6 +64,7 @@ struct write_session {
     struct arena         *a;
     struct write_target  *targets; /* all, also those that cascades opened */
     struct fk_event      *events, **events_tail;
+    struct fk_event      *round; /* taken from `events`: the one that runs, and those behind it */
     size_t                event_count; /* ever noted */
     /* CHILD events of a large statement, whose parents at other nodes are looked for in one go. */
     struct fk_event      *unchecked, **unchecked_tail;
