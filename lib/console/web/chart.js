@@ -3,63 +3,80 @@ import {h, replace, svg, update} from './dom.js';
 import * as format from './format.js';
 import uPlot from './uplot.js';
 
-const HEIGHT = 190,
-    AXIS_WIDTH = 62,
-    FONT = '12px system-ui, sans-serif';
+const HEIGHT = 190;
+const MARGIN = {top: 10, right: 30, bottom: 28, left: 58};
 
-// A round number above all values.
-function ceiling(columns) {
-    const most = Math.max(1, ...columns.flat().filter(value => value !== null)),
-        unit = 10 ** Math.floor(Math.log10(most));
+// A scale maps a value to its height and back, and chooses the heights of the grid's lines. The first and the last are the axis' ends.
+export const LINEAR = {
+    height: value => value,
+    value: height => height,
+    grid(heights) {
+        const most = Math.max(1, ...heights);
+        const unit = 10 ** Math.floor(Math.log10(most));
+        const top = unit * [1.2, 1.6, 2, 3, 4, 6, 8, 10, 12].find(factor => factor * unit >= 1.05 * most);
 
-    return unit * [1.2, 2, 3, 4, 6, 8, 10, 12].find(factor => factor * unit >= 1.05 * most);
-}
+        return [0, top / 2, top];
+    },
+};
 
-const clock = (seconds, hasSeconds) =>
-    format
-        .time(1000 * seconds, hasSeconds)
-        .split(', ')
-        .at(-1);
+// One slow statement does not flatten all others.
+export const LOGARITHMIC = {
+    height: value => Math.log10(Math.max(value, 1)),
+    value: height => 10 ** height,
+    grid(heights) {
+        const low = Math.floor(Math.min(3, ...heights));
+        const high = Math.ceil(Math.max(low + 2, ...heights));
 
-function drawWithUPlot(place, lines, label, onCursor) {
-    const colour = selector => () => getComputedStyle(place.parentNode.querySelector(selector)).color;
-    const grid = {stroke: () => getComputedStyle(place).borderTopColor, width: 1};
-    const axis = {stroke: colour('.legend'), font: FONT, ticks: {show: false}};
-    const plot = new uPlot(
-        {
-            width: place.clientWidth,
-            height: HEIGHT,
-            legend: {show: false},
-            padding: [10, 18, 0, 0],
-            cursor: {y: false, drag: {x: false, y: false}, points: {show: false}},
-            scales: {y: {range: self => [0, ceiling(self.data.slice(1))]}},
-            axes: [
-                {
-                    ...axis,
-                    size: 28,
-                    space: 70,
-                    grid: {show: false},
-                    values: (self, ticks, i, space, step) => ticks.map(tick => clock(tick, step < 60)),
-                },
-                {...axis, size: AXIS_WIDTH, space: 36, grid, values: (self, ticks) => ticks.map(label)},
-            ],
-            series: [
-                {},
-                ...lines.map((line, i) => ({
-                    stroke: colour(`.swatch.${line.tone}`),
-                    width: 1.75,
-                    points: {show: false},
-                    fill: i === 0 ? () => colour(`.swatch.${line.tone}`)().replace(')', ', 0.1)') : undefined,
-                })),
-            ],
-            hooks: {setCursor: [self => onCursor(self.cursor.idx)]},
-        },
-        [[], ...lines.map(() => [])],
-        place,
-    );
+        return Array.from({length: high - low + 1}, (_, i) => low + i);
+    },
+};
+
+const clock = (seconds, hasSeconds) => format.time(1000 * seconds, hasSeconds).replace(/.*, /, '');
+
+// The places of values between two gaps: no line shows them.
+const loneValues = column => [...column.keys()].filter(i => column[i] !== null && column[i - 1] == null && column[i + 1] == null);
+
+// Both painters draw [times, ...columns of heights] over the lines of a grid.
+function paintWithUPlot(place, lines, label, onCursor) {
+    const colour = selector => getComputedStyle(place.parentNode.querySelector(selector)).color;
+    const axis = {stroke: () => colour('.legend'), font: '12px system-ui, sans-serif', ticks: {show: false}};
+    let grid = [0, 1];
+    const timeAxis = {
+        ...axis,
+        size: MARGIN.bottom,
+        space: 70,
+        grid: {show: false},
+        values: (self, ticks, i, space, step) => ticks.map(tick => clock(tick, step < 60)),
+    };
+    const valueAxis = {
+        ...axis,
+        size: MARGIN.left,
+        splits: () => grid,
+        values: () => grid.map(label),
+        grid: {stroke: () => getComputedStyle(place).borderTopColor, width: 1},
+    };
+    const series = lines.map(({tone, isFilled}) => ({
+        stroke: () => colour(`.swatch.${tone}`),
+        fill: isFilled ? () => colour(`.swatch.${tone}`).replace(')', ', 0.1)') : undefined,
+        width: 1.75,
+        points: {show: false, size: 4, fill: () => colour(`.swatch.${tone}`), filter: (self, i) => loneValues(self.data[i])},
+    }));
+    const options = {
+        width: place.clientWidth,
+        height: HEIGHT,
+        padding: [MARGIN.top, MARGIN.right, 0, 0],
+        legend: {show: false},
+        cursor: {y: false, drag: {x: false, y: false}, points: {show: false}},
+        scales: {y: {range: () => [grid[0], grid.at(-1)]}},
+        axes: [timeAxis, valueAxis],
+        series: [{}, ...series],
+        hooks: {setCursor: [self => onCursor(self.cursor.idx)]},
+    };
+    const plot = new uPlot(options, [[], ...lines.map(() => [])], place);
 
     return {
-        draw(data) {
+        draw(data, heights) {
+            grid = heights;
             plot.setSize({width: place.clientWidth, height: HEIGHT});
             plot.setData(data);
         },
@@ -67,62 +84,55 @@ function drawWithUPlot(place, lines, label, onCursor) {
     };
 }
 
-function drawPlain(place, lines, label) {
-    function draw([times, ...columns]) {
-        const width = place.clientWidth,
-            right = width - 18,
-            bottom = HEIGHT - 28,
-            top = ceiling(columns);
-        const x = i => (AXIS_WIDTH + ((right - AXIS_WIDTH) * i) / (times.length - 1)).toFixed(1);
-        const y = value => (bottom - ((bottom - 10) * value) / top).toFixed(1);
-        const path = column => column.map((value, i) => (value === null ? '' : `${column[i - 1] == null ? 'M' : 'L'}${x(i)} ${y(value)}h0`)).join('');
+function paintPlain(place, lines, label) {
+    function draw([times, ...columns], grid) {
+        const right = place.clientWidth - MARGIN.right;
+        const bottom = HEIGHT - MARGIN.bottom;
+        const x = i => (MARGIN.left + ((right - MARGIN.left) * i) / (times.length - 1)).toFixed(1);
+        const y = height => (bottom - ((bottom - MARGIN.top) * (height - grid[0])) / (grid.at(-1) - grid[0])).toFixed(1);
+        const path = column => column.map((height, i) => (height === null ? '' : `${column[i - 1] == null ? 'M' : 'L'}${x(i)} ${y(height)}h0`));
+        const parts = [
+            grid.map(height => svg('path', {class: 'grid', d: `M${MARGIN.left} ${y(height)}H${right}`})),
+            grid.map(height => svg('text', {'x': MARGIN.left - 6, 'y': y(height), 'dy': 4, 'text-anchor': 'end'}, label(height))),
+            svg('text', {x: MARGIN.left, y: HEIGHT - 8}, format.time(1000 * times[0], false)),
+            svg('text', {'x': right, 'y': HEIGHT - 8, 'text-anchor': 'end'}, format.time(1000 * times.at(-1), false)),
+            columns.map((column, i) => svg('path', {class: `line ${lines[i].tone}`, d: path(column).join('')})),
+        ];
 
-        replace(
-            place,
-            svg(
-                'svg',
-                {width, height: HEIGHT},
-                [0, top / 2, top].map(value => [
-                    svg('path', {class: 'grid', d: `M${AXIS_WIDTH} ${y(value)}H${right}`}),
-                    svg('text', {'x': AXIS_WIDTH - 6, 'y': y(value), 'dy': 4, 'text-anchor': 'end'}, label(value)),
-                ]),
-                svg('text', {x: AXIS_WIDTH, y: HEIGHT - 8}, format.time(1000 * times[0], false)),
-                svg('text', {'x': right, 'y': HEIGHT - 8, 'text-anchor': 'end'}, format.time(1000 * times.at(-1), false)),
-                columns.map((column, i) => svg('path', {class: `line ${lines[i].tone}`, d: path(column)})),
-            ),
-        );
+        replace(place, svg('svg', {width: place.clientWidth, height: HEIGHT}, parts));
     }
     return {draw, destroy() {}};
 }
 
-// `lines` are {name, tone}. `text` and `label` format a value for the legend and for the axis. The element's show() takes the times in
-// seconds and a column for each line; null is a gap.
-export function chart(page, name, lines, text, label = text) {
-    const legend = h('div.legend'),
-        place = h('div.plot', {'role': 'img', 'aria-label': name}),
-        element = h('div.chart', legend, place);
-    let data = null,
-        painter = null,
-        cursor = null;
+// `lines` are {name, tone, isFilled}. `text` and `label` format a value for the legend and for the axis. The element's show() takes the
+// times in seconds and a column for each line; null is a gap.
+export function chart(page, {name, lines, scale, text, label = text}) {
+    const legend = h('div.legend');
+    const place = h('div.plot', {'role': 'img', 'aria-label': name});
+    const element = h('div.chart', legend, place);
+    let data = null;
+    let painter = null;
+    let cursor = null;
 
     function drawLegend() {
         const at = cursor ?? data[0].length - 1;
+        const values = lines.map((line, i) => h('span', h(`span.swatch.${line.tone}`), `${line.name} `, h('b', text(data[i + 1][at]))));
 
-        update(
-            legend,
-            lines.map((line, i) => h('span', h(`span.swatch.${line.tone}`), `${line.name} `, h('b', text(data[i + 1][at])))),
-            h('span.when', format.time(1000 * data[0][at])),
-        );
+        update(legend, values, h('span.when', format.time(1000 * data[0][at])));
+    }
+
+    function onCursor(at) {
+        cursor = at;
+        drawLegend();
     }
 
     function draw() {
         if (data === null || place.clientWidth === 0) return;
+        const columns = data.slice(1).map(column => column.map(value => (value === null ? null : scale.height(value))));
+
         drawLegend();
-        painter ??= (uPlot ? drawWithUPlot : drawPlain)(place, lines, label, at => {
-            cursor = at;
-            drawLegend();
-        });
-        painter.draw(data);
+        painter ??= (uPlot ? paintWithUPlot : paintPlain)(place, lines, height => label(scale.value(height)), onCursor);
+        painter.draw([data[0], ...columns], scale.grid(columns.flat().filter(height => height !== null)));
     }
 
     const observer = new ResizeObserver(draw);

@@ -34,7 +34,9 @@ function buttons(job) {
     );
 }
 
-function drawJobs({jobs: all}) {
+function drawJobs(answer) {
+    const all = answer.jobs.toSorted((a, b) => isOpen(b) - isOpen(a) || b.id - a.id);
+
     if (all.length === 0) return empty('There has been no job yet.');
     return [
         table(

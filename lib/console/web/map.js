@@ -64,7 +64,7 @@ function square(range, node, moves) {
 
 const cutButton = (label, name, nodes) =>
     action(label, {
-        what: `${label} ${name}`,
+        what: `Cut off ${name}`,
         path: 'faults/cut',
         body: {nodes: nodes.map(node => node.id), for_ms: CUT_MS},
         done: `The cut of ${name} ends in ${CUT_MS / 1000} seconds.`,
@@ -126,7 +126,7 @@ function drawRegions(cluster, ranges, moves) {
                 h(
                     'div.title',
                     h('h2', name ?? (regions.size > 1 ? 'No region' : 'Nodes')),
-                    state.caller.chaos && regions.size > 1 && cutButton('Cut off', `region ${name ?? 'none'}`, nodes),
+                    state.caller.chaos && regions.size > 1 && cutButton('Cut off region', `region ${name ?? 'none'}`, nodes),
                 ),
                 h(
                     'div.nodes',
@@ -196,6 +196,7 @@ function drawRanges(ranges) {
 }
 
 function drawBusiest({ranges, missing_nodes}) {
+    const usual = ({statements: [first]}) => first && h('a.plain', {href: `#/statements/${first.id}`}, code(first.statement));
     const hottest = ({keys: [key]}) => (key ? `${key.percent} %${key.waiters > 0 ? `, ${key.waiters} waiting` : ''}` : '–');
 
     return [
@@ -206,11 +207,10 @@ function drawBusiest({ranges, missing_nodes}) {
                   'Busiest ranges',
                   [
                       ['Range', range => rangeLink(range.id)],
-                      ['Table', range => range.keys[0]?.table ?? range.table, 'words'],
                       [
-                          'Mostly',
-                          ({statements: [first]}) => first && h('a.plain', {href: `#/statements/${first.id}`}, code(first.statement)),
-                          'wide minor',
+                          'Table, and its usual statement',
+                          range => [range.keys[0]?.table ?? range.table ?? 'catalog and system', usual(range)],
+                          'wide',
                       ],
                       ['Busiest key', hottest, 'number'],
                       ['Reads/s', range => format.number(range.reads_per_second), 'number minor'],

@@ -1,6 +1,6 @@
 // The first page: is anything wrong, and how much work is being done?
 import {state} from './api.js';
-import {chart} from './chart.js';
+import {LINEAR, LOGARITHMIC, chart} from './chart.js';
 import {h, update} from './dom.js';
 import * as format from './format.js';
 import {badge, card, choice, endButton, heading, isMember, live, missing, nodeBadge, regionOf, table, tiles} from './ui.js';
@@ -46,11 +46,14 @@ function fold(findings) {
     return [...groups.values()];
 }
 
+// The doctor puts a command behind a colon.
+const withCommands = text => text.split(/(?<=: )(linera-[^;,]+)/).map((part, i) => (i % 2 === 1 ? h('code', part) : part));
+
 function advice(finding) {
     const page = PAGE_OF_RULE[finding.rule];
 
     return [
-        finding.advice && h('p.advice', h('b', 'What to do: '), format.sentence(finding.advice)),
+        finding.advice && h('p.advice', h('b', 'What to do: '), withCommands(format.sentence(finding.advice))),
         (page || finding.session) &&
             h(
                 'div.buttons',
@@ -125,25 +128,25 @@ function columnsOf(answer) {
 }
 
 function work(page, onFigures) {
-    const rates = chart(
-        page,
-        'Statements a second',
-        [
-            {name: 'All', tone: 'first'},
+    const rates = chart(page, {
+        name: 'Statements a second',
+        lines: [
+            {name: 'All', tone: 'first', isFilled: true},
             {name: 'Failed', tone: 'failed'},
         ],
-        format.number,
-        format.compact,
-    );
-    const latency = chart(
-        page,
-        'Latency',
-        [
+        scale: LINEAR,
+        text: format.number,
+        label: format.compact,
+    });
+    const latency = chart(page, {
+        name: 'Latency',
+        lines: [
             {name: 'Median', tone: 'first'},
             {name: '99th percentile', tone: 'second'},
         ],
-        format.duration,
-    );
+        scale: LOGARITHMIC,
+        text: format.duration,
+    });
     const period = choice('Period', {'10m': '10 minutes', '1h': 'Hour', '24h': 'Day'}, () => gaps.refresh());
     const gaps = live(
         page,

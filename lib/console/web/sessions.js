@@ -56,7 +56,7 @@ function drawSessions({sessions, total, missing_nodes}) {
             : table(
                   'Sessions',
                   [
-                      ['Session', s => [h('b', s.id), h('small', `node ${s.node}`)]],
+                      ['Session', s => [h('b', s.id), h('small', `node ${s.node}`), h('div.phone', h('small', s.user), code(s.query))]],
                       ['Client', s => [`${s.user} in ${s.database}`, h('small', s.application_name || s.client_address)], 'words minor'],
                       ['State', s => [stateBadge(s), h('small', `for ${format.roughly(s.state_us)}`)]],
                       ['Last statement', s => code(s.query), 'wide minor'],

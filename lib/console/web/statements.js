@@ -43,7 +43,7 @@ function drawOne({statement: s, missing_nodes}) {
             ['Median', format.duration(s.p50_us), `mean ${format.duration(s.mean_us)}`],
             ['99th percentile', format.duration(s.p99_us), `longest ${format.duration(s.max_us)}`],
         ),
-        card('Plan', null, s.plan ? drawPlan(s.plan) : empty('The nodes have no plan of this statement.')),
+        card('Plan', null, s.plan ? drawPlan(s.plan) : empty('There is no plan yet. A node keeps it once the statement has run often or for long.')),
     ];
 }
 

@@ -49,6 +49,7 @@ function drawList({traces, missing_nodes}) {
 }
 
 function drawWaterfall(trace) {
+    const dropped = format.sum(trace.statements.map(statement => statement.dropped_spans));
     const place = span => ({left: percent(span.start_us, trace.duration_us), width: percent(span.duration_us, trace.duration_us)});
 
     return [
@@ -78,6 +79,7 @@ function drawWaterfall(trace) {
                                     'span.indented',
                                     {style: {'--depth': Math.min(span.depth, 8)}},
                                     span.name,
+                                    span.peer && h('span.lead.minor', ` to node ${span.peer}`),
                                     span.failed && [' ', badge('failed', 'bad')],
                                 ),
                         ],
@@ -98,6 +100,7 @@ function drawWaterfall(trace) {
                 ),
             ),
             legend(),
+            dropped > 0 && h('p.lead', `${format.count(dropped, 'more step')} found no room in the trace.`),
         ),
     ];
 }

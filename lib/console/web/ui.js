@@ -206,7 +206,7 @@ export function action(label, {what, consequence, path, body, done}) {
             problem => toast(format.sentence(problem.message), 'bad'),
         );
     }
-    return isAdmin() && h('button.small', {'aria-label': what, onclick}, label);
+    return isAdmin() && h('button.small', {'aria-label': what, 'data-key': what, onclick}, label);
 }
 
 export const cancelButton = id =>
