@@ -21,6 +21,13 @@ open_session() { api console/session -X POST "$@" | jq -er .session.token; }
 http_sql() { api sql "${AS[@]}" -H 'Content-Type: application/json' -d "$(jq -n --arg sql "$1" "{\$sql} + {${2:-}}")" "${@:3}"; }
 failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
 
+@test "Chromium opens each page through a link, without an error and without a request to another address" {
+    needs_browser console-pages
+    one_node
+    q 'create table t (k int primary key); insert into t values (1)'
+    node "$BROWSER/pages.js" "$(linera-admin console)"
+}
+
 @test "the console is below 300 KB, openapi.yaml is served, and no answer can be framed" {
     local file size=0 path
     one_node

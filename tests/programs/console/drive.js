@@ -132,8 +132,8 @@ async function block() {
 const scenes = {
     async 'pages'() {
         load(SOME_WORK, '-R', '20');
-        await sql(`${JOIN}`);
-        await sql('UPDATE accounts SET balance = balance + 1 WHERE id % 500 = 0 AND pg_sleep(0.3) IS NOT NULL');
+        await sql(JOIN);
+        await sql('UPDATE accounts SET balance = balance + 1 WHERE id IN (2500, 3500, 4500) AND pg_sleep(0.4) IS NOT NULL');
         await block();
         const tab = await openTab(browser, ORIGIN);
 
@@ -148,14 +148,15 @@ const scenes = {
     },
 
     async 'details'() {
-        await sql(JOIN);
-        await sql('UPDATE accounts SET balance = balance + 1 WHERE id % 500 = 0 AND pg_sleep(0.3) IS NOT NULL');
+        // A node keeps the plan of a statement that has cost enough before.
+        for (let i = 0; i < 2; i++) await sql('SELECT pg_sleep(0.5), count(*) FROM accounts a JOIN orders o ON o.account = a.id');
+        await sql('UPDATE accounts SET balance = balance + 1 WHERE id IN (2500, 3500, 4500) AND pg_sleep(0.4) IS NOT NULL');
         const tab = await logIn('postgres');
 
         for (const [title, link, detail, part] of [
             ['Map', /^1$/, 'Range 1', '.facts'],
-            ['Statements', /JOIN orders/, 'Statement', '.step'],
-            ['Traces', /pg_sleep/, 'Trace', '.track'],
+            ['Statements', /pg_sleep.*JOIN orders/, 'Statement', '.step'],
+            ['Traces', /UPDATE.*pg_sleep/, 'Trace', '.track'],
         ]) {
             await visit(tab, title);
             await tab.locator('main td a', {hasText: link}).first().click();
@@ -309,6 +310,8 @@ const scenes = {
             await route.fulfill({json: {...answer, [member]: items, total, next_cursor: '1'}});
         };
 
+        for (const [period, window] of Object.entries({Hour: '1h', Day: '24h'}))
+            await Promise.all([tab.waitForResponse(new RegExp(`window=${window}`)), tab.getByText(period, {exact: true}).click()]);
         await tab.route(/v1\/ranges\?/, multiply('ranges', 10000));
         await tab.route(/cluster\/sessions\?/, multiply('sessions', 1000));
         await tab.route(/uplot\.js$/, route => route.fulfill({path: `${process.env.CONSOLE_FILES}/uplot.js`}));
@@ -321,10 +324,12 @@ const scenes = {
             await visit(tab, title);
             console.log(`  ${title}: ${await tab.locator('tbody tr').count()} rows after ${Date.now() - begin} ms`);
         }
+        await inspect(tab, 'many-sessions');
         await tab.unrouteAll({behavior: 'ignoreErrors'});
     },
 
     async 'chaos'() {
+        load(SOME_WORK, '-R', '50');
         const tab = await logIn('postgres'),
             node = id => tab.locator(`.node[data-key="${id}"]`);
 
@@ -355,10 +360,12 @@ const scenes = {
     // ---- incidents: the first page names the cause within 30 s, and its advice ends it ----
 
     async 'blocker'() {
+        load(SOME_WORK, '-R', '50');
         const tab = await logIn('postgres'),
             {waiter} = await block();
 
         await headline(tab, /blocks others/);
+        await inspect(tab, 'blocker');
         await confirm(tab, tab.locator('.verdict').getByRole('button'));
         await waiter;
         await healthy(tab);
@@ -388,6 +395,8 @@ const scenes = {
 
         load(SOME_WORK, '-R', '5');
         await inject(3, {kind: 'disk-full'});
+        // Small writes fit into the room that the log has.
+        await sql('CREATE TABLE bulk AS SELECT repeat(md5(i::text), 3000) FROM generate_series(1, 100) i');
         await headline(tab, /disk is full/);
         await inject(3, null);
         await healthy(tab);

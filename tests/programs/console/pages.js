@@ -12,6 +12,8 @@ try {
         await assertNoTrouble(tab);
     }
     assert.doesNotMatch(tab.url(), /link/);
+    await tab.getByRole('button', {name: 'Log out'}).click(); // loopback is trusted, but not with SQL
+    await tab.getByRole('button', {name: 'Continue as the first superuser'}).click();
     await runSql(tab, 'select k, current_user from t');
     assert.deepEqual(await tab.locator('td').allTextContents(), ['1', 'postgres']);
     assert.deepEqual(tab.faults, []);
