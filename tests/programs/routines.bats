@@ -160,3 +160,17 @@ is() {
     is $'1|10\n3|10' 'select round, count(*) from done group by 1 order by 1'
     is 2D000 'begin; call rounds(9)'
 }
+
+@test "in the past, only its owner may call a SECURITY DEFINER function, and nobody one that is closed today" {
+    start_node
+    q "create role bob login; create table secret as select 42 as n; create function open() returns int language sql return 1;
+       create function closed() returns int language sql return 2;
+       create function leak() returns int stable security definer language sql as 'select n from secret'"
+    local before
+    before=$(q 'select linera_hlc()')
+    q "revoke execute on function closed from public; create or replace function leak() returns int security definer language sql as 'select 0'"
+    is 42 "select leak() as of system time $before"
+    is 42501 "select leak() as of system time $before" bob
+    is 42501 "select closed() as of system time $before" bob
+    is 1 "select open() as of system time $before" bob
+}

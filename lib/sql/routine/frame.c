@@ -1,5 +1,7 @@
 /* One call: whose rights and which settings it has, what its statements see, and what it leaves behind. */
 #include "env/env.h"
+#include "sql/access/access.h"
+#include "sql/catalog/history/past.h"
 #include "sql/catalog/trigger.h"
 #include "sql/exec/cursor_rows.h"
 #include "sql/parse/identifiers.h"
@@ -46,6 +48,17 @@ static void become(struct sql_context *c, uint32_t role, const char *name)
         c->host->follow_role(c);
 }
 
+/* Its old body, or the old rows by which it decides, may give away what it keeps to itself today. */
+static status check_past_definer(const struct frame *f, uint32_t owner)
+{
+    if (access_has_role(catalog_view_present(f->c->catalog), f->c->user_oid, owner))
+        return STATUS_OK;
+    return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                  "permission denied to call function %s in a read of the past",
+                                  f->routine->signature),
+                       "It is SECURITY DEFINER, so only its owner may.");
+}
+
 /* The node's own work has all rights, so it calls nothing of a user's unless it acts for a table's owner. */
 static status take_role(struct frame *f, const struct outside *outside)
 {
@@ -63,6 +76,8 @@ static status take_role(struct frame *f, const struct outside *outside)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "function %s cannot be called here",
                           f->routine->signature);
     }
+    if (is_definer && catalog_view_is_past(c->catalog))
+        TRY_RETURN(check_past_definer(f, oid));
     if (oid == 0 && f->trigger != NULL)
         oid = f->trigger->role;
     if (oid == 0)
