@@ -41,7 +41,7 @@ static bool repeats_its_rows(const struct op *op)
     }
     if (n->kind != PLAN_SCAN || n->child_count > 0)
         return false;
-    for (size_t i = 0; i < n->scan.bound_count; i++) {
+    for (size_t i = 0; i < n->scan.bound_count + n->scan.prunes; i++) {
         const struct part_bound *b = &n->scan.bounds[i];
 
         for (size_t k = 0; k < b->value_count; k++)
