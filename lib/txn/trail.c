@@ -205,6 +205,7 @@ static status follow_and_lock(struct txn *t, struct txn_lock_request *q, struct 
         if (p.time != 0)
             t->followed_in = t->steps + 1;
         q->was_seen = false;
+        q->keep = LOCK_KEEP; /* a batch may have found that key empty before the row came */
     }
     *out = (struct txn_row){0};
     return STATUS_OK;

@@ -91,6 +91,66 @@ static void a_move_locks_the_key(void **state)
     close_world(&w);
 }
 
+static const struct lab_answer *await_answer(struct world *w, struct lab_session *s)
+{
+    for (int i = 0; i < 10000 && lab_receive(s) == NULL; i++)
+        lab_pass(w->lab, MS);
+    assert_non_null(lab_receive(s));
+    assert_string_equal(lab_receive(s)->sqlstate, "00000");
+    return lab_receive(s);
+}
+
+static void locking_reads_follow_moves(void **state)
+{
+    static const char *const reads[] = {"SELECT k FROM t WHERE k = 1 FOR KEY SHARE",
+                                        "SELECT k FROM t WHERE k = 1 FOR UPDATE"};
+    static const char *const moves[] = {"UPDATE t SET r = 'b' WHERE k = 1",
+                                        "UPDATE t SET r = 'a' WHERE k = 1",
+                                        "UPDATE t SET r = 'c' WHERE k = 1"};
+    struct world             w;
+
+    (void)state;
+    open_three(&w, 1, 2 * MS, 1);
+    must(w.in[A], "CREATE TABLE t (k int PRIMARY KEY, r text)" BY_ROW " AS r");
+    must(w.in[A], "INSERT INTO t VALUES (1, 'c')");
+    must(w.in[B], "SET default_transaction_isolation = 'read committed'");
+    for (size_t i = 0; i < 6; i++) {
+        must(w.in[A], "BEGIN ISOLATION LEVEL READ COMMITTED");
+        must(w.in[A], moves[i % 3]);
+        lab_send(w.in[B], reads[i % 2]);
+        lab_pass(w.lab, 100 * MS);
+        must(w.in[A], "COMMIT");
+        assert_string_equal(await_answer(&w, w.in[B])->value, "1");
+    }
+    for (size_t i = 0, moved = 0; i < 60; i++) {
+        lab_send(w.in[B], reads[i % 2]);
+        while (lab_receive(w.in[B]) == NULL) {
+            if (moved == 0 || lab_receive(w.in[A]) != NULL)
+                lab_send(w.in[A], moves[moved++ % 3]);
+            lab_pass(w.lab, MS / 10);
+        }
+        assert_string_equal(await_answer(&w, w.in[B])->value, "1");
+    }
+    (void)await_answer(&w, w.in[A]);
+    close_world(&w);
+}
+
+/* From its fifth run on, a scan in a subquery keeps its rows if they are always the same. */
+static void subqueries_name_another_region_each_time(void **state)
+{
+    struct world w;
+
+    (void)state;
+    open_world(&w, 1, 2 * MS, 1);
+    must(w.in[A],
+         "CREATE TABLE t (r text)" BY_ROW " AS r; INSERT INTO t VALUES ('a'), ('b'), ('b')");
+    gives(w.in[A],
+          "SELECT string_agg((SELECT count(*) FROM t WHERE t.r = x)::text, '') "
+          "FROM string_to_table('aaaaaabab', NULL) x",
+          "111111212");
+    close_world(&w);
+}
+
 #define ROWS "SELECT string_agg(k || linera_region, ' ' ORDER BY k) FROM t"
 
 static void localities_and_regions_change(void **state)
@@ -669,6 +729,9 @@ int main(int argc, char **argv)
           the_gateway_gives_the_region),
         T("the region column is text and not null, and stays so", the_column_is_kept),
         T("a row that is to move is locked as if its key changed", a_move_locks_the_key),
+        T("READ COMMITTED locks a row that has moved meanwhile", locking_reads_follow_moves),
+        T("a correlated subquery reads the region that each outer row names",
+          subqueries_name_another_region_each_time),
         T("a table keeps its rows through SET LOCALITY, ADD REGION, DROP REGION and UNDROP",
           localities_and_regions_change),
         T("the past of a table can be read and restored, whatever its locality is today",
