@@ -137,7 +137,9 @@ WHERE m.rolname !~ '^pg_' ORDER BY 1
 SELECT concat(what, ' of the database') AS name, true AS own, format(on_database, 'ALTER DATABASE ', ' ' || clause) AS sql
 FROM linera_catalog.placement p, wanted, LATERAL (
     SELECT 1 AS step, 'the regions' AS what, format('PRIMARY REGION %I', primary_region) AS clause WHERE primary_region IS NOT NULL
-    UNION ALL SELECT 2, 'region ' || r, format('ADD REGION IF NOT EXISTS %I', r) FROM unnest(string_to_array(regions, ',')) r WHERE r <> primary_region
+    -- A table that was brought back may have a region that its database lacks.
+    UNION ALL SELECT DISTINCT 2, 'region ' || r, format('ADD REGION IF NOT EXISTS %I', r)
+        FROM linera_catalog.placement o, unnest(string_to_array(o.regions, ',')) r WHERE o.database_name = p.database_name AND r <> p.primary_region
     UNION ALL SELECT 3, 'the survival goal', 'SURVIVE REGION FAILURE' WHERE survival_goal = 'region'
     UNION ALL SELECT 4, 'PLACEMENT RESTRICTED', 'PLACEMENT RESTRICTED' WHERE is_restricted
     UNION ALL SELECT 5, 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
@@ -278,6 +280,12 @@ FROM linera_catalog.placement p JOIN indexes i ON indexrelid = p.oid WHERE p.kin
 SELECT format('the default of %s.%I', table_name, attname) AS name, true AS own,
     format('ALTER TABLE %s ALTER COLUMN %I SET DEFAULT %s', table_name, attname, expression) AS sql
 FROM columns, wanted WHERE has_late_default AND expression = default_region ORDER BY 1
+
+--@ after placed: SET LOCALITY has given a default to a region column that had none
+SELECT format('the default of %s.%I', table_name, attname) AS name, true AS own,
+    format('ALTER TABLE %s ALTER COLUMN %I DROP DEFAULT', table_name, attname) AS sql
+FROM columns JOIN linera_catalog.placement p ON p.oid = attrelid AND p.kind = 'table'
+WHERE locality = 'REGIONAL BY ROW AS ' || quote_ident(attname) AND expression IS NULL ORDER BY 1
 
 --@ after: all else that belongs to a table or domain
 SELECT sql FROM (

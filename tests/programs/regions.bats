@@ -97,6 +97,7 @@ END
 create table t (k int primary key, u int unique, "the place" text) locality regional by row as "the place" =>
 insert into t values (1, 1, 'eu'), (2, 2, 'us') =>
 create table plain (k int) locality regional by row; insert into plain values (1, 'us') =>
+alter table plain alter linera_region drop default =>
 END
     linera-dump sql d >"$BATS_TEST_TMPDIR/dump.sql"
     q 'create database e'
@@ -112,6 +113,15 @@ END
 
     admin range split d.public.t 7
     [ "$(admin range list --table d.public.t -F json | jq -r '.ranges[].start_key' | grep -c '/1/@\(eu\|us\)/1907$')" -eq 2 ]
+
+    PGDATABASE=f answers <<'END'
+drop table t, plain =>
+alter database f drop region us =>
+undrop table t =>
+END
+    q 'create database g'
+    linera-dump sql f | linera-dump restore --database g
+    [ "$(in_db g "$rows")" = '1eu 2us 3eu' ]
 }
 
 @test "a restore keeps the regions of rows, also without placement" {

@@ -32,8 +32,10 @@ status scan_placement(struct rows *r)
         }
         if (p->table == NULL && p->database->primary_region != NULL)
             row_regions(r, p->database);
-        if (p->table != NULL && p->index == NULL)
+        if (p->table != NULL && p->index == NULL) {
             row_text(r, AT(locality), placement_locality_text(r->a, p->table));
+            row_text(r, AT(regions), p->table->regions);
+        }
         row_text(r, AT(zone), placed_zone(p));
         row_text(r, AT(rule), placed_rule(r->a, p));
         TRY_RETURN(row_end(r));
