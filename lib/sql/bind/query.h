@@ -214,6 +214,7 @@ enum row_check_kind {
     ROW_CHECK_UPDATE,          /* the changed one */
     ROW_CHECK_CONFLICT_READ,   /* the one in the way, before the WHERE of DO UPDATE sees it */
     ROW_CHECK_CONFLICT_UPDATE, /* the same after that */
+    ROW_CHECK_CONFLICT_VIEW,   /* the one in the way, which a view must show */
     ROW_CHECK_MERGE_UPDATE,    /* the one that MERGE is about to update */
     ROW_CHECK_MERGE_DELETE,    /* ... or to delete */
     ROW_CHECK_VIEW,            /* any that was written: WITH CHECK OPTION */

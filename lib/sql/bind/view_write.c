@@ -428,10 +428,10 @@ static status add_filter(struct scope *s, const struct view_step *step, bool is_
 }
 
 /* The views behind are checked first, as in PostgreSQL. */
-static status add_check(struct scope *s, const struct view_step *step)
+static status add_check(struct scope *s, const struct view_step *step, enum row_check_kind kind)
 {
     struct query    *q = s->q;
-    struct row_check check = {.kind = ROW_CHECK_VIEW, .name = step->view->name};
+    struct row_check check = {.kind = kind, .name = step->view->name};
 
     TRY_RETURN(part_of_view(s, step, 0, step->next_entry, &check.condition));
     if (check.condition == NULL)
@@ -455,7 +455,8 @@ static status descend_excluded(struct scope *s, const struct view_step *step, bo
     from = k->excluded_table;
     k->excluded_table = add_entry(s, step->next, "excluded", step->role);
     s->q->tables[k->excluded_table]->alias_written = true;
-    return descend(s, step, from, k->excluded_table);
+    TRY_RETURN(descend(s, step, from, k->excluded_table));
+    return add_check(s, step, ROW_CHECK_CONFLICT_VIEW);
 }
 
 status view_chain_leave(struct scope *s)
@@ -472,7 +473,7 @@ status view_chain_leave(struct scope *s)
         if (s->q->kind != QUERY_INSERT)
             TRY_RETURN(add_filter(s, step, is_barrier));
         if (s->q->kind != QUERY_DELETE && (cascades || option != NULL))
-            TRY_RETURN(add_check(s, step));
+            TRY_RETURN(add_check(s, step, ROW_CHECK_VIEW));
         cascades |= option != NULL && strcmp(option, "cascaded") == 0;
     }
     return STATUS_OK;

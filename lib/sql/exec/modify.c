@@ -245,6 +245,9 @@ static status check_failed(struct modify_op *o, const struct row_check *check,
     bool is_old = check->kind != ROW_CHECK_INSERT && check->kind != ROW_CHECK_UPDATE;
     bool is_merged = check->kind == ROW_CHECK_MERGE_UPDATE || check->kind == ROW_CHECK_MERGE_DELETE;
 
+    if (check->kind == ROW_CHECK_CONFLICT_VIEW)
+        return status_new(ST_WRONG_STATE, "conflicting row is not visible through view \"%s\"",
+                          check->name);
     if (check->kind == ROW_CHECK_VIEW)
         return with_failing_row(status_new(ST_WITH_CHECK_VIOLATION,
                                            "new row violates check option for view \"%s\"",
@@ -437,6 +440,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
         return cannot_affect_twice();
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_UPDATE, &o->old));
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_READ, &o->old));
+    TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_VIEW, &o->old));
     wide_target(o, &o->old);
     memcpy(o->wide + o->columns, proposed.values, o->columns * sizeof *o->wide);
     memcpy(o->wide_nulls + o->columns, proposed.nulls, o->columns);
