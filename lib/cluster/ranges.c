@@ -8,7 +8,9 @@
 #include "cluster/scatter.h"
 #include "cluster/settings.h"
 #include "env/request.h"
+#include "kv/fan_out.h"
 #include "range/keys.h"
+#include "rpc/distance.h"
 
 enum {
     LIST_US = 500 * 1000,         /* what a node has to answer in, or is left out */
@@ -278,6 +280,40 @@ static Cluster__RangeList list_request(slice start, slice end, size_t limit)
     return q;
 }
 
+struct listing {
+    struct ranges               *r;
+    uint64_t                     node;
+    const Cluster__RangeRequest *request;
+    struct state_list            answer;
+};
+
+static void listing_main(UNUSED struct env *env, void *arg)
+{
+    struct listing *x = arg;
+
+    st_clear(list_there(x->r, x->node, x->request, &x->answer));
+}
+
+/* Far nodes are asked together, or their round trips would add up. */
+static void list_elsewhere(struct ranges *r, const uint64_t *nodes, size_t count,
+                           const Cluster__RangeRequest *q, struct state_list *l)
+{
+    struct listing *all;
+
+    if (count == 0 || rpc_farthest_us(r->rpc) == 0) {
+        for (size_t i = 0; i < count; i++)
+            st_clear(list_there(r, nodes[i], q, l));
+        return;
+    }
+    all = ARENA_ARRAY(l->arena, struct listing, count);
+    for (size_t i = 0; i < count; i++)
+        all[i] = (struct listing){r, nodes[i], q, {.arena = l->arena}};
+    fan_out(r->env, "list of ranges", listing_main, all, count, sizeof *all);
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < all[i].answer.count; k++)
+            *list_add(l) = all[i].answer.states[k];
+}
+
 /* A node that does not answer is left out; others may have replicas of its ranges. */
 status ranges_list(struct ranges *r, struct arena *a, slice start, slice end, size_t limit,
                    struct range_state **out, size_t *count)
@@ -291,8 +327,7 @@ status ranges_list(struct ranges *r, struct arena *a, slice start, slice end, si
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LIST;
     q.list = &what;
     list_here(r, start, end, limit, &l);
-    for (size_t i = 0; i < node_count; i++)
-        st_clear(list_there(r, nodes[i], &q, &l));
+    list_elsewhere(r, nodes, node_count, &q, &l);
     sort_stable(env_heap(r->env), l.states, l.count, sizeof *l.states, compare_states, NULL);
     keep_newest(&l, limit);
     *out = l.states;
