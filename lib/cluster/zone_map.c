@@ -254,6 +254,8 @@ const struct storage_zones *zone_map_get(const struct zone_map *m, uint64_t stor
 
 /* ---- the spans ---- */
 
+enum { VOTERS_USUAL = 3, SPARE_IDS_MIN = 64 };
+
 static struct zone_span span_of(struct zone_map *m, const struct zone_rule *rule)
 {
     struct zone_span  s = {.text = zone_rule_print(m->built, rule)};
@@ -293,22 +295,21 @@ static void add_span(struct zone_map *m, slice start, const struct zone_span *s)
     m->spans[m->span_count++] = (struct zone_span){arena_copy(m->built, start), s->rule, s->text};
 }
 
-static void add_part(struct zone_map *m, uint64_t storage_id, slice from, struct known_rule *k)
+static void add_part(struct zone_map *m, uint64_t storage_id, slice from, const struct zone_span *s)
 {
     SCOPED(buf) struct buf key = {.heap = m->heap};
 
-    if (continues(m, whole_rule(m, k)))
+    if (continues(m, s))
         return;
     key_append_table(&key, storage_id);
     buf_append_slice(&key, from);
-    add_span(m, buf_slice(&key), &k->whole);
+    add_span(m, buf_slice(&key), s);
 }
 
 /* No table can be used without the system's keys. So they survive what any table survives. Until the
  * map is complete, its rows belong to transactions that may never commit. */
 static struct zone_span system_span(struct zone_map *m)
 {
-    enum { VOTERS_USUAL = 3 };
     struct zone_rule rule = m->cluster->rule, most = {0};
 
     for (size_t i = 0; i < m->row_count && m->is_complete; i++) {
@@ -327,6 +328,58 @@ static struct zone_span system_span(struct zone_map *m)
     return span_of(m, &rule);
 }
 
+static bool is_sturdy(const struct zone_span *s, const struct zone_span *system)
+{
+    const struct zone_rule *r = s->rule;
+
+    return strcmp(s->text, system->text) == 0 ||
+           (r != NULL && r->survive == SURVIVE_REGION && !zone_rule_has_musts(r) &&
+            zone_rule_voters(r, VOTERS_USUAL) >= VOTERS_USUAL);
+}
+
+/* Whether the row begins with the rule before it. Temporary storage has ids of its own, above 32 bits. */
+static bool prolongs(struct zone_map *m, const struct storage_zones *row, uint64_t id_before)
+{
+    return row != NULL && row->storage_id >> 32 == id_before >> 32 &&
+           continues(m, whole_rule(m, known_of(row->parts)));
+}
+
+/* The storages from `first` to `last` have one rule. The longer they reach, the more ids are kept for
+ * further tables with that rule. The end is a round number, so that it seldom moves. */
+static uint64_t end_of_spare_ids(uint64_t first, uint64_t last)
+{
+    uint64_t step = SPARE_IDS_MIN;
+
+    while (step < last - first && step < ZONE_SPARE_IDS_MAX)
+        step *= 2;
+    return (last / step + 1) * step;
+}
+
+static void add_rows(struct zone_map *m, const struct zone_span *system)
+{
+    uint64_t first = 0; /* of the storages that have the last rule; 0: the next one */
+
+    for (size_t i = 0; i < m->row_count; i++) {
+        const struct storage_zones *row = m->rows[i], *next = zone_map_row(m, i + 1);
+        uint64_t                    id = row->storage_id, end;
+
+        for (const struct zone_part *p = row->parts; p < row->parts + row->part_count; p++)
+            add_part(m, id, p->from, whole_rule(m, known_of(p)));
+        if (!m->is_complete) {
+            add_part(m, id + 1, SLICE_EMPTY, whole_rule(m, m->none));
+            continue;
+        }
+        first = first == 0 || row->part_count > 1 ? id : first;
+        if (prolongs(m, next, id))
+            continue;
+        end = end_of_spare_ids(first, id);
+        first = 0;
+        if (!is_sturdy(&m->spans[m->span_count - 1], system) && end > id &&
+            (next == NULL || end < next->storage_id))
+            add_part(m, end, SLICE_EMPTY, system);
+    }
+}
+
 static void build(struct zone_map *m)
 {
     static const char tables[] = {KEY_SPACE_TABLE};
@@ -339,14 +392,7 @@ static void build(struct zone_map *m)
     system = system_span(m);
     add_span(m, SLICE_EMPTY, &system);
     add_span(m, slice_make(tables, sizeof tables), whole_rule(m, m->none));
-    for (size_t i = 0; i < m->row_count; i++) {
-        const struct storage_zones *row = m->rows[i];
-
-        for (const struct zone_part *p = row->parts; p < row->parts + row->part_count; p++)
-            add_part(m, row->storage_id, p->from, known_of(p));
-        if (!m->is_complete)
-            add_part(m, row->storage_id + 1, SLICE_EMPTY, m->none);
-    }
+    add_rows(m, &system);
 }
 
 static int compare_start(const void *span, const void *key, UNUSED void *ctx)
@@ -376,4 +422,9 @@ const struct zone_span *zone_map_spans(struct zone_map *m, slice start, slice en
 
     *count = behind > first ? (size_t)(behind - first) : 1;
     return first;
+}
+
+bool zone_map_is_sturdy(struct zone_map *m, const struct zone_span *s)
+{
+    return is_sturdy(s, zone_map_find(m, SLICE_EMPTY));
 }

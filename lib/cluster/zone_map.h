@@ -37,6 +37,9 @@ struct storage_zones storage_zones_copy(struct arena *a, const struct storage_zo
 
 struct zone_map;
 
+/* A rule that is not sturdy ends at most so many storage ids behind its last row. */
+enum { ZONE_SPARE_IDS_MAX = 1024 };
+
 /* Without any rule. */
 struct zone_map *zone_map_new(struct heap *heap);
 /* Accepts NULL. */
@@ -70,5 +73,7 @@ struct zone_span {
 const struct zone_span *zone_map_spans(struct zone_map *m, slice start, slice end, size_t *count);
 /* The span that has the key. */
 const struct zone_span *zone_map_find(struct zone_map *m, slice key);
+/* Whether the keys of the span survive what the system's keys survive. */
+bool                    zone_map_is_sturdy(struct zone_map *m, const struct zone_span *s);
 
 #endif

@@ -331,11 +331,11 @@ struct cluster *zones_cluster(const struct zones *z)
     return z->cluster;
 }
 
-static struct zone_rule whole_rule(const struct zones *z, struct arena *a, const char *text)
+static struct zone_rule whole_rule(struct arena *a, const char *cluster_rule, const char *text)
 {
     struct zone_rule rule, narrower;
 
-    st_clear(zone_rule_parse(a, zone_map_cluster(z->map), &rule));
+    st_clear(zone_rule_parse(a, cluster_rule, &rule));
     st_clear(zone_rule_parse(a, text, &narrower));
     zone_rule_override(&rule, &narrower);
     return rule;
@@ -343,7 +343,7 @@ static struct zone_rule whole_rule(const struct zones *z, struct arena *a, const
 
 const char *zones_whole_rule(const struct zones *z, struct arena *a, const char *rule)
 {
-    struct zone_rule whole = whole_rule(z, a, rule);
+    struct zone_rule whole = whole_rule(a, zone_map_cluster(z->map), rule);
 
     return zone_rule_print(a, &whole);
 }
@@ -360,8 +360,13 @@ bool zones_have_node_for(const struct zones *z, const struct zone_rule *rule)
 
 status zones_check_rule(const struct zones *z, const char *rule)
 {
+    return zones_check_rule_under(z, zone_map_cluster(z->map), rule);
+}
+
+status zones_check_rule_under(const struct zones *z, const char *cluster_rule, const char *rule)
+{
     SCOPED(arena) struct arena *a = arena_new(env_heap(z->env), NULL);
-    struct zone_rule            whole = whole_rule(z, a, rule);
+    struct zone_rule            whole = whole_rule(a, cluster_rule, rule);
     struct zone_rule            musts = {.require = whole.require, .forbid = whole.forbid};
 
     if (zones_have_node_for(z, &whole))
@@ -424,6 +429,7 @@ static void zones_main(struct env *env, void *arg)
     env_begin_request(env, 0, REQUEST_LOW);
     while (!z->is_stopping) {
         st_clear(look(z)); /* without a quorum there is nothing to do but to try again */
+        (void)zones_have_new_failure(z); /* so that the end of a failure is seen too */
         if (!z->is_stopping)
             st_clear(env_wait(env, &z->wake, env_deadline(env, LOOK_US)));
     }

@@ -32,6 +32,9 @@ struct cluster  *zones_cluster(const struct zones *z);
 const char *zones_whole_rule(const struct zones *z, struct arena *a, const char *rule);
 /* INVALID_PARAMETER_VALUE: together with the cluster's rule it allows none of the nodes. */
 status      zones_check_rule(const struct zones *z, const char *rule) MUST_CHECK;
+/* The same if the cluster had that rule. */
+status zones_check_rule_under(const struct zones *z, const char *cluster_rule, const char *rule)
+    MUST_CHECK;
 
 /* Called when the copy has changed, or somebody waits for a rule to be met. Must not yield. A layer
  * below this one gets its part of the rules so: the listener reads the spans and hands them down. */
@@ -39,6 +42,17 @@ typedef void zones_listener_fn(void *ctx);
 void         zones_listen(struct zones *z, zones_listener_fn *fn, void *ctx);
 /* No more calls with this `ctx`. */
 void         zones_unlisten(struct zones *z, const void *ctx);
+
+/* ---- ids for new storage ---- */
+
+/* Whether a table with this stored rule may take these storage ids: their keys have that rule already,
+ * or a sturdy one. `rule` NULL: it is not known. */
+bool zones_suit(const struct zones *z, uint64_t first, size_t count, const char *rule);
+/* The ranges of a failed region cannot follow changes of the rules, so the map does not tell which
+ * unused ids they have. True: a region has failed since the last zones_pass_failure(). */
+bool zones_have_new_failure(struct zones *z);
+/* ZONE_SPARE_IDS_MAX ids before `id` were drawn after that failure. No lower id suits from now on. */
+void zones_pass_failure(struct zones *z, uint32_t id);
 
 /* ---- changing the rows; GATE_ZONES must be open ---- */
 

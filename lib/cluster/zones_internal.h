@@ -19,6 +19,10 @@ struct zones {
     uint64_t         begun, ended; /* numbers of readings; the second is the last that succeeded */
     struct env_mutex reading;
 
+    size_t   failures;        /* at the last look */
+    bool     has_new_failure; /* since `id_min` was set */
+    uint32_t id_min;          /* of new storage */
+
     struct {
         zones_listener_fn *fn;
         void              *ctx;

@@ -173,6 +173,57 @@ static void survives_home(UNUSED void **state)
     close_world(&w);
 }
 
+#define AT_HOME " CONFIGURE ZONE USING 'require=region=a'"
+
+/* Each node has ids in reserve that lie between those of the tables in region a. */
+static void new_tables_survive(UNUSED void **state)
+{
+    static const char *const changes[] = {
+        "CREATE TABLE n (k int); INSERT INTO n VALUES (1)",
+        "TRUNCATE t; INSERT INTO t VALUES (1)",
+        "CREATE TEMP TABLE scratch (k int); INSERT INTO scratch VALUES (1)",
+        "CREATE TABLE copy AS TABLE t",
+        "ALTER TABLE t ALTER k TYPE bigint",
+        "REFRESH MATERIALIZED VIEW m",
+        "RESTORE TABLE t TO SYSTEM TIME '-1ms' AS old",
+        "CREATE DATABASE other",
+    };
+    struct world w;
+
+    open_world(&w, 3);
+    must(&w, REGIONS "ALTER DATABASE postgres SURVIVE REGION FAILURE");
+    must(&w, "CREATE TABLE t (k int); CREATE MATERIALIZED VIEW m AS SELECT 1");
+    for (size_t machine = 3; machine > 0; machine--) {
+        w.sql = lab_session(w.lab, machine);
+        must(&w,
+             arena_printf(w.a, "CREATE TABLE z%zu (); ALTER TABLE z%zu" AT_HOME, machine, machine));
+        must(&w, "CREATE TEMP TABLE y (); ALTER TABLE y" AT_HOME);
+    }
+    await_place(&w, "z3", "a:AAA");
+    lab_pass(w.lab, 10 * SECOND_US);
+    lab_kill_region(w.lab, 0); /* its nodes still count as live for the first statement */
+    w.sql = lab_session(w.lab, 3);
+    for (size_t i = 0; i < ARRAY_LEN(changes); i++)
+        must(&w, changes[i]);
+    close_world(&w);
+}
+
+/* The range of z stays in region a, whatever its rule says. */
+static void new_tables_follow_a_failover(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 3);
+    must(&w, REGIONS "CREATE TABLE z (k int)");
+    await_place(&w, "z", "a:AAAbc");
+    lab_pass(w.lab, 10 * SECOND_US);
+    lab_kill_region(w.lab, 0);
+    lab_pass(w.lab, 5 * SECOND_US);
+    must(&w, "BEGIN; ALTER DATABASE postgres SET PRIMARY REGION b; COMMIT");
+    must(&w, "CREATE TABLE n (k int); INSERT INTO n VALUES (1)");
+    close_world(&w);
+}
+
 static void give_up_main(struct env *env, void *arg)
 {
     struct world *w = arg;
@@ -328,25 +379,31 @@ static void hasten_main(UNUSED struct env *env, void *arg)
     assert_st_ok(cluster_change_setting(p->cluster, p->txns, "range.hold_ms", "1000"));
 }
 
+#define COUNT_RANGES "SELECT count(DISTINCT id) FROM linera_catalog.ranges"
+
+static void await_ranges(struct world *w, uint64_t count)
+{
+    for (int i = 0; i < PATIENCE_S && number(w, COUNT_RANGES) != count; i++)
+        lab_pass(w->lab, SECOND_US);
+    assert_int_equal(number(w, COUNT_RANGES), count);
+}
+
 static void ranges_are_shared(UNUSED void **state)
 {
-    static const char count[] = "SELECT count(DISTINCT id) FROM linera_catalog.ranges";
-    struct world      w;
+    struct world w;
 
     open_world(&w, 2);
     must(&w, REGIONS "ALTER DATABASE postgres PRIMARY REGION b");
     for (int i = 0; i < 20; i++)
         must(&w, arena_printf(w.a, "CREATE TABLE t%d (k serial PRIMARY KEY, v int UNIQUE)", i));
-    assert_int_equal(number(&w, count), 2);
-    must(&w, "ALTER TABLE t9 SET LOCALITY REGIONAL BY TABLE IN a");
-    assert_int_equal(number(&w, count), 4);
     lab_run(w.lab, w.asked, hasten_main, &w);
+    await_ranges(&w, 3); /* the system's keys, the tables, and the unused ids */
+    must(&w, "ALTER TABLE t9 SET LOCALITY REGIONAL BY TABLE IN a");
+    await_ranges(&w, 5);
     lab_pass(w.lab, 20 * SECOND_US);
-    assert_int_equal(number(&w, count), 4);
+    assert_int_equal(number(&w, COUNT_RANGES), 5);
     must(&w, "ALTER TABLE t9 SET LOCALITY REGIONAL BY TABLE");
-    for (int i = 0; i < PATIENCE_S && number(&w, count) > 2; i++)
-        lab_pass(w.lab, SECOND_US);
-    assert_int_equal(number(&w, count), 2);
+    await_ranges(&w, 3);
     close_world(&w);
 }
 
@@ -460,6 +517,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("a table and an index follow their rules, and only committed ones", follows_goals),
         T("tables and the catalog survive the primary region, and leases come home", survives_home),
+        T("new storage does not begin at the home of another table", new_tables_survive),
+        T("new storage avoids the ranges of a failed region after their rule has changed",
+          new_tables_follow_a_failover),
         T("a range whose home is lost for good goes on from its non-voters", non_voters_recover),
         T("former storage and dropped indexes keep their homes, and obey new musts",
           the_past_stays_at_home),

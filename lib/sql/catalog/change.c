@@ -270,17 +270,6 @@ bool object_was_adopted_again(const struct object *o)
     return o->version >> DRAWN_VERSION_SHIFT != 0;
 }
 
-status catalog_new_storage(struct catalog_view *v, struct table_desc *t)
-{
-    uint32_t id;
-
-    TRY_RETURN(catalog_new_oid(v, &id));
-    t->storage_id = id;
-    if (t->is_temporary && gate_is_open(v->catalog->txns, GATE_HISTORY))
-        t->storage_id += HISTORY_UNKEPT_FROM;
-    return STATUS_OK;
-}
-
 /* A new type claims its name among the relations too, so the relation's claim has waited for it. */
 static status refuse_name_of_type(const struct catalog_view *v, const struct table_desc *t)
 {

@@ -6,6 +6,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/placement.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/storage_ids.h"
 #include "sql/copier/internal.h"
 #include "sql/types/user.h"
 #include "txn/fresh.h"
@@ -69,7 +70,7 @@ static status draw_ids(struct copier *k)
     }
     sort_stable(arena_heap(k->a), k->defined, k->defined_count, sizeof *k->defined,
                 sort_compare_u64, NULL);
-    TRY_RETURN(catalog_new_oids(k->c->catalog, k->defined_count, &k->first));
+    TRY_RETURN(storage_ids_for_copies(k->c->catalog, k->defined_count, &k->first));
     for (size_t i = 0; i < k->defined_count; i++)
         umap_put(&k->ids, k->defined[i], (void *)(uintptr_t)(k->first + i));
     if (k->filled_storage != 0)

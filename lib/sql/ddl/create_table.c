@@ -4,6 +4,7 @@
 #include "sql/ddl/shards.h"
 
 #include "range/keys.h"
+#include "sql/catalog/storage_ids.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/statistics_object.h"
 #include "sql/ddl/window.h"
@@ -255,7 +256,7 @@ static status new_table(const struct ddl *d, const struct schema_desc *schema, c
     t->acl = default_privileges_for(d, ACL_ON_TABLE, t->owner_oid, schema->oid);
     t->next_key_id = 2;
     *out = t;
-    return catalog_new_storage(d->v, t);
+    return storage_id_draw(d->v, t);
 }
 
 status table_begin(const struct ddl *d, const PgQuery__RangeVar *rv, bool if_not_exists,
@@ -325,6 +326,7 @@ status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
     TRY_RETURN(table_set_on_commit(t, s->oncommit));
     TRY_RETURN(define_elements(d, t, s, taken, &pending, &tail));
     TRY_RETURN(locality_of_new_table(d, own_placement_of(n), t));
+    TRY_RETURN(storage_id_settle(d->v, t));
     TRY_RETURN(add_constraints(d, t, &pending, false));
     TRY_RETURN(like_rest(d, t, likes));
     TRY_RETURN(shards_of_new_table(d, t, s->options, s->n_options));

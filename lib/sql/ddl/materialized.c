@@ -8,6 +8,8 @@
 #include "sql/bind/authorize.h"
 #include "sql/facts.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/history/window.h"
+#include "sql/catalog/storage_ids.h"
 #include "sql/table/table_ahead.h"
 #include "sql/exec/exec.h"
 #include "sql/ddl/window.h"
@@ -371,6 +373,7 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
     TRY_RETURN(table_columns_of_query(d, s->into, q, t));
     TRY_RETURN(view_store_query(d, q, t));
     t->is_unpopulated = s->into->skip_data;
+    TRY_RETURN(storage_id_settle(d->v, t));
     index_add_row_id(d, t);
     TRY_RETURN(shards_of_new_table(d, t, s->into->options, s->into->n_options));
     TRY_RETURN(window_of_new_table(d, t, s->into->options, s->into->n_options));
@@ -388,7 +391,6 @@ status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
     struct refresh           r = {.d = d};
     const struct table_desc *before;
     struct table_desc       *t;
-    uint32_t                 storage;
 
     TRY_RETURN(ddl_hold_relation(d, s->relation, WANT_ANY, false,
                                  s->concurrent ? HOLD_EXTEND : HOLD_CHANGE, &before));
@@ -398,9 +400,8 @@ status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
         TRY_RETURN(find_key(d, before, s->skip_data, &r.key_position));
     TRY_RETURN(ddl_refuse_in_use(d, before, d->result->tag));
     facts_note_relation(d->c, before->oid, true);
-    TRY_RETURN(catalog_new_oid(d->v, &storage));
     t = table_desc_copy(d->a, before, 0);
-    t->storage_id = storage;
+    TRY_RETURN(catalog_new_storage(d->v, t));
     t->is_unpopulated = s->skip_data;
     TRY_RETURN(storage_is_new(d, t));
     if (!s->skip_data)

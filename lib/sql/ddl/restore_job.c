@@ -8,6 +8,7 @@
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/storage_ids.h"
 #include "sql/catalog/types.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/online.h"
@@ -156,7 +157,7 @@ status ddl_restore(const struct ddl *d, const struct own_syntax *s)
         plan.schema_oid = schema != NULL ? schema->oid : t->schema_oid;
         plan.name = s->new_name->relname;
     }
-    TRY_RETURN(catalog_new_oid(d->v, &storage));
+    TRY_RETURN(storage_ids_for_copies(d->v, 1, &storage));
     plan.storage_id = storage;
     plan.role_oid = d->c->user_oid;
     plan.has_tiny_pieces = d->hooks->tiny_jobs;

@@ -2,6 +2,7 @@
 #include "sql/ddl/internal.h"
 #include "sql/ddl/shards.h"
 
+#include "sql/catalog/storage_ids.h"
 #include "sql/facts.h"
 #include "sql/eval/eval.h"
 #include "sql/table/table.h"
@@ -160,6 +161,7 @@ static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQ
     for (size_t i = 0; i < p->bound->table_count; i++)
         facts_note_relation(d->c, p->bound->table_oids[i], false);
     TRY_RETURN(table_columns_of_query(d, into, p->bound->query, t));
+    TRY_RETURN(storage_id_settle(d->v, t));
     index_add_row_id(d, t);
     TRY_RETURN(shards_of_new_table(d, t, into->options, into->n_options));
     TRY_RETURN(window_of_new_table(d, t, into->options, into->n_options));

@@ -6,6 +6,7 @@
 #include "history/history.h"
 #include "range/pb.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/storage_ids.h"
 #include "sql/ddl/named.h"
 #include "sql/types/hlc_value.h"
 
@@ -380,7 +381,7 @@ static status new_storage(const struct ddl *d, struct table_desc *t)
 
     TRY_RETURN(catalog_new_oid(d->v, &storage));
     t->storage_id = storage;
-    return STATUS_OK;
+    return storage_id_settle(d->v, t);
 }
 
 /* The old storage of a sequence is up to a reserve ahead, so it is left alone. */

@@ -115,15 +115,37 @@ static void shares_spans(UNUSED void **state)
     zone_map_set_complete(m);
     for (uint64_t id = 12; id < 200000; id += 2)
         put(m, a, id, "leases=a=1");
-    assert_string_equal(borders(m, a), "[] /table/10 [leases=a=1]");
+    assert_string_equal(borders(m, a), "[] /table/10 [leases=a=1] /table/200704 []");
     put(m, a, 13, "");
-    assert_string_equal(borders(m, a),
-                        "[] /table/10 [leases=a=1] /table/13 [] /table/14 [leases=a=1]");
+    assert_string_equal(
+        borders(m, a),
+        "[] /table/10 [leases=a=1] /table/13 [] /table/14 [leases=a=1] /table/200704 []");
     assert_st_ok(zone_map_set_cluster(m, "leases=a=1"));
     assert_string_equal(borders(m, a), "[leases=a=1]");
     assert_st_ok(zone_map_set_cluster(m, ""));
     put(m, a, 13, NULL);
-    assert_string_equal(borders(m, a), "[] /table/10 [leases=a=1]");
+    assert_string_equal(borders(m, a), "[] /table/10 [leases=a=1] /table/200704 []");
+    zone_map_free(m);
+}
+
+static void ends_behind_rows(UNUSED void **state)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct zone_map            *m = zone_map_new(NULL);
+
+    zone_map_set_complete(m);
+    put(m, a, 10, "require=a=1");
+    assert_string_equal(borders(m, a), "[] /table/10 [require=a=1] /table/64 []");
+    put(m, a, 300, "require=a=1");
+    put(m, a, (UINT64_C(1) << 32) + 301, "require=a=1");
+    assert_string_equal(borders(m, a), "[] /table/10 [require=a=1] /table/512 [] "
+                                       "/table/4294967597 [require=a=1] /table/4294967616 []");
+    put(m, a, (UINT64_C(1) << 32) + 301, NULL);
+    put(m, a, 600, "survive=region leases=a=1");
+    assert_string_equal(
+        borders(m, a),
+        "[survive=region] /table [] /table/10 [require=a=1] /table/512 [survive=region] "
+        "/table/600 [survive=region leases=a=1]");
     zone_map_free(m);
 }
 
@@ -174,7 +196,8 @@ int main(void)
         T("a text that is no rule is refused", refuses),
         T("a narrower rule overrides field by field", inherits),
         T("a node is in a place if it has all its tiers", matches_localities),
-        T("100,000 tables with one rule have one border", shares_spans),
+        T("100,000 tables with one rule have one span", shares_spans),
+        T("a rule that is not sturdy ends soon behind its last row", ends_behind_rows),
         T("the system's keys survive what any table survives", system_survives),
         T("a span of a storage gets its rule, and equal neighbours join", paints),
     };

@@ -2,6 +2,7 @@
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/placement.h"
 #include "sql/catalog/statistics.h"
+#include "sql/catalog/storage_ids.h"
 #include "sql/ddl/recovery/internal.h"
 
 enum { WARNINGS_MAX = 30 };
@@ -247,7 +248,7 @@ status recovery_begin(struct recovery *r, struct sql_context *c, struct arena *a
     txn_savepoint_id start;
 
     *plan = (struct recovery_plan){.id_count = (uint32_t)r->defined_count + 1};
-    TRY_RETURN(catalog_new_oids(c->catalog, plan->id_count, &plan->first_id));
+    TRY_RETURN(storage_ids_for_copies(c->catalog, plan->id_count, &plan->first_id));
     TRY_RETURN(txn_savepoint(c->txn, &start));
     TRY_RETURN(publish_as(r, c, a, plan, NULL, &(struct recovery_warnings){0}));
     plan->fingerprint = r->fingerprint;
