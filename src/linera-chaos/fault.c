@@ -267,9 +267,11 @@ static status post(const struct node *n, const struct fault *f, struct buf *body
         buf_printf(body, ",\"for_ms\":%" PRIu64, f->for_us / 1000 + LEASE_SLACK_MS);
     buf_append_cstr(body, "}");
     st = http_ask(n->http, "POST", FAULTS_PATH, buf_cstr(body), ASK_MS, NULL);
-    if (status_code(st) == ST_UNDEFINED_OBJECT)
-        return status_hint(st, "nodes take faults when started with --chaos");
-    return st;
+    if (status_code(st) != ST_UNDEFINED_OBJECT)
+        return st;
+    st_clear(st);
+    return status_hint(status_new(ST_UNDEFINED_OBJECT, "node %d refuses the fault", n->id),
+                       "nodes take faults when started with --chaos");
 }
 
 /* What node `i` must not hear; what it must neither hear nor reach is cut at both ends. */

@@ -118,7 +118,7 @@ END
     [ "$(linera-chaos status | cut -f 2)" = up ]
     run --separate-stderr linera-chaos inject delay 1
     [ "$status" -eq 1 ]
-    [[ "$stderr" == *'nodes take faults when started with --chaos' ]]
+    [[ "$stderr" == *'node 1 refuses the fault; nodes take faults when started with --chaos' ]]
 }
 
 @test "run kills a node under load, and nothing is lost" {

@@ -189,6 +189,22 @@ has_replicas() {
     [[ "$stderr" == *'there is no cluster in'* ]]
 }
 
+@test "an added node has the faults and distances of the others, and one that cannot start is forgotten" {
+    run --separate-stderr linera-cluster start --regions a,,b
+    [[ $status -eq 2 && $stderr == *'empty name'* ]]
+    linera-cluster start --nodes 1 --regions eu-west-1 --distances -- --chaos >/dev/null 3>&-
+    run linera-cluster add --regions eu-central-1
+    [[ $status -eq 2 && $output == *'--locality region=NAME'* ]]
+    run linera-cluster add -- --locality region=mars
+    [[ $status -eq 2 && $output == *'does not know the region "mars"'* ]]
+    run linera-cluster add -- --no-such-option 3>&-
+    [[ $status -eq 1 && $output == *'did not start'* ]]
+    linera-cluster start 3>&-
+    linera-cluster add -- --locality region=eu-central-1,zone=a 3>&-
+    grep -qx -e --chaos "$LINERA_CLUSTER/n2.command"
+    grep -q 'eu-west-1=25' "$LINERA_CLUSTER/n2.command"
+}
+
 # leaders TABLE: how many ranges it has, and on how many nodes their leases are.
 leaders() { linera-admin range list --table "$1" -F ndjson | jq -sr '"\(length) \(map(.leaseholder) | unique | length)"'; }
 has_leaders() { [ "$(leaders "$1")" = "$2" ]; }
