@@ -2710,6 +2710,10 @@ components:
               version: {type: integer}
               findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
               notes: {type: array, items: {$ref: "#/components/schemas/Finding"}}
+              gaps:
+                type: array
+                description: Keys without a replica that answers. Only if there are some, and only for superusers.
+                items: {type: object, properties: {start_key: {type: [string, "null"]}, tables: {type: [string, "null"]}}}
     File:
       description: The file.
       content: {text/html: {}, text/css: {}, text/javascript: {}, image/svg+xml: {}, application/yaml: {}, text/plain: {}}

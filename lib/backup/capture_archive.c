@@ -170,7 +170,7 @@ static status check_is_free(const place_record *p)
         return STATUS_OK;
     return status_hint(status_new(ST_OBJECT_IN_USE, "job %llu archives to \"%s\" already",
                                   (unsigned long long)p->archive_job, p->url),
-                       "To change its key or its interval, cancel it first.");
+                       "To change its key, its interval or another option, cancel it first.");
 }
 
 static status commit_job(struct backups *b, struct txn *t, struct arena *a, checkpoint_record *c,

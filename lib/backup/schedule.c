@@ -286,7 +286,9 @@ static status insert(struct txn *t, struct work *w)
         const schedule_plan *other = w->records[i]->plan;
 
         if (strcmp(other->name, p->name) == 0)
-            return status_new(ST_DUPLICATE_OBJECT, "schedule \"%s\" already exists", p->name);
+            return status_hint(
+                status_new(ST_DUPLICATE_OBJECT, "schedule \"%s\" already exists", p->name),
+                "To change its options, remove it first; its backups stay.");
         if (strcmp(other->url, p->url) == 0 && strcmp(other->database, p->database) == 0 &&
             strcmp(other->table, p->table) == 0)
             return status_hint(status_new(ST_DUPLICATE_OBJECT,

@@ -155,21 +155,44 @@ const char *tables_name_of(const struct tables *t, struct arena *a, uint32_t oid
     return NULL;
 }
 
-const char *tables_name_in(const struct tables *t, struct arena *a, slice start, slice end)
+/* The position of the first table that may have keys from `start` on. */
+static size_t first_from(const struct tables *t, slice start)
 {
-    SCOPED(buf) struct buf first = {0};
-    slice                  rest = slice_from(start, MIN(start.size, (size_t)1));
-    uint64_t               id = 0;
-    size_t                 at;
+    slice    rest = slice_from(start, MIN(start.size, (size_t)1));
+    uint64_t id = 0;
 
     if (start.size > 0 && start.data[0] == KEY_SPACE_TABLE && !key_take_ordered_u64(&rest, &id))
         id = 0;
-    at = sort_lower_bound(t->list, t->count, sizeof *t->list, &id, compare_to_id, NULL);
+    return sort_lower_bound(t->list, t->count, sizeof *t->list, &id, compare_to_id, NULL);
+}
+
+static bool begins_before(const struct tables *t, size_t at, slice end)
+{
+    SCOPED(buf) struct buf first = {0};
+
     if (at == t->count)
-        return NULL;
+        return false;
     key_append_table(&first, t->list[at]->storage_id);
-    return end.size == 0 || slice_cmp(buf_slice(&first), end) < 0 ? full_name(t, a, t->list[at])
-                                                                  : NULL;
+    return end.size == 0 || slice_cmp(buf_slice(&first), end) < 0;
+}
+
+const char *tables_name_in(const struct tables *t, struct arena *a, slice start, slice end)
+{
+    size_t at = first_from(t, start);
+
+    return begins_before(t, at, end) ? full_name(t, a, t->list[at]) : NULL;
+}
+
+const char *tables_names_in(const struct tables *t, struct arena *a, slice start, slice end)
+{
+    enum { SHOWN = 5 };
+    const char *text = tables_name_in(t, a, start, end);
+    size_t      first = first_from(t, start), count = 1;
+
+    for (; text != NULL && begins_before(t, first + count, end); count++)
+        if (count < SHOWN)
+            text = arena_printf(a, "%s, %s", text, full_name(t, a, t->list[first + count]));
+    return count > SHOWN ? arena_printf(a, "%s and %zu more", text, count - SHOWN) : text;
 }
 
 /* ---- finding ---- */

@@ -33,6 +33,8 @@ const char *tables_print_key(const struct tables *t, struct env *env, struct are
 
 /* The name of the first table that has keys in [start, end); an empty `end` is the end of all. */
 const char *tables_name_in(const struct tables *t, struct arena *a, slice start, slice end);
+/* The names of the first few of them, with commas, and how many more there are. */
+const char *tables_names_in(const struct tables *t, struct arena *a, slice start, slice end);
 
 /* The keys of a table or index, named "t", "schema.t", "database.schema.t" or by its OID in
  * pg_class. UNDEFINED_TABLE; AMBIGUOUS_ALIAS when the name fits several. */

@@ -137,9 +137,11 @@ static void print_findings(struct admin *a, FILE *out, const cJSON *list)
 
 status verb_doctor(struct admin *a, int *exit)
 {
+    enum { DOCTOR_US = 3 * ASK_TIMEOUT_US }; /* the node itself waits for others, several times */
     cJSON       *findings, *f;
     const cJSON *list;
 
+    a->read_timeout_us = a->options.has_timeout ? a->options.timeout_us : DOCTOR_US;
     TRY_RETURN(send_request(a, &findings));
     list = cJSON_GetObjectItem(findings, "findings");
     st_clear(correct_findings(a, list)); /* after an error the node's own view is shown */

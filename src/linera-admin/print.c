@@ -322,8 +322,10 @@ void print_missing(const cJSON *document)
 void print_answer(struct admin *a, const cJSON *document, int *exit)
 {
     const struct operation *o = a->operation;
-    const cJSON            *member = member_of(document, o->member);
+    const cJSON            *member = member_of(document, o->member), *warning;
 
+    cJSON_ArrayForEach(warning, cJSON_GetObjectItem(document, "warnings"))
+        fprintf(stderr, "%s: warning: %s\n", PROGRAM, cJSON_GetStringValue(warning));
     switch (o->show) {
     case SHOW_NOTHING:
         break;

@@ -113,6 +113,28 @@ static status find_losses(struct admin *a, struct losses *l)
     return STATUS_OK;
 }
 
+/* The list of ranges cannot tell which tables lie between them. */
+static status name_gaps(struct admin *a, const struct losses *l)
+{
+    cJSON       *findings, *loss;
+    const cJSON *gap;
+
+    if (l->gaps == 0)
+        return STATUS_OK;
+    TRY_RETURN(ask(a, &findings, "/api/v1/findings"));
+    cJSON_ArrayForEach(loss, cJSON_GetObjectItem(l->ranges, "ranges"))
+    {
+        cJSON_ArrayForEach(gap, cJSON_GetObjectItem(findings, "gaps"))
+        {
+            if (text_of(gap, "tables") != NULL &&
+                is_same(text_of(gap, "start_key"), text_of(loss, "start_key")))
+                replace_text(loss, "table", text_of(gap, "tables"));
+        }
+    }
+    cJSON_Delete(findings);
+    return STATUS_OK;
+}
+
 /* ---- whether it is lost ---- */
 
 /* From this machine, which may see more than the node that is asked. A process that stands still
@@ -290,14 +312,17 @@ static void print_nodes(const cJSON *nodes)
 
 static void announce(const struct losses *l)
 {
-    fprintf(stderr, "%s: %d range%s no quorum without ", PROGRAM, l->count,
-            l->count > 1 ? "s have" : " has");
+    if (l->count == 0)
+        fprintf(stderr, "%s: these keys have no replica without ", PROGRAM);
+    else
+        fprintf(stderr, "%s: %d range%s no quorum without ", PROGRAM, l->count,
+                l->count > 1 ? "s have" : " has");
     print_nodes(l->nodes);
     fprintf(stderr, ". Be sure that they are off and stay so, else there are two databases. Given "
                     "up, they never come back, and what is left goes on: the last commits may be "
                     "missing, all that only they have acknowledged, and indexes may differ from "
                     "their tables");
-    if (l->gaps > 0)
+    if (l->gaps > 0 && l->count > 0)
         fprintf(stderr, "; nothing is left of %d more", l->gaps);
 }
 
@@ -351,6 +376,7 @@ static status recover(struct admin *a, struct losses *l, int *exit)
         return status_hint(status_new(ST_WRONG_STATE, "all nodes answer"),
                            "The ranges should have a quorum in a moment; see linera-admin doctor.");
     TRY_RETURN(check_lost(a));
+    TRY_RETURN(name_gaps(a, l));
     show(a, l);
     announce(l);
     if (!flag_of(a->values, "dry_run"))
@@ -371,13 +397,19 @@ status verb_recover(struct admin *a, int *exit)
 {
     struct losses l;
     status        st = find_losses(a, &l);
+    bool          names_nodes = cJSON_GetArraySize(cJSON_GetObjectItem(a->values, "node")) > 0;
+    bool          gives_up_gaps =
+        st_ok(st) && l.count == 0 && l.gaps > 0 && names_nodes && cJSON_GetArraySize(l.nodes) > 0;
 
-    if (st_ok(st) && l.count > 0)
+    if (st_ok(st) && (l.count > 0 || gives_up_gaps))
         st = recover(a, &l, exit);
     else if (st_ok(st) && l.gaps == 0)
         fprintf(stderr, "%s: every range has a quorum\n", PROGRAM);
-    if (st_ok(st) && l.gaps > 0 && l.count == 0) {
-        show(a, &l);
+    if (st_ok(st) && l.count == 0 && !gives_up_gaps)
+        st = name_gaps(a, &l);
+    if (st_ok(st) && l.gaps > 0 && l.count == 0 && *exit == CLI_DONE) {
+        if (!gives_up_gaps)
+            show(a, &l);
         fprintf(stderr, "%s: nothing is left of these keys\n", PROGRAM);
         *exit = CLI_VIOLATION;
     }

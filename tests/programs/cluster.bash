@@ -20,6 +20,17 @@ three_nodes() {
     await_replicas
 }
 
+# One node in each of eu, us and ap; psql and admin() ask the first.
+three_regions() {
+    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    linera-cluster start --regions eu,us,ap --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn >/dev/null 3>&-
+    # shellcheck disable=SC2034 # admin() reads it
+    HTTP_PORT=$(cluster_file | jq -r '.nodes[0].http | split(":") | last')
+    PGPORT=$(cluster_file | jq -r '.nodes[0].sql | split(":") | last')
+    export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=defaultdb
+    await_replicas
+}
+
 # For awk: a node's calls to leaseholders, from its metrics. Left out are those that follow the clock, and so the speed of the machine.
 # While a loan is renewed it may run out, and then one read goes to the leaseholder.
 # shellcheck disable=SC2016,SC2034

@@ -7,16 +7,6 @@ load restore
 
 setup() { export LINERA_CLUSTER; }
 
-three_regions() {
-    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
-    linera-cluster start --regions eu,us,ap --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn >/dev/null 3>&-
-    # shellcheck disable=SC2034 # admin() reads it
-    HTTP_PORT=$(cluster_file | jq -r '.nodes[0].http | split(":") | last')
-    PGPORT=$(cluster_file | jq -r '.nodes[0].sql | split(":") | last')
-    export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=defaultdb
-    await_replicas
-}
-
 # Each line is "STATEMENT => its SQLSTATE, or its rows".
 answers() {
     local line got wanted
@@ -172,6 +162,29 @@ END
     [ "$(q 'table t')" = 1 ]
 }
 
+@test "a rule without an effect gets a warning, and one that leaves a table no node is refused" {
+    three_regions
+    q 'create database d primary region eu regions us placement restricted'
+    in_db d 'create table t () locality regional by table in us'
+    run admin zone set --table d.public.t forbid=regoin=x require=region=ap
+    [[ $status -eq 0 && $output == *'warning: "require" has no effect'*'warning: no node is in the place "regoin=x"'* ]]
+    [[ $(in_db d "alter table t configure zone using 'leases=region=sus'" 2>&1) == *'WARNING:  no node is in the place "region=sus"'* ]]
+    run admin zone set forbid=region=mars
+    [[ $status -eq 0 && $output == *'warning: no node is in the place "region=mars"'* ]]
+    admin zone reset --table d.public.t
+    run admin zone set forbid=region=eu
+    [[ $status -ne 0 && $output == *'cannot place database "d": no node is allowed'* ]]
+    run admin settings set range.zone forbid=region=us
+    [[ $status -ne 0 && $output == *'cannot place table "t" of database "d"'* ]]
+    admin zone set forbid=region=ap
+    answers <<'END'
+alter database d configure zone using 'forbid=region=us' => 22023
+create database e primary region ap placement restricted => 22023
+alter database d add region ap =>
+alter database d set primary region ap => 22023
+END
+}
+
 @test "a backup of restricted rows needs its option, and a restore their region or its own" {
     local before job
     new_node --locality region=eu
@@ -215,4 +228,5 @@ END
     admin job resume "$job"
     is_refused() { admin backup status -F json | jq -r '.places[0].problem' | grep -q -- --with-restricted; }
     until_true 30 is_refused
+    admin doctor -F tsv | grep "archive-stalled.*job cancel $job, and start the archive again with --with-restricted"
 }

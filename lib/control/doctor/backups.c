@@ -35,6 +35,11 @@ bool doctor_has_stalled(const struct scene *s, const struct place_state *x, stru
         "remove the cause; the archive then continues, with a gap if its history has gone. If its "
         "files are lost for good: linera-admin job cancel %llu, and start the archive again",
         (unsigned long long)x->place.archive_job);
+    if (strstr(x->place.archive_error, "--with-restricted") != NULL)
+        out->advice = arena_printf(s->a,
+                                   "if those rows may go there: linera-admin job cancel %" PRIu64
+                                   ", and start the archive again with --with-restricted",
+                                   x->place.archive_job);
     return true;
 }
 
@@ -86,6 +91,11 @@ bool doctor_is_failing(const struct scene *s, const schedule_record *x, struct f
         out->advice = arena_printf(
             s->a, "remove the cause; to retry at once: linera-admin backup schedule resume %s",
             name);
+        if (strstr(x->error, "--with-restricted") != NULL)
+            out->advice = arena_printf(s->a,
+                                       "if those rows may go there: linera-admin backup schedule "
+                                       "remove %s, and create it again with --with-restricted",
+                                       name);
         return true;
     }
     out->what = arena_printf(s->a, "schedule \"%s\" could not remove old backups: %s", name,

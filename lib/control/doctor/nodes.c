@@ -57,14 +57,21 @@ bool doctor_is_expected_elsewhere(const struct scene *s, struct finding *out)
 
 bool doctor_has_gap(const struct scene *s, struct finding *out)
 {
-    out->what = "some keys have no replica on any node that answers";
-    out->advice = "start the nodes that are down again, with their stores: they have the only "
-                  "copies; linera-admin recover --dry-run lists the keys";
-    for (size_t i = 0; i < s->node_count; i++) {
-        if (is_silent(&s->nodes[i])) /* otherwise a gap is a split that is under way */
-            return s->has_gap;
-    }
-    return false;
+    return outage_describe_gaps(s->a, &s->gaps, &out->what, &out->advice);
+}
+
+bool doctor_has_unused_gap(const struct scene *s, struct finding *out)
+{
+    return outage_describe_unused(&s->gaps, &out->what, &out->advice);
+}
+
+bool doctor_begins_silent_region(const struct scene *s, const struct cluster_node *n,
+                                 struct finding *out)
+{
+    struct outage_nodes nodes = scene_nodes(s);
+
+    out->node = 0;
+    return outage_describe_region(s->a, &nodes, n, &out->what, &out->advice);
 }
 
 bool doctor_was_copied(const struct scene *s, const struct cluster_node *n, struct finding *out)

@@ -128,9 +128,11 @@ static bool violates_rule(const struct scene *s, const struct range_state *r, bo
         return false;
     out->what = arena_printf(s->a, "range %" PRIu64 " %s, against %s: %s", r->desc.id, v->what,
                              v->field, v->why);
-    out->advice = v->lacks_nodes
-                      ? "add nodes there, or change the rule; linera-admin zone check lists all"
-                      : "it moves by itself; linera-admin zone check says when it is done";
+    out->advice =
+        !v->lacks_nodes ? "it moves by itself; linera-admin zone check says when it is done"
+        : live_nodes(s) < member_nodes(s)
+            ? "first bring back the nodes that are silent; linera-admin zone check lists all"
+            : "add nodes there, or change the rule; linera-admin zone check lists all";
     return true;
 }
 
@@ -139,9 +141,12 @@ bool doctor_breaks_must(const struct scene *s, const struct range_state *r, stru
     return violates_rule(s, r, true, out);
 }
 
+/* While a region is silent, most ranges miss a wish for that reason. */
 bool doctor_misses_wish(const struct scene *s, const struct range_state *r, struct finding *out)
 {
-    return violates_rule(s, r, false, out);
+    struct outage_nodes nodes = scene_nodes(s);
+
+    return !outage_has_silent_region(&nodes) && violates_rule(s, r, false, out);
 }
 
 bool doctor_has_ascending_keys(const struct scene *s, const struct range_state *r,

@@ -30,10 +30,10 @@ typedef bool session_rule(const struct scene *s, const struct session_info *x, s
 typedef bool busy_rule(const struct scene *s, const struct busy_range *r, struct finding *out);
 
 /* nodes.c */
-cluster_rule doctor_is_waiting, doctor_is_expected_elsewhere, doctor_has_gap,
+cluster_rule doctor_is_waiting, doctor_is_expected_elsewhere, doctor_has_gap, doctor_has_unused_gap,
     doctor_has_old_superusers;
-node_rule doctor_is_displaced, doctor_was_copied, doctor_is_cut_off, doctor_is_down,
-    doctor_is_off_the_clock, doctor_is_mislabelled, doctor_has_stopped_clock,
+node_rule doctor_begins_silent_region, doctor_is_displaced, doctor_was_copied, doctor_is_cut_off,
+    doctor_is_down, doctor_is_off_the_clock, doctor_is_mislabelled, doctor_has_stopped_clock,
     doctor_is_of_another_version, doctor_was_kept_busy, doctor_stood_still;
 
 /* stores.c */

@@ -77,17 +77,31 @@ static status look_around(struct scene *scene)
     return STATUS_OK;
 }
 
-/* At most some seconds: a machine that is off does not even refuse. */
+struct search {
+    struct scene *scene;
+    size_t        node; /* its position */
+};
+
+static void search_main(UNUSED struct env *env, void *arg)
+{
+    const struct search *x = arg;
+
+    x->scene->found[x->node] = cluster_look_for(x->scene->cluster, x->scene->nodes[x->node].id);
+}
+
+/* All at once: a machine that is off does not even refuse. */
 static void look_for_silent(struct scene *scene)
 {
-    enum { ASKED_MAX = 8 };
-    size_t asked = 0;
+    struct search *all = ARENA_ARRAY(scene->a, struct search, scene->node_count + 1);
+    size_t         count = 0;
 
     scene->found = ARENA_ARRAY(scene->a, enum rpc_presence, scene->node_count + 1);
     for (size_t i = 0; i < scene->node_count; i++) {
-        if (is_silent(&scene->nodes[i]) && asked++ < ASKED_MAX)
-            scene->found[i] = cluster_look_for(scene->cluster, scene->nodes[i].id);
+        if (is_silent(&scene->nodes[i]))
+            all[count++] = (struct search){scene, i};
     }
+    if (count > 0)
+        fan_out(scene->plane->env, "doctor", search_main, all, count, sizeof *all);
 }
 
 struct question {

@@ -8,6 +8,7 @@
 #include "control/hot_ranges.h"
 #include "control/job_watch.h"
 #include "control/latency.h"
+#include "control/outage.h"
 #include "control/refusals.h"
 #include "control/state.h"
 #include "control/wait_tree.h"
@@ -36,6 +37,7 @@ struct scene {
     struct certs_survey         certificates;    /* empty without TLS */
     bool                        has_gap;         /* between the ranges that were found */
     bool                        lacks_quorum;    /* one of them does */
+    struct gaps                 gaps;
 
     const struct node_survey *surveys;
     const struct busy_range  *busy_ranges;
@@ -62,6 +64,11 @@ static inline const struct rpc_vitals *vitals_of(const struct scene        *s,
                                                  const struct cluster_node *n)
 {
     return &s->vitals[n - s->nodes];
+}
+
+static inline struct outage_nodes scene_nodes(const struct scene *s)
+{
+    return (struct outage_nodes){s->nodes, s->found, s->node_count, s->self};
 }
 
 /* "2, 3": the silent nodes at whose addresses that was found. */

@@ -7,6 +7,7 @@
 #include "cluster/ranges.h"
 #include "control/call.h"
 #include "control/cursor.h"
+#include "control/outage.h"
 #include "control/tables.h"
 #include "range/keys.h"
 #include "sql/session/session.h"
@@ -124,17 +125,44 @@ static bool is_before_end(slice key, slice end)
     return end.size == 0 || slice_cmp(key, end) < 0;
 }
 
+/* No range has answered for `start`. Continue with the next one that does. */
+static status pass_gap(struct step *p, slice start, slice end, slice *resume)
+{
+    struct range_state *next;
+    size_t              count;
+    struct gap          g;
+
+    TRY_RETURN(ranges_list(p->plane->ranges, p->a, start, end, 1, &next, &count));
+    *resume = count > 0 ? next->desc.start : end;
+    if (count > 0 && slice_cmp(*resume, start) <= 0) /* it is back, but too late */
+        *resume = next->desc.end;
+    g = outage_judge_gap(p->plane, p->a, start, *resume);
+    if (!g.is_unused)
+        add_finding(p, (struct finding){.problem = "unchecked",
+                                        .table = g.tables,
+                                        .key = start,
+                                        .what = "no replica of these keys answers"});
+    return STATUS_OK;
+}
+
 static status check_replicas(struct step *p)
 {
     struct comparison *c = ARENA_NEW(p->a, struct comparison);
     slice              start, end;
+    status             st;
 
     TRY_RETURN(find_span(p, &start, &end));
     p->next_cursor = p->range_id == 0 ? "t0" : NULL;
     if (p->plane->store == NULL || !is_before_end(start, end))
         return STATUS_OK;
-    TRY_RETURN(ranges_compare(p->plane->ranges, p->a, start, end, c));
-    report_replicas(p, c);
+    st = ranges_compare(p->plane->ranges, p->a, start, end, c);
+    if (status_code(st) == ST_WRONG_STATE) {
+        st_clear(st);
+        TRY_RETURN(pass_gap(p, start, end, &c->resume));
+    } else {
+        TRY_RETURN(st);
+        report_replicas(p, c);
+    }
     if (c->resume.size > 0 && is_before_end(c->resume, end))
         p->next_cursor = arena_printf(p->a, "r%s", cursor_of_key(p->a, c->resume));
     return STATUS_OK;

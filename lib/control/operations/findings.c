@@ -5,6 +5,7 @@
 #include "base/sort.h"
 #include "control/call.h"
 #include "control/doctor/rules.h"
+#include "range/keys.h"
 
 enum {
     RANGES_A_STEP = 500,
@@ -35,6 +36,7 @@ static const struct rule {
     {"old-copy", "error", .of_node = doctor_was_copied},
     {"other-cluster", "error", .of_cluster = doctor_is_expected_elsewhere,
      .of_node = doctor_is_displaced},
+    {"region-down", "error", .of_node = doctor_begins_silent_region},
     {"no-replica", "error", .of_cluster = doctor_has_gap},
     {"quorum-lost", "error", .of_range = doctor_has_lost_quorum},
     {"cut-off", "error", .of_node = doctor_is_cut_off},
@@ -87,6 +89,7 @@ static const struct rule {
     {"index-outdated", "warning", .of_index = doctor_needs_rebuild},
     {"version-mismatch", "warning", .of_node = doctor_is_of_another_version},
     {"worker-stalled", "note", .of_node = doctor_stood_still},
+    {"keys-lost", "note", .of_cluster = doctor_has_unused_gap},
     {"no-backup", "note", .of_cluster = doctor_lacks_backups},
 };
 
@@ -264,6 +267,10 @@ static status examine(struct findings *f)
     }
     TRY_RETURN(scene_ask_nodes(scene));
     TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
+    if (scene->has_gap) {          /* a second look: a split or a slow answer leaves a gap too */
+        TRY_RETURN(outage_list_gaps(scene->plane, scene->a, &scene->gaps));
+        scene->has_gap = doctor_has_gap(scene, &(struct finding){0});
+    }
     scene_read_ranges(scene);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
         examine_cluster(f, i);
@@ -297,6 +304,20 @@ static cJSON *describe_finding(const struct finding *f)
     return o;
 }
 
+static void add_gaps(struct call *c, const struct gaps *gaps)
+{
+    cJSON *list = cJSON_AddArrayToObject(c->answer, "gaps");
+
+    for (size_t i = 0; i < gaps->count; i++) {
+        const struct gap *g = &gaps->items[i];
+        cJSON            *o = cJSON_CreateObject();
+
+        http_add_text(o, "start_key", g->start.size > 0 ? key_print(c->arena, g->start) : NULL);
+        http_add_text(o, "tables", g->tables);
+        cJSON_AddItemToArray(list, o);
+    }
+}
+
 status serve_findings(struct call *c)
 {
     struct findings f = {.scene = {.a = c->arena, .plane = c->plane}};
@@ -307,5 +328,7 @@ status serve_findings(struct call *c)
     for (size_t i = 0; i < f.count; i++)
         cJSON_AddItemToArray(strcmp(rules[f.list[i].rule].severity, "note") == 0 ? notes : list,
                              describe_finding(&f.list[i]));
+    if (c->is_admin && f.scene.gaps.count > 0) /* a key may have values of a row */
+        add_gaps(c, &f.scene.gaps);
     return STATUS_OK;
 }

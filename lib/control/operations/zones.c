@@ -1,13 +1,15 @@
 /* Zone rules. The cluster's is a setting; the others are changed by SQL, as the caller. */
+#include "control/operations/zones.h"
+
 #include <stdlib.h>
 
 #include "cluster/ranges.h"
 #include "cluster/settings.h"
 #include "cluster/version.h"
-#include "control/call.h"
+#include "control/outage.h"
 #include "control/tables.h"
 #include "sql/catalog/change.h"
-#include "sql/catalog/placement.h"
+#include "sql/catalog/rule_checks.h"
 #include "sql/ddl/ddl.h"
 #include "sql/parse/parse.h"
 #include "sql/session/session.h"
@@ -101,6 +103,32 @@ struct change {
     struct indexed_table target; /* its `oid` is 0 for a database */
 };
 
+static void add_warnings(struct call *c, const char *fields, bool is_pinned)
+{
+    struct rule_warnings w = rule_list_warnings(zones_here(c), c->arena, fields, is_pinned);
+
+    cJSON_DeleteItemFromObject(c->answer, "warnings"); /* of an earlier attempt */
+    if (w.count > 0)
+        cJSON_AddItemToObject(c->answer, "warnings",
+                              cJSON_CreateStringArray(w.items, (int)w.count));
+}
+
+static status check_narrower(struct sql_context *s, UNUSED struct arena *a, void *change)
+{
+    return rule_check_narrower(s->catalog, ((const struct change *)change)->fields, NULL);
+}
+
+status zone_check_cluster_rule(struct call *c, const char *rule)
+{
+    TRY_RETURN(zones_check_rule_under(zones_here(c), rule, ""));
+    if (c->plane->sql != NULL)
+        TRY_RETURN(background_run(sql_server_background(c->plane->sql),
+                                  &(struct background_options){.read_only = true}, check_narrower,
+                                  &(struct change){.fields = rule}));
+    add_warnings(c, rule, false);
+    return STATUS_OK;
+}
+
 static status change_cluster(struct call *c, const char *fields)
 {
     struct zones    *z = zones_here(c);
@@ -114,7 +142,7 @@ static status change_cluster(struct call *c, const char *fields)
     zone_rule_override(&rule, &changes);
     text = zone_rule_print(c->arena, &rule);
     if (fields != NULL)
-        TRY_RETURN(zones_check_rule(z, text));
+        TRY_RETURN(zone_check_cluster_rule(c, text));
     TRY_RETURN(cluster_change_setting(c->plane->cluster, c->plane->txns, ZONE_SETTING, text));
     TRY_RETURN(zones_refresh(z));
     cJSON_AddItemToObject(c->answer, "zone", describe_cluster(c));
@@ -170,6 +198,7 @@ static status execute(struct sql_context *s, struct arena *a, void *change)
     TRY_RETURN(find_placed(s, x, &p));
     cJSON_DeleteItemFromObject(x->call->answer, "zone"); /* of an earlier attempt */
     cJSON_AddItemToObject(x->call->answer, "zone", describe_object(x->call, s->catalog, a, &p));
+    add_warnings(x->call, x->fields, placement_pins(p.database, p.table));
     return STATUS_OK;
 }
 
@@ -242,7 +271,7 @@ static void add_violation(cJSON *list, uint64_t range_id, const char *table,
 {
     cJSON *o = cJSON_CreateObject();
 
-    http_add_number(o, "range", range_id);
+    http_add_number(o, "range", range_id != 0 ? range_id : HTTP_UNKNOWN);
     http_add_text(o, "table", table);
     cJSON_AddBoolToObject(o, "must", v->is_must);
     http_add_text(o, "field", v->field);
@@ -275,7 +304,22 @@ static void check_range(struct check *k, struct arena *a, const struct range_sta
     }
 }
 
-/* A range that is missing from the list must not pass for one that is well. */
+/* A range that is missing from the list must not pass for one that is well, also with "musts". */
+static void check_gap(struct check *k, struct arena *a, slice end)
+{
+    struct gap            g = outage_judge_gap(k->call->plane, a, buf_slice(&k->from), end);
+    struct zone_violation v = {.field = "",
+                               .what = "has no replica that answers",
+                               .why = g.is_lost ? "its nodes were given up"
+                                                : "its nodes are silent, or it is being split"};
+
+    if (!g.is_unused && k->found < VIOLATIONS_MAX) {
+        add_violation(k->list, 0, g.tables, &v);
+        k->found++;
+    }
+    buf_set(&k->from, end);
+}
+
 static status check_step(struct check *k)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(k->call->plane->env), NULL);
@@ -284,10 +328,11 @@ static status check_step(struct check *k)
 
     TRY_RETURN(ranges_list(k->call->plane->ranges, a, buf_slice(&k->from), k->end, RANGES_A_STEP,
                            &ranges, &count));
-    for (size_t i = 0; i == 0 || i < count; i++) {
-        if (count == 0 || slice_cmp(ranges[i].desc.start, buf_slice(&k->from)) > 0)
-            return status_hint(status_new(ST_WRONG_STATE, "some ranges do not answer"),
-                               "See \"linera-admin doctor\".");
+    if (count == 0)
+        check_gap(k, a, k->end);
+    for (size_t i = 0; i < count; i++) {
+        if (slice_cmp(ranges[i].desc.start, buf_slice(&k->from)) > 0)
+            check_gap(k, a, ranges[i].desc.start);
         check_range(k, a, &ranges[i]);
         buf_set(&k->from, ranges[i].desc.end);
     }

@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "cluster/version.h"
+#include "sql/catalog/rule_checks.h"
 #include "sql/ddl/by_row.h"
 #include "sql/ddl/privileges.h"
 
@@ -37,6 +38,15 @@ static status configure_zone(const struct ddl *d, const struct own_placement *p,
     *zone = zone_rule_print(d->a, &rule);
     *zone = given(*zone) ? *zone : NULL;
     return STATUS_OK;
+}
+
+static void warn_of_fields(const struct ddl *d, const struct own_placement *p, bool is_pinned)
+{
+    struct rule_warnings w =
+        rule_list_warnings(zones_of(catalog_view_txns(d->v)), d->a, p->zone, is_pinned);
+
+    for (size_t i = 0; i < w.count; i++)
+        ddl_warning(d, status_new(ST_SUCCESS, "%s", w.items[i]));
 }
 
 /* ---- the regions of a database ---- */
@@ -138,7 +148,8 @@ status regions_of_new_database(const struct ddl *d, const struct own_placement *
     for (size_t i = 0; i < p->region_count; i++)
         TRY_RETURN(add_region(d, database, p->regions[i]));
     TRY_RETURN(set_goals(p, database));
-    return check_goals(d, database);
+    TRY_RETURN(check_goals(d, database));
+    return database->is_restricted ? placement_check(d->v, database, NULL) : STATUS_OK;
 }
 
 void regions_inherit(struct database_desc *copy, const struct database_desc *template)
@@ -258,6 +269,8 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
     TRY_RETURN(check_goals(d, &database));
     if (p.zone != NULL || p.is_restricted == OWN_YES)
         TRY_RETURN(placement_check(d->v, &database, NULL));
+    TRY_RETURN(rule_check_narrower(d->v, NULL, &database));
+    warn_of_fields(d, &p, placement_pins(&database, NULL));
     for (size_t i = 0; i < count; i++)
         if (tables[i]->database_oid == database.oid)
             note_moved(d, tables[i]);
@@ -350,6 +363,7 @@ status ddl_place_relation(const struct ddl *d, const PgQuery__Node *n)
                    : set_locality(d, p, t));
     if (!p->configures_zone || p->zone != NULL)
         TRY_RETURN(placement_check(d->v, catalog_peek_database(d->v, t->database_oid), t));
+    warn_of_fields(d, p, placement_pins(catalog_peek_database(d->v, t->database_oid), t));
     TRY_RETURN(by_row_alter(d, before, t));
     note_moved(d, t);
     return STATUS_OK;
