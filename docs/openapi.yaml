@@ -2712,7 +2712,7 @@ components:
               notes: {type: array, items: {$ref: "#/components/schemas/Finding"}}
               gaps:
                 type: array
-                description: Keys without a replica that answers. Only if there are some, and only for superusers.
+                description: Keys without a replica that answers. Empty unless a superuser asks.
                 items: {type: object, properties: {start_key: {type: [string, "null"]}, tables: {type: [string, "null"]}}}
     File:
       description: The file.

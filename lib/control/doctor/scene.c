@@ -247,14 +247,18 @@ static status read_old_superusers(void *arg)
                           arg);
 }
 
-status scene_ask_nodes(struct scene *s)
+status scene_find_nodes(struct scene *s)
 {
     TRY_RETURN(look_around(s));
     look_for_silent(s);
+    return STATUS_OK;
+}
+
+void scene_ask_nodes(struct scene *s)
+{
     ask_nodes(s);
     if (s->plane->certs != NULL)
         s->certificates = certs_list(s->plane->certs, s->a);
-    return STATUS_OK;
 }
 
 void scene_read_ranges(struct scene *s)

@@ -49,8 +49,11 @@ struct scene {
     uint64_t                  long_transaction_us, busy_cpu_us;
 };
 
-/* The scene has its arena and a plane with a cluster. Fill in all that the nodes tell. CANCELLED. */
-status MAY_YIELD scene_ask_nodes(struct scene *s) MUST_CHECK;
+/* The scene has its arena and a plane with a cluster. List the nodes, and look for the silent ones:
+ * the rules on ranges need no more. CANCELLED. */
+status MAY_YIELD scene_find_nodes(struct scene *s) MUST_CHECK;
+/* Fill in all that the nodes tell. */
+void MAY_YIELD   scene_ask_nodes(struct scene *s);
 /* Then, when has_gap and lacks_quorum are known: all that is read from the ranges. */
 void MAY_YIELD   scene_read_ranges(struct scene *s);
 void             scene_close(struct scene *s);

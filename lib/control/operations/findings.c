@@ -5,6 +5,7 @@
 #include "base/sort.h"
 #include "control/call.h"
 #include "control/doctor/rules.h"
+#include "kv/fan_out.h"
 #include "range/keys.h"
 
 enum {
@@ -257,6 +258,40 @@ static void examine_cluster(struct findings *f, size_t rule)
         keep(f, &found);
 }
 
+struct inquiry {
+    struct findings *f;
+    bool             is_about_ranges, has_begun;
+    status           st;
+};
+
+static void inquire(UNUSED struct env *env, void *arg)
+{
+    struct inquiry *q = arg;
+
+    q->has_begun = true;
+    if (q->is_about_ranges)
+        q->st = examine_ranges(q->f);
+    else
+        scene_ask_nodes(&q->f->scene);
+}
+
+/* Side by side, since both wait for each node that has just fallen silent. */
+static status ask_nodes_and_ranges(struct findings *f)
+{
+    struct inquiry both[] = {{.f = f}, {f, .is_about_ranges = true, .st = STATUS_OK}};
+
+    fan_out(f->scene.plane->env, "doctor", inquire, both, ARRAY_LEN(both), sizeof *both);
+    return both[1].has_begun ? both[1].st : examine_ranges(f);
+}
+
+static bool misses_node(const struct scene *s)
+{
+    for (size_t i = 0; i < s->node_count; i++)
+        if (is_silent(&s->nodes[i]) || s->nodes[i].state == NODE_LOST)
+            return true;
+    return false;
+}
+
 static status examine(struct findings *f)
 {
     struct scene *scene = &f->scene;
@@ -265,9 +300,10 @@ static status examine(struct findings *f)
         examine_cluster(f, 0);
         return STATUS_OK;
     }
-    TRY_RETURN(scene_ask_nodes(scene));
-    TRY_RETURN(examine_ranges(f)); /* first: the advice on nodes depends on the ranges */
-    if (scene->has_gap) {          /* a second look: a split or a slow answer leaves a gap too */
+    TRY_RETURN(scene_find_nodes(scene));
+    TRY_RETURN(ask_nodes_and_ranges(f)); /* first: the advice on nodes depends on the ranges */
+    /* A second look: a split or a slow answer leaves a gap too. */
+    if (scene->has_gap && misses_node(scene)) {
         TRY_RETURN(outage_list_gaps(scene->plane, scene->a, &scene->gaps));
         scene->has_gap = doctor_has_gap(scene, &(struct finding){0});
     }
@@ -328,7 +364,7 @@ status serve_findings(struct call *c)
     for (size_t i = 0; i < f.count; i++)
         cJSON_AddItemToArray(strcmp(rules[f.list[i].rule].severity, "note") == 0 ? notes : list,
                              describe_finding(&f.list[i]));
-    if (c->is_admin && f.scene.gaps.count > 0) /* a key may have values of a row */
-        add_gaps(c, &f.scene.gaps);
+    add_gaps(c,
+             c->is_admin ? &f.scene.gaps : &(struct gaps){0}); /* a key may have values of a row */
     return STATUS_OK;
 }
