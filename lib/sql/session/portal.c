@@ -36,6 +36,7 @@ struct portal *portal_new(struct sql_session *s, const char *name, struct prepar
     memcpy(x->name, name, name_size);
     x->created_us = s->context.statement_start_us;
     x->depth = s->undo.depth;
+    s->undo.portal_depth = MAX(s->undo.portal_depth, x->depth);
     x->has_rows = p->has_rows;
     runner_init(&x->run, &s->context, p, &s->account);
     return x;
@@ -209,6 +210,7 @@ void portals_release(struct sql_session *s, size_t depth)
 
         x->depth = MIN(x->depth, depth - 1);
     }
+    s->undo.portal_depth = depth - 1;
 }
 
 void session_close_portal(struct sql_session *s, const char *name)

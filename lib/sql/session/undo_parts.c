@@ -16,14 +16,14 @@ static size_t mark_portals(struct sql_context *c)
 /* The portals that exist during a replay were made after its steps, or have survived them. */
 static void close_portals(struct sql_context *c, size_t depth)
 {
-    if (!replay_is_running(c->session))
+    if (c->undo->portal_depth >= depth && !replay_is_running(c->session))
         portals_close_since(c->session, depth);
 }
 
 /* Depth 0: the mark is not one of this part's causes. */
 static void release_portals(struct sql_context *c, size_t depth)
 {
-    if (depth > 0 && !replay_is_running(c->session))
+    if (depth > 0 && c->undo->portal_depth >= depth && !replay_is_running(c->session))
         portals_release(c->session, depth);
 }
 

@@ -41,6 +41,7 @@ struct undo_list {
     const struct undo_part *parts; /* in the order in which they are taken back */
     size_t                  count;
     size_t                  depth; /* of the innermost mark; 0: there is none */
+    size_t portal_depth;           /* no portal is deeper, so a mark above need not visit them */
 };
 
 /* A plain value: a mark that has ended needs no cleaning up. */
