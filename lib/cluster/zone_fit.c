@@ -60,6 +60,7 @@ struct fit {
     size_t                        voters_max, replicas_max; /* by the rule */
     size_t                        voters, replicas;         /* as far as there are nodes */
     bool                          can_survive;
+    bool needs_leaving; /* musts allow too few nodes that are not to leave */
 };
 
 static const struct zone_rule *rule_of(const struct allocator_input *in)
@@ -97,9 +98,9 @@ size_t zone_lease_rank(const struct allocator_input *in, const struct allocator_
 }
 
 /* Where musts leave few nodes, a node that is to leave keeps its replica until another takes it. */
-static bool stays(const struct zone_rule *r, const struct allocator_node *n)
+static bool stays(const struct fit *f, const struct allocator_node *n)
 {
-    return !n->dead && (!n->leaving || (n->live && zone_rule_has_musts(r)));
+    return !n->dead && (!n->leaving || (n->live && f->needs_leaving));
 }
 
 static struct seat seat_of(const struct fit *f, uint64_t id, const struct allocator_node *n,
@@ -110,7 +111,7 @@ static struct seat seat_of(const struct fit *f, uint64_t id, const struct alloca
     if (n == NULL)
         return s;
     s.is_forbidden = !locality_is_allowed(n->locality, f->rule);
-    s.counts = !s.is_forbidden && stays(f->rule, n);
+    s.counts = !s.is_forbidden && stays(f, n);
     s.voters_in = places_of(n->locality, &f->rule->voters_in);
     s.replicas_in = places_of(n->locality, &f->rule->replicas_in);
     s.lease_rank = locality_find(n->locality, &f->rule->leases);
@@ -130,7 +131,7 @@ static size_t count_seats(const struct seats *s, bool only_voters)
 
 static bool is_home(const struct fit *f, const struct allocator_node *n)
 {
-    return (range_desc_on_node(f->in->range, n->id) != NULL ? stays(f->rule, n)
+    return (range_desc_on_node(f->in->range, n->id) != NULL ? stays(f, n)
                                                             : allocator_can_take(f->in, n)) &&
            locality_is_allowed(n->locality, f->rule);
 }
@@ -153,11 +154,22 @@ static bool can_spread(const struct fit *f, size_t voters)
     return count == voters;
 }
 
+/* As without musts, five voters become three rather than keep a node from leaving. */
+static bool lacks_homes(const struct fit *f)
+{
+    size_t homes = 0;
+
+    for (size_t i = 0; i < f->in->node_count && homes < REPLICAS_USUAL; i++)
+        homes += is_home(f, &f->in->nodes[i]);
+    return homes < REPLICAS_USUAL;
+}
+
 static void fit_init(struct fit *f, const struct allocator_input *in)
 {
     unsigned usual = in->replicas_wanted != 0 ? (unsigned)in->replicas_wanted : REPLICAS_USUAL;
 
     *f = (struct fit){.in = in, .rule = rule_of(in)};
+    f->needs_leaving = zone_rule_has_musts(f->rule) && lacks_homes(f);
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct replica_desc *r = &in->range->replicas[i];
 

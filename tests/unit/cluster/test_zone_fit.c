@@ -191,6 +191,18 @@ static void leaving_node_waits(UNUSED void **state)
     assert_null(range_desc_on_node(&s.range, 1));
 }
 
+static void leaving_node_needs_only_three_others(UNUSED void **state)
+{
+    SCOPED(scene) struct scene s;
+
+    scene_init(&s, "aaaaab", "12345", "replicas=5 forbid=region=b");
+    assert_string_equal(settle(&s), "a:AAAAA");
+    s.nodes[4].leaving = true;
+    settle(&s);
+    assert_null(range_desc_on_node(&s.range, 5));
+    assert_null(range_desc_on_node(&s.range, 6));
+}
+
 static void stays_without_allowed_node(UNUSED void **state)
 {
     SCOPED(scene) struct scene s;
@@ -284,6 +296,8 @@ int main(void)
           repairs_beyond_wishes),
         T("a node that is to leave keeps a replica that no allowed node can take",
           leaving_node_waits),
+        T("a node leaves a range of five voters if three allowed nodes remain",
+          leaving_node_needs_only_three_others),
         T("a rule that allows no node moves nothing", stays_without_allowed_node),
         T("a range with rows does not shrink while allowed nodes are silent",
           waits_for_silent_homes),
