@@ -42,7 +42,7 @@ static size_t count_of_role(const struct login *l, uint32_t role)
 /* A role that logs in again and again displaces only itself. */
 static struct pass *make_room(struct login *l)
 {
-    struct pass *victim = NULL;
+    struct pass *victim = l->passes;
     size_t       most = 0;
 
     for (struct pass *p = l->passes; p < l->passes + PASSES_MAX; p++) {
@@ -51,7 +51,7 @@ static struct pass *make_room(struct login *l)
         if (!is_valid(l, p))
             return p;
         count = count_of_role(l, p->role);
-        if (victim == NULL || count > most || (count == most && p->until_us < victim->until_us)) {
+        if (count > most || (count == most && p->until_us < victim->until_us)) {
             victim = p;
             most = count;
         }

@@ -130,6 +130,7 @@ static status call(struct frame *f)
     pl_cells_free(&r);
     f->c->trigger = outer;
     f->describe = NULL;
+    f->self = NULL;
     return st;
 }
 

@@ -404,6 +404,7 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     f.result_shape = r->private->shape != NULL ? r->private->shape : call->query_shape;
     lay_out(&f, call);
     result->null = true;
+    /* cppcheck-suppress autoVariables ; it is set back below */
     c->frame = &f;
     c->upkeep = (struct upkeep){0};
     c->variables = NULL;

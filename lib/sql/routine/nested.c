@@ -307,14 +307,14 @@ static bool has_shape(struct frame *f, const struct value *v, const struct recor
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(f->arena), f->c->account);
     struct record_view          row;
-    const char                **names;
+    const char                **names = NULL;
     const struct type          *t;
     status                      st = record_open(v->datum.s, &row);
     bool                        fits;
 
     if (st_ok(st))
         st = record_names(f->c, a, &row, &names);
-    fits = st_ok(st) && row.count == shape->count;
+    fits = st_ok(st) && names != NULL && row.count == shape->count;
     st_clear(st);
     for (size_t i = 0; fits && i < shape->count; i++)
         fits = record_next(&row, &t, &(datum){0}, &(bool){false}) && t->oid == shape->types[i] &&

@@ -305,6 +305,8 @@ static status call(struct frame *f)
     f->self = &s;
     f->describe = describe;
     st = run_statements(&s);
+    f->describe = NULL;
+    f->self = NULL;
     return st_ok(st) ? st : status_add_context(st, "%s", describe(&s, f->arena));
 }
 

@@ -14,7 +14,7 @@ static bool blocks(const struct lock_fact *other, const struct lock_fact *waiter
 static struct lock_waiting find_blockers(struct arena *a, const struct lock_fact *waiter,
                                          const struct lock_fact *first, const struct lock_fact *end)
 {
-    const struct lock_fact *found[WAIT_BLOCKERS_MAX], *ahead = NULL;
+    const struct lock_fact *found[WAIT_BLOCKERS_MAX] = {0}, *ahead = NULL;
     size_t                  count = 0;
 
     for (const struct lock_fact *l = first; l < end && count < WAIT_BLOCKERS_MAX; l++) {

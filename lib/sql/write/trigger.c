@@ -514,9 +514,9 @@ static status queue_for_statement(struct write_target *t, unsigned event)
 
 status triggers_end(struct write_target *t, unsigned events)
 {
-    for (size_t i = ARRAY_LEN(EVENT_ORDER); t->triggers != NULL && i-- > 0;)
-        if (events & EVENT_ORDER[i])
-            TRY_RETURN(queue_for_statement(t, EVENT_ORDER[i]));
+    for (size_t i = ARRAY_LEN(EVENT_ORDER); t->triggers != NULL && i > 0; i--)
+        if (events & EVENT_ORDER[i - 1])
+            TRY_RETURN(queue_for_statement(t, EVENT_ORDER[i - 1]));
     return STATUS_OK;
 }
 
