@@ -543,6 +543,7 @@ int real_accept(struct listener *base, struct conn **out)
         return rc;
     /* The system gives the lowest number that is free: so many descriptors are in use. */
     c->base.is_one_too_many = fd >= real_env(base->env)->descriptors.client_limit;
+    watch(c, UV_DISCONNECT); /* if the whole request is there already, no read will ever wait */
     *out = &c->base;
     return 0;
 }

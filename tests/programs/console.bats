@@ -127,6 +127,10 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
     [ "$(failure 'delete from t' "as_of: \"$before\"")" = '400 25006' ]
 
     run -28 http_sql 'select pg_sleep(600)' '' --max-time 0.5
+    kill -STOP "$NODE_PID" # this client is gone before it is accepted
+    run http_sql 'select pg_sleep(600)' '' --max-time 0.2
+    kill -CONT "$NODE_PID"
+    http_sql 'select 1' | jq -e .results
     timeout 30 sh -c "until [ \"\$(psql -XAtc 'select count(*) from pg_stat_activity where usename = \$\$alice\$\$')\" = 0 ]; do sleep 0.1; done"
 }
 
