@@ -427,7 +427,9 @@ static void run_seeds(enum load load)
 
     memset(&totals, 0, sizeof totals);
     (void)test_seed_range(&from, &to, SEEDS);
-    for (unsigned long long seed = from; test_at_seed(seed, to); seed++)
+    /* A few seeds may lose no twin by chance; then more are run. */
+    for (unsigned long long seed = from; test_at_seed(seed, totals.lost > 0 ? to : to + SEEDS);
+         seed++)
         if (scene_fails(seed, 0, load))
             fail_seed(seed, "%s", "a client was not told the truth");
     printf("%u committed, %u refused; %u twins were lost after an answer\n", totals.committed,
