@@ -60,7 +60,7 @@ struct fit {
     size_t                        voters_max, replicas_max; /* by the rule */
     size_t                        voters, replicas;         /* as far as there are nodes */
     bool                          can_survive;
-    bool needs_leaving; /* musts allow too few nodes that are not to leave */
+    bool needs_leaving; /* nodes that are to leave must keep their replicas */
 };
 
 static const struct zone_rule *rule_of(const struct allocator_input *in)
@@ -154,7 +154,7 @@ static bool can_spread(const struct fit *f, size_t voters)
     return count == voters;
 }
 
-/* As without musts, five voters become three rather than keep a node from leaving. */
+/* Whether fewer than three allowed nodes stay. With three, a node may leave a range of five voters. */
 static bool lacks_homes(const struct fit *f)
 {
     size_t homes = 0;
