@@ -106,6 +106,7 @@ struct sql_context {
     uint32_t    session_user_oid; /* session_user */
     uint32_t    process_id;       /* pg_backend_pid() */
     uint64_t    random_state[4];  /* random() and setseed() of this session */
+    uint64_t    uuid_ticks;       /* of the last uuidv7() of this session, in 1/4096 ms */
     /* The statement has changed what no rollback undoes, for others to see. */
     bool        touched_outside;
     bool        queried;      /* the transaction has begun to read or write */

@@ -22,6 +22,8 @@ static const struct {
     [OBJECT_SEARCH_DICTIONARY] = {"text search dictionary", 3600},
     [OBJECT_EXTENDED_STATISTICS] = {"statistics object", 3381},
     [OBJECT_ROUTINE] = {"function", 1255},
+    [OBJECT_OPERATOR] = {"operator", 2617},
+    [OBJECT_CAST] = {"cast", 2605},
 };
 
 uint32_t named_parent(const struct named_desc *n)

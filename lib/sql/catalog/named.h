@@ -47,29 +47,33 @@ struct named_need {
     bool             is_part; /* the object is dropped with it, without CASCADE */
 };
 
-struct routine_desc; /* routine.h */
+struct cast_desc;     /* operator.h */
+struct operator_desc; /* operator.h */
+struct routine_desc;  /* routine.h */
 
 struct named_desc {
-    enum object_kind           kind;
-    uint32_t                   oid;
-    const char                *name;
-    uint32_t                   database_oid, schema_oid, owner_oid;
-    const char                *comment;
-    const struct acl          *acl;
-    size_t                     need_count;
-    struct named_need         *needs;
+    enum object_kind            kind;
+    uint32_t                    oid;
+    const char                 *name;
+    uint32_t                    database_oid, schema_oid, owner_oid;
+    const char                 *comment;
+    const struct acl           *acl;
+    size_t                      need_count;
+    struct named_need          *needs;
     /* The code for each kind gives these their meaning. An extension's number says which built-in
      * objects are its own: see catalog_builtin_schema(). */
-    uint32_t                   number;
-    slice                      data;
-    struct type_desc           type;    /* OBJECT_TYPE */
-    const struct routine_desc *routine; /* OBJECT_ROUTINE */
+    uint32_t                    number;
+    slice                       data;
+    struct type_desc            type;    /* OBJECT_TYPE */
+    const struct routine_desc  *routine; /* OBJECT_ROUTINE */
+    const struct operator_desc *op;      /* OBJECT_OPERATOR */
+    const struct cast_desc     *cast;    /* OBJECT_CAST */
     const void *stored; /* the message that was read, for the fields that a newer node wrote */
 };
 
-/* What the name is unique in: the database for an extension, else the schema. */
+/* What the name is unique in: the database for an extension or a cast, else the schema. */
 uint32_t    named_parent(const struct named_desc *n);
-/* What must be unique there: the name, for a routine with the types of its inputs. */
+/* What must be unique there: the name, for a routine, an operator or a cast with the types of its inputs. */
 const char *named_key(const struct named_desc *n);
 /* "type", "text search dictionary" ... */
 const char *named_kind_name(enum object_kind kind);

@@ -108,6 +108,8 @@ static status walk_data(const struct walk *w, Linera__Catalog__Named *n)
     case OBJECT_COLLATION:
     case OBJECT_SEARCH_DICTIONARY:
     case OBJECT_ROUTINE:
+    case OBJECT_OPERATOR:
+    case OBJECT_CAST:
         return STATUS_OK;
     case OBJECT_TABLE:
     case OBJECT_SCHEMA:

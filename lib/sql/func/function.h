@@ -103,18 +103,21 @@ struct function {
 };
 
 struct operator_def {
-    uint32_t               oid;
-    const char            *name;      /* "+" */
-    uint32_t               left_type; /* 0 for a prefix operator */
-    uint32_t               right_type;
-    uint32_t               result_type;
-    const struct function *fn;
-    uint32_t               commutator, negator; /* OIDs, 0 for none */
-    bool                   can_merge, can_hash;
+    uint32_t                 oid;
+    const char              *name;      /* "+" */
+    uint32_t                 left_type; /* 0 for a prefix operator */
+    uint32_t                 right_type;
+    uint32_t                 result_type;
+    const struct function   *fn;
+    uint32_t                 commutator, negator; /* OIDs, 0 for none */
+    bool                     can_merge, can_hash;
     /* What the planner may do with it: '<', 'l' (<=), '=', 'g' (>=), '>' of the default btree
      * order, 0 otherwise. Between two integer types it is of the order of both, since their values
      * compare, hash and encode alike. */
-    char                   order;
+    char                     order;
+    /* Of a user's operator (catalog/operator.h); else NULL. As in struct function, `name` is then the one
+     * for stored texts. */
+    const struct named_desc *user;
 };
 
 enum cast_context { CAST_EXPLICIT = 'e', CAST_ASSIGNMENT = 'a', CAST_IMPLICIT = 'i' };

@@ -100,7 +100,6 @@ void nested_key_encode(const struct type *t, datum v, struct buf *out, bool *exa
     .input = xid_input, .output = oid_output, .receive = oid_receive, .send = oid_send,            \
     TYPE_ORDER(integer)
 #define OPS_char         TYPE_IO(char), TYPE_ORDER(integer)
-#define OPS_tid          TYPE_IO(tid), TYPE_ORDER(integer)
 #define OPS_text         TYPE_IO(text), TYPE_ORDER(text)
 #define OPS_aclitem      TYPE_IO(aclitem), TYPE_ORDER(aclitem)
 #define OPS_cstring      OPS_text
