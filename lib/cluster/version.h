@@ -49,6 +49,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(BACKUPS, 3, "backups")                                                                       \
     X(ROUTINES, 3, "functions and procedures")                                                     \
     X(TRIGGERS, 3, "triggers")                                                                     \
+    X(HIERARCHIES, 3, "partitions and inheritance")                                                \
     X(ZONES, 3, "regions and zone rules")
 
 enum gate {

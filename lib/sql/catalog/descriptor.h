@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 struct
     unknown_fields; /* catalog/stored/encode.c: what a newer version stored and this one only carries on
                         */
@@ -119,6 +121,8 @@ struct column_desc {
     const char       *options; /* name=value,... as in pg_attribute.attoptions; NULL: none */
     const struct acl *acl;
     const char       *comment;
+    uint32_t          inherit_count;     /* how many parents have it */
+    bool              is_only_inherited; /* the table does not define it itself */
     const struct unknown_fields *unknown;
 };
 
@@ -207,9 +211,11 @@ struct index_desc {
     bool                         collates_fields;
     /* Of the libraries that it was built with (table/index_versions.h); NULL: none are known. */
     const char                  *versions;
-    uint32_t                     shard_count;  /* range/shard.h; 0: the keys have no shard */
-    const char                  *zone;         /* CONFIGURE ZONE: cluster/zone_rule.h; NULL: none */
-    const char                  *options_text; /* WITH (...): "name=value,..."; NULL: none */
+    uint32_t                     shard_count; /* range/shard.h; 0: the keys have no shard */
+    const char                  *zone;        /* CONFIGURE ZONE: cluster/zone_rule.h; NULL: none */
+    uint32_t                     parent_oid;  /* the index that it is a partition of; 0: none */
+    bool                         is_incomplete; /* some partition of its table lacks it */
+    const char                  *options_text;  /* WITH (...): "name=value,..."; NULL: none */
     const char                  *comment;
     const struct unknown_fields *unknown;
 };
@@ -255,6 +261,9 @@ struct constraint_desc {
     const char *check_text;
     bool        deferrable, initially_deferred, validated;
     bool        no_inherit;
+    uint32_t    inherit_count;     /* as that of a column */
+    bool        is_only_inherited; /* likewise */
+    uint32_t    parent_oid;        /* a key's or foreign key's in the partitioned table; 0: none */
     bool is_unfinished; /* its job may still fail: writers check it, the catalogs do not show it */
     /* foreign */
     uint32_t       ref_table_oid;
@@ -303,6 +312,37 @@ enum on_commit { ON_COMMIT_PRESERVE, ON_COMMIT_DELETE_ROWS, ON_COMMIT_DROP };
 
 /* Stored. It counts only in a database with regions (catalog/placement.h). */
 enum table_locality { LOCALITY_BY_TABLE, LOCALITY_GLOBAL, LOCALITY_BY_ROW, LOCALITY_COUNT };
+
+/* Stored; the letters are those of pg_partitioned_table.partstrat. */
+enum partition_strategy {
+    PARTITION_NONE = 0,
+    PARTITION_HASH = 'h',
+    PARTITION_LIST = 'l',
+    PARTITION_RANGE = 'r',
+};
+
+/* How a partitioned table divides its rows. catalog/partition.h reads the entries. */
+struct partitioning {
+    enum partition_strategy  strategy;
+    size_t                   part_count;
+    /* Column or expression, type, class, and the collation unless it is theirs. */
+    const struct index_part *parts;
+    uint32_t                 default_oid; /* the default partition; 0: none */
+    size_t                   entry_count;
+    const uint32_t          *entry_oids; /* the partition of each entry */
+    const uint32_t          *entry_ends; /* where each ends in `entries` */
+    slice                    entries;
+};
+
+/* A table's place among parents and children (catalog/partition.h). Zeroed: it has none. */
+struct hierarchy {
+    size_t              parent_count, child_count;
+    const uint32_t     *parents;  /* in the order of INHERITS; a partition has one */
+    const uint32_t     *children; /* by OID; partitions by bound, with the default one last */
+    bool                is_partition;
+    slice               bound; /* of a partition; empty: DEFAULT */
+    struct partitioning partitioning;
+};
 
 struct policy_desc;   /* catalog/policy.h */
 struct rule_desc;     /* catalog/rule.h */
@@ -368,6 +408,7 @@ struct table_desc {
      * that it may have, as in a database. Other tables have 0 and NULL. */
     int16_t                      region_column;
     const char                  *regions;
+    struct hierarchy             hierarchy;
     /* Sequences: their value lives under their storage_id. */
     struct sequence_desc         sequence;
     /* Rows made up on demand: pg_catalog and information_schema, and sequences. NULL for what is
@@ -380,6 +421,18 @@ struct table_desc {
 static inline bool relation_is_materialized(const struct table_desc *t)
 {
     return t->kind == RELATION_TABLE && t->view_text != NULL;
+}
+
+/* A partitioned table has storage and indexes as any other, and they stay empty. */
+static inline bool table_is_partitioned(const struct table_desc *t)
+{
+    return t->hierarchy.partitioning.strategy != PARTITION_NONE;
+}
+
+/* Whether it is partitioned, or has a parent or a child. */
+static inline bool table_is_in_hierarchy(const struct table_desc *t)
+{
+    return table_is_partitioned(t) || t->hierarchy.parent_count + t->hierarchy.child_count > 0;
 }
 
 /* Whether the table has a foreign key, or is the target of one. */

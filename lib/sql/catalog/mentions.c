@@ -133,6 +133,10 @@ static void add_table(struct mention_list *l, const struct table_desc *t)
         add(l, mention_term(MENTION_OLD_TEXT, 0));
     if (t->kind == RELATION_TABLE)
         add(l, mention_term(MENTION_STORAGE, t->storage_id));
+    for (size_t i = 0; i < t->hierarchy.partitioning.part_count; i++) {
+        add_use(l, t->hierarchy.partitioning.parts[i].collation);
+        add_text(l, t->hierarchy.partitioning.parts[i].expression_text);
+    }
     add_use(l, t->of_type);
     add_use(l, t->sequence.owner_table_oid);
     for (size_t i = 0; i < t->column_count; i++) {

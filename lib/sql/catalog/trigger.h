@@ -37,6 +37,7 @@ struct trigger_desc {
     const char         *old_table, *new_table; /* REFERENCING; NULL: none */
     uint32_t            constraint_oid;        /* 0: it is no constraint trigger */
     uint32_t            from_table_oid;        /* of a constraint trigger; only shown */
+    uint32_t            parent_oid;            /* of the partitioned table's trigger; 0: none */
     bool                deferrable, initially_deferred;
     const char         *comment, *constraint_comment;
 };

@@ -89,6 +89,10 @@ struct uses table_uses(const struct catalog_view *v, struct arena *a, const stru
     struct search s = {.v = v, .a = a};
 
     note_text(&s, USE_WHOLE, 0, t->view_text);
+    for (size_t i = 0; i < t->hierarchy.partitioning.part_count; i++) {
+        note(&s, USE_WHOLE, 0, t->hierarchy.partitioning.parts[i].collation);
+        note_text(&s, USE_WHOLE, 0, t->hierarchy.partitioning.parts[i].expression_text);
+    }
     if (t->of_type != 0)
         note(&s, USE_WHOLE, 0, t->of_type + OID_ROW_TYPE_OFFSET);
     for (size_t i = 0; i < t->column_count; i++)

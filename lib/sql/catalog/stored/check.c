@@ -192,6 +192,32 @@ static bool is_sound_trigger(const struct table_desc *t, const struct trigger_de
              (g->type & (TRIGGER_BEFORE | TRIGGER_INSTEAD | TRIGGER_TRUNCATE)) == 0));
 }
 
+static bool partitioning_is_sound(const struct table_desc *t, const struct partitioning *p)
+{
+    if (p->strategy == PARTITION_NONE)
+        return p->part_count == 0 && p->entry_count == 0 && p->default_oid == 0;
+    if ((p->strategy != PARTITION_HASH && p->strategy != PARTITION_RANGE &&
+         (p->strategy != PARTITION_LIST || p->part_count != 1)) ||
+        p->part_count == 0 || p->part_count > INDEX_KEY_PARTS_MAX)
+        return false;
+    for (const struct index_part *part = p->parts; part < p->parts + p->part_count; part++)
+        if (!may_be_type(part->type) ||
+            (part->column != 0 ? !is_column(t, part->column) : part->expression_text == NULL))
+            return false;
+    for (size_t i = 0; i < p->entry_count; i++)
+        if (p->entry_ends[i] > p->entries.size ||
+            (i > 0 && p->entry_ends[i] < p->entry_ends[i - 1]))
+            return false;
+    return true;
+}
+
+static bool hierarchy_is_sound(const struct table_desc *t)
+{
+    return (t->kind == RELATION_TABLE || !table_is_in_hierarchy(t)) &&
+           (!t->hierarchy.is_partition || t->hierarchy.parent_count == 1) &&
+           partitioning_is_sound(t, &t->hierarchy.partitioning);
+}
+
 status table_desc_check(const struct table_desc *t)
 {
     if (t->name == NULL)
@@ -204,6 +230,8 @@ status table_desc_check(const struct table_desc *t)
     if ((unsigned)t->locality >= LOCALITY_COUNT || !is_region(t->home_region) ||
         !is_zone(t->zone) || !division_is_sound(t))
         return damaged(t, "an invalid locality or zone rule");
+    if (!hierarchy_is_sound(t))
+        return damaged(t, "an invalid partition key or parent");
     TRY_RETURN(check_columns(t));
     if (t->kind == RELATION_TABLE)
         TRY_RETURN(check_primary(t));

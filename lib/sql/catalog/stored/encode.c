@@ -39,6 +39,8 @@ struct unknown_fields {
     N(generated_stored)                                                                            \
     S(default_text)                                                                                \
     N(sequence_oid)                                                                                \
+    N(inherit_count)                                                                               \
+    N(is_only_inherited)                                                                           \
     N(default_sequence_oid)                                                                        \
     S(options)                                                                                     \
     S(comment)
@@ -67,6 +69,8 @@ struct unknown_fields {
     N(heeds_locale_c)                                                                              \
     N(collates_fields)                                                                             \
     S(versions)                                                                                    \
+    N(parent_oid)                                                                                  \
+    N(is_incomplete)                                                                               \
     N(shard_count)                                                                                 \
     S(zone)                                                                                        \
     S(options_text)                                                                                \
@@ -82,6 +86,9 @@ struct unknown_fields {
     N(initially_deferred)                                                                          \
     N(is_unfinished)                                                                               \
     N(validated)                                                                                   \
+    N(inherit_count)                                                                               \
+    N(is_only_inherited)                                                                           \
+    N(parent_oid)                                                                                  \
     N(no_inherit)                                                                                  \
     N(ref_table_oid)                                                                               \
     N(on_delete)                                                                                   \
@@ -282,6 +289,29 @@ static void encode_sequence(const struct sequence_desc *d, Linera__Catalog__Sequ
     SEQUENCE_FIELDS(TO_MESSAGE_N, TO_MESSAGE_S)
 }
 
+static Linera__Catalog__Hierarchy *encode_hierarchy(struct arena *a, const struct hierarchy *d)
+{
+    Linera__Catalog__Hierarchy *m = arena_alloc(a, sizeof *m);
+    const struct partitioning  *p = &d->partitioning;
+
+    linera__catalog__hierarchy__init(m);
+    m->n_parents = d->parent_count;
+    m->parents = (uint32_t *)(uintptr_t)d->parents;
+    m->n_children = d->child_count;
+    m->children = (uint32_t *)(uintptr_t)d->children;
+    m->is_partition = d->is_partition;
+    m->bound = (ProtobufCBinaryData){d->bound.size, (uint8_t *)(uintptr_t)d->bound.data};
+    m->strategy = p->strategy;
+    ENCODE_EACH(a, m, parts, p->part_count, p->parts, linera__catalog__index_part__init,
+                encode_part);
+    m->default_oid = p->default_oid;
+    m->n_entry_oids = m->n_entry_ends = p->entry_count;
+    m->entry_oids = (uint32_t *)(uintptr_t)p->entry_oids;
+    m->entry_ends = (uint32_t *)(uintptr_t)p->entry_ends;
+    m->entries = (ProtobufCBinaryData){p->entries.size, (uint8_t *)(uintptr_t)p->entries.data};
+    return m;
+}
+
 static Linera__Catalog__Table *encode_table(struct arena *a, const struct table_desc *d)
 {
     Linera__Catalog__Table *m = arena_alloc(a, sizeof *m);
@@ -299,6 +329,8 @@ static Linera__Catalog__Table *encode_table(struct arena *a, const struct table_
                 linera__catalog__constraint__init, encode_constraint);
     ENCODE_EACH(a, m, inbound, d->inbound_count, d->inbound,
                 linera__catalog__inbound_foreign_key__init, encode_inbound);
+    if (table_is_in_hierarchy(d))
+        m->hierarchy = encode_hierarchy(a, &d->hierarchy);
     if (d->kind == RELATION_SEQUENCE) {
         m->sequence = arena_alloc(a, sizeof *m->sequence);
         linera__catalog__sequence__init(m->sequence);
@@ -448,6 +480,11 @@ static status decode_column(struct arena *a, const Linera__Catalog__Column *m,
     return keep_unknown(a, &m->base, &d->unknown);
 }
 
+static void decode_part(const Linera__Catalog__IndexPart *m, struct index_part *d)
+{
+    PART_FIELDS(TO_DESC_N, TO_DESC_S)
+}
+
 static status decode_index(struct arena *a, const Linera__Catalog__Index *from,
                            struct index_desc *to)
 {
@@ -459,11 +496,8 @@ static status decode_index(struct arena *a, const Linera__Catalog__Index *from,
         INDEX_FIELDS(TO_DESC_N, TO_DESC_S)
     }
     to->part_count = from->n_parts;
-    for (size_t i = 0; i < from->n_parts; i++) {
-        const Linera__Catalog__IndexPart *m = from->parts[i];
-        struct index_part                *d = &to->parts[i];
-        PART_FIELDS(TO_DESC_N, TO_DESC_S)
-    }
+    for (size_t i = 0; i < from->n_parts; i++)
+        decode_part(from->parts[i], &to->parts[i]);
     to->include_count = from->n_include;
     TRY_RETURN(keep_unknown(a, &from->base, &to->unknown));
     return decode_numbers(from->include, from->n_include, INDEX_KEY_PARTS_MAX, to->include);
@@ -502,6 +536,34 @@ static void decode_sequence(const Linera__Catalog__Sequence *m, struct sequence_
     SEQUENCE_FIELDS(TO_DESC_N, TO_DESC_S)
 }
 
+static status decode_hierarchy(struct arena *a, const Linera__Catalog__Hierarchy *m,
+                               struct hierarchy *d)
+{
+    struct index_part *parts = ARENA_ARRAY(a, struct index_part, m->n_parts + 1);
+
+    if (m->n_entry_oids != m->n_entry_ends)
+        return status_new(ST_CORRUPT, "a descriptor has %zu bounds for %zu partitions",
+                          m->n_entry_ends, m->n_entry_oids);
+    for (size_t i = 0; i < m->n_parts; i++)
+        decode_part(m->parts[i], &parts[i]);
+    *d = (struct hierarchy){
+        .parent_count = m->n_parents,
+        .parents = m->parents,
+        .child_count = m->n_children,
+        .children = m->children,
+        .is_partition = m->is_partition,
+        .bound = slice_make(m->bound.data, m->bound.len),
+        .partitioning = {.strategy = (enum partition_strategy)m->strategy,
+                         .part_count = m->n_parts,
+                         .parts = parts,
+                         .default_oid = m->default_oid,
+                         .entry_count = m->n_entry_oids,
+                         .entry_oids = m->entry_oids,
+                         .entry_ends = m->entry_ends,
+                         .entries = slice_make(m->entries.data, m->entries.len)}};
+    return STATUS_OK;
+}
+
 static status decode_table(struct arena *a, const Linera__Catalog__Table *m, struct table_desc *d)
 {
     TABLE_FIELDS(TO_DESC_N, TO_DESC_S)
@@ -519,6 +581,8 @@ static status decode_table(struct arena *a, const Linera__Catalog__Table *m, str
     for (size_t i = 0; i < m->n_constraints; i++)
         TRY_RETURN(decode_constraint(a, m->constraints[i], &d->constraints[i]));
     decode_inbound(a, m, d);
+    if (m->hierarchy != NULL)
+        TRY_RETURN(decode_hierarchy(a, m->hierarchy, &d->hierarchy));
     d->type_acl = decode_acl(a, m->type_acl);
     decode_table_queries(a, m, d);
     if (m->sequence != NULL)

@@ -210,6 +210,7 @@ static Linera__Catalog__Trigger *encode_trigger(struct arena *a, const struct tr
     m->new_table = encode_text(a, d->new_table);
     m->constraint_oid = d->constraint_oid;
     m->from_table_oid = d->from_table_oid;
+    m->parent_oid = d->parent_oid;
     m->deferrable = d->deferrable;
     m->initially_deferred = d->initially_deferred;
     m->comment = encode_text(a, d->comment);
@@ -231,6 +232,7 @@ static struct trigger_desc decode_trigger(struct arena *a, const Linera__Catalog
                              .new_table = decode_text(m->new_table),
                              .constraint_oid = m->constraint_oid,
                              .from_table_oid = m->from_table_oid,
+                             .parent_oid = m->parent_oid,
                              .deferrable = m->deferrable,
                              .initially_deferred = m->initially_deferred,
                              .comment = decode_text(m->comment),

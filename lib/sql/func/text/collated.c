@@ -158,6 +158,23 @@ static status check_size(slice text)
                : STATUS_OK;
 }
 
+status collator_compare(const char *locale, int64_t flags, slice a, slice b, int *order)
+{
+    struct collator c SCOPED(collator) = {0};
+    UErrorCode        error = U_ZERO_ERROR;
+
+    TRY_RETURN(check_size(a.size > b.size ? a : b));
+    TRY_RETURN(collator_open(locale, flags, &c));
+    if (flags & COLLATED_PADDED) {
+        a = bpchar_trim(a);
+        b = bpchar_trim(b);
+    }
+    *order = ucol_strcollUTF8(c.icu, a.data, (int32_t)a.size, b.data, (int32_t)b.size, &error);
+    if (*order == 0 && flags & COLLATED_DETERMINISTIC)
+        *order = slice_cmp(a, b);
+    return U_SUCCESS(error) ? STATUS_OK : STATUS_OOM;
+}
+
 struct key_job {
     const UCollator *icu;
     const UChar     *text;

@@ -56,6 +56,9 @@ status collated_rows_undo(struct arena *a, uint32_t type, datum *v) MUST_CHECK;
 /* INVALID_PARAMETER_VALUE: ICU has no collator for the locale. */
 status collator_version(struct arena *a, const char *locale, const char **out) MUST_CHECK;
 
+/* Two texts in the order of their sort keys. `flags`: COLLATED_DETERMINISTIC, COLLATED_PADDED. */
+status collator_compare(const char *locale, int64_t flags, slice a, slice b, int *order) MUST_CHECK;
+
 status collated_output(struct sql_context *c, const struct type *t, datum v, struct buf *out);
 TYPE_ORDER_DECLARE(collated);
 

@@ -1,0 +1,37 @@
+/* lib/sql/bind/partition_bound.h: the key and the bounds of partitions as expressions and as text.
+ * Expressions are those of bind_expression_text(): columns of entry 0, not yet collated. */
+#ifndef LINERA_SQL_BIND_PARTITION_BOUND_H
+#define LINERA_SQL_BIND_PARTITION_BOUND_H
+
+#include "sql/bind/bind.h"
+#include "sql/catalog/partition.h"
+
+/* A part of the key of `parent`, over the columns of `over`: the parent or a table below it. The
+ * key's own collation is not applied: see partition_collation(). */
+status partition_key_expression(struct sql_context *c, struct arena *a,
+                                const struct table_desc *parent, size_t part,
+                                const struct table_desc *over, struct expr **out) MUST_CHECK;
+
+/* What each row of the partition `t` satisfies, under all its ancestors. It is never null.
+ * *out is NULL if any row does. Hash partitions call satisfies_hash_partition(). */
+status partition_constraint(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                            struct expr **out) MUST_CHECK;
+/* The same as stored text, for a bound below `parent` alone. It fits any table below the parent. */
+status partition_bound_condition(struct sql_context *c, struct arena *a,
+                                 const struct table_desc *parent, slice bound, const char **out)
+    MUST_CHECK;
+/* The same, with the conditions of the parent's ancestors. */
+status partition_constraint_text(struct sql_context *c, struct arena *a,
+                                 const struct table_desc *parent, slice bound, const char **out)
+    MUST_CHECK;
+
+/* Append "FOR VALUES ..." or "DEFAULT", as PostgreSQL prints it. */
+status partition_bound_print(struct sql_context *c, struct arena *a,
+                             const struct table_desc *parent, slice bound, struct buf *out)
+    MUST_CHECK;
+/* Append "(1, MAXVALUE)": one end of a range. */
+status partition_values_print(struct sql_context *c, const struct partition_order *o,
+                              const struct bound_value *values, size_t count, struct buf *out)
+    MUST_CHECK;
+
+#endif

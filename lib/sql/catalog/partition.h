@@ -1,0 +1,112 @@
+/* lib/sql/catalog/partition.h: parents and children of tables, and the bounds of partitions
+ * (docs/design/29-partitions.md).
+ *
+ * A child is a table of its own. It has each column of its parents, by name, with the same type and
+ * collation, at any position. A partition has no other columns.
+ *
+ * A parent's descriptor lists its children, and the sorted bounds of its partitions. So a search
+ * reads no other descriptor. A child comes or goes only under HOLD_CHANGE on the parent and the
+ * child: whoever holds a parent may hold its children later, and finds each.
+ *
+ * Each partition has its own copy of the parent's indexes, keys, foreign keys and row triggers, with
+ * `parent_oid` set. The `inbound` list of a referenced table has only the topmost foreign key. A key
+ * that references a partitioned table names that table and its index, and binds all its partitions:
+ * their own lists do not have it. */
+#ifndef LINERA_SQL_CATALOG_PARTITION_H
+#define LINERA_SQL_CATALOG_PARTITION_H
+
+#include "base/buf.h"
+#include "sql/catalog/catalog.h"
+#include "sql/types/type.h"
+
+/* ---- relatives ---- */
+
+/* Levels of one hierarchy, so that recursion over it fits a fiber's stack. */
+enum { HIERARCHY_DEPTH_MAX = 32 };
+
+struct table_list {
+    const struct table_desc **items;
+    size_t                    count, capacity;
+};
+
+/* Hold a parent or child that a held descriptor names. SERIALIZATION: it is gone. */
+status MAY_YIELD         hierarchy_hold(struct catalog_view *v, uint32_t oid, enum table_hold hold,
+                                        const struct table_desc **out) MUST_CHECK;
+/* `t`, and then all tables below it, held, level by level and each once. An array in `a`. */
+status MAY_YIELD         hierarchy_hold_all(struct catalog_view *v, struct arena *a,
+                                            const struct table_desc *t, enum table_hold hold,
+                                            struct table_list *out) MUST_CHECK;
+/* The parent of a partition, without a hold; NULL: it is no partition. The key of that parent cannot
+ * change while the partition is held. Its entries can, unless the partition is its default one. */
+const struct table_desc *partition_parent(const struct catalog_view *v, const struct table_desc *t);
+/* Whether `t` lies below the table `ancestor`, at any depth. */
+bool     hierarchy_descends(const struct catalog_view *v, const struct table_desc *t,
+                            uint32_t ancestor);
+/* By column number in `from` - 1: the number of that column in `to`; 0: it has none. In `a`. */
+int16_t *hierarchy_column_map(struct arena *a, const struct table_desc *from,
+                              const struct table_desc *to);
+/* The index of `t` that is the index `oid`, or a partition of it at any depth; NULL: none. */
+const struct index_desc *partition_index_of(const struct catalog_view *v,
+                                            const struct table_desc *t, uint32_t oid);
+
+/* ---- bounds ----
+ *
+ * A bound is a list of values. Each is stored as its kind (u8), and after BOUND_VALUE as in a row.
+ *
+ *     range  the lower value of each part, then the upper value of each   an entry for each partition
+ *     list   the values as they were written                              an entry for each value
+ *     hash   the modulus and the remainder, as int8                       an entry for each partition
+ *
+ * Entries are sorted by their values. The default partition has none. */
+
+/* Stored, and in order. */
+enum bound_kind { BOUND_MIN, BOUND_VALUE, BOUND_MAX, BOUND_NULL };
+
+struct bound_value {
+    enum bound_kind kind;
+    datum           value; /* borrows from the descriptor */
+};
+
+enum { BOUND_ENTRY_VALUES_MAX = 2 * INDEX_KEY_PARTS_MAX };
+
+/* What compares the values of one parent's bounds. */
+struct partition_order {
+    const struct partitioning *of;
+    size_t                     count; /* of parts; 2 for hash */
+    struct bound_order {
+        const struct type *type;
+        const char        *locale; /* of ICU; NULL: the type's own order */
+        int64_t            flags;  /* func/text/collated.h */
+    } * parts;
+};
+
+/* The collation of a part of the key; 0: its type has none. */
+uint32_t partition_collation(const struct table_desc *parent, size_t part);
+/* Lives in `a`, and borrows from `parent`. */
+void     partition_order_init(const struct catalog_view *v, struct arena *a,
+                              const struct table_desc *parent, struct partition_order *out);
+
+/* Append value number `position` of a bound. */
+void   bound_put(const struct partition_order *o, size_t position, const struct bound_value *value,
+                 struct buf *out);
+/* All values of a stored bound, in `a`. CORRUPT. */
+status bound_read(const struct partition_order *o, struct arena *a, slice bound,
+                  struct bound_value **values, size_t *count) MUST_CHECK;
+/* The values of one entry; `values` has room for BOUND_ENTRY_VALUES_MAX. CORRUPT. */
+status partition_entry(const struct partition_order *o, size_t position, struct bound_value *values)
+    MUST_CHECK;
+/* Compare the first `count` parts. What follows MINVALUE or MAXVALUE does not count. */
+status bound_compare(const struct partition_order *o, const struct bound_value *a,
+                     const struct bound_value *b, size_t count, int *order) MUST_CHECK;
+/* How many entries begin below the `count` values, or with `or_equal` not above them. */
+status partition_search(const struct partition_order *o, const struct bound_value *values,
+                        size_t count, bool or_equal, size_t *out) MUST_CHECK;
+
+/* The partition for the values of a list or range key, which may be the default one; 0: none. */
+status partition_find(const struct partition_order *o, const datum *values, const bool *nulls,
+                      uint32_t *oid) MUST_CHECK;
+/* The same for the combined hash of a hash key. */
+status partition_find_hash(const struct partition_order *o, uint64_t hash, uint32_t *oid)
+    MUST_CHECK;
+
+#endif
