@@ -1,11 +1,10 @@
 /* Deadlocks: a breadth-first search from a request that begins to wait.
  *
  * An owner waits for the holders its request conflicts with and for conflicting requests in front
- * of it. New edges appear when a wait begins, and where a holder's request goes to the front of a
- * queue, which is a wait that begins too; grants only turn an edge to a waiter into one to a
- * holder. So every cycle goes through the wait that completed it, and looking from there, then,
- * finds all. The search finds a shortest cycle, which is the one reported; the victim is who began
- * to wait: all others may go on. */
+ * of it. New edges appear when a wait begins: from its owner, and to it if it enters the queue ahead
+ * of others, as a holder's request or a repeated one does. Grants only turn an edge to a waiter into
+ * one to a holder. So every cycle goes through the wait that completed it, and a search from there
+ * finds it. The search reports a shortest cycle. The victim is the owner that began to wait. */
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/buf.h"
@@ -82,12 +81,24 @@ static status report(struct search *s)
     return st;
 }
 
+/* Waits lead out of a queue only through the holders of its key. */
+static bool has_waiting_holder(const struct lock *l)
+{
+    for (const struct lock_hold *h = l->holders; h != NULL; h = h->lock_next) {
+        if (h->owner->waiting != NULL)
+            return true;
+    }
+    return false;
+}
+
 status lock_find_deadlock(struct lock_table *t, struct lock_owner *start)
 {
     struct search s = {.table = t, .start = start, .first = start, .last = start};
 
-    if (start->holds == NULL)
+    if (start->holds == NULL && start->waiting->next == NULL)
         return STATUS_OK; /* nobody can be waiting for it */
+    if (!has_waiting_holder(start->waiting->lock))
+        return STATUS_OK;
     t->mark++;
     start->mark = t->mark;
     start->queue_next = NULL;

@@ -27,7 +27,7 @@ struct lock_waiter {
     bool                dropped; /* ... because the table was dropped */
     bool                victim;  /* ... because of a deadlock that others have found */
     uint64_t            number, since_us;
-    uint64_t            first_us; /* for reports: when the first of its repeated requests came */
+    uint64_t            first_us; /* when the first of its repeated requests came: its place */
     struct list         link;     /* of the table */
 };
 

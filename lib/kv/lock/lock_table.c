@@ -289,21 +289,25 @@ static uint64_t first_request_us(const struct lock_waiter *w)
                : w->since_us;
 }
 
+/* A holder of the key blocks the others anyway, so it goes first, as in PostgreSQL. */
+static bool stays_ahead(const struct lock_waiter *queued, const struct lock_waiter *w)
+{
+    return queued->upgrade != w->upgrade ? queued->upgrade : queued->first_us <= w->first_us;
+}
+
 static void waiter_insert(struct lock_table *t, struct lock *l, struct lock_waiter *w)
 {
     struct lock_waiter **at = &l->waiters;
 
-    /* Who holds the key already blocks the others anyway: let it through first, behind others that
-     * do, as PostgreSQL does. */
-    while (*at != NULL && (!w->upgrade || (*at)->upgrade))
-        at = &(*at)->next;
-    w->next = *at;
-    *at = w;
     w->lock = l;
     w->owner->waiting = w;
     w->number = ++t->wait_last;
     w->since_us = env_mono_us(t->env);
     w->first_us = first_request_us(w);
+    while (*at != NULL && stays_ahead(*at, w))
+        at = &(*at)->next;
+    w->next = *at;
+    *at = w;
     list_push_back(&t->waiters, &w->link);
     t->waiter_count++;
 }
@@ -389,7 +393,7 @@ static status not_available(void)
 
 static status wait_result(struct lock_table *t, struct lock_waiter *w, status st)
 {
-    w->owner->broken_wait.since_us = w->done ? 0 : w->since_us;
+    w->owner->broken_wait.since_us = !w->done && status_code(st) == ST_CANCELLED ? w->since_us : 0;
     if (w->done) {
         st_clear(st);
         if (w->victim)
@@ -419,12 +423,11 @@ static status wait_for(struct lock_table *t, struct lock *l, struct lock_waiter 
 
     env_cond_init(&w->cond);
     waiter_insert(t, l, w);
-    st = lock_find_deadlock(t, w->owner);
-    if (st_ok(st)) {
-        do {
-            st = env_wait(t->env, &w->cond, deadline_us);
-        } while (st_ok(st) && !w->done);
-    }
+    if (w->next != NULL && !w->upgrade)
+        serve(t, l); /* a repeated request may conflict only with those behind its old place */
+    st = w->done ? STATUS_OK : lock_find_deadlock(t, w->owner);
+    while (st_ok(st) && !w->done)
+        st = env_wait(t->env, &w->cond, deadline_us);
     st = wait_result(t, w, st);
     env_cond_deinit(&w->cond);
     return st;

@@ -127,11 +127,177 @@ static void spans(void **state)
     run_seeds(true);
 }
 
+/* ---- queues ---- */
+
+/* A transaction of another node. Its gateway gives a request up after a while, and repeats it. */
+struct asker {
+    struct env        *env;
+    struct lock_table *table;
+    struct lock_owner  owner;
+    const char        *key;
+    enum lock_strength strength;
+    uint64_t           timeout_us;
+    struct fiber      *fiber;
+    enum { ASKS, GRANTED, REFUSED, VICTIM } state;
+};
+
+static void ask_main(UNUSED struct env *env, void *arg)
+{
+    struct asker      *x = arg;
+    slice              key = slice_cstr(x->key);
+    struct lock_result got;
+    status st = lock_acquire(x->table, &x->owner, key, key_hash(key), x->strength, LOCK_WAIT,
+                             x->timeout_us, &got);
+
+    x->state = st_ok(st) ? GRANTED : status_code(st) == ST_DEADLOCK ? VICTIM : REFUSED;
+    st_clear(st);
+}
+
+/* Let the woken fibers run, and the clock advance. */
+static void settle(struct env *env)
+{
+    assert_st_ok(env_sleep_us(env, 1000));
+}
+
+static void give_up(struct asker *x)
+{
+    if (x->fiber == NULL)
+        return;
+    fiber_cancel(x->fiber);
+    fiber_join(x->fiber);
+    x->fiber = NULL;
+}
+
+static void ask(struct asker *x, const char *key, enum lock_strength strength)
+{
+    give_up(x);
+    x->key = key;
+    x->strength = strength;
+    x->state = ASKS;
+    assert_st_ok(env_spawn(x->env, "asker", ask_main, x, &x->fiber));
+    settle(x->env);
+    lock_table_check(x->table);
+}
+
+static void finish(struct asker *x)
+{
+    give_up(x);
+    assert_false(lock_release_some(x->table, &x->owner, SIZE_MAX));
+    settle(x->env);
+}
+
+enum { A, B, C, D, ASKERS };
+typedef void scene_fn(struct asker x[ASKERS]);
+
+static void scene_main(struct env *env, void *arg)
+{
+    struct lock_table *table = lock_table_new(env);
+    struct asker       x[ASKERS];
+
+    for (size_t i = 0; i < ASKERS; i++)
+        x[i] = (struct asker){env, table, .owner = {.id = i + 1, .is_visitor = true}};
+    (*(scene_fn **)arg)(x);
+    for (size_t i = 0; i < ASKERS; i++)
+        finish(&x[i]);
+    lock_table_free(table);
+    env_stop(env);
+}
+
+static void play(scene_fn *scene)
+{
+    struct env *env;
+
+    assert_st_ok(env_new(&(struct env_options){0}, &env));
+    assert_st_ok(env_spawn(env, "scene", scene_main, &scene, NULL));
+    env_run(env);
+    env_free(env);
+}
+
+static void asks_again(struct asker x[ASKERS])
+{
+    ask(&x[A], "k", LOCK_UPDATE);
+    ask(&x[B], "k", LOCK_UPDATE);
+    ask(&x[C], "k", LOCK_UPDATE);
+    ask(&x[D], "k", LOCK_UPDATE);
+    ask(&x[C], "k", LOCK_UPDATE);
+    ask(&x[B], "k", LOCK_UPDATE);
+    ask(&x[B], "k", LOCK_UPDATE);
+    for (size_t i = A; i < D; i++) {
+        finish(&x[i]);
+        assert_int_equal(x[i + 1].state, GRANTED);
+    }
+}
+
+static void comes_back_to_a_free_place(struct asker x[ASKERS])
+{
+    ask(&x[A], "k", LOCK_NO_KEY_UPDATE);
+    ask(&x[D], "k", LOCK_KEY_SHARE);
+    ask(&x[B], "k", LOCK_SHARE);
+    ask(&x[C], "k", LOCK_UPDATE);
+    give_up(&x[B]);
+    finish(&x[A]);
+    ask(&x[B], "k", LOCK_SHARE);
+    assert_int_equal(x[B].state, GRANTED);
+    assert_int_equal(x[C].state, ASKS);
+}
+
+/* B holds nothing. In its old place it stands between C and A, which waits for C. */
+static void closes_a_cycle(struct asker x[ASKERS])
+{
+    ask(&x[A], "k", LOCK_KEY_SHARE);
+    ask(&x[D], "k", LOCK_NO_KEY_UPDATE);
+    ask(&x[C], "other", LOCK_UPDATE);
+    ask(&x[B], "k", LOCK_UPDATE);
+    ask(&x[C], "k", LOCK_SHARE);
+    give_up(&x[B]);
+    ask(&x[A], "other", LOCK_UPDATE);
+    ask(&x[B], "k", LOCK_UPDATE);
+    assert_int_equal(x[B].state, VICTIM);
+}
+
+static void times_out(struct asker x[ASKERS])
+{
+    ask(&x[A], "k", LOCK_UPDATE);
+    x[B].timeout_us = 1;
+    ask(&x[B], "k", LOCK_UPDATE);
+    while (x[B].state == ASKS)
+        settle(x[B].env);
+    ask(&x[C], "k", LOCK_UPDATE);
+    x[B].timeout_us = 0;
+    ask(&x[B], "k", LOCK_UPDATE);
+    finish(&x[A]);
+    assert_int_equal(x[C].state, GRANTED);
+}
+
+static void place_is_kept(UNUSED void **state)
+{
+    play(asks_again);
+}
+
+static void place_is_free(UNUSED void **state)
+{
+    play(comes_back_to_a_free_place);
+}
+
+static void place_closes_cycle(UNUSED void **state)
+{
+    play(closes_a_cycle);
+}
+
+static void place_is_lost(UNUSED void **state)
+{
+    play(times_out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a rollback leaves exactly the locks that its savepoint had", rows),
         T("spans never give two owners locks that conflict", spans),
+        T("a request that its gateway repeats keeps its place in the queue", place_is_kept),
+        T("a repeated request is granted if it conflicts only with later ones", place_is_free),
+        T("a repeated request finds the deadlock that its old place closes", place_closes_cycle),
+        T("a request that has met its lock_timeout has lost its place", place_is_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
