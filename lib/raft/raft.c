@@ -442,7 +442,8 @@ void raft_renew(struct raft *r)
     if (r->role != RAFT_LEADER)
         return;
     raft_become_follower(r, r->hard.term, RAFT_NONE);
-    raft_campaign(r);
+    if (raft_may_campaign(r))
+        raft_begin_campaign(r, true);
 }
 
 uint64_t raft_entry_term(const struct raft *r, uint64_t index)

@@ -202,7 +202,7 @@ void     raft_expect_first_leader(struct raft *r);
 /* Write the commit index now, and as a leader tell it, instead of with the next entries or a later
  * tick. */
 void     raft_spread_commit(struct raft *r);
-/* The leader resigns and campaigns at once, to lead a new term. Others do nothing. */
+/* The leader transfers the leadership to itself, to lead a new term. Others do nothing. */
 void     raft_renew(struct raft *r);
 /* Hand leadership to a voter once it has all entries; nothing can be proposed meanwhile. Gives up
  * after some ticks. False: not the leader, or `to` is no other voter that stays one, cannot be

@@ -123,6 +123,12 @@ static void do_transfer(struct play *p, const struct words *w)
     raft_world_pump(p->world, words_number(w, 1));
 }
 
+static void do_renew(struct play *p, const struct words *w)
+{
+    raft_renew(p->world->stores[words_number(w, 1)].raft);
+    raft_world_pump(p->world, words_number(w, 1));
+}
+
 static void do_read(struct play *p, const struct words *w)
 {
     size_t count = p->world->read_count;
@@ -218,6 +224,7 @@ static const struct {
     {"propose", do_propose},   {"read", do_read},   {"compact", do_compact},
     {"transfer", do_transfer}, {"slow", do_slow},   {"members", do_members},
     {"write", do_write},       {"state", do_state}, {"logs", do_logs},
+    {"renew", do_renew},
 };
 
 static bool run_command(void *play, const struct words *w)
