@@ -1,5 +1,6 @@
 #include "cluster/repair.h"
 
+#include "cluster/lost_keys.h"
 #include "cluster/placement_internal.h"
 #include "cluster/settings.h"
 #include "cluster/zones.h"
@@ -362,41 +363,57 @@ static void shed_tenants(struct repair *r)
 
 /* ---- nodes that are to leave ---- */
 
-/* A range whose nodes do not answer is missing from a list. */
-static bool have_no_gap(const struct range_state *states, size_t count, slice from)
+/* Whether the node may have a replica. A range whose nodes do not answer is missing from a list, so
+ * each gap counts as one, unless it is among `lost`. *has_gap: only a gap was found. */
+static bool may_have_replicas(struct repair *r, uint64_t node_id, const struct lost_keys *lost,
+                              bool *has_gap)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (slice_cmp(states[i].desc.start, from) > 0)
-            return false;
-        from = states[i].desc.end;
-    }
-    return true;
-}
+    SCOPED(buf) struct buf from = {.heap = env_heap(r->env)};
+    bool                   is_gapped = false;
+    size_t                 count = 0;
 
-static bool has_replicas(struct repair *r, uint64_t node_id, bool *is_known)
-{
-    SCOPED(buf) struct buf from = {0};
-    bool                   found = false, more = true;
-
-    buf_init(&from, env_heap(r->env));
-    *is_known = true;
-    while (more && !found && *is_known) {
+    *has_gap = false;
+    do {
         SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
         struct range_state         *states;
-        size_t                      count = 0;
         status st = ranges_list(r->options.ranges, a, buf_slice(&from), SLICE_EMPTY, RANGES_AT_ONCE,
                                 &states, &count);
 
-        *is_known = st_ok(st) && count > 0 && have_no_gap(states, count, buf_slice(&from));
-        st_clear(st);
-        for (size_t i = 0; i < count && !found; i++)
-            found = range_desc_on_node(&states[i].desc, node_id) != NULL;
-        more = *is_known && states[count - 1].desc.end.size > 0;
-        buf_reset(&from);
-        if (more)
-            buf_append_slice(&from, states[count - 1].desc.end);
-    }
-    return found;
+        if (!st_ok(st)) {
+            st_clear(st);
+            return true;
+        }
+        for (size_t i = 0; i < count; i++) {
+            struct kv_span gap = {buf_slice(&from), states[i].desc.start};
+
+            if (range_desc_on_node(&states[i].desc, node_id) != NULL)
+                return true;
+            is_gapped |= slice_cmp(gap.start, gap.end) < 0 && !lost_keys_cover(lost, gap);
+            buf_set(&from, states[i].desc.end);
+        }
+    } while (count > 0 && from.size > 0);
+    *has_gap = is_gapped ||
+               (count == 0 && !lost_keys_cover(lost, (struct kv_span){.start = buf_slice(&from)}));
+    return *has_gap;
+}
+
+/* A node that was given up keeps that state while keys are lost: it is what tells why they are. */
+static bool is_empty(struct repair *r, uint64_t node_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+    struct lost_keys            lost = {0};
+    struct cluster_node         n;
+    bool                        has_gap, is_listed;
+    status                      st;
+
+    if (!may_have_replicas(r, node_id, &lost, &has_gap))
+        return true;
+    if (!has_gap || !cluster_node(r->p->o.cluster, node_id, &n) || n.state == NODE_LOST)
+        return false;
+    st = lost_keys_list(r->env, r->p->o.rpc, r->p->o.cluster, a, &lost);
+    is_listed = st_ok(st);
+    st_clear(st);
+    return is_listed && lost.count > 0 && !may_have_replicas(r, node_id, &lost, &has_gap);
 }
 
 static bool leads_first_range(const struct repair *r)
@@ -411,9 +428,8 @@ static void release_nodes(struct repair *r)
 {
     for (size_t i = 0; i < r->p->node_count && leads_first_range(r); i++) {
         uint64_t id = r->p->nodes[i].id;
-        bool     is_known;
 
-        if (!r->p->nodes[i].leaving || has_replicas(r, id, &is_known) || !is_known)
+        if (!r->p->nodes[i].leaving || !is_empty(r, id))
             continue;
         st_clear(
             cluster_change_node_state(r->p->o.cluster, r->options.txns, id, NODE_DECOMMISSIONED));

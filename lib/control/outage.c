@@ -120,7 +120,7 @@ bool outage_describe_gaps(struct arena *a, const struct gaps *gaps, const char *
 bool outage_describe_unused(const struct gaps *gaps, const char **what, const char **advice)
 {
     *what = "some keys were lost with nodes that were given up; no table has them";
-    *advice = "plan a move to a new cluster; see \"Keys that are lost\" in the runbook";
+    *advice = "nothing is to be done; see \"Keys that are lost\" in the runbook";
     for (size_t i = 0; i < gaps->count; i++)
         if (gaps->items[i].is_unused)
             return true;

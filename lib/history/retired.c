@@ -4,6 +4,7 @@
  * that would miss them (kv/store/past.c). */
 #include "history/history_internal.h"
 
+#include "cluster/lost_keys.h"
 #include "history/pressure.h"
 #include "history/windows.h"
 #include "range/keys.h"
@@ -43,17 +44,19 @@ static status may_have_history(struct txn *t, bool *out)
 
 /* `ts` 0: the commit of `t` retires it. */
 static status clear(struct history_node *h, struct txn *t, const struct history_retired *r,
-                    hlc_ts ts)
+                    hlc_ts ts, const struct lost_keys *lost)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(h->env), NULL);
     const struct storage_rules *own = rules_of(h->rules, r->storage_id);
-    struct kv_span              span = retired_span(a, r);
+    struct kv_span              span = retired_span(a, r), part;
 
     if (r->key_id == 0 && own != NULL && own->has_window)
         TRY_RETURN(records_put_window(t, r->storage_id, HISTORY_CLUSTER_WINDOW));
     TRY_RETURN(records_put_floor(
         t, (struct new_floor){r->storage_id, FLOOR_CLEARED, ts, ts != 0 ? FLOOR_FIXED : 0}));
-    return txn_delete_range(t, span.start, span.end);
+    while (lost_keys_take_part(lost, &span, &part))
+        TRY_RETURN(txn_delete_range(t, part.start, part.end));
+    return STATUS_OK;
 }
 
 status history_retire(struct txn *t, const struct history_retired *r)
@@ -73,7 +76,7 @@ status history_retire(struct txn *t, const struct history_retired *r)
     if (size == 0)
         return records_put_retired(t, r);
     pressure_note_not_kept(h, r->storage_id, size);
-    return clear(h, t, r, 0);
+    return clear(h, t, r, 0, &(struct lost_keys){0});
 }
 
 /* The lock keeps a window from outliving its storage. */
@@ -129,6 +132,7 @@ status history_list_retired(struct txn_system *s, struct arena *a, struct histor
 struct batch {
     const struct history_retired *all;
     size_t                        count;
+    const struct lost_keys       *lost;
 };
 
 /* The storage has one floor in a transaction, so that must be the highest. */
@@ -154,16 +158,25 @@ static status clear_batch(struct history_node *h, struct txn *t, const void *bat
             continue;
         TRY_RETURN(st);
         TRY_RETURN(records_remove_retired(t, &r));
-        TRY_RETURN(clear(h, t, &r, newest_of_storage(b, r.storage_id)));
+        TRY_RETURN(clear(h, t, &r, newest_of_storage(b, r.storage_id), b->lost));
     }
     return STATUS_OK;
 }
 
 status retired_clear(struct history_node *h, const struct history_retired *all, size_t count)
 {
-    for (size_t i = 0; i < count; i += CLEARS_MAX)
-        TRY_RETURN(history_transact(
-            h, clear_batch, &(struct batch){all + i, MIN(count - i, (size_t)CLEARS_MAX)}, NULL));
+    SCOPED(arena) struct arena *a = arena_new(env_heap(h->env), NULL);
+    struct lost_keys            lost = {0};
+    status st = count > 0 ? lost_keys_list(h->env, h->o.rpc, h->o.cluster, a, &lost) : STATUS_OK;
+
+    if (!st_ok(st)) /* storage whose ranges answer can be cleared without knowing */
+        lost.count = 0;
+    st_clear(st);
+    for (size_t i = 0; i < count; i += CLEARS_MAX) {
+        struct batch b = {all + i, MIN(count - i, (size_t)CLEARS_MAX), &lost};
+
+        TRY_RETURN(history_transact(h, clear_batch, &b, NULL));
+    }
     return STATUS_OK;
 }
 

@@ -11,6 +11,7 @@ struct history_node;
 struct history_options {
     struct txn_system *txns;
     struct cluster    *cluster;
+    struct rpc        *rpc; /* may be NULL where no node can be given up */
     struct engine     *engine;
     const char        *path;         /* of the store; NULL: it is in memory */
     uint64_t           memory_size;  /* bytes that the process may use */

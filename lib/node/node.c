@@ -407,6 +407,7 @@ static status start_history(struct node *n)
 {
     struct history_options o = {.txns = n->txns,
                                 .cluster = n->cluster,
+                                .rpc = n->rpc,
                                 .engine = n->engine,
                                 .path = is_in_memory(n) ? NULL : n->options.store,
                                 .memory_size = env_memory_left(),

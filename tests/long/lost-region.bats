@@ -35,4 +35,12 @@ setup() { export LINERA_CLUSTER; }
     [[ $(admin doctor -F json | jq -r '.notes[].rule') == *keys-lost* ]]
     refute finds no-replica
     admin backup create "$LINERA_CLUSTER/backups/rest"
+
+    # The lost keys hold up neither the clearing of dropped tables nor a node that leaves.
+    q 'drop table new'
+    admin settings set history.gc_window_ms 0
+    is_erased() { [ "$(q "select count(*) > 0 and bool_and(state = 'succeeded') from linera_catalog.jobs where kind = 'erasure'")" = t ]; }
+    until_true 60 is_erased
+    admin node decommission 2 --allow-underreplicated --yes --timeout 60s
+    [[ $(admin doctor -F json | jq -r '.notes[].rule') == *keys-lost* ]]
 }
