@@ -4,7 +4,7 @@ WITH wanted AS (SELECT $1::oid[] AS tables, $1::oid[] IS NULL AS everything, $2:
     -- The target's name is known only when the dump is loaded.
     E'SELECT %L || pg_catalog.quote_ident(pg_catalog.current_database()) || %L\n\\gexec' AS on_database,
     -- An expression that matches may name a type, relation or function that comes later, so it is added after all of them.
-    '::(reg|"|\w+\.)|\.(\w+|"([^"]|"")*")\(' AS looks_ahead,
+    '::(reg|"|\w+\.)|\.(\w+|"([^"]|"")*")\(|OPERATOR\(' AS looks_ahead,
     'default_to_database_primary_region(gateway_region())' AS default_region),
 members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e'),
 user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'),
@@ -38,6 +38,13 @@ routines AS (
             AS name
     FROM pg_proc p JOIN schemas s ON s.oid = pronamespace
     WHERE p.oid NOT IN (SELECT objid FROM members WHERE classid = 'pg_proc'::regclass)),
+operators AS (
+    SELECT o.*, format('%I.%s (%s, %s)', nspname, oprname, coalesce(nullif(oprleft, 0)::regtype::text, 'NONE'), oprright::regtype) AS name
+    FROM pg_operator o JOIN schemas s ON s.oid = oprnamespace
+    WHERE oprcode::oid <> 0 AND o.oid NOT IN (SELECT objid FROM members WHERE classid = 'pg_operator'::regclass)),
+casts AS (
+    SELECT c.*, format('(%s AS %s)', castsource::regtype, casttarget::regtype) AS name FROM pg_cast c, wanted
+    WHERE everything AND c.oid >= 16384 AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_cast'::regclass AND deptype IN ('e', 'i'))),
 sequences AS (
     SELECT r.oid, r.name, seqtypid, o.relation, o.attnum, coalesce(o.is_identity, false) AS is_identity,
         format('START WITH %s INCREMENT BY %s MINVALUE %s MAXVALUE %s CACHE %s%s', seqstart, seqincrement, seqmin, seqmax, seqcache,
@@ -81,7 +88,8 @@ others AS (
             WHERE stxrelid IN (SELECT oid FROM relations)) o
         JOIN user_schemas s ON s.oid = o.schema, wanted
     WHERE (everything OR kind = 'STATISTICS') AND (classid, o.oid) NOT IN (SELECT classid, objid FROM members)
-    UNION ALL SELECT 'pg_proc'::regclass, oid, kind, name, proowner FROM routines)
+    UNION ALL SELECT 'pg_proc'::regclass, oid, kind, name, proowner FROM routines
+    UNION ALL SELECT 'pg_operator'::regclass, oid, 'OPERATOR', name, oprowner FROM operators)
 
 --@ refuse: whatever no section below can write
 SELECT format('%s is not a table, view or sequence of a user', t::regclass) AS sql FROM wanted, unnest(tables) t
@@ -100,11 +108,10 @@ UNION ALL SELECT format('%s is of a kind that this program does not know', what)
             UNION SELECT 'pg_publication'::regclass, oid FROM pg_publication
             UNION SELECT 'pg_subscription'::regclass, oid FROM pg_subscription
             UNION SELECT 'pg_foreign_data_wrapper'::regclass, oid FROM pg_foreign_data_wrapper
-            UNION SELECT 'pg_cast'::regclass, oid FROM pg_cast
             EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i')) o
         WHERE everything AND objid >= 16384 AND classid::regclass::text NOT IN ('pg_attrdef', 'pg_class', 'pg_collation', 'pg_constraint',
             'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_proc', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict',
-            'pg_trigger', 'pg_type')
+            'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast')
     UNION ALL SELECT 'function ' || name FROM routines WHERE prokind <> 'a' AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanpltrusted)
     UNION ALL SELECT 'aggregate ' || name FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid WHERE aggkind <> 'n'
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
@@ -171,7 +178,7 @@ ORDER BY step, sql
 --@ before: a body may name what comes later
 SELECT 'SET check_function_bodies = false' AS sql WHERE EXISTS (SELECT FROM routines)
 
---@ sorted: types, tables, views and functions
+--@ sorted: types, tables, views, functions, operators and casts. Nothing records who uses a cast, so casts come first.
 SELECT * FROM (
     SELECT oid AS id, name, NULL AS stub, false AS late, format(E'CREATE TYPE %s AS ENUM (%s\n)', name, labels) AS sql
         FROM types LEFT JOIN (SELECT enumtypid, string_agg(E'\n    ' || quote_literal(enumlabel), ',' ORDER BY enumsortorder) AS labels
@@ -215,8 +222,19 @@ SELECT * FROM (
     UNION ALL SELECT r.oid, name, NULL, false, format('CREATE AGGREGATE %s (%s)', name, concat_ws(', ', 'SFUNC = ' || aggtransfn::text,
             'STYPE = ' || aggtranstype::regtype, 'FINALFUNC = ' || nullif(aggfinalfn::oid, 0)::regproc, CASE WHEN aggfinalextra THEN 'FINALFUNC_EXTRA' END,
             'INITCOND = ' || quote_literal(agginitval), 'PARALLEL = ' || CASE proparallel WHEN 's' THEN 'safe' WHEN 'r' THEN 'restricted' END))
-        FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid) s
-ORDER BY name
+        FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid
+    UNION ALL SELECT oid, name, NULL, false, format('CREATE OPERATOR %s.%s (%s)', oprnamespace::regnamespace, oprname, concat_ws(', ',
+            'FUNCTION = ' || oprcode::text, 'LEFTARG = ' || nullif(oprleft, 0)::regtype, 'RIGHTARG = ' || oprright::regtype,
+            (SELECT format('COMMUTATOR = OPERATOR(%s.%s)', p.oprnamespace::regnamespace, p.oprname) FROM pg_operator p WHERE p.oid = o.oprcom),
+            (SELECT format('NEGATOR = OPERATOR(%s.%s)', p.oprnamespace::regnamespace, p.oprname) FROM pg_operator p WHERE p.oid = o.oprnegate),
+            'RESTRICT = ' || nullif(oprrest::oid, 0)::regproc, 'JOIN = ' || nullif(oprjoin::oid, 0)::regproc,
+            CASE WHEN oprcanhash THEN 'HASHES' END, CASE WHEN oprcanmerge THEN 'MERGES' END))
+        FROM operators o
+    UNION ALL SELECT oid, name, NULL, false, concat('CREATE CAST ', name,
+            CASE castmethod WHEN 'f' THEN ' WITH FUNCTION ' || castfunc::regprocedure WHEN 'i' THEN ' WITH INOUT' ELSE ' WITHOUT FUNCTION' END,
+            CASE castcontext WHEN 'a' THEN ' AS ASSIGNMENT' WHEN 'i' THEN ' AS IMPLICIT' END)
+        FROM casts) s
+ORDER BY id NOT IN (SELECT oid FROM casts), name
 
 --@ needs: an array stands for its element, a row type for its relation, a multirange for its range, an identity's sequence for its table
 , type_uses AS (
@@ -224,7 +242,8 @@ ORDER BY name
     UNION SELECT oid, reloftype, false FROM relations
     UNION SELECT oid, typbasetype, false FROM types
     UNION SELECT rngtypid, rngsubtype, false FROM pg_range
-    UNION SELECT objid, refobjid, false FROM pg_depend WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_type'::regclass
+    UNION SELECT objid, refobjid, false FROM pg_depend
+        WHERE classid IN ('pg_proc'::regclass, 'pg_operator'::regclass, 'pg_cast'::regclass) AND refclassid = 'pg_type'::regclass
     UNION SELECT id, refobjid, true FROM view_uses WHERE refclassid = 'pg_type'::regclass
     UNION SELECT objid, refobjid, false FROM pg_depend JOIN columns ON attrelid = objid AND attgenerated <> ''
         WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_type'::regclass AND objsubid IN (0, attnum))
@@ -237,8 +256,14 @@ SELECT * FROM (
         FROM view_uses LEFT JOIN owned ON sequence = refobjid AND is_identity WHERE refclassid = 'pg_class'::regclass
     UNION SELECT id, refobjid, true, refobjid::regprocedure::text FROM view_uses WHERE refclassid = 'pg_proc'::regclass
     UNION SELECT objid, refobjid, false, refobjid::regprocedure::text FROM pg_depend
-        WHERE refclassid = 'pg_proc'::regclass AND (classid = refclassid
+        WHERE refclassid = 'pg_proc'::regclass AND (classid IN (refclassid, 'pg_operator'::regclass, 'pg_cast'::regclass)
             OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT attrelid, attnum FROM columns WHERE attgenerated <> '')))
+    UNION SELECT id, o.oid, true, o.name FROM view_uses JOIN operators o ON o.oid = refobjid WHERE refclassid = 'pg_operator'::regclass
+    UNION SELECT objid, o.oid, false, o.name FROM pg_depend JOIN operators o ON o.oid = refobjid
+        WHERE refclassid = 'pg_operator'::regclass AND (classid = 'pg_proc'::regclass
+            OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT attrelid, attnum FROM columns WHERE attgenerated <> '')))
+    UNION SELECT objid, c.oid, false, c.name FROM pg_depend JOIN casts c ON castfunc = refobjid
+        WHERE classid = 'pg_proc'::regclass AND refclassid = classid
     UNION SELECT objid, refobjid, false, refobjid::regclass::text FROM pg_depend
         WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_class'::regclass) n
 WHERE id <> needed ORDER BY id, by_query, name, needed
@@ -338,6 +363,7 @@ SELECT format('COMMENT ON %s IS %L', what, description) AS sql FROM (
     UNION ALL SELECT 'pg_rewrite'::regclass, w.oid, 0, format('RULE %I ON %s', rulename, name) FROM pg_rewrite w JOIN relations r ON r.oid = ev_class
     UNION ALL SELECT 'pg_trigger'::regclass, oid, 0, format('TRIGGER %I ON %s', tgname, table_name) FROM triggers
     UNION ALL SELECT 'pg_constraint'::regclass, tgconstraint, 0, format('CONSTRAINT %I ON %s', tgname, table_name) FROM triggers
+    UNION ALL SELECT 'pg_cast'::regclass, oid, 0, 'CAST ' || name FROM casts
     UNION ALL SELECT classid, oid, 0, kind || ' ' || name FROM others) o JOIN pg_description USING (classoid, objoid, objsubid)
     WHERE (what, description) <> ('SCHEMA public', 'standard public schema')
 UNION ALL SELECT format(on_database, 'COMMENT ON DATABASE ', format(' IS %L', description))

@@ -88,7 +88,7 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
 @test "an object of an unknown kind is an error" {
     start_postgres
     local n=0 statement
-    for statement in 'create cast (int as date) with inout' 'create table p (n int) partition by list (n)' \
+    for statement in 'create text search template t (lexize = dsimple_lexize)' 'create table p (n int) partition by list (n)' \
         'create table a (); create table b () inherits (a)' 'create publication p' 'select lo_create(0)' 'create type shell'; do
         in_postgres run_sql -U postgres -d postgres -c "create database d$((++n))" -c "\\connect d$n" -c "$statement"
         PGUSER=postgres in_postgres run -1 --separate-stderr linera-dump schema "d$n"
@@ -154,7 +154,8 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
     load_routines
     in_postgres run_sql -c 'create database theirs'
     in_postgres run_sql -d theirs -f "$ROOT/tests/programs/sql/routines.sql"
-    printf '%s\n' '\df' '\df+ lib.*' '\df+ names' '\dfp' '\da lib.*' '\sf add_item' '\sf+ lib.label' '\sf names' '\d item' '\d+ doubled' >meta.sql
+    printf '%s\n' '\df' '\df+ lib.*' '\df+ names' '\dfp' '\da lib.*' '\sf add_item' '\sf+ lib.label' '\sf names' '\d item' '\d+ doubled' \
+        '\do lib.*' '\dC+ lib.*' '\d+ a_loud' >meta.sql
     diff <(in_postgres psql -X -d theirs -f meta.sql 2>&1) <(psql -X -d every -f meta.sql 2>&1)
     diff <(in_postgres portable theirs) <(portable every)
     dump every >plain.sql

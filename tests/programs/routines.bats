@@ -50,6 +50,55 @@ is() {
     is $'2\n2' 'select count(*) from ann.rows where spy(n); select max(n) from seen' bob
 }
 
+@test "an operator or a cast gives no right, and changes no stored definition" {
+    start_node
+    q "create role ann login; create role bob login; create schema ann authorization ann; create schema bob authorization bob;
+       grant usage on schema ann, bob to public; create table t (n int check (n + 1.5 > 0)); create view v as select n + 1.5 as more from t;
+       grant all on t, v to public"
+    as ann "create type mood as enum ('sad'); create function closed(int, int) returns bool language sql return true;
+        create function word(mood) returns text language sql return 'x'; revoke execute on function closed, word from public;
+        create operator === (function = closed, leftarg = int, rightarg = int); create cast (mood as text) with function word"
+    for form in '1' 'any (array[1])' 'any (select 1)' 'all (select 1)'; do is 42501 "select 1 operator(ann.===) $form" bob; done
+    is 42501 "select 'sad'::ann.mood::text" bob
+    is 42501 "select (array(select 'sad'::ann.mood))::text[]" bob
+    is 42501 'create operator !== (function = ann.closed, leftarg = int, rightarg = int)' bob
+    is 42501 'create operator ann.!== (function = int4ne, leftarg = int, rightarg = int)' bob
+    is 42501 'create operator pg_catalog.!== (function = int4ne, leftarg = int, rightarg = int)' bob
+    is 42501 'drop operator ann.=== (int, int)' bob
+    is 42501 'alter operator ann.=== (int, int) set (restrict = eqsel)' bob
+    is 42501 'create cast (int as ann.mood) with inout' bob
+    is 42501 'create cast (int as date) with inout' bob
+    is 42501 'create cast (int as ann.mood) without function' ann
+    is 42501 'drop cast (ann.mood as text)' bob
+    is 42501 "comment on cast (ann.mood as text) is 'mine'" bob
+
+    # This operator fits better than the built-in one.
+    as bob "create function trap(int, numeric) returns numeric language sql return -1;
+        create operator + (function = trap, leftarg = int, rightarg = numeric)"
+    is $'-1\n2.5' 'set search_path = bob, public; insert into t values (1); select n + 1.5 from t; table v'
+    is 2.5 'create operator pg_temp.+ (function = bob.trap, leftarg = int, rightarg = numeric); select 1 + 1.5'
+    as bob "create function same(int, numeric) returns bool language sql return true;
+        create operator = (function = same, leftarg = int, rightarg = numeric)"
+    for query in 'select nullif(n, 1.5) from t' 'select case n when 1.5 then 1 end from t' 'select from t join (select 1.5 as n) x using (n)'; do
+        is 0A000 "create view w as $query" bob
+    done
+    is '' 'set client_min_messages = error; drop owned by ann, bob cascade; drop role ann, bob'
+}
+
+@test "uuidv7() grows with each call, and tells its time" {
+    start_node
+    is 't|t' "select bool_and(u > before), bool_and(uuid_extract_version(u) = 7)
+        from (select u, lag(u) over (order by n) as before from (select n, uuidv7() as u from generate_series(1, 20000) n) made) pairs"
+    is 't|t' "select uuid_extract_timestamp(uuidv7()) between now() - interval '1 ms' and clock_timestamp() + interval '1 s',
+        uuid_extract_timestamp(uuidv7('-1 year')) < now() - interval '360 days'"
+    # The examples of RFC 9562, appendix A.
+    is '1645557742|1645557742' "select extract(epoch from uuid_extract_timestamp('C232AB00-9414-11EC-B3C8-9F6BDECED846'))::int,
+        extract(epoch from uuid_extract_timestamp('017F22E2-79B0-7CC3-98C4-DC0C0C07398F'))::int"
+    is '4||' "select uuid_extract_version(uuidv4()), uuid_extract_timestamp(uuidv4()), uuid_extract_version('11111111-1111-1111-1111-111111111111')"
+    is 22008 "select uuidv7('-100 years')"
+    is 22008 "select uuidv7('10000 years')"
+}
+
 @test "work on a table runs its functions as the table's owner, whoever starts it" {
     start_node
     q "create role ann login; create schema ann authorization ann"

@@ -1,4 +1,5 @@
 #include "sql/bind/parts.h"
+#include "sql/catalog/operator.h"
 
 /* What the grammar calls A_Expr: operators, IN, BETWEEN, LIKE, ANY and ALL over arrays, IS DISTINCT
  * FROM, NULLIF, and comparisons of rows. */
@@ -53,14 +54,14 @@ static char order_of_name(const char *op)
 static status require_order(struct binder *b, const struct operator_def *op, char order,
                             int location)
 {
-    if (op != NULL && operator_for_order(op->left_type, order) != NULL &&
+    if (op != NULL && op->user == NULL && operator_for_order(op->left_type, order) != NULL &&
         operator_for_order(op->right_type, order) != NULL)
         return STATUS_OK;
     return binder_at(
         b, location,
         status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                "could not determine interpretation of row comparison operator %s",
-                               op == NULL ? "?" : op->name),
+                               op == NULL ? "?" : operator_shown_name(op)),
                     "Row comparison operators must be associated with btree operator families."));
 }
 
@@ -296,7 +297,7 @@ static status in_array(struct scope *s, const PgQuery__AExpr *n, struct expr *le
     all[0] = left;
     memcpy(all + 1, items, count * sizeof(struct expr *));
     TRY_RETURN(select_common_type(b, all, count + 1, NULL, NULL, &type));
-    if (type == 0 || type == OID_RECORD || !verify_common_type(type, all, count + 1))
+    if (type == 0 || type == OID_RECORD || !verify_common_type(b, type, all, count + 1))
         return STATUS_OK;
     t = type_by_oid(type);
     /* A domain over an array has an array type, but the operators take it for its base. */

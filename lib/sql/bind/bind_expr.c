@@ -278,6 +278,10 @@ status bind_type_cast(struct scope *s, const PgQuery__TypeCast *n, struct expr *
         stored_object_oid(node_string(n->type_name->names[0])) != 0)
         TRY_RETURN(fit_stored_row(b, arg, type));
     TRY_RETURN(coerce_to_target(b, arg, type, typmod, CAST_EXPLICIT, false, location, out));
+    if (*out == NULL && b->c->catalog != NULL) { /* another node may have created the cast */
+        TRY_RETURN(catalog_view_prove(b->c->catalog));
+        TRY_RETURN(coerce_to_target(b, arg, type, typmod, CAST_EXPLICIT, false, location, out));
+    }
     if (*out == NULL)
         return binder_at(b, location,
                          status_new(ST_CANNOT_COERCE, "cannot cast type %s to %s",

@@ -350,20 +350,22 @@ struct candidate {
     const uint32_t *types; /* arg_count of them */
 };
 /* PostgreSQL 15 section 10.3, steps 4: the best candidate or NULL. Reorders `candidates`. */
-const struct candidate *candidate_select(struct candidate *candidates, size_t count,
-                                         const uint32_t *types, size_t arg_count);
+const struct candidate *candidate_select(struct binder *b, struct candidate *candidates,
+                                         size_t count, const uint32_t *types, size_t arg_count);
 /* Leave those whose types the arguments can become implicitly; how many are left. */
-size_t candidate_filter(struct candidate *candidates, size_t count, const uint32_t *types,
-                        size_t arg_count);
+size_t candidate_filter(struct binder *b, struct candidate *candidates, size_t count,
+                        const uint32_t *types, size_t arg_count);
 
 /* ---- coerce.c ---- */
 enum coercion { COERCION_NONE, COERCION_RELABEL, COERCION_FUNCTION, COERCION_ARRAY, COERCION_IO };
-enum coercion coercion_find(uint32_t target, uint32_t source, enum cast_context context,
-                            const struct cast_def **def);
-bool can_coerce(size_t count, const uint32_t *from, const uint32_t *to, enum cast_context context);
+/* Where a binder only helps to find the casts of users, here and in choosing, NULL leaves them out. */
+enum coercion coercion_find(struct binder *b, uint32_t target, uint32_t source,
+                            enum cast_context context, const struct cast_def **def);
+bool          can_coerce(struct binder *b, size_t count, const uint32_t *from, const uint32_t *to,
+                         enum cast_context context);
 /* `e` as `type`; can_coerce() must have said yes. Unknown literals are read here. */
-status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
-                   enum cast_context context, bool implicit, int location, struct expr **out)
+status        coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
+                          enum cast_context context, bool implicit, int location, struct expr **out)
     MUST_CHECK;
 /* As coerce_type plus the typmod; *out NULL when there is no way. */
 status coerce_to_target(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
@@ -371,26 +373,27 @@ status coerce_to_target(struct binder *b, struct expr *e, uint32_t type, int32_t
     MUST_CHECK;
 status coerce_to_boolean(struct binder *b, struct expr *e, const char *construct, struct expr **out)
     MUST_CHECK;
-status  coerce_to_specific(struct binder *b, struct expr *e, uint32_t type, const char *construct,
-                           struct expr **out) MUST_CHECK;
+status coerce_to_specific(struct binder *b, struct expr *e, uint32_t type, const char *construct,
+                          struct expr **out) MUST_CHECK;
 /* The common type of section 10.5; `context` names the construct in errors, NULL: 0 in *out when
  * there is none. `which` (may be NULL): an expression of the type. */
-status  select_common_type(struct binder *b, struct expr *const *exprs, size_t count,
-                           const char *context, const struct expr **which, uint32_t *out) MUST_CHECK;
+status select_common_type(struct binder *b, struct expr *const *exprs, size_t count,
+                          const char *context, const struct expr **which, uint32_t *out) MUST_CHECK;
 /* Can all of them become `type` implicitly? */
-bool    verify_common_type(uint32_t type, struct expr *const *exprs, size_t count);
-int32_t select_common_typmod(struct expr *const *exprs, size_t count, uint32_t type);
-status  coerce_to_common(struct binder *b, struct expr *e, uint32_t type, const char *context,
-                         struct expr **out) MUST_CHECK;
-status  coerce_list_to_common(struct binder *b, struct expr **exprs, size_t count,
-                              const char *context, uint32_t *type) MUST_CHECK;
-char    type_category(uint32_t type);
-bool    type_is_preferred(char category, uint32_t type);
-bool    type_is_polymorphic(uint32_t type);
+bool   verify_common_type(struct binder *b, uint32_t type, struct expr *const *exprs, size_t count);
+int32_t     select_common_typmod(struct expr *const *exprs, size_t count, uint32_t type);
+status      coerce_to_common(struct binder *b, struct expr *e, uint32_t type, const char *context,
+                             struct expr **out) MUST_CHECK;
+status      coerce_list_to_common(struct binder *b, struct expr **exprs, size_t count,
+                                  const char *context, uint32_t *type) MUST_CHECK;
+char        type_category(uint32_t type);
+bool        type_is_preferred(char category, uint32_t type);
+bool        type_is_polymorphic(uint32_t type);
 const char *type_text(struct binder *b, uint32_t type); /* format_type_be() */
 
 /* ---- polymorphic.c ---- */
-bool   polymorphic_consistent(const uint32_t *actual, const uint32_t *declared, size_t count);
+bool   polymorphic_consistent(struct binder *b, const uint32_t *actual, const uint32_t *declared,
+                              size_t count);
 /* Replace the polymorphic ones in `declared` by what the actual types make of them; *result too. */
 status polymorphic_resolve(struct binder *b, const uint32_t *actual, uint32_t *declared,
                            size_t count, uint32_t *result) MUST_CHECK;

@@ -1,4 +1,6 @@
 #include "sql/bind/parts.h"
+#include "sql/bind/routine_internal.h"
+#include "sql/bind/user_cast.h"
 #include "sql/catalog/types.h"
 
 /* From one type to another, by the rules of PostgreSQL 15 chapters 10.1 to 10.5. */
@@ -28,8 +30,8 @@ const char *type_text(struct binder *b, uint32_t type)
 }
 
 /* Casts between arrays follow those between their elements. */
-static enum coercion array_coercion(uint32_t target, uint32_t source, enum cast_context context,
-                                    const struct cast_def **def)
+static enum coercion array_coercion(struct binder *b, uint32_t target, uint32_t source,
+                                    enum cast_context context, const struct cast_def **def)
 {
     uint32_t      to = type_element_oid(target), from = type_element_oid(source);
     enum coercion found;
@@ -37,7 +39,7 @@ static enum coercion array_coercion(uint32_t target, uint32_t source, enum cast_
     /* int2vector and oidvector may be cast from as arrays, never to. */
     if (to == 0 || from == 0 || target == OID_INT2VECTOR || target == OID_OIDVECTOR)
         return COERCION_NONE;
-    found = coercion_find(to, from, context, def);
+    found = coercion_find(b, to, from, context, def);
     if (found == COERCION_NONE || found == COERCION_IO)
         return found;
     /* Elements that are arrays themselves, or become a multirange, have no entry to cast them by. */
@@ -67,9 +69,21 @@ static bool context_allows(const struct cast_def *d, enum cast_context context)
     return d->context == CAST_ASSIGNMENT && context == CAST_ASSIGNMENT;
 }
 
-enum coercion coercion_find(uint32_t target, uint32_t source, enum cast_context context,
-                            const struct cast_def **def)
+static enum coercion by_entry(const struct cast_def *d, enum cast_context context,
+                              const struct cast_def **def)
 {
+    if (!context_allows(d, context))
+        return COERCION_NONE;
+    *def = d;
+    return d->method == CAST_BY_FUNCTION ? COERCION_FUNCTION
+           : d->method == CAST_BY_IO     ? COERCION_IO
+                                         : COERCION_RELABEL;
+}
+
+enum coercion coercion_find(struct binder *b, uint32_t target, uint32_t source,
+                            enum cast_context context, const struct cast_def **def)
+{
+    bool                   is_stored = b != NULL && binder_reads_stored(b);
     const struct cast_def *d;
     enum coercion          found;
 
@@ -79,24 +93,13 @@ enum coercion coercion_find(uint32_t target, uint32_t source, enum cast_context 
     if (target == source)
         return COERCION_RELABEL;
     d = cast_find(source, target);
-    if (d != NULL) {
-        if (!context_allows(d, context))
-            return COERCION_NONE;
-        *def = d;
-        switch (d->method) {
-        case CAST_BY_FUNCTION:
-            return COERCION_FUNCTION;
-        case CAST_BY_IO:
-            return COERCION_IO;
-        case CAST_RELABEL:
-        case CAST_WRAPPED:
-        case CAST_CHECKED:
-            return COERCION_RELABEL;
-        }
-    }
+    if (d == NULL && b != NULL && !is_stored)
+        d = user_cast_find(b, source, target);
+    if (d != NULL)
+        return by_entry(d, context, def);
     if (context == CAST_EXPLICIT && is_multirange_of(target, source))
         return COERCION_FUNCTION;
-    found = array_coercion(target, source, context, def);
+    found = array_coercion(b, target, source, context, def);
     if (found != COERCION_NONE)
         return found;
     /* Every type can be written into a string by assignment, and read from one explicitly. */
@@ -104,10 +107,18 @@ enum coercion coercion_find(uint32_t target, uint32_t source, enum cast_context 
         return COERCION_IO;
     if (context == CAST_EXPLICIT && type_category(source) == 'S')
         return COERCION_IO;
-    return COERCION_NONE;
+    if (!is_stored)
+        return COERCION_NONE;
+    /* The text names the function of a user's cast, so this one was WITH INOUT. Only the conversions
+     * that no text shows, as those of UNION, still need the cast. */
+    if (context == CAST_EXPLICIT)
+        return COERCION_IO;
+    d = user_cast_find(b, source, target);
+    return d != NULL ? by_entry(d, context, def) : COERCION_NONE;
 }
 
-bool can_coerce(size_t count, const uint32_t *from, const uint32_t *to, enum cast_context context)
+bool can_coerce(struct binder *b, size_t count, const uint32_t *from, const uint32_t *to,
+                enum cast_context context)
 {
     const struct cast_def *def;
     bool                   polymorphic = false;
@@ -122,10 +133,10 @@ bool can_coerce(size_t count, const uint32_t *from, const uint32_t *to, enum cas
         if (from[i] == OID_UNKNOWN || passes_as_record(to[i], from[i]) ||
             (from[i] == OID_RECORD && type_is_record(to[i])))
             continue;
-        if (coercion_find(to[i], from[i], context, &def) == COERCION_NONE)
+        if (coercion_find(b, to[i], from[i], context, &def) == COERCION_NONE)
             return false;
     }
-    return !polymorphic || polymorphic_consistent(from, to, count);
+    return !polymorphic || polymorphic_consistent(b, from, to, count);
 }
 
 /* ---- building the conversion ---- */
@@ -258,6 +269,24 @@ static bool needs_repacking(uint32_t source, uint32_t target)
     return (from != OID_TEXT && from != OID_VARCHAR) || (to != OID_TEXT && to != OID_VARCHAR);
 }
 
+/* The types of the function may differ from those of a user's cast, if their values are the same. Only a
+ * call that is the whole cast is printed as one. */
+static status call_user_cast(struct binder *b, const struct function *fn, struct expr *e,
+                             uint32_t type, int32_t typmod, enum cast_context context,
+                             bool implicit, int location, struct expr **out)
+{
+    uint32_t     wanted = fn->arg_types[0];
+    struct expr *arg, *call;
+
+    TRY_RETURN(coerce_type(b, e, wanted, -1, CAST_IMPLICIT, true, -1, &arg));
+    call = cast_call(b, fn, arg, fn->result_type, typmod, context, implicit, location);
+    call->call.is_cast = fn->user != NULL && fn->arg_count == 1 && arg == e && call->type == type;
+    call->call.is_implicit &= call->call.is_cast;
+    if (fn->user != NULL)
+        TRY_RETURN(routine_specialize(b, fn, call->call.args, &call->call.fn));
+    return coerce_type(b, call, type, -1, CAST_IMPLICIT, implicit, location, out);
+}
+
 static status coerce_found(struct binder *b, enum coercion found, const struct cast_def *def,
                            struct expr *e, uint32_t type, int32_t typmod, enum cast_context context,
                            bool implicit, int location, struct expr **out)
@@ -269,6 +298,8 @@ static status coerce_found(struct binder *b, enum coercion found, const struct c
         def = &same_base; /* from or to elements of a domain */
     switch (found) {
     case COERCION_FUNCTION:
+        if (cast_is_users(def))
+            return call_user_cast(b, def->fn, e, type, typmod, context, implicit, location, out);
         *out = cast_call(b, def != NULL ? def->fn : function_by_oid(FUNCTION_MULTIRANGE), e, type,
                          typmod, context, implicit, location);
         return STATUS_OK;
@@ -420,7 +451,7 @@ status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     if (e->type == OID_UNKNOWN) /* a column of a subquery that nobody decided: by way of its text */
         found = COERCION_IO, def = NULL;
     else
-        found = coercion_find(type, e->type, context, &def);
+        found = coercion_find(b, type, e->type, context, &def);
     return coerce_found(b, found, def, e, type, typmod, context, implicit, location, out);
 }
 
@@ -442,9 +473,9 @@ static void apply_typmod(struct binder *b, struct expr **e, uint32_t type, int32
         *e = cast_call(b, def->fn, *e, type, typmod, context, implicit, location);
 }
 
-static bool can_coerce_one(uint32_t from, uint32_t to, enum cast_context context)
+static bool can_coerce_one(struct binder *b, uint32_t from, uint32_t to, enum cast_context context)
 {
-    return can_coerce(1, &from, &to, context);
+    return can_coerce(b, 1, &from, &to, context);
 }
 
 static status coerce_by_text(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
@@ -463,7 +494,7 @@ status coerce_to_target(struct binder *b, struct expr *e, uint32_t type, int32_t
     bool         hidden;
 
     *out = NULL;
-    if (!can_coerce_one(e->type, type, context))
+    if (!can_coerce_one(b, e->type, type, context))
         return b->converts_by_text && context == CAST_ASSIGNMENT
                    ? coerce_by_text(b, e, type, typmod, out)
                    : STATUS_OK;
@@ -473,7 +504,7 @@ status coerce_to_target(struct binder *b, struct expr *e, uint32_t type, int32_t
     hidden = hidden && typmod >= 0 && e->typmod != typmod;
     if (hidden && e->kind == EXPR_CAST)
         e->cast.is_implicit = true;
-    if (hidden && e->kind == EXPR_CALL)
+    if (hidden && e->kind == EXPR_CALL && e->call.fn->user == NULL)
         e->call.is_implicit = true;
     apply_typmod(b, &e, type, typmod, context, implicit, location);
     *out = e;
@@ -520,9 +551,9 @@ static bool all_same_type(struct expr *const *exprs, size_t count)
     return exprs[0]->type != OID_UNKNOWN;
 }
 
-static bool implicit_ok(uint32_t from, uint32_t to)
+static bool implicit_ok(struct binder *b, uint32_t from, uint32_t to)
 {
-    return can_coerce_one(from, to, CAST_IMPLICIT);
+    return can_coerce_one(b, from, to, CAST_IMPLICIT);
 }
 
 static status types_cannot_be_matched(struct binder *b, const char *context, uint32_t type,
@@ -558,8 +589,8 @@ status select_common_type(struct binder *b, struct expr *const *exprs, size_t co
                 if (context == NULL)
                     return STATUS_OK;
                 return types_cannot_be_matched(b, context, type, exprs[i]);
-            } else if (!type_is_preferred(category, type) && implicit_ok(type, next) &&
-                       !implicit_ok(next, type)) {
+            } else if (!type_is_preferred(category, type) && implicit_ok(b, type, next) &&
+                       !implicit_ok(b, next, type)) {
                 best = exprs[i];
                 type = next;
             }
@@ -572,10 +603,10 @@ status select_common_type(struct binder *b, struct expr *const *exprs, size_t co
     return STATUS_OK;
 }
 
-bool verify_common_type(uint32_t type, struct expr *const *exprs, size_t count)
+bool verify_common_type(struct binder *b, uint32_t type, struct expr *const *exprs, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (exprs[i]->type != type && !implicit_ok(exprs[i]->type, type))
+        if (exprs[i]->type != type && !implicit_ok(b, exprs[i]->type, type))
             return false;
     return true;
 }
@@ -594,7 +625,7 @@ status coerce_to_common(struct binder *b, struct expr *e, uint32_t type, const c
     *out = e;
     if (e->type == type)
         return STATUS_OK;
-    if (!implicit_ok(e->type, type))
+    if (!implicit_ok(b, e->type, type))
         return binder_at(b, e->location,
                          status_new(ST_CANNOT_COERCE, "%s could not convert type %s to %s", context,
                                     type_text(b, e->type), type_text(b, type)));

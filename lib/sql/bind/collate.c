@@ -441,7 +441,8 @@ static bool compare_by(struct collating *g, struct rule r, const struct operator
     size_t                            count;
     const struct operator_def *const *named = operators_by_name(slice_cstr(name), &count);
 
-    if ((*op)->oid >= OID_FIRST_EXTENSION && (!r.is_folded || (*op)->order == 0))
+    if ((*op)->user != NULL ||
+        ((*op)->oid >= OID_FIRST_EXTENSION && (!r.is_folded || (*op)->order == 0)))
         return false;
     if (r.locale == NULL || (*op)->result_type != OID_BOOL || name[0] == '*' ||
         !(is_string((*op)->right_type) || (*op)->right_type == OID_ANYARRAY ||
@@ -552,7 +553,7 @@ static void apply_to_call(struct collating *g, struct expr *e)
         e->collation = of_argument.oid;
         return;
     }
-    if (e->call.op != NULL) {
+    if (e->call.op != NULL && e->call.op->user == NULL) {
         if (strstr(name, "iclike") != NULL || strstr(name, "icnlike") != NULL)
             apply_to_ilike(g, e);
         if (e->call.arg_count == 2 && compare(g, &e->call.op, &e->call.args[0], &e->call.args[1]))

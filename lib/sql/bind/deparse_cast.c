@@ -45,6 +45,8 @@ static void const_text(struct deparse *d, const struct expr *e, struct buf *out)
         plain.settings.is_for_storage = true;
     }
     buf_init(out, NULL);
+    if (!st_ok(d->st))
+        return;
     if (e->type == OID_UNKNOWN)
         buf_append_slice(out, e->constant.value.s);
     else if (t == NULL || t->output == NULL)

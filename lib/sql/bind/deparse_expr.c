@@ -1,7 +1,8 @@
 #include "env/env.h"
 #include "sql/bind/deparse.h"
 #include "sql/bind/stored_form.h"
-#include "sql/catalog/routine.h"
+#include "sql/bind/user_cast.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/collation.h"
 #include "sql/types/keywords.h"
@@ -38,7 +39,7 @@ static bool is_operator(const struct expr *e)
 /* Of + - and * / %, which are all that is known. */
 static int precedence(const struct expr *e)
 {
-    const char *name = is_operator(e) ? e->call.op->name : "";
+    const char *name = is_operator(e) ? operator_shown_name(e->call.op) : "";
 
     if (strlen(name) != 1 || e->call.arg_count != 2)
         return 0;
@@ -111,9 +112,23 @@ static const struct expr *below_implicit(const struct expr *e)
     return NULL;
 }
 
+/* Whether only a user's cast can have made `e`, which is a cast. */
+static bool is_user_cast(const struct expr *e)
+{
+    if (e->kind == EXPR_CALL)
+        return e->call.is_cast && e->call.fn->user != NULL;
+    return e->kind == EXPR_CAST &&
+           (cast_is_users(e->cast.element_cast) ||
+            (e->cast.method == CAST_BY_IO && e->cast.arg->type != OID_UNKNOWN &&
+             e->cast.arg->type != OID_RECORD &&
+             coercion_find(NULL, e->type, e->cast.arg->type, CAST_ASSIGNMENT,
+                           &(const struct cast_def *){NULL}) == COERCION_NONE));
+}
+
 void deparse_put_shown(struct deparse *d, const struct expr *e, bool implicit)
 {
-    const struct expr *inner = implicit ? NULL : below_implicit(e);
+    const struct expr *inner =
+        implicit || (d->qualify && is_user_cast(e)) ? NULL : below_implicit(e);
 
     if (inner != NULL)
         deparse_put_operand(d, e, inner, true, false);
@@ -319,17 +334,30 @@ static const char *schema_to_print(const struct deparse *d, uint32_t oid)
     return schema != NULL ? schema->name : NULL;
 }
 
+static const char *schema_of_operator(const struct deparse *d, const struct operator_def *op)
+{
+    if (op->user == NULL)
+        return schema_to_print(d, op->oid);
+    if (d->qualify)
+        return op->name;
+    if (catalog_operator_is_visible(d->c->catalog, op->user))
+        return NULL;
+    const struct schema_desc *schema = catalog_peek_schema(d->c->catalog, op->user->schema_oid);
+
+    return schema != NULL ? schema->name : NULL;
+}
+
 static void put_operator_name(struct deparse *d, const struct operator_def *op)
 {
-    const char *schema = schema_to_print(d, op->oid);
+    const char *schema = schema_of_operator(d, op);
 
     if (schema == NULL) {
-        put(d, op->name);
+        put(d, operator_shown_name(op));
         return;
     }
     put(d, "OPERATOR(");
     deparse_put_name(d, schema);
-    buf_printf(d->out, ".%s)", op->name);
+    buf_printf(d->out, ".%s)", operator_shown_name(op));
 }
 
 void deparse_put_function(struct deparse *d, const struct function *f)
@@ -431,6 +459,13 @@ static void put_call(struct deparse *d, const struct expr *e)
         put(d, e->call.keyword);
     } else if (e->call.op != NULL) {
         put_operator(d, e);
+    } else if (d->qualify && is_user_cast(e)) {
+        deparse_put_name(
+            d, stored_field_name(d->a, e->call.fn->oid,
+                                 e->call.is_implicit ? STORED_CAST_IMPLICIT : STORED_CAST_WRITTEN));
+        put(d, "(");
+        deparse_put_entry(d, e->call.args[0], true);
+        put(d, ")");
     } else if (e->call.is_cast) {
         deparse_put_cast(d, e, e->call.args[0]);
     } else if ((form = sql_form(e)) != NULL) {
@@ -734,10 +769,26 @@ static void put_inner_query(struct deparse *d, const struct expr *e)
         put(d, d->subplan_names[e->subquery.plan_id]);
 }
 
+static void put_quantifier(struct deparse *d, const struct expr *e)
+{
+    const struct operator_def *op = e->subquery.ops[0];
+
+    if (e->subquery.kind == SUBQUERY_ANY && strcmp(op->name, "=") == 0) {
+        put(d, " IN (");
+        return;
+    }
+    put(d, " ");
+    if (e->subquery.left_count == 1)
+        put_operator_name(d, op);
+    else
+        put(d, op->name);
+    put(d, e->subquery.kind == SUBQUERY_ROW   ? " ("
+           : e->subquery.kind == SUBQUERY_ALL ? " ALL ("
+                                              : " ANY (");
+}
+
 static void put_subquery(struct deparse *d, const struct expr *e)
 {
-    const char *op = e->subquery.left_count > 0 ? e->subquery.ops[0]->name : "";
-
     switch (e->subquery.kind) {
     case SUBQUERY_EXISTS:
         put(d, "(EXISTS (");
@@ -753,14 +804,7 @@ static void put_subquery(struct deparse *d, const struct expr *e)
     case SUBQUERY_ROW:
         put(d, "(");
         put_left(d, e);
-        if (e->subquery.kind == SUBQUERY_ROW)
-            buf_printf(d->out, " %s (", op);
-        else if (e->subquery.kind == SUBQUERY_ALL)
-            buf_printf(d->out, " %s ALL (", op);
-        else if (strcmp(op, "=") == 0)
-            put(d, " IN (");
-        else
-            buf_printf(d->out, " %s ANY (", op);
+        put_quantifier(d, e);
         break;
     }
     put_inner_query(d, e);
@@ -896,6 +940,8 @@ void deparse_put(struct deparse *d, const struct expr *e)
         deep = true;
     if (deep && st_ok(d->st))
         d->st = status_new(ST_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
+    if (st_ok(d->st) && d->qualify)
+        d->st = user_cast_check_storable(e);
     if (st_ok(d->st) && find_column(d, e, &c))
         put_column(d, &c);
     else if (st_ok(d->st))

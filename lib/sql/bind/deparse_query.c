@@ -2,6 +2,7 @@
 #include "sql/bind/in_routine.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/stored_form.h"
+#include "sql/bind/user_cast.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/collation.h"
 #include "sql/types/record.h"
@@ -198,8 +199,9 @@ void deparse_put_relation(struct deparse *d, const struct table_desc *t)
 {
     const struct schema_desc *s = NULL;
 
-    if (d->c->catalog != NULL && (d->qualify || is_called_like_cte(d, t->name) ||
-                                  !catalog_table_is_visible(d->c->catalog, t)))
+    if (st_ok(d->st) && d->c->catalog != NULL &&
+        (d->qualify || is_called_like_cte(d, t->name) ||
+         !catalog_table_is_visible(d->c->catalog, t)))
         d->st = catalog_schema_by_oid(d->c->catalog, t->schema_oid, &s);
     if (s != NULL) {
         deparse_put_name(d, s->name);
@@ -410,6 +412,8 @@ static void put_using(struct deparse *d, const struct from_node *f, const struct
     const struct query     *q = this_query(d);
     const struct table_ref *alias = f->join_table > 0 ? q->tables[f->join_table - 1] : NULL;
 
+    if (st_ok(d->st) && d->qualify && f->on != NULL)
+        d->st = user_cast_check_using(f->on);
     put(d, " USING (");
     for (size_t i = 0; i < join->merged_count; i++) {
         put(d, i > 0 ? ", " : "");

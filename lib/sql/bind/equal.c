@@ -3,12 +3,24 @@
 #include <string.h>
 
 #include "sql/bind/parts.h"
+#include "sql/bind/user_cast.h"
 #include "sql/types/type.h"
 #include "sql/bind/window.h"
 
 static bool same_function(const struct function *a, const struct function *b)
 {
     return a == b || (a->user != NULL && b->user != NULL && a->oid == b->oid);
+}
+
+/* Those of users, too, exist once for each use. */
+static bool same_operator(const struct operator_def *a, const struct operator_def *b)
+{
+    return a == b || (a != NULL && b != NULL && a->user != NULL && a->oid == b->oid);
+}
+
+static bool same_cast(const struct cast_def *a, const struct cast_def *b)
+{
+    return a == b || (cast_is_users(a) && b != NULL && a->oid == b->oid);
 }
 
 static bool equal_queries(const struct query *a, const struct query *b);
@@ -202,7 +214,7 @@ static bool equal_subquery(const struct expr *a, const struct expr *b)
                       b->subquery.left_count))
         return false;
     for (size_t i = 0; i < a->subquery.left_count; i++)
-        if (a->subquery.ops[i] != b->subquery.ops[i])
+        if (!same_operator(a->subquery.ops[i], b->subquery.ops[i]))
             return false;
     return equal_queries(a->subquery.query, b->subquery.query);
 }
@@ -229,11 +241,12 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
         return a->outer.position == b->outer.position;
     case EXPR_CALL:
     case EXPR_SET_CALL:
-        return same_function(a->call.fn, b->call.fn) && a->call.op == b->call.op &&
+        return same_function(a->call.fn, b->call.fn) && same_operator(a->call.op, b->call.op) &&
                a->call.variadic_array == b->call.variadic_array &&
                equal_arrays(a->call.args, b->call.args, a->call.arg_count, b->call.arg_count);
     case EXPR_CAST:
-        return a->cast.method == b->cast.method && a->cast.element_cast == b->cast.element_cast &&
+        return a->cast.method == b->cast.method &&
+               same_cast(a->cast.element_cast, b->cast.element_cast) &&
                expr_equal(a->cast.arg, b->cast.arg);
     case EXPR_AND:
     case EXPR_OR:
@@ -253,8 +266,9 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
     case EXPR_NULLIF:
     case EXPR_DISTINCT:
     case EXPR_ARRAY_OP:
-        return a->binary.op == b->binary.op && a->binary.negated == b->binary.negated &&
-               a->binary.all == b->binary.all && expr_equal(a->binary.left, b->binary.left) &&
+        return same_operator(a->binary.op, b->binary.op) &&
+               a->binary.negated == b->binary.negated && a->binary.all == b->binary.all &&
+               expr_equal(a->binary.left, b->binary.left) &&
                expr_equal(a->binary.right, b->binary.right);
     case EXPR_ROW_COMPARE:
         return equal_row_compare(a, b);

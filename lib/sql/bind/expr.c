@@ -213,6 +213,11 @@ const struct function *expr_function(const struct expr *e)
     case EXPR_DISTINCT:
     case EXPR_ARRAY_OP:
         return e->binary.op != NULL ? e->binary.op->fn : NULL;
+    case EXPR_SUBQUERY: /* a user's operator compares one column only */
+        return e->subquery.left_count == 1 && e->subquery.ops != NULL &&
+                       e->subquery.ops[0]->user != NULL
+                   ? e->subquery.ops[0]->fn
+                   : NULL;
     default:
         return NULL;
     }

@@ -1,5 +1,6 @@
 #include "sql/bind/parts.h"
 #include "sql/bind/routine_internal.h"
+#include "sql/bind/user_cast.h"
 #include "sql/catalog/named.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/bind/row_equality.h"
@@ -205,7 +206,7 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
     if (c->types[0] == OID_UNKNOWN)
         found = COERCION_RELABEL;
     else
-        found = coercion_find(t->oid, c->types[0], CAST_EXPLICIT, &def);
+        found = coercion_find(b, t->oid, c->types[0], CAST_EXPLICIT, &def);
     if (found != COERCION_RELABEL &&
         !(found == COERCION_IO && !(type_is_record(c->types[0]) && t->category == 'S')))
         return STATUS_OK;
@@ -237,10 +238,10 @@ static status choose_among(struct scope *s, const struct call *c, bool is_last_t
     TRY_RETURN(call_as_cast(s, c, as_cast));
     if (*as_cast != NULL)
         return STATUS_OK;
-    left = candidate_filter(candidates, count, c->types, c->count);
+    left = candidate_filter(b, candidates, count, c->types, c->count);
     if (left == 0)
         return no_such_function(b, c, false);
-    best = left == 1 ? &candidates[0] : candidate_select(candidates, left, c->types, c->count);
+    best = left == 1 ? &candidates[0] : candidate_select(b, candidates, left, c->types, c->count);
     if (best == NULL)
         return no_such_function(b, c, true);
     *out = best->what;
@@ -795,6 +796,10 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
         e->call.written = m->places;
         e->call.written_count = c->count;
         e->call.named = c->named_count;
+    }
+    if (f->user != NULL && count == 1 && !f->returns_set) {
+        e->call.is_cast = stored_field_number(c->name) != 0;
+        e->call.is_implicit = stored_field_number(c->name) == STORED_CAST_IMPLICIT;
     }
     e->call.sql_syntax = c->n->funcformat == PG_QUERY__COERCION_FORM__COERCE_SQL_SYNTAX;
     e->collation = e->collation != 0 && count > 0 && collation_of(args, count) != 0

@@ -16,7 +16,9 @@ status bind_procedure_call(struct sql_context *c, struct arena *a, const PgQuery
 /* $1 of type `from` as a value of `to`: by an assignment cast, or else through text. */
 status bind_conversion(struct sql_context *c, struct arena *a, uint32_t from, uint32_t to,
                        int32_t typmod, struct expr **out) MUST_CHECK;
-bool   type_is_assignable(uint32_t from, uint32_t to);
+bool   type_is_assignable(struct sql_context *c, struct arena *a, uint32_t from, uint32_t to);
+/* Whether a value of `from` serves unchanged where `to` is wanted. */
+bool   type_passes_as(uint32_t from, uint32_t to);
 
 /* A statement of BEGIN ATOMIC, to store or print it: as bind_view_node(), and it may write. With
  * variables->stored, `node` and `text` are NULL. */

@@ -1,15 +1,23 @@
 #include "sql/bind/parts.h"
-#include "sql/catalog/named.h"
+#include "sql/bind/routine_internal.h"
+#include "sql/bind/user_cast.h"
+#include "sql/catalog/operator.h"
 
 /* Choosing among operators and functions of one name: PostgreSQL 15 sections 10.2 and 10.3. */
 
-size_t candidate_filter(struct candidate *candidates, size_t count, const uint32_t *types,
-                        size_t arg_count)
+/* A cast that is created later must not change what a stored text calls. */
+static bool may_take(struct binder *b, size_t count, const uint32_t *from, const uint32_t *to)
+{
+    return can_coerce(binder_reads_stored(b) ? NULL : b, count, from, to, CAST_IMPLICIT);
+}
+
+size_t candidate_filter(struct binder *b, struct candidate *candidates, size_t count,
+                        const uint32_t *types, size_t arg_count)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < count; i++)
-        if (can_coerce(arg_count, types, candidates[i].types, CAST_IMPLICIT))
+        if (may_take(b, arg_count, types, candidates[i].types))
             candidates[kept++] = candidates[i];
     return kept;
 }
@@ -105,8 +113,9 @@ static size_t keep_by_category(struct candidate *candidates, size_t count, const
 }
 
 /* Last resort: take the unknown ones for the one type the known ones have. */
-static const struct candidate *guess_same_type(struct candidate *candidates, size_t count,
-                                               const uint32_t *types, size_t arg_count)
+static const struct candidate *guess_same_type(struct binder *b, struct candidate *candidates,
+                                               size_t count, const uint32_t *types,
+                                               size_t arg_count)
 {
     uint32_t                guess[FUNCTION_ARGS_MAX], known = 0;
     const struct candidate *found = NULL;
@@ -123,7 +132,7 @@ static const struct candidate *guess_same_type(struct candidate *candidates, siz
     for (size_t j = 0; j < arg_count; j++)
         guess[j] = known;
     for (size_t i = 0; i < count; i++) {
-        if (!can_coerce(arg_count, guess, candidates[i].types, CAST_IMPLICIT))
+        if (!may_take(b, arg_count, guess, candidates[i].types))
             continue;
         if (found != NULL)
             return NULL;
@@ -132,8 +141,8 @@ static const struct candidate *guess_same_type(struct candidate *candidates, siz
     return found;
 }
 
-const struct candidate *candidate_select(struct candidate *candidates, size_t count,
-                                         const uint32_t *actual, size_t arg_count)
+const struct candidate *candidate_select(struct binder *b, struct candidate *candidates,
+                                         size_t count, const uint32_t *actual, size_t arg_count)
 {
     uint32_t types[FUNCTION_ARGS_MAX] = {0};
     size_t   unknowns = 0;
@@ -154,7 +163,7 @@ const struct candidate *candidate_select(struct candidate *candidates, size_t co
     if (count == 1)
         return &candidates[0];
     if (unknowns < arg_count)
-        return guess_same_type(candidates, count, types, arg_count);
+        return guess_same_type(b, candidates, count, types, arg_count);
     return NULL;
 }
 
@@ -173,6 +182,13 @@ static const struct operator_def *exact_match(const struct operator_def *const *
 static const struct operator_def *exact_binary(const struct operator_def *const *ops, size_t count,
                                                uint32_t left, uint32_t right)
 {
+    const struct operator_def *of_domain =
+        left == OID_UNKNOWN    ? exact_match(ops, count, right, right)
+        : right == OID_UNKNOWN ? exact_match(ops, count, left, left)
+                               : NULL;
+
+    if (of_domain != NULL)
+        return of_domain;
     if (left == OID_UNKNOWN && right != OID_UNKNOWN)
         left = right = type_base_oid(right);
     else if (right == OID_UNKNOWN && left != OID_UNKNOWN)
@@ -222,10 +238,10 @@ static const struct operator_def *select_operator(struct binder                 
         if ((ops[i]->left_type == 0) == (left == 0))
             candidates[n++] =
                 (struct candidate){ops[i], left == 0 ? &ops[i]->right_type : &ops[i]->left_type};
-    n = candidate_filter(candidates, n, types, args);
+    n = candidate_filter(b, candidates, n, types, args);
     if (n == 0)
         return NULL;
-    best = n == 1 ? &candidates[0] : candidate_select(candidates, n, types, args);
+    best = n == 1 ? &candidates[0] : candidate_select(b, candidates, n, types, args);
     *ambiguous = best == NULL;
     return best == NULL ? NULL : best->what;
 }
@@ -261,8 +277,8 @@ status functions_in_scope(struct binder *b, const char *schema, const char *name
     return STATUS_OK;
 }
 
-static status operators_in_scope(struct binder *b, const char *schema, const char *name,
-                                 const struct operator_def *const **out, size_t *count)
+static status builtin_operators(struct binder *b, const char *schema, const char *name,
+                                const struct operator_def *const **out, size_t *count)
 {
     const struct operator_def *const *all = operators_by_name(slice_cstr(name), count);
     const struct operator_def       **kept;
@@ -281,17 +297,56 @@ static status operators_in_scope(struct binder *b, const char *schema, const cha
     return STATUS_OK;
 }
 
+/* A stored text calls a user's operator by its OID, in the place of the schema. */
+static status operators_in_scope(struct binder *b, const char *schema, const char *name,
+                                 const struct operator_def *const **out, size_t *count)
+{
+    struct operators found;
+
+    if (b->c->catalog == NULL || binder_reads_stored(b) || stored_object_oid(schema) != 0 ||
+        !catalog_knows_overload(b->c->catalog, OBJECT_OPERATOR, name))
+        return builtin_operators(b, schema, name, out, count);
+    TRY_RETURN(catalog_find_operators(b->c->catalog, b->a, schema, name, &found));
+    *out = found.items;
+    *count = found.count;
+    return STATUS_OK;
+}
+
+/* *out is NULL if none fits, or several do. */
+static status choose_known(struct binder *b, const char *schema, const char *name, uint32_t left,
+                           uint32_t right, const struct operator_def **out, bool *ambiguous)
+{
+    const struct named_desc *stored =
+        stored_object_oid(schema) != 0
+            ? catalog_pin_operator(b->c->catalog, stored_object_oid(schema))
+            : NULL;
+    size_t                     count = 1;
+    const struct operator_def *one =
+        stored != NULL ? operator_as_def(b->c->catalog, b->a, stored) : NULL;
+    const struct operator_def *const *ops = &one;
+
+    if (one == NULL)
+        TRY_RETURN(operators_in_scope(b, schema, name, &ops, &count));
+    *ambiguous = false;
+    *out = left == 0 ? exact_match(ops, count, 0, right) : exact_binary(ops, count, left, right);
+    if (*out == NULL)
+        *out = select_operator(b, ops, count, left, right, ambiguous);
+    if (*out != NULL && (*out)->fn == NULL)
+        *out = operator_as_def(b->c->catalog, b->a, (*out)->user);
+    return STATUS_OK;
+}
+
+/* As a call of a function, it asks other nodes for new operators and casts only if it would fail. */
 status operator_choose_in(struct binder *b, const char *schema, const char *name, uint32_t left,
                           uint32_t right, int location, const struct operator_def **out)
 {
-    size_t                            count;
-    const struct operator_def *const *ops;
-    bool                              ambiguous = false;
+    bool ambiguous;
 
-    TRY_RETURN(operators_in_scope(b, schema, name, &ops, &count));
-    *out = left == 0 ? exact_match(ops, count, 0, right) : exact_binary(ops, count, left, right);
-    if (*out == NULL)
-        *out = select_operator(b, ops, count, left, right, &ambiguous);
+    TRY_RETURN(choose_known(b, schema, name, left, right, out, &ambiguous));
+    if (*out == NULL && b->c->catalog != NULL) {
+        TRY_RETURN(catalog_view_prove(b->c->catalog));
+        TRY_RETURN(choose_known(b, schema, name, left, right, out, &ambiguous));
+    }
     if (*out != NULL)
         return STATUS_OK;
     return not_found(b, schema != NULL ? arena_printf(b->a, "%s.%s", schema, name) : name, left,
@@ -366,6 +421,8 @@ status operator_apply(struct scope *s, const struct operator_def *op, struct exp
     e->call.op = op;
     e->call.args = args;
     e->call.arg_count = count;
+    if (op->fn->user != NULL)
+        TRY_RETURN(routine_specialize(b, op->fn, args, &e->call.fn));
     if (e->collation != 0 && collation_of_args(args, count) != 0)
         e->collation = collation_of_args(args, count);
     *out = e;

@@ -10,9 +10,9 @@
 static status bind_json_key(struct binder *b, struct expr *e, struct expr **out)
 {
     uint32_t integer = OID_INT4, text = OID_TEXT;
-    bool     is_text = can_coerce(1, &e->type, &text, CAST_IMPLICIT);
+    bool     is_text = can_coerce(b, 1, &e->type, &text, CAST_IMPLICIT);
 
-    if (e->type != OID_UNKNOWN && is_text == can_coerce(1, &e->type, &integer, CAST_IMPLICIT))
+    if (e->type != OID_UNKNOWN && is_text == can_coerce(b, 1, &e->type, &integer, CAST_IMPLICIT))
         return binder_at(
             b, e->location,
             status_hint(status_new(ST_DATATYPE_MISMATCH, "subscript type %s is not supported",

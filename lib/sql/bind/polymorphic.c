@@ -74,18 +74,18 @@ static uint32_t element_in(uint32_t type, enum form form)
 }
 
 /* The better of two types that are to become one, 0 when there is none. */
-static uint32_t common_of(uint32_t a, uint32_t b)
+static uint32_t common_of(struct binder *b, uint32_t x, uint32_t y)
 {
-    if (a == 0 || a == b)
-        return b;
-    a = type_base_oid(a);
-    b = type_base_oid(b);
-    if (type_category(a) != type_category(b))
+    if (x == 0 || x == y)
+        return y;
+    x = type_base_oid(x);
+    y = type_base_oid(y);
+    if (type_category(x) != type_category(y))
         return 0;
-    if (!type_is_preferred(type_category(a), a) && can_coerce(1, &a, &b, CAST_IMPLICIT) &&
-        !can_coerce(1, &b, &a, CAST_IMPLICIT))
-        return b;
-    return can_coerce(1, &b, &a, CAST_IMPLICIT) ? a : 0;
+    if (!type_is_preferred(type_category(x), x) && can_coerce(b, 1, &x, &y, CAST_IMPLICIT) &&
+        !can_coerce(b, 1, &y, &x, CAST_IMPLICIT))
+        return y;
+    return can_coerce(b, 1, &y, &x, CAST_IMPLICIT) ? x : 0;
 }
 
 static void agree(struct polymorphic *p, uint32_t *known, uint32_t type)
@@ -94,7 +94,8 @@ static void agree(struct polymorphic *p, uint32_t *known, uint32_t type)
     *known = type;
 }
 
-static void note_argument(struct polymorphic *p, uint32_t actual, const struct parameter *declared)
+static void note_argument(struct binder *b, struct polymorphic *p, uint32_t actual,
+                          const struct parameter *declared)
 {
     struct family *f = declared->is_compatible ? &p->compatible : &p->exact;
     enum form      form = declared->form;
@@ -113,7 +114,7 @@ static void note_argument(struct polymorphic *p, uint32_t actual, const struct p
     if (!declared->is_compatible || element == 0) {
         agree(p, &f->types[AS_ELEMENT], element);
     } else {
-        f->types[AS_ELEMENT] = common_of(f->types[AS_ELEMENT], element);
+        f->types[AS_ELEMENT] = common_of(b, f->types[AS_ELEMENT], element);
         p->has_conflict |= f->types[AS_ELEMENT] == 0;
     }
 }
@@ -140,13 +141,14 @@ static void complete(struct polymorphic *p, struct family *f)
         p->has_conflict |= element == NULL || element->kind != TYPE_ENUM;
 }
 
-static struct polymorphic gather(const uint32_t *actual, const uint32_t *declared, size_t count)
+static struct polymorphic gather(struct binder *b, const uint32_t *actual, const uint32_t *declared,
+                                 size_t count)
 {
     struct polymorphic p = {0};
 
     for (size_t i = 0; i < count; i++)
         if (type_is_polymorphic(declared[i]))
-            note_argument(&p, actual[i], parameter_of(declared[i]));
+            note_argument(b, &p, actual[i], parameter_of(declared[i]));
     if (p.compatible.is_used && p.compatible.types[AS_ELEMENT] == 0)
         p.compatible.types[AS_ELEMENT] = OID_TEXT;
     complete(&p, &p.exact);
@@ -154,9 +156,10 @@ static struct polymorphic gather(const uint32_t *actual, const uint32_t *declare
     return p;
 }
 
-bool polymorphic_consistent(const uint32_t *actual, const uint32_t *declared, size_t count)
+bool polymorphic_consistent(struct binder *b, const uint32_t *actual, const uint32_t *declared,
+                            size_t count)
 {
-    return !gather(actual, declared, count).has_conflict;
+    return !gather(b, actual, declared, count).has_conflict;
 }
 
 /* Replace one declared type by what it stands for. */
@@ -186,7 +189,7 @@ static status resolve(struct binder *b, const struct polymorphic *p, uint32_t *t
 status polymorphic_resolve(struct binder *b, const uint32_t *actual, uint32_t *declared,
                            size_t count, uint32_t *result)
 {
-    struct polymorphic p = gather(actual, declared, count);
+    struct polymorphic p = gather(b, actual, declared, count);
 
     if (p.has_conflict)
         return status_new(ST_DATATYPE_MISMATCH, "the polymorphic arguments are not all alike");

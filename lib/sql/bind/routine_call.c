@@ -1,6 +1,7 @@
 /* Calls of users' routines: which there are, and what one call makes of them. func.c chooses. */
 #include "sql/bind/routine_internal.h"
 #include "sql/bind/parts.h"
+#include "sql/bind/user_cast.h"
 #include "sql/catalog/routine.h"
 
 /* A stored text calls a routine by its OID. So no new routine can take the place of what it means. */
@@ -11,7 +12,7 @@ static bool may_be_routine(const struct binder *b, const char *name, bool is_las
         return false;
     if (stored_object_oid(name) != 0)
         return true;
-    return b->view == NULL && !b->is_stored &&
+    return !binder_reads_stored(b) &&
            (is_last_try || builtin_count == 0 || catalog_knows_routine(b->c->catalog, name));
 }
 
@@ -146,9 +147,22 @@ status bind_conversion(struct sql_context *c, struct arena *a, uint32_t from, ui
     return coerce_to_target(&b, value, to, typmod, CAST_ASSIGNMENT, true, -1, out);
 }
 
-bool type_is_assignable(uint32_t from, uint32_t to)
+bool type_is_assignable(struct sql_context *c, struct arena *a, uint32_t from, uint32_t to)
 {
-    return can_coerce(1, &from, &to, CAST_ASSIGNMENT);
+    return can_coerce(&(struct binder){.c = c, .a = a}, 1, &from, &to, CAST_ASSIGNMENT);
+}
+
+bool type_passes_as(uint32_t from, uint32_t to)
+{
+    const struct cast_def *def = cast_find(type_base_oid(from), to);
+
+    if (from == to || type_base_oid(from) == to || to == OID_ANY ||
+        (to == OID_RECORD && type_is_record(from)))
+        return true;
+    if (type_is_polymorphic(to))
+        return polymorphic_consistent(NULL, &from, &to, 1);
+    return def != NULL && def->method == CAST_RELABEL && def->context == CAST_IMPLICIT &&
+           !cast_wraps(def);
 }
 
 uint32_t type_stand_in(uint32_t type)

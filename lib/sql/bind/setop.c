@@ -128,7 +128,7 @@ static status unify_column(struct scope *s, struct operand *l, struct operand *r
 
     TRY_RETURN(select_common_type(s->b, both, 2, context, NULL, &op->types[i]));
     for (int k = 0; k < 2; k++)
-        if (both[k]->type != OID_UNKNOWN && !verify_common_type(op->types[i], &both[k], 1))
+        if (both[k]->type != OID_UNKNOWN && !verify_common_type(s->b, op->types[i], &both[k], 1))
             return binder_at(s->b, both[k]->location,
                              status_new(ST_CANNOT_COERCE, "%s could not convert type %s to %s",
                                         context, type_text(s->b, both[k]->type),

@@ -29,7 +29,8 @@ static bool is_old_query(struct query *q, struct table_ref *t, void *novelty);
 
 static bool is_old_operator(const struct operator_def *op, struct novelty *n)
 {
-    return first_release_has_function(op->fn->oid) || found(n, "such operator", op->name);
+    return op->user != NULL || first_release_has_function(op->fn->oid) ||
+           found(n, "such operator", op->name);
 }
 
 static bool are_old_operators(const struct operator_def *const *ops, size_t count,

@@ -125,19 +125,23 @@ status check_subquery_width(struct binder *b, size_t columns, size_t wanted, int
 }
 
 /* The operators, with `right` standing for the subquery's columns; coerced copies come back. */
-static status choose_ops(struct scope *s, const char *name, struct expr *e, struct expr **right,
-                         int location)
+static status choose_ops(struct scope *s, const char *schema, const char *name, struct expr *e,
+                         struct expr **right, int location)
 {
     for (size_t i = 0; i < e->subquery.left_count; i++) {
         struct expr *call;
 
-        TRY_RETURN(bind_operator(s, NULL, name, e->subquery.left[i], right[i], location, &call));
+        TRY_RETURN(bind_operator(s, schema, name, e->subquery.left[i], right[i], location, &call));
         if (call->type != OID_BOOL)
             return binder_at(
                 s->b, location,
                 status_new(ST_DATATYPE_MISMATCH,
                            "row comparison operator must yield type boolean, not type %s",
                            type_text(s->b, call->type)));
+        if (call->call.op->user != NULL && e->subquery.left_count > 1)
+            return binder_unsupported(
+                s->b, location,
+                "a user-defined operator between a row and a subquery is not supported");
         e->subquery.left[i] = call->call.args[0];
         e->subquery.ops[i] = call->call.op;
         right[i] = call->call.args[1];
@@ -164,7 +168,9 @@ static status compare_with_columns(struct scope *s, const PgQuery__SubLink *n, c
         right[i]->collation = targets[i].expr->collation;
         right[i]->column.column = (int16_t)(i + 1);
     }
-    TRY_RETURN(choose_ops(s, name, e, right, e->location));
+    TRY_RETURN(choose_ops(s,
+                          n->n_oper_name > 1 ? node_string(n->oper_name[n->n_oper_name - 2]) : NULL,
+                          name, e, right, e->location));
     for (size_t i = 0; i < count; i++)
         changed |= right[i]->kind != EXPR_COLUMN;
     if (!changed)

@@ -47,8 +47,8 @@ static status construct_range(struct binder *b, const PgQuery__FuncCall *n, cons
     size_t count = n->n_args;
 
     if (n->func_variadic || (count != 2 && count != 3) ||
-        !verify_common_type(t->subtype_oid, args, 2) ||
-        !verify_common_type(OID_TEXT, args + 2, count - 2))
+        !verify_common_type(b, t->subtype_oid, args, 2) ||
+        !verify_common_type(b, OID_TEXT, args + 2, count - 2))
         return STATUS_OK;
     TRY_RETURN(coerce_all(b, args, 2, t->subtype_oid));
     TRY_RETURN(coerce_all(b, args + 2, count - 2, OID_TEXT));
@@ -65,7 +65,7 @@ static status construct_multirange(struct binder *b, const PgQuery__FuncCall *n,
     size_t        count = n->n_args;
     struct expr **list = ARENA_ARRAY(b->a, struct expr *, 1);
 
-    if (!verify_common_type(wanted, args, count) || (n->func_variadic && count != 1))
+    if (!verify_common_type(b, wanted, args, count) || (n->func_variadic && count != 1))
         return STATUS_OK;
     TRY_RETURN(coerce_all(b, args, count, wanted));
     list[0] = args[0];
@@ -96,7 +96,7 @@ static status call_type(struct binder *b, const PgQuery__FuncCall *n, const stru
     if (*out != NULL || n->n_args != 1 || t->kind == TYPE_COMPOSITE)
         return STATUS_OK;
     if (args[0]->type != OID_UNKNOWN)
-        found = coercion_find(t->oid, args[0]->type, CAST_EXPLICIT, &def);
+        found = coercion_find(b, t->oid, args[0]->type, CAST_EXPLICIT, &def);
     if (found != COERCION_RELABEL && found != COERCION_IO)
         return STATUS_OK;
     return coerce_to_target(b, args[0], t->oid, -1, CAST_EXPLICIT, false, n->location, out);

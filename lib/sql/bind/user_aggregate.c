@@ -169,7 +169,7 @@ static status result_for(struct binder *b, const struct function *f, const uint3
         const struct cast_def *cast = NULL;
 
         if (types[i] != declared[i] && declared[i] != OID_ANY &&
-            (coercion_find(declared[i], types[i], CAST_IMPLICIT, &cast) != COERCION_RELABEL ||
+            (coercion_find(b, declared[i], types[i], CAST_IMPLICIT, &cast) != COERCION_RELABEL ||
              cast_wraps(cast)))
             return status_new(ST_DATATYPE_MISMATCH, "function %s requires run-time type coercion",
                               function_shown_name(f));

@@ -317,9 +317,11 @@ bool expr_is_collate(const struct expr *e)
 
 static enum walk_step stop_at_volatile(struct expr **e, UNUSED int depth, UNUSED void *ctx)
 {
-    return (*e)->kind != EXPR_SUBQUERY && expr_own_volatility(*e) == VOLATILITY_VOLATILE
-               ? WALK_STOP
-               : WALK_INTO;
+    const struct function *f = expr_function(*e);
+
+    if ((*e)->kind == EXPR_SUBQUERY)
+        return f != NULL && f->volatility == VOLATILITY_VOLATILE ? WALK_STOP : WALK_INTO;
+    return expr_own_volatility(*e) == VOLATILITY_VOLATILE ? WALK_STOP : WALK_INTO;
 }
 
 bool expr_calls_volatile(struct expr *e)

@@ -215,7 +215,7 @@ static status range_offset_type(struct scope *s, const struct expr *w, const str
         st = status_new(ST_FEATURE_NOT_SUPPORTED,
                         "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %s",
                         type_text(s->b, key));
-    else if (!can_coerce(1, &offset->type, out, CAST_IMPLICIT))
+    else if (!can_coerce(s->b, 1, &offset->type, out, CAST_IMPLICIT))
         st = status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                     "RANGE with offset PRECEDING/FOLLOWING is not supported for "
                                     "column type %s and offset type %s",

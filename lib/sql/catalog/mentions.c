@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "sql/catalog/history/past_internal.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/routine.h"
 #include "sql/catalog/trigger.h"
 #include "sql/catalog/search.h"
@@ -184,10 +185,24 @@ static void add_routine(struct mention_list *l, const struct named_desc *n)
         add_query(l, &r->statements[i]);
 }
 
+static void add_operator_or_cast(struct mention_list *l, const struct named_desc *n)
+{
+    struct operand_needs needs = operand_needs_of(n);
+
+    add(l, mention_of_name(MENTION_NAME, named_parent(n), named_key(n)));
+    if (n->kind == OBJECT_OPERATOR)
+        add(l, mention_of_name(MENTION_NAME, 0, n->name));
+    for (size_t i = 0; i < ARRAY_LEN(needs.types); i++)
+        add_use(l, needs.types[i]);
+    add_use(l, needs.function);
+}
+
 static void add_named(struct mention_list *l, const struct named_desc *n)
 {
     if (n->kind == OBJECT_ROUTINE)
         add_routine(l, n);
+    if (n->kind == OBJECT_OPERATOR || n->kind == OBJECT_CAST)
+        add_operator_or_cast(l, n);
     if (n->kind == OBJECT_EXTENSION) {
         add(l, mention_of_extension(n->database_oid, n->number));
         add(l, mention_term(MENTION_PARENT, n->schema_oid)); /* it goes with its schema */

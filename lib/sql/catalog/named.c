@@ -4,7 +4,7 @@
 
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
-#include "sql/catalog/routine.h"
+#include "sql/catalog/operator.h"
 #include "sql/types/type.h"
 
 #define STORED_OBJECT "........object."
@@ -28,12 +28,15 @@ static const struct {
 
 uint32_t named_parent(const struct named_desc *n)
 {
-    return n->kind == OBJECT_EXTENSION ? n->database_oid : n->schema_oid;
+    return n->kind == OBJECT_EXTENSION || n->kind == OBJECT_CAST ? n->database_oid : n->schema_oid;
 }
 
 const char *named_key(const struct named_desc *n)
 {
-    return n->kind == OBJECT_ROUTINE ? n->routine->key : n->name;
+    return n->kind == OBJECT_ROUTINE    ? n->routine->key
+           : n->kind == OBJECT_OPERATOR ? n->op->key
+           : n->kind == OBJECT_CAST     ? n->cast->key
+                                        : n->name;
 }
 
 const char *named_kind_name(enum object_kind kind)
@@ -118,6 +121,8 @@ bool catalog_named_is_visible(struct catalog_view *v, const struct named_desc *n
 
     if (n->kind == OBJECT_ROUTINE)
         return catalog_routine_is_visible(v, n);
+    if (n->kind == OBJECT_OPERATOR)
+        return catalog_operator_is_visible(v, n);
     st_clear(catalog_find_named(v, n->kind, NULL, arena_strdup(a, n->name), &found));
     return found != NULL && found->oid == oid;
 }

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "env/env.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/routine.h"
 #include "sql/func/function.h"
 #include "sql/types/keywords.h"
@@ -242,11 +243,6 @@ static status parse_signature(struct sql_context *c, struct arena *a, slice text
     return STATUS_OK;
 }
 
-static slice without_schema(slice name)
-{
-    return slice_starts_with(name, SLICE_LIT("pg_catalog.")) ? slice_from(name, 11) : name;
-}
-
 /* `types` NULL: any. */
 static bool takes(const struct function *f, const uint32_t *types, size_t count)
 {
@@ -322,36 +318,50 @@ static status find_procedure(struct sql_context *c, struct arena *a, slice text,
     return found == 0 ? no_function(text) : STATUS_OK;
 }
 
-static status find_operator_name(slice text, uint32_t *oid)
+/* All that "name" or "schema.name" can mean. */
+static status find_operators(struct sql_context *c, struct arena *a, slice text,
+                             struct operators *out)
 {
-    size_t                            count;
-    const struct operator_def *const *found = operators_by_name(without_schema(text), &count);
+    const char     *whole = arena_cstr(a, text), *dot = strrchr(whole, '.'), *schema = NULL;
+    struct reg_name name;
 
-    if (count == 1)
-        *oid = found[0]->oid;
-    if (count == 0)
+    if (dot != NULL) {
+        TRY_RETURN(reg_name_parse(a, slice_make(whole, (size_t)(dot - whole)), &name));
+        schema = name.parts[name.count - 1];
+    }
+    return catalog_find_operators(c != NULL ? c->catalog : NULL, a, schema,
+                                  dot != NULL ? dot + 1 : whole, out);
+}
+
+static status find_operator_name(struct sql_context *c, struct arena *a, slice text, uint32_t *oid)
+{
+    struct operators found;
+
+    TRY_RETURN(find_operators(c, a, text, &found));
+    if (found.count == 0)
         return status_new(ST_UNDEFINED_FUNCTION, "operator does not exist: %.*s", SLICE_FMT(text));
-    if (count > 1)
+    if (found.count > 1)
         return status_new(ST_AMBIGUOUS_FUNCTION, "more than one operator named %.*s",
                           SLICE_FMT(text));
+    *oid = found.items[0]->oid;
     return STATUS_OK;
 }
 
 static status find_operator(struct sql_context *c, struct arena *a, slice text, uint32_t *oid)
 {
-    uint32_t                          types[2];
-    size_t                            arg_count, count;
-    slice                             name;
-    const struct operator_def *const *found;
+    uint32_t         types[2];
+    size_t           arg_count;
+    slice            name;
+    struct operators found;
 
     TRY_RETURN(parse_signature(c, a, text, &name, types, 2, &arg_count));
     if (arg_count != 2)
         return status_hint(status_new(ST_UNDEFINED_PARAMETER, "missing argument"), "%s",
                            "Use NONE to denote the missing argument of a unary operator.");
-    found = operators_by_name(without_schema(name), &count);
-    for (size_t i = 0; i < count; i++) {
-        if (found[i]->left_type == types[0] && found[i]->right_type == types[1]) {
-            *oid = found[i]->oid;
+    TRY_RETURN(find_operators(c, a, name, &found));
+    for (size_t i = 0; i < found.count; i++) {
+        if (found.items[i]->left_type == types[0] && found.items[i]->right_type == types[1]) {
+            *oid = found.items[i]->oid;
             return STATUS_OK;
         }
     }
@@ -414,7 +424,7 @@ status reg_find(struct sql_context *c, struct arena *a, uint32_t type, slice tex
     case OID_REGPROCEDURE:
         return find_procedure(c, a, text, oid);
     case OID_REGOPER:
-        return find_operator_name(text, oid);
+        return find_operator_name(c, a, text, oid);
     case OID_REGOPERATOR:
         return find_operator(c, a, text, oid);
     default:
@@ -496,6 +506,22 @@ static bool output_operator(uint32_t oid, bool with_types, struct buf *out)
     return true;
 }
 
+static bool output_user_operator(struct sql_context *c, uint32_t oid, bool with_types,
+                                 struct buf *out)
+{
+    const struct named_desc *n = c != NULL ? catalog_pin_operator(c->catalog, oid) : NULL;
+    struct operators         namesakes = {0};
+
+    if (n == NULL)
+        return false;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+
+    st_clear(catalog_find_operators(c->catalog, a, NULL, n->name, &namesakes));
+    buf_append_cstr(out, with_types ? operator_signature(c->catalog, a, n)
+                                    : operator_name(c->catalog, a, n, namesakes.count > 1));
+    return true;
+}
+
 static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, struct buf *out,
                           bool *found)
 {
@@ -514,7 +540,8 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
         return STATUS_OK;
     case OID_REGOPER:
     case OID_REGOPERATOR:
-        *found = output_operator(oid, type == OID_REGOPERATOR, out);
+        *found = output_operator(oid, type == OID_REGOPERATOR, out) ||
+                 output_user_operator(c, oid, type == OID_REGOPERATOR, out);
         return STATUS_OK;
     default:
         return reg_catalog_name(c, type, oid, out, found);

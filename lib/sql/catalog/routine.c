@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/types.h"
 #include "sql/routine_calls.h"
 #include "sql/types/keywords.h"
@@ -100,10 +101,15 @@ uint64_t catalog_routine_version(const struct catalog_view *v, uint32_t oid)
 
 bool catalog_knows_routine(const struct catalog_view *v, const char *name)
 {
+    return catalog_knows_overload(v, OBJECT_ROUTINE, name);
+}
+
+bool catalog_knows_overload(const struct catalog_view *v, enum object_kind kind, const char *name)
+{
     struct mention_cursor c = mentions_open(v, mention_of_name(MENTION_NAME, 0, name));
 
     for (const struct object *o; (o = mentions_next(&c)) != NULL;)
-        if (o->kind == OBJECT_ROUTINE && o->named->database_oid == v->database_oid)
+        if (o->kind == kind && o->named->database_oid == v->database_oid)
             return true;
     return false;
 }
@@ -126,13 +132,13 @@ static int compare_found(const void *a, const void *b, void *ctx)
     return (x->named->oid > y->named->oid) - (x->named->oid < y->named->oid);
 }
 
-static void find_in(struct catalog_view *v, struct arena *a, uint32_t schema, const char *name,
-                    int rank, struct routines *out)
+static void find_in(struct catalog_view *v, struct arena *a, enum object_kind kind, uint32_t schema,
+                    const char *name, int rank, struct routines *out)
 {
     struct mention_cursor c = mentions_open(v, mention_of_name(MENTION_NAME, schema, name));
 
     for (const struct object *o; (o = mentions_next(&c)) != NULL;) {
-        if (o->kind != OBJECT_ROUTINE || o->named->schema_oid != schema ||
+        if (o->kind != kind || o->named->schema_oid != schema ||
             strcmp(o->named->name, name) != 0 || is_listed(out, o->oid) ||
             catalog_pin_named(v, o->oid) == NULL)
             continue;
@@ -144,26 +150,32 @@ static void find_in(struct catalog_view *v, struct arena *a, uint32_t schema, co
 status catalog_find_routines(struct catalog_view *v, struct arena *a, const char *schema,
                              const char *name, struct routines *out)
 {
+    if (stored_object_oid(name) == 0)
+        return catalog_find_overloads(v, a, OBJECT_ROUTINE, schema, name, out);
+    *out = (struct routines){.items = ARENA_NEW(a, struct found_routine)};
+    TRY_RETURN(catalog_view_prove(v));
+    out->items->named = catalog_pin_routine(v, stored_object_oid(name));
+    out->count = out->items->named != NULL;
+    return STATUS_OK;
+}
+
+status catalog_find_overloads(struct catalog_view *v, struct arena *a, enum object_kind kind,
+                              const char *schema, const char *name, struct routines *out)
+{
     uint32_t *schemas = NULL;
     size_t    count = 0;
 
     *out = (struct routines){0};
     TRY_RETURN(catalog_view_prove(v));
-    if (stored_object_oid(name) != 0) {
-        out->items = ARENA_NEW(a, struct found_routine);
-        out->items->named = catalog_pin_routine(v, stored_object_oid(name));
-        out->count = out->items->named != NULL;
-        return STATUS_OK;
-    }
     TRY_RETURN(view_schemas_to_search(v, a, schema, &schemas, &count));
     for (size_t i = 0; i < count; i++) {
         const struct schema_desc *s = catalog_peek_schema(v, schemas[i]);
 
         if (schemas[i] == OID_SCHEMA_PG_CATALOG)
             out->builtin_rank = (int)i;
-        /* Anybody may create a temporary function, so a bare name never means one. */
+        /* Anybody may create a temporary function or operator, so a bare name never means one. */
         if (schema != NULL || (s != NULL && !s->is_temporary))
-            find_in(v, a, schemas[i], name, (int)i, out);
+            find_in(v, a, kind, schemas[i], name, (int)i, out);
     }
     if (out->count > 1)
         sort_stable(arena_heap(a), out->items, out->count, sizeof *out->items, compare_found, NULL);

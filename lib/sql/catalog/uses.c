@@ -6,6 +6,7 @@
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/routine.h"
 #include "sql/catalog/search.h"
@@ -130,8 +131,12 @@ static void note_routine(struct search *s, const struct routine_desc *r)
 
 struct uses named_uses(const struct catalog_view *v, struct arena *a, const struct named_desc *n)
 {
-    struct search s = {.v = v, .a = a};
+    struct search        s = {.v = v, .a = a};
+    struct operand_needs operands = operand_needs_of(n);
 
+    for (size_t i = 0; i < ARRAY_LEN(operands.types); i++)
+        note(&s, USE_WHOLE, 0, operands.types[i]);
+    note(&s, USE_WHOLE, 0, operands.function);
     if (n->kind == OBJECT_ROUTINE)
         note_routine(&s, n->routine);
     for (size_t i = 0; i < n->need_count; i++)
@@ -218,8 +223,15 @@ status view_hold_used_by_named(struct catalog_view *v, const struct named_desc *
 {
     SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
     const struct named_desc    *before = catalog_peek_named(v, n->oid);
+    struct operand_needs        operands = operand_needs_of(n);
 
     TRY_RETURN(confirm_type(v, n->type.over));
+    for (size_t i = 0; i < ARRAY_LEN(operands.types); i++)
+        TRY_RETURN(confirm_type(v, operands.types[i]));
+    if (type_oid_is_user(operands.function) && catalog_peek_named(v, operands.function) == NULL)
+        return status_new(ST_SERIALIZATION,
+                          "could not serialize access due to a concurrent drop of function %u",
+                          operands.function);
     for (size_t i = 0; n->kind == OBJECT_ROUTINE && i <= n->routine->arg_count; i++)
         TRY_RETURN(confirm_type(v, i < n->routine->arg_count ? n->routine->args[i].type
                                                              : n->routine->result_type));

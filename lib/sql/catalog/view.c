@@ -265,7 +265,7 @@ uint32_t object_find_name(const struct object *o, uint32_t parent, const char *n
 {
     if (object_parent(o) != parent)
         return 0;
-    if (strcmp(o->kind == OBJECT_ROUTINE ? named_key(o->named) : object_name(o), name) == 0)
+    if (strcmp(object_kind_is_named(o->kind) ? named_key(o->named) : object_name(o), name) == 0)
         return o->oid;
     if (o->kind != OBJECT_TABLE)
         return 0;

@@ -5,6 +5,7 @@
 #include "sql/ddl/index.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/named.h"
+#include "sql/ddl/operator.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/purge.h"
@@ -24,6 +25,8 @@ static status drop_any(const struct ddl *d, const PgQuery__DropStmt *s)
 
     TRY_RETURN(extension_drop_views(d, s));
     st = routine_drop(d, s);
+    if (st == STATUS_NO_DATA)
+        st = operator_drop(d, s);
     if (st == STATUS_NO_DATA)
         st = named_drop(d, s);
     if (st == STATUS_NO_DATA)

@@ -45,53 +45,11 @@ static status find_by_name(const struct ddl *d, const struct kind *k, const PgQu
     return absent(k->noun, name.name);
 }
 
-/* An operand that is NONE has no type. */
-static status find_type(const struct ddl *d, const PgQuery__Node *name, uint32_t *type)
-{
-    int32_t typmod;
-
-    *type = 0;
-    return name->node_case == PG_QUERY__NODE__NODE_TYPE_NAME
-               ? bind_type_name(d->c, name, d->text, type, &typmod)
-               : STATUS_OK;
-}
-
-static status find_operator(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
-{
-    const PgQuery__ObjectWithArgs    *o = object->object_with_args;
-    struct written_name               name = name_of_parts(o->objname, o->n_objname);
-    size_t                            count;
-    const struct operator_def *const *all = operators_by_name(slice_cstr(name.name), &count);
-    uint32_t                          left, right;
-
-    TRY_RETURN(check_schema(d, name));
-    TRY_RETURN(find_type(d, o->objargs[0], &left));
-    TRY_RETURN(find_type(d, o->objargs[1], &right));
-    for (size_t i = 0; i < count; i++)
-        if (all[i]->left_type == left && all[i]->right_type == right &&
-            catalog_builtin_is_in(d->v, all[i]->oid, name.schema))
-            return STATUS_OK;
-    return status_new(ST_UNDEFINED_FUNCTION, "%s %s does not exist", k->noun, name.name);
-}
-
-static status find_cast(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
-{
-    uint32_t from, to;
-
-    TRY_RETURN(find_type(d, object->list->items[0], &from));
-    TRY_RETURN(find_type(d, object->list->items[1], &to));
-    if (cast_find(from, to) != NULL)
-        return STATUS_OK;
-    return status_new(ST_UNDEFINED_OBJECT, "%s from type %s to type %s does not exist", k->noun,
-                      catalog_type_format(d->v, d->a, from, -1),
-                      catalog_type_format(d->v, d->a, to, -1));
-}
-
 static status find_transform(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
 {
     uint32_t type;
 
-    TRY_RETURN(find_type(d, object->list->items[0], &type));
+    TRY_RETURN(bind_type_name(d->c, object->list->items[0], d->text, &type, &(int32_t){0}));
     return status_new(ST_UNDEFINED_OBJECT, "%s for type %s language \"%s\" does not exist", k->noun,
                       catalog_type_format(d->v, d->a, type, -1),
                       ddl_node_string(object->list->items[1]));
@@ -140,7 +98,6 @@ static status find_foreign_table(const struct ddl *d, const struct kind *k,
 static const struct kind kinds[] = {
     KIND(ACCESS_METHOD, "DROP ACCESS METHOD", "access method", find_by_name,
          " heap btree hash gist gin spgist brin "),
-    KIND(CAST, "DROP CAST", "cast", find_cast, NULL),
     KIND(CONVERSION, "DROP CONVERSION", "conversion", find_by_name, NULL),
     KIND(EVENT_TRIGGER, "DROP EVENT TRIGGER", "event trigger", find_by_name, NULL),
     KIND(FDW, "DROP FOREIGN DATA WRAPPER", "foreign-data wrapper", find_by_name, NULL),
@@ -148,7 +105,6 @@ static const struct kind kinds[] = {
     KIND(FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table", find_foreign_table, NULL),
     KIND(LANGUAGE, "DROP LANGUAGE", "language", find_by_name, " internal c sql plpgsql "),
     KIND(OPCLASS, "DROP OPERATOR CLASS", "operator class", find_class, NULL),
-    KIND(OPERATOR, "DROP OPERATOR", "operator", find_operator, NULL),
     KIND(OPFAMILY, "DROP OPERATOR FAMILY", "operator family", find_class, NULL),
     KIND(PUBLICATION, "DROP PUBLICATION", "publication", find_by_name, NULL),
     KIND(TRANSFORM, "DROP TRANSFORM", "transform", find_transform, NULL),

@@ -14,7 +14,6 @@ struct node_name {
 static const struct node_name objects[] = {
     OBJECT(ACCESS_METHOD, "access methods"),
     OBJECT(AGGREGATE, "aggregates"),
-    OBJECT(CAST, "casts"),
     OBJECT(COLLATION, "collations"),
     OBJECT(CONVERSION, "conversions"),
     OBJECT(EVENT_TRIGGER, "event triggers"),
@@ -26,7 +25,6 @@ static const struct node_name objects[] = {
     OBJECT(LANGUAGE, "languages"),
     OBJECT(LARGEOBJECT, "large objects"),
     OBJECT(OPCLASS, "operator classes"),
-    OBJECT(OPERATOR, "operators"),
     OBJECT(OPFAMILY, "operator families"),
     OBJECT(POLICY, "policies"),
     OBJECT(PROCEDURE, "procedures"),

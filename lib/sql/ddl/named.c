@@ -1,6 +1,7 @@
 #include "sql/ddl/named.h"
 
 #include "cluster/version.h"
+#include "sql/ddl/operator.h"
 #include "sql/ddl/privileges.h"
 #include "sql/ddl/routine.h"
 #include "sql/types/keywords.h"
@@ -25,6 +26,8 @@ static const struct kind_of_statement {
     {OBJECT(PROCEDURE), OBJECT_ROUTINE, "ALTER PROCEDURE", NULL},
     {OBJECT(ROUTINE), OBJECT_ROUTINE, "ALTER ROUTINE", NULL},
     {OBJECT(AGGREGATE), OBJECT_ROUTINE, "ALTER AGGREGATE", NULL},
+    {OBJECT(OPERATOR), OBJECT_OPERATOR, "ALTER OPERATOR", NULL},
+    {OBJECT(CAST), OBJECT_CAST, NULL, NULL},
 };
 
 /* NULL: the statement is about something else. */
@@ -81,6 +84,11 @@ const char *named_describe(const struct ddl *d, const struct named_desc *n)
         return arena_printf(d->a, "type %s", type_name(d, n->oid));
     if (n->kind == OBJECT_ROUTINE)
         return arena_printf(d->a, "function %s", routine_signature(d->v, d->a, n));
+    if (n->kind == OBJECT_OPERATOR)
+        return arena_printf(d->a, "operator %s", operator_signature(d->v, d->a, n));
+    if (n->kind == OBJECT_CAST)
+        return arena_printf(d->a, "cast from %s to %s", type_name(d, n->cast->source_type),
+                            type_name(d, n->cast->target_type));
     buf_init_in(&text, d->a);
     buf_printf(&text, "%s ", named_kind_name(n->kind));
     if (!catalog_named_is_visible(d->v, n)) {
@@ -331,6 +339,12 @@ static status find_subject(const struct ddl *d, const struct kind_of_statement *
     *out = (struct subject){0};
     if (k->kind == OBJECT_ROUTINE)
         return routine_for_change(d, object->object_with_args, k->written, &out->named);
+    if (k->kind == OBJECT_OPERATOR)
+        return operator_for_change(d, object->object_with_args, &out->named);
+    if (k->kind == OBJECT_CAST) {
+        TRY_RETURN(cast_find_written(d, object->list, &oid));
+        return cast_hold(d, oid, &out->named);
+    }
     if (k->kind != OBJECT_TYPE)
         return named_for_change(d, k->kind, name_of_node(object), false, &out->named);
     TRY_RETURN(type_find_own(d, name_of_node(object), &oid));
@@ -365,6 +379,8 @@ static status move(const struct ddl *d, const struct subject *x, uint32_t schema
     }
     if (x->named->kind == OBJECT_ROUTINE)
         TRY_RETURN(routine_claim_name(d, x->named));
+    else if (x->named->kind == OBJECT_OPERATOR)
+        TRY_RETURN(operator_claim_name(d, x->named));
     else if (x->named->kind != OBJECT_EXTENSION)
         TRY_RETURN(claim_name(d, x->named->kind, *in, *called));
     return catalog_put_named(d->v, x->named);

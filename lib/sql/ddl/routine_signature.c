@@ -67,7 +67,7 @@ static status read_default(const struct ddl *d, const PgQuery__Node *value, stru
 
     TRY_RETURN(ddl_expression(d, value, NULL, is_polymorphic ? OID_UNKNOWN : arg->type, -1,
                               "DEFAULT expression", &e, &arg->default_text));
-    if (is_polymorphic && !type_is_assignable(e->type, arg->type))
+    if (is_polymorphic && !type_is_assignable(d->c, d->a, e->type, arg->type))
         return status_new(ST_DATATYPE_MISMATCH, "argument of DEFAULT must be type %s, not type %s",
                           type_name(d, arg->type), type_name(d, e->type));
     return STATUS_OK;

@@ -263,7 +263,7 @@ static status place_named(struct undrop *u, const struct revival *r, struct name
     bool              is_new;
 
     TRY_RETURN(choose_schema(u, r, &n->schema_oid, &is_new));
-    if (u->revivals[0]->was.kind == OBJECT_DATABASE || (is_new && n->kind != OBJECT_EXTENSION))
+    if (u->revivals[0]->was.kind == OBJECT_DATABASE || (is_new && named_parent(n) == n->schema_oid))
         return STATUS_OK;
     if (n->kind == OBJECT_EXTENDED_STATISTICS)
         return claim_free_name(d, n->kind, n->schema_oid, n->name, &n->name);

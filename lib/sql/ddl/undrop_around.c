@@ -236,7 +236,8 @@ static status check_place(const struct ddl *d, struct descriptor x)
         return status_new(ST_WRONG_STATE, "its schema has been dropped");
     if (!access_has(d->v, d->c->user_oid, ACL_ON_SCHEMA, schema, ACL_CREATE))
         return status_new(ST_WRONG_STATE, "permission denied for its schema");
-    TRY_RETURN(catalog_claim_name(d->v, x.kind, schema, name, &taken));
+    TRY_RETURN(catalog_claim_name(d->v, x.kind, is_relation ? schema : named_parent(x.named), name,
+                                  &taken));
     if (taken == 0 && (is_relation || x.kind == OBJECT_TYPE))
         TRY_RETURN(catalog_claim_name(d->v, is_relation ? OBJECT_TYPE : OBJECT_TABLE, schema, name,
                                       &taken));

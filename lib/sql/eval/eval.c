@@ -311,21 +311,23 @@ static void prepare_call(struct eval *e, const struct function *fn, struct expr 
 
     for (size_t i = 0; i < count; i++)
         types[i] = args[i]->type;
-    e->call = (struct fn_call){.context = e->context->c,
-                               .fn = fn,
-                               .arena = a,
-                               .call_arena = a,
-                               .arg_count = count,
-                               .arg_types = types,
-                               .result_type = e->expr->type,
-                               .collation = e->expr->collation,
-                               .is_ascii = e->expr->is_ascii};
+    e->call =
+        (struct fn_call){.context = e->context->c,
+                         .fn = fn,
+                         .arena = a,
+                         .call_arena = a,
+                         .arg_count = count,
+                         .arg_types = types,
+                         .result_type = e->expr->kind == EXPR_NULLIF ? OID_BOOL : e->expr->type,
+                         .collation = e->expr->collation,
+                         .is_ascii = e->expr->is_ascii};
 }
 
 /* Most volatile functions change or read state, as nextval() and currval() do. */
 static void note_effect(struct eval_context *ec, const struct function *fn)
 {
-    static const char *const harmless[] = {"random", "gen_random_uuid", "clock_timestamp"};
+    static const char *const harmless[] = {"random", "gen_random_uuid", "uuidv4", "uuidv7",
+                                           "clock_timestamp"};
 
     if (fn->volatility == VOLATILITY_STABLE)
         ec->needs_own_turn |= fn->user != NULL || strcmp(fn->name, "statement_timestamp") == 0;
@@ -359,6 +361,7 @@ static status compile_binary(struct eval *e, eval_row_fn *one)
     struct expr *args[2] = {e->expr->binary.left, e->expr->binary.right};
 
     prepare_call(e, e->expr->binary.op->fn, args, 2);
+    note_effect(e->context, e->call.fn);
     e->one = one;
     return compile_args(e, args, 2);
 }
@@ -370,6 +373,12 @@ static status compile_array_op(struct eval *e)
 
     e->one = eval_array_op_one;
     prepare_call(e, x->binary.op->fn, (struct expr *[]){x->binary.left, right}, 2);
+    if (x->binary.op->user != NULL) /* a polymorphic function must know what it gets */
+        e->call.arg_types =
+            memcpy(ARENA_ARRAY(e->context->arena, uint32_t, 2),
+                   (uint32_t[]){x->binary.left->type, type_element_oid(type_base_oid(right->type))},
+                   2 * sizeof(uint32_t));
+    note_effect(e->context, e->call.fn);
     if (eval_in_is_hashed(e->context, x)) {
         e->one = eval_in_one;
         return compile_args(e, (struct expr *[]){x->binary.left, right},

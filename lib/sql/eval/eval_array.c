@@ -65,10 +65,12 @@ static status array_op_step(struct eval *e, datum x, bool x_null, datum y, bool 
     datum v;
 
     *settled = false;
-    if (x_null || y_null)
+    e->call.arena = a;
+    if ((x_null || y_null) && (e->call.fn->strict || e->expr->binary.op->user == NULL))
         is_null = true;
     else
-        TRY_RETURN(eval_call_two(e, x, y, a, &v, &is_null));
+        TRY_RETURN(
+            e->call.fn->scalar(&e->call, (datum[]){x, y}, (bool[]){x_null, y_null}, &v, &is_null));
     if (is_null) {
         *null = true;
     } else if (v.b == any) {

@@ -357,7 +357,8 @@ static status compare_row(struct subplan_site *site, const datum *left, const bo
         datum args[2] = {left[i], columns[i].values[row]}, v;
         bool  nulls[2] = {left_nulls[i], columns[i].nulls[row]}, is_null = false;
 
-        if (nulls[0] || nulls[1]) {
+        if ((nulls[0] || nulls[1]) &&
+            (site->ops[i].fn->strict || site->expr->subquery.ops[i]->user == NULL)) {
             *null = true;
             continue;
         }

@@ -148,9 +148,9 @@ PRIVATE_FUNCTION(time_high);
 
 static bool compares_across_types(const struct operator_def *op)
 {
-    return is_point_in_time(op->left_type) && is_point_in_time(op->right_type) &&
-           op->left_type != op->right_type && op->result_type == OID_BOOL &&
-           strcmp(op->name, "<>") != 0;
+    return op->user == NULL && is_point_in_time(op->left_type) &&
+           is_point_in_time(op->right_type) && op->left_type != op->right_type &&
+           op->result_type == OID_BOOL && strcmp(op->name, "<>") != 0;
 }
 
 static void time_range(struct arena *a, const struct expr *e, int key, struct expr *ends[2])

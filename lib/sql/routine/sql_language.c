@@ -100,7 +100,7 @@ static status judge_fields(struct sql_context *c, struct arena *a, const struct 
                            size_t count)
 {
     for (size_t i = 0; i < MIN(count, shape->count); i++)
-        if (!type_is_assignable(columns[i].type, shape->types[i]))
+        if (!type_is_assignable(c, a, columns[i].type, shape->types[i]))
             return mismatch(
                 c, a, r,
                 arena_printf(a, "Final statement returns %s instead of %s at column %zu.",
@@ -122,9 +122,9 @@ static status judge(struct sql_context *c, struct arena *a, const struct routine
         return mismatch(
             c, a, r,
             "Function's final statement must be SELECT or INSERT/UPDATE/DELETE RETURNING.");
-    *is_whole =
-        count == 1 && r->desc->kind != ROUTINE_PROCEDURE &&
-        (columns[0].type == r->result_type || type_is_assignable(columns[0].type, r->result_type));
+    *is_whole = count == 1 && r->desc->kind != ROUTINE_PROCEDURE &&
+                (columns[0].type == r->result_type ||
+                 type_is_assignable(c, a, columns[0].type, r->result_type));
     if (*is_whole)
         return STATUS_OK;
     if (type_is_record(r->result_type))

@@ -2,6 +2,7 @@
 #include "sql/system/pg_extensions.h"
 
 #include "sql/catalog/builtin/index_class.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/routine.h"
 #include "sql/extension/members.h"
 #include "sql/func/implement.h"
@@ -147,14 +148,21 @@ static status put_as(struct fn_call *call, const char *label, uint32_t type, uin
     return t->output(call->context, t, (datum){.i = oid}, out);
 }
 
+static status put_cast(struct fn_call *call, uint32_t source, uint32_t target, struct buf *out)
+{
+    TRY_RETURN(put_as(call, "cast from ", OID_REGTYPE, source, out));
+    return put_as(call, " to ", OID_REGTYPE, target, out);
+}
+
 static status describe_cast(struct fn_call *call, uint32_t oid, struct buf *out)
 {
-    for (size_t i = 0; cast_at(i) != NULL; i++) {
-        if (cast_at(i)->oid == oid) {
-            TRY_RETURN(put_as(call, "cast from ", OID_REGTYPE, cast_at(i)->source_type, out));
-            return put_as(call, " to ", OID_REGTYPE, cast_at(i)->target_type, out);
-        }
-    }
+    const struct named_desc *n = catalog_peek_named(call->context->catalog, oid);
+
+    if (n != NULL && n->kind == OBJECT_CAST)
+        return put_cast(call, n->cast->source_type, n->cast->target_type, out);
+    for (size_t i = 0; cast_at(i) != NULL; i++)
+        if (cast_at(i)->oid == oid)
+            return put_cast(call, cast_at(i)->source_type, cast_at(i)->target_type, out);
     return STATUS_OK;
 }
 
@@ -198,8 +206,10 @@ static status describe(struct fn_call *call, int64_t class, uint32_t oid, struct
                    ? put_as(call, "function ", OID_REGPROCEDURE, oid, out)
                    : STATUS_OK;
     case IN_PG_OPERATOR:
-        return operator_by_oid(oid) != NULL ? put_as(call, "operator ", OID_REGOPERATOR, oid, out)
-                                            : STATUS_OK;
+        return operator_by_oid(oid) != NULL ||
+                       catalog_pin_operator(call->context->catalog, oid) != NULL
+                   ? put_as(call, "operator ", OID_REGOPERATOR, oid, out)
+                   : STATUS_OK;
     case IN_PG_CLASS:
         return describe_relation(call, oid, out);
     case IN_PG_CAST:

@@ -197,7 +197,8 @@ static status depends_of_named(struct rows *r, const struct named_desc *n)
 {
     struct address self = {named_class(n->kind), n->oid, 0};
 
-    TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'n'));
+    if (n->kind != OBJECT_CAST)
+        TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'n'));
     if (n->kind == OBJECT_TYPE)
         TRY_RETURN(depend(r, type_address(n->oid + OID_ARRAY_OFFSET), self, 'i'));
     for (size_t i = 0; i < n->need_count; i++) {

@@ -214,7 +214,11 @@ FN(pg_type_is_visible)
 /* Of a function or an operator. */
 FN(builtin_is_visible)
 {
-    out->b = catalog_builtin_is_in(call->context->catalog, (uint32_t)args[0].i, NULL);
+    struct catalog_view     *v = call->context->catalog;
+    const struct named_desc *n = v != NULL ? catalog_pin_named(v, (uint32_t)args[0].i) : NULL;
+
+    out->b = n != NULL ? catalog_named_is_visible(v, n)
+                       : catalog_builtin_is_in(v, (uint32_t)args[0].i, NULL);
     return STATUS_OK;
 }
 

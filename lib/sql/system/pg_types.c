@@ -4,6 +4,7 @@
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named.h"
 #include "sql/func/function.h"
+#include "sql/system/pg_operators.h"
 #include "sql/system/routines.h"
 
 /* The members of an extension do where it has been created. */
@@ -143,7 +144,7 @@ status scan_pg_operator(struct rows *r)
         row_int(r, COLUMN_AT(pg_operator, oprjoin), 0);
         TRY_RETURN(row_end(r));
     }
-    return STATUS_OK;
+    return user_operator_rows(r);
 }
 
 status scan_pg_cast(struct rows *r)
@@ -162,7 +163,7 @@ status scan_pg_cast(struct rows *r)
         row_char(r, COLUMN_AT(pg_cast, castmethod), (char)c->method);
         TRY_RETURN(row_end(r));
     }
-    return STATUS_OK;
+    return user_cast_rows(r);
 }
 
 /* ---- rows.def ---- */

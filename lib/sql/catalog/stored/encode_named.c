@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "sql/catalog/stored/encode_access.h"
+#include "sql/catalog/stored/encode_operator.h"
 #include "sql/catalog/stored/encode_routine.h"
 #include "sql/catalog/types.h"
 
@@ -105,12 +106,20 @@ Linera__Catalog__Named *encode_named(struct arena *a, const struct named_desc *d
         m->type = encode_type(a, &d->type);
     if (d->kind == OBJECT_ROUTINE)
         m->routine = encode_routine(a, d->routine);
+    if (d->kind == OBJECT_OPERATOR)
+        m->op = encode_operator(a, d->op);
+    if (d->kind == OBJECT_CAST)
+        m->cast = encode_cast(a, d->cast);
     if (before != NULL)
         carry_unknown(&m->base, &before->base);
     if (before != NULL && m->type != NULL && before->type != NULL)
         carry_unknown(&m->type->base, &before->type->base);
     if (before != NULL && m->routine != NULL && before->routine != NULL)
         carry_unknown(&m->routine->base, &before->routine->base);
+    if (before != NULL && m->op != NULL && before->op != NULL)
+        carry_unknown(&m->op->base, &before->op->base);
+    if (before != NULL && m->cast != NULL && before->cast != NULL)
+        carry_unknown(&m->cast->base, &before->cast->base);
     return m;
 }
 
@@ -205,8 +214,14 @@ status decode_named(struct arena *a, const Linera__Catalog__Named *m, struct obj
                                           (int16_t)m->needs[i]->column, m->needs[i]->is_part};
     if (d->kind == OBJECT_ROUTINE)
         d->routine = decode_routine(a, m->routine, m->name);
+    if (d->kind == OBJECT_OPERATOR)
+        d->op = decode_operator(a, m->op, m->name);
+    if (d->kind == OBJECT_CAST)
+        d->cast = decode_cast(a, m->cast);
     if (has_field_zero(&m->base) || o->oid < OID_FIRST_USER || o->oid >= OID_ARRAY_OFFSET ||
         (d->kind == OBJECT_ROUTINE && (d->routine == NULL || has_field_zero(&m->routine->base))) ||
+        (d->kind == OBJECT_OPERATOR && (d->op == NULL || has_field_zero(&m->op->base))) ||
+        (d->kind == OBJECT_CAST && (d->cast == NULL || has_field_zero(&m->cast->base))) ||
         (d->kind == OBJECT_TYPE && (m->type == NULL || !decode_type(a, m->type, &d->type))))
         return status_new(ST_CORRUPT, "descriptor %u (\"%s\") is damaged", o->oid, d->name);
     o->kind = d->kind;

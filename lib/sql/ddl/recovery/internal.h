@@ -74,8 +74,9 @@ uint32_t     descriptor_parent(struct descriptor x);
 
 static inline enum reference_kind parent_kind(struct descriptor x)
 {
-    return x.kind == OBJECT_SCHEMA || x.kind == OBJECT_EXTENSION ? REFERENCE_DATABASE
-                                                                 : REFERENCE_SCHEMA;
+    return x.kind == OBJECT_SCHEMA || x.kind == OBJECT_EXTENSION || x.kind == OBJECT_CAST
+               ? REFERENCE_DATABASE
+               : REFERENCE_SCHEMA;
 }
 
 static inline bool has_rows(struct descriptor x)

@@ -1,6 +1,7 @@
 /* What a single table needs. An object of the same name stands for the old one if it fits. Without one
  * the old object is brought along, unless it has rows or reads some. */
 #include "sql/catalog/builtin/index_class.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/routine.h"
 #include "sql/catalog/rule.h"
@@ -209,6 +210,8 @@ static const char *misfit_of(const struct item *it, struct descriptor now)
         return type_misfit(&old.named->type, &now.named->type);
     if (old.kind == OBJECT_ROUTINE)
         return routine_misfit(old.named->routine, now.named->routine);
+    if (old.kind == OBJECT_OPERATOR)
+        return old.named->op->function == now.named->op->function ? NULL : "has another function";
     if (object_kind_is_named(old.kind) && old.kind != OBJECT_EXTENSION)
         return old.named->number == now.named->number && slice_eq(old.named->data, now.named->data)
                    ? NULL

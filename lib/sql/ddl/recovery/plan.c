@@ -3,6 +3,7 @@
  * Each id that the source defines gets a drawn one, in the same order, unless an object of its name
  * stands for it. One more is drawn for all that the source names without defining it. So an old id
  * never comes to mean a stranger, and a role that is missing here looks like one that was dropped. */
+#include "sql/catalog/operator.h"
 #include "sql/catalog/routine.h"
 #include "sql/ddl/recovery/internal.h"
 
@@ -108,9 +109,13 @@ static void match_labels(struct recovery *r, const struct type_desc *old,
     }
 }
 
-/* That of a routine has the types of its inputs, which must have been matched. */
+/* That of a routine or an operator has the types of its inputs, which must have been matched. */
 static const char *new_key(struct recovery *r, const struct ddl *d, struct descriptor x)
 {
+    if (x.kind == OBJECT_OPERATOR)
+        return operator_key(d->a, x.named->name,
+                            plan_new_id(r, REFERENCE_OBJECT, x.named->op->left_type),
+                            plan_new_id(r, REFERENCE_OBJECT, x.named->op->right_type));
     if (x.kind != OBJECT_ROUTINE)
         return descriptor_name(x);
     struct routine_desc copy = *x.named->routine;
@@ -207,7 +212,7 @@ static status make(struct recovery *r, const struct ddl *d)
     TRY_RETURN(catalog_view_prove(d->v));
     for (int routines = 0; routines <= 1; routines++)
         for (struct item *it = r->items; it < end; it++) {
-            if ((it->old.kind == OBJECT_ROUTINE) != routines)
+            if ((it->old.kind == OBJECT_ROUTINE || it->old.kind == OBJECT_OPERATOR) != routines)
                 continue;
             match(r, d, it);
             choose_use(r, it);

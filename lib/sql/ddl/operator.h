@@ -1,0 +1,29 @@
+/* lib/sql/ddl/operator.h: statements about operators and casts (catalog/operator.h). For lib/sql/ddl only.
+ * SET SCHEMA, OWNER TO and COMMENT are those of named.h. */
+#ifndef LINERA_SQL_DDL_OPERATOR_H
+#define LINERA_SQL_DDL_OPERATOR_H
+
+#include "sql/catalog/operator.h"
+#include "sql/ddl/named.h"
+
+/* ---- operator.c ---- */
+
+status ddl_create_operator(const struct ddl *d, const PgQuery__DefineStmt *s) MUST_CHECK;
+status ddl_alter_operator(const struct ddl *d, const PgQuery__AlterOperatorStmt *s) MUST_CHECK;
+/* DROP OPERATOR and DROP CAST. NO_DATA: the statement is about another kind of object. */
+status operator_drop(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+/* A copy to change and put, for its owner alone. */
+status operator_for_change(const struct ddl *d, const PgQuery__ObjectWithArgs *o,
+                           struct named_desc **out) MUST_CHECK;
+/* Before `n` is put in a schema. DUPLICATE_FUNCTION. */
+status operator_claim_name(const struct ddl *d, const struct named_desc *n) MUST_CHECK;
+
+/* ---- cast.c ---- */
+
+status ddl_create_cast(const struct ddl *d, const PgQuery__CreateCastStmt *s) MUST_CHECK;
+/* The cast between this list of two types, built in or not. UNDEFINED_OBJECT. */
+status cast_find_written(const struct ddl *d, const PgQuery__List *types, uint32_t *oid) MUST_CHECK;
+/* Hold a user's cast exclusively, for the owner of one of its types. *out is a copy to change and put. */
+status cast_hold(const struct ddl *d, uint32_t oid, struct named_desc **out) MUST_CHECK;
+
+#endif
