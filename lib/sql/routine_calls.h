@@ -4,8 +4,10 @@
 
 #include "sql/context.h"
 
+struct cursor_rows;
 struct fn_call;
-struct language; /* routine/language.h */
+struct trigger_series; /* catalog/trigger.h */
+struct language;       /* routine/language.h */
 
 /* As upkeep.table: functions run as upkeep.owner, and nothing else changes. For the actions of foreign
  * keys. */
@@ -18,7 +20,7 @@ struct routine_state {
     uint64_t              unnamed_cursors;
 };
 
-/* All but the first two MAY_YIELD. */
+/* All but the first two and spool_new() MAY_YIELD. */
 struct routine_calls {
     /* NULL: this version cannot run the language. */
     const struct language *(*language)(uint32_t oid);
@@ -33,6 +35,16 @@ struct routine_calls {
     status (*call_trigger)(struct sql_context *c, uint32_t function_oid, uint32_t table_oid,
                            const struct trigger_call *trigger, struct arena *a, datum *out,
                            bool *null);
+    /* Fire an AFTER trigger for as many rows as its function only inserts rows by one statement. These
+     * become one INSERT. */
+    status (*call_series)(struct sql_context *c, const struct trigger_call *trigger,
+                          struct trigger_series *series);
+
+    /* A spool keeps what triggers will read: byte strings by their position, beyond work_mem in a
+     * temporary file. It ends with `owner`. *out is borrowed until the next call. */
+    struct cursor_rows *(*spool_new)(struct sql_context *c, struct arena *owner);
+    status (*spool_add)(struct cursor_rows *spool, slice bytes);
+    status (*spool_get)(struct cursor_rows *spool, uint64_t position, slice *out);
 };
 
 #endif

@@ -178,6 +178,13 @@ void txn_defer_begin(struct txn *t)
     t->defer_depth++;
 }
 
+/* It comes from a nested statement, and may have gained a context since. */
+static bool is_known_failure(const struct txn *t, status st)
+{
+    return t->batches != NULL && !st_ok(st) && !st_ok(t->batches->failure) &&
+           status_code(st) == status_code(t->batches->failure);
+}
+
 status txn_defer_end(struct txn *t, status st)
 {
     status earlier = STATUS_OK;
@@ -188,7 +195,7 @@ status txn_defer_end(struct txn *t, status st)
          status_code(st) == ST_CANCELLED)) {
         st = st_ok(st) ? txn_check(t) : st;
         empty_queue(t->batches, st);
-    } else {
+    } else if (!is_known_failure(t, st)) {
         earlier = txn_settle(t);
     }
     t->defer_depth--;

@@ -51,6 +51,12 @@ status txn_freshen_snapshot(struct txn *t)
     return txn_advance_if_unchanged(t, &has_changed);
 }
 
+void txn_suspend_writes(struct txn *t)
+{
+    t->was_writer |= !t->read_only;
+    t->read_only = true;
+}
+
 /* ---- unshared writes ---- */
 
 /* Whether one prefix covers the key `start` and, unless it is empty, all up to `end`. */
@@ -82,7 +88,7 @@ status txn_admit_write(struct txn *t, slice start, slice end)
 {
     if (UNLIKELY(t->unshared != NULL) && is_unshared(t, start, end))
         return STATUS_OK;
-    if (t->read_only)
+    if (t->read_only && !t->nesting.may_write)
         return status_new(ST_READ_ONLY_TRANSACTION, "cannot write in a read-only transaction");
     t->has_shared_writes = true;
     return STATUS_OK;

@@ -25,6 +25,10 @@ status MAY_YIELD txn_take_lasting_snapshot(struct txn *t) MUST_CHECK;
 /* SERIALIZABLE: move a snapshot that has been used up to now, if all that was read is unchanged. */
 status MAY_YIELD txn_freshen_snapshot(struct txn *t) MUST_CHECK;
 
+/* Make the transaction read-only, although it may have written, or may write again. Its reads still
+ * need their proof. */
+void txn_suspend_writes(struct txn *t);
+
 /* ---- unshared writes ---- */
 
 /* Declare that the keys which begin with `prefix` (copied) hold nothing that other sessions read in

@@ -23,6 +23,7 @@ void nest_end_command(struct txn *t)
     txn_cursor_close(view);
     t->nesting.own_view = NULL;
     t->nesting.first_seq = 0;
+    t->nesting.may_write = false;
     t->nested_count = t->nesting.first_span;
 }
 
@@ -61,6 +62,7 @@ status txn_nest_begin(struct txn *t, bool shares_view, struct txn_nest *out)
         TRY_RETURN(txn_keep_view(t, &t->nesting.own_view));
     if (t->nesting.first_seq == 0)
         t->nesting.first_seq = t->seq;
+    t->nesting.may_write |= !t->read_only;
     *out = (struct txn_nest){.outer = t->nesting,
                              .view = t->view != NULL ? t->view : t->nesting.own_view,
                              .span_count = t->nested_count,

@@ -12,6 +12,7 @@ struct txn_nesting {
     uint32_t           first_seq;  /* the statement's own, once it has had nested ones; else 0 */
     size_t             first_span; /* where its entries begin among the spans of nested writes */
     struct txn_cursor *own_view;   /* kept for a statement that has none; ends with its command */
+    bool may_write; /* it continues to, also if a nested one makes the transaction read-only */
 };
 
 /* The outer statement, put aside. */

@@ -7,7 +7,8 @@ bool txn_tracks_reads(const struct txn *t)
     /* Reads need no proof if the transaction never moves to another timestamp. */
     if (t->certainty != TXN_UNCERTAIN && t->system->uncertainty)
         return true; /* it moves for tables that are newer than the snapshot */
-    return t->limit_ts > t->read_ts || (t->isolation == TXN_SERIALIZABLE && !t->read_only);
+    return t->limit_ts > t->read_ts ||
+           (t->isolation == TXN_SERIALIZABLE && (!t->read_only || t->was_writer));
 }
 
 void txn_note_point(struct txn *t, struct readset *reads, slice key)

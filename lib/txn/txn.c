@@ -40,7 +40,7 @@ static hlc_ts lowest_commit(void *ctx)
         const struct txn *t = CONTAINER_OF(it, struct txn, link);
 
         if (t->isolation == TXN_SERIALIZABLE && t->read_ts != 0 &&
-            (!t->read_only || t->has_shared_writes))
+            (!t->read_only || t->has_shared_writes || t->was_writer))
             lowest = MIN(lowest, MAX(t->read_ts, t->floor_ts));
     }
     return lowest != HLC_TS_MAX ? lowest : 0;

@@ -135,6 +135,7 @@ struct txn {
     size_t             loose_cursor_count;
     bool               is_loose;
     bool               has_shared_writes;
+    bool               was_writer; /* txn_suspend_writes() */
     struct private_span *unshared;
     /* adaptive.c */
     struct txn_trace    *trace;  /* NULL: not followed */

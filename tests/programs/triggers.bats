@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load common
 load cluster
+load dialogue
 
 setup() { export LINERA_CLUSTER; }
 
@@ -83,4 +84,54 @@ AUDITED='create table item (k int primary key, v int check (v < 100)); create ta
        create trigger add_index before update on parent for each row execute function add_index()"
     run -1 q 'update parent set i = i + 10'
     [[ $output == *'cannot CREATE INDEX "child" because it is being used by active queries'* ]]
+}
+
+@test "the inserts of an audit trigger travel in batches, and name the row that fails" {
+    three_nodes
+    lead_from 1
+    calls() { curl -s "http://$(field_of 2 http)/metrics" | awk "$CALLS"; }
+    on 1 "$AUDITED"
+    local before made
+    before=$(calls)
+    on 2 'set linera.shipping = off; insert into item select g, 1 from generate_series(1, 2000) g' 60s
+    made=$(($(calls) - before))
+    echo "$made calls"
+    [ "$made" -lt 150 ]
+    on 1 'insert into audit values (2050)'
+    run -1 on 2 'set linera.shipping = off; insert into item select g, 1 from generate_series(2001, 2100) g'
+    [[ $output == *'(k)=(2050) already exists'*'PL/pgSQL function audit() line 1 at SQL statement'* ]]
+    [ "$(on 3 'select count(*) from audit')" = 2001 ]
+}
+
+@test "the rows that wait for AFTER triggers need not fit into memory" {
+    start_node "$BATS_TEST_TMPDIR/store" --sql-memory 16MiB
+    q "create table wide (k int primary key, t text); create sequence turn; create table seen (rows int, size bigint);
+       create function in_turn() returns trigger language plpgsql as 'begin assert new.k = nextval(''turn''); return null; end';
+       create function total() returns trigger language plpgsql as
+           'begin insert into seen select count(*), sum(length(t)) from added; return null; end';
+       create trigger in_turn after insert on wide for each row execute function in_turn();
+       create trigger total after insert on wide referencing new table as added execute function total()"
+    q "insert into wide select g, repeat('x', 10000) from generate_series(1, 2000) g"
+    [ "$(q 'select *, (select last_value from turn) from seen')" = '2000|20000000|2000' ]
+}
+
+@test "deferred triggers of READ COMMITTED do not fail beside writers at other nodes, and fire once" {
+    three_nodes
+    on 1 "create table c (k int primary key, v int); insert into c select generate_series(1, 90), 0; create table p (k int); create table log (n int);
+          create function look() returns trigger language plpgsql as
+              'begin insert into log values (1); perform sum(v) from c; return null; end';
+          create constraint trigger look after insert on p initially deferred for each row execute function look()"
+    local node range http
+    http=http://$(field_of 1 http)
+    for node in 2 3; do
+        range=$(linera-admin range split c $((30 * node - 30)) -F json --http "$http" | jq .range.id)
+        until_true 30 linera-admin range lease "$range" --to "$node" --http "$http"
+    done
+    cd "$BATS_TEST_TMPDIR"
+    echo 'update c set v = v + 1 where k % 30 = 1;' >write.sql
+    echo 'begin; insert into p values (1); commit; begin; insert into p values (2); set constraints all immediate; commit;' |
+        sed 's/; */;\n/g' >check.sql
+    PGOPTIONS='-c default_transaction_isolation=read\ committed' client_of 2 run -0 pgbench -n --random-seed 1 -c 4 -t 50 -f write.sql -f check.sql
+    [[ $output == *'processed: 200/200'* ]]
+    [ "$(on 3 'select count(*) = (select count(*) from p) from log')" = t ]
 }

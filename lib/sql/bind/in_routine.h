@@ -59,5 +59,10 @@ status bind_support_function(struct sql_context *c, struct arena *a, PgQuery__No
 /* If the call is of a SQL function whose body is one expression, and that can stand in its place, replace
  * *e. The statement has been authorized. */
 status inline_call(struct sql_context *c, struct arena *a, struct expr **e) MUST_CHECK;
+/* The same for the set-returning SQL functions in the FROM clauses of a statement that is bound, and not
+ * yet authorized. */
+status inline_sets(struct sql_context *c, struct arena *a, struct query *q) MUST_CHECK;
+/* Whether `st`, which is borrowed, only says that a body cannot be bound. The call gives that error. */
+bool   inlining_may_ignore(status st);
 
 #endif

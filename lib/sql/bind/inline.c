@@ -12,7 +12,7 @@ struct survey {
     size_t nodes;
     size_t uses[FUNCTION_ARGS_MAX];
     bool   may_hide_null; /* a null argument may give a result that is not null */
-    bool   calls_routine;
+    bool   calls_sql;     /* a user's function in SQL, which may be inlined in turn */
 };
 
 static bool survey_node(struct expr **place, void *ctx)
@@ -24,7 +24,7 @@ static bool survey_node(struct expr **place, void *ctx)
     e->location = -1;
     if (e->kind == EXPR_PARAM)
         s->uses[e->param.number - 1]++;
-    s->calls_routine |= f != NULL && f->user != NULL;
+    s->calls_sql |= f != NULL && f->user != NULL && f->user->routine->language == OID_LANGUAGE_SQL;
     s->may_hide_null |= e->kind == EXPR_CALL ? !f->strict
                                              : e->kind != EXPR_PARAM && e->kind != EXPR_CONST &&
                                                    e->kind != EXPR_CAST && e->kind != EXPR_NOT;
@@ -115,13 +115,13 @@ static int rank_of(enum volatility v)
     return v == VOLATILITY_IMMUTABLE ? 0 : v == VOLATILITY_STABLE ? 1 : 2;
 }
 
-/* A body that calls other routines stays, so that neither recursion nor growth needs a limit. */
+/* A body that calls other functions in SQL stays, so that neither recursion nor growth needs a limit. */
 static bool may_replace(const struct expr *call, struct expr *body)
 {
     const struct function *f = call->call.fn;
     struct survey          s = {0};
 
-    if (!survey_node(&body, &s) || s.calls_routine || (f->strict && s.may_hide_null) ||
+    if (!survey_node(&body, &s) || s.calls_sql || (f->strict && s.may_hide_null) ||
         rank_of(expr_volatility(body)) > rank_of(f->volatility))
         return false;
     for (size_t i = 0; i < call->call.arg_count; i++) {
@@ -147,6 +147,12 @@ static bool substitute(struct expr **e, void *ctx)
         return expr_walk_children(*e, substitute, ctx);
     *e = expr_copy(s->a, s->call->call.args[(*e)->param.number - 1]);
     return true;
+}
+
+bool inlining_may_ignore(status st)
+{
+    return !st_ok(st) && strchr("0234", status_sqlstate(st)[0]) != NULL &&
+           strncmp(status_sqlstate(st), "40", 2) != 0 && strncmp(status_sqlstate(st), "08", 2) != 0;
 }
 
 status inline_call(struct sql_context *c, struct arena *a, struct expr **e)

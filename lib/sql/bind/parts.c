@@ -4,6 +4,7 @@
 #include "sql/catalog/types.h"
 #include "sql/types/array.h"
 #include "sql/types/container.h"
+#include "sql/types/user.h"
 
 /* ---- subscripts ---- */
 
@@ -261,6 +262,9 @@ void describe_whole_row(struct binder *b, const struct table_ref *t, struct expr
         e->list.names = names;
     else if (t->table != NULL && relation_row_type(t->table) != 0)
         e->type = relation_row_type(t->table);
+    else if (t->kind == TABLE_REF_FUNCTION && !t->with_ordinality && t->function_items->unpacks &&
+             row_type_relation(t->function->type) != 0)
+        e->type = t->function->type;
     else
         e->column.names = names;
 }

@@ -1,6 +1,7 @@
 #include "sql/bind/trigger.h"
 
 #include "sql/bind/bind_internal.h"
+#include "sql/routine_calls.h"
 #include "sql/types/record.h"
 
 /* ---- WHEN ---- */
@@ -222,7 +223,8 @@ static status next_transition_row(struct fn_call *call, void **cursor, const dat
         return STATUS_NO_DATA;
     *cursor = (void *)(uintptr_t)(at + 1);
     out_nulls[0] = false;
-    return arena_try_copy(call->arena, table->rows[at], &out[0].s);
+    TRY_RETURN(call->context->routines->spool_get(table->spool, at, &out[0].s));
+    return arena_try_copy(call->arena, out[0].s, &out[0].s);
 }
 
 static struct expr *transition_call(struct arena *a, const struct trigger_call *g, bool is_new)

@@ -224,6 +224,21 @@ status user_aggregate_new(struct binder *b, const struct function *f, const uint
     return STATUS_OK;
 }
 
+static bool is_compatible_family(uint32_t type)
+{
+    return strncmp(type_by_oid(type)->name, "anycompatible", strlen("anycompatible")) == 0;
+}
+
+/* Whether an input of a fixed type decides what the polymorphic input at `position` must be. */
+static bool is_decided(const struct function *f, const uint32_t *types, size_t position)
+{
+    for (size_t i = 0; i < f->arg_count; i++)
+        if (!type_is_polymorphic(types[i]) && type_is_polymorphic(f->arg_types[i]) &&
+            is_compatible_family(f->arg_types[i]) == is_compatible_family(f->arg_types[position]))
+            return true;
+    return false;
+}
+
 /* Polymorphic types are tried as their stand-ins. A result that is one stays polymorphic. */
 status bind_support_function(struct sql_context *c, struct arena *a, PgQuery__Node *const *name,
                              size_t name_count, const uint32_t *types, size_t count,
@@ -239,7 +254,8 @@ status bind_support_function(struct sql_context *c, struct arena *a, PgQuery__No
     for (size_t i = 0; i < count; i++) {
         uint32_t declared = (*out)->arg_types[i];
 
-        if (type_is_polymorphic(types[i]) && !type_is_polymorphic(declared) && declared != OID_ANY)
+        if (type_is_polymorphic(types[i]) && declared != OID_ANY &&
+            (!type_is_polymorphic(declared) || is_decided(*out, types, i)))
             return status_new(ST_UNDEFINED_FUNCTION, "function %s does not take the type %s",
                               function_shown_name(*out), type_text(&b, types[i]));
         is_open |= type_is_polymorphic(types[i]);

@@ -13,9 +13,9 @@ bool second_release_may_run(const struct catalog_view *v)
  * citext without a function, and those of ICU collations stand in no text. */
 bool second_release_lacks_function(uint32_t oid)
 {
-    static const uint32_t added[] = {817,  1291, 2849, 2852, 3330, 3354, 3752, 3753, 3820, 3821,
-                                     3830, 5029, 5030, 5031, 6342, 6343, 6428, 6429, 6430, 9920,
-                                     9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
+    static const uint32_t added[] = {817,  1291, 2849, 2852, 3330, 3354, 3752, 3753, 3808, 3820,
+                                     3821, 3830, 5029, 5030, 5031, 6342, 6343, 6428, 6429, 6430,
+                                     9920, 9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
 
     for (size_t i = 0; i < ARRAY_LEN(added); i++)
         if (added[i] == oid)

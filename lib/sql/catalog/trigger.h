@@ -5,6 +5,7 @@
 
 #include "sql/catalog/rule.h"
 
+struct cursor_rows;
 struct frame;        /* routine/language.h */
 struct record_shape; /* types/record.h */
 
@@ -64,10 +65,10 @@ const char *trigger_timing_name(unsigned type);
 const char *trigger_level_name(unsigned type);
 const char *trigger_event_name(unsigned event);
 
-/* The rows of a transition table, as packed records. */
+/* The rows of a transition table, as packed records in a spool (sql/routine_calls.h). */
 struct transition_rows {
-    size_t count, capacity;
-    slice *rows;
+    uint64_t            count;
+    struct cursor_rows *spool; /* NULL before the first row */
 };
 
 /* One firing. All is borrowed for the call. */
@@ -82,6 +83,15 @@ struct trigger_call {
     slice                         old_row, new_row;    /* packed; empty: there is none */
     const struct transition_rows *old_rows, *new_rows; /* NULL unless the trigger names them */
     const struct frame *frame; /* the call that may read these tables; its language sets it */
+};
+
+/* Firings of a row trigger that follow each other, and differ only in their rows. */
+struct trigger_series {
+    size_t count;
+    struct trigger_rows {
+        slice old_row, new_row;
+    } * rows;
+    size_t done; /* the first so many have fired; the others have had no effect */
 };
 
 #endif

@@ -4,6 +4,7 @@
 #include "sql/ddl/by_row.h"
 
 #include "sql/catalog/policy.h"
+#include "sql/catalog/routine.h"
 #include "sql/system/statistics_object.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/uses.h"
@@ -39,6 +40,19 @@ static status refuse_rules(const struct table_desc *of, const struct table_desc 
     return STATUS_OK;
 }
 
+static status refuse_routine(const struct ddl *d, const struct named_desc *n,
+                             const struct table_desc *t, int16_t number)
+{
+    for (size_t i = 0; n->kind == OBJECT_ROUTINE && i < n->need_count; i++)
+        if (n->needs[i].oid == t->oid && n->needs[i].column == number)
+            return status_detail(
+                status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "cannot alter type of a column used by a function or procedure"),
+                "function %s depends on column \"%s\"", routine_signature(d->v, d->a, n),
+                t->columns[number - 1].name);
+    return STATUS_OK;
+}
+
 status column_refuse_readers(const struct ddl *d, const struct table_desc *t, int16_t number)
 {
     struct descriptors        users = catalog_users_of(d->v, d->a, t->oid);
@@ -64,6 +78,8 @@ status column_refuse_readers(const struct ddl *d, const struct table_desc *t, in
                                "cannot alter type of a column used by a view or rule"),
                     "rule _RETURN on view %s depends on column \"%s\"", tables[i]->name,
                     t->columns[number - 1].name);
+    for (size_t i = 0; i < users.named_count; i++)
+        TRY_RETURN(refuse_routine(d, users.named[i], t, number));
     return STATUS_OK;
 }
 

@@ -20,6 +20,9 @@ struct rules {
     bool                not_null;
     size_t              count, capacity;
     struct rule        *items;
+    /* A check may call a function that checks the same domain, and a compiled one serves one call. */
+    bool                is_running;
+    struct rules       *deeper; /* the copy for that case; NULL: there is none yet */
 };
 
 static bool value_to_slot(struct expr **e, void *ctx)
@@ -58,15 +61,16 @@ static status add_rules(struct rules *r, uint32_t type)
     return STATUS_OK;
 }
 
-static status find_rules(struct sql_context *c, uint32_t type, const struct rules **out)
+static status find_rules(struct sql_context *c, uint32_t type, struct rules **out)
 {
     struct arena *a;
     void        **memo;
-    struct rules *r;
+    struct rules *r, *running = NULL;
 
     TRY_RETURN(catalog_view_prove(c->catalog));
     memo = catalog_domain_memo(c->catalog, type, &a);
-    r = *memo;
+    for (r = *memo; r != NULL && r->is_running; r = r->deeper)
+        running = r;
     if (r == NULL || r->version != catalog_version(c->catalog) || r->context.c != c) {
         r = ARENA_NEW(a, struct rules);
         r->version = catalog_version(c->catalog);
@@ -74,7 +78,10 @@ static status find_rules(struct sql_context *c, uint32_t type, const struct rule
         r->context =
             (struct eval_context){.c = c, .arena = a, .batch_rows = 1, .changes_settings = true};
         TRY_RETURN(add_rules(r, type));
-        *memo = r;
+        if (running != NULL)
+            running->deeper = r;
+        else
+            *memo = r;
     }
     *out = r;
     return STATUS_OK;
@@ -84,7 +91,7 @@ static status check_domain(struct sql_context *c, const struct type *t, datum v,
 {
     SCOPED(arena) struct arena *a = NULL;
     const struct eval_row       row = {.values = &v, .nulls = &null};
-    const struct rules         *r = NULL;
+    struct rules               *r = NULL;
 
     TRY_RETURN(sql_check_stack(c)); /* a check may cast to its own domain */
     TRY_RETURN(sql_turn(c));        /* or twice to the domain below, which doubles the work */
@@ -95,10 +102,14 @@ static status check_domain(struct sql_context *c, const struct type *t, datum v,
         return status_new(ST_NOT_NULL_VIOLATION, "domain %s does not allow null values",
                           catalog_type_format(c->catalog, a, t->oid, -1));
     for (size_t i = 0; i < r->count; i++) {
-        datum holds;
-        bool  is_unknown;
+        datum  holds;
+        bool   is_unknown;
+        status st;
 
-        TRY_RETURN(eval_one(r->items[i].condition, &row, a, &holds, &is_unknown));
+        r->is_running = true;
+        st = eval_one(r->items[i].condition, &row, a, &holds, &is_unknown);
+        r->is_running = false;
+        TRY_RETURN(st);
         if (!is_unknown && !holds.b)
             return status_new(ST_CHECK_VIOLATION,
                               "value for domain %s violates check constraint \"%s\"",

@@ -186,7 +186,7 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
         }
         TRY_RETURN(table_get_row_for(o->tables[i], &keys->values[at].s, strength_of(l->strength),
                                      wait_of(l->wait), false, o->op.rows, &o->rows[i], &row));
-        *take = row.found;
+        *take = row.found && !row.by_nested; /* its own function has replaced that version */
         has_changed |= row.changed;
     }
     return *take && has_changed ? look_again(o, at, take) : STATUS_OK;

@@ -1,4 +1,6 @@
 /* Whether the runs of an INSERT can become one insert when their parameters are known in advance. */
+#include "sql/exec/series.h"
+
 #include "sql/exec/ahead.h"
 #include "sql/write/write.h"
 #include "txn/adaptive.h"
@@ -36,20 +38,30 @@ static bool is_one_row(const struct plan_node *n)
     return n->kind == PLAN_RESULT && n->left == NULL && n->filter == NULL && n->result.gate == NULL;
 }
 
-bool execution_suits_series(struct execution *x)
+bool plan_is_plain_insert(const struct plan *p)
 {
-    const struct plan_node  *root = x->plan->root;
+    const struct plan_node  *root = p->root;
     const struct table_desc *d;
 
     if (root->kind != PLAN_MODIFY || root->modify->kind != QUERY_INSERT ||
-        root->modify->on_conflict != NULL || root->modify->layout->desc->trigger_count > 0 ||
-        !is_one_row(root->left))
-        return false;
-    if (x->plan->subplan_count > 0 || x->plan->query->companion_count > 0 ||
-        x->eval.needs_own_turn || modify_has_effects(x->root) || !modify_is_far(x->root))
+        root->modify->on_conflict != NULL || !is_one_row(root->left) || p->subplan_count > 0 ||
+        p->query->companion_count > 0)
         return false;
     d = root->modify->layout->desc;
-    if (txn_note_locked_row(x->c->txn, d->oid).level != GUARD_NONE) /* its writers must queue */
-        return false;
-    return !references_itself(d) && !has_changing_check(root->modify->write);
+    return d->trigger_count == 0 && !table_is_partitioned(d) && !references_itself(d) &&
+           !has_changing_check(root->modify->write);
+}
+
+bool execution_joins_rows(struct execution *x)
+{
+    uint32_t table = x->plan->root->modify->layout->desc->oid;
+
+    return !x->eval.needs_own_turn && !modify_has_effects(x->root) &&
+           txn_note_locked_row(x->c->txn, table).level ==
+               GUARD_NONE; /* or its writers must queue */
+}
+
+bool execution_suits_series(struct execution *x)
+{
+    return plan_is_plain_insert(x->plan) && modify_is_far(x->root) && execution_joins_rows(x);
 }

@@ -179,6 +179,8 @@ size_t op_rows_to_come(const struct op *op)
 
 /* ---- functions in FROM ---- */
 
+enum { FUNCTION_BATCH_SIZE_MAX = 1 << 20 };
+
 /* One function, and where its values go. */
 struct function_source {
     struct eval       *scalar; /* a function that returns one value */
@@ -393,9 +395,9 @@ static status functions_row(struct function_op *o, size_t at)
 static status function_next(struct op *op, const struct batch **out)
 {
     struct function_op *o = (struct function_op *)op;
-    size_t              n = 0;
+    size_t              n = 0, bytes_max = arena_size(op->rows) + FUNCTION_BATCH_SIZE_MAX;
 
-    while (!o->done && n < op->x->eval.batch_rows) {
+    while (!o->done && n < op->x->eval.batch_rows && arena_size(op->rows) < bytes_max) {
         status st = functions_row(o, n);
 
         o->done = st == STATUS_NO_DATA;

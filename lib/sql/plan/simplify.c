@@ -263,9 +263,7 @@ static bool inline_function(struct simplify_walk *w, struct expr **e)
     if (w->lv->p->c->settings.no_rewrites)
         return false;
     w->st = inline_call(w->lv->p->c, w->lv->p->a, e);
-    if (!st_ok(w->st) && strchr("0234", status_sqlstate(w->st)[0]) != NULL &&
-        strncmp(status_sqlstate(w->st), "40", 2) != 0 &&
-        strncmp(status_sqlstate(w->st), "08", 2) != 0) {
+    if (inlining_may_ignore(w->st)) {
         st_clear(w->st);
         w->st = STATUS_OK;
     }

@@ -179,6 +179,7 @@ status pl_parse_assignment(struct pl_parser *p, struct pl_statement *s)
         s->value = pl_new_sql(p, NESTED_ASSIGNMENT, pl_text_since(p, first), first);
         s->value->source.target_names = names;
     }
+    s->value->source.assigned = s->assigned.field == NULL ? s->assigned.variable + 1 : 0;
     return pl_expect(p, ";");
 }
 

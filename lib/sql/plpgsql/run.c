@@ -18,16 +18,25 @@ status pl_run_statements(struct pl_run *r, const struct pl_statement *s)
         r->statement = s;
         arena_reset(r->scratch);
         TRY_RETURN(handlers[s->kind](r, s));
+        if (r->layout_version != 0)
+            TRY_RETURN(pl_follow_types(r));
     }
     return STATUS_OK;
 }
 
 status pl_run_assign(struct pl_run *r, const struct pl_statement *s)
 {
-    struct value v;
+    const struct pl_variable *declared = &r->program->variables[s->assigned.variable];
+    struct value              v;
 
+    r->has_assigned = false;
     TRY_RETURN(pl_value(r, s->value, &v));
-    return pl_assign(r, &s->assigned, v);
+    if (r->has_assigned)
+        return STATUS_OK;
+    if (declared->is_slice || v.null || v.type != declared->type || declared->typmod >= 0)
+        return pl_assign(r, &s->assigned, v);
+    pl_lend(r, s->assigned.variable, v.datum, false);
+    return STATUS_OK;
 }
 
 /* ---- blocks ---- */
@@ -69,6 +78,8 @@ static status run_handler(struct pl_run *r, const struct pl_statement *s,
                               status_sqlstate(error)));
     TRY_RETURN(
         pl_assign_text(r, &(struct pl_place){.variable = s->block.sqlerrm}, status_message(error)));
+    if (r->layout_version != 0)
+        TRY_RETURN(pl_follow_types(r));
     return pl_run_statements(r, h->body);
 }
 

@@ -16,11 +16,23 @@ struct pl_fields {
     bool                      *nulls;
 };
 
+/* The fields that a composite type had when the value of a variable was packed. */
+struct pl_layout {
+    const struct record_shape *shape;   /* NULL: the value has no such type */
+    uint64_t                   version; /* of the catalog */
+    struct arena              *arena;   /* holds a shape that is not borrowed; may be NULL */
+};
+
 /* A variable in one call. Its value lies in `bytes`, or is borrowed for the whole call. */
 struct pl_cell {
     struct value     value;
     struct buf       bytes;
     struct pl_fields fields;
+    struct pl_layout layout;
+    struct pl_array *array;    /* its elements, unpacked; or NULL */
+    unsigned         searches; /* for an element in the packed value */
+    const void      *lender;   /* the loop whose rows `fields` can take as they are; or NULL */
+    bool             is_stale; /* `array` or `fields` has the value, and value.datum an older one */
 };
 
 /* An error whose handler is running. */
@@ -43,8 +55,10 @@ struct pl_run {
     const struct pl_statement *left; /* what FLOW_EXIT or FLOW_CONTINUE is for */
     const struct pl_caught    *caught;
     uint64_t                   row_count;
-    bool                       knows_checks; /* the next two are read from the settings */
-    enum pl_check              too_many_rows, uneven_rows;
+    bool     has_assigned;   /* the expression of an assignment has done it itself */
+    uint64_t layout_version; /* that of the catalog which they follow, plus 1; 0: there are none */
+    bool     knows_checks;   /* the next two are read from the settings */
+    enum pl_check too_many_rows, uneven_rows;
 };
 
 typedef status pl_run_fn(struct pl_run *r, const struct pl_statement *s);
@@ -77,6 +91,14 @@ status pl_assign_text(struct pl_run *r, const struct pl_place *place, const char
 status pl_assign_row(struct pl_run *r, const struct pl_targets *to,
                      const struct result_column *columns, const struct value *values, size_t count)
     MUST_CHECK;
+/* The same for a row of the loop `lender`, which stays borrowed until pl_pack(). */
+status pl_lend_fields(struct pl_run *r, const struct pl_targets *to, const void *lender,
+                      const struct result_column *columns, const struct batch *b, size_t at,
+                      size_t count) MUST_CHECK;
+/* Make cell.value current. */
+status pl_pack(struct pl_run *r, int variable) MUST_CHECK;
+/* After a statement: if it has altered the type of a row variable, give that the new fields. */
+status pl_follow_types(struct pl_run *r) MUST_CHECK;
 /* The fields of a packed record, in r->scratch. */
 status pl_unpack(struct pl_run *r, slice record, struct value **out, size_t *count) MUST_CHECK;
 /* The place behind a slot of pl_variables. */
@@ -84,6 +106,14 @@ struct pl_place pl_place_of_slot(const struct pl_program *p, int slot);
 /* Do what a setting says about a doubtful use; `st` is taken over. */
 status          pl_complain(struct pl_run *r, enum pl_check check, status st) MUST_CHECK;
 void            pl_read_checks(struct pl_run *r);
+
+/* ---- in_place.c: changes of arrays and strings that do not copy the rest ---- */
+
+/* For nested_variables. */
+bool   pl_specialize(void *frame, struct nested_simple *s);
+/* In r->scratch. */
+status pl_array_pack(struct pl_run *r, const struct pl_array *array, slice *out) MUST_CHECK;
+void   pl_array_forget(struct pl_cell *cell);
 
 /* ---- run_sql.c: values last as long as r->scratch, or until a variable changes ---- */
 

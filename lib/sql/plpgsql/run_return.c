@@ -90,9 +90,12 @@ static status return_outputs(struct pl_run *r)
     struct value              *outputs = ARENA_ARRAY(r->scratch, struct value, desc->arg_count);
     size_t                     count = 0;
 
-    for (size_t i = 0; i < desc->arg_count; i++)
-        if (arg_is_output(&desc->args[i]))
-            outputs[count++] = r->cells[i].value;
+    for (size_t i = 0; i < desc->arg_count; i++) {
+        if (!arg_is_output(&desc->args[i]))
+            continue;
+        TRY_RETURN(pl_pack(r, (int)i));
+        outputs[count++] = r->cells[i].value;
+    }
     if (count == 1 && desc->kind != ROUTINE_PROCEDURE)
         return return_value(r, outputs[0]);
     ASSERT(r->f->result_shape != NULL && r->f->result_shape->count == count);

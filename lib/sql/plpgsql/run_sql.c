@@ -257,23 +257,33 @@ status pl_run_call(struct pl_run *r, const struct pl_statement *s)
 
 /* ---- FOR over a query ---- */
 
-static status assign_from_batch(struct pl_run *r, const struct pl_statement *s,
-                                const struct nested_loop *loop, const struct batch *b, size_t at)
+/* The variable may borrow from the batch, and must outlive it. */
+static status run_batch(struct pl_run *r, const struct pl_statement *s,
+                        const struct nested_loop *loop, const struct batch *b, bool *again)
 {
     size_t                      count;
     const struct result_column *columns = nested_loop_columns(loop, &count);
-    struct value               *values = ARENA_ARRAY(r->scratch, struct value, count);
+    status                      st = STATUS_OK, packed;
 
-    for (size_t i = 0; b != NULL && i < count; i++)
-        values[i] = (struct value){b->columns[i].values[at], b->columns[i].nulls[at],
-                                   columns[i].type, columns[i].typmod};
-    return pl_assign_row(r, &s->into, columns, b != NULL ? values : NULL, count);
+    for (size_t i = 0; st_ok(st) && *again && i < batch_live_count(b); i++) {
+        st = pl_lend_fields(r, &s->into, loop, columns, b, batch_live_row(b, i), count);
+        if (st_ok(st))
+            st = pl_run_round(r, s, again);
+    }
+    packed = s->into.is_row ? pl_pack(r, s->into.places->variable) : STATUS_OK;
+    if (st_ok(st))
+        return packed;
+    st_clear(packed);
+    return st;
 }
 
 static status run_rows(struct pl_run *r, const struct pl_statement *s, struct nested_loop *loop)
 {
-    bool again = true, found = false;
+    size_t                      count;
+    const struct result_column *columns = nested_loop_columns(loop, &count);
+    bool                        again = true, found = false;
 
+    r->cells[s->into.places->variable].lender = NULL; /* an earlier loop may have had its address */
     while (again) {
         const struct batch *b;
         status              st = nested_loop_next(loop, &b);
@@ -281,14 +291,11 @@ static status run_rows(struct pl_run *r, const struct pl_statement *s, struct ne
         if (st == STATUS_NO_DATA)
             break;
         TRY_RETURN(st);
-        for (size_t i = 0; again && i < batch_live_count(b); i++) {
-            found = true;
-            TRY_RETURN(assign_from_batch(r, s, loop, b, batch_live_row(b, i)));
-            TRY_RETURN(pl_run_round(r, s, &again));
-        }
+        found |= batch_live_count(b) > 0;
+        TRY_RETURN(run_batch(r, s, loop, b, &again));
     }
     pl_set_found(r, found);
-    return found ? STATUS_OK : assign_from_batch(r, s, loop, NULL, 0);
+    return found ? STATUS_OK : pl_assign_row(r, &s->into, columns, NULL, count);
 }
 
 status pl_run_for_query(struct pl_run *r, const struct pl_statement *s)

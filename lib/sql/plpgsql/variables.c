@@ -13,6 +13,10 @@ void pl_cells_new(struct pl_run *r)
         const struct pl_variable *v = &r->program->variables[i];
 
         r->cells[i].value = (struct value){.null = true, .type = v->type, .typmod = v->typmod};
+        if (v->shape == NULL)
+            continue;
+        r->layout_version = r->program->catalog_version + 1;
+        r->cells[i].layout = (struct pl_layout){v->shape, r->program->catalog_version, NULL};
     }
 }
 
@@ -22,6 +26,8 @@ void pl_cells_free(struct pl_run *r)
         if (r->cells[i].bytes.heap != NULL)
             buf_deinit(&r->cells[i].bytes);
         arena_free(r->cells[i].fields.arena);
+        arena_free(r->cells[i].layout.arena);
+        pl_array_forget(&r->cells[i]);
     }
 }
 
@@ -36,6 +42,7 @@ void pl_lend_row(struct pl_run *r, int variable, const struct record_shape *shap
     pl_lend(r, variable, (datum){.s = row}, row.size == 0);
     r->cells[variable].value.type = shape->type;
     r->cells[variable].fields.shape = shape;
+    r->cells[variable].layout = (struct pl_layout){shape, r->program->catalog_version, NULL};
 }
 
 void pl_set_found(struct pl_run *r, bool found)
@@ -70,6 +77,7 @@ static status store(struct pl_run *r, int variable, struct value v)
     const struct pl_variable *declared = &r->program->variables[variable];
     struct pl_cell           *cell = &r->cells[variable];
     bool                      is_slice = declared->is_slice;
+    status                    st;
 
     if (v.null && declared->is_not_null)
         return status_new(ST_NULL_NOT_ALLOWED,
@@ -80,9 +88,36 @@ static status store(struct pl_run *r, int variable, struct value v)
         cell->value.typmod = v.typmod;
         is_slice = type_by_oid(v.type)->datum_kind == DATUM_SLICE;
     }
-    cell->fields.is_current = false;
+    cell->fields.is_current = cell->is_stale = false;
+    cell->lender = NULL;
     pl_lend(r, variable, v.datum, v.null);
-    return is_slice && !v.null ? copy_bytes(r, cell, v.datum.s) : STATUS_OK;
+    st = is_slice && !v.null ? copy_bytes(r, cell, v.datum.s) : STATUS_OK;
+    pl_array_forget(cell);
+    return st;
+}
+
+/* Without room the value is lost. */
+status pl_pack(struct pl_run *r, int variable)
+{
+    struct pl_cell   *cell = &r->cells[variable];
+    struct pl_fields *fields = &cell->fields;
+    slice             packed;
+    status            st;
+
+    if (!cell->is_stale)
+        return STATUS_OK;
+    st = cell->array != NULL ? pl_array_pack(r, cell->array, &packed)
+                             : record_build_shaped(r->scratch, fields->shape, fields->values,
+                                                   fields->nulls, &packed);
+    fields->is_current = cell->is_stale = false;
+    cell->value.null = !st_ok(st);
+    if (st_ok(st))
+        st = copy_bytes(r, cell, packed);
+    if (!st_ok(st)) {
+        cell->lender = NULL;
+        pl_array_forget(cell);
+    }
+    return st;
 }
 
 static status convert(struct pl_run *r, uint32_t type, int32_t typmod, struct value *v)
@@ -247,6 +282,24 @@ static status find_field(struct pl_run *r, struct pl_place *place, struct pl_fie
 
 /* ---- assigning ---- */
 
+static status note_layout(struct pl_run *r, struct pl_layout *layout, uint32_t type)
+{
+    uint64_t version = catalog_version(r->f->c->catalog);
+
+    if (layout->shape != NULL && layout->shape->type == type && layout->version == version)
+        return STATUS_OK;
+    layout->shape = NULL;
+    if (type == OID_RECORD)
+        return STATUS_OK;
+    if (layout->arena == NULL)
+        layout->arena = arena_new(arena_heap(r->f->arena), arena_account(r->f->arena));
+    arena_reset(layout->arena);
+    layout->version = version;
+    if (r->layout_version == 0)
+        r->layout_version = version + 1;
+    return record_shape_of(r->f->c, layout->arena, type, &layout->shape);
+}
+
 /* `record` has the fields of the variable's type, if that is not record. */
 static status store_record(struct pl_run *r, int variable, slice record, bool null)
 {
@@ -263,7 +316,7 @@ static status store_record(struct pl_run *r, int variable, slice record, bool nu
         cell->value.type = view.type;
     if (null)
         cell->fields.shape = NULL;
-    return STATUS_OK;
+    return null ? STATUS_OK : note_layout(r, &cell->layout, view.type);
 }
 
 static status assign_field(struct pl_run *r, struct pl_place place, struct value v)
@@ -438,6 +491,123 @@ status pl_assign_row(struct pl_run *r, const struct pl_targets *to,
     return STATUS_OK;
 }
 
+/* ---- the rows of a loop ---- */
+
+static bool takes_as_they_are(const struct pl_variable *v, const struct record_shape *shape,
+                              const struct result_column *columns, size_t count)
+{
+    if (shape->count != count || (v->type != OID_RECORD && v->type != shape->type))
+        return false;
+    for (size_t i = 0; i < count; i++)
+        if (shape->types[i] != columns[i].type ||
+            (shape->typmods[i] >= 0 && shape->typmods[i] != columns[i].typmod))
+            return false;
+    return true;
+}
+
+/* The first row is assigned, which gives the variable its shape. */
+status pl_lend_fields(struct pl_run *r, const struct pl_targets *to, const void *lender,
+                      const struct result_column *columns, const struct batch *b, size_t at,
+                      size_t count)
+{
+    int               variable = to->places->variable;
+    struct pl_cell   *cell = &r->cells[variable];
+    struct pl_fields *fields = &cell->fields;
+    struct value     *values;
+
+    if (to->is_row && cell->lender == lender) {
+        for (size_t i = 0; i < count; i++) {
+            fields->values[i] = b->columns[i].values[at];
+            fields->nulls[i] = b->columns[i].nulls[at];
+        }
+        fields->is_current = cell->is_stale = true;
+        return STATUS_OK;
+    }
+    values = ARENA_ARRAY(r->scratch, struct value, count);
+    for (size_t i = 0; i < count; i++)
+        values[i] = (struct value){b->columns[i].values[at], b->columns[i].nulls[at],
+                                   columns[i].type, columns[i].typmod};
+    TRY_RETURN(pl_assign_row(r, to, columns, values, count));
+    if (!to->is_row)
+        return STATUS_OK;
+    TRY_RETURN(fields_of(r, variable, &fields));
+    if (takes_as_they_are(&r->program->variables[variable], fields->shape, columns, count))
+        cell->lender = lender;
+    return STATUS_OK;
+}
+
+/* ---- types that change ---- */
+
+static bool has_same_fields(const struct record_shape *a, const struct record_shape *b)
+{
+    return a->count == b->count &&
+           memcmp(a->numbers, b->numbers, a->count * sizeof *a->numbers) == 0 &&
+           memcmp(a->types, b->types, a->count * sizeof *a->types) == 0;
+}
+
+/* New fields are null. */
+static status repack(struct pl_run *r, int variable, const struct record_shape *now)
+{
+    struct pl_cell            *cell = &r->cells[variable];
+    const struct record_shape *before = cell->layout.shape;
+    datum                     *values = ARENA_ARRAY(r->scratch, datum, now->count + 1);
+    bool                      *nulls = ARENA_ARRAY(r->scratch, bool, now->count + 1);
+    struct value              *old;
+    size_t                     count;
+    slice                      record;
+
+    TRY_RETURN(pl_unpack(r, cell->value.datum.s, &old, &count));
+    memset(nulls, true, now->count);
+    for (size_t i = 0, k = 0; i < now->count && count == before->count; i++) {
+        while (k < count && before->numbers[k] < now->numbers[i])
+            k++;
+        if (k == count || before->numbers[k] != now->numbers[i] || old[k].null)
+            continue;
+        TRY_RETURN(convert(r, now->types[i], now->typmods[i], &old[k]));
+        values[i] = old[k].datum;
+        nulls[i] = old[k].null;
+    }
+    TRY_RETURN(record_build_shaped(r->scratch, now, values, nulls, &record));
+    return copy_bytes(r, cell, record);
+}
+
+static status follow_type(struct pl_run *r, int variable)
+{
+    struct pl_cell            *cell = &r->cells[variable];
+    uint32_t                   type = cell->layout.shape->type;
+    const struct record_shape *now;
+    status                     st;
+
+    TRY_RETURN(pl_pack(r, variable));
+    st = record_shape_of(r->f->c, r->scratch, type, &now);
+    if (status_code(st) == ST_UNDEFINED_OBJECT || (st_ok(st) && now == NULL)) { /* it is dropped */
+        st_clear(st);
+        return STATUS_OK;
+    }
+    TRY_RETURN(st);
+    cell->lender = NULL;
+    cell->fields.is_current = false;
+    if (cell->value.null)
+        return STATUS_OK;
+    cell->fields.shape = NULL; /* its names may have changed */
+    if (!has_same_fields(cell->layout.shape, now))
+        TRY_RETURN(repack(r, variable, now));
+    return note_layout(r, &cell->layout, type);
+}
+
+status pl_follow_types(struct pl_run *r)
+{
+    uint64_t version = catalog_version(r->f->c->catalog);
+
+    if (r->layout_version == version + 1)
+        return STATUS_OK;
+    r->layout_version = version + 1;
+    for (int i = 0; (size_t)i < r->program->variable_count; i++)
+        if (r->cells[i].layout.shape != NULL)
+            TRY_RETURN(follow_type(r, i));
+    return STATUS_OK;
+}
+
 /* ---- for SQL ---- */
 
 struct pl_place pl_place_of_slot(const struct pl_program *p, int slot)
@@ -524,6 +694,8 @@ static status read_slot(void *frame, int slot, struct value *out)
     struct pl_fields *fields;
 
     if ((size_t)slot < r->program->variable_count) {
+        if (UNLIKELY(r->cells[slot].is_stale))
+            TRY_RETURN(pl_pack(r, slot));
         *out = r->cells[slot].value;
         return STATUS_OK;
     }
@@ -535,4 +707,5 @@ static status read_slot(void *frame, int slot, struct value *out)
     return STATUS_OK;
 }
 
-const struct nested_variables pl_variables = {{find_by_name, find_by_number}, read_slot};
+const struct nested_variables pl_variables = {
+    {find_by_name, find_by_number}, read_slot, pl_specialize};

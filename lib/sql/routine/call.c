@@ -2,6 +2,7 @@
 #include "env/env.h"
 #include "sql/access/access.h"
 #include "sql/bind/collate.h"
+#include "sql/catalog/trigger.h"
 #include "sql/exec/cursor_rows.h"
 #include "sql/routine/internal.h"
 
@@ -158,6 +159,20 @@ status routine_call_trigger(struct sql_context *c, uint32_t function_oid, uint32
     *out = result.value;
     *null = result.null;
     return STATUS_OK;
+}
+
+status routine_call_series(struct sql_context *c, const struct trigger_call *trigger,
+                           struct trigger_series *series)
+{
+    struct invocation  call = {.trigger = trigger, .series = series};
+    struct routine_use use = {.oid = trigger->trigger->function_oid,
+                              .table_oid = trigger->trigger->oid};
+
+    series->done = 0;
+    TRY_RETURN(cache_routine(c, &use, &call.routine));
+    if (call.routine->desc->returns_set || txn_is_read_only(c->txn))
+        return STATUS_OK;
+    return frame_run(c, &call, &(struct frame_result){0});
 }
 
 /* ---- CALL ---- */

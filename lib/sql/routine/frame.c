@@ -211,6 +211,8 @@ status frame_nest(struct frame *f)
 {
     struct frame_private *p = f->private;
 
+    if (UNLIKELY(p->recording != NULL))
+        return recording_give_up(p->recording);
     if (p->has_nest || !p->needs_nest)
         return STATUS_OK;
     TRY_RETURN(txn_nest_begin(f->c->txn, p->is_read_only, &p->nest));
@@ -351,25 +353,25 @@ static void clean_up(struct frame *f)
 }
 
 /* A deferred trigger would fire with the rights of the role that has started the work on the table. */
-static status call_body(struct frame *f)
+static status call_body(struct frame *f, struct trigger_series *series)
 {
     const struct deferred_checks *deferred = f->private->is_restricted ? f->c->deferred : NULL;
     size_t                        count = deferred != NULL ? deferred_checks_count(deferred) : 0;
 
-    TRY_RETURN(f->routine->private->language->call(f));
+    TRY_RETURN(series != NULL ? recording_run(f, series) : f->routine->private->language->call(f));
     if (deferred != NULL && deferred_has_trigger_since(deferred, count))
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "cannot fire deferred trigger within security-restricted operation");
     return STATUS_OK;
 }
 
-static status run_body(struct frame *f, struct outside *outside)
+static status run_body(struct frame *f, struct trigger_series *series, struct outside *outside)
 {
     status st;
 
     TRY_RETURN(take_role(f, outside));
     TRY_RETURN(take_settings(f, outside));
-    st = call_body(f);
+    st = call_body(f, series);
     ASSERT(f->private->mark_count == 0 || !st_ok(st));
     clean_up(f);
     if (outside->has_settings)
@@ -394,6 +396,8 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
 
     if (!st_ok(st))
         return status_hint(st, "A function or a trigger may be calling itself without end.");
+    if (f.outer != NULL && UNLIKELY(f.outer->private->recording != NULL))
+        return recording_give_up(f.outer->private->recording);
     r->private->references++;
     if (f.outer != NULL) {
         p.is_restricted = f.outer->private->is_restricted;
@@ -411,7 +415,7 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     c->trigger = call->trigger != NULL ? call->trigger : c->trigger;
     st = sql_turn(c);
     if (st_ok(st))
-        st = run_body(&f, &outside);
+        st = run_body(&f, call->series, &outside);
     c->frame = f.outer;
     c->upkeep = outside.upkeep;
     c->variables = outside.variables;
@@ -501,5 +505,10 @@ void frame_notice(struct frame *f, const char *severity, status st)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(f->arena), f->c->account);
 
+    if (UNLIKELY(f->private->recording != NULL)) {
+        st_clear(recording_give_up(f->private->recording));
+        st_clear(st);
+        return;
+    }
     f->c->notice(f->c, severity, status_context(st, "%s", frame_context(f, a)));
 }

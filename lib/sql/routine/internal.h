@@ -9,6 +9,8 @@
 #include "txn/nest.h"
 
 struct cursor_rows;
+struct integer_code;
+struct recording;
 
 /* ---- cache.c: what a context keeps, for one version of the catalog ---- */
 
@@ -75,7 +77,9 @@ struct quick {
     bool               is_immutable;    /* with all that it calls */
     bool               calls_stable;    /* a user's function that reads in its caller's view */
     bool               calls_immutable; /* a user's function that should read nothing */
-    struct quick_copy *free;
+    const bool *is_unread; /* by parameter: the language has replaced all its uses; or NULL */
+    const struct integer_code *integers; /* NULL: it has other values too */
+    struct quick_copy         *free;
 };
 
 /* Takes `planned` or `arena` over; `e` has its collations. */
@@ -89,6 +93,17 @@ void             quick_give_back(struct quick *q, struct quick_copy *copy);
 /* Gives the copy back, also after an error. *out lies in `a`, a parameter or the expression. */
 status MAY_YIELD quick_compute(struct quick *q, struct quick_copy *copy, struct arena *a,
                                struct value *out) MUST_CHECK;
+
+/* ---- integers.c: expressions over integers and booleans ---- */
+
+/* In `a`; NULL: it is no such expression. Its value gets `result_type` if that is an integer's. */
+const struct integer_code *integers_compile(struct arena *a, const struct expr *e,
+                                            const struct bind_variables *variables,
+                                            uint32_t                     result_type);
+/* False if anything is unusual, such as a null or an overflow: the general way has the answer. */
+bool MAY_YIELD             integers_compute(const struct integer_code     *code,
+                                            const struct nested_variables *reader, void *self,
+                                            struct value *out);
 
 /* ---- frame.c ---- */
 
@@ -106,6 +121,7 @@ struct frame_private {
     size_t               mark_count;
     struct undo_mark     first_mark;
     struct frame_result *result;
+    struct recording    *recording; /* the call may have no effect but on this; or NULL */
 };
 
 /* Where a call leaves what it returns. */
@@ -124,6 +140,7 @@ struct invocation {
     const struct trigger_call *trigger;
     const struct record_shape *query_shape; /* the column list of the query; NULL: none */
     bool                       is_statement, may_commit; /* CALL or DO */
+    struct trigger_series     *series;
 };
 
 /* Switch role and settings, run the body, and clean up behind it. */
@@ -135,6 +152,16 @@ status MAY_YIELD frame_nest(struct frame *f) MUST_CHECK;
 status MAY_YIELD frame_step(struct frame *f) MUST_CHECK;
 /* Before anything is bound. */
 void             frame_follow_settings(struct frame *f);
+
+/* ---- series.c: the firings of a trigger whose inserts become one ---- */
+
+/* In place of the call of the body. */
+status MAY_YIELD recording_run(struct frame *f, struct trigger_series *firings) MUST_CHECK;
+/* In place of running a statement. */
+status MAY_YIELD recording_add(struct frame *f, struct nested *n, struct nested_run *run)
+    MUST_CHECK;
+/* In place of any other effect. The error ends the call, which will run again alone. */
+status recording_give_up(struct recording *s) MUST_CHECK;
 
 /* ---- nested.c ---- */
 
@@ -152,6 +179,7 @@ struct nested {
     size_t                         param_count;
     uint32_t                       result_type;
     int32_t                        result_typmod;
+    int                            assigned;
     struct quick                  *quick;      /* NULL: it is not known to be simple */
     bool                           is_complex; /* it has proved not to be */
     struct nested                 *before;     /* the earlier statements of a dynamic text; owned */
@@ -173,6 +201,12 @@ status MAY_YIELD nested_bind(struct sql_context *c, struct frame *f, struct nest
 /* Take the step of a planned statement, and open it. After an error too, the caller ends the runner. */
 status MAY_YIELD nested_open(struct frame *f, struct nested *n, bool copies_values,
                              struct runner *r) MUST_CHECK;
+/* The same up to the opening. The plan is n->prepared->planned. */
+status MAY_YIELD nested_plan(struct frame *f, struct nested *n, bool copies_values,
+                             struct runner *r) MUST_CHECK;
+/* Borrow the values of the plan's variables. *fits false: one has another type than it was made for. */
+status MAY_YIELD nested_read(struct frame *f, struct nested *n, const struct planned *p,
+                             datum *values, bool *nulls, bool *fits) MUST_CHECK;
 /* *is_simple false: nothing has run. */
 status MAY_YIELD nested_try_simple(struct frame *f, struct nested *n, struct arena *a,
                                    struct value *out, bool *is_simple) MUST_CHECK;

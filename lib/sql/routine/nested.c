@@ -23,7 +23,8 @@ static struct nested *nested_new(struct sql_context *c, const struct nested_sour
                          .prepared = p,
                          .reader = source->variables,
                          .result_type = source->result_type,
-                         .result_typmod = source->result_typmod};
+                         .result_typmod = source->result_typmod,
+                         .assigned = source->assigned};
     if (source->variables != NULL) {
         n->variables = (struct bind_variables){.finder = &source->variables->finder,
                                                .scope = source->scope,
@@ -196,7 +197,8 @@ static status read_param(void *frame, int slot, struct value *out)
     return STATUS_OK;
 }
 
-static const struct nested_variables dynamic_variables = {{no_name, param_by_number}, read_param};
+static const struct nested_variables dynamic_variables = {{no_name, param_by_number},
+                                                          .read = read_param};
 
 static struct nested *dynamic_new(struct sql_context *c, const struct value *params, size_t count)
 {
@@ -325,7 +327,8 @@ static bool has_shape(struct frame *f, const struct value *v, const struct recor
 /* *fits false: a variable has another type than the statement was bound for. A fresh binding trusts the
  * shapes that it was just told. */
 static status read_variables(struct frame *f, struct nested *n, const struct bind_variables *bound,
-                             bool is_fresh, datum *values, bool *nulls, bool *fits)
+                             const bool *is_unread, bool is_fresh, datum *values, bool *nulls,
+                             bool *fits)
 {
     void *self = self_for(f, n);
 
@@ -334,6 +337,8 @@ static status read_variables(struct frame *f, struct nested *n, const struct bin
         const struct variable *v = &bound->used[i];
         struct value           value;
 
+        if (is_unread != NULL && is_unread[i])
+            continue;
         TRY_RETURN(n->reader->read(self, v->slot, &value));
         *fits =
             value.type == v->type && (v->typmod < 0 || value.typmod == v->typmod || is_fresh) &&
@@ -368,7 +373,13 @@ static status give_values(struct frame *f, struct nested *n, const struct planne
                           struct runner *r, bool *fits)
 {
     runner_alloc_params(r, p->variables != NULL ? p->variables->count : 0);
-    return read_variables(f, n, p->variables, is_fresh, r->params, r->param_nulls, fits);
+    return read_variables(f, n, p->variables, NULL, is_fresh, r->params, r->param_nulls, fits);
+}
+
+status nested_read(struct frame *f, struct nested *n, const struct planned *p, datum *values,
+                   bool *nulls, bool *fits)
+{
+    return read_variables(f, n, p->variables, NULL, false, values, nulls, fits);
 }
 
 static status check_writes(const struct frame *f, const struct nested *n, const struct planned *p)
@@ -387,7 +398,7 @@ static status check_writes(const struct frame *f, const struct nested *n, const 
     return STATUS_OK;
 }
 
-status nested_open(struct frame *f, struct nested *n, bool copies_values, struct runner *r)
+status nested_plan(struct frame *f, struct nested *n, bool copies_values, struct runner *r)
 {
     struct sql_context *c = f->c;
     struct prepared    *p = n->prepared;
@@ -412,6 +423,12 @@ status nested_open(struct frame *f, struct nested *n, bool copies_values, struct
     for (size_t i = 0; i < p->planned->table_count; i++)
         facts_note_relation(c, p->planned->table_oids[i], p->planned->table_is_written[i]);
     n->variables.frame = self_for(f, n); /* other values may need another plan */
+    return STATUS_OK;
+}
+
+status nested_open(struct frame *f, struct nested *n, bool copies_values, struct runner *r)
+{
+    TRY_RETURN(nested_plan(f, n, copies_values, r));
     return runner_open(r);
 }
 
@@ -429,6 +446,28 @@ static bool is_current(struct sql_context *c, const struct planned *p)
 {
     return p->settings == c->settings.generation && p->role == c->user_oid &&
            p->version == catalog_version(c->catalog);
+}
+
+static bool note_read(struct expr **e, void *is_unread)
+{
+    if ((*e)->kind == EXPR_PARAM)
+        ((bool *)is_unread)[(*e)->param.number - 1] = false;
+    return expr_walk_children(*e, note_read, is_unread);
+}
+
+static void specialize(struct frame *f, struct nested *n, struct planned *bound)
+{
+    struct quick        *q = n->quick;
+    struct nested_simple s = {bound->arena, bound->query->targets[0].expr, bound->variables->used,
+                              n->assigned};
+    bool                *is_unread;
+
+    q->integers = integers_compile(s.arena, s.expr, bound->variables, n->result_type);
+    if (n->reader->specialize == NULL || !n->reader->specialize(self_for(f, n), &s))
+        return;
+    q->expr = s.expr;
+    q->is_unread = is_unread = memset(arena_alloc(s.arena, q->param_count), true, q->param_count);
+    (void)note_read(&s.expr, is_unread);
 }
 
 /* n->quick stays NULL if it is not simple. */
@@ -452,6 +491,8 @@ static status bind_simple(struct frame *f, struct nested *n)
     }
     bound->uses_catalog = catalog_view_is_proved(f->c->catalog);
     n->quick = quick_new(bound, NULL, bound->query->targets[0].expr, bound->query->param_count);
+    if (bound->variables != NULL)
+        specialize(f, n, bound);
     return STATUS_OK;
 }
 
@@ -476,7 +517,10 @@ static status try_quick(struct frame *f, struct nested *n, bool is_fresh, struct
 
     TRY_RETURN(prepare_for_calls(f, q));
     TRY_RETURN(quick_take(f->c, q, &copy));
-    st = read_variables(f, n, q->planned->variables, is_fresh, copy->params, copy->nulls, fits);
+    st = UNLIKELY(f->private->recording != NULL) && copy->context.effects > 0
+             ? recording_give_up(f->private->recording)
+             : read_variables(f, n, q->planned->variables, q->is_unread, is_fresh, copy->params,
+                              copy->nulls, fits);
     if (st_ok(st) && *fits)
         return quick_compute(q, copy, a, out);
     quick_give_back(q, copy);
@@ -518,13 +562,23 @@ static status value_by_plan(struct frame *f, struct nested *n, struct arena *a, 
     return STATUS_OK;
 }
 
-status nested_value(struct frame *f, struct nested *n, struct arena *a, struct value *out)
+static NOINLINE status general_value(struct frame *f, struct nested *n, struct arena *a,
+                                     struct value *out)
 {
     bool is_simple;
 
     TRY_RETURN(nested_try_simple(f, n, a, out, &is_simple));
-    if (!is_simple)
-        TRY_RETURN(value_by_plan(f, n, a, out));
-    return n->result_type != 0 ? nested_convert(f, a, n->result_type, n->result_typmod, out)
-                               : STATUS_OK;
+    return is_simple ? STATUS_OK : value_by_plan(f, n, a, out);
+}
+
+status nested_value(struct frame *f, struct nested *n, struct arena *a, struct value *out)
+{
+    const struct quick *q = n->quick;
+
+    if (q == NULL || q->integers == NULL || !is_current(f->c, q->planned) ||
+        !integers_compute(q->integers, n->reader, self_for(f, n), out))
+        TRY_RETURN(general_value(f, n, a, out));
+    if (n->result_type == 0 || (out->type == n->result_type && n->result_typmod < 0))
+        return STATUS_OK;
+    return nested_convert(f, a, n->result_type, n->result_typmod, out);
 }

@@ -27,12 +27,23 @@ enum nested_form {
     NESTED_ASSIGNMENT,
 };
 
+/* An expression that needs no plan, as it is bound. */
+struct nested_simple {
+    struct arena          *arena;
+    struct expr           *expr;
+    const struct variable *used;     /* by parameter */
+    int                    assigned; /* as in nested_source */
+};
+
 /* All callbacks get frame->self of the call that runs the statement. */
 struct nested_variables {
     struct variable_finder finder;
     /* The value and the type that a slot has now. It is borrowed until the statement has ended, or its
      * loop or cursor is open. */
     status (*read)(void *frame, int slot, struct value *out);
+    /* May replace parts of the expression by calls of its own functions, which find the variables
+     * through sql_context.frame. Returns whether it has. May be NULL. */
+    bool (*specialize)(void *frame, struct nested_simple *s);
 };
 
 struct nested_source {
@@ -46,6 +57,7 @@ struct nested_source {
     uint32_t                       result_type;
     int32_t                        result_typmod;
     size_t target_names; /* NESTED_ASSIGNMENT: how many names v has: 1 to 3 */
+    int    assigned;     /* the slot of the variable that gets the value, plus 1; 0: none */
 };
 
 /* Parse it; the catalog is not asked. *out lives as long as `r`. A position in an error counts in

@@ -212,6 +212,8 @@ static status check_unchanged(struct sql_context *c, const struct tables_in_use 
 
 static status need_host(const struct frame *f)
 {
+    if (f->private->recording != NULL)
+        return recording_give_up(f->private->recording);
     return f->c->host != NULL
                ? STATUS_OK
                : status_new(ST_FEATURE_NOT_SUPPORTED,
@@ -302,7 +304,9 @@ static status run_one(struct frame *f, struct nested *n, struct nested_run *run)
     if (nested_node(n) == NULL)
         return STATUS_OK;
     f->private->running = n;
-    st = statement_is_plannable(nested_node(n)) ? run_planned(f, n, run) : run_utility(f, n, run);
+    st = UNLIKELY(f->private->recording != NULL)  ? recording_add(f, n, run)
+         : statement_is_plannable(nested_node(n)) ? run_planned(f, n, run)
+                                                  : run_utility(f, n, run);
     f->private->running = around;
     return nested_blame(n, st);
 }

@@ -3,9 +3,11 @@
  * In a cluster a statement may find a commit that its snapshot should perhaps include, when rows that it
  * has read at another node have changed too. Clients of READ COMMITTED do not expect 40001, and replay.c
  * cannot help them: their earlier statements would read other rows. So the statement has a mark of
- * its own, and runs again with a snapshot that has heard all clocks. */
+ * its own, and runs again with a snapshot that has heard all clocks. So do deferred triggers. */
 #include "sql/session/session_internal.h"
+#include "sql/session/repeat.h"
 #include "sql/statement/retry.h"
+#include "sql/write/trigger.h"
 #include "txn/exempt.h"
 
 struct start {
@@ -20,32 +22,48 @@ static bool may_go_back(struct sql_session *s, const struct start *at, const str
            !s->context.touched_outside && s->sink->rewind(s->sink, at->sink_mark);
 }
 
-static status MAY_YIELD go_back(struct sql_session *s, struct portal *x, const struct start *at,
-                                struct retry *retry)
+/* Each statement of a function takes a snapshot of its own, so all of them ask the clocks. */
+static status MAY_YIELD go_back(struct sql_session *s, const struct start *at, struct retry *retry)
 {
-    runner_stop(&x->run);
     TRY_RETURN(undo_to(&s->context, &at->mark, UNDO_REPEAT));
     TRY_RETURN(retry_pause(retry, s->server->env));
-    return txn_take_certain_snapshot(s->txn);
+    txn_set_certainty(s->txn, TXN_ASK_CLOCKS);
+    return txn_begin_queries(s->txn);
 }
 
-/* After an error the mark stays: the transaction is rolled back, at least to an earlier one. */
-static status MAY_YIELD run_from_mark(struct sql_session *s, struct portal *x,
-                                      portal_attempt_fn *attempt, uint32_t rows_max,
-                                      bool *suspended)
+/* After an error the mark stays: the transaction is rolled back, at least to an earlier one. `runner` is
+ * the one that `work` uses, or NULL. */
+static status MAY_YIELD run_from_mark(struct sql_session *s, repeat_work_fn *work, void *arg,
+                                      struct runner *runner)
 {
     struct start at = {.sink_mark = s->sink->mark(s->sink)};
     struct retry retry = {0};
     status       st;
 
     TRY_RETURN(undo_set_mark(&s->context, UNDO_REPEAT, &at.mark));
-    while (!st_ok(st = attempt(s, x, rows_max, suspended))) {
-        if (!may_go_back(s, &at, &retry, st))
-            return st;
+    while (!st_ok(st = work(s, arg)) && may_go_back(s, &at, &retry, st)) {
         st_clear(st);
-        TRY_RETURN(go_back(s, x, &at, &retry));
+        if (runner != NULL)
+            runner_stop(runner);
+        if (!st_ok(st = go_back(s, &at, &retry)))
+            break;
     }
-    return undo_release(&s->context, &at.mark);
+    txn_set_certainty(s->txn, TXN_UNCERTAIN);
+    return st_ok(st) ? undo_release(&s->context, &at.mark) : st;
+}
+
+struct attempt {
+    struct portal     *portal;
+    portal_attempt_fn *run;
+    uint32_t           rows_max;
+    bool              *suspended;
+};
+
+static status attempt_portal(struct sql_session *s, void *attempt)
+{
+    const struct attempt *a = attempt;
+
+    return a->run(s, a->portal, a->rows_max, a->suspended);
 }
 
 status repeat_run(struct sql_session *s, struct portal *x, portal_attempt_fn *attempt,
@@ -54,5 +72,14 @@ status repeat_run(struct sql_session *s, struct portal *x, portal_attempt_fn *at
     if (s->is_alone || s->held != NULL || x->run.execution != NULL || s->past.entered != NULL ||
         !txn_may_miss_commits(s->txn))
         return attempt(s, x, rows_max, suspended);
-    return run_from_mark(s, x, attempt, rows_max, suspended);
+    return run_from_mark(s, attempt_portal, &(struct attempt){x, attempt, rows_max, suspended},
+                         &x->run);
+}
+
+status repeat_deferred(struct sql_session *s, repeat_work_fn *work, void *arg)
+{
+    if (s->txn == NULL || s->held != NULL || !txn_may_miss_commits(s->txn) ||
+        !deferred_has_trigger_since(s->context.deferred, 0))
+        return work(s, arg);
+    return run_from_mark(s, work, arg, NULL);
 }

@@ -19,7 +19,11 @@ const struct routine_calls session_routine_calls = {.language = find_language,
                                                     .forget = routines_forget,
                                                     .call = routine_call,
                                                     .call_set = routine_call_set,
-                                                    .call_trigger = routine_call_trigger};
+                                                    .call_trigger = routine_call_trigger,
+                                                    .call_series = routine_call_series,
+                                                    .spool_new = spool_new,
+                                                    .spool_add = spool_add,
+                                                    .spool_get = spool_get};
 
 /* ---- CALL and DO ---- */
 

@@ -3,6 +3,7 @@
 #include "sql/catalog/search.h"
 #include "sql/catalog/trigger.h"
 #include "sql/write/write.h"
+#include "sql/session/repeat.h"
 #include "sql/session/utility.h"
 
 struct named {
@@ -76,6 +77,13 @@ static status add_named(struct named *n, const PgQuery__RangeVar *name)
                : status_new(ST_UNDEFINED_OBJECT, "constraint \"%s\" does not exist", name->relname);
 }
 
+static status set_named(struct sql_session *s, void *named)
+{
+    const struct named *n = named;
+
+    return deferred_checks_set(&s->context, n->oids, n->count, n->defers);
+}
+
 status utility_set_constraints(struct sql_session *s, struct utility_call *u)
 {
     const PgQuery__ConstraintsSetStmt *stmt = u->node->constraints_set_stmt;
@@ -84,5 +92,5 @@ status utility_set_constraints(struct sql_session *s, struct utility_call *u)
     transaction_warn_no_block(s, "SET CONSTRAINTS");
     for (size_t i = 0; i < stmt->n_constraints; i++)
         TRY_RETURN(add_named(&n, stmt->constraints[i]->range_var));
-    return deferred_checks_set(&s->context, n.oids, n.count, n.defers);
+    return repeat_deferred(s, set_named, &n);
 }

@@ -3,7 +3,8 @@
 #include "sql/access/access.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/temporary.h"
-#include "sql/write/write.h"
+#include "sql/write/trigger.h"
+#include "sql/session/repeat.h"
 #include "sql/session/utility.h"
 
 #include <stdio.h>
@@ -13,6 +14,7 @@
 #include "env/env.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/news.h"
+#include "txn/exempt.h"
 #include "txn/ticket.h"
 
 static enum txn_isolation isolation_of(const char *name)
@@ -241,6 +243,21 @@ static void count_and_roll_back(struct sql_session *s)
     transaction_rollback(s);
 }
 
+static status try_checks(struct sql_session *s, void *unused)
+{
+    (void)unused;
+    return deferred_checks_try(&s->context);
+}
+
+static status run_checks(struct sql_session *s)
+{
+    if (!deferred_has_trigger_since(s->context.deferred, 0))
+        return deferred_checks_run(&s->context, s->context.deferred);
+    TRY_RETURN(repeat_deferred(s, try_checks, NULL));
+    deferred_checks_cut(s->context.deferred, 0);
+    return STATUS_OK;
+}
+
 /* A deferred trigger may open cursors, and the functions of a cursor may defer checks. */
 static status finish_cursors_and_checks(struct sql_session *s)
 {
@@ -249,7 +266,7 @@ static status finish_cursors_and_checks(struct sql_session *s)
         past_switch(s, NULL);
         if (deferred_checks_count(s->context.deferred) == 0)
             return STATUS_OK;
-        TRY_RETURN(deferred_checks_run(&s->context, s->context.deferred));
+        TRY_RETURN(run_checks(s));
     }
 }
 
@@ -404,7 +421,10 @@ static status apply_read_only(struct sql_session *s, bool read_only)
         if (s->context.queried)
             return too_late("transaction read-write mode must be set before any query");
     }
-    txn_restore_read_only(s->txn, read_only);
+    if (read_only && (s->context.queried || s->savepoints != NULL || s->context.frame != NULL))
+        txn_suspend_writes(s->txn);
+    else
+        txn_restore_read_only(s->txn, read_only);
     return STATUS_OK;
 }
 
@@ -614,10 +634,6 @@ status utility_release(struct sql_session *s, struct utility_call *u)
     if (p == NULL)
         return savepoint_missing(name);
     TRY_RETURN(undo_release(&s->context, &p->mark));
-    if (!p->read_only && txn_is_read_only(s->txn)) { /* READ ONLY ends with its savepoint */
-        txn_restore_read_only(s->txn, false);
-        settings_force(s->settings, SETTING_TRANSACTION_READ_ONLY, "off");
-    }
     while (s->savepoints != p)
         savepoint_pop(s);
     savepoint_pop(s);

@@ -72,6 +72,20 @@ static void undo_settings(struct sql_context *c, size_t mark)
     settings_rollback_to(c->session->settings, mark);
 }
 
+static size_t mark_writable(struct sql_context *c)
+{
+    return c->session->txn != NULL && !txn_is_read_only(c->session->txn);
+}
+
+/* READ ONLY ends with its savepoint, or with the block of a routine, also if these succeed. */
+static void restore_writable(struct sql_context *c, size_t was_writable)
+{
+    if (was_writable == 0 || !txn_is_read_only(c->session->txn))
+        return;
+    txn_restore_read_only(c->session->txn, false);
+    settings_force(c->session->settings, SETTING_TRANSACTION_READ_ONLY, "off");
+}
+
 static size_t mark_sequences(struct sql_context *c)
 {
     sequence_remember(c->sequences);
@@ -112,6 +126,7 @@ static const struct undo_part parts[] = {
     /* A restored role is looked up in the catalog, so this follows the writes. At the end that must
      * wait for the view to close, and a commit keeps them: see settings_end_transaction(). */
     {TO_A_MARK | UNDO_ERROR, mark_settings, .undo = undo_settings},
+    {UNDO_ROLLBACK_TO, mark_writable, restore_writable, .release = restore_writable},
     /* Values of sequences are lost for good, unless nobody has seen them. */
     {UNDO_SERIES, mark_sequences, .undo = undo_sequences},
     /* Later runs of a series follow a repeated one, but not a failed one. */

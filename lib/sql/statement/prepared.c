@@ -5,6 +5,7 @@
 #include "env/env.h"
 #include "env/spans.h"
 #include "sql/bind/current_of.h"
+#include "sql/bind/in_routine.h"
 #include "sql/bind/variables.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/history/past.h"
@@ -128,6 +129,7 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
     TRY_RETURN(bind_statement(c, a, p->node, p->text.data, p->forbids_params ? NULL : &params, &q));
     if (q->param_count > 0 && p->variables == NULL)
         prepared_set_param_types(p, q->param_types, q->param_count);
+    TRY_RETURN(inline_sets(c, a, q));
     planned->query = q;
     /* Authorizing and planning let others run; what they change from here on makes the plan stale. */
     planned->version = catalog_version(c->catalog);

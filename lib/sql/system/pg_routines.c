@@ -166,8 +166,7 @@ static bool is_shown(const struct rows *r, const struct named_desc *n)
            access_has(r->v, r->c->user_oid, ACL_ON_FUNCTION, n->oid, ACL_EXECUTE);
 }
 
-/* The catalog, the schema and the name stand side by side, from `at` on. */
-static void put_place(struct rows *r, size_t at, uint32_t schema, const char *name)
+void row_place(struct rows *r, size_t at, uint32_t schema, const char *name)
 {
     row_text(r, at, r->c->database);
     row_text(r, at + 1, row_schema_name(r, schema));
@@ -185,10 +184,10 @@ static void put_type(struct rows *r, size_t data_type_at, size_t place_at, uint3
              t->element_oid != 0 && t->size == -1        ? "ARRAY"
              : place.schema_oid == OID_SCHEMA_PG_CATALOG ? type_format(r->a, oid, -1)
                                                          : "USER-DEFINED");
-    put_place(r, place_at, place.schema_oid, catalog_type_name(r->v, r->a, oid));
+    row_place(r, place_at, place.schema_oid, catalog_type_name(r->v, r->a, oid));
 }
 
-static const char *specific_name(struct rows *r, const struct named_desc *n)
+const char *routine_specific_name(struct rows *r, const struct named_desc *n)
 {
     return arena_printf(r->a, "%.52s_%u", n->name, n->oid);
 }
@@ -204,8 +203,8 @@ static status routine_row(struct rows *r, const struct named_desc *n)
     if (!is_shown(r, n))
         return STATUS_OK;
     row_begin(r);
-    put_place(r, AT(specific_catalog), n->schema_oid, specific_name(r, n));
-    put_place(r, AT(routine_catalog), n->schema_oid, n->name);
+    row_place(r, AT(specific_catalog), n->schema_oid, routine_specific_name(r, n));
+    row_place(r, AT(routine_catalog), n->schema_oid, n->name);
     row_text(r, AT(routine_type),
              d->kind == ROUTINE_FUNCTION    ? "FUNCTION"
              : d->kind == ROUTINE_PROCEDURE ? "PROCEDURE"
@@ -249,7 +248,7 @@ static status parameter_rows(struct rows *r, const struct named_desc *n)
         if (rows_user_owns(r, n->owner_oid))
             TRY_RETURN(print_routine_default(r->c, r->a, arg, &value));
         row_begin(r);
-        put_place(r, AT(specific_catalog), n->schema_oid, specific_name(r, n));
+        row_place(r, AT(specific_catalog), n->schema_oid, routine_specific_name(r, n));
         row_int(r, AT(ordinal_position), (int64_t)i + 1);
         row_text(r, AT(parameter_mode),
                  !arg_is_output(arg) ? "IN"

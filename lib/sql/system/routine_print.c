@@ -226,6 +226,20 @@ FN(pg_get_function_sqlbody)
     return STATUS_OK;
 }
 
+/* The position counts outputs too. */
+FN(pg_get_function_arg_default)
+{
+    const struct named_desc *n = routine_of(call, args[0]);
+    const char              *text = NULL;
+
+    if (n != NULL && args[1].i >= 1 && (size_t)args[1].i <= n->routine->arg_count)
+        TRY_RETURN(print_routine_default(call->context, call->arena,
+                                         &n->routine->args[args[1].i - 1], &text));
+    *null = text == NULL;
+    out->s = slice_cstr(text != NULL ? text : "");
+    return STATUS_OK;
+}
+
 FN(pg_function_is_visible)
 {
     const struct named_desc *n = routine_of(call, args[0]);

@@ -8,8 +8,11 @@
 
 /* ---- pg_routines.c: behind the rows of the built-in functions ---- */
 
-status routine_proc_rows(struct rows *r) MUST_CHECK;
-status routine_aggregate_rows(struct rows *r) MUST_CHECK;
+status      routine_proc_rows(struct rows *r) MUST_CHECK;
+status      routine_aggregate_rows(struct rows *r) MUST_CHECK;
+/* For information_schema. The catalog, the schema and the name stand side by side, from `at` on. */
+void        row_place(struct rows *r, size_t at, uint32_t schema, const char *name);
+const char *routine_specific_name(struct rows *r, const struct named_desc *n);
 
 /* ---- routine_print.c: results are in `a` ---- */
 

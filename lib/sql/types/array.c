@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/keyenc.h"
+#include "sql/types/array_edit.h"
 #include "sql/types/ops.h"
 #include "sql/types/order.h"
 #include "sql/types/string.h"
@@ -81,6 +82,20 @@ slice array_empty(struct arena *a, const struct type *element)
     memset(p, 0, HEADER_SIZE);
     put_u32le(p, element->oid);
     return slice_make(p, HEADER_SIZE);
+}
+
+slice array_head(struct arena *a, const struct array_view *shape)
+{
+    size_t size = HEADER_SIZE + (size_t)shape->dimensions * DIMENSION_SIZE;
+    char  *p = arena_zalloc(a, size, 1);
+
+    put_u32le(p, shape->element->oid);
+    p[4] = (char)shape->dimensions;
+    for (size_t i = 0; i < shape->dimensions; i++) {
+        put_u32le(p + HEADER_SIZE + i * DIMENSION_SIZE, (uint32_t)shape->lengths[i]);
+        put_u32le(p + HEADER_SIZE + i * DIMENSION_SIZE + 4, (uint32_t)shape->lower[i]);
+    }
+    return slice_make(p, size);
 }
 
 static status shape_count(unsigned dimensions, const size_t *lengths, size_t *out)

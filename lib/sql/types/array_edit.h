@@ -26,4 +26,7 @@ status array_set_element(struct arena *a, slice packed, const int32_t *subscript
 status array_set_slice(struct arena *a, slice packed, const struct array_bounds *bounds,
                        slice source, slice *out) MUST_CHECK;
 
+/* Only what says the shape: array_open() takes it, and array_next() finds no element. */
+slice array_head(struct arena *a, const struct array_view *shape);
+
 #endif

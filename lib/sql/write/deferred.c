@@ -282,14 +282,10 @@ static bool has_due_trigger(const struct sql_context *c, const struct deferred_c
 static status run_due(struct sql_context *c, struct deferred_checks *d, bool all)
 {
     txn_step(c->txn);
-    if (!txn_may_miss_commits(c->txn)) {
-        TRY_RETURN(run_once(c, d, all));
-    } else if (has_due_trigger(c, d, all)) { /* a savepoint cannot take back all that it may do */
-        TRY_RETURN(txn_take_certain_snapshot(c->txn));
-        TRY_RETURN(run_once(c, d, all));
-    } else {
-        TRY_RETURN(run_from_savepoint(c, d, all));
-    }
+    /* A savepoint cannot take back all that a trigger may do. The session repeats those. */
+    TRY_RETURN(txn_may_miss_commits(c->txn) && !has_due_trigger(c, d, all)
+                   ? run_from_savepoint(c, d, all)
+                   : run_once(c, d, all));
     for (size_t i = 0; i < d->count; i++)
         if (is_due(c, &d->items[i], all))
             d->items[i].done_at = d->count;
@@ -307,18 +303,29 @@ status deferred_checks_run(struct sql_context *c, struct deferred_checks *d)
     return st;
 }
 
-status deferred_checks_set(struct sql_context *c, const uint32_t *oids, size_t count, bool deferred)
+static status add_setting(struct sql_context *c, uint32_t oid, bool deferred)
 {
     struct deferred_checks *d = c->deferred;
+    struct deferred        *item;
 
-    for (size_t i = 0; i < (oids != NULL ? count : 1); i++) {
-        struct deferred *item;
+    TRY_RETURN(add_item(d, c->account, &item));
+    item->setting.oid = oid;
+    item->setting.is_deferred = deferred;
+    item->setting.earlier = d->last_setting;
+    d->last_setting = d->count;
+    return STATUS_OK;
+}
 
-        TRY_RETURN(add_item(d, c->account, &item));
-        item->setting.oid = oids != NULL ? oids[i] : 0;
-        item->setting.is_deferred = deferred;
-        item->setting.earlier = d->last_setting;
-        d->last_setting = d->count;
-    }
-    return deferred ? STATUS_OK : run_due(c, d, false);
+/* A cut makes checks wait again if it removes a setting. No constraint has the OID of this one. */
+status deferred_checks_try(struct sql_context *c)
+{
+    TRY_RETURN(add_setting(c, UINT32_MAX, false));
+    return run_due(c, c->deferred, true);
+}
+
+status deferred_checks_set(struct sql_context *c, const uint32_t *oids, size_t count, bool deferred)
+{
+    for (size_t i = 0; i < (oids != NULL ? count : 1); i++)
+        TRY_RETURN(add_setting(c, oids != NULL ? oids[i] : 0, deferred));
+    return deferred ? STATUS_OK : run_due(c, c->deferred, false);
 }

@@ -925,6 +925,17 @@ static status check_gathered(struct write_session *s)
     return s->unchecked != NULL ? check_unchecked(s) : STATUS_OK;
 }
 
+/* Events that are expected end before *unexpected. On one node none is, and a series may pass it. */
+static status run_triggers(struct write_session *s, struct fk_event **e,
+                           struct fk_event **unexpected)
+{
+    if (txn_has_travelled(s->c->txn))
+        return trigger_run_many(e, *unexpected);
+    TRY_RETURN(trigger_run_many(e, NULL));
+    *unexpected = (*e)->next;
+    return STATUS_OK;
+}
+
 static status run_round(struct write_session *s)
 {
     struct fk_event *e = s->events, *unexpected = e;
@@ -937,7 +948,9 @@ static status run_round(struct write_session *s)
         s->depth = e->depth + 1;
         if (e == unexpected)
             TRY_RETURN(fk_expect(s, e, &unexpected));
-        TRY_RETURN(fk_may_wait(e) ? deferred_add(s->c->deferred, e) : fk_run(s, e));
+        TRY_RETURN(fk_may_wait(e)          ? deferred_add(s->c->deferred, e)
+                   : e->kind == FK_TRIGGER ? run_triggers(s, &e, &unexpected)
+                                           : fk_run(s, e));
     }
     s->round = NULL;
     return STATUS_OK;

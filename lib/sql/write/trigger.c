@@ -140,6 +140,8 @@ status trigger_set_open(struct write_target *t)
     struct arena            *a = t->session->a;
     struct trigger_set      *set = ARENA_NEW(a, struct trigger_set);
 
+    if (t->session->packed == NULL)
+        t->session->packed = arena_new(arena_heap(a), arena_account(a));
     set->items = ARENA_ARRAY(a, struct armed, d->trigger_count);
     for (size_t i = 0; i < d->trigger_count; i++)
         if (trigger_is_enabled(c, &d->triggers[i]))
@@ -283,13 +285,11 @@ static status call_builtin(struct sql_context *c, const struct function *fn,
     return st;
 }
 
-/* *out is empty for null. */
-static status fire(struct write_target *t, const struct trigger_event *e, struct arena *a,
-                   slice *out)
+static struct trigger_call begin_call(struct write_target *t, const struct trigger_event *e,
+                                      struct arena *a)
 {
     struct sql_context        *c = t->session->c;
     const struct trigger_desc *g = e->trigger;
-    const struct function     *builtin = function_by_oid(g->function_oid);
     struct trigger_call        call = {.outer = c->trigger,
                                        .trigger = g,
                                        .table = desc_of(t),
@@ -298,8 +298,6 @@ static status fire(struct write_target *t, const struct trigger_event *e, struct
                                        .shape = t->plan->triggers->shape,
                                        .old_row = e->old_row,
                                        .new_row = e->new_row};
-    datum                      result;
-    bool                       null;
 
     if (g->old_table != NULL || g->new_table != NULL) {
         e->group->is_closed = true;
@@ -311,6 +309,20 @@ static status fire(struct write_target *t, const struct trigger_event *e, struct
         call.role = desc_of(t)->owner_oid;
     call.schema_name = arena_strdup(a, call.schema_name);
     t->session->has_fired = true;
+    return call;
+}
+
+/* *out is empty for null. */
+static status fire(struct write_target *t, const struct trigger_event *e, struct arena *a,
+                   slice *out)
+{
+    struct sql_context        *c = t->session->c;
+    const struct trigger_desc *g = e->trigger;
+    const struct function     *builtin = function_by_oid(g->function_oid);
+    struct trigger_call        call = begin_call(t, e, a);
+    datum                      result;
+    bool                       null;
+
     TRY_RETURN(sql_turn(c));
     TRY_RETURN(builtin != NULL ? call_builtin(c, builtin, &call, a, &result, &null)
                                : c->routines->call_trigger(c, g->function_oid, g->oid, &call, a,
@@ -387,23 +399,22 @@ static struct trigger_group *group_for(struct write_target *t, unsigned event)
     return g;
 }
 
-static void queue(struct write_target *t, const struct armed *g, const struct trigger_event *e)
+static status queue(struct write_target *t, const struct armed *g, struct trigger_event *e)
 {
-    struct fk_event *queued = fk_event_new(t, FK_TRIGGER);
-
-    queued->constraint = &g->constraint;
-    queued->trigger = ARENA_NEW(t->session->a, struct trigger_event);
-    *queued->trigger = *e;
-    queued->trigger->trigger = g->desc;
+    e->trigger = g->desc;
+    return trigger_queue(t, &g->constraint, e);
 }
 
 static status keep_row(struct write_target *t, const struct table_row *row, slice *packed,
                        struct transition_rows *to)
 {
-    TRY_RETURN(pack(t, row, t->session->a, packed));
-    ARENA_GROW(t->session->a, to->rows, to->count, to->capacity);
-    to->rows[to->count++] = *packed;
-    return STATUS_OK;
+    struct write_session *s = t->session;
+
+    TRY_RETURN(pack(t, row, s->packed, packed));
+    if (to->spool == NULL)
+        to->spool = s->c->routines->spool_new(s->c, s->a);
+    to->count++;
+    return s->c->routines->spool_add(to->spool, *packed);
 }
 
 static status keep_rows(struct write_target *t, const struct table_row *old,
@@ -431,10 +442,9 @@ static status queue_for_row(struct write_target *t, const struct armed *g,
     TRY_RETURN(applies(t, g, e->event | TRIGGER_ROW | TRIGGER_AFTER, old, row, &fires));
     if (!fires)
         return STATUS_OK;
-    TRY_RETURN(pack(t, old, t->session->a, &e->old_row));
-    TRY_RETURN(pack(t, row, t->session->a, &e->new_row));
-    queue(t, g, e);
-    return STATUS_OK;
+    TRY_RETURN(pack(t, old, t->session->packed, &e->old_row));
+    TRY_RETURN(pack(t, row, t->session->packed, &e->new_row));
+    return queue(t, g, e);
 }
 
 status trigger_note(struct write_target *t, const struct table_row *old,
@@ -443,6 +453,7 @@ status trigger_note(struct write_target *t, const struct table_row *old,
     struct trigger_event e = {.event = event_of(old, row)};
     const struct armed  *g = t->triggers->items, *end = g + t->triggers->count;
 
+    arena_reset(t->session->packed);
     e.group = group_for(t, e.event);
     TRY_RETURN(keep_rows(t, old, row, &e));
     for (; g < end && strcmp(g->desc->name, KEYS_NAME) < 0; g++)
@@ -454,15 +465,24 @@ status trigger_note(struct write_target *t, const struct table_row *old,
     return arena_check(t->session->a);
 }
 
-status trigger_run(const struct fk_event *queued)
+status trigger_fire(struct write_target *t, const struct trigger_event *e)
 {
-    const struct trigger_event *e = queued->trigger;
-    slice                       ignored;
+    slice ignored;
 
     if ((e->trigger->type & TRIGGER_ROW) == 0 && e->end != e->group->ends)
         return STATUS_OK;
-    arena_reset(queued->target->trigger_scratch);
-    return fire(queued->target, e, queued->target->trigger_scratch, &ignored);
+    arena_reset(t->trigger_scratch);
+    return fire(t, e, t->trigger_scratch, &ignored);
+}
+
+status trigger_fire_series(struct write_target *t, const struct trigger_event *e,
+                           struct trigger_series *series)
+{
+    struct trigger_call call;
+
+    arena_reset(t->trigger_scratch);
+    call = begin_call(t, e, t->trigger_scratch);
+    return t->session->c->routines->call_series(t->session->c, &call, series);
 }
 
 /* ---- for each statement ---- */
@@ -507,7 +527,7 @@ static status queue_for_statement(struct write_target *t, unsigned event)
 
         TRY_RETURN(applies(t, g, event | TRIGGER_AFTER | TRIGGER_STATEMENT, NULL, NULL, &fires));
         if (fires)
-            queue(t, g, &e);
+            TRY_RETURN(queue(t, g, &e));
     }
     return STATUS_OK;
 }

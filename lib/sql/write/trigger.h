@@ -31,8 +31,10 @@ status triggers_truncate(struct sql_context *c, const struct table_desc *t, unsi
     MUST_CHECK;
 
 /* Whether the statement has opened the table, or has an event for it. A trigger must then not alter it. */
-bool write_session_uses(const struct write_session *s, uint32_t table_oid);
+bool   write_session_uses(const struct write_session *s, uint32_t table_oid);
 /* Whether a trigger has been deferred since deferred_checks_count() was `count`. */
-bool deferred_has_trigger_since(const struct deferred_checks *d, size_t count);
+bool   deferred_has_trigger_since(const struct deferred_checks *d, size_t count);
+/* As deferred_checks_run(), but nothing is forgotten: going back to an earlier mark lets all wait again. */
+status deferred_checks_try(struct sql_context *c) MUST_CHECK;
 
 #endif

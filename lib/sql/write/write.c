@@ -103,6 +103,8 @@ void write_session_close(struct write_session *s)
     umap_deinit(&s->revised);
     arena_free(s->unchecked_arena);
     s->unchecked_arena = NULL;
+    arena_free(s->packed);
+    s->packed = NULL;
 }
 
 static bool has_fks(const struct table_desc *t)

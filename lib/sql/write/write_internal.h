@@ -1,9 +1,9 @@
-/* lib/sql/write/write_internal.h: shared by write.c, foreign_key.c, rivals.c, trigger.c and deferred.c. */
+/* lib/sql/write/write_internal.h: shared by the files of this folder. */
 #ifndef LINERA_SQL_WRITE_WRITE_INTERNAL_H
 #define LINERA_SQL_WRITE_WRITE_INTERNAL_H
 
 #include "base/hmap.h"
-#include "sql/catalog/catalog.h"
+#include "sql/catalog/trigger.h"
 #include "sql/write/write.h"
 
 enum { CASCADE_DEPTH_MAX = 256 };
@@ -22,6 +22,8 @@ struct trigger_event {
     slice                      old_row, new_row; /* packed; empty: there is none */
     struct trigger_group      *group;
     uint64_t                   end; /* of a statement trigger: which end of its group it is for */
+    /* With a count, it stands for these entries of the session's spool, which have triggers and rows. */
+    uint64_t                   spooled_first, spooled_count;
 };
 
 struct fk_event {
@@ -53,10 +55,11 @@ struct write_target {
     struct arena            *scratch;
     struct trigger_set      *triggers;        /* NULL: none is enabled */
     struct arena            *trigger_scratch; /* NULL: the table has no triggers */
+    size_t                 series_size; /* of the next series of its triggers; 0: none was tried */
     /* rivals.c: changes that wait for their check. */
-    struct exclusion_case   *cases;
-    size_t                   case_count, case_capacity, change_count;
-    struct arena            *case_arena; /* NULL before the first */
+    struct exclusion_case *cases;
+    size_t                 case_count, case_capacity, change_count;
+    struct arena          *case_arena; /* NULL before the first */
 };
 
 struct write_session {
@@ -74,6 +77,13 @@ struct write_session {
     int                   depth;           /* of the cascade being done */
     struct trigger_group *groups;          /* the newest first */
     bool                  has_fired; /* a trigger may have written what reads do not see yet */
+
+    /* The events of row triggers (trigger_queue.c). */
+    struct arena       *packed;    /* the rows of the change at hand; NULL: no table has triggers */
+    size_t              kept_size; /* of the events that are in memory */
+    struct cursor_rows *spool;     /* the others; NULL: there are none */
+    uint64_t            spool_count;
+    struct fk_event    *spooling; /* stands for the last of them */
 
     /* How the tables differ from what the events of a round see (foreign_key.c). */
     uint64_t    view;          /* grows whenever what searches have found becomes void */
@@ -116,7 +126,20 @@ status           trigger_set_open(struct write_target *t) MUST_CHECK;
 /* In place of fk_note() where triggers are enabled: both kinds of events, in their order. */
 status MAY_YIELD trigger_note(struct write_target *t, const struct table_row *old,
                               const struct table_row *row) MUST_CHECK;
+/* Fire an AFTER trigger. */
+status MAY_YIELD trigger_fire(struct write_target *t, const struct trigger_event *e) MUST_CHECK;
+/* The same for a series of events like `e`. */
+status MAY_YIELD trigger_fire_series(struct write_target *t, const struct trigger_event *e,
+                                     struct trigger_series *series) MUST_CHECK;
+
+/* ---- trigger_queue.c ---- */
+
+/* The event's rows are copied. `timing` lives as long as the session. */
+status MAY_YIELD trigger_queue(struct write_target *t, const struct constraint_desc *timing,
+                               const struct trigger_event *e) MUST_CHECK;
 status MAY_YIELD trigger_run(const struct fk_event *e) MUST_CHECK;
+/* The same, and perhaps with it further events before `end`. *e becomes the last that has run. */
+status MAY_YIELD trigger_run_many(struct fk_event **e, const struct fk_event *end) MUST_CHECK;
 
 /* ---- rivals.c ---- */
 

@@ -1,0 +1,12 @@
+/* lib/sql/exec/series.h: whether several runs of an INSERT can be the rows of one feed (exec.h). */
+#ifndef LINERA_SQL_EXEC_SERIES_H
+#define LINERA_SQL_EXEC_SERIES_H
+
+#include "sql/exec/exec.h"
+
+/* It inserts one row, and nothing that it sets off looks at the rows of earlier runs. */
+bool plan_is_plain_insert(const struct plan *p);
+/* For an execution of such a plan: none of its calls tells the runs apart. */
+bool execution_joins_rows(struct execution *x);
+
+#endif

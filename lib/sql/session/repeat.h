@@ -1,0 +1,12 @@
+/* lib/sql/session/repeat.h: running the deferred triggers of READ COMMITTED again. */
+#ifndef LINERA_SQL_SESSION_REPEAT_H
+#define LINERA_SQL_SESSION_REPEAT_H
+
+#include "sql/context.h"
+
+typedef status MAY_YIELD repeat_work_fn(struct sql_session *s, void *arg);
+
+/* As repeat_run(), for work that may fire deferred triggers. Going back to a mark must undo all of it. */
+status MAY_YIELD repeat_deferred(struct sql_session *s, repeat_work_fn *work, void *arg) MUST_CHECK;
+
+#endif

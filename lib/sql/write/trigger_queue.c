@@ -1,0 +1,268 @@
+/* The events of AFTER triggers while they wait, and firing them as a series (docs/design/28-triggers.md).
+ *
+ * The first events of a statement are in memory. Later ones are entries of a spool, and one event of the
+ * queue stands for all that follow each other there:
+ *
+ *     entry = the trigger's position in its table varint | size varint, the old row | the new row */
+#include "sql/routine_calls.h"
+#include "sql/write/write_internal.h"
+
+enum {
+    KEPT_SIZE_MAX = 512 << 10,
+    SERIES_MIN = 4,
+    SERIES_FIRST = 16, /* a function that does not suit should not cost many checks */
+    SERIES_MAX = 1024,
+    LOADED_SIZE_MAX = 1 << 20,
+};
+
+static const struct table_desc *desc_of(const struct write_target *t)
+{
+    return t->plan->layout->desc;
+}
+
+/* ---- queueing ---- */
+
+static struct fk_event *add_event(struct write_target *t, const struct constraint_desc *timing,
+                                  const struct trigger_event *e)
+{
+    struct fk_event *queued = fk_event_new(t, FK_TRIGGER);
+
+    queued->constraint = timing;
+    queued->trigger = ARENA_NEW(t->session->a, struct trigger_event);
+    *queued->trigger = *e;
+    return queued;
+}
+
+static bool continues_spooling(const struct write_target *t, const struct trigger_event *e)
+{
+    const struct write_session *s = t->session;
+    const struct fk_event      *last = s->spooling;
+
+    return last != NULL && s->events_tail == &last->next && last->target == t &&
+           last->depth == s->depth && last->trigger->group == e->group &&
+           last->trigger->event == e->event;
+}
+
+static status spool_event(struct write_target *t, const struct constraint_desc *timing,
+                          const struct trigger_event *e)
+{
+    struct write_session  *s = t->session;
+    SCOPED(buf) struct buf entry = {0};
+
+    if (s->spool == NULL)
+        s->spool = s->c->routines->spool_new(s->c, s->a);
+    if (!continues_spooling(t, e))
+        s->spooling =
+            add_event(t, timing,
+                      &(struct trigger_event){
+                          .event = e->event, .group = e->group, .spooled_first = s->spool_count});
+    s->spooling->trigger->spooled_count++;
+    s->spool_count++;
+    buf_init_in(&entry, s->packed);
+    buf_put_varint(&entry, (uint64_t)(e->trigger - desc_of(t)->triggers));
+    buf_put_sized(&entry, e->old_row);
+    buf_append_slice(&entry, e->new_row);
+    TRY_RETURN(arena_check(s->packed));
+    return s->c->routines->spool_add(s->spool, buf_slice(&entry));
+}
+
+/* Whether a deferrable event waits is decided for each event of the queue. */
+status trigger_queue(struct write_target *t, const struct constraint_desc *timing,
+                     const struct trigger_event *e)
+{
+    struct write_session *s = t->session;
+    struct trigger_event *kept;
+
+    if (s->kept_size > KEPT_SIZE_MAX && (e->trigger->type & TRIGGER_ROW) != 0 &&
+        !timing->deferrable)
+        return spool_event(t, timing, e);
+    s->kept_size += sizeof(struct fk_event) + sizeof *e + e->old_row.size + e->new_row.size;
+    kept = add_event(t, timing, e)->trigger;
+    if (e->old_row.size > 0)
+        TRY_RETURN(arena_try_copy(s->a, e->old_row, &kept->old_row));
+    return e->new_row.size > 0 ? arena_try_copy(s->a, e->new_row, &kept->new_row) : STATUS_OK;
+}
+
+/* ---- series ---- */
+
+/* How many events from this one on may be tried as a series. */
+static size_t series_size_max(const struct write_target *t, const struct trigger_event *e)
+{
+    const struct trigger_desc *g = e->trigger;
+
+    if ((g->type & TRIGGER_ROW) == 0 || g->old_table != NULL || g->new_table != NULL ||
+        function_by_oid(g->function_oid) != NULL)
+        return 1;
+    return t->series_size != 0 ? t->series_size : SERIES_FIRST;
+}
+
+static bool is_alike(const struct trigger_event *a, const struct trigger_event *b)
+{
+    return a->trigger == b->trigger && a->event == b->event;
+}
+
+/* Fire for some of the rows, at least for the first, which is that of `e`. The row that ends a series
+ * fires alone. After a series that was not worth its frame, the statement tries no other. */
+static status fire_some(struct write_target *t, const struct trigger_event *e,
+                        struct trigger_series *series)
+{
+    struct trigger_event alone = *e;
+
+    series->done = 0;
+    if (series->count >= SERIES_MIN) {
+        TRY_RETURN(trigger_fire_series(t, e, series));
+        t->series_size = series->done >= SERIES_MIN ? MIN(8 * series->done, (size_t)SERIES_MAX) : 1;
+    }
+    if (series->done == series->count)
+        return STATUS_OK;
+    alone.old_row = series->rows[series->done].old_row;
+    alone.new_row = series->rows[series->done++].new_row;
+    return trigger_fire(t, &alone);
+}
+
+/* ---- events in the spool ---- */
+
+struct loaded {
+    size_t                count;
+    struct trigger_event *events;
+    struct trigger_rows  *rows; /* of the same events */
+};
+
+static status load_event(const struct fk_event *queued, uint64_t position, struct arena *a,
+                         struct trigger_event *out)
+{
+    const struct write_session *s = queued->target->session;
+    const struct table_desc    *d = desc_of(queued->target);
+    slice                       entry;
+    uint64_t                    trigger;
+
+    TRY_RETURN(s->c->routines->spool_get(s->spool, position, &entry));
+    TRY_RETURN(arena_try_copy(a, entry, &entry));
+    *out = (struct trigger_event){.event = queued->trigger->event, .group = queued->trigger->group};
+    if (!take_varint(&entry, &trigger) || trigger >= d->trigger_count ||
+        !take_sized(&entry, &out->old_row))
+        return status_new(ST_IO_ERROR, "a temporary file with the events of triggers is damaged");
+    out->trigger = &d->triggers[trigger];
+    out->new_row = entry;
+    return STATUS_OK;
+}
+
+static status load_events(const struct fk_event *queued, uint64_t first, uint64_t end,
+                          struct arena *a, struct loaded *out)
+{
+    size_t count = (size_t)MIN(end - first, (uint64_t)SERIES_MAX);
+
+    *out = (struct loaded){0, ARENA_ARRAY(a, struct trigger_event, count),
+                           ARENA_ARRAY(a, struct trigger_rows, count)};
+    do {
+        struct trigger_event *e = &out->events[out->count];
+
+        TRY_RETURN(load_event(queued, first + out->count, a, e));
+        out->rows[out->count++] = (struct trigger_rows){e->old_row, e->new_row};
+    } while (out->count < count && arena_size(a) < LOADED_SIZE_MAX);
+    return STATUS_OK;
+}
+
+static status fire_loaded(struct write_target *t, const struct loaded *l)
+{
+    for (size_t at = 0; at < l->count;) {
+        struct trigger_series series = {.count = 1, .rows = l->rows + at};
+        size_t                max = MIN(l->count - at, series_size_max(t, &l->events[at]));
+
+        while (series.count < max && is_alike(&l->events[at], &l->events[at + series.count]))
+            series.count++;
+        TRY_RETURN(fire_some(t, &l->events[at], &series));
+        at += series.done;
+    }
+    return STATUS_OK;
+}
+
+static status run_spooled(const struct fk_event *queued)
+{
+    const struct write_session *s = queued->target->session;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), arena_account(s->a));
+    uint64_t                    at = queued->trigger->spooled_first;
+
+    for (uint64_t end = at + queued->trigger->spooled_count; at < end;) {
+        struct loaded l;
+
+        arena_reset(a);
+        TRY_RETURN(load_events(queued, at, end, a, &l));
+        TRY_RETURN(fire_loaded(queued->target, &l));
+        at += l.count;
+    }
+    return STATUS_OK;
+}
+
+status trigger_run(const struct fk_event *e)
+{
+    return e->trigger->spooled_count > 0 ? run_spooled(e) : trigger_fire(e->target, e->trigger);
+}
+
+/* ---- events in memory ---- */
+
+static bool joins(const struct fk_event *first, const struct fk_event *e)
+{
+    return e->kind == FK_TRIGGER && e->target == first->target && e->depth == first->depth &&
+           is_alike(first->trigger, e->trigger);
+}
+
+/* A check that finds its parent now would also find it behind a series, which only inserts rows. */
+static status check_early(struct fk_event *e, bool *has_passed)
+{
+    status st;
+
+    *has_passed = false;
+    if (e->kind != FK_CHILD || fk_may_wait(e))
+        return STATUS_OK;
+    st = fk_run(e->target->session, e);
+    *has_passed = st_ok(st);
+    if (status_code(st) != ST_FOREIGN_KEY_VIOLATION)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static size_t count_joining(const struct fk_event *first, const struct fk_event *end, size_t max)
+{
+    size_t count = 0;
+
+    for (const struct fk_event *e = first; e != end && count < max; e = e->next) {
+        if (joins(first, e))
+            count++;
+        else if (e->kind != FK_CHILD)
+            break;
+    }
+    return count;
+}
+
+static status run_series(struct fk_event **first, size_t count)
+{
+    const struct write_session *s = (*first)->target->session;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), arena_account(s->a));
+    struct fk_event           **events = ARENA_ARRAY(a, struct fk_event *, count);
+    struct trigger_series       series = {.rows = ARENA_ARRAY(a, struct trigger_rows, count)};
+    bool                        has_passed = true;
+
+    for (struct fk_event *e = *first; has_passed && series.count < count; e = e->next) {
+        if (e->kind != FK_TRIGGER) {
+            TRY_RETURN(check_early(e, &has_passed));
+            continue;
+        }
+        events[series.count] = e;
+        series.rows[series.count++] =
+            (struct trigger_rows){e->trigger->old_row, e->trigger->new_row};
+    }
+    TRY_RETURN(fire_some((*first)->target, (*first)->trigger, &series));
+    *first = events[series.done - 1];
+    return STATUS_OK;
+}
+
+status trigger_run_many(struct fk_event **e, const struct fk_event *end)
+{
+    size_t count = (*e)->trigger->spooled_count > 0
+                       ? 0
+                       : count_joining(*e, end, series_size_max((*e)->target, (*e)->trigger));
+
+    return count >= SERIES_MIN ? run_series(e, count) : trigger_run(*e);
+}
