@@ -13,6 +13,7 @@ static const struct {
     {"long-fork", check_append},    {"write-skew", check_write_skew},
     {"monotonic", check_monotonic}, {"locks", check_locks},
     {"notify", check_notify},       {"ledger", check_ledger},
+    {"routines", check_routines},
 };
 
 /* ---- which model ---- */
@@ -30,8 +31,9 @@ static bool is_transaction(const struct value *v, const char *operation)
 static const char *model_of(const struct history_op *op)
 {
     static const char *const names[][2] = {
-        {"transfer", "bank"}, {"add", "set"},    {"insert", "write-skew"}, {"inc", "monotonic"},
-        {"cas", "register"},  {"hold", "locks"}, {"notify", "notify"},     {"book", "ledger"},
+        {"transfer", "bank"}, {"add", "set"},      {"insert", "write-skew"},
+        {"inc", "monotonic"}, {"cas", "register"}, {"hold", "locks"},
+        {"notify", "notify"}, {"book", "ledger"},  {"apply", "routines"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {

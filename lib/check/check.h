@@ -10,6 +10,7 @@
  *   locks       advisory locks: never two holders, and the next one sees what the last has written
  *   notify      notifications: none lost, none twice, all in the order of their commits
  *   ledger      reads of the past: each shows what was committed until its time
+ *   routines    functions, triggers and procedures: each effect once, and no call of a replaced body
  *
  * docs/formats.md has the operations of each. */
 #ifndef LINERA_CHECK_CHECK_H
@@ -18,7 +19,8 @@
 #include "check/elle.h"
 #include "check/history.h"
 
-#define CHECK_MODELS "append|register|bank|set|long-fork|write-skew|monotonic|locks|notify|ledger"
+#define CHECK_MODELS                                                                               \
+    "append|register|bank|set|long-fork|write-skew|monotonic|locks|notify|ledger|routines"
 
 /* One violation. */
 struct check_finding {

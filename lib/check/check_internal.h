@@ -16,6 +16,7 @@ status check_monotonic(struct check *c) MUST_CHECK;
 status check_locks(struct check *c) MUST_CHECK;
 status check_notify(struct check *c) MUST_CHECK;
 status check_ledger(struct check *c) MUST_CHECK;
+status check_routines(struct check *c) MUST_CHECK;
 
 /* Numbers for keys and values of any kind. Whole numbers from 0 stand for themselves. */
 struct check_names {

@@ -41,6 +41,23 @@ static void signals(void **state)
     }
 }
 
+static void routines(void **state)
+{
+    unsigned long long from, to;
+
+    (void)state;
+    for (test_seed_range(&from, &to, 2); test_at_seed(from, to); from++) {
+        SCOPED(buf) struct buf    report = {0};
+        struct simulation_options o = {
+            .seed = from, .faults = ALL_FAULTS, .workload = "routines", .load_us = 5000000};
+        struct simulation_result r;
+
+        simulation_run(&o, &report, NULL, &r);
+        if (r.failed)
+            fail_msg("seed %llu: %s", from, buf_cstr(&report));
+    }
+}
+
 /* Seeds that have found something. What a seed does changes with the code, so they prove little by
  * themselves: tests/unit/rpc has a test for the first mistake; the others have none of their own. */
 static void found_before(void **state)
@@ -88,6 +105,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         T("a cluster keeps its promises, whatever breaks", seeds),
         T("advisory locks and notifications keep their promises, whatever breaks", signals),
+        T("each effect of a function, trigger or procedure happens once, whatever breaks",
+          routines),
         T("what was found once stays mended", found_before),
         T("the same seed is the same run, whether or not somebody reads the log", same_seed),
     };

@@ -266,6 +266,33 @@ static void ledger(void **state)
 #undef BOOKED
 }
 
+static void routines(void **state)
+{
+#define CALLED                                                                                     \
+    "1-2 ok replace [1,0]\n3-4 ok apply [2,2]\n5-6 fail apply [3,1]\n7-? info run [4,3]\n"         \
+    "8-? info apply [5,2]\n9-10 fail replace [6,0]\n"
+#define READ(rows) CALLED "20-21 ok effects [1,9,[[2,1,1,1,1,1,1]," rows "]]"
+#define SECOND     "[2,2,1,1,1,1,1]"
+    (void)state;
+    clean(NULL, READ(SECOND) "\n22-23 ok totals [2,2]");
+    clean(NULL, READ(SECOND ",[4,1,1,1,1,1,1],[5,1,1,1,1,1,1],[5,2,1,1,1,1,1]"));
+    planted(NULL, "repeated effect", READ(SECOND ",[4,1,2,2,2,2,1]"));
+    planted(NULL, "repeated effect", READ("[2,2,1,1,1,2,1]"));
+    planted(NULL, "lost effect", READ("[2,2,1,0,1,1,1]"));
+    planted(NULL, "lost effect", READ("[4,1,1,1,1,1,1]"));
+    planted(NULL, "lost effect", READ(SECOND ",[4,2,1,1,1,1,1]"));
+    planted(NULL, "lost effect", READ(SECOND ",[5,1,1,1,1,1,1]"));
+    planted(NULL, "aborted effect", READ(SECOND ",[3,1,1,1,1,1,1]"));
+    planted(NULL, "aborted effect", READ(SECOND ",[4,0,1,1,1,0,0]"));
+    planted(NULL, "stale function", READ("[2,2,1,1,1,1,0]"));
+    planted(NULL, "aborted function", READ(SECOND ",[4,1,1,1,1,1,6]"));
+    planted(NULL, "wrong total", READ(SECOND) "\n22-23 ok totals [3,2]");
+    planted(NULL, "unexpected error", READ(SECOND) "\n22-23 fail apply [7,1,\"P0001\"]");
+#undef CALLED
+#undef READ
+#undef SECOND
+}
+
 /* ---- what is no history ---- */
 
 static void refused(const char *model, const char *text, const char *words)
@@ -377,6 +404,7 @@ int main(void)
         T("locks: two holders, and a holder that misses a write, are found", locks),
         T("notify: lost, repeated and reordered notifications are found", notify),
         T("ledger: a read of the past that is too early, too late or refused is found", ledger),
+        T("routines: an effect that is repeated, lost or not taken back is found", routines),
         T("a history that does not fit its model is refused, with the line", strange_histories),
         T("a hundred thousand transactions are judged in seconds, sound or not", large),
     };

@@ -1,0 +1,235 @@
+/* Functions, triggers and procedures with COMMIT, whose effects are counted, while they are replaced.
+ *
+ * An operation has a number and some *steps*. Each step inserts a row into chaos_effect and raises a
+ * counter that others raise too, so that transactions conflict and run again. Three triggers echo the
+ * row. No key refuses an effect that happens twice: the reads must find it. */
+#include <inttypes.h>
+
+#include "check/workload.h"
+
+enum { STEPS_MAX = 8, COMMITS_MAX = 3, PAGE = 100, RECENT = 20 };
+
+#define CREATE_ECHO                                                                                \
+    "create or replace function chaos_echo() returns trigger language plpgsql as $$ begin "        \
+    "insert into chaos_echo (id, step, kind) values (new.id, new.step, tg_argv[0]::int); "         \
+    "return null; end $$"
+
+static const char *const tables[] = {
+    "drop table if exists chaos_counter, chaos_effect, chaos_echo",
+    "create table chaos_counter (id int8 primary key, n int8, last int8, first_step int, last_step "
+    "int)",
+    "create table chaos_effect (id int8, nonce uuid default gen_random_uuid(), step int, "
+    "version int8, primary key (id, nonce))",
+    "create table chaos_echo (id int8, nonce bigserial, step int, kind int, primary key (id, "
+    "nonce))",
+    "insert into chaos_counter select i, 0 from generate_series(0, %d - 1) i",
+    "create or replace function chaos_version() returns int8 stable language sql as 'select "
+    "0::int8'",
+    CREATE_ECHO,
+    "create or replace function chaos_echo_all() returns trigger language plpgsql as $$ begin "
+    "insert into chaos_echo (id, step, kind) select id, step, 2 from added; return null; end $$",
+    "create or replace function chaos_echo_late() returns trigger language plpgsql as $$ begin "
+    "insert into chaos_echo (id, step, kind) "
+    "select new.last, generate_series(new.first_step, new.last_step), 3; return null; end $$",
+    "create trigger echo after insert on chaos_effect for each row execute function chaos_echo(1)",
+    "create trigger echo_all after insert on chaos_effect referencing new table added "
+    "execute function chaos_echo_all()",
+    "create constraint trigger echo_late after update of n on chaos_counter initially deferred "
+    "for each row execute function chaos_echo_late()",
+    /* Step 0 is always taken back. No handler may see what makes the server run a transaction again. */
+    "create or replace function chaos_apply(op int8, counter int8, low int, high int) returns void "
+    "language plpgsql as $$ declare seen int8; begin "
+    "begin "
+    "insert into chaos_effect (id, step) values (op, 0); "
+    "select n into strict seen from chaos_counter where id = counter for update; "
+    "raise sqlstate 'U0001'; "
+    "exception when sqlstate 'U0001' then null; when others then "
+    "if left(sqlstate, 2) in ('08', '40', '57') then raise 'a handler has caught %', sqlstate; end "
+    "if; "
+    "raise; "
+    "end; "
+    "select n into strict seen from chaos_counter where id = counter for update; "
+    "insert into chaos_effect (id, step, version) "
+    "select op, generate_series(low, high), chaos_version(); "
+    "update chaos_counter set n = seen + high - low + 1, last = op, first_step = low, last_step = "
+    "high "
+    "where id = counter; "
+    "end $$",
+    "create or replace procedure chaos_run(op int8, counter int8, steps int) language plpgsql as "
+    "$$ "
+    "begin for step in 1..steps loop "
+    "perform chaos_apply(op, counter, step, step); "
+    "exit when step = steps and op & 1 = 0; "
+    "commit; "
+    "if op & 2 = 0 then insert into chaos_effect (id, step) values (op, 0); rollback; end if; "
+    "end loop; end $$",
+    NULL,
+};
+
+static uint64_t new_number(struct client *c)
+{
+    struct work *w = c->work;
+    uint64_t     number = atomic_fetch_add(&w->counter, 1) + 1;
+
+    pthread_mutex_lock(&w->lock);
+    w->next_key = number + w->options.keys; /* where ranges are split */
+    pthread_mutex_unlock(&w->lock);
+    return number;
+}
+
+/* After a failure. An error that no fault explains goes into the history. */
+static void note_error(struct client *c, uint64_t number, uint64_t steps)
+{
+    static const char *const classes[] = {"0A", "21", "22", "23", "27",   "2D",
+                                          "2F", "42", "P0", "U0", "XX000"};
+
+    for (size_t i = 0; i < ARRAY_LEN(classes); i++) {
+        if (strncmp(c->error, classes[i], strlen(classes[i])) != 0)
+            continue;
+        buf_reset(&c->value);
+        buf_printf(&c->value, "[%" PRIu64 ",%" PRIu64 ",\"%.5s\"]", number, steps, c->error);
+    }
+}
+
+/* ---- writes ---- */
+
+static bool apply_in_block(struct client *c, uint64_t number, uint64_t key, uint64_t steps)
+{
+    return client_begin(c) &&
+           client_run(c, "select chaos_apply(%" PRIu64 ", %" PRIu64 ", 1, 1)", number, key) &&
+           (steps == 1 ||
+            client_run(c, "select chaos_apply(%" PRIu64 ", %" PRIu64 ", 2, %" PRIu64 ")", number,
+                       key, steps)) &&
+           client_commit(c);
+}
+
+/* All steps in one transaction. */
+static void apply(struct client *c)
+{
+    uint64_t number = new_number(c), steps = 1 + client_below(c, STEPS_MAX);
+    uint64_t key = client_below(c, c->work->options.keys);
+
+    buf_printf(&c->value, "[%" PRIu64 ",%" PRIu64 "]", number, steps);
+    client_invoke(c, "apply");
+    if (client_below(c, 3) == 0
+            ? apply_in_block(c, number, key, steps)
+            : client_run(c, "select chaos_apply(%" PRIu64 ", %" PRIu64 ", 1, %" PRIu64 ")", number,
+                         key, steps))
+        client_succeed(c);
+    else
+        note_error(c, number, steps);
+}
+
+/* A transaction for each step. After an error the first ones may have committed. */
+static void run(struct client *c)
+{
+    uint64_t number = new_number(c), steps = 1 + client_below(c, COMMITS_MAX);
+    bool     is_block = client_below(c, 3) == 0;
+
+    buf_printf(&c->value, "[%" PRIu64 ",%" PRIu64 "]", number, steps);
+    client_invoke(c, "run");
+    if (client_run(c, "%scall chaos_run(%" PRIu64 ", %" PRIu64 ", %" PRIu64 ")%s",
+                   is_block ? "do $$ begin " : "", number, client_below(c, c->work->options.keys),
+                   steps, is_block ? "; end $$" : "")) {
+        client_succeed(c);
+        return;
+    }
+    c->outcome = HISTORY_UNKNOWN;
+    note_error(c, number, steps);
+}
+
+/* In SQL the function is inlined into the plans that call it. */
+static void replace(struct client *c)
+{
+    uint64_t number = new_number(c);
+    bool     is_sql = client_below(c, 2) == 0;
+
+    buf_printf(&c->value, "[%" PRIu64 ",0]", number);
+    client_invoke(c, "replace");
+    if (!client_begin(c) ||
+        !client_run(
+            c,
+            "create or replace function chaos_version() returns int8 stable language %s %" PRIu64
+            "::int8%s",
+            is_sql ? "sql as 'select" : "plpgsql as 'begin return", number,
+            is_sql ? "'" : "; end'") ||
+        !client_run(c, CREATE_ECHO))
+        return;
+    if (client_below(c, 4) == 0)
+        client_give_up(c, "it changed its mind");
+    else
+        (void)client_commit(c);
+}
+
+/* ---- reads ---- */
+
+/* Each step with its number of rows, that of each kind of echo, and its version. */
+static void read_effects(struct client *c, uint64_t first, uint64_t last)
+{
+    c->reads = true;
+    buf_printf(&c->value, "[%" PRIu64 ",%" PRIu64 ",null]", first, last);
+    client_invoke(c, "effects");
+    if (!client_run(c,
+                    "select concat_ws(',', id, step, sum((kind = 0)::int), sum((kind = 1)::int), "
+                    "sum((kind = 2)::int), sum((kind = 3)::int), coalesce(max(version), 0)) "
+                    "from (select id, step, 0 as kind, version from chaos_effect union all "
+                    "select id, step, kind, null from chaos_echo) e "
+                    "where id between %" PRIu64 " and %" PRIu64
+                    " group by id, step order by id, step",
+                    first, last))
+        return;
+    buf_printf(&c->answer, "[%" PRIu64 ",%" PRIu64 ",[", first, last);
+    for (size_t i = 0; i < client_rows(c); i++)
+        buf_printf(&c->answer, "%s[%s]", i > 0 ? "," : "", client_text(c, i, 0));
+    buf_append_cstr(&c->answer, "]]");
+    client_succeed(c);
+}
+
+static void read_totals(struct client *c)
+{
+    c->reads = true;
+    buf_append_cstr(&c->value, "null");
+    client_invoke(c, "totals");
+    if (!client_run(c, "select (select sum(n) from chaos_counter), count(*) from chaos_effect"))
+        return;
+    buf_printf(&c->answer, "[%lld,%lld]", client_cell(c, 0, 0), client_cell(c, 0, 1));
+    client_succeed(c);
+}
+
+static void read_recent(struct client *c)
+{
+    uint64_t last = atomic_load(&c->work->counter);
+
+    read_effects(c, last - MIN(last, (uint64_t)RECENT), last);
+}
+
+static void operate(struct client *c)
+{
+    uint64_t lot = client_below(c, 100);
+
+    if (lot < 4)
+        replace(c);
+    else if (lot < 10)
+        read_recent(c);
+    else if (lot < 50)
+        run(c);
+    else
+        apply(c);
+}
+
+static bool read_last(struct client *c, uint64_t i)
+{
+    if (i == 0)
+        read_totals(c);
+    else if ((i - 1) * PAGE < atomic_load(&c->work->counter))
+        read_effects(c, (i - 1) * PAGE + 1, i * PAGE);
+    else
+        return false;
+    return true;
+}
+
+const struct workload workload_routines = {.name = "routines",
+                                           .tables = tables,
+                                           .operate = operate,
+                                           .read = read_recent,
+                                           .read_last = read_last};
