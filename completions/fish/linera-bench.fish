@@ -35,6 +35,7 @@ complete -c linera-bench -l reference -x -d 'tpch: compare answers with this ser
 complete -c linera-bench -l spread -d 'share the clients out among the hosts of the URL'
 complete -c linera-bench -l no-check -d 'leave out the checks after the run'
 complete -c linera-bench -l warehouses -x -d 'tpcc: how many'
+complete -c linera-bench -l procedures -d 'tpcc: each transaction is one CALL'
 complete -c linera-bench -l think -d 'tpcc: keying and think times'
 complete -c linera-bench -l shards -x -d 'insert: a hash-sharded key'
 complete -c linera-bench -l ranges -x -d 'demo: of the table'

@@ -55,7 +55,7 @@ struct options {
     uint64_t    documents; /* jsonb */
     const char *action;
     uint64_t    warehouses; /* tpcc */
-    bool        think;
+    bool        think, procedures;
     uint64_t    shards;      /* insert */
     uint64_t    scan_length; /* scan */
     uint64_t    ranges;      /* demo */

@@ -95,6 +95,8 @@ static bool own_words(struct parsed *p)
         return refused(cli_usage_error(PROGRAM, "--step-by-step belongs to the workload tpcb"));
     if (o->think && p->workload != &workload_tpcc)
         return refused(cli_usage_error(PROGRAM, "--think belongs to the workload tpcc"));
+    if (o->procedures && (p->workload != &workload_tpcc || !p->run))
+        return refused(cli_usage_error(PROGRAM, "--procedures belongs to \"run tpcc\""));
     if (o->action != NULL && p->workload != &workload_jsonb)
         return refused(cli_usage_error(PROGRAM, "--action belongs to the workload jsonb"));
     if (p->workload == &workload_jsonb && o->action == NULL)
@@ -302,6 +304,8 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
         {"warehouses", 0, CLI_NUMBER, "N", "tpcc: how many; init 1, run all there are", NULL,
          &o->warehouses},
         {"think", 0, CLI_FLAG, NULL, "tpcc: wait for keying and think times", NULL, &o->think},
+        {"procedures", 0, CLI_FLAG, NULL, "tpcc: each transaction is one CALL", NULL,
+         &o->procedures},
         {"shards", 0, CLI_NUMBER, "N", "insert: init makes the key hash-sharded", NULL, &o->shards},
         {"scan-length", 0, CLI_NUMBER, "N", "scan: rows of each; default 1000", NULL,
          &o->scan_length},
@@ -334,9 +338,11 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
         o->clients = CLIENTS_DEFAULT;
     if (o->duration_us == NOT_GIVEN)
         o->duration_us = DURATION_DEFAULT_US;
-    if (!take_scale(p, w.scale))
+    if (!take_scale(p, w.scale) || !own_numbers(p) || !own_words(p) || !accept(p))
         return false;
-    return own_numbers(p) && own_words(p) && accept(p);
+    if (o->procedures)
+        p->workload = &workload_tpcc_procedures;
+    return true;
 }
 
 /* ---- JSON ---- */
@@ -379,8 +385,10 @@ cJSON *parameters_json(const struct options *o, const struct workload *w)
     add_number(out, "scan_length", o->scan_length);
     if (o->spread)
         cJSON_AddTrueToObject(out, "spread");
-    if (w == &workload_tpcc)
+    if (w == &workload_tpcc || w == &workload_tpcc_procedures)
         cJSON_AddBoolToObject(out, "think", o->think);
+    if (o->procedures)
+        cJSON_AddTrueToObject(out, "procedures");
     if (w == &workload_tpcb)
         cJSON_AddBoolToObject(out, "step_by_step", o->step_by_step);
     return out;

@@ -31,6 +31,11 @@ int64_t tpcc_delivered(const struct tpcc_size *size);
 
 status tpcc_create(struct bench *b, PGconn *conn) MUST_CHECK;
 
+/* ---- tpcc_procedures.c ---- */
+
+/* Those of an earlier run are replaced. */
+status tpcc_create_procedures(PGconn *conn) MUST_CHECK;
+
 /* ---- tpcc_conditions.c ---- */
 
 /* Report each consistency condition that does not hold by bench_violation(). Each condition is one

@@ -85,7 +85,8 @@ struct workload {
 enum { YCSB_WORKLOADS = 6 };
 
 extern const struct workload workload_kv, workload_bank, workload_tpcb, workload_tpch,
-    workload_jsonb, workload_tpcc, workload_insert, workload_scan, workloads_ycsb[YCSB_WORKLOADS];
+    workload_jsonb, workload_tpcc, workload_tpcc_procedures, workload_insert, workload_scan,
+    workloads_ycsb[YCSB_WORKLOADS];
 
 #define WORKLOAD_NAMES "kv, bank, tpcb, tpcc, tpch, jsonb, ycsb-a to ycsb-f, insert and scan"
 

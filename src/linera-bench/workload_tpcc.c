@@ -132,6 +132,7 @@ struct terminal {
     int64_t   order, line, price_cents;
     char      info[25]; /* for a line or the history */
     char      notes[CUSTOMER_DATA_SIZE + 1];
+    char      lists[3][TPCC_LINES_MAX * 12 + 2]; /* --procedures: the lines, as arrays */
 };
 
 /* One step of a transaction. */
@@ -181,6 +182,8 @@ static status tpcc_open(struct bench *b, PGconn *conn)
     t->size.warehouses = (int64_t)MIN((uint64_t)found[0], b->options->warehouses);
     t->size.customers = found[1];
     t->size.items = found[2];
+    if (b->options->procedures)
+        TRY_RETURN(tpcc_create_procedures(conn));
     return count_orders(conn, &t->orders_before);
 }
 
@@ -637,6 +640,78 @@ static bool tpcc_next(struct bench *b, struct operation *op, const PGresult *row
     return true;
 }
 
+/* ---- the same as procedures: a round trip a transaction ---- */
+
+static const struct statement calls[] = {
+    [NEW_ORDER] = {"tpcc_new_order", "call tpcc_new_order($1, $2, $3, $4, $5, $6, $7, null)"},
+    [PAYMENT] = {"tpcc_payment", "call tpcc_payment($1, $2, $3, $4, $5, $6, $7, null)"},
+    [ORDER_STATUS] = {"tpcc_order_status", "call tpcc_order_status($1, $2, $3, $4, null)"},
+    [DELIVERY] = {"tpcc_delivery", "call tpcc_delivery($1, $2, null)"},
+    [STOCK_LEVEL] = {"tpcc_stock_level", "call tpcc_stock_level($1, $2, $3, null)"},
+};
+
+static void put_lines(struct call *c, struct terminal *t)
+{
+    for (size_t k = 0; k < ARRAY_LEN(t->lists); k++) {
+        char *list = t->lists[k];
+        int   size = 0;
+
+        for (const struct line *l = t->lines; l < t->lines + t->line_count; l++)
+            size += snprintf(list + size, sizeof t->lists[k] - (size_t)size, "%c%d",
+                             size == 0 ? '{' : ',',
+                             (int)(k == 0   ? l->item
+                                   : k == 1 ? l->warehouse
+                                            : l->quantity));
+        memcpy(list + size, "}", 2);
+        call_literal(c, list);
+    }
+}
+
+static void put_customer(struct call *c, const struct customer *customer)
+{
+    call_number(c, customer->warehouse);
+    call_number(c, customer->district);
+    call_number(c, customer->id);
+    call_literal(c, customer->name);
+}
+
+static void put_arguments(struct call *c, enum kind kind, struct terminal *t)
+{
+    if (kind != ORDER_STATUS) {
+        call_number(c, t->warehouse);
+        call_number(c, kind == DELIVERY ? t->carrier : t->district);
+    }
+    if (kind == NEW_ORDER) {
+        call_number(c, t->customer.id);
+        call_number(c, is_all_local(t));
+        put_lines(c, t);
+    }
+    if (kind == PAYMENT || kind == ORDER_STATUS)
+        put_customer(c, &t->customer);
+    if (kind == PAYMENT)
+        call_cents(c, t->amount_cents);
+    if (kind == STOCK_LEVEL)
+        call_number(c, t->threshold);
+}
+
+static bool tpcc_call(struct bench *b, struct operation *op, const PGresult *rows,
+                      struct batch *out)
+{
+    struct tpcc     *tpcc = b->state;
+    struct terminal *t = op->memory;
+
+    if (op->step == 0) {
+        put_arguments(batch_call(out, &calls[op->kind]), op->kind, t);
+        return true;
+    }
+    if (rows != NULL && PQntuples(rows) == 1 && strcmp(PQgetvalue(rows, 0, 0), "t") == 0)
+        tpcc->orders_acknowledged += op->kind == NEW_ORDER;
+    else if (op->kind != NEW_ORDER || t->lines[t->line_count - 1].item <= tpcc->size.items)
+        bench_violation(b, "in district %" PRId64 " of warehouse %" PRId64 ", %s has missed a row",
+                        t->district, t->warehouse, calls[op->kind].name);
+    return false;
+}
+
 static status tpcc_check(struct bench *b, PGconn *conn)
 {
     const struct tpcc *t = b->state;
@@ -649,20 +724,18 @@ static status tpcc_check(struct bench *b, PGconn *conn)
     return tpcc_check_conditions(b, conn, &t->size);
 }
 
-const struct workload workload_tpcc = {
-    .name = "tpcc",
-    .kinds = {"new_order", "payment", "order_status", "delivery", "stock_level"},
-    .per_minute = "tpmC",
-    .tables = {"tpcc_item", "tpcc_warehouse", "tpcc_district", "tpcc_stock", "tpcc_customer",
-               "tpcc_history", "tpcc_order", "tpcc_new_order", "tpcc_order_line"},
-    .statements = statements,
-    .statement_count = ARRAY_LEN(statements),
-    .client_memory_size = sizeof(struct terminal),
-    .accept = tpcc_accept,
-    .create = tpcc_create,
-    .open = tpcc_open,
-    .close = workload_free_state,
-    .choose = tpcc_choose,
-    .next = tpcc_next,
-    .check = tpcc_check,
-};
+#define TPCC_WORKLOAD(all_statements, next_step)                                                   \
+    {                                                                                              \
+        .name = "tpcc",                                                                            \
+        .kinds = {"new_order", "payment", "order_status", "delivery", "stock_level"},              \
+        .per_minute = "tpmC", .tables = {"tpcc_item",  "tpcc_warehouse", "tpcc_district",          \
+                                         "tpcc_stock", "tpcc_customer",  "tpcc_history",           \
+                                         "tpcc_order", "tpcc_new_order", "tpcc_order_line"},       \
+        .statements = (all_statements), .statement_count = ARRAY_LEN(all_statements),              \
+        .client_memory_size = sizeof(struct terminal), .accept = tpcc_accept,                      \
+        .create = tpcc_create, .open = tpcc_open, .close = workload_free_state,                    \
+        .choose = tpcc_choose, .next = (next_step), .check = tpcc_check,                           \
+    }
+
+const struct workload workload_tpcc = TPCC_WORKLOAD(statements, tpcc_next);
+const struct workload workload_tpcc_procedures = TPCC_WORKLOAD(calls, tpcc_call);

@@ -89,6 +89,16 @@ end_of_background() {
     breaks '1 8 10 12' 'update tpcc_warehouse set w_ytd = 0; update tpcc_customer set c_balance = c_balance + 1 where c_id = 1' 'select'
 }
 
+@test "tpcc --procedures keeps the consistency conditions" {
+    node
+    linera-bench init tpcc --warehouses 2 --scale 0.01
+    for protocol in prepared simple; do
+        run_json tpcc --procedures --protocol $protocol --clients 3 --operations 120
+        [ "$status" -eq 0 ]
+        [ "$(jq '[.operations[].count] | min' <<<"$output")" -gt 0 ]
+    done
+}
+
 @test "tpcc --think: clients key their input for 2 s or more, which is no part of the latency" {
     node
     linera-bench init tpcc --scale 0.01
@@ -462,7 +472,7 @@ PY
         'run bank --keys 3' 'run kv --clients 0' 'run kv --duration 5' 'run kv --rate x' 'run kv --reads 101' \
         'run kv --assert p99' 'run kv --assert p98<1ms' 'run kv --assert p99<5' 'run kv --assert nope.p99<5ms' \
         'run kv --format xml' 'run kv --drop' 'init bank --accounts 1' 'init tpcb --scale 0' \
-        'init tpcc --warehouses 0' 'init tpcc --scale 2' 'run tpcc --think --rate 5' 'run kv --think' 'run insert --shards 2' \
+        'init tpcc --warehouses 0' 'init tpcc --scale 2' 'run tpcc --think --rate 5' 'run kv --think' 'run kv --procedures' 'run insert --shards 2' \
         'run insert --keys 5' 'run scan --scan-length 0' 'demo scan' 'demo --keys 5' 'init scan --ranges 2'; do
         # shellcheck disable=SC2086
         run --separate-stderr linera-bench $words --url postgresql://127.0.0.1:1/x
