@@ -50,8 +50,10 @@ def listed(kinds):
 class Maker:
     """Makes tables, expressions and queries out of one source of randomness."""
 
-    def __init__(self, r, large=False):
-        self.r, self.large, self.names = r, large, 0
+    def __init__(self, r, large=False, routines=False):
+        self.r, self.large, self.has_routines, self.names = r, large, routines, 0
+        self.functions = []                      # (name, types of the arguments, type of the result)
+        self.set_functions = []                  # (name, type of the argument, types of the columns)
         self.relations = []                      # (name, columns) of tables, views and the WITH queries in sight
         self.targets = []                        # (name, columns, whether id is a key) of what can be written
 
@@ -107,11 +109,55 @@ class Maker:
             yield (f"create rule on_{event} as on {event} to t2 where {self.value('bool', scope, 1)} do also "
                    f"insert into log values ({self.value('int', scope, 2)}, {self.value('text', scope, 2)})")
         self.relations.append(own)
+        if self.has_routines:
+            yield from self.routines()
+            yield from self.triggers()
         for name in ("v0", "v1"):
             query, kinds = self.select([], 1)
             yield f"create view {name} ({listed(kinds)}) as {query}"
             self.relations.append((name, numbered(kinds)))
         yield "grant all on all tables in schema public to reader"
+
+    def routines(self):
+        """Stable functions: in SQL those that are inlined and others, and in PL/pgSQL with loops, arrays and handlers."""
+        r = self.r
+        for i, kind in enumerate(r.sample(TYPES, 5)):
+            kinds = [kind, r.choice(TYPES)]
+            scope = [("p", kinds[0]), ("q", kinds[1])]
+            value = lambda names, depth=2, of=kind: self.value(of, names, depth)  # noqa: E731
+            own = scope + [("v", kind), ("k", "int"), ("(list[k])", kind)]
+            body = r.choice([f"sql as $$ select {value(scope)} $$", f"sql return {value(scope)}",
+                             f"plpgsql as $$ declare v {kind} := {value(scope)}; list {kind}[]; begin for k in 1..3 loop list[k] := v; "
+                             f"if {value(own, of='bool')} then v := {value(own)}; else list[k] := {value(own, 1)}; end if; end loop; "
+                             f"return coalesce(list[2], v); exception when raise_exception then return p; end $$"])
+            yield f"create function f{i}(p {kinds[0]}, q {kinds[1]}) returns {kind} stable {r.choice(['', '', 'strict '])}language {body}"
+            self.functions.append((f"f{i}", kinds, kind))
+        for i, kind in enumerate(r.sample(TYPES, 3)):
+            query, kinds = self.select([("$1", kind)], 1)
+            body = r.choice([f"sql as $$ {query} $$", f"sql as $$ {query} $$", f"sql begin atomic {query}; end"])
+            yield f"create function s{i}({kind}) returns table ({', '.join(f'out_{c} {t}' for c, t in numbered(kinds))}) stable language {body}"
+            self.set_functions.append((f"s{i}", kind, kinds))
+
+    def triggers(self):
+        """On t0. They read no table that the statement changes, so the order of its rows does not count."""
+        r, known = self.r, (self.relations, self.functions, self.set_functions)
+        columns = self.targets[0][1]
+        self.relations, self.functions, self.set_functions = [relation for relation in known[0] if relation[0] == "t2"], [], []
+        new, rows = ([(f"{row}.{c}", t) for c, t in columns] for row in ("new", "changed"))
+        column, kind = r.choice(columns[1:])
+        bodies = {
+            "before insert or update on t0 for each row":
+                f"if {self.value('bool', new, 1)} then new.{column} := {self.value(kind, new, 2)}; end if; "
+                f"if new.id % 7 = 5 then return null; end if; return new",
+            "after insert or update or delete on t0 for each row":
+                f"if tg_op = 'DELETE' then new := old; end if; "
+                f"insert into log values ({self.value('int', new, 1)}, tg_op || {self.value('text', new, 1)}); return null",
+            "after update on t0 referencing new table changed":
+                f"insert into log select count(*), {self.aggregate('text', rows)} from changed; return null"}
+        self.relations, self.functions, self.set_functions = known
+        for i, (firing, body) in enumerate(bodies.items()):
+            yield f"create function g{i}() returns trigger language plpgsql as $$ begin {body}; end $$"
+            yield f"create trigger g{i} {firing} execute function g{i}()"
 
     # ---- expressions; a scope is a list of (text, type) ----
 
@@ -120,6 +166,10 @@ class Maker:
         known = [text for text, t in scope if t == kind]
         if depth <= 0 or r.random() < 0.35:
             return Part(kind, r.choice(known) if known and r.random() < 0.8 else r.choice(CONSTANTS[kind]))
+        callable_here = [f for f in self.functions if f[2] == kind]
+        if callable_here and r.random() < 0.15:
+            name, kinds, _ = r.choice(callable_here)
+            return Part(kind, f"{name}(", *joined(", ", [self.argument(k, scope, depth - 1) for k in kinds]), ")")
         choice = r.random()
         if choice < 0.04:
             other = r.choice(TYPES)
@@ -136,6 +186,9 @@ class Maker:
         if choice < 0.33:
             return Part(kind, "case when random() < 2 then ", self.value(kind, scope, depth - 1), " end")
         return getattr(self, "make_" + kind)(scope, depth - 1)
+
+    def argument(self, kind, scope, depth):
+        return Part("argument", "(", self.value(kind, scope, depth), f")::{kind}")
 
     def scalar_subquery(self, kind, scope, depth):
         r = self.r
@@ -251,7 +304,10 @@ class Maker:
         """A subquery, VALUES or a function in FROM."""
         r, name, choice = self.r, self.new_name(), self.r.random()
         kinds = r.choices(TYPES, k=r.randint(1, 2))
-        if choice < 0.1:
+        if self.set_functions and r.random() < 0.3:
+            function, kind, kinds = r.choice(self.set_functions)
+            item = [f"{function}(", self.argument(kind, outer, 1), ")"]
+        elif choice < 0.1:
             rows = [Part("row", "(", *joined(", ", [self.value(k, outer, 2) for k in kinds]), ")") for _ in range(r.randint(1, 3))]
             item = ["(values ", *joined(", ", rows), ")"]
         elif choice < 0.2:

@@ -13,10 +13,11 @@ seeds() { LINERA_SEEDS=$1 "$ROOT/build/test/tests/$2"; }
 
 @test "every engine agrees with its model for 300 more seeds" { seeds 1001..1300 unit/storage/test_engine_random; }
 
-@test "more random schema changes, messages and foreign keys get the answers of PostgreSQL 15" {
+@test "more random schema changes, messages, foreign keys and routines get the answers of PostgreSQL 15" {
     needs_postgres
     export LINERA_BIN=${LINERA_BIN:-bin}
     "$ROOT/tests/diff/schema" --seed 1001 --rounds 200 3>&-
     "$ROOT/tests/diff/messages" --seed 1001 --rounds 4000 3>&-
     "$ROOT/tests/diff/foreign-keys" --seed 1001 --rounds 200 3>&-
+    "$ROOT/tests/diff/queries" --routines --seed 1001 --rounds 60 3>&-
 }

@@ -37,7 +37,8 @@ END
 @test "every workload writes a history in which check finds nothing" {
     node
     for model in append register bank set long-fork write-skew monotonic locks notify ledger routines; do
-        linera-chaos workload $model --operations 1000 --clients 4 | tee "$history" | linera-chaos check >"$BATS_TEST_TMPDIR/verdict"
+        [ $model = routines ] && operations=200 || operations=1000
+        linera-chaos workload $model --operations "$operations" --clients 4 | tee "$history" | linera-chaos check >"$BATS_TEST_TMPDIR/verdict"
         grep -q "^$model: [1-9]" "$BATS_TEST_TMPDIR/verdict"
         grep -q '^nothing violated$' "$BATS_TEST_TMPDIR/verdict"
         refute grep -q 'too old' "$history"

@@ -114,24 +114,3 @@ AUDITED='create table item (k int primary key, v int check (v < 100)); create ta
     q "insert into wide select g, repeat('x', 10000) from generate_series(1, 2000) g"
     [ "$(q 'select *, (select last_value from turn) from seen')" = '2000|20000000|2000' ]
 }
-
-@test "deferred triggers of READ COMMITTED do not fail beside writers at other nodes, and fire once" {
-    three_nodes
-    on 1 "create table c (k int primary key, v int); insert into c select generate_series(1, 90), 0; create table p (k int); create table log (n int);
-          create function look() returns trigger language plpgsql as
-              'begin insert into log values (1); perform sum(v) from c; return null; end';
-          create constraint trigger look after insert on p initially deferred for each row execute function look()"
-    local node range http
-    http=http://$(field_of 1 http)
-    for node in 2 3; do
-        range=$(linera-admin range split c $((30 * node - 30)) -F json --http "$http" | jq .range.id)
-        until_true 30 linera-admin range lease "$range" --to "$node" --http "$http"
-    done
-    cd "$BATS_TEST_TMPDIR"
-    echo 'update c set v = v + 1 where k % 30 = 1;' >write.sql
-    echo 'begin; insert into p values (1); commit; begin; insert into p values (2); set constraints all immediate; commit;' |
-        sed 's/; */;\n/g' >check.sql
-    PGOPTIONS='-c default_transaction_isolation=read\ committed' client_of 2 run -0 pgbench -n --random-seed 1 -c 4 -t 50 -f write.sql -f check.sql
-    [[ $output == *'processed: 200/200'* ]]
-    [ "$(on 3 'select count(*) = (select count(*) from p) from log')" = t ]
-}

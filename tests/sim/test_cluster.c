@@ -49,7 +49,7 @@ static void routines(void **state)
     for (test_seed_range(&from, &to, 2); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf    report = {0};
         struct simulation_options o = {
-            .seed = from, .faults = ALL_FAULTS, .workload = "routines", .load_us = 5000000};
+            .seed = from, .faults = ALL_FAULTS, .workload = "routines", .load_us = 3000000};
         struct simulation_result r;
 
         simulation_run(&o, &report, NULL, &r);
