@@ -1,12 +1,17 @@
 /* hashtext() and its kin. Applications keep their results, as keys of advisory locks or numbers of
  * shards, so they are those of PostgreSQL on a little-endian machine: Bob Jenkins' lookup3 with
  * other start values. The server's own hash tables do not use them. */
+#include "sql/func/hash.h"
+
 #include <math.h>
 
 #include "sql/func/implement.h"
+#include "sql/types/array.h"
 #include "sql/types/calendar.h"
 #include "sql/types/counter.h"
 #include "sql/types/network.h"
+#include "sql/types/numeric.h"
+#include "sql/types/range.h"
 #include "sql/types/string.h"
 #include "sql/types/timetz.h"
 
@@ -93,9 +98,87 @@ static uint64_t hash_inet(struct inet n, uint64_t seed)
     return hash_bytes(NULL, slice_make(bytes, 2 + n.size), seed);
 }
 
+/* Of its digits in base 10,000, without zeros at either end, and the place of the first. */
+static uint64_t hash_numeric(struct mem_account *account, slice v, uint64_t seed)
+{
+    SCOPED(buf) struct buf text = {0}, digits = {0};
+    int64_t                weight = 0, place;
+    size_t                 size = 0;
+    unsigned               digit = 0;
+    const char            *at;
+
+    if (numeric_class(v) > NUMERIC_NEGATIVE)
+        return seed;
+    if (numeric_is_zero(v))
+        return seed - 1;
+    numeric_format(v, &text);
+    buf_append_cstr(&text, numeric_scale(v) > 0 ? "000" : "");
+    at = buf_cstr(&text) + (numeric_class(v) == NUMERIC_NEGATIVE);
+    for (place = (int64_t)strcspn(at, "."); *at != '\0'; at++) {
+        if (*at == '.')
+            continue;
+        digit = digit * 10 + (unsigned)(*at - '0');
+        if (--place % 4 != 0 || (digit == 0 && digits.size == 0))
+            continue;
+        weight = digits.size == 0 ? place / 4 : weight;
+        buf_put_u8(&digits, (uint8_t)digit);
+        buf_put_u8(&digits, (uint8_t)(digit >> 8));
+        size = digit != 0 ? digits.size : size;
+        digit = 0;
+    }
+    return hash_bytes(account, slice_make(digits.data, size), seed) ^ (uint64_t)weight;
+}
+
+static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, uint64_t seed);
+
+static uint64_t hash_array(struct mem_account *account, slice v, uint64_t seed)
+{
+    struct array_view view = {0};
+    uint64_t          hash = 1;
+    datum             element;
+    bool              null;
+
+    st_clear(array_open(v, &view));
+    while (array_next(&view, &element, &null))
+        hash = hash * 31 + (null ? 0 : hash_value(account, view.element->oid, element, seed));
+    return hash;
+}
+
+static uint64_t hash_range(struct mem_account *account, datum v, uint64_t seed)
+{
+    enum { EMPTY = 1, HAS_LOWER = 2, HAS_UPPER = 4, LOWER_OPEN = 8, UPPER_OPEN = 16 };
+    struct range_view view = range_open(v);
+    struct range_span s = {.upper.place = CUT_AFTER_ALL};
+    unsigned          flags = EMPTY;
+    uint64_t          hash;
+
+    if (range_next(&view, &s))
+        flags = (s.lower.place == CUT_BEFORE ? HAS_LOWER : 0) |
+                (s.upper.place == CUT_AFTER ? HAS_UPPER : 0) |
+                (cut_is_finite(&s.lower) ? 0 : LOWER_OPEN) |
+                (cut_is_finite(&s.upper) ? 0 : UPPER_OPEN);
+    hash = hash_integer(flags, seed);
+    if (cut_is_finite(&s.lower))
+        hash ^= hash_value(account, view.subtype->oid, s.lower.value, seed);
+    hash = (uint64_t)rotate((uint32_t)(hash >> 32), 1) << 32 | rotate((uint32_t)hash, 1);
+    if (cut_is_finite(&s.upper))
+        hash ^= hash_value(account, view.subtype->oid, s.upper.value, seed);
+    return hash;
+}
+
 static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, uint64_t seed)
 {
-    switch (type) {
+    const struct type *t = type_base(type_by_oid(type));
+
+    if (t->kind == TYPE_RANGE)
+        return hash_range(account, v, seed);
+    if (t->element_oid != 0 && t->category == 'A')
+        return hash_array(account, v.s, seed);
+    switch (t->oid) {
+    case OID_BOOL:
+        return hash_integer(v.b, seed);
+    case OID_NUMERIC:
+        return hash_numeric(account, v.s, seed);
     case OID_CHAR:
         return hash_integer((int8_t)v.i, seed);
     case OID_FLOAT4:
@@ -106,6 +189,7 @@ static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, 
     case OID_UUID:
         return hash_bytes(account, slice_make(v.uuid, sizeof v.uuid), seed);
     case OID_INET:
+    case OID_CIDR:
         return hash_inet(inet_unpack(v), seed);
     case OID_PG_LSN:
         return hash_integer((int64_t)counter_value(v), seed);
@@ -115,8 +199,7 @@ static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, 
         return hash_integer(
             (int64_t)((v.iv.months * (int128_t)30 + v.iv.days) * US_PER_DAY + v.iv.us), seed);
     default:
-        return type_by_oid(type)->datum_kind == DATUM_INT ? hash_integer(v.i, seed)
-                                                          : hash_bytes(account, v.s, seed);
+        return t->datum_kind == DATUM_INT ? hash_integer(v.i, seed) : hash_bytes(account, v.s, seed);
     }
 }
 
@@ -129,4 +212,33 @@ FN(hash_value)
 
     out->i = is_extended ? (int64_t)h : (int32_t)h;
     return STATUS_OK;
+}
+
+/* ---- partitions ---- */
+
+bool partition_can_hash(const struct type *t)
+{
+    static const uint32_t known[] = {
+        OID_BOOL,   OID_BYTEA,     OID_CHAR,        OID_NAME,     OID_INT2,   OID_INT4,    OID_INT8,
+        OID_TEXT,   OID_OID,       OID_FLOAT4,      OID_FLOAT8,   OID_BPCHAR, OID_VARCHAR, OID_DATE,
+        OID_TIME,   OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL, OID_TIMETZ, OID_NUMERIC, OID_UUID,
+        OID_PG_LSN, OID_INET,      OID_CIDR,        OID_MACADDR,  OID_MACADDR8};
+
+    t = type_base(t);
+    if (t->kind == TYPE_RANGE)
+        return partition_can_hash(type_by_oid(t->subtype_oid));
+    if (t->element_oid != 0 && t->category == 'A')
+        return t->oid != OID_INT2VECTOR && t->oid != OID_OIDVECTOR &&
+               partition_can_hash(type_by_oid(t->element_oid));
+    for (size_t i = 0; i < ARRAY_LEN(known); i++)
+        if (known[i] == t->oid)
+            return true;
+    return false;
+}
+
+uint64_t partition_hash_add(uint64_t hash, const struct type *t, datum v)
+{
+    uint64_t part = hash_value(NULL, t->oid, v, UINT64_C(0x7A5B22367996DCFD));
+
+    return hash ^ (part + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
 }
