@@ -34,11 +34,34 @@ static bool is_worth_it(const struct sql_session *s, const struct plan *p, bool 
            (s->block != BLOCK_EXPLICIT || p->query->lock_count > 0);
 }
 
+/* The node that leads the table; for one with children, the one that leads the first and the last of
+ * these. 0: there is none. Nothing is held: the answer is a hint. */
+static uint64_t MAY_YIELD leader_of(struct sql_session *s, const struct table_desc *t)
+{
+    SCOPED(buf) struct buf prefix = {.heap = s->heap};
+    uint64_t               leaders[2];
+
+    for (size_t end = 0; end < 2; end++) {
+        const struct table_desc *at = t;
+
+        while (at != NULL && at->hierarchy.child_count > 0)
+            at = catalog_peek_table(s->view,
+                                    at->hierarchy.children[end * (at->hierarchy.child_count - 1)]);
+        if (at == NULL)
+            return 0;
+        buf_reset(&prefix);
+        key_append_table(&prefix, at->storage_id);
+        leaders[end] = kv_leader_of_prefix(sql_server_kv(s->server), buf_slice(&prefix));
+        if (t->hierarchy.child_count == 0)
+            return leaders[0];
+    }
+    return leaders[0] == leaders[1] ? leaders[0] : 0;
+}
+
 /* *out: the other node that leads all tables of the plan; 0: there is none. */
 static status MAY_YIELD find_leader(struct sql_session *s, const struct planned *p, uint64_t *out)
 {
-    SCOPED(buf) struct buf prefix = {.heap = s->heap};
-    uint64_t               leader = 0;
+    uint64_t leader = 0;
 
     for (size_t i = 0; i < p->table_count; i++) {
         const struct table_desc *t;
@@ -51,9 +74,7 @@ static status MAY_YIELD find_leader(struct sql_session *s, const struct planned 
             continue;
         if (t->regions != NULL && strchr(t->regions, ',') != NULL)
             return STATUS_OK; /* each region leads its own rows, and asking would take long */
-        buf_reset(&prefix);
-        key_append_table(&prefix, t->storage_id);
-        node = kv_leader_of_prefix(sql_server_kv(s->server), buf_slice(&prefix));
+        node = leader_of(s, t);
         if (node == 0 || (leader != 0 && node != leader))
             return STATUS_OK;
         leader = node;

@@ -28,6 +28,11 @@ status txn_leave_sign(struct txn *t, slice key, slice to)
     return txn_write_covered(t, buf_slice(&sign), SLICE_EMPTY);
 }
 
+status txn_leave_dead_end(struct txn *t, slice key)
+{
+    return txn_leave_sign(t, key, too_long);
+}
+
 status txn_sighting_now(struct txn *t, struct txn_sighting *out)
 {
     out->snapshot = txn_read_ts(t);

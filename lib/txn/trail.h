@@ -13,6 +13,10 @@
  * its key. The caller has written `key`. */
 status MAY_YIELD txn_leave_sign(struct txn *t, slice key, slice to) MUST_CHECK;
 
+/* The row that had `key` has gone to another table. A statement that would follow it fails with a
+ * concurrent update. */
+status MAY_YIELD txn_leave_dead_end(struct txn *t, slice key) MUST_CHECK;
+
 /* The moment at which a row was read. */
 struct txn_sighting {
     hlc_ts snapshot;

@@ -1,3 +1,4 @@
+#include "sql/bind/family.h"
 #include "sql/bind/parts.h"
 #include "sql/bind/routine_internal.h"
 #include "sql/bind/user_cast.h"
@@ -434,6 +435,10 @@ status coerce_type(struct binder *b, struct expr *e, uint32_t type, int32_t typm
         return STATUS_OK;
     if (type_base_oid(type) != type)
         return coerce_to_domain(b, e, type_by_oid(type), context, implicit, location, out);
+    if (row_type_descends(b->c, e->type, type)) {
+        *out = row_as_ancestor(b->a, e, type, implicit);
+        return STATUS_OK;
+    }
     if (e->type == OID_RECORD && type_is_record(type))
         return coerce_record(b, e, type, context, implicit, location, out);
     if (type_base_oid(e->type) != e->type) {
@@ -494,7 +499,7 @@ status coerce_to_target(struct binder *b, struct expr *e, uint32_t type, int32_t
     bool         hidden;
 
     *out = NULL;
-    if (!can_coerce_one(b, e->type, type, context))
+    if (!can_coerce_one(b, e->type, type, context) && !row_type_descends(b->c, e->type, type))
         return b->converts_by_text && context == CAST_ASSIGNMENT
                    ? coerce_by_text(b, e, type, typmod, out)
                    : STATUS_OK;

@@ -42,7 +42,7 @@ static bool stands_on(const struct query *q, int table)
     const struct table_ref *ref = q->tables[table];
 
     if (ref->kind != TABLE_REF_RELATION || ref->table->kind != RELATION_TABLE ||
-        ref->table->virtual_table != NULL)
+        ref->table->virtual_table != NULL || ref->has_members)
         return false;
     for (size_t i = 0; i < q->lock_count; i++)
         if (q->locks[i].table == table)
@@ -180,6 +180,9 @@ status bind_current_of(struct scope *s, const char *cursor, struct expr **out)
     if (t->kind != RELATION_TABLE || s->b->c->facts == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "WHERE CURRENT OF on a view is not implemented");
+    if (s->q->tables[s->named_table]->has_members)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "WHERE CURRENT OF is not supported for a table with children");
     TRY_RETURN(cursor_name(s, cursor, &args[0]));
     args[1] = expr_const(a, OID_OID, (datum){.i = t->oid}, -1);
     all->list.args = ARENA_ARRAY(a, struct expr *, key_part_count(t) + 1);

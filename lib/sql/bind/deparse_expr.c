@@ -201,13 +201,14 @@ static bool find_column(const struct deparse *d, const struct expr *e, struct pr
     l = level_up(d, levels_of(e));
     table = joined ? e->join_table - 1 : e->column.table;
     column = joined ? e->join_column : e->column.column;
+    out->name = column == TABLE_OID_COLUMN ? "tableoid" : NULL;
     if (l == NULL) {
-        out->name = d->table != NULL && column > 0 ? d->table->columns[column - 1].name : NULL;
+        out->name = d->table != NULL && column > 0 ? d->table->columns[column - 1].name : out->name;
         return true;
     }
     out->table = &l->tables[table];
     out->ref = l->q->tables[table];
-    out->name = column > 0 ? out->table->columns[column - 1] : NULL;
+    out->name = column > 0 ? out->table->columns[column - 1] : out->name;
     return true;
 }
 

@@ -310,6 +310,7 @@ static void put_source(struct deparse *d, const struct table_ref *t)
 {
     put(d, t->lateral ? "LATERAL " : "");
     if (t->table != NULL) { /* a view keeps its name */
+        put(d, t->is_only ? "ONLY " : "");
         deparse_put_relation(d, t->table);
         return;
     }

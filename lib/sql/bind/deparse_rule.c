@@ -25,6 +25,7 @@ static void put_target(struct deparse *d, const char *verb)
 
     deparse_begin_statement(d);
     put(d, verb);
+    put(d, d->level->q->tables[table]->is_only ? "ONLY " : "");
     deparse_put_relation(d, target_of(d));
     if (d->level->q->tables[table]->alias_written || strcmp(alias, target_of(d)->name) != 0) {
         put(d, " AS ");

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/family.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/trigger.h"
 #include "sql/catalog/search.h"
@@ -78,7 +79,7 @@ void table_ref_read(struct arena *a, struct table_ref *t, int column)
         return;
     t->privileges |= ACL_SELECT;
     if (column != 0)
-        table_ref_need(a, t, column, ACL_SELECT);
+        table_ref_need(a, t, MAX(column, 0), ACL_SELECT);
     for (size_t i = 0; column == 0 && i < t->table->column_count; i++)
         if (!t->table->columns[i].dropped)
             table_ref_need(a, t, (int)i + 1, ACL_SELECT);
@@ -394,6 +395,7 @@ static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct
                                            "This operation is not supported for indexes."));
         else
             t = table_ref_of_relation(s->b, d, r->relname, false);
+        table_ref_set_only(t, !r->inh);
         use_old_names(s->b, r, t);
     }
     TRY_RETURN(apply_alias(s->b, t, r->alias));
@@ -443,6 +445,8 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change %s \"%s\"",
                           d->kind == RELATION_SEQUENCE ? "sequence" : "relation", d->name);
     t = table_ref_of_relation(s->b, d, d->name, false);
+    table_ref_set_only(t, s->step_count > 0 ? view_chain_is_only(s) : !r->inh);
+    t->has_members &= s->q->kind != QUERY_INSERT || table_is_partitioned(d);
     t->used_for_write = true;
     t->privileges = s->q->kind == QUERY_INSERT   ? ACL_INSERT
                     : s->q->kind == QUERY_UPDATE ? ACL_UPDATE

@@ -1,3 +1,4 @@
+#include "sql/bind/family.h"
 #include "sql/bind/parts.h"
 #include "sql/bind/routine_internal.h"
 #include "sql/bind/user_cast.h"
@@ -213,6 +214,23 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
     return coerce_to_target(b, c->args[0], t->oid, -1, CAST_EXPLICIT, false, c->n->location, out);
 }
 
+/* As candidate_filter(), where the row of a child may stand for one of its ancestor. */
+static size_t filter_by_ancestors(const struct binder *b, const struct call *c,
+                                  const struct match *m, size_t count, struct candidate *out)
+{
+    uint32_t *types = ARENA_ARRAY(b->a, uint32_t, c->count + 1);
+    size_t    left = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < c->count; k++)
+            types[k] =
+                row_type_descends(b->c, c->types[k], m[i].types[k]) ? m[i].types[k] : c->types[k];
+        if (can_coerce(c->count, types, m[i].types, CAST_IMPLICIT))
+            out[left++] = (struct candidate){&m[i], m[i].types};
+    }
+    return left;
+}
+
 static status choose_among(struct scope *s, const struct call *c, bool is_last_try,
                            const struct match **out, struct expr **as_cast)
 {
@@ -239,6 +257,8 @@ static status choose_among(struct scope *s, const struct call *c, bool is_last_t
     if (*as_cast != NULL)
         return STATUS_OK;
     left = candidate_filter(b, candidates, count, c->types, c->count);
+    if (left == 0 && is_last_try)
+        left = filter_by_ancestors(b, c, m, count, candidates);
     if (left == 0)
         return no_such_function(b, c, false);
     best = left == 1 ? &candidates[0] : candidate_select(b, candidates, left, c->types, c->count);

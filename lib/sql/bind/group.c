@@ -84,7 +84,9 @@ static void group_by_dependent(struct grouping *g, const struct expr *e)
 static void report_column(struct grouping *g, const struct expr *e)
 {
     const struct table_ref *t = g->s->q->tables[e->column.table];
-    const char *column = e->column.column > 0 ? t->column_names[e->column.column - 1] : "*";
+    const char             *column = e->column.column > 0 ? t->column_names[e->column.column - 1]
+                                     : e->column.column == TABLE_OID_COLUMN ? "tableoid"
+                                                                            : "*";
 
     if (g->levels == 0)
         g->st = status_new(ST_GROUPING_ERROR,

@@ -52,6 +52,8 @@ struct table_ref {
     int32_t            *column_typmods;
     uint32_t           *column_collations;
     bool                lateral;
+    bool                is_only;     /* ONLY was written */
+    bool                has_members; /* it stands for the table and all tables below it */
     const struct table_desc
         *table; /* RELATION; for an expanded view: its descriptor, beside `query`. Dropped columns
                    keep their place: column i is attnum i */
@@ -320,7 +322,8 @@ bool query_calls_volatile(struct query *q);
 /* A column of a table reference that is none: the row's identity (struct table_row's key). */
 enum {
     ROW_KEY_COLUMN = -1,
-    ROW_PRESENT_COLUMN = -2 /* of any table: true; null where an outer join found no row */
+    ROW_PRESENT_COLUMN = -2, /* of any table: true; null where an outer join found no row */
+    TABLE_OID_COLUMN = -4,   /* tableoid of a table with children; of others it is a constant */
 };
 
 #endif

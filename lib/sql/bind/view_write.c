@@ -4,6 +4,7 @@
 #include "sql/bind/view_write.h"
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/family.h"
 #include "sql/bind/trigger.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/rule.h"
@@ -24,7 +25,9 @@ static int16_t plain_column(const struct query *q, size_t target)
 {
     const struct expr *e = q->targets[target].expr;
 
-    return e->kind == EXPR_COLUMN && !q->targets[target].hidden ? e->column.column : 0;
+    return e->kind == EXPR_COLUMN && !q->targets[target].hidden && e->column.column > 0
+               ? e->column.column
+               : 0;
 }
 
 static const char *clause_in_the_way(const struct query *q)
@@ -231,6 +234,11 @@ static int add_entry(struct scope *s, const struct table_desc *t, const char *al
     ref->used_for_write = true;
     ref->role = role;
     return scope_add_table(s, ref);
+}
+
+bool view_chain_is_only(const struct scope *s)
+{
+    return s->steps[s->step_count - 1].query->tables[0]->is_only;
 }
 
 void view_chain_enter(struct scope *s)

@@ -4,6 +4,7 @@
 #include "base/codec.h"
 #include "base/hmap.h"
 #include "sql/catalog/collation.h"
+#include "sql/catalog/internal.h"
 #include "sql/func/text/collated.h"
 
 /* ---- relatives ---- */
@@ -52,6 +53,16 @@ status hierarchy_hold_all(struct catalog_view *v, struct arena *a, const struct 
 const struct table_desc *partition_parent(const struct catalog_view *v, const struct table_desc *t)
 {
     return t->hierarchy.is_partition ? catalog_peek_table(v, t->hierarchy.parents[0]) : NULL;
+}
+
+const struct table_desc *hierarchy_pin(struct catalog_view *v, uint32_t oid)
+{
+    struct object *o = view_peek(v, OBJECT_TABLE, oid);
+
+    if (o == NULL)
+        return NULL;
+    view_pin(v, o);
+    return o->table;
 }
 
 /* Parents may share ancestors, so each is visited once. */

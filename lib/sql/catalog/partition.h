@@ -39,6 +39,8 @@ status MAY_YIELD         hierarchy_hold_all(struct catalog_view *v, struct arena
 /* The parent of a partition, without a hold; NULL: it is no partition. The key of that parent cannot
  * change while the partition is held. Its entries can, unless the partition is its default one. */
 const struct table_desc *partition_parent(const struct catalog_view *v, const struct table_desc *t);
+/* A table without a hold, for estimates. It stays in memory until the view closes. NULL: none. */
+const struct table_desc *hierarchy_pin(struct catalog_view *v, uint32_t oid);
 /* Whether `t` lies below the table `ancestor`, at any depth. */
 bool     hierarchy_descends(const struct catalog_view *v, const struct table_desc *t,
                             uint32_t ancestor);

@@ -119,6 +119,10 @@ static status resolve(struct copy *c, slice whole)
             status_new(ST_WRONG_OBJECT_TYPE, "cannot copy %s \"%s\"",
                        c->table->kind == RELATION_VIEW ? "view" : "non-table relation", r->relname),
             "Try the COPY (SELECT ...) TO variant.");
+    if (!c->stmt->is_from && table_is_partitioned(c->table))
+        return status_hint(status_new(ST_WRONG_OBJECT_TYPE,
+                                      "cannot copy from partitioned table \"%s\"", r->relname),
+                           "Try the COPY (SELECT ...) TO variant.");
     TRY_RETURN(resolve_columns(c));
     return copy_set_options(c);
 }
@@ -225,7 +229,8 @@ static status plan_select(struct copy *c)
     for (size_t i = 0; i < c->column_count; i++)
         list = arena_printf(c->arena, "%s%s%s", list, i > 0 ? ", " : "",
                             copy_quoted(c->arena, c->columns[i]->name));
-    return copy_plan(c, arena_printf(c->arena, "SELECT %s FROM %s", list, copy_relation_text(c)),
+    return copy_plan(c,
+                     arena_printf(c->arena, "SELECT %s FROM ONLY %s", list, copy_relation_text(c)),
                      SLICE_EMPTY);
 }
 

@@ -90,7 +90,7 @@ static void read_column(const struct walk *w, const struct expr *e)
         read_field(w->reads, ref, (size_t)e->column.column);
     if (ref->kind != TABLE_REF_RELATION && !(ref->table != NULL && ref->query != NULL))
         return;
-    if (e->column.column != 0) /* a whole row is whatever the table has */
+    if (e->column.column > 0) /* a whole row is whatever the table has */
         add_dependency(w->reads, ref->table->oid, e->column.column);
 }
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sql/exec/family.h"
 #include "sql/sequence/sequence.h"
 
 enum { GATHERED_ROWS = EXPECTED_ROWS_MAX / 4, GATHERED_SIZE = 1 << 20 }; /* enough of either */
@@ -42,7 +43,9 @@ static struct op *first_scan(struct op *op, const struct outer_rows *rows)
                           op->node->kind == PLAN_SORT || op->node->kind == PLAN_AGGREGATE ||
                           op->node->kind == PLAN_NESTED_LOOP))
         op = op->left;
-    if (op == NULL || op->node->kind != PLAN_SCAN || !scan_can_expect(op))
+    if (op == NULL ||
+        !(op->node->kind == PLAN_FAMILY_SCAN ? family_can_expect(op)
+                                             : op->node->kind == PLAN_SCAN && scan_can_expect(op)))
         return NULL;
     for (size_t i = 0; i < rows->value_count; i++) {
         if (expr_volatility(rows->values[i]) == VOLATILITY_VOLATILE)
@@ -59,7 +62,8 @@ static status expect_each(struct op *scan, const struct outer_rows *rows, bool s
     for (size_t i = 0; st_ok(st) && i < rows->count; i++) {
         st = rows->hand_in(rows->ctx, i);
         if (st_ok(st))
-            st = scan_expect(scan, second_pass);
+            st = scan->node->kind == PLAN_SCAN ? scan_expect(scan, second_pass)
+                                               : family_expect(scan, second_pass);
     }
     return list_has_ended(st);
 }

@@ -8,6 +8,7 @@
 #include "sql/bind/authorize.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/past.h"
+#include "sql/exec/family.h"
 #include "sql/exec/running.h"
 #include "sql/sequence/sequence.h"
 #include "sql/exec/op.h"
@@ -102,7 +103,7 @@ bool executions_use_table(const struct sql_context *c, uint32_t oid)
         for (size_t i = 0; access != NULL && i < access->count; i++)
             if (access->relations[i].oid == oid && access->relations[i].kind == RELATION_TABLE)
                 return true;
-        if (x->writes != NULL && write_session_uses(x->writes, oid))
+        if ((x->writes != NULL && write_session_uses(x->writes, oid)) || families_use_table(x, oid))
             return true;
     }
     return false;

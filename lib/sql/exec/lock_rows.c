@@ -3,15 +3,25 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/hmap.h"
 #include "sql/exec/ahead.h"
 #include "sql/plan/recheck.h"
+#include "sql/table/partition_key.h"
 #include "txn/adaptive.h"
 #include "txn/exempt.h"
+
+/* A table below the one that a lock names. */
+struct locked_member {
+    struct table    *table;
+    const int16_t   *columns;
+    struct table_row row;
+};
 
 struct lock_op {
     struct op           op;
     struct batch        raw;
     struct table      **tables;
+    struct umap         members; /* by the position of the lock and the OID */
     struct table_row   *rows;
     struct eval        *recheck, **outers;
     datum              *wide; /* of the recheck; `rows` lie in it */
@@ -47,6 +57,9 @@ static bool loosen_scan(struct op *op, int table)
     case PLAN_SCAN:
         op->is_loose |= op->node->scan.table == table;
         return op->node->scan.table == table;
+    case PLAN_FAMILY_SCAN:
+        op->is_loose |= op->node->family.table == table;
+        return op->node->family.table == table;
     case PLAN_RESULT:
         return op->left != NULL && loosen_scan(op->left, table);
     case PLAN_SORT:
@@ -83,6 +96,7 @@ static status lock_open(struct op *op)
     struct execution       *x = op->x;
     const struct plan_node *n = op->node;
 
+    umap_init(&o->members, arena_heap(x->arena));
     batch_init(x, &o->raw, n->raw_types, n->raw_count);
     o->tables = ARENA_ARRAY(x->arena, struct table *, n->lock.count);
     o->rows = ARENA_ARRAY(x->arena, struct table_row, n->lock.count);
@@ -101,8 +115,13 @@ static status lock_open(struct op *op)
 static void lock_close(struct op *op)
 {
     struct lock_op *o = (struct lock_op *)op;
+    uint64_t        key;
+    void           *member;
 
     txn_cursor_close(o->loose);
+    for (size_t at = 0; umap_next(&o->members, &at, &key, &member);)
+        table_close(((struct locked_member *)member)->table);
+    umap_deinit(&o->members);
     for (size_t i = 0; o->tables != NULL && i < op->node->lock.count; i++)
         table_close(o->tables[i]);
 }
@@ -169,6 +188,32 @@ static status look_again(struct lock_op *o, size_t at, bool *take)
     return o->recheck != NULL ? eval_condition(o->recheck, &row, o->op.rows, take) : STATUS_OK;
 }
 
+/* The member that stores a row of the batch. NULL: the lock's table has none. */
+static status member_of(struct lock_op *o, size_t lock, const struct batch *b, size_t at,
+                        struct locked_member **out)
+{
+    const struct plan_lock    *l = &o->op.node->lock.locks[lock];
+    struct execution          *x = o->op.x;
+    const struct table_desc   *desc;
+    const struct table_layout *layout;
+    uint32_t                   oid;
+
+    *out = NULL;
+    if (l->member == NULL)
+        return STATUS_OK;
+    oid = (uint32_t)b->columns[l->member->slot.position].values[at].i;
+    *out = umap_get(&o->members, (uint64_t)lock << 32 | oid);
+    if (*out != NULL)
+        return STATUS_OK;
+    *out = ARENA_NEW(x->arena, struct locked_member);
+    TRY_RETURN(hierarchy_hold(x->c->catalog, oid, HOLD_READ, &desc));
+    TRY_RETURN(member_columns(x->arena, l->layout->desc, desc, &(*out)->columns));
+    TRY_RETURN(table_layout_new(x->c, x->arena, desc, &layout));
+    table_row_init(layout, x->arena, &(*out)->row);
+    umap_put(&o->members, (uint64_t)lock << 32 | oid, *out);
+    return table_open(x->c, x->arena, layout, &(*out)->table);
+}
+
 /* Lock the rows that a result row is made of. *take: it still is a result row. */
 static status lock_all(struct lock_op *o, size_t at, bool *take)
 {
@@ -178,14 +223,19 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
     for (size_t i = 0; *take && i < o->op.node->lock.count; i++) {
         const struct plan_lock *l = &o->op.node->lock.locks[i];
         struct column          *keys = &o->raw.columns[l->key->slot.position];
+        struct locked_member   *m;
         struct txn_row          row;
 
         if (keys->nulls[at]) { /* the null-extended side of an outer join */
             memset(o->rows[i].nulls, true, l->layout->column_count);
             continue;
         }
-        TRY_RETURN(table_get_row_for(o->tables[i], &keys->values[at].s, strength_of(l->strength),
-                                     wait_of(l->wait), false, o->op.rows, &o->rows[i], &row));
+        TRY_RETURN(member_of(o, i, &o->raw, at, &m));
+        TRY_RETURN(table_get_row_for(m != NULL ? m->table : o->tables[i], &keys->values[at].s,
+                                     strength_of(l->strength), wait_of(l->wait), false, o->op.rows,
+                                     m != NULL ? &m->row : &o->rows[i], &row));
+        if (m != NULL && row.found)
+            row_to_ancestor(m->columns, l->layout->column_count, &m->row, &o->rows[i]);
         *take = row.found && !row.by_nested; /* its own function has replaced that version */
         has_changed |= row.changed;
     }
@@ -200,10 +250,9 @@ static void copy_row(struct lock_op *o, const struct batch *b, size_t at)
     }
 }
 
-static struct txn_expected_lock expected_lock(const struct lock_op *o, size_t lock)
+static struct txn_expected_lock expected_lock(const struct plan_lock *l, struct table *table)
 {
-    const struct plan_lock  *l = &o->op.node->lock.locks[lock];
-    struct txn_expected_lock how = table_row_lock(o->tables[lock], strength_of(l->strength));
+    struct txn_expected_lock how = table_row_lock(table, strength_of(l->strength));
 
     how.may_skip = l->wait == LOCK_WAIT_SKIP;
     return how;
@@ -219,32 +268,44 @@ static uint64_t rows_to_lock(struct lock_op *o)
     for (size_t k = 0; k < n->lock.count; k++) {
         if (n->lock.count > 1 && n->lock.locks[k].wait == LOCK_WAIT_SKIP)
             return 0;
-        is_far |= table_is_far(o->tables[k]);
+        is_far |= table_is_far(o->tables[k]) ||
+                  (n->lock.locks[k].member != NULL && txn_has_travelled(o->op.x->c->txn));
     }
     if (!is_far || o->op.x->is_taken_in_parts)
         return 0;
     return op_is_drained(&o->op) ? UINT64_MAX : o->rows_wanted;
 }
 
-static void expect_locks(struct lock_op *o)
+static status expect_lock(struct lock_op *o, size_t lock, size_t at)
+{
+    const struct plan_lock  *l = &o->op.node->lock.locks[lock];
+    const struct column     *keys = &o->input->columns[l->key->slot.position];
+    struct locked_member    *m;
+    struct table            *table;
+    struct txn_expected_lock how;
+
+    if (keys->nulls[at])
+        return STATUS_OK;
+    TRY_RETURN(member_of(o, lock, o->input, at, &m));
+    table = m != NULL ? m->table : o->tables[lock];
+    how = expected_lock(l, table);
+    table_expect_lock(table, table_layout_of(table)->indexes, keys->values[at].s, &how);
+    return STATUS_OK;
+}
+
+static status expect_locks(struct lock_op *o)
 {
     size_t   left = batch_live_count(o->input) - o->input_at;
     uint64_t count = left * o->op.node->lock.count > 1 ? rows_to_lock(o) : 0;
 
     o->expected_at = o->input_at + (count > 0 ? MIN(count, left) : left);
     if (count == 0)
-        return;
+        return STATUS_OK;
     txn_expect_list(o->op.x->c->txn);
-    for (size_t i = o->input_at; i < o->expected_at; i++) {
-        for (size_t k = 0, at = batch_live_row(o->input, i); k < o->op.node->lock.count; k++) {
-            const struct plan_lock  *l = &o->op.node->lock.locks[k];
-            const struct column     *keys = &o->input->columns[l->key->slot.position];
-            struct txn_expected_lock how = expected_lock(o, k);
-
-            if (!keys->nulls[at])
-                table_expect_lock(o->tables[k], &l->layout->indexes[0], keys->values[at].s, &how);
-        }
-    }
+    for (size_t i = o->input_at; i < o->expected_at; i++)
+        for (size_t k = 0; k < o->op.node->lock.count; k++)
+            TRY_RETURN(expect_lock(o, k, batch_live_row(o->input, i)));
+    return STATUS_OK;
 }
 
 static void begin_locking(struct lock_op *o)
@@ -254,7 +315,7 @@ static void begin_locking(struct lock_op *o)
     o->has_begun = true;
     if (o->op.left->node->kind != PLAN_SCAN || rows_to_lock(o) != UINT64_MAX)
         return;
-    how = expected_lock(o, 0);
+    how = expected_lock(o->op.node->lock.locks, o->tables[0]);
     scan_expect_locks(o->op.left, &how);
 }
 
@@ -279,7 +340,7 @@ static status lock_next(struct op *op, const struct batch **out)
         }
         TRY_RETURN(sql_turn(op->x->c));
         if (o->input_at == o->expected_at)
-            expect_locks(o);
+            TRY_RETURN(expect_locks(o));
         o->selected = (uint16_t)batch_live_row(o->input, o->input_at++);
         copy_row(o, o->input, o->selected);
         TRY_RETURN(lock_all(o, o->selected, &take));

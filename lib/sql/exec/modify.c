@@ -12,15 +12,29 @@
 #include "sql/catalog/statistics.h"
 #include "sql/exec/ahead.h"
 #include "sql/table/disclose.h"
+#include "sql/write/members.h"
 #include "sql/write/trigger.h"
 #include "txn/adaptive.h"
 #include "txn/nest.h"
 
+/* One table that rows are written to: the named one, or a member of it (write/members.h). */
+struct destination {
+    struct write_target       *target;
+    const struct table_layout *layout;
+    const int16_t             *columns; /* of a member, by those of the named table; else NULL */
+    struct table_row           old, row;
+    const uint32_t            *arbiters;
+    bool                       fires_before;
+    uint64_t                   inserted, updated, deleted;
+};
+
 struct modify_op {
     struct op                 op;
     const struct plan_modify *plan;
-    struct write_target      *target;
-    size_t                    columns, inputs; /* of the target; of the input */
+    struct destination        named, *at; /* `at`: that of the row at hand */
+    struct write_target      *target;     /* its target; `old` and `row` are its rows */
+    struct table_row          converted;  /* room for a member's row as one of the named table */
+    size_t                    columns, inputs; /* of the named table; of the input */
     struct eval             **assignments, **returning, **conflict_sets, **checks;
     struct eval              *recheck, *conflict_where;
     datum                    *wide; /* columns + MAX(inputs, columns + 1) */
@@ -30,7 +44,7 @@ struct modify_op {
     struct batch              raw;
     struct kept_row          *kept;
     size_t                    kept_count, kept_capacity, kept_at;
-    uint64_t                  row_count, updated_count, deleted_count;
+    uint64_t                  row_count;
     struct table_arbiters     arbiters;
     size_t                    effects; /* among its own expressions: see struct eval_context */
     size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
@@ -114,6 +128,105 @@ static const char *command_name(const struct modify_op *o)
     }
 }
 
+/* ---- destinations ---- */
+
+static void turn_to(struct modify_op *o, struct destination *d)
+{
+    o->at = d;
+    o->target = d->target;
+    o->old = d->old;
+    o->row = d->row;
+    o->fires_before = d->fires_before;
+    o->arbiters.oids = d->arbiters;
+    if (o->plan->oid_slot >= 0)
+        o->op.x->eval.outer[o->plan->oid_slot].i = d->layout->desc->oid;
+}
+
+static status find_arbiters(const struct modify_op *o, struct destination *d)
+{
+    uint32_t *oids = ARENA_ARRAY(o->op.x->arena, uint32_t, o->arbiters.count);
+
+    for (size_t i = 0; i < o->arbiters.count; i++) {
+        const struct index_desc *x =
+            partition_index_of(o->op.x->c->catalog, d->layout->desc, o->named.arbiters[i]);
+
+        if (x == NULL)
+            return conflict_lacks_arbiter();
+        oids[i] = x->oid;
+    }
+    d->arbiters = oids;
+    return STATUS_OK;
+}
+
+static status turn_to_member(struct modify_op *o, struct write_member *m)
+{
+    struct execution *x = o->op.x;
+
+    if (m->state == NULL) {
+        struct destination *d = ARENA_NEW(x->arena, struct destination);
+
+        *d = (struct destination){.target = m->target, .layout = m->layout, .columns = m->columns};
+        table_row_init(d->layout, x->arena, &d->old);
+        table_row_init(d->layout, x->arena, &d->row);
+        d->fires_before = write_fires(d->target, TRIGGER_BEFORE | TRIGGER_ROW | o->events);
+        TRY_RETURN(find_arbiters(o, d));
+        m->state = d;
+    }
+    turn_to(o, m->state);
+    if (x->feed != NULL)
+        table_set_tag(write_target_table(o->target), x->feed->line);
+    return STATUS_OK;
+}
+
+/* To the table that stores this row of the input, which has a key. */
+static status turn_to_stored(struct modify_op *o, const struct batch *b, size_t at)
+{
+    struct write_member *m;
+    uint32_t             oid;
+
+    if (!o->plan->has_members)
+        return STATUS_OK;
+    oid = (uint32_t)b->columns[o->plan->key_position + 1].values[at].i;
+    if (oid == o->named.layout->desc->oid) {
+        turn_to(o, &o->named);
+        return STATUS_OK;
+    }
+    TRY_RETURN(write_member_of(o->named.target, oid, &m));
+    return turn_to_member(o, m);
+}
+
+/* o->row, which is the named table's, becomes a row of the partition. */
+static status turn_to_partition(struct modify_op *o, struct write_member *m)
+{
+    TRY_RETURN(turn_to_member(o, m));
+    memset(o->row.nulls, true, m->layout->column_count);
+    row_from_ancestor(m->columns, o->columns, &o->named.row, &o->row);
+    return STATUS_OK;
+}
+
+/* A row of the table at hand as one of the named table; valid until the next call. */
+static const struct table_row *as_named(struct modify_op *o, const struct table_row *row)
+{
+    if (o->at->columns == NULL)
+        return row;
+    if (o->converted.values == NULL)
+        table_row_init(o->named.layout, o->op.x->arena, &o->converted);
+    row_to_ancestor(o->at->columns, o->columns, row, &o->converted);
+    return &o->converted;
+}
+
+/* Where the rows at hand have this column of the named table. */
+static size_t position_of(const struct modify_op *o, int16_t column)
+{
+    return (size_t)(o->at->columns != NULL ? o->at->columns[column - 1] : column) - 1;
+}
+
+static void copy_old_row(struct modify_op *o)
+{
+    memcpy(o->row.values, o->old.values, o->at->layout->column_count * sizeof *o->row.values);
+    memcpy(o->row.nulls, o->old.nulls, o->at->layout->column_count);
+}
+
 /* ---- triggers ---- */
 
 static void note_assigned(struct modify_op *o, size_t first, size_t count)
@@ -147,7 +260,7 @@ static unsigned trigger_events(struct modify_op *o)
 static void open_triggers(struct modify_op *o)
 {
     o->is_view = write_target_table(o->target) == NULL;
-    if (!write_fires_any(o->target) && !o->is_view)
+    if (!write_fires_any(o->target) && !o->is_view && o->plan->oid_slot < 0)
         return;
     o->events = trigger_events(o);
     o->fires_before =
@@ -173,14 +286,15 @@ static status modify_open(struct op *op)
     width = o->columns + MAX(o->inputs, o->columns + 1);
     o->wide = ARENA_ARRAY(x->arena, datum, width);
     o->wide_nulls = ARENA_ARRAY(x->arena, bool, width);
-    table_row_init(m->layout, x->arena, &o->old);
-    table_row_init(m->layout, x->arena, &o->row);
+    o->named.layout = m->layout;
+    table_row_init(m->layout, x->arena, &o->named.old);
+    table_row_init(m->layout, x->arena, &o->named.row);
     if (x->writes == NULL)
         x->writes = write_session_new(x->c, x->arena);
     TRY_RETURN(write_target_open(x->writes, m->write, &o->target));
     open_triggers(o);
     o->needs_columns = m->kind != QUERY_DELETE || o->is_view || m->returning_count > 0 ||
-                       (m->layout->index_count > 1 && m->indexed_count == 0) ||
+                       m->has_members || (m->layout->index_count > 1 && m->indexed_count == 0) ||
                        write_delete_needs_columns(o->target);
     o->has_seen_rows = op->node->left->kind == PLAN_SCAN && !op->node->left->scan.keys_only;
     for (size_t i = 0; i < x->plan->subplan_count; i++)
@@ -197,6 +311,10 @@ static status modify_open(struct op *op)
         TRY_RETURN(eval_compile(&x->eval, m->checks[i].condition, &o->checks[i]));
     o->strength = first_strength(o);
     TRY_RETURN(open_conflict(o));
+    o->named.target = o->target;
+    o->named.arbiters = o->arbiters.oids;
+    o->named.fires_before = o->fires_before;
+    turn_to(o, &o->named);
     o->effects = x->eval.effects - effects;
     /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order, and
      * no other call comes between them. A user's function must see the rows before its own. */
@@ -219,6 +337,7 @@ static status modify_rewind(struct op *op)
 
 static void wide_target(struct modify_op *o, const struct table_row *row)
 {
+    row = as_named(o, row);
     memcpy(o->wide, row->values, o->columns * sizeof *o->wide);
     memcpy(o->wide_nulls, row->nulls, o->columns);
 }
@@ -262,10 +381,10 @@ static status check_failed(struct modify_op *o, const struct row_check *check,
 
 static status run_checks(struct modify_op *o, enum row_check_kind kind, const struct table_row *row)
 {
-    struct eval_row columns = {.values = row->values, .nulls = row->nulls};
-
+    row = o->plan->check_count > 0 ? as_named(o, row) : row;
     for (size_t i = 0; i < o->plan->check_count; i++) {
-        bool holds = true;
+        struct eval_row columns = {.values = row->values, .nulls = row->nulls};
+        bool            holds = true;
 
         if (o->plan->checks[i].kind == kind)
             TRY_RETURN(eval_condition(o->checks[i], &columns, o->op.rows, &holds));
@@ -276,9 +395,8 @@ static status run_checks(struct modify_op *o, enum row_check_kind kind, const st
 }
 
 /* Policies come first: a role that may not write the row learns nothing from constraints. */
-static status complete_row(struct modify_op *o, enum row_check_kind kind)
+static status check_row(struct modify_op *o, enum row_check_kind kind)
 {
-    TRY_RETURN(write_generate(o->target, o->op.rows, &o->row));
     TRY_RETURN(run_checks(o, kind, &o->row));
     return write_check_row(o->target, o->op.rows, &o->row, o->plan->given);
 }
@@ -312,7 +430,7 @@ static status assign(struct modify_op *o, size_t first, size_t count)
     struct eval_row wide = wide_row(o);
 
     for (size_t i = first; i < first + count; i++) {
-        size_t at = (size_t)o->plan->assignments[i].column - 1;
+        size_t at = position_of(o, o->plan->assignments[i].column);
         bool   takes_values =
             o->rows_to_assign > 1 && expr_takes_value(o->plan->assignments[i].value);
         status st;
@@ -330,9 +448,9 @@ static status assign(struct modify_op *o, size_t first, size_t count)
 /* Whether checks of foreign keys may rely on a value that the update changes, and its lock lets them pass. */
 static bool needs_stronger_lock(const struct modify_op *o, const struct table_row *row)
 {
-    const struct table_layout *l = o->plan->layout;
+    const struct table_layout *l = o->at->layout;
 
-    if (o->strength == LOCK_UPDATE || l->desc->inbound_count == 0)
+    if (o->strength == LOCK_UPDATE || (o->at == &o->named && !write_is_referenced(o->target)))
         return false;
     for (size_t i = 0; i < l->column_count; i++) {
         if (!o->old.nulls[i] && table_is_key_column(l, (int16_t)(i + 1)) &&
@@ -374,8 +492,44 @@ static status write_locked(struct modify_op *o, struct table_row *row)
         return STATUS_OK;
     TRY_RETURN(row != NULL ? write_update(o->target, &o->old, row)
                            : write_delete(o->target, &o->old));
-    ++*(row != NULL ? &o->updated_count : &o->deleted_count);
+    ++*(row != NULL ? &o->at->updated : &o->at->deleted);
     return keep_returning(o, row != NULL ? row : &o->old);
+}
+
+static status refuse_move_in_conflict(void)
+{
+    return status_detail(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "invalid ON UPDATE specification"),
+        "The result tuple would appear in a different partition than the original tuple.");
+}
+
+/* o->row lies outside the bounds of the locked row's partition. */
+static status move_locked(struct modify_op *o)
+{
+    struct row_move move;
+    struct txn_row  lock;
+
+    if (o->plan->on_conflict != NULL)
+        return refuse_move_in_conflict();
+    if (o->at == &o->named)
+        return write_row_misfits(o->target, &o->row, o->plan->given);
+    TRY_RETURN(table_get_for(write_target_table(o->target), o->old.key, LOCK_UPDATE, LOCK_WAIT,
+                             o->op.rows, NULL, &lock));
+    if (UNLIKELY(lock.by_nested))
+        return changed_by_nested(o);
+    if (lock.own_command)
+        return STATUS_OK;
+    TRY_RETURN(write_move_out(o->target, &o->old, &o->row, o->op.rows, &move));
+    if (move.to == NULL)
+        return STATUS_OK;
+    o->at->deleted++;
+    if (move.is_dropped)
+        return write_move_in(&move, o->op.rows);
+    TRY_RETURN(turn_to_member(o, move.to));
+    TRY_RETURN(run_checks(o, ROW_CHECK_UPDATE, &move.row));
+    TRY_RETURN(write_move_in(&move, o->op.rows));
+    o->at->inserted++;
+    return keep_returning(o, &move.row);
 }
 
 /* o->row is what the statement makes of the locked row. Triggers have the last word. */
@@ -387,7 +541,12 @@ static status update_locked(struct modify_op *o)
         TRY_RETURN(triggers_before_row(o->target, &o->old, &o->row, o->op.rows, &proceeds));
     if (!proceeds)
         return STATUS_OK;
-    TRY_RETURN(complete_row(o, ROW_CHECK_UPDATE));
+    TRY_RETURN(write_generate(o->target, o->op.rows, &o->row));
+    if (o->at->layout->desc->hierarchy.is_partition)
+        TRY_RETURN(write_row_fits(o->target, &o->row, o->op.rows, &proceeds));
+    if (!proceeds)
+        return move_locked(o);
+    TRY_RETURN(check_row(o, ROW_CHECK_UPDATE));
     return write_locked(o, &o->row);
 }
 
@@ -427,7 +586,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
 {
     const struct on_conflict *k = o->plan->on_conflict;
     struct eval_row           wide = wide_row(o);
-    struct table_row          proposed = o->row;
+    const struct table_row   *proposed;
     struct txn_row            lock;
     bool                      holds = true;
 
@@ -442,16 +601,16 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_READ, &o->old));
     TRY_RETURN(run_checks(o, ROW_CHECK_CONFLICT_VIEW, &o->old));
     wide_target(o, &o->old);
-    memcpy(o->wide + o->columns, proposed.values, o->columns * sizeof *o->wide);
-    memcpy(o->wide_nulls + o->columns, proposed.nulls, o->columns);
+    proposed = as_named(o, &o->row);
+    memcpy(o->wide + o->columns, proposed->values, o->columns * sizeof *o->wide);
+    memcpy(o->wide_nulls + o->columns, proposed->nulls, o->columns);
     if (o->conflict_where != NULL)
         TRY_RETURN(eval_condition(o->conflict_where, &wide, o->op.rows, &holds));
     if (!holds)
         return STATUS_OK;
-    memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
-    memcpy(o->row.nulls, o->old.nulls, o->columns);
+    copy_old_row(o);
     for (size_t i = 0; i < k->set_count; i++) {
-        size_t at = (size_t)k->sets[i].column - 1;
+        size_t at = position_of(o, k->sets[i].column);
 
         TRY_RETURN(eval_one(o->conflict_sets[i], &wide, o->op.rows, &o->row.values[at],
                             &o->row.nulls[at]));
@@ -473,6 +632,7 @@ static status insert_or_resolve(struct modify_op *o)
         TRY_RETURN(write_insert_or_find(o->target, &o->row, &o->arbiters, o->op.rows, &conflict));
         if (!conflict.found) {
             wide_xmax(o, false);
+            o->at->inserted++;
             return keep_returning(o, &o->row);
         }
         if (k->action == CONFLICT_NOTHING) {
@@ -486,22 +646,39 @@ static status insert_or_resolve(struct modify_op *o)
     return STATUS_OK;
 }
 
+static status assign_new_row(struct modify_op *o, size_t first, size_t count)
+{
+    if (o->at != &o->named)
+        turn_to(o, &o->named);
+    memset(o->row.nulls, true, o->columns);
+    return assign(o, first, count);
+}
+
 static status insert_row(struct modify_op *o, size_t first, size_t count)
 {
     bool proceeds = true;
 
-    memset(o->row.nulls, true, o->columns);
-    TRY_RETURN(assign(o, first, count));
+    TRY_RETURN(assign_new_row(o, first, count));
+    if (table_is_partitioned(o->named.layout->desc)) {
+        struct write_member *m;
+
+        TRY_RETURN(write_route(o->target, &o->row, o->plan->given, o->op.rows, &m));
+        TRY_RETURN(turn_to_partition(o, m));
+    }
     if (o->fires_before)
         TRY_RETURN(triggers_before_row(o->target, NULL, &o->row, o->op.rows, &proceeds));
     if (!proceeds)
         return STATUS_OK;
     if (o->is_view)
         return keep_returning(o, &o->row);
-    TRY_RETURN(complete_row(o, ROW_CHECK_INSERT));
+    TRY_RETURN(write_generate(o->target, o->op.rows, &o->row));
+    TRY_RETURN(check_row(o, ROW_CHECK_INSERT));
+    if (o->at->layout->desc->hierarchy.is_partition)
+        TRY_RETURN(write_check_new_row(o->target, &o->row, o->plan->given, o->op.rows));
     if (o->plan->on_conflict != NULL)
         return insert_or_resolve(o);
     TRY_RETURN(write_insert(o->target, &o->row));
+    o->at->inserted++;
     return keep_returning(o, &o->row);
 }
 
@@ -552,8 +729,7 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
 
 static status update_row(struct modify_op *o, size_t first, size_t count)
 {
-    memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
-    memcpy(o->row.nulls, o->old.nulls, o->columns);
+    copy_old_row(o);
     TRY_RETURN(assign(o, first, count));
     return update_locked(o);
 }
@@ -569,8 +745,7 @@ static status change_view_row(struct modify_op *o)
     for (size_t i = 0; i < o->columns; i++)
         TRY_RETURN(eval_one(o->assignments[count + i], &wide, o->op.rows, &o->old.values[i],
                             &o->old.nulls[i]));
-    memcpy(o->row.values, o->old.values, o->columns * sizeof *o->row.values);
-    memcpy(o->row.nulls, o->old.nulls, o->columns);
+    copy_old_row(o);
     TRY_RETURN(assign(o, 0, count));
     TRY_RETURN(triggers_before_row(o->target, &o->old, row, o->op.rows, &proceeds));
     return proceeds ? keep_returning(o, &o->row) : STATUS_OK;
@@ -583,6 +758,7 @@ static status change_row(struct modify_op *o, const struct batch *b, size_t at)
 
     if (key->nulls[at])
         return STATUS_OK; /* the null-extended side of an outer join */
+    TRY_RETURN(turn_to_stored(o, b, at));
     TRY_RETURN(lock_row(o, key->values[at].s, &take));
     if (!take)
         return STATUS_OK;
@@ -680,8 +856,10 @@ static status merge_row(struct modify_op *o, const struct batch *b, size_t at)
     const struct merge_action *action = NULL;
     bool                       is_matched = !key->nulls[at];
 
-    if (is_matched)
+    if (is_matched) {
+        TRY_RETURN(turn_to_stored(o, b, at));
         TRY_RETURN(merge_matched(o, key->values[at].s, &is_matched));
+    }
     if (!is_matched)
         TRY_RETURN(choose_action(o, false, &action));
     return action != NULL ? insert_row(o, action->first, action->count) : STATUS_OK;
@@ -691,12 +869,15 @@ static status merge_row(struct modify_op *o, const struct batch *b, size_t at)
 
 static const struct index_layout *primary_of(const struct modify_op *o)
 {
-    return &o->plan->layout->indexes[0];
+    return &o->at->layout->indexes[0];
 }
 
 bool modify_is_far(struct op *op)
 {
-    return table_is_far(write_target_table(((struct modify_op *)op)->target));
+    const struct modify_op *o = (struct modify_op *)op;
+
+    return table_is_far(write_target_table(o->named.target)) ||
+           (o->plan->has_members && txn_has_travelled(op->x->c->txn));
 }
 
 bool modify_has_effects(const struct op *op)
@@ -710,19 +891,22 @@ static struct txn_expected_lock row_lock(const struct modify_op *o)
     return table_row_lock(write_target_table(o->target), change_strength(o));
 }
 
-static void expect_changes(struct modify_op *o, const struct batch *b)
+static status expect_changes(struct modify_op *o, const struct batch *b)
 {
-    const struct column     *keys = &b->columns[o->plan->key_position];
-    struct txn_expected_lock how = row_lock(o);
+    const struct column *keys = &b->columns[o->plan->key_position];
 
-    how.was_seen = o->has_seen_rows && !o->needs_columns;
     for (size_t i = 0; i < batch_live_count(b); i++) {
-        size_t at = batch_live_row(b, i);
+        size_t                   at = batch_live_row(b, i);
+        struct txn_expected_lock how;
 
-        if (!keys->nulls[at])
-            table_expect_lock(write_target_table(o->target), primary_of(o), keys->values[at].s,
-                              &how);
+        if (keys->nulls[at])
+            continue;
+        TRY_RETURN(turn_to_stored(o, b, at));
+        how = row_lock(o);
+        how.was_seen = o->has_seen_rows && !o->needs_columns;
+        table_expect_lock(write_target_table(o->target), primary_of(o), keys->values[at].s, &how);
     }
+    return STATUS_OK;
 }
 
 /* The input has computed the values, so assigning them once more has no effect. */
@@ -731,8 +915,16 @@ static status expect_probes(struct modify_op *o, const struct batch *b,
 {
     for (size_t i = 0; i < batch_live_count(b); i++) {
         wide_input(o, b, batch_live_row(b, i));
-        memset(o->row.nulls, true, o->columns);
-        TRY_RETURN(assign(o, 0, o->plan->assignment_count));
+        TRY_RETURN(assign_new_row(o, 0, o->plan->assignment_count));
+        if (table_is_partitioned(o->named.layout->desc)) {
+            struct write_member *m;
+
+            TRY_RETURN(write_find_partition(o->target, &o->row, o->op.rows, &m));
+            if (m != NULL)
+                TRY_RETURN(turn_to_partition(o, m));
+            if (m == NULL || o->fires_before)
+                continue;
+        }
         TRY_RETURN(write_generate(o->target, o->op.rows, &o->row));
         TRY_RETURN(table_expect_probes(write_target_table(o->target), &o->row, &o->arbiters, how));
     }
@@ -743,7 +935,7 @@ static status expect_conflicts(struct modify_op *o, const struct batch *b)
 {
     struct txn_expected_lock how = table_row_lock(write_target_table(o->target), o->strength);
 
-    if (o->fires_before) /* the keys are not known yet */
+    if (o->named.fires_before) /* the keys are not known yet */
         return STATUS_OK;
     for (size_t i = 0; i < o->plan->assignment_count; i++) {
         if (expr_volatility(o->plan->assignments[i].value) == VOLATILITY_VOLATILE)
@@ -758,7 +950,6 @@ static status expect_conflicts(struct modify_op *o, const struct batch *b)
 
 static status expect_merges(struct modify_op *o, const struct batch *b)
 {
-    struct table        *table = write_target_table(o->target);
     const struct column *keys = &b->columns[o->plan->key_position];
 
     for (size_t i = 0; i < o->plan->action_count; i++) {
@@ -769,20 +960,28 @@ static status expect_merges(struct modify_op *o, const struct batch *b)
             return STATUS_OK;
     }
     for (size_t i = 0; i < batch_live_count(b); i++) {
-        if (!keys->nulls[batch_live_row(b, i)])
-            table_expect_get(table, primary_of(o), keys->values[batch_live_row(b, i)].s);
+        size_t at = batch_live_row(b, i);
+
+        if (keys->nulls[at])
+            continue;
+        TRY_RETURN(turn_to_stored(o, b, at));
+        table_expect_get(write_target_table(o->target), primary_of(o), keys->values[at].s);
     }
     txn_expect_list(o->op.x->c->txn);
     for (size_t i = 0; i < batch_live_count(b); i++) {
         size_t                     at = batch_live_row(b, i);
         const struct merge_action *action = NULL;
+        struct table              *table;
         struct txn_expected_lock   how;
 
+        if (keys->nulls[at])
+            continue;
         wide_input(o, b, at);
-        if (!keys->nulls[at])
-            TRY_RETURN(choose_before_lock(o, keys->values[at].s, &action));
+        TRY_RETURN(turn_to_stored(o, b, at));
+        TRY_RETURN(choose_before_lock(o, keys->values[at].s, &action));
         if (action == NULL)
             continue;
+        table = write_target_table(o->target);
         how = table_row_lock(table, action->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength);
         table_expect_lock(table, primary_of(o), keys->values[at].s, &how);
     }
@@ -799,7 +998,7 @@ static status expect_locks(struct modify_op *o, const struct batch *b)
     else if (o->plan->kind == QUERY_MERGE)
         st = expect_merges(o, b);
     else
-        expect_changes(o, b);
+        st = expect_changes(o, b);
     return list_has_ended(st);
 }
 
@@ -840,8 +1039,9 @@ static status attempt_row(struct modify_op *o, const struct batch *b, size_t at)
 static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
 {
     struct txn *txn = o->op.x->c->txn;
-    uint32_t    mark = o->plan->layout->desc->inbound_count > 0 ? txn_lock_mark(txn) : 0;
-    status      st = attempt_row(o, b, at);
+    uint32_t    mark =
+        o->plan->has_members || write_is_referenced(o->named.target) ? txn_lock_mark(txn) : 0;
+    status st = attempt_row(o, b, at);
 
     if (LIKELY(!o->must_redo) || !st_ok(st))
         return st;
@@ -853,31 +1053,33 @@ static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
     return st;
 }
 
-static void count_rows(const struct modify_op *o)
+static void count_rows(struct catalog_view *v, const struct destination *d)
 {
-    struct catalog_view *v = o->op.x->c->catalog;
-    struct counted       table = counted_relation(v, o->plan->layout->desc, 0);
-    uint64_t             inserted = o->row_count - o->updated_count - o->deleted_count;
-    int64_t             *n = counters_of(&table);
+    struct counted table = counted_relation(v, d->layout->desc, 0);
+    int64_t       *n = counters_of(&table);
 
-    n[COUNT_INSERTED] += (int64_t)inserted;
-    n[COUNT_UPDATED] += (int64_t)o->updated_count;
-    n[COUNT_DELETED] += (int64_t)o->deleted_count;
-    catalog_note_changes(v, table.oid, o->row_count, (int64_t)inserted - (int64_t)o->deleted_count);
+    n[COUNT_INSERTED] += (int64_t)d->inserted;
+    n[COUNT_UPDATED] += (int64_t)d->updated;
+    n[COUNT_DELETED] += (int64_t)d->deleted;
+    catalog_note_changes(v, table.oid, d->inserted + d->updated + d->deleted,
+                         (int64_t)d->inserted - (int64_t)d->deleted);
 }
 
 static status finish(struct modify_op *o)
 {
     struct execution *x = o->op.x;
 
-    TRY_RETURN(triggers_end(o->target, o->events));
+    TRY_RETURN(triggers_end(o->named.target, o->events));
     if (o->op.node == x->plan->root) {
         x->row_count = o->row_count;
         TRY_RETURN(execution_finish_writes(x));
     }
     if (o->is_view)
         return STATUS_OK;
-    count_rows(o);
+    count_rows(x->c->catalog, &o->named);
+    for (const struct write_member *m = write_members(o->named.target); m != NULL; m = m->next)
+        if (m->state != NULL)
+            count_rows(x->c->catalog, m->state);
     if (o->plan->kind == QUERY_INSERT && !is_series(o)) /* a notice would undo it, and be lost */
         hot_keys_warn(x->c, o->plan->layout->desc);
     return STATUS_OK;
@@ -886,8 +1088,8 @@ static status finish(struct modify_op *o)
 static status modify_batch(struct modify_op *o, const struct batch *b)
 {
     struct execution *x = o->op.x;
-    struct table     *table = write_target_table(o->target);
-    bool              counts = o->effects > 0 && !o->fires_before &&
+    struct table     *table = write_target_table(o->named.target);
+    bool              counts = o->effects > 0 && !o->named.fires_before &&
                   (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_MERGE);
     size_t assigned = 0;
 
@@ -930,9 +1132,10 @@ static status adapt_to_size(struct modify_op *o)
     bool bypasses_log;
 
     if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large ||
-        o->events != 0 || o->op.x->c->settings.no_bulk_deletes)
+        write_fires_any(o->target) || write_fires_any(o->named.target) || o->is_view ||
+        o->op.x->c->settings.no_bulk_deletes)
         return STATUS_OK;
-    if (!o->has_rivals && !o->op.x->eval.needs_own_turn)
+    if (!o->has_rivals && !o->op.x->eval.needs_own_turn && !o->plan->has_members)
         table_gather_removals(write_target_table(o->target));
     o->is_large = o->row_count >= BULK_FROM;
     return o->is_large ? txn_expect_bulk(o->op.x->c->txn, &bypasses_log) : STATUS_OK;
@@ -958,7 +1161,7 @@ static status modify_rows(struct modify_op *o)
     if (rest != STATUS_NO_DATA)
         return rest;
     if (!o->is_view)
-        TRY_RETURN(table_finish_removals(write_target_table(o->target)));
+        TRY_RETURN(table_finish_removals(write_target_table(o->named.target)));
     return finish(o);
 }
 
@@ -981,6 +1184,9 @@ static status modify_all(struct modify_op *o)
     st = txn_defer_end(x->c->txn, modify_rows(o));
     if (x->feed != NULL && !o->is_view)
         x->feed->failed_line = table_objected_tag(table);
+    for (struct write_member *m = write_members(o->named.target);
+         x->feed != NULL && x->feed->failed_line == 0 && m != NULL; m = m->next)
+        x->feed->failed_line = table_objected_tag(write_target_table(m->target));
     return st;
 }
 

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/eval/eval_internal.h"
+#include "sql/exec/family.h"
 #include "sql/exec/scan_cache.h"
 #include "sql/types/order.h"
 #include "txn/usage.h"
@@ -25,6 +26,8 @@ static const struct op_class *class_of(enum plan_kind kind)
         return &op_result;
     case PLAN_SCAN:
         return &op_scan;
+    case PLAN_FAMILY_SCAN:
+        return &op_family_scan;
     case PLAN_VIRTUAL_SCAN:
         return &op_virtual_scan;
     case PLAN_FUNCTION_SCAN:

@@ -97,8 +97,10 @@ struct execution {
     struct op             *root;
     struct write_session  *writes; /* of all operators that write; NULL: none was opened */
     bool                   has_written, has_run_companions;
-    struct txn_cursor     *view;  /* of execution_keep_view(); or NULL */
-    struct op_stats      **stats; /* by node id; NULL: not instrumented */
+    struct txn_cursor     *view;                       /* of execution_keep_view(); or NULL */
+    struct op_stats      **stats;                      /* by node id; NULL: not instrumented */
+    size_t                 node_count, stats_capacity; /* with the nodes of members: family.c */
+    struct family_op      *families;
     struct subplan_state **subplans;
     struct batch           window; /* the part of a batch that a portal takes */
     const struct batch    *pending;

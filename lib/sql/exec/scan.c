@@ -653,6 +653,11 @@ static void put_row(struct scan_op *o, size_t at)
             o->raw.columns[i].nulls[at] = false;
             continue;
         }
+        if (number == TABLE_OID_COLUMN) {
+            o->raw.columns[i].values[at].i = s->layout->desc->oid;
+            o->raw.columns[i].nulls[at] = false;
+            continue;
+        }
         o->raw.columns[i].values[at] = o->row.values[number - 1];
         o->raw.columns[i].nulls[at] = o->row.nulls[number - 1];
     }

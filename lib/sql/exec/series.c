@@ -48,7 +48,9 @@ bool plan_is_plain_insert(const struct plan *p)
         p->query->companion_count > 0)
         return false;
     d = root->modify->layout->desc;
-    return d->trigger_count == 0 && !table_is_partitioned(d) && !references_itself(d) &&
+    if (table_is_partitioned(d) || d->hierarchy.is_partition) /* relatives have triggers and keys */
+        return false;
+    return d->trigger_count == 0 && !references_itself(d) &&
            !has_changing_check(root->modify->write);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/ahead.h"
+#include "sql/exec/family.h"
 #include "sql/exec/sort_runs.h"
 
 struct sort_op {
@@ -322,6 +323,8 @@ static status limit_rewind(struct op *op)
     TRY_RETURN(op_rewind(op->left));
     if (op->left->node->kind == PLAN_SCAN && !o->unlimited)
         scan_expect_limit(op->left, (uint64_t)o->left + (uint64_t)o->skip);
+    if (op->left->node->kind == PLAN_FAMILY_SCAN && !o->unlimited)
+        family_expect_limit(op->left, (uint64_t)o->left + (uint64_t)o->skip);
     if (op->left->node->kind == PLAN_LOCK_ROWS && !o->unlimited)
         lock_expect_limit(op->left, (uint64_t)o->left + (uint64_t)o->skip);
     return STATUS_OK;

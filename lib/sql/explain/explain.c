@@ -25,7 +25,11 @@ static bool name_outer_visit(struct expr **place, void *ctx)
         return expr_walk_children(e, name_outer_visit, ctx);
     size_t at = (size_t)e->outer.position;
 
-    if (w->e->plan->outer_queries[at] == w->query) {
+    if (w->e->plan->outer_queries[at] == w->query ||
+        (w->e->plan->outer_queries[at] == w->e->family_query &&
+         w->e->plan->outer_exprs[at]->kind == EXPR_COLUMN &&
+         w->query->tables[w->e->plan->outer_exprs[at]->column.table] ==
+             w->e->family_query->tables[w->e->plan->outer_exprs[at]->column.table])) {
         *place = w->e->plan->outer_exprs[at];
     } else { /* of an outer query: $n, as PostgreSQL shows what it does not look up */
         *place = expr_new(w->e->a, EXPR_PARAM, e->type, e->typmod, -1);
@@ -254,6 +258,7 @@ const char *explain_node_type(const struct plan_node *n)
     case PLAN_RECURSIVE_UNION:
         return "Recursive Union";
     case PLAN_APPEND:
+    case PLAN_FAMILY_SCAN:
         return "Append";
     case PLAN_SET_OP:
         return "SetOp";
@@ -319,6 +324,11 @@ static void put_name(struct explain *x, const struct plan_node *n)
         break;
     case PLAN_SET_OP:
         put_set_op(x, n);
+        break;
+    case PLAN_FAMILY_SCAN:
+        buf_append_cstr(x->out, "Append");
+        if (x->x == NULL && x->o->values == NULL) /* no member will name the table */
+            put_relation(x, n->query->tables[n->family.table]->table->name, NULL);
         break;
     case PLAN_MODIFY:
         put_modify(x, n->modify);
@@ -616,6 +626,22 @@ static void put_hash(struct explain *x, const struct plan_node *join, int indent
     put_child(x, n, indent + 6);
 }
 
+static void put_members(struct explain *x, const struct plan_node *n, int indent)
+{
+    struct shown_members shown = explain_members(x, n);
+
+    if (n->order_count > 0)
+        put_keys(x, n, indent, "Sort Key", n->family.keys, n->order_count);
+    if (shown.removed > 0) {
+        put_indent(x, indent);
+        buf_printf(x->out, "Subplans Removed: %zu\n", shown.removed);
+    }
+    x->family_query = n->query;
+    for (const struct member *m = shown.first; m != NULL; m = m->next)
+        put_child(x, m->node, indent);
+    x->family_query = NULL;
+}
+
 static void put_node(struct explain *x, const struct plan_node *n, int indent)
 {
     put_name(x, n);
@@ -628,6 +654,8 @@ static void put_node(struct explain *x, const struct plan_node *n, int indent)
             put_child(x, x->plan->subplans[i]->node, indent + 4);
         }
     }
+    if (n->kind == PLAN_FAMILY_SCAN)
+        put_members(x, n, indent + 2);
     if (n->left != NULL)
         put_child(x, n->left, indent + 2);
     if (n->right != NULL && n->kind == PLAN_HASH_JOIN)
@@ -694,7 +722,9 @@ static bool has_secrets(const struct plan_node *n)
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *execution,
                     const struct explain_options *options, struct buf *out)
 {
-    struct explain x = {.c = c, .plan = p, .x = execution, .o = options, .out = out};
+    status         st = STATUS_OK;
+    struct explain x = {
+        .c = c, .plan = p, .x = execution, .o = options, .out = out, .failure = &st};
 
     TRY_RETURN(query_refusal(p->query));
     x.a = arena_new(heap_current(), NULL);
@@ -717,5 +747,5 @@ status plan_explain(struct sql_context *c, const struct plan *p, const struct ex
         }
     }
     arena_free(x.a);
-    return STATUS_OK;
+    return st;
 }

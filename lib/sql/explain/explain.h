@@ -18,6 +18,9 @@ struct explain_options {
     bool                          analyze, verbose, costs, buffers, wal, settings, timing, summary;
     bool                          hides_values; /* "?" stands for each literal */
     enum explain_format           format;
+    /* Without an execution: choose the children of tables for these parameters, which holds them.
+     * NULL: they are not shown. */
+    const struct plan_values     *values;
     const struct explain_setting *changed; /* for `settings` */
     size_t                        changed_count;
     uint64_t                      planning_us, execution_us; /* for `summary` */

@@ -343,10 +343,16 @@ static void put_hash(struct fields *f, const struct plan_node *join)
 
 static void put_children(struct fields *f, const struct plan_node *n)
 {
-    const struct plan *p = f->x->plan;
-    bool               is_root = n == p->root && p->subplan_count > 0;
+    const struct plan   *p = f->x->plan;
+    bool                 is_root = n == p->root && p->subplan_count > 0;
+    struct shown_members shown = {0};
 
-    if (n->left == NULL && n->right == NULL && n->child_count == 0 && !is_root)
+    if (n->kind == PLAN_FAMILY_SCAN) {
+        shown = explain_members(f->x, n);
+        document_number(&f->d, "Subplans Removed", (double)shown.removed, 0);
+    }
+    if (n->left == NULL && n->right == NULL && n->child_count == 0 && shown.first == NULL &&
+        !is_root)
         return;
     struct group plans = document_open(&f->d, "Plans", NULL, '[');
 
@@ -354,6 +360,11 @@ static void put_children(struct fields *f, const struct plan_node *n)
         put_node(f, p->subplans[i]->node,
                  strncmp(p->subplans[i]->name, "SubPlan", 7) == 0 ? "SubPlan" : "InitPlan",
                  p->subplans[i]->name);
+    for (const struct member *m = shown.first; m != NULL; m = m->next) {
+        f->x->family_query = n->query;
+        put_node(f, m->node, "Member", NULL);
+        f->x->family_query = NULL;
+    }
     if (n->left != NULL)
         put_node(f, n->left, n->kind == PLAN_SUBQUERY_SCAN ? "Subquery" : "Outer", NULL);
     if (n->right != NULL && n->kind == PLAN_HASH_JOIN)

@@ -4,6 +4,7 @@
 
 #include "sql/exec/op.h"
 #include "sql/explain/explain.h"
+#include "sql/plan/members.h"
 
 struct explain {
     struct sql_context           *c;
@@ -13,6 +14,8 @@ struct explain {
     struct buf                   *out;
     struct arena                 *a;
     const char                  **subplan_names; /* NULL until an expression is printed */
+    status                       *failure;       /* the first error; OK: none */
+    const struct query           *family_query;  /* while members are printed: their parent's */
     bool has_secrets; /* the sums of what was read would tell of hidden rows */
 };
 
@@ -32,6 +35,13 @@ const char            *explain_scan_name(const struct plan_node *n);
 const char            *explain_regions(const struct plan_node *n);
 /* Which shards a scan reads; NULL: its index has none. */
 const char            *explain_shards(const struct plan_node *n);
+
+struct shown_members {
+    const struct member *first; /* plan/members.h */
+    size_t               removed;
+};
+/* Of a PLAN_FAMILY_SCAN. An error goes to x->failure. */
+struct shown_members MAY_YIELD explain_members(struct explain *x, const struct plan_node *n);
 
 /* "quicksort", "top-N heapsort", "external merge". */
 const char *explain_sort_method(const struct op_stats *s);

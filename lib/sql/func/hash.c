@@ -199,7 +199,8 @@ static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, 
         return hash_integer(
             (int64_t)((v.iv.months * (int128_t)30 + v.iv.days) * US_PER_DAY + v.iv.us), seed);
     default:
-        return t->datum_kind == DATUM_INT ? hash_integer(v.i, seed) : hash_bytes(account, v.s, seed);
+        return t->datum_kind == DATUM_INT ? hash_integer(v.i, seed)
+                                          : hash_bytes(account, v.s, seed);
     }
 }
 
@@ -219,10 +220,11 @@ FN(hash_value)
 bool partition_can_hash(const struct type *t)
 {
     static const uint32_t known[] = {
-        OID_BOOL,   OID_BYTEA,     OID_CHAR,        OID_NAME,     OID_INT2,   OID_INT4,    OID_INT8,
-        OID_TEXT,   OID_OID,       OID_FLOAT4,      OID_FLOAT8,   OID_BPCHAR, OID_VARCHAR, OID_DATE,
-        OID_TIME,   OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL, OID_TIMETZ, OID_NUMERIC, OID_UUID,
-        OID_PG_LSN, OID_INET,      OID_CIDR,        OID_MACADDR,  OID_MACADDR8};
+        OID_BOOL,    OID_BYTEA,   OID_CHAR, OID_NAME,      OID_INT2,        OID_INT4,
+        OID_INT8,    OID_TEXT,    OID_OID,  OID_FLOAT4,    OID_FLOAT8,      OID_BPCHAR,
+        OID_VARCHAR, OID_DATE,    OID_TIME, OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL,
+        OID_TIMETZ,  OID_NUMERIC, OID_UUID, OID_PG_LSN,    OID_INET,        OID_CIDR,
+        OID_MACADDR, OID_MACADDR8};
 
     t = type_base(t);
     if (t->kind == TYPE_RANGE)

@@ -216,7 +216,8 @@ static void parameterise(struct to_outer *w, struct plan_node *scan)
 {
     for (size_t i = 0; i < scan->child_count; i++)
         parameterise(w, scan->children[i]);
-    for (size_t i = 0; i < scan->scan.bound_count + scan->scan.prunes; i++) {
+    for (size_t i = 0; scan->kind == PLAN_SCAN && i < scan->scan.bound_count + scan->scan.prunes;
+         i++) {
         for (size_t k = 0; k < scan->scan.bounds[i].value_count; k++) {
             if (scan->scan.bounds[i].values[k] != NULL)
                 to_outer_visit(&scan->scan.bounds[i].values[k], w);

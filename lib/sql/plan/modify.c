@@ -119,6 +119,9 @@ static struct exprs input_of_change(struct level *lv)
         exprs_add(
             lv->p->a, &w.list,
             expr_column(lv->p->a, q->tables[q->target_table], q->target_table, ROW_KEY_COLUMN));
+    if (q->tables[q->target_table]->has_members)
+        exprs_add(lv->p->a, &w.list,
+                  expr_column(lv->p->a, NULL, q->target_table, TABLE_OID_COLUMN));
     for (size_t i = 0; i < q->assignment_count; i++)
         add_foreign(&w, q->assignments[i].value);
     for (size_t i = 0; i < q->returning_count; i++)
@@ -176,11 +179,41 @@ static void take_all(struct level *lv, struct expr **row, const struct table_lay
     take_from(lv, row, l, q->on_conflict->where);
 }
 
+static bool lacks_oid(struct expr **e, void *unused)
+{
+    return (*e)->kind == EXPR_COLUMN ? (*e)->column.column != TABLE_OID_COLUMN
+                                     : plan_walk_children(*e, lacks_oid, unused);
+}
+
+/* The target's tableoid changes when a row moves, so the executor hands it in. */
+static bool oid_to_outer(struct expr **place, void *level)
+{
+    struct level *lv = level;
+
+    if ((*place)->kind != EXPR_COLUMN)
+        return plan_walk_children(*place, oid_to_outer, level);
+    if ((*place)->column.column == TABLE_OID_COLUMN &&
+        (*place)->column.table == lv->q->target_table) {
+        *place = expr_new(lv->p->a, EXPR_OUTER, OID_OID, -1, -1);
+        (*place)->outer.position = lv->oid_slot;
+    }
+    return true;
+}
+
+static struct expr *with_outer_oid(struct level *lv, struct expr *e)
+{
+    if (e != NULL && lv->oid_slot >= 0 && !lacks_oid(&e, NULL)) {
+        e = plan_copy_expr(lv->p->a, e);
+        oid_to_outer(&e, lv);
+    }
+    return e;
+}
+
 static status wide_expr(struct level *lv, const struct exprs *wide, struct expr *e,
                         struct expr **out)
 {
     mem_account_pause(arena_account(lv->p->a));
-    *out = e;
+    *out = with_outer_oid(lv, e);
     return resolve_expr(lv->p, out, wide->items, wide->count);
 }
 
@@ -226,6 +259,7 @@ static status resolve_checks(struct level *lv, struct plan_modify *m, struct exp
     m->checks = ARENA_ARRAY(lv->p->a, struct row_check, m->check_count);
     for (size_t i = 0; i < m->check_count; i++) {
         m->checks[i] = lv->q->row_checks[i];
+        m->checks[i].condition = with_outer_oid(lv, m->checks[i].condition);
         TRY_RETURN(resolve_expr(lv->p, &m->checks[i].condition, row, m->layout->column_count));
     }
     return STATUS_OK;
@@ -287,6 +321,8 @@ static void mark_locked(struct plan_node *n, int table)
 {
     if (n->kind == PLAN_SCAN && n->scan.table == table)
         n->scan.locked_above = true;
+    else if (n->kind == PLAN_FAMILY_SCAN && n->family.table == table)
+        n->family.locked_above = true;
     else if (n->kind == PLAN_RESULT && n->left != NULL)
         mark_locked(n->left, table);
 }
@@ -304,6 +340,12 @@ static status target_of(struct level *lv, struct plan_modify *m)
     m->action_count = lv->q->action_count;
     m->actions = lv->q->actions;
     m->given = ref->column_privileges;
+    m->has_members = ref->has_members;
+    m->oid_slot = lv->oid_slot =
+        ref->table->hierarchy.child_count == 0
+            ? -1
+            : outer_slot_new(lv->p, lv,
+                             expr_column(lv->p->a, NULL, lv->q->target_table, TABLE_OID_COLUMN));
     TRY_RETURN(table_layout_new(lv->p->c, lv->p->a, ref->table, &m->layout));
     return write_plan_new(lv->p->c, lv->p->a, m->layout, &m->write);
 }

@@ -35,6 +35,7 @@ enum plan_kind {
     PLAN_LOCK_ROWS,
     PLAN_MATERIALIZE, /* keeps its input's rows for rescans */
     PLAN_MODIFY,
+    PLAN_FAMILY_SCAN, /* a table with the tables below it: members.h */
 };
 
 enum { SORT_TOP_MAX = 10000 }; /* below a smaller LIMIT, a sort keeps only the first rows */
@@ -82,6 +83,18 @@ struct plan_scan {
     bool         locked_above;  /* the rows are locked and read by the node above */
     bool         is_for_update; /* directly below an exclusive lock on its rows */
     bool         reads_row;     /* !covering: wanted columns beyond the index's */
+};
+
+/* Its expressions stay over the columns of the named table: each member's scan is planned from them. */
+struct plan_family {
+    int              table;
+    size_t           condition_count, column_count, extreme_count;
+    struct expr    **conditions; /* that the members ask; the node's filter has the others */
+    struct expr    **columns;    /* raw */
+    struct expr    **extremes;   /* min() and max(), if nothing else is wanted of the rows */
+    struct plan_key *keys;       /* of the node's order; positions count in a member's outputs */
+    double           wanted_rows;
+    bool             locked_above, is_for_update; /* as in plan_scan */
 };
 
 /* For a sharded index: whether the bounds give all parts, from which the shards follow. */
@@ -156,7 +169,8 @@ struct plan_node {
     struct path_key *order;
 
     union {
-        struct plan_scan scan;
+        struct plan_scan   scan;
+        struct plan_family family;
         struct {
             struct expr *gate;
         } result;
@@ -269,7 +283,8 @@ struct plan_node {
             struct plan_lock {
                 const struct table_layout *layout;
                 int                        table;
-                struct expr               *key; /* the row's identity, over the input */
+                struct expr               *key;    /* the row's identity, over the input */
+                struct expr               *member; /* the OID of its table; NULL: `layout` */
                 enum row_lock              strength;
                 enum row_lock_wait         wait;
             } * locks;
@@ -294,6 +309,9 @@ struct plan_modify {
     const struct table_layout *layout;
     const char                *alias;
     int                        key_position; /* UPDATE, DELETE: the row's key in the input */
+    /* The rows lie in the tables below the target. The input has their OID behind the key. */
+    bool                       has_members;
+    int                        oid_slot; /* the outer value that is the row's tableoid; -1: none */
     /* DELETE: the last outputs of the input are these columns, all that the indexes are made of. */
     size_t                     indexed_count;
     int16_t                   *indexed_columns;

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "sql/table/table_divisions.h"
 #include "sql/table/terms.h"
+#include "sql/plan/family.h"
 #include "sql/plan/joins_internal.h"
 #include "sql/plan/searches.h"
 
@@ -982,6 +983,8 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
 
     if (r->layout == NULL)
         return NULL;
+    if (r->ref->has_members)
+        return family_param_path(lv, r, more);
     exprs_add_all(lv->p->a, &conds, &r->quals);
     exprs_add_all(lv->p->a, &conds, more);
     for (size_t i = 0; i < r->layout->index_count; i++) {
@@ -1167,6 +1170,8 @@ status rel_setup(struct level *lv, struct rel *r)
         if (r->layout != NULL)
             r->stats = catalog_statistics(lv->p->c->catalog, ref->table->oid);
         r->raw_rows = r->stats != NULL ? MAX(1, r->stats->rows) : ROWS_DEFAULT;
+        if (ref->has_members)
+            family_setup(lv, r);
         if (ref->visible != NULL || ref->barrier_count > 0 || lv->p->secret_depth > 0)
             r->stats = statistics_without_values(lv->p->a, r->stats);
         return STATUS_OK;
@@ -1214,7 +1219,9 @@ static status other_path(struct level *lv, struct rel *r, struct plan_node **out
 status rel_paths(struct level *lv, struct rel *r, struct path_set *out)
 {
     out->rels = UINT64_C(1) << lv->rel_of_table[r->table];
-    if (r->layout != NULL) {
+    if (r->ref->has_members) {
+        TRY_RETURN(family_paths(lv, r, out));
+    } else if (r->layout != NULL) {
         table_paths(lv, r, out);
     } else {
         struct plan_node *n = NULL;

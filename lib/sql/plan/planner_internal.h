@@ -77,6 +77,8 @@ struct rel {
     struct plan_node              *subquery; /* planned FROM subquery */
     int                            cte_subplan;
     bool                          *needed; /* by column - 1: someone reads it */
+    const struct table_desc       *sample; /* one of its members: family.c */
+    double                         member_count;
 };
 
 struct level {
@@ -102,6 +104,7 @@ struct level {
     struct implied    *implied;
     struct path_keys   wanted;      /* the order the top would like */
     double             wanted_rows; /* how many rows the top will take; 0: all */
+    int                oid_slot;    /* plan_modify.oid_slot */
     bool               sorts_top;   /* the final sort will know wanted_rows, and can stop early */
 };
 

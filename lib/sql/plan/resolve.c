@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "sql/plan/expr_set.h"
+#include "sql/plan/family.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/plan/recheck.h"
 #include "sql/bind/grouping_sets.h"
@@ -242,7 +243,7 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
         int16_t column = w.list.items[i]->column.column;
 
         n->scan.columns[i] = column;
-        if (column == ROW_KEY_COLUMN)
+        if (column == ROW_KEY_COLUMN || column == TABLE_OID_COLUMN)
             continue;
         n->scan.keys_only = false;
         n->scan.wanted[column - 1] = true;
@@ -254,6 +255,22 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
     TRY_RETURN(finish(p, n, want, count, w.list.items, w.list.count));
     n->shown_filter = filter_without_sample(p->a, n);
     return STATUS_OK;
+}
+
+static status resolve_family(struct planner *p, struct plan_node *n, struct expr **want,
+                             size_t count)
+{
+    struct leaves w = {.p = p};
+
+    family_take_conditions(p, n);
+    add_leaves_of(&w, want, count);
+    add_leaves(&w, n->filter);
+    sort_columns(&w.list);
+    n->family.columns = w.list.items;
+    n->family.column_count = w.list.count;
+    for (size_t i = 0; i < n->order_count; i++)
+        n->family.keys[i].position = (int)(w.list.count + i);
+    return finish(p, n, want, count, w.list.items, w.list.count);
 }
 
 static status resolve_virtual(struct planner *p, struct plan_node *n, struct expr **want,
@@ -338,6 +355,8 @@ static bool node_gives(const struct plan_node *n, const struct expr *column)
     switch (n->kind) {
     case PLAN_SCAN:
         return n->scan.table == column->column.table;
+    case PLAN_FAMILY_SCAN:
+        return n->family.table == column->column.table;
     case PLAN_VIRTUAL_SCAN:
         return n->virtual_scan.table == column->column.table;
     case PLAN_FUNCTION_SCAN:
@@ -814,12 +833,17 @@ static status resolve_locks(struct planner *p, struct plan_node *n, struct expr 
     /* Outputs are computed here, above the lock, from the columns as they are then. */
     add_leaves_of(&w, want, count);
     input = w.list;
-    for (size_t i = 0; i < n->lock.count; i++)
+    for (size_t i = 0; i < n->lock.count; i++) {
         add_missing(p, &input, n->lock.locks[i].key);
+        if (n->lock.locks[i].member != NULL)
+            add_missing(p, &input, n->lock.locks[i].member);
+    }
     wide = recheck_columns(p, n, &input);
     TRY_RETURN(resolve_plan(p, n->left, input.items, input.count));
-    for (size_t i = 0; i < n->lock.count; i++)
+    for (size_t i = 0; i < n->lock.count; i++) {
         TRY_RETURN(resolve_expr(p, &n->lock.locks[i].key, input.items, input.count));
+        TRY_RETURN(resolve_expr(p, &n->lock.locks[i].member, input.items, input.count));
+    }
     TRY_RETURN(resolve_recheck(p, n, &wide, &input));
     return finish(p, n, want, count, input.items, input.count);
 }
@@ -837,6 +861,8 @@ status resolve_plan(struct planner *p, struct plan_node *n, struct expr **want, 
         return finish(p, n, want, count, NULL, 0);
     case PLAN_SCAN:
         return resolve_scan(p, n, want, count);
+    case PLAN_FAMILY_SCAN:
+        return resolve_family(p, n, want, count);
     case PLAN_VIRTUAL_SCAN:
         return resolve_virtual(p, n, want, count);
     case PLAN_FUNCTION_SCAN:

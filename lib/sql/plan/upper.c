@@ -567,6 +567,10 @@ static status plan_locks(struct level *lv, struct plan_node **n)
         l->key =
             expr_column(lv->p->a, q->tables[q->locks[i].table], q->locks[i].table, ROW_KEY_COLUMN);
         l->table = q->locks[i].table;
+        if (q->tables[l->table]->has_members)
+            l->member = expr_column(lv->p->a, NULL, l->table, TABLE_OID_COLUMN);
+        if ((*n)->kind == PLAN_FAMILY_SCAN && l->strength >= ROW_LOCK_NO_KEY_UPDATE)
+            (*n)->family.is_for_update = true;
         if ((*n)->kind == PLAN_SCAN && l->strength >= ROW_LOCK_NO_KEY_UPDATE)
             (*n)->scan.is_for_update = true;
     }

@@ -71,8 +71,8 @@ struct expr *expr_column(struct arena *a, const struct table_ref *ref, int table
 {
     struct expr *e;
 
-    if (column == ROW_KEY_COLUMN) {
-        e = expr_new(a, EXPR_COLUMN, OID_BYTEA, -1, -1);
+    if (column == ROW_KEY_COLUMN || column == TABLE_OID_COLUMN) {
+        e = expr_new(a, EXPR_COLUMN, column == ROW_KEY_COLUMN ? OID_BYTEA : OID_OID, -1, -1);
     } else {
         e = expr_new(a, EXPR_COLUMN, ref->column_types[column - 1],
                      ref->column_typmods != NULL ? ref->column_typmods[column - 1] : -1, -1);

@@ -1,6 +1,7 @@
 /* The statements of a routine: parsing them, keeping their plans current, and simple expressions. */
 #include "env/env.h"
 #include "sql/bind/collate.h"
+#include "sql/catalog/partition.h"
 #include "sql/facts.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/parse/scan.h"
@@ -392,7 +393,11 @@ static status check_writes(const struct frame *f, const struct nested *n, const 
                           : q->kind == QUERY_INSERT ? "INSERT"
                                                     : statement_kind(nested_node(n))->tag);
     for (size_t i = 0; f->private->kept_table != 0 && i < p->table_count; i++)
-        if (p->table_oids[i] == f->private->kept_table && p->table_is_written[i])
+        if (p->table_is_written[i] &&
+            (p->table_oids[i] == f->private->kept_table ||
+             hierarchy_descends(f->c->catalog,
+                                catalog_peek_table(f->c->catalog, f->private->kept_table),
+                                p->table_oids[i])))
             return status_new(ST_OBJECT_IN_USE,
                               "cannot write to a table from a function that runs for its own rows");
     return STATUS_OK;

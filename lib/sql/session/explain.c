@@ -215,8 +215,12 @@ static status explain_plan(struct explaining *e, struct runner *r, const struct 
 
     audit_plan(e->session, r->statement);
     e->options.planning_us = lap_us(e);
-    if (!e->options.analyze)
-        return plan_explain(r->context, planned->plan, NULL, &e->options, &e->out);
+    if (!e->options.analyze) {
+        struct explain_options options = e->options;
+
+        options.values = &(struct plan_values){r->params, r->param_nulls, r->param_count};
+        return plan_explain(r->context, planned->plan, NULL, &options, &e->out);
+    }
     r->instrument = r->is_lasting = true;
     TRY_RETURN(runner_run(r, NULL, NULL, &rows));
     return print_run(e, r);

@@ -3,6 +3,8 @@
 #include <strings.h>
 
 #include "base/sort.h"
+#include "sql/catalog/partition.h"
+#include "sql/exec/running.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings.h"
 
@@ -135,6 +137,15 @@ static struct cursor_info *facts_cursors(struct sql_context *c, struct arena *a,
     return infos;
 }
 
+/* A cursor may reach any table below those that it names. A running statement knows its own. */
+static bool portal_may_read(const struct sql_context *c, const struct portal *x, uint32_t named,
+                            uint32_t oid)
+{
+    return named == oid ||
+           (!execution_is_running(x->run.execution) &&
+            hierarchy_descends(c->catalog, catalog_peek_table(c->catalog, oid), named));
+}
+
 static bool facts_reads(struct sql_context *c, uint32_t table_oid)
 {
     const struct hmap *m = &c->session->portals;
@@ -148,7 +159,7 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
         if (x->run.execution == NULL || x->run.planned == NULL)
             continue;
         for (size_t i = 0; i < x->run.planned->table_count; i++)
-            if (x->run.planned->table_oids[i] == table_oid)
+            if (portal_may_read(c, x, x->run.planned->table_oids[i], table_oid))
                 return true;
     }
     return false;

@@ -1,5 +1,6 @@
 /* Schema changes as statements of a session, and as jobs of the server. */
 #include "sql/catalog/change.h"
+#include "sql/catalog/partition.h"
 #include "sql/catalog/placement.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
@@ -105,7 +106,10 @@ static bool is_in_use(const struct sql_session *s, uint32_t oid)
 
         for (size_t i = 0; x->run.planned != NULL && !x->failed && i < x->run.planned->table_count;
              i++) {
-            if (x->run.planned->table_oids[i] == oid &&
+            uint32_t named = x->run.planned->table_oids[i];
+
+            if ((named == oid ||
+                 hierarchy_descends(s->view, catalog_peek_table(s->view, oid), named)) &&
                 x->run.statement->node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT)
                 return true;
         }

@@ -506,6 +506,11 @@ static status check_table(const struct changes *x, const struct table_desc *t, b
     TRY_RETURN(access_check_past_owner(x->c->catalog, x->c->user_oid, t, is_dropped));
     if (t->kind != RELATION_TABLE || t->virtual_table != NULL)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a stored table", t->name);
+    if (table_is_partitioned(t))
+        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                      "cannot list the changes of partitioned table \"%s\"",
+                                      t->name),
+                           "Ask for each partition.");
     if (t->is_temporary)
         return status_new(ST_WRONG_OBJECT_TYPE, "temporary table \"%s\" has no history", t->name);
     return STATUS_OK;

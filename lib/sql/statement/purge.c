@@ -6,9 +6,11 @@
 #include "history/erasure.h"
 #include "history/history.h"
 #include "sql/access/past.h"
+#include "sql/bind/walk.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/partition.h"
 #include "sql/catalog/types.h"
 #include "sql/parse/own_syntax.h"
 
@@ -125,18 +127,46 @@ static status add_written(struct purge *p, uint32_t oid)
     return purge_add_table(p, t);
 }
 
+static status add_with_members(struct purge *p, const struct table_desc *t)
+{
+    struct table_list all;
+
+    TRY_RETURN(hierarchy_hold_all(p->c->catalog, p->a, t, HOLD_WRITE, &all));
+    for (size_t i = 0; i < all.count; i++)
+        TRY_RETURN(add_written(p, all.items[i]->oid));
+    return STATUS_OK;
+}
+
+struct target_walk {
+    struct purge *p;
+    status        st;
+};
+
+static enum walk_step add_members_of_target(struct query *q, UNUSED int depth, void *ctx)
+{
+    struct target_walk *w = ctx;
+
+    if (st_ok(w->st) && query_writes(q) && q->tables[q->target_table]->has_members)
+        w->st = add_with_members(w->p, q->tables[q->target_table]->table);
+    return WALK_INTO;
+}
+
+/* The tables that actions of foreign keys change. The keys of a partition's ancestors bind it too. */
 static status add_children(struct purge *p, uint32_t oid)
 {
     const struct table_desc *t, *child;
 
     TRY_RETURN(catalog_table_by_oid(p->c->catalog, oid, &t));
+    if (t != NULL && t->hierarchy.is_partition)
+        TRY_RETURN(add_children(p, t->hierarchy.parents[0]));
     for (size_t i = 0; t != NULL && i < t->inbound_count; i++) {
         const struct constraint_desc *k;
 
         TRY_RETURN(catalog_table_by_oid(p->c->catalog, t->inbound[i].table_oid, &child));
         k = child != NULL ? table_constraint_by_oid(child, t->inbound[i].constraint_oid) : NULL;
         if (k != NULL && k->on_delete != FK_NO_ACTION && k->on_delete != FK_RESTRICT)
-            TRY_RETURN(add_written(p, child->oid));
+            TRY_RETURN(table_is_partitioned(child) ? add_with_members(p, child)
+                                                   : add_written(p, child->oid));
     }
     return STATUS_OK;
 }
@@ -145,6 +175,7 @@ static status purge_written(struct sql_context *c, const struct planned *planned
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
     struct purge                p = {.c = c, .a = a};
+    struct target_walk          targets = {.p = &p};
     size_t                      mark = catalog_change_mark(c->catalog);
 
     if (txn_is_read_only(c->txn)) /* the plan is refused, in PostgreSQL's words */
@@ -154,6 +185,9 @@ static status purge_written(struct sql_context *c, const struct planned *planned
         if (planned->table_is_written[i])
             TRY_RETURN(add_written(&p, planned->table_oids[i]));
     }
+    (void)walk_query(planned->query, 0,
+                     &(struct walker){.query = add_members_of_target, .ctx = &targets});
+    TRY_RETURN(targets.st);
     for (size_t i = 0; i < p.oid_count; i++)
         TRY_RETURN(add_children(&p, p.oids[i]));
     TRY_RETURN(purge_finish(&p, "DELETE"));

@@ -190,8 +190,11 @@ static bool columns_to_slots(struct expr **e, void *ctx)
 
     if ((*e)->kind != EXPR_COLUMN)
         return expr_walk_children(*e, columns_to_slots, ctx);
-    *e = column == 0 ? whole_row(o, location)
-                     : slot_of_column(o->a, &o->t->columns[column - 1], location);
+    if (column == TABLE_OID_COLUMN)
+        *e = expr_const(o->a, OID_OID, (datum){.i = o->t->oid}, location);
+    else
+        *e = column == 0 ? whole_row(o, location)
+                         : slot_of_column(o->a, &o->t->columns[column - 1], location);
     return true;
 }
 

@@ -60,7 +60,8 @@ bool constraint_is_deferred(const struct sql_context *c, const struct constraint
     if (!k->deferrable || d == NULL)
         return false;
     for (size_t at = d->last_setting; at > 0; at = d->items[at - 1].setting.earlier)
-        if (d->items[at - 1].setting.oid == 0 || d->items[at - 1].setting.oid == k->oid)
+        if (d->items[at - 1].setting.oid == 0 || d->items[at - 1].setting.oid == k->oid ||
+            d->items[at - 1].setting.oid == k->parent_oid)
             return d->items[at - 1].setting.is_deferred;
     return k->initially_deferred;
 }

@@ -181,6 +181,16 @@ static void add_unchecked(struct write_target *t, const struct constraint_desc *
 
 static status check_unchecked(struct write_session *s);
 
+/* Whether the look-up of a parent may lead to the table that is being written. */
+static bool points_at_itself(const struct write_target *t, const struct constraint_desc *k)
+{
+    const struct write_ancestor *up = t->ancestors;
+
+    while (up != NULL && up->desc->oid != k->ref_table_oid)
+        up = up->next;
+    return up != NULL || k->ref_table_oid == t->plan->layout->desc->oid;
+}
+
 static status note_child(struct write_target *t, const struct constraint_desc *k,
                          const struct table_row *old, const struct table_row *row)
 {
@@ -198,7 +208,7 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
     if (t->session->event_count >= EVENTS_KEPT && !constraint_is_deferred(t->session->c, k)) {
         bool found;
 
-        if (txn_has_travelled(t->session->c->txn) && k->ref_table_oid != l->desc->oid) {
+        if (txn_has_travelled(t->session->c->txn) && !points_at_itself(t, k)) {
             add_unchecked(t, k, row);
             return t->session->unchecked_count < EXPECTED_ROWS_MAX ? STATUS_OK
                                                                    : check_unchecked(t->session);
@@ -233,14 +243,12 @@ static status note_parent(struct write_target *t, const struct table_desc *child
     return STATUS_OK;
 }
 
-/* In the order of PostgreSQL's triggers: an action may mend the row before it is checked. */
-status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
+static status note_inbound(struct write_target *t, const struct table_row *old,
+                           const struct table_row *row)
 {
     const struct table_desc *d = t->plan->layout->desc;
 
-    if (t->session->c->settings.skips_foreign_keys)
-        return STATUS_OK;
-    for (size_t i = 0; old != NULL && i < d->inbound_count; i++) {
+    for (size_t i = 0; i < d->inbound_count; i++) {
         const struct table_desc      *child;
         const struct constraint_desc *k;
 
@@ -249,6 +257,37 @@ status fk_note(struct write_target *t, const struct table_row *old, const struct
         if (k != NULL && !d->inbound[i].is_disabled)
             TRY_RETURN(note_parent(t, child, k, old, row));
     }
+    return STATUS_OK;
+}
+
+status fk_note_above(struct write_target *t, const struct table_row *old,
+                     const struct table_row *row)
+{
+    if (t->session->c->settings.skips_foreign_keys)
+        return STATUS_OK;
+    for (struct write_ancestor *up = t->ancestors; up != NULL; up = up->next) {
+        struct write_target *above = NULL;
+
+        TRY_RETURN(write_target_for(t->session, up->desc, &above));
+        row_to_ancestor(up->columns, up->desc->column_count, old, &up->rows[0]);
+        if (row != NULL)
+            row_to_ancestor(up->columns, up->desc->column_count, row, &up->rows[1]);
+        TRY_RETURN(note_inbound(above, &up->rows[0], row != NULL ? &up->rows[1] : NULL));
+    }
+    return STATUS_OK;
+}
+
+/* In the order of PostgreSQL's triggers: an action may mend the row before it is checked. */
+status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
+{
+    const struct table_desc *d = t->plan->layout->desc;
+
+    if (t->session->c->settings.skips_foreign_keys)
+        return STATUS_OK;
+    if (old != NULL)
+        TRY_RETURN(note_inbound(t, old, row));
+    if (old != NULL && !t->is_moving)
+        TRY_RETURN(fk_note_above(t, old, row));
     for (size_t i = 0; row != NULL && i < d->constraint_count; i++) {
         if (d->constraints[i].kind == CONSTRAINT_FOREIGN && !d->constraints[i].is_disabled)
             TRY_RETURN(note_child(t, &d->constraints[i], old, row));
@@ -353,9 +392,38 @@ static void note_lock(struct write_session *s, const struct txn_row *lock, bool 
         (!lock->found || lock->changed || txn_isolation(s->c->txn) == TXN_SERIALIZABLE);
 }
 
-/* Is there a row with this key? It is locked FOR KEY SHARE, so that it stays until the end. */
-static status find_parent(struct write_target *parent, const struct constraint_desc *k,
-                          const datum *values, bool *found)
+/* Replace a partitioned parent by its partition for these values, NULL if it has none. *own is then the
+ * key as it would be if it pointed at that partition. A referenced key has all columns that route a row. */
+static status route_to_parent(struct write_target **parent, const struct constraint_desc *k,
+                              const datum *values, struct constraint_desc *own)
+{
+    struct write_target     *named = *parent;
+    const struct index_desc *index;
+    struct write_member     *m;
+    struct table_row         row;
+
+    arena_reset(named->scratch);
+    table_row_init(named->plan->layout, named->scratch, &row);
+    for (size_t i = 0; i < k->column_count; i++) {
+        row.values[k->ref_columns[i] - 1] = values[i];
+        row.nulls[k->ref_columns[i] - 1] = false;
+    }
+    TRY_RETURN(write_find_partition(named, &row, named->scratch, &m));
+    *parent = m != NULL ? m->target : NULL;
+    if (m == NULL)
+        return STATUS_OK;
+    index = partition_index_of(named->session->c->catalog, m->layout->desc, k->index_oid);
+    if (index == NULL)
+        return status_new(ST_INTERNAL, "foreign key \"%s\" has no index to look into", k->name);
+    *own = *k;
+    own->index_oid = index->oid;
+    for (size_t i = 0; i < k->column_count; i++)
+        own->ref_columns[i] = m->columns[k->ref_columns[i] - 1];
+    return STATUS_OK;
+}
+
+static status find_in_table(struct write_target *parent, const struct constraint_desc *k,
+                            const datum *values, bool *found)
 {
     const struct table_layout *l = parent->plan->layout;
     const struct index_layout *ix = parent_index(l, k);
@@ -381,6 +449,19 @@ static status find_parent(struct write_target *parent, const struct constraint_d
         return txn_concurrent_update(!lock.found);
     note_lock(parent->session, &lock, *found);
     return STATUS_OK;
+}
+
+/* Is there a row with this key? It is locked FOR KEY SHARE, so that it stays until the end. */
+static status find_parent(struct write_target *parent, const struct constraint_desc *k,
+                          const datum *values, bool *found)
+{
+    struct constraint_desc own;
+
+    if (!table_is_partitioned(parent->plan->layout->desc))
+        return find_in_table(parent, k, values, found);
+    *found = false;
+    TRY_RETURN(route_to_parent(&parent, k, values, &own));
+    return parent != NULL ? find_in_table(parent, &own, values, found) : STATUS_OK;
 }
 
 /* The child row may have gone or changed since; then there is nothing to check. */
@@ -450,7 +531,7 @@ static status has_parent(struct write_target *t, const struct constraint_desc *k
     struct fk_event e = {.child = child, .constraint = k, .target = t, .new_values = values};
 
     *found = false;
-    if (k->ref_table_oid == child->oid)
+    if (points_at_itself(t, k))
         return STATUS_OK;
     for (size_t i = 0; i < k->column_count; i++)
         values[i] = row->values[k->columns[i] - 1];
@@ -510,18 +591,21 @@ static bool sets_column(const struct constraint_desc *k, bool deletes, int16_t c
     return false;
 }
 
-static status default_of(struct write_session *s, const struct table_desc *t, int16_t column,
-                         struct arena *a, datum *value, bool *null)
+/* A partition's row gets the default of the table that has the key. */
+static status default_of(const struct write_target *t, int16_t column, struct arena *a,
+                         datum *value, bool *null)
 {
-    const struct column_desc *d = &t->columns[column - 1];
+    const struct column_desc *d = &t->plan->layout->desc->columns[column - 1];
     struct expr              *e;
 
-    TRY_RETURN(bind_default_value(s->c, a, d, &e));
-    return eval_constant(s->c, a, e, value, null);
+    if (t->named != NULL)
+        d = table_column_by_name(t->named->plan->layout->desc, d->name);
+    TRY_RETURN(bind_default_value(t->session->c, a, d, &e));
+    return eval_constant(t->session->c, a, e, value, null);
 }
 
 static status set_columns(struct write_session *s, const struct fk_event *e, enum fk_action action,
-                          const struct table_layout *l, struct arena *a, struct table_row *row)
+                          const struct write_target *child, struct arena *a, struct table_row *row)
 {
     const struct constraint_desc *k = e->constraint;
     const struct key_match       *m;
@@ -537,15 +621,14 @@ static status set_columns(struct write_session *s, const struct fk_event *e, enu
         } else if (sets_column(k, e->deletes, k->columns[i])) {
             row->nulls[at] = true;
             if (action == FK_SET_DEFAULT)
-                TRY_RETURN(
-                    default_of(s, l->desc, k->columns[i], a, &row->values[at], &row->nulls[at]));
+                TRY_RETURN(default_of(child, k->columns[i], a, &row->values[at], &row->nulls[at]));
         } else {
             continue;
         }
         /* A cast or a default has checked every other value. */
         if (row->nulls[at])
             TRY_RETURN(
-                domain_check(s->c, type_by_oid(l->desc->columns[at].type), (datum){0}, true));
+                domain_check(s->c, type_by_oid(e->child->columns[at].type), (datum){0}, true));
     }
     return STATUS_OK;
 }
@@ -598,6 +681,17 @@ static status note_revised(struct write_target *child, const struct table_row *o
     return STATUS_OK;
 }
 
+static status move_row(struct write_target *child, const struct table_row *old,
+                       const struct table_row *row, struct arena *a)
+{
+    struct row_move move;
+    struct txn_row  lock;
+
+    TRY_RETURN(table_get_for(child->table, old->key, LOCK_UPDATE, LOCK_WAIT, a, NULL, &lock));
+    TRY_RETURN(write_move_out(child, old, row, a, &move));
+    return write_move_in(&move, a);
+}
+
 static status revise_row(struct write_session *s, struct write_target *child,
                          const struct fk_event *e, const struct key_match *m,
                          const struct table_row *old, struct arena *a)
@@ -610,13 +704,16 @@ static status revise_row(struct write_session *s, struct write_target *child,
     table_row_init(l, a, &row);
     memcpy(row.values, old->values, l->column_count * sizeof *row.values);
     memcpy(row.nulls, old->nulls, l->column_count);
-    TRY_RETURN(set_columns(s, e, fk_action_of(e), l, a, &row));
+    TRY_RETURN(set_columns(s, e, fk_action_of(e), child, a, &row));
     if (fk_action_of(e) == FK_SET_DEFAULT)
         TRY_RETURN(refuse_gone_default(s, e, m, &row, a));
     TRY_RETURN(triggers_before_row(child, old, &row, a, &proceeds));
     if (!proceeds)
         return STATUS_OK;
     TRY_RETURN(write_generate(child, a, &row));
+    TRY_RETURN(write_row_fits(child, &row, a, &proceeds));
+    if (!proceeds)
+        return move_row(child, old, &row, a);
     TRY_RETURN(write_check_row(child, a, &row, NULL));
     TRY_RETURN(table_get_written(child->table, old->key, a, NULL, &s->moves_own_row));
     st = write_update(child, old, &row);
@@ -723,7 +820,7 @@ static void renew_view(struct write_session *s)
         txn_step_within_statement(s->c->txn);
     s->view++;
     s->moment = (struct txn_moment){0};
-    s->has_acted = s->has_vanished = s->has_fired = false;
+    s->has_acted = s->has_vanished = s->has_fired = s->has_moved_rows = false;
     umap_deinit(&s->revised);
 }
 
@@ -750,8 +847,7 @@ static status count_search(const struct fk_event *e, int *searches)
 }
 
 /* A check looks at one row, and at all only if that has ceased to point at the parent. */
-static status visit_children(struct write_session *s, struct write_target *child,
-                             struct fk_event *e)
+static status visit_table(struct write_session *s, struct write_target *child, struct fk_event *e)
 {
     int searches = 0;
 
@@ -766,6 +862,129 @@ static status visit_children(struct write_session *s, struct write_target *child
         if (!reveal_vanished(s) && all)
             return STATUS_OK;
     }
+}
+
+/* ---- children in a partitioned table ---- */
+
+struct partition_walk {
+    struct write_target   *named;
+    const struct fk_event *event;
+    struct table_row probe; /* of the named table: the values that its rows must have, or null */
+    struct arena    *a;
+};
+
+static status fill_probe(struct write_session *s, struct partition_walk *w)
+{
+    const struct fk_event  *e = w->event;
+    const struct key_match *m;
+
+    table_row_init(w->named->plan->layout, w->a, &w->probe);
+    TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
+    for (size_t i = 0; i < e->constraint->column_count; i++) {
+        size_t at = (size_t)e->constraint->columns[i] - 1;
+        bool   exists = false;
+
+        if (!m[i].one_to_many)
+            TRY_RETURN(
+                key_match_find_child(&m[i], w->a, e->old_values[i], &w->probe.values[at], &exists));
+        w->probe.nulls[at] = !exists;
+    }
+    return STATUS_OK;
+}
+
+static bool probe_routes(const struct partition_walk *w, const struct table_desc *t)
+{
+    const struct partitioning *p = &t->hierarchy.partitioning;
+
+    for (size_t i = 0; i < p->part_count; i++) {
+        const struct column_desc *column =
+            p->parts[i].column != 0 ? table_column_by_name(w->named->plan->layout->desc,
+                                                           t->columns[p->parts[i].column - 1].name)
+                                    : NULL;
+
+        if (column == NULL || w->probe.nulls[column->number - 1])
+            return false;
+    }
+    return true;
+}
+
+static status visit_below(struct partition_walk *w, const struct table_desc *t,
+                          struct partition_key *key, const struct constraint_desc *k);
+
+/* The event as it would be for the partition's copy of the constraint `above`. */
+static status visit_partition(struct partition_walk *w, uint32_t oid,
+                              const struct constraint_desc *above)
+{
+    struct fk_event      e = *w->event;
+    struct write_member *m;
+
+    TRY_RETURN(write_member_of(w->named, oid, &m));
+    e.child = m->layout->desc;
+    e.children = NULL;
+    for (size_t i = 0; i < e.child->constraint_count; i++) {
+        e.constraint = &e.child->constraints[i];
+        if (e.constraint->parent_oid == above->oid)
+            return m->key != NULL ? visit_below(w, e.child, m->key, e.constraint)
+                                  : visit_table(w->named->session, m->target, &e);
+    }
+    return status_new(ST_INTERNAL, "partition \"%s\" lacks foreign key \"%s\"", e.child->name,
+                      above->name);
+}
+
+static status visit_below(struct partition_walk *w, const struct table_desc *t,
+                          struct partition_key *key, const struct constraint_desc *k)
+{
+    if (probe_routes(w, t)) {
+        uint32_t oid;
+
+        TRY_RETURN(partition_key_find(key, &w->probe, w->a, &oid));
+        return oid != 0 ? visit_partition(w, oid, k) : STATUS_OK;
+    }
+    for (size_t i = 0; i < t->hierarchy.child_count; i++) {
+        TRY_RETURN(visit_partition(w, t->hierarchy.children[i], k));
+        TRY_RETURN(sql_turn(w->named->session->c));
+    }
+    return STATUS_OK;
+}
+
+/* The error of a check names the table that has the key, not its partition. */
+static status as_violation_of(struct write_session *s, const struct fk_event *e, status st)
+{
+    if (status_code(st) != ST_FOREIGN_KEY_VIOLATION || fk_changes_children(e))
+        return st;
+    st_clear(st);
+    return parent_violation(s, e);
+}
+
+/* A row that has vanished from one partition may be in one that was searched before. */
+static status visit_partitions(struct write_session *s, struct write_target *child,
+                               const struct fk_event *e)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
+    struct partition_walk       w = {.named = child, .event = e, .a = a};
+    struct partition_key       *key = NULL;
+    uint64_t                    view;
+    int                         searches = 0;
+
+    TRY_RETURN(family_key(child, &key));
+    TRY_RETURN(fill_probe(s, &w));
+    do {
+        view = s->view;
+        TRY_RETURN(count_search(e, &searches));
+        TRY_RETURN(as_violation_of(s, e, visit_below(&w, e->child, key, e->constraint)));
+    } while (view != s->view);
+    if (s->has_moved_rows)
+        renew_view(s);
+    return STATUS_OK;
+}
+
+/* ---- one event ---- */
+
+static status visit_children(struct write_session *s, struct write_target *child,
+                             struct fk_event *e)
+{
+    return table_is_partitioned(e->child) ? visit_partitions(s, child, e)
+                                          : visit_table(s, child, e);
 }
 
 /* For the triggers of its table, an action is a statement. */
@@ -796,8 +1015,9 @@ static status visit_as_owner(struct write_session *s, struct write_target *child
 
     if (owner != s->c->user_oid)
         s->c->upkeep = (struct upkeep){UPKEEP_ROLE_ONLY, owner};
-    st = fk_changes_children(e) && write_fires_any(child) ? act_between_triggers(s, child, e)
-                                                          : visit_children(s, child, e);
+    st = fk_changes_children(e) && (write_fires_any(child) || table_is_partitioned(e->child))
+             ? act_between_triggers(s, child, e)
+             : visit_children(s, child, e);
     s->c->upkeep = before;
     return st;
 }
@@ -860,6 +1080,7 @@ static status expect_parent(struct write_session *s, const struct fk_event *e, e
     const struct table_desc      *desc;
     const struct index_layout    *ix;
     struct write_target          *parent;
+    struct constraint_desc        own;
     datum                         values[INDEX_KEY_PARTS_MAX], parts[INDEX_KEY_PARTS_MAX];
     bool                          exists;
 
@@ -867,11 +1088,16 @@ static status expect_parent(struct write_session *s, const struct fk_event *e, e
     if (desc == NULL)
         return STATUS_OK;
     TRY_RETURN(write_target_for(s, desc, &parent));
-    ix = parent_index(parent->plan->layout, k);
-    if (ix == NULL || !table_is_far(parent->table))
+    if (!table_is_partitioned(desc) && !table_is_far(parent->table))
         return STATUS_OK;
     TRY_RETURN(parent_values(s, e, desc, values, &exists));
-    if (!exists || !parts_of_key(ix, k, k->ref_columns, values, parts))
+    if (exists && table_is_partitioned(desc)) {
+        TRY_RETURN(route_to_parent(&parent, k, values, &own));
+        exists = parent != NULL && table_is_far(parent->table);
+        k = &own;
+    }
+    ix = exists ? parent_index(parent->plan->layout, k) : NULL;
+    if (ix == NULL || !parts_of_key(ix, k, k->ref_columns, values, parts))
         return STATUS_OK;
     return table_expect_lock_key(parent->table, ix, parts, pass == FK_PASS_ROWS);
 }
@@ -880,7 +1106,8 @@ static status expect_children(struct write_session *s, struct fk_event *e, enum 
 {
     struct write_target *child;
 
-    if (pass == FK_PASS_ROWS && (!fk_changes_children(e) || e->constraint->is_unfinished))
+    if (table_is_partitioned(e->child) ||
+        (pass == FK_PASS_ROWS && (!fk_changes_children(e) || e->constraint->is_unfinished)))
         return STATUS_OK;
     TRY_RETURN(write_target_for(s, e->child, &child));
     return table_is_far(child->table) ? fk_expect_children(s, child, e, pass) : STATUS_OK;

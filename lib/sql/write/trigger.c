@@ -176,6 +176,8 @@ void triggers_note_assigned(struct write_target *t, int16_t column)
 {
     int position = column - 1;
 
+    if (t->family != NULL)
+        family_note_assigned(t, column);
     if (t->triggers == NULL)
         return;
     if (column == 0) {
@@ -431,6 +433,15 @@ static status keep_rows(struct write_target *t, const struct table_row *old,
     if (keeps_old)
         TRY_RETURN(keep_row(t, old, &e->old_row, &e->group->old_rows));
     return keeps_new ? keep_row(t, row, &e->new_row, &e->group->new_rows) : STATUS_OK;
+}
+
+status trigger_capture(struct write_target *t, unsigned event, const struct table_row *old,
+                       const struct table_row *row)
+{
+    struct trigger_event e = {.event = event, .group = group_for(t, event)};
+
+    TRY_RETURN(keep_rows(t, old, row, &e));
+    return arena_check(t->session->a);
 }
 
 static status queue_for_row(struct write_target *t, const struct armed *g,

@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "sql/bind/bind.h"
 #include "sql/bind/collate.h"
-#include "sql/table/disclose.h"
 #include "sql/write/write_internal.h"
 
 /* ---- plans ---- */
@@ -95,6 +94,7 @@ void write_session_close(struct write_session *s)
         return;
     for (struct write_target *t = s->targets; t != NULL; t = t->next) {
         table_close(t->table);
+        family_close(t);
         arena_free(t->scratch);
         arena_free(t->case_arena);
         arena_free(t->trigger_scratch);
@@ -119,8 +119,15 @@ static bool has_fks(const struct table_desc *t)
 status write_target_open(struct write_session *s, const struct write_plan *p,
                          struct write_target **out)
 {
+    return write_target_open_below(s, p, NULL, out);
+}
+
+status write_target_open_below(struct write_session *s, const struct write_plan *p,
+                               struct write_target *named, struct write_target **out)
+{
     struct write_target *t = ARENA_NEW(s->a, struct write_target);
 
+    t->named = named;
     t->session = s;
     t->plan = p;
     t->has_fks = has_fks(p->layout->desc);
@@ -132,6 +139,8 @@ status write_target_open(struct write_session *s, const struct write_plan *p,
     s->targets = t;
     if (p->layout->desc->kind != RELATION_VIEW)
         TRY_RETURN(table_open(s->c, s->a, p->layout, &t->table));
+    if (table_is_in_hierarchy(p->layout->desc))
+        TRY_RETURN(family_open(t));
     if (p->triggers != NULL) {
         t->trigger_scratch = arena_new(arena_heap(s->a), arena_account(s->a));
         TRY_RETURN(trigger_set_open(t));
@@ -158,7 +167,7 @@ status write_target_for(struct write_session *s, const struct table_desc *desc,
     const struct write_plan   *p;
 
     for (struct write_target *t = s->targets; t != NULL; t = t->next) {
-        if (t->plan->layout->desc->oid == desc->oid) {
+        if (t->named == NULL && t->plan->layout->desc->oid == desc->oid) {
             *out = t;
             return STATUS_OK;
         }
@@ -185,7 +194,7 @@ static status check_not_null(struct write_target *t, const struct table_row *row
                         "null value in column \"%s\" of relation \"%s\" violates not-null "
                         "constraint",
                         d->columns[i].name, d->name);
-        st = with_failing_row(st, t->session->c, t->plan->layout, row, given);
+        st = write_failing_row(st, t, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name,
                                    d->columns[i].name, NULL, NULL);
     }
@@ -210,7 +219,7 @@ status write_check_row(struct write_target *t, struct arena *scratch, const stru
         st = status_new(ST_CHECK_VIOLATION,
                         "new row for relation \"%s\" violates check constraint \"%s\"", d->name,
                         t->plan->checks[i].constraint->name);
-        st = with_failing_row(st, t->session->c, t->plan->layout, row, given);
+        st = write_failing_row(st, t, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name, NULL, NULL,
                                    t->plan->checks[i].constraint->name);
     }
@@ -235,6 +244,8 @@ status write_generate(struct write_target *t, struct arena *scratch, struct tabl
 static status note_change(struct write_target *t, const struct table_row *old,
                           const struct table_row *row)
 {
+    if (t->named != NULL && !t->is_moving)
+        TRY_RETURN(family_capture(t, old, row));
     if (t->has_exclusions)
         TRY_RETURN(rivals_note(t, old, row));
     if (t->triggers != NULL)

@@ -4,7 +4,7 @@
 
 #include "base/hmap.h"
 #include "sql/catalog/trigger.h"
-#include "sql/write/write.h"
+#include "sql/write/members.h"
 
 enum { CASCADE_DEPTH_MAX = 256 };
 
@@ -44,6 +44,15 @@ struct fk_event {
     struct trigger_event *trigger;  /* TRIGGER; its `constraint` has only OID, name and timing */
 };
 
+/* A partitioned table above a partition, that foreign keys point at. */
+struct write_ancestor {
+    const struct table_desc *desc;
+    const int16_t           *columns;            /* from it to the partition */
+    struct table_row         rows[2];            /* room for an old and a new one */
+    bool                     contains_statement; /* it is the named table, or lies above that */
+    struct write_ancestor   *next;               /* further up */
+};
+
 struct write_target {
     struct write_session    *session;
     const struct write_plan *plan;
@@ -55,11 +64,18 @@ struct write_target {
     struct arena            *scratch;
     struct trigger_set      *triggers;        /* NULL: none is enabled */
     struct arena            *trigger_scratch; /* NULL: the table has no triggers */
-    size_t                 series_size; /* of the next series of its triggers; 0: none was tried */
+    size_t                  series_size; /* of the next series of its triggers; 0: none was tried */
     /* rivals.c: changes that wait for their check. */
-    struct exclusion_case *cases;
-    size_t                 case_count, case_capacity, change_count;
-    struct arena          *case_arena; /* NULL before the first */
+    struct exclusion_case  *cases;
+    size_t                  case_count, case_capacity, change_count;
+    struct arena           *case_arena; /* NULL before the first */
+    /* members.c */
+    struct write_family    *family; /* NULL: it can have no members */
+    struct write_target    *named;  /* whose member it is; else NULL */
+    struct write_member    *member; /* likewise */
+    struct write_ancestor  *ancestors;
+    struct partition_fence *fence;     /* NULL until a row is checked */
+    bool                    is_moving; /* the change at hand is one half of a move */
 };
 
 struct write_session {
@@ -86,11 +102,12 @@ struct write_session {
     struct fk_event    *spooling; /* stands for the last of them */
 
     /* How the tables differ from what the events of a round see (foreign_key.c). */
-    uint64_t    view;          /* grows whenever what searches have found becomes void */
-    struct umap revised;       /* rows that actions have changed, by a hash of a foreign key */
-    bool        has_acted;     /* an action has written what reads do not see yet */
-    bool        has_vanished;  /* the running event has missed a row that the view shows */
-    bool        moves_own_row; /* the running action changes a row of this transaction */
+    uint64_t    view;           /* grows whenever what searches have found becomes void */
+    struct umap revised;        /* rows that actions have changed, by a hash of a foreign key */
+    bool        has_acted;      /* an action has written what reads do not see yet */
+    bool        has_vanished;   /* the running event has missed a row that the view shows */
+    bool        has_moved_rows; /* to other partitions, where reads do not see them yet */
+    bool        moves_own_row;  /* the running action changes a row of this transaction */
 
     struct txn_moment
         moment; /* SNAPSHOT: of the searches for children that were expected, or zero */
@@ -100,6 +117,13 @@ struct write_session {
 status write_target_for(struct write_session *s, const struct table_desc *t,
                         struct write_target **out) MUST_CHECK;
 
+/* As write_target_open(), for a member of `named`. */
+status write_target_open_below(struct write_session *s, const struct write_plan *p,
+                               struct write_target *named, struct write_target **out) MUST_CHECK;
+
+/* The part of fk_note() that concerns the keys which point at tables above a partition. */
+status MAY_YIELD fk_note_above(struct write_target *t, const struct table_row *old,
+                               const struct table_row *row) MUST_CHECK;
 /* Note what foreign keys want to know of a change; old or new is NULL for inserts and deletes. */
 status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
     MUST_CHECK;
@@ -140,6 +164,27 @@ status MAY_YIELD trigger_queue(struct write_target *t, const struct constraint_d
 status MAY_YIELD trigger_run(const struct fk_event *e) MUST_CHECK;
 /* The same, and perhaps with it further events before `end`. *e becomes the last that has run. */
 status MAY_YIELD trigger_run_many(struct fk_event **e, const struct fk_event *end) MUST_CHECK;
+
+/* Add a member's rows, given as rows of `t`, to the transition tables of `t`. Either may be NULL. */
+status MAY_YIELD trigger_capture(struct write_target *t, unsigned event,
+                                 const struct table_row *old, const struct table_row *row)
+    MUST_CHECK;
+
+/* ---- members.c ---- */
+
+/* For a target in a hierarchy. */
+status MAY_YIELD family_open(struct write_target *t) MUST_CHECK;
+void             family_close(struct write_target *t);
+/* Of a partitioned target, over its own rows. */
+status MAY_YIELD family_key(struct write_target *named, struct partition_key **out) MUST_CHECK;
+/* Hand triggers_note_assigned() on to the members. */
+void             family_note_assigned(struct write_target *named, int16_t column);
+/* with_failing_row(). A member's row is shown as one of the named table, whose privileges count. */
+status write_failing_row(status st, const struct write_target *t, const struct table_row *row,
+                         const uint8_t *given) MUST_CHECK;
+/* After each change of a member's row. */
+status MAY_YIELD family_capture(struct write_target *t, const struct table_row *old,
+                                const struct table_row *row) MUST_CHECK;
 
 /* ---- rivals.c ---- */
 

@@ -1,0 +1,363 @@
+/* Reads the members of a table one after the other, or merges their rows (plan/members.h). A member's
+ * operator is made when its turn comes. Only the first few are kept after their last row, since each
+ * has the arrays of a batch. */
+#include "sql/exec/family.h"
+
+#include <string.h>
+
+#include "sql/exec/ahead.h"
+#include "txn/batch.h"
+
+enum { KEPT_MAX = 16 };
+
+/* The state of a member. */
+struct reader {
+    const struct member *member;
+    struct op           *op;    /* NULL: closed */
+    struct arena        *arena; /* of `op`; NULL: the execution's */
+    struct op_stats     *saved; /* of its nodes while it is closed, if they are measured */
+    const struct batch  *batch; /* of a merge */
+    size_t               at;
+    struct reader       *next;
+};
+
+struct family_op {
+    struct op         op;
+    struct family_op *next; /* of the execution */
+    struct members   *members;
+    struct reader    *readers;
+    size_t            kept_count;
+    bool              has_subqueries; /* their state is shared, so it must not go with a member */
+    bool              has_chosen;
+    uint64_t          limit;
+    struct member   **group;
+    size_t            group_count, group_at;
+    struct reader    *current; /* read without a merge */
+    struct reader   **heap;    /* of a merge: the reader with the first row on top */
+    size_t            heap_count;
+    struct batch      raw, merged;
+};
+
+static status family_open(struct op *op)
+{
+    struct family_op         *o = (struct family_op *)op;
+    struct execution         *x = op->x;
+    const struct plan_family *f = &op->node->family;
+    const struct table_desc  *named = op->node->query->tables[f->table]->table;
+
+    if (execution_context_for(x, named) != x->c)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "cannot read the past under a policy that reads table \"%s\", because "
+                          "that table has children",
+                          named->name);
+    for (size_t i = 0; i < f->condition_count; i++)
+        o->has_subqueries |= expr_volatility(f->conditions[i]) == VOLATILITY_VOLATILE;
+    if (op->node->order_count > 0)
+        batch_init(x, &o->merged, op->node->raw_types, op->node->raw_count);
+    o->next = x->families;
+    x->families = o;
+    x->node_count = MAX(x->node_count, x->plan->node_count);
+    return members_open(&x->eval, x->plan, op->node, &x->node_count, &o->members);
+}
+
+/* ---- readers ---- */
+
+static void make_room_for_stats(struct execution *x)
+{
+    size_t count = MAX(x->stats_capacity, x->plan->node_count);
+
+    if (x->stats == NULL || x->node_count <= count)
+        return;
+    x->stats_capacity = 2 * x->node_count;
+    x->stats = memcpy(ARENA_ARRAY(x->arena, struct op_stats *, x->stats_capacity), x->stats,
+                      count * sizeof *x->stats);
+}
+
+static status open_reader(struct family_op *o, struct reader *r)
+{
+    struct execution *x = o->op.x;
+    struct arena     *whole = x->arena;
+    status            st;
+
+    make_room_for_stats(x);
+    if (o->kept_count < KEPT_MAX || o->has_subqueries)
+        o->kept_count++;
+    else
+        x->arena = x->eval.arena = r->arena = arena_new(arena_heap(whole), &x->account);
+    st = op_new(x, r->member->node, &r->op);
+    x->arena = x->eval.arena = whole;
+    for (size_t id = r->member->first_id; r->saved != NULL && id < r->member->end_id; id++)
+        if (x->stats[id] != NULL)
+            *x->stats[id] = r->saved[id - r->member->first_id];
+    return st;
+}
+
+static void close_reader(struct execution *x, struct reader *r)
+{
+    const struct member *m = r->member;
+
+    if (r->op == NULL)
+        return;
+    if (x->stats != NULL && r->saved == NULL)
+        r->saved = ARENA_ARRAY(x->arena, struct op_stats, m->end_id - m->first_id);
+    for (size_t id = m->first_id; x->stats != NULL && id < m->end_id; id++) {
+        if (x->stats[id] == NULL)
+            continue;
+        r->saved[id - m->first_id] = *x->stats[id];
+        x->stats[id] = &r->saved[id - m->first_id];
+    }
+    op_close(r->op);
+    arena_free(r->arena);
+    r->op = NULL;
+    r->arena = NULL;
+}
+
+static void release_reader(struct family_op *o, struct reader *r)
+{
+    if (r != NULL && r->arena != NULL)
+        close_reader(o->op.x, r);
+}
+
+static status reader_of(struct family_op *o, struct member *m, struct reader **out)
+{
+    if (m->state == NULL) {
+        struct reader *r = ARENA_NEW(o->op.x->arena, struct reader);
+
+        *r = (struct reader){.member = m, .next = o->readers};
+        m->state = o->readers = r;
+    }
+    *out = m->state;
+    return (*out)->op == NULL ? open_reader(o, *out) : STATUS_OK;
+}
+
+static status start_reader(struct family_op *o, struct member *m, struct reader **out)
+{
+    struct op *top;
+
+    TRY_RETURN(reader_of(o, m, out));
+    top = (*out)->op;
+    for (struct op *at = top; at != NULL; at = at->left)
+        at->is_loose = o->op.is_loose;
+    TRY_RETURN(op_rewind(top));
+    if (top->node->kind == PLAN_SCAN)
+        scan_expect_limit(top, o->limit);
+    return STATUS_OK;
+}
+
+static void leave_readers(struct op *op)
+{
+    struct family_op *o = (struct family_op *)op;
+
+    release_reader(o, o->current);
+    for (size_t i = 0; i < o->heap_count; i++)
+        release_reader(o, o->heap[i]);
+    o->current = NULL;
+    o->heap_count = 0;
+}
+
+static void family_close(struct op *op)
+{
+    struct family_op *o = (struct family_op *)op;
+
+    for (struct reader *r = o->readers; r != NULL; r = r->next)
+        close_reader(op->x, r);
+    members_close(o->members);
+}
+
+static status family_rewind(struct op *op)
+{
+    struct family_op *o = (struct family_op *)op;
+
+    o->has_chosen = false;
+    o->limit = o->group_count = o->group_at = 0;
+    return STATUS_OK;
+}
+
+void family_expect_limit(struct op *op, uint64_t rows)
+{
+    ((struct family_op *)op)->limit = op->filter == NULL ? rows : 0;
+}
+
+bool families_use_table(const struct execution *x, uint32_t oid)
+{
+    for (const struct family_op *o = x->families; o != NULL; o = o->next)
+        for (const struct reader *r = o->readers; r != NULL; r = r->next)
+            if (r->member->desc->oid == oid)
+                return true;
+    return false;
+}
+
+const struct members *family_members(const struct op_stats *stats)
+{
+    const void *op = (const char *)stats - offsetof(struct op, stats);
+
+    return ((const struct family_op *)op)->members;
+}
+
+/* ---- reading ahead ---- */
+
+bool family_can_expect(const struct op *op)
+{
+    return txn_has_travelled(op->x->c->txn) && !((const struct family_op *)op)->has_subqueries;
+}
+
+status family_expect(struct op *op, bool rows)
+{
+    struct family_op *o = (struct family_op *)op;
+    status            st = STATUS_OK;
+
+    leave_readers(op);
+    arena_reset(op->arena);
+    TRY_RETURN(members_choose(o->members, op->arena));
+    for (size_t seen = 0; seen < KEPT_MAX; seen += o->group_count) {
+        st = members_next(o->members, &o->group, &o->group_count);
+        for (size_t i = 0; st_ok(st) && i < MIN(o->group_count, (size_t)KEPT_MAX); i++) {
+            struct reader *r = NULL;
+
+            TRY_RETURN(reader_of(o, o->group[i], &r));
+            if (r->op->node->kind == PLAN_SCAN && scan_can_expect(r->op))
+                st = scan_expect(r->op, rows);
+            release_reader(o, r);
+        }
+        if (!st_ok(st))
+            break;
+    }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* ---- merging ---- */
+
+static bool comes_before(struct family_op *o, const struct reader *x, const struct reader *y)
+{
+    size_t i = batch_live_row(x->batch, x->at), k = batch_live_row(y->batch, y->at);
+    int    order = 0;
+
+    for (size_t n = 0; order == 0 && n < o->op.node->order_count; n++) {
+        const struct plan_key *key = &o->op.node->family.keys[n];
+        const struct column   *s = &x->batch->columns[key->position];
+        const struct column   *t = &y->batch->columns[key->position];
+
+        order = key_compare(&o->op, key, s->values[i], s->nulls[i], t->values[k], t->nulls[k]);
+    }
+    return order != 0 ? order < 0 : x->member->first_id < y->member->first_id;
+}
+
+static void sift_down(struct family_op *o, size_t at)
+{
+    for (size_t child = 2 * at + 1; child < o->heap_count; at = child, child = 2 * at + 1) {
+        struct reader *r = o->heap[at];
+
+        child += child + 1 < o->heap_count && comes_before(o, o->heap[child + 1], o->heap[child]);
+        if (!comes_before(o, o->heap[child], r))
+            return;
+        o->heap[at] = o->heap[child];
+        o->heap[child] = r;
+    }
+}
+
+/* Give the reader at this place of the heap its next batch, or take it out. */
+static status refill(struct family_op *o, size_t at)
+{
+    struct reader *r = o->heap[at];
+    status         st = op_next(r->op, &r->batch);
+
+    r->at = 0;
+    if (st != STATUS_NO_DATA)
+        return st;
+    release_reader(o, r);
+    o->heap[at] = o->heap[--o->heap_count];
+    return STATUS_OK;
+}
+
+static status begin_merge(struct family_op *o)
+{
+    o->heap = ARENA_ARRAY(o->op.arena, struct reader *, o->group_count);
+    for (; o->group_at < o->group_count; o->group_at++) {
+        TRY_RETURN(start_reader(o, o->group[o->group_at], &o->heap[o->heap_count]));
+        TRY_RETURN(refill(o, o->heap_count++));
+        TRY_RETURN(sql_turn(o->op.x->c));
+    }
+    for (size_t i = o->heap_count / 2; i-- > 0;)
+        sift_down(o, i);
+    return STATUS_OK;
+}
+
+/* The rows point into the members' batches, so they end with the first of these that is used up. */
+static status next_merged(struct family_op *o, const struct batch **out)
+{
+    if (o->heap[0]->at == batch_live_count(o->heap[0]->batch)) {
+        TRY_RETURN(refill(o, 0));
+        sift_down(o, 0);
+    }
+    for (o->merged.rows = 0; o->heap_count > 0 && o->merged.rows < o->op.x->eval.batch_rows;) {
+        struct reader *r = o->heap[0];
+        size_t         row = batch_live_row(r->batch, r->at++);
+
+        for (size_t i = 0; i < o->merged.column_count; i++) {
+            o->merged.columns[i].values[o->merged.rows] = r->batch->columns[i].values[row];
+            o->merged.columns[i].nulls[o->merged.rows] = r->batch->columns[i].nulls[row];
+        }
+        o->merged.rows++;
+        if (r->at == batch_live_count(r->batch))
+            break;
+        sift_down(o, 0);
+    }
+    *out = &o->merged;
+    return o->merged.rows > 0 ? STATUS_OK : STATUS_NO_DATA;
+}
+
+/* ---- rows ---- */
+
+static status next_of_current(struct family_op *o, const struct batch **out)
+{
+    const struct batch *b;
+    status              st = op_next(o->current->op, &b);
+
+    if (st == STATUS_NO_DATA) {
+        release_reader(o, o->current);
+        o->current = NULL;
+    }
+    TRY_RETURN(st);
+    o->raw = *b;
+    o->raw.column_count = o->op.node->raw_count;
+    *out = &o->raw;
+    return STATUS_OK;
+}
+
+static status turn_to_next(struct family_op *o)
+{
+    if (o->group_at == o->group_count) {
+        o->group_at = 0;
+        TRY_RETURN(members_next(o->members, &o->group, &o->group_count));
+    }
+    if (o->group_count > 1 && o->op.node->order_count > 0)
+        return begin_merge(o);
+    return start_reader(o, o->group[o->group_at++], &o->current);
+}
+
+/* The choice waits for the first row: it may run a subquery. */
+static status family_next(struct op *op, const struct batch **out)
+{
+    struct family_op *o = (struct family_op *)op;
+
+    if (!o->has_chosen) {
+        o->has_chosen = true;
+        TRY_RETURN(members_choose(o->members, op->arena));
+    }
+    for (;;) {
+        status st = o->current != NULL  ? next_of_current(o, out)
+                    : o->heap_count > 0 ? next_merged(o, out)
+                                        : STATUS_NO_DATA;
+
+        if (st != STATUS_NO_DATA)
+            return st;
+        TRY_RETURN(turn_to_next(o));
+    }
+}
+
+const struct op_class op_family_scan = {.size = sizeof(struct family_op),
+                                        .open = family_open,
+                                        .leave_arena = leave_readers,
+                                        .rewind = family_rewind,
+                                        .next = family_next,
+                                        .close = family_close};

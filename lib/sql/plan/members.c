@@ -1,0 +1,374 @@
+/* Members are planned by a planner of their own, with one relation. Its query is the statement's with
+ * the member in the parent's place, so expressions change nothing but the numbers of their columns. */
+#include "sql/plan/members.h"
+
+#include <string.h>
+
+#include "base/hmap.h"
+#include "history/history.h"
+#include "sql/catalog/history/past.h"
+#include "sql/plan/family.h"
+#include "sql/plan/prune.h"
+#include "sql/table/partition_key.h"
+
+/* A table of the family that a run has reached. */
+struct relative {
+    struct member        member;
+    const int16_t       *columns;
+    struct pruner       *pruner; /* NULL: it is not partitioned */
+    struct prune_checks *checks; /* of inheritance; NULL: none help */
+    uint64_t             chosen_in;
+};
+
+struct members {
+    const struct plan_node *node;
+    struct member_planner  *planner;
+    size_t                 *node_count;
+    struct prune_input      input;
+    struct path_keys        order;
+    struct pruner          *pruner;    /* of the named table */
+    struct umap             relatives; /* by OID */
+    struct member          *given, **given_tail;
+    uint32_t               *heirs; /* of inheritance: the named table and all below it */
+    size_t                  heir_count;
+    size_t                  reached; /* children of the named table */
+
+    /* One run. */
+    uint64_t        run;
+    struct arena   *a;
+    const uint32_t *chosen;
+    size_t          chosen_count, at;
+    bool            is_merged, is_backward;
+    struct member **group;
+    size_t          group_count, group_capacity;
+};
+
+/* ---- planning one member ---- */
+
+struct member_planner {
+    struct planner      p;
+    struct plan         plan;
+    struct plan_values  values;
+    const struct query *query; /* the statement's */
+    int                 table;
+    struct level        level;
+};
+
+struct member_planner *member_planner_new(struct sql_context *c, struct arena *a,
+                                          const struct plan *plan, const struct plan_node *n)
+{
+    struct member_planner *m = arena_alloc(a, sizeof *m);
+    const size_t           unused = offsetof(struct member_planner, level.rels[1]);
+    const size_t           rest = offsetof(struct member_planner, level.pulled_depth);
+
+    memset(m, 0, unused); /* the other relations are most of its size */
+    memset((char *)m + rest, 0, sizeof *m - rest);
+    m->plan = (struct plan){.subplan_count = plan->subplan_count, .subplans = plan->subplans};
+    m->p = (struct planner){
+        .c = c, .a = a, .plan = &m->plan, .level = &m->level, .secret_depth = n->is_secret};
+    m->query = n->query;
+    m->table = n->family.table;
+    m->level.p = &m->p;
+    m->level.q = memcpy(ARENA_NEW(a, struct query), n->query, sizeof *n->query);
+    m->level.rel_count = 1;
+    m->level.rel_of_table = ARENA_ARRAY(a, int, n->query->table_count + 1);
+    for (size_t i = 0; i <= n->query->table_count; i++)
+        m->level.rel_of_table[i] = (int)i == m->table ? 0 : -1;
+    m->level.rels[0].table = m->table;
+    m->level.rels[0].ref = n->query->tables[m->table];
+    return m;
+}
+
+struct level *member_planner_level(struct member_planner *m)
+{
+    return &m->level;
+}
+
+static struct query *query_of_member(const struct member_planner *m, const struct table_desc *t)
+{
+    struct arena     *a = m->p.a;
+    struct query     *q = memcpy(arena_alloc(a, sizeof *q), m->query, sizeof *q);
+    struct table_ref *ref = memcpy(arena_alloc(a, sizeof *ref), q->tables[m->table], sizeof *ref);
+
+    q->tables = memcpy(ARENA_ARRAY(a, struct table_ref *, q->table_count), q->tables,
+                       q->table_count * sizeof *q->tables);
+    q->tables[m->table] = ref;
+    ref->table = t;
+    ref->has_members = false;
+    ref->alias = ref->alias_written ? ref->alias : t->name;
+    ref->names_written = 0;
+    ref->column_count = ref->columns_then = t->column_count;
+    ref->column_names = ARENA_ARRAY(a, const char *, t->column_count + 1);
+    ref->column_types = ARENA_ARRAY(a, uint32_t, t->column_count + 1);
+    ref->column_typmods = ARENA_ARRAY(a, int32_t, t->column_count + 1);
+    ref->column_collations = ARENA_ARRAY(a, uint32_t, t->column_count + 1);
+    for (size_t i = 0; i < t->column_count; i++) {
+        ref->column_names[i] = t->columns[i].dropped ? NULL : t->columns[i].name;
+        ref->column_types[i] = t->columns[i].type;
+        ref->column_typmods[i] = t->columns[i].typmod;
+        ref->column_collations[i] = t->columns[i].collation;
+    }
+    return q;
+}
+
+struct translation {
+    struct arena  *a;
+    struct rel    *r;
+    const int16_t *columns;
+};
+
+static bool translate_visit(struct expr **place, void *ctx)
+{
+    const struct translation *w = ctx;
+    struct expr              *e = *place;
+
+    if (e->kind != EXPR_COLUMN)
+        return plan_walk_children(e, translate_visit, ctx);
+    if (e->column.column > 0) {
+        e->column.column = w->columns[e->column.column - 1];
+        w->r->needed[e->column.column - 1] = true;
+    }
+    return true;
+}
+
+static struct expr *translate(struct translation *w, const struct expr *e)
+{
+    struct expr *copy = plan_copy_expr(w->a, e);
+
+    translate_visit(&copy, w);
+    return copy;
+}
+
+status member_paths(struct member_planner *m, const struct table_desc *t, const int16_t *columns,
+                    const struct member_request *request, struct exprs *outputs,
+                    struct path_set *out)
+{
+    struct level      *lv = &m->level;
+    struct rel        *r = &lv->rels[0];
+    struct translation w = {m->p.a, r, columns};
+
+    lv->q = query_of_member(m, t);
+    *r = (struct rel){.table = m->table, .ref = lv->q->tables[m->table]};
+    m->plan.table_count = m->plan.guess_count = 0;
+    TRY_RETURN(rel_setup(lv, r));
+    r->needed = ARENA_ARRAY(w.a, bool, t->column_count);
+    for (size_t i = 0; i < request->conditions.count; i++) {
+        exprs_add(w.a, &r->quals, translate(&w, request->conditions.items[i]));
+        if (request->conditions.items[i]->guard != 0)
+            exprs_add(w.a, &r->guards, r->quals.items[i]);
+    }
+    for (size_t i = 0; i < request->columns.count; i++)
+        exprs_add(w.a, outputs, translate(&w, request->columns.items[i]));
+    lv->extremes = (struct exprs){0};
+    for (size_t i = 0; i < request->extremes.count; i++)
+        exprs_add(w.a, &lv->extremes, translate(&w, request->extremes.items[i]));
+    lv->wanted.count = request->order.count;
+    lv->wanted.keys = ARENA_ARRAY(w.a, struct path_key, request->order.count);
+    for (size_t i = 0; i < request->order.count; i++) {
+        lv->wanted.keys[i] = request->order.keys[i];
+        lv->wanted.keys[i].expr = translate(&w, request->order.keys[i].expr);
+        exprs_add(w.a, outputs, lv->wanted.keys[i].expr);
+    }
+    lv->wanted_rows = request->wanted_rows;
+    lv->sorts_top = true; /* a part of the order is of use */
+    return rel_paths(lv, r, out);
+}
+
+static double cost_of_wanted(const struct level *lv, const struct plan_node *n)
+{
+    return lv->wanted_rows > 0 && lv->wanted_rows < n->rows
+               ? n->startup + (n->total - n->startup) * lv->wanted_rows / n->rows
+               : n->total;
+}
+
+static struct plan_node *best_path(struct level *lv, const struct path_set *paths)
+{
+    struct plan_node *best = path_cheapest(paths);
+
+    if (lv->wanted.count > 0 && !order_satisfied(lv, &lv->wanted, best))
+        best = sort_node(lv, best, &(struct path_keys){lv->wanted.count, lv->wanted.keys});
+    for (size_t i = 0; lv->wanted.count > 0 && i < paths->count; i++)
+        if (order_satisfied(lv, &lv->wanted, paths->paths[i]) &&
+            cost_of_wanted(lv, paths->paths[i]) < cost_of_wanted(lv, best))
+            best = paths->paths[i];
+    return best;
+}
+
+static status plan_member(struct members *m, struct relative *r)
+{
+    const struct plan_family *f = &m->node->family;
+    struct member_planner    *planner = m->planner;
+    struct sql_context       *c = planner->p.c;
+    struct member_request     request = {.conditions = m->input.conditions,
+                                         .columns = {.items = f->columns, .count = f->column_count},
+                                         .extremes = {.items = f->extremes, .count = f->extreme_count},
+                                         .order = m->order,
+                                         .wanted_rows = f->wanted_rows};
+    struct path_set           paths = {0};
+    struct exprs              outputs = {0};
+    struct plan_node         *n;
+
+    if (UNLIKELY(catalog_view_is_past(c->catalog)))
+        TRY_RETURN(status_context(history_hold(c->txn, r->member.desc->storage_id), "table \"%s\"",
+                                  r->member.desc->name));
+    r->member.first_id = planner->plan.node_count = *m->node_count;
+    TRY_RETURN(member_paths(planner, r->member.desc, r->columns, &request, &outputs, &paths));
+    n = best_path(&planner->level, &paths);
+    if (n->kind == PLAN_SCAN) {
+        n->scan.locked_above = f->locked_above && m->node->filter == NULL;
+        n->scan.is_for_update = f->is_for_update;
+    }
+    TRY_RETURN(resolve_plan(&planner->p, n, outputs.items, outputs.count));
+    r->member.end_id = *m->node_count = planner->plan.node_count;
+    r->member.node = n;
+    *m->given_tail = &r->member;
+    m->given_tail = &r->member.next;
+    return arena_check(planner->p.a);
+}
+
+/* ---- finding them ---- */
+
+static enum table_hold hold_of(const struct members *m)
+{
+    return m->node->query->tables[m->node->family.table]->used_for_write ? HOLD_WRITE : HOLD_READ;
+}
+
+static status relative_of(struct members *m, uint32_t oid, struct relative **out)
+{
+    const struct planner    *p = &m->planner->p;
+    struct relative         *r = umap_get(&m->relatives, oid);
+    const struct table_desc *t = m->input.named;
+
+    if (r == NULL) {
+        r = ARENA_NEW(p->a, struct relative);
+        if (oid != t->oid)
+            TRY_RETURN(hierarchy_hold(p->c->catalog, oid, hold_of(m), &t));
+        r->member.desc = t;
+        TRY_RETURN(member_columns(p->a, m->input.named, t, &r->columns));
+        if (table_is_partitioned(t))
+            TRY_RETURN(pruner_new(&m->input, t, &r->pruner));
+        else if (!t->hierarchy.is_partition)
+            TRY_RETURN(prune_checks_new(m->pruner, t, r->columns, &r->checks));
+        umap_put(&m->relatives, oid, r);
+    }
+    *out = r;
+    return STATUS_OK;
+}
+
+static status list_heirs(struct members *m)
+{
+    const struct planner *p = &m->planner->p;
+    struct table_list     all;
+
+    TRY_RETURN(hierarchy_hold_all(p->c->catalog, p->a, m->input.named, hold_of(m), &all));
+    m->heirs = ARENA_ARRAY(p->a, uint32_t, all.count);
+    for (; m->heir_count < all.count; m->heir_count++)
+        m->heirs[m->heir_count] = all.items[m->heir_count]->oid;
+    return STATUS_OK;
+}
+
+status members_open(struct eval_context *ec, const struct plan *plan, const struct plan_node *n,
+                    size_t *node_count, struct members **out)
+{
+    struct members        *m = ARENA_NEW(ec->arena, struct members);
+    struct member_planner *planner = member_planner_new(ec->c, ec->arena, plan, n);
+
+    umap_init(&m->relatives, arena_heap(ec->arena));
+    *out = m;
+    planner->values = (struct plan_values){ec->params, ec->param_nulls, ec->param_count};
+    planner->p.values = ec->param_count > 0 && !ec->params_vary ? &planner->values : NULL;
+    m->node = n;
+    m->planner = planner;
+    m->node_count = node_count;
+    m->given_tail = &m->given;
+    m->order = (struct path_keys){n->order_count, n->order};
+    m->input = (struct prune_input){
+        .lv = &planner->level,
+        .ec = ec,
+        .named = n->query->tables[n->family.table]->table,
+        .table = n->family.table,
+        .conditions = {.items = n->family.conditions, .count = n->family.condition_count}};
+    return pruner_new(&m->input, m->input.named, &m->pruner);
+}
+
+void members_close(struct members *m)
+{
+    if (m != NULL)
+        umap_deinit(&m->relatives);
+}
+
+status members_choose(struct members *m, struct arena *a)
+{
+    const struct table_desc *named = m->input.named;
+    bool                     is_sequence = pruner_gives_order(m->pruner, &m->order);
+
+    m->run++;
+    m->a = a;
+    m->at = m->group_capacity = 0;
+    m->group = NULL;
+    if (table_is_partitioned(named)) {
+        TRY_RETURN(pruner_choose(m->pruner, a, &m->chosen, &m->chosen_count));
+    } else {
+        if (m->heirs == NULL)
+            TRY_RETURN(list_heirs(m));
+        m->chosen = m->heirs;
+        m->chosen_count = m->heir_count;
+    }
+    if (m->chosen_count > 0 &&
+        m->chosen[m->chosen_count - 1] == named->hierarchy.partitioning.default_oid)
+        is_sequence = false;
+    m->is_merged = m->order.count > 0 && !is_sequence;
+    m->is_backward = is_sequence && m->order.keys[0].descending;
+    return STATUS_OK;
+}
+
+/* Add the table to the group, or the chosen ones of its partitions. */
+static status add_to_group(struct members *m, uint32_t oid, bool is_top)
+{
+    struct relative *r = NULL;
+    const uint32_t  *below = NULL;
+    size_t           count = 0;
+    bool             is_excluded = false;
+
+    TRY_RETURN(relative_of(m, oid, &r));
+    if (r->checks != NULL)
+        TRY_RETURN(pruner_excludes(m->pruner, r->checks, m->a, &is_excluded));
+    if (is_excluded || r->chosen_in == m->run)
+        return STATUS_OK;
+    m->reached += is_top && r->chosen_in == 0;
+    r->chosen_in = m->run;
+    if (r->pruner == NULL) {
+        if (r->member.node == NULL)
+            TRY_RETURN(plan_member(m, r));
+        ARENA_GROW(m->a, m->group, m->group_count, m->group_capacity);
+        m->group[m->group_count++] = &r->member;
+        return STATUS_OK;
+    }
+    TRY_RETURN(pruner_choose(r->pruner, m->a, &below, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(add_to_group(m, below[i], false));
+    return STATUS_OK;
+}
+
+status members_next(struct members *m, struct member ***out, size_t *count)
+{
+    m->group_count = 0;
+    for (; m->at < m->chosen_count && (m->is_merged || m->group_count == 0); m->at++) {
+        TRY_RETURN(
+            add_to_group(m, m->chosen[m->is_backward ? m->chosen_count - 1 - m->at : m->at], true));
+        TRY_RETURN(sql_turn(m->planner->p.c));
+    }
+    *out = m->group;
+    *count = m->group_count;
+    return *count > 0 ? STATUS_OK : STATUS_NO_DATA;
+}
+
+const struct member *members_given(const struct members *m)
+{
+    return m->given;
+}
+
+size_t members_removed(const struct members *m)
+{
+    return (m->heirs != NULL ? m->heir_count : m->input.named->hierarchy.child_count) - m->reached;
+}

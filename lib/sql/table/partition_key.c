@@ -1,0 +1,187 @@
+#include "sql/table/partition_key.h"
+
+#include "sql/bind/collate.h"
+#include "sql/bind/partition_bound.h"
+#include "sql/catalog/collation.h"
+#include "sql/eval/eval.h"
+#include "sql/func/hash.h"
+#include "sql/table/disclose.h"
+#include "sql/table/table_internal.h"
+#include "txn/trail.h"
+
+struct key_part {
+    const struct type *type;
+    int16_t            column;     /* in the rows; 0: an expression */
+    struct eval       *expression; /* NULL: a column */
+};
+
+struct partition_key {
+    struct eval_context      eval;
+    const struct table_desc *parent;
+    struct partition_order   order;
+    size_t                   count;
+    struct key_part         *parts;
+    datum                   *values; /* of the last row */
+    bool                    *nulls;
+};
+
+static status check_hashable(const struct partition_key *k, size_t part)
+{
+    uint32_t         oid = partition_collation(k->parent, part);
+    struct collation c;
+
+    if (!partition_can_hash(k->parts[part].type))
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "hash partitions by type %s are not supported",
+                          k->parts[part].type->sql_name);
+    if (collation_may_be_icu(oid) && collation_by_oid(k->eval.c->catalog, k->eval.arena, oid, &c) &&
+        !c.is_deterministic)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "hash partitions with a nondeterministic collation are not supported");
+    return STATUS_OK;
+}
+
+static status open_part(struct partition_key *k, size_t part, const struct table_desc *over)
+{
+    const struct index_part  *p = &k->order.of->parts[part];
+    const struct column_desc *column =
+        p->column != 0 ? table_column_by_name(over, k->parent->columns[p->column - 1].name) : NULL;
+    struct expr *e;
+
+    k->parts[part].type = type_by_oid(p->type);
+    if (k->order.of->strategy == PARTITION_HASH)
+        TRY_RETURN(check_hashable(k, part));
+    if (column != NULL) {
+        k->parts[part].column = column->number;
+        return STATUS_OK;
+    }
+    TRY_RETURN(partition_key_expression(k->eval.c, k->eval.arena, k->parent, part, over, &e));
+    TRY_RETURN(collate_expression(k->eval.c, k->eval.arena, e));
+    expr_over_row(k->eval.arena, over, &e);
+    return eval_compile(&k->eval, e, &k->parts[part].expression);
+}
+
+status partition_key_new(struct sql_context *c, struct arena *a, const struct table_desc *parent,
+                         const struct table_desc *over, struct partition_key **out)
+{
+    struct partition_key *k = ARENA_NEW(a, struct partition_key);
+
+    k->eval = (struct eval_context){.c = c, .arena = a, .batch_rows = 1};
+    k->parent = parent;
+    partition_order_init(c->catalog, a, parent, &k->order);
+    k->count = k->order.of->part_count;
+    k->parts = ARENA_ARRAY(a, struct key_part, k->count);
+    k->values = ARENA_ARRAY(a, datum, k->count);
+    k->nulls = ARENA_ARRAY(a, bool, k->count);
+    for (size_t i = 0; i < k->count; i++)
+        TRY_RETURN(open_part(k, i, over));
+    *out = k;
+    return STATUS_OK;
+}
+
+status partition_key_find(struct partition_key *k, const struct table_row *row,
+                          struct arena *scratch, uint32_t *oid)
+{
+    const struct eval_row columns = {.values = row->values, .nulls = row->nulls};
+    uint64_t              hash = 0;
+
+    for (size_t i = 0; i < k->count; i++) {
+        const struct key_part *p = &k->parts[i];
+
+        if (p->expression != NULL) {
+            TRY_RETURN(eval_one(p->expression, &columns, scratch, &k->values[i], &k->nulls[i]));
+        } else {
+            k->values[i] = row->values[p->column - 1];
+            k->nulls[i] = row->nulls[p->column - 1];
+        }
+    }
+    if (k->order.of->strategy != PARTITION_HASH)
+        return partition_find(&k->order, k->values, k->nulls, oid);
+    for (size_t i = 0; i < k->count; i++)
+        if (!k->nulls[i])
+            hash = partition_hash_add(hash, k->parts[i].type, k->values[i]);
+    return partition_find_hash(&k->order, hash, oid);
+}
+
+status partition_key_missing(const struct partition_key *k)
+{
+    SCOPED(buf) struct buf   names = {0}, values = {0};
+    struct sql_context      *c = k->eval.c;
+    const struct table_desc *t = k->parent;
+    int16_t                  columns[INDEX_KEY_PARTS_MAX] = {0};
+    status                   st =
+        status_new(ST_CHECK_VIOLATION, "no partition of relation \"%s\" found for row", t->name);
+
+    for (size_t i = 0; i < k->count; i++) {
+        const struct index_part *p = &k->order.of->parts[i];
+
+        columns[i] = p->column;
+        buf_printf(&names, "%s%s", i > 0 ? ", " : "",
+                   p->column != 0 ? t->columns[p->column - 1].name : p->expression_text);
+        buf_append_cstr(&values, i > 0 ? ", " : "");
+        table_describe_value(c, k->parts[i].type, k->values[i], k->nulls[i], 64, &values);
+    }
+    if (may_disclose(c, t, columns, k->count))
+        st = status_detail(st, "Partition key of the failing row contains (%s) = (%s).",
+                           buf_cstr(&names), buf_cstr(&values));
+    return status_object_names(st, table_schema_name(c, t), t->name, NULL, NULL, NULL);
+}
+
+/* ---- fences ---- */
+
+/* A row is within the bound of a partition if its parent would put it there. */
+struct partition_fence {
+    uint32_t                oid;
+    struct partition_key   *key; /* of its parent */
+    struct partition_fence *above;
+};
+
+status partition_fence_new(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                           struct partition_fence **out)
+{
+    *out = NULL;
+    for (const struct table_desc *at = t; at->hierarchy.is_partition; out = &(*out)->above) {
+        *out = ARENA_NEW(a, struct partition_fence);
+        (*out)->oid = at->oid;
+        TRY_RETURN(hierarchy_hold(c->catalog, at->hierarchy.parents[0], HOLD_READ, &at));
+        TRY_RETURN(partition_key_new(c, a, at, t, &(*out)->key));
+    }
+    return STATUS_OK;
+}
+
+status partition_fence_admits(struct partition_fence *f, const struct table_row *row,
+                              struct arena *scratch, bool *out)
+{
+    for (*out = true; *out && f != NULL; f = f->above) {
+        uint32_t oid;
+
+        TRY_RETURN(partition_key_find(f->key, row, scratch, &oid));
+        *out = oid == f->oid;
+    }
+    return STATUS_OK;
+}
+
+/* ---- rows of relatives ---- */
+
+status table_leave_for_other(struct table *t, slice row_key)
+{
+    buf_set(&t->key_old, t->layout->indexes[0].prefix);
+    buf_append_slice(&t->key_old, row_key);
+    return txn_leave_dead_end(t->txn, buf_slice(&t->key_old));
+}
+
+status member_columns(struct arena *a, const struct table_desc *ancestor,
+                      const struct table_desc *member, const int16_t **out)
+{
+    const int16_t *columns = hierarchy_column_map(a, ancestor, member);
+
+    for (size_t i = 0; i < ancestor->column_count; i++) {
+        if (!ancestor->columns[i].dropped &&
+            (columns[i] == 0 || member->columns[columns[i] - 1].type != ancestor->columns[i].type))
+            return status_new(ST_SERIALIZATION,
+                              "could not serialize access due to a concurrent change of table "
+                              "\"%s\"",
+                              member->name);
+    }
+    *out = columns;
+    return STATUS_OK;
+}

@@ -1,0 +1,68 @@
+/* lib/sql/table/partition_key.h: which partition a row belongs to (docs/design/29-partitions.md). All of
+ * this lives in the arena that it was made in, for one statement. */
+#ifndef LINERA_SQL_TABLE_PARTITION_KEY_H
+#define LINERA_SQL_TABLE_PARTITION_KEY_H
+
+#include "sql/catalog/partition.h"
+#include "sql/table/table.h"
+
+/* The key of a partitioned table, ready to compute. */
+struct partition_key;
+
+/* For rows of `over`, which is any table of the same hierarchy. Both descriptors are borrowed. */
+status MAY_YIELD partition_key_new(struct sql_context *c, struct arena *a,
+                                   const struct table_desc *parent, const struct table_desc *over,
+                                   struct partition_key **out) MUST_CHECK;
+/* The parent's direct partition for the row; 0: it has none. */
+status MAY_YIELD partition_key_find(struct partition_key *k, const struct table_row *row,
+                                    struct arena *scratch, uint32_t *oid) MUST_CHECK;
+/* The error for the row for which the last search has found none. */
+status           partition_key_missing(const struct partition_key *k) MUST_CHECK;
+
+/* The bounds of a partition and of its ancestors. */
+struct partition_fence;
+
+/* Holds the ancestors for reading. *out is NULL if `t` is no partition. */
+status MAY_YIELD partition_fence_new(struct sql_context *c, struct arena *a,
+                                     const struct table_desc *t, struct partition_fence **out)
+    MUST_CHECK;
+/* Whether a row of that table lies within them. Accepts NULL. */
+status MAY_YIELD partition_fence_admits(struct partition_fence *f, const struct table_row *row,
+                                        struct arena *scratch, bool *out) MUST_CHECK;
+
+/* ---- rows of relatives ---- */
+
+/* The row that was just deleted lives on in another partition. A writer that has waited for it must not
+ * take it for deleted: at READ COMMITTED that one fails with SERIALIZATION. */
+status MAY_YIELD table_leave_for_other(struct table *t, slice row_key) MUST_CHECK;
+
+/* `columns` is hierarchy_column_map() from an ancestor with `count` columns to a table below it. */
+static inline void row_to_ancestor(const int16_t *columns, size_t count,
+                                   const struct table_row *row, struct table_row *out)
+{
+    for (size_t i = 0; i < count; i++) {
+        out->nulls[i] = columns[i] == 0 || row->nulls[columns[i] - 1];
+        if (columns[i] != 0)
+            out->values[i] = row->values[columns[i] - 1];
+    }
+    out->key = row->key;
+}
+
+/* Columns that the ancestor lacks keep their values. */
+static inline void row_from_ancestor(const int16_t *columns, size_t count,
+                                     const struct table_row *row, struct table_row *out)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (columns[i] == 0)
+            continue;
+        out->values[columns[i] - 1] = row->values[i];
+        out->nulls[columns[i] - 1] = row->nulls[i];
+    }
+}
+
+/* hierarchy_column_map(), for tables that were held at different moments. SERIALIZATION: `member`
+ * lacks a column of `ancestor`, or has another type for it. */
+status member_columns(struct arena *a, const struct table_desc *ancestor,
+                      const struct table_desc *member, const int16_t **out) MUST_CHECK;
+
+#endif
