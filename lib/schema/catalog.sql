@@ -16,15 +16,25 @@ owned AS (
     WHERE classid = 'pg_class'::regclass AND refclassid = classid AND deptype IN ('a', 'i')),
 classes AS (
     SELECT c.*, c.oid::regclass::text AS name,
-        CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' WHEN 'm' THEN 'MATERIALIZED VIEW' WHEN 'S' THEN 'SEQUENCE'
-            WHEN 'c' THEN 'TYPE' WHEN 'i' THEN 'INDEX' END AS kind,
+        -- For a change that must not reach the children.
+        concat(CASE WHEN relkind = 'p' OR relhassubclass THEN 'ONLY ' END, c.oid::regclass) AS only_name,
+        CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'p' THEN 'TABLE' WHEN 'v' THEN 'VIEW' WHEN 'm' THEN 'MATERIALIZED VIEW' WHEN 'S' THEN 'SEQUENCE'
+            WHEN 'c' THEN 'TYPE' WHEN 'i' THEN 'INDEX' WHEN 'I' THEN 'INDEX' END AS kind,
         (SELECT ' WITH (' || string_agg(format('%s=%L', split_part(o, '=', 1), substr(o, strpos(o, '=') + 1)), ', ') || ')' FROM unnest(reloptions) o)
             AS options
     FROM pg_class c
     WHERE relnamespace IN (SELECT oid FROM user_schemas) AND c.oid NOT IN (SELECT objid FROM members WHERE classid = 'pg_class'::regclass)),
 relations AS (
     SELECT c.* FROM classes c LEFT JOIN owned o ON o.sequence = c.oid, wanted
-    WHERE relkind <> 'i' AND (everything OR (relkind <> 'c' AND (c.oid = ANY (tables) OR o.relation = ANY (tables))))),
+    WHERE relkind NOT IN ('i', 'I') AND (everything OR (relkind <> 'c' AND (c.oid = ANY (tables) OR o.relation = ANY (tables))))),
+-- A table that is dumped without all its parents stands alone. A partition is created alone too, and attached before it gets its rows.
+children AS (
+    SELECT inhrelid AS oid, bool_or(c.relispartition) AS is_partition, string_agg(p.name, ', ' ORDER BY inhseqno) AS parents
+    FROM pg_inherits JOIN relations c ON c.oid = inhrelid LEFT JOIN relations p ON p.oid = inhparent GROUP BY 1 HAVING count(p.oid) = count(*)),
+inherited AS (
+    SELECT inhrelid AS relation, attname AS column_name, bool_or(attnotnull) AS gets_not_null, bool_or(atthasdef) AS gets_default,
+        bool_or(attgenerated <> '') AS gets_expression
+    FROM children c JOIN pg_inherits ON inhrelid = c.oid JOIN pg_attribute ON attrelid = inhparent WHERE NOT is_partition GROUP BY 1, 2),
 indexes AS (
     SELECT i.*, c.name, c.relname, c.options, r.name AS table_name, r.relreplident
     FROM pg_index i JOIN classes c ON c.oid = indexrelid JOIN relations r ON r.oid = indrelid WHERE indisvalid),
@@ -51,20 +61,23 @@ sequences AS (
             CASE WHEN seqcycle THEN ' CYCLE' END) AS options
     FROM pg_sequence JOIN relations r ON r.oid = seqrelid LEFT JOIN owned o ON o.sequence = r.oid),
 columns AS (
-    SELECT a.*, r.name AS table_name, r.relkind, r.reloftype, format_type(atttypid, atttypmod) AS type, e.expression,
+    SELECT a.*, gets_not_null, gets_default, gets_expression, attislocal OR h.relation IS NULL AS is_written,
+        r.name AS table_name, r.only_name, r.relkind, r.reloftype, format_type(atttypid, atttypmod) AS type, e.expression,
         CASE WHEN attcollation NOT IN (0, t.typcollation) THEN ' COLLATE ' || attcollation::regcollation END AS collation,
-        attgenerated = '' AND (relkind <> 'r' OR e.expression = default_region OR (e.expression ~ looks_ahead
+        attgenerated = '' AND (relkind NOT IN ('r', 'p') OR (h.relation IS NOT NULL AND NOT attislocal) OR e.expression = default_region
+            OR (e.expression ~ looks_ahead
             AND regexp_replace(e.expression, '^''([^'']|'''')*''::', '') IS DISTINCT FROM CASE WHEN t.typtype = 'e' THEN t.oid::regtype::text END
             AND NOT (e.expression ~ '^nextval\(''[^'']*''::regclass\)$' AND e.oid IN (
                 SELECT objid FROM pg_depend JOIN sequences s ON s.oid = refobjid WHERE classid = 'pg_attrdef'::regclass AND NOT is_identity))))
             AS has_late_default
     FROM pg_attribute a JOIN relations r ON r.oid = attrelid JOIN pg_type t ON t.oid = atttypid
+        LEFT JOIN inherited h ON h.relation = attrelid AND h.column_name = attname
         LEFT JOIN (SELECT oid, adrelid, adnum, pg_get_expr(adbin, adrelid) AS expression FROM pg_attrdef) e
             ON e.adrelid = attrelid AND e.adnum = attnum, wanted
     WHERE attnum > 0 AND NOT attisdropped AND relkind <> 'S'),
 -- The definition of a key lacks the storage parameters of its index.
 constraints AS (
-    SELECT c.oid, conname, contype, conrelid, contypid, conindid, coalesce(r.name, t.name) AS owner_name,
+    SELECT c.oid, conname, contype, conrelid, contypid, conindid, coalesce(r.name, t.name) AS owner_name, r.only_name,
         contype = 'p' OR (contype = 'c' AND convalidated AND definition !~ looks_ahead) AS is_inline,
         format('CONSTRAINT %I ', conname) || CASE WHEN contype IN ('p', 'u')
             THEN concat(regexp_replace(definition, '( WITH \(\w+=''[^"]*\))?( DEFERRABLE)?( INITIALLY DEFERRED)?$', ''), i.options,
@@ -72,8 +85,12 @@ constraints AS (
             ELSE definition END AS definition
     FROM (SELECT *, pg_get_constraintdef(oid) AS definition FROM pg_constraint) c LEFT JOIN relations r ON r.oid = conrelid
         LEFT JOIN types t ON t.oid = contypid LEFT JOIN classes i ON i.oid = conindid, wanted
-    WHERE contype <> 't' AND (r.oid IS NOT NULL OR t.oid IS NOT NULL)),
-triggers AS (SELECT g.*, r.name AS table_name FROM pg_trigger g JOIN relations r ON r.oid = tgrelid WHERE NOT tgisinternal),
+    WHERE contype <> 't' AND (r.oid IS NOT NULL OR t.oid IS NOT NULL)
+        -- These come from their parent. A partition needs the parent's first checks to be attached.
+        AND (conislocal OR contype NOT IN ('c', 'f') OR (
+            (conparentid, conrelid) NOT IN (SELECT oid, conrelid FROM pg_constraint) AND conrelid NOT IN (
+                SELECT oid FROM children WHERE NOT (is_partition AND contype = 'c' AND convalidated AND definition !~ looks_ahead))))),
+triggers AS (SELECT g.*, r.name AS table_name, r.only_name FROM pg_trigger g JOIN relations r ON r.oid = tgrelid WHERE NOT tgisinternal),
 view_uses AS (
     SELECT DISTINCT ev_class AS id, refclassid, refobjid FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE rulename = '_RETURN' AND refobjid <> ev_class),
@@ -95,11 +112,11 @@ others AS (
 SELECT format('%s is not a table, view or sequence of a user', t::regclass) AS sql FROM wanted, unnest(tables) t
     WHERE t NOT IN (SELECT oid FROM relations)
 UNION ALL SELECT format('%s is of a kind that this program does not know', what) FROM (
-    SELECT 'relation ' || name AS what FROM relations WHERE kind IS NULL OR relpersistence <> 'p' OR relispartition OR relhassubclass
-    UNION ALL SELECT 'relation ' || name FROM relations WHERE oid IN (SELECT inhrelid FROM pg_inherits)
+    SELECT 'relation ' || name AS what FROM relations WHERE kind IS NULL OR relpersistence <> 'p'
     UNION ALL SELECT 'type ' || name FROM types WHERE typtype NOT IN ('c', 'd', 'e', 'm', 'r') AND oid NOT IN (SELECT typarray FROM pg_type)
     UNION ALL SELECT format('constraint %I of %s', conname, owner_name) FROM constraints WHERE contype NOT IN ('c', 'f', 'p', 'u', 'x')
-    UNION ALL SELECT format('column %I of %s', attname, table_name) FROM columns WHERE attgenerated NOT IN ('', 's')
+    UNION ALL SELECT format('column %I of %s', attname, table_name) FROM columns
+        WHERE attgenerated NOT IN ('', 's') OR (attidentity <> '' AND NOT is_written)
     UNION ALL SELECT format('object %s of %s', objid, classid::regclass) FROM wanted, (
             SELECT classid, objid FROM pg_depend
             UNION SELECT classid, objid FROM pg_shdepend WHERE dbid IN (SELECT oid FROM this_database)
@@ -196,20 +213,22 @@ SELECT * FROM (
                 FROM constraints WHERE is_inline GROUP BY 1) c ON contypid = t.oid, wanted
     -- The primary key belongs to the table: LineraDB stores rows under it, and would write them all again to add it.
     UNION ALL SELECT oid, name, NULL, false, concat('CREATE ', kind, ' ', name, CASE WHEN relkind = 'c' THEN ' AS' END,
-            ' OF ' || nullif(reloftype, 0)::regtype, CASE WHEN reloftype = 0 OR parts IS NOT NULL THEN concat(' (', parts, E'\n)') END, options)
-        FROM relations LEFT JOIN (
+            ' OF ' || nullif(reloftype, 0)::regtype, CASE WHEN reloftype = 0 OR parts IS NOT NULL THEN concat(' (', parts, E'\n)') END,
+            CASE WHEN NOT is_partition THEN ' INHERITS (' || parents || ')' END, ' PARTITION BY ' || pg_get_partkeydef(oid), options)
+        FROM relations LEFT JOIN children USING (oid) LEFT JOIN (
             SELECT relation, string_agg(E'\n    ' || part, ',' ORDER BY attnum, conname) AS parts FROM (
                 SELECT attrelid AS relation, attnum, NULL AS conname,
                     concat(quote_ident(attname), CASE WHEN reloftype = 0 THEN concat(' ', type, c.collation) END, clauses) AS part
-                FROM (SELECT c.*, concat(CASE WHEN attgenerated <> '' THEN ' GENERATED ALWAYS AS (' || expression || ') STORED'
+                FROM (SELECT c.*, concat(CASE WHEN gets_expression THEN NULL
+                            WHEN attgenerated <> '' THEN ' GENERATED ALWAYS AS (' || expression || ') STORED'
                             WHEN NOT has_late_default THEN ' DEFAULT ' || expression END, CASE WHEN attnotnull THEN ' NOT NULL' END,
                         ' GENERATED ' || CASE attidentity WHEN 'a' THEN 'ALWAYS' WHEN 'd' THEN 'BY DEFAULT' END
                             || ' AS IDENTITY (SEQUENCE NAME ' || s.name || ' ' || s.options || ')') AS clauses
                     FROM columns c LEFT JOIN sequences s ON is_identity AND s.relation = attrelid AND s.attnum = c.attnum) c
-                WHERE reloftype = 0 OR clauses <> ''
+                WHERE is_written AND (reloftype = 0 OR clauses <> '')
                 UNION ALL SELECT conrelid, NULL, conname, definition FROM constraints WHERE is_inline) p
             GROUP BY 1) p ON relation = oid
-        WHERE relkind IN ('r', 'c')
+        WHERE relkind IN ('r', 'p', 'c')
     UNION ALL SELECT oid, name, CASE WHEN relkind = 'v' THEN format('CREATE VIEW %s AS SELECT %s', name, nulls) END,
             oid IN (SELECT id FROM view_uses JOIN pg_index ON indexrelid = refobjid),
             concat('CREATE ', kind, ' ', name, options, E' AS\n', rtrim(pg_get_viewdef(oid), ';'),
@@ -237,7 +256,8 @@ SELECT * FROM (
 ORDER BY id NOT IN (SELECT oid FROM casts), name
 
 --@ needs: an array stands for its element, a row type for its relation, a multirange for its range, an identity's sequence for its table
-, type_uses AS (
+, computed AS (SELECT attrelid, attnum FROM columns WHERE attgenerated <> '' UNION ALL SELECT partrelid, 0::int2 FROM pg_partitioned_table),
+type_uses AS (
     SELECT attrelid AS id, atttypid AS type, false AS by_query FROM columns
     UNION SELECT oid, reloftype, false FROM relations
     UNION SELECT oid, typbasetype, false FROM types
@@ -257,16 +277,27 @@ SELECT * FROM (
     UNION SELECT id, refobjid, true, refobjid::regprocedure::text FROM view_uses WHERE refclassid = 'pg_proc'::regclass
     UNION SELECT objid, refobjid, false, refobjid::regprocedure::text FROM pg_depend
         WHERE refclassid = 'pg_proc'::regclass AND (classid IN (refclassid, 'pg_operator'::regclass, 'pg_cast'::regclass)
-            OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT attrelid, attnum FROM columns WHERE attgenerated <> '')))
+            OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT * FROM computed)))
     UNION SELECT id, o.oid, true, o.name FROM view_uses JOIN operators o ON o.oid = refobjid WHERE refclassid = 'pg_operator'::regclass
     UNION SELECT objid, o.oid, false, o.name FROM pg_depend JOIN operators o ON o.oid = refobjid
         WHERE refclassid = 'pg_operator'::regclass AND (classid = 'pg_proc'::regclass
-            OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT attrelid, attnum FROM columns WHERE attgenerated <> '')))
+            OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT * FROM computed)))
+    UNION SELECT inhrelid, inhparent, false, inhparent::regclass::text FROM pg_inherits JOIN children ON oid = inhrelid WHERE NOT is_partition
     UNION SELECT objid, c.oid, false, c.name FROM pg_depend JOIN casts c ON castfunc = refobjid
         WHERE classid = 'pg_proc'::regclass AND refclassid = classid
     UNION SELECT objid, refobjid, false, refobjid::regclass::text FROM pg_depend
         WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_class'::regclass) n
 WHERE id <> needed ORDER BY id, by_query, name, needed
+
+--@ before: partitions, and how inherited columns differ from their parents'
+SELECT sql FROM (
+    SELECT format('ALTER TABLE %s ATTACH PARTITION %s %s', parents, name, pg_get_expr(relpartbound, oid)) AS sql
+        FROM children JOIN relations USING (oid) WHERE is_partition
+    UNION ALL SELECT format('ALTER TABLE %s ALTER COLUMN %I %s NOT NULL', only_name, attname, CASE WHEN attnotnull THEN 'SET' ELSE 'DROP' END)
+        FROM columns WHERE attnotnull <> gets_not_null AND (gets_not_null OR NOT is_written)
+    UNION ALL SELECT format('ALTER TABLE %s ALTER COLUMN %I DROP DEFAULT', only_name, attname)
+        FROM columns WHERE gets_default AND expression IS NULL AND attidentity = '') s
+ORDER BY sql
 
 --@ before placed: where tables are, before they get their rows
 , placed AS (SELECT oid, name, kind FROM relations UNION ALL SELECT indexrelid, name, 'INDEX' FROM indexes WHERE indisprimary)
@@ -292,8 +323,12 @@ SELECT name, pg_get_indexdef(indexrelid) AS sql FROM indexes
 WHERE indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p', 'u', 'x')) ORDER BY name
 
 --@ after: constraints that have an index
-SELECT format('%s.%I', owner_name, conname) AS name, format('ALTER TABLE %s ADD %s', owner_name, definition) AS sql FROM constraints
+SELECT format('%s.%I', owner_name, conname) AS name, format('ALTER TABLE %s ADD %s', only_name, definition) AS sql FROM constraints
 WHERE contype IN ('u', 'x') ORDER BY 1
+
+--@ after: the partitions of indexes. Those of a primary key were attached with their tables.
+SELECT format('ALTER INDEX %s ATTACH PARTITION %s', p.name, c.name) AS sql
+FROM pg_inherits JOIN indexes p ON p.indexrelid = inhparent JOIN indexes c ON c.indexrelid = inhrelid WHERE NOT p.indisprimary ORDER BY 1
 
 --@ after placed: the zone rules of the other indexes
 SELECT 'the zone rule of ' || i.name AS name, true AS own, format('ALTER INDEX %s CONFIGURE ZONE USING %L', i.name, zone) AS sql
@@ -314,7 +349,7 @@ WHERE locality = 'REGIONAL BY ROW AS ' || quote_ident(attname) AND expression IS
 
 --@ after: all else that belongs to a table or domain
 SELECT sql FROM (
-    SELECT 1 AS step, format('ALTER TABLE %s ALTER COLUMN %I SET DEFAULT %s', table_name, attname, expression) AS sql FROM columns
+    SELECT 1 AS step, format('ALTER TABLE %s ALTER COLUMN %I SET DEFAULT %s', only_name, attname, expression) AS sql FROM columns
         WHERE has_late_default AND expression <> (SELECT default_region FROM wanted)
     UNION ALL SELECT 1, format('ALTER DOMAIN %s SET DEFAULT %s', name, pg_get_expr(typdefaultbin, 0)) FROM types, wanted
         WHERE pg_get_expr(typdefaultbin, 0) ~ looks_ahead
@@ -328,13 +363,13 @@ SELECT sql FROM (
     UNION ALL SELECT 4, format('ALTER TABLE %s CLUSTER ON %I', table_name, relname) FROM indexes WHERE indisclustered
     UNION ALL SELECT 4, format('ALTER TABLE %s REPLICA IDENTITY USING INDEX %I', table_name, relname) FROM indexes WHERE indisreplident
     UNION ALL SELECT 4, format('ALTER TABLE %s REPLICA IDENTITY %s', name, CASE relreplident WHEN 'f' THEN 'FULL' ELSE 'NOTHING' END) FROM relations
-        WHERE relkind IN ('r', 'm') AND relreplident IN ('f', 'n')
+        WHERE relkind IN ('r', 'p', 'm') AND relreplident IN ('f', 'n')
     UNION ALL SELECT 5, pg_get_statisticsobjdef(oid) FROM others WHERE kind = 'STATISTICS'
     UNION ALL SELECT 6, format('ALTER STATISTICS %s SET STATISTICS %s', name, stxstattarget) FROM pg_statistic_ext JOIN others USING (oid)
         WHERE kind = 'STATISTICS' AND stxstattarget >= 0
     UNION ALL SELECT 7, rtrim(pg_get_ruledef(oid), ';') FROM pg_rewrite WHERE rulename <> '_RETURN' AND ev_class IN (SELECT oid FROM relations)
-    UNION ALL SELECT 7, pg_get_triggerdef(oid) FROM triggers
-    UNION ALL SELECT 8, format('ALTER TABLE %s %s TRIGGER %I', table_name,
+    UNION ALL SELECT 7, pg_get_triggerdef(oid) FROM triggers WHERE tgparentid = 0 OR tgrelid NOT IN (SELECT oid FROM children)
+    UNION ALL SELECT 8, format('ALTER TABLE %s %s TRIGGER %I', only_name,
             CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'A' THEN 'ENABLE ALWAYS' WHEN 'R' THEN 'ENABLE REPLICA' END, tgname)
         FROM triggers WHERE tgenabled <> 'O'
     UNION ALL SELECT 8, format('ALTER TABLE %s %s RULE %I', name,

@@ -161,7 +161,8 @@ static status add_task(struct export_run *e, PGconn *conn, const struct relation
     for (size_t i = 0; i < columns.count; i++)
         buf_printf(&query, "%s%s", i > 0 ? ", " : "COPY (SELECT ",
                    quote_name(e->arena, columns.written[i].name));
-    buf_printf(&query, " FROM %s", t.table);
+    /* Among all tables, the children have files of their own. */
+    buf_printf(&query, " FROM %s%s", o->tables.count == 0 ? "ONLY " : "", t.table);
     if (o->where != NULL)
         buf_printf(&query, " WHERE (%s\n)", o->where); /* which may end with a comment */
     t.query = arena_printf(e->arena, "%s) TO STDOUT", buf_cstr(&query));

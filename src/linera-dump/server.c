@@ -76,7 +76,7 @@ const char *relation_sql(struct arena *a, const struct relation *r)
 #define RELATIONS                                                                                  \
     "SELECT n.nspname, c.relname, c.oid, pg_catalog.pg_table_is_visible(c.oid), "                  \
     "c.oid IN (SELECT conrelid FROM pg_catalog.pg_constraint WHERE confrelid = conrelid), "        \
-    "c.relkind IN ('r', 'v') AND c.oid >= 16384 "                                                  \
+    "c.relkind IN ('r', 'p', 'v') AND c.oid >= 16384 "                                             \
     "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
 
 static struct relation relation_at(struct arena *a, const PGresult *result, int row)

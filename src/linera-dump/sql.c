@@ -147,7 +147,7 @@ static status copy_table(struct sql_run *r, PGconn *conn, const struct schema_re
     SCOPED(buf) struct buf query = {0}, rows = {0};
     char                  *line;
 
-    buf_printf(&query, "COPY (SELECT %s FROM %s", table->sql, table->name);
+    buf_printf(&query, "COPY (SELECT %s FROM ONLY %s", table->sql, table->name);
     if (where != NULL)
         buf_printf(&query, " WHERE (%s\n)", where); /* which may end with a comment */
     buf_append_cstr(&query, ") TO STDOUT");

@@ -268,8 +268,8 @@ static void add_relations(struct shell *s, struct matches *m, unsigned names, co
         &sql,
         "SELECT pg_catalog.quote_ident(relname) FROM pg_catalog.pg_class c JOIN "
         "pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE relkind IN ('-'%s%s%s%s) AND ",
-        names & TABLES ? ", 'r'" : "", names & VIEWS ? ", 'v'" : "", names & INDEXES ? ", 'i'" : "",
-        names & SEQUENCES ? ", 'S'" : "");
+        names & TABLES ? ", 'r', 'p'" : "", names & VIEWS ? ", 'v'" : "",
+        names & INDEXES ? ", 'i', 'I'" : "", names & SEQUENCES ? ", 'S'" : "");
     if (kept > 0) {
         buf_append_cstr(&sql, "starts_with(");
         put_literal(s, &sql, text);
@@ -360,7 +360,7 @@ static void add_catalogue(struct shell *s, struct matches *m, unsigned names, co
             s, m,
             "SELECT pg_catalog.quote_ident(attname) FROM pg_catalog.pg_attribute a JOIN "
             "pg_catalog.pg_class c ON c.oid = a.attrelid WHERE attnum > 0 AND NOT attisdropped "
-            "AND c.relkind IN ('r', 'v')",
+            "AND c.relkind IN ('r', 'p', 'v')",
             statement, text);
     if (names & CONSTRAINTS)
         add_parts(s, m,

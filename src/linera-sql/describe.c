@@ -120,6 +120,7 @@ static const struct listing {
      NULL, "n.nspname|pg_catalog.pg_get_userbyid(d.defaclrole)", NULL, NULL, "1, 2, 3"},
     {"dp", "Access privileges",
      "SELECT n.nspname AS \"Schema\", c.relname AS \"Name\", CASE c.relkind WHEN 'r' THEN 'table' "
+     "WHEN 'p' THEN 'partitioned table' "
      "WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'sequence' END AS \"Type\", "
      "array_to_string(c.relacl, E'\\n') AS \"Access privileges\", "
      "coalesce((SELECT string_agg(a.attname || E':\\n  ' || array_to_string(a.attacl, E'\\n  '), "
@@ -134,7 +135,7 @@ static const struct listing {
                "FROM pg_catalog.pg_policy p WHERE p.polrelid = c.oid), '') AS \"Policies\" "
                "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = "
                "c.relnamespace "
-               "WHERE c.relkind IN ('r', 'v', 'm', 'S')",
+               "WHERE c.relkind IN ('r', 'p', 'v', 'm', 'S')",
      "n.nspname", "c.relname",
      "n.nspname NOT LIKE 'pg\\_%' AND pg_catalog.pg_table_is_visible(c.oid)", NULL, "1, 2"},
     {"df", "List of functions",
@@ -288,7 +289,7 @@ static void put_kinds(struct buf *sql, const char *letters)
     static const struct {
         char        letter;
         const char *kinds;
-    } kinds[] = {{'t', "'r','p'"}, {'v', "'v'"}, {'i', "'i'"}, {'s', "'S'"}, {'m', "'m'"}};
+    } kinds[] = {{'t', "'r','p'"}, {'v', "'v'"}, {'i', "'i','I'"}, {'s', "'S'"}, {'m', "'m'"}};
     const char *between = "";
 
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
@@ -313,7 +314,7 @@ static bool list_relations(struct shell *s, const char *letters, const char *tex
     buf_printf(&sql,
                "SELECT n.nspname AS \"Schema\", c.relname AS \"Name\", CASE c.relkind "
                "WHEN 'r' THEN 'table' WHEN 'p' THEN 'partitioned table' WHEN 'v' THEN 'view' "
-               "WHEN 'i' THEN 'index' WHEN 'S' THEN 'sequence' "
+               "WHEN 'i' THEN 'index' WHEN 'I' THEN 'partitioned index' WHEN 'S' THEN 'sequence' "
                "WHEN 'm' THEN 'materialized view' END AS \"Type\", "
                "pg_catalog.pg_get_userbyid(c.relowner) AS \"Owner\"%s%s "
                "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n "
@@ -438,6 +439,11 @@ static void put_section(struct shell *s, struct buf *out, const char *heading, c
 static const struct {
     const char *heading, *query;
 } sections[] = {
+    {NULL, "SELECT 'Partition of: ' || inhparent::pg_catalog.regclass || ' ' || "
+           "pg_catalog.pg_get_expr(relpartbound, oid) FROM pg_catalog.pg_class "
+           "JOIN pg_catalog.pg_inherits ON inhrelid = oid WHERE oid = @ AND relispartition "
+           "UNION ALL SELECT 'Partition key: ' || pg_catalog.pg_get_partkeydef(oid) "
+           "FROM pg_catalog.pg_class WHERE oid = @ AND relkind = 'p'"},
     {"Indexes",
      "SELECT '    \"' || c.relname || '\"' || CASE WHEN i.indisprimary THEN ' PRIMARY KEY,' "
      "WHEN i.indisunique AND k.oid IS NOT NULL THEN ' UNIQUE CONSTRAINT,' "
@@ -477,6 +483,29 @@ static const struct {
                     "FROM pg_catalog.pg_policy p WHERE p.polrelid = @ ORDER BY p.polname"},
 };
 
+#define CHILDREN                                                                                   \
+    "FROM pg_catalog.pg_class p LEFT JOIN pg_catalog.pg_inherits ON inhparent = p.oid "            \
+    "LEFT JOIN pg_catalog.pg_class c ON c.oid = inhrelid WHERE p.oid = @ GROUP BY p.relkind "
+
+/* The children of a table, in short and in full, and its parents. */
+static const char count_query[] =
+    "SELECT concat('Number of ', CASE p.relkind WHEN 'p' THEN 'partitions: ' ELSE 'child tables: ' "
+    "END, "
+    "count(c.oid), CASE WHEN count(c.oid) > 0 THEN E' (Use \\\\d+ to list them.)' END) " CHILDREN
+    "HAVING p.relkind = 'p' OR count(c.oid) > 0";
+static const char children_query[] =
+    "SELECT CASE p.relkind WHEN 'p' THEN 'Partitions: ' ELSE 'Child tables: ' END || "
+    "string_agg(concat(c.oid::pg_catalog.regclass, ' ' || pg_catalog.pg_get_expr(c.relpartbound, "
+    "c.oid), "
+    "CASE c.relkind WHEN 'p' THEN ', PARTITIONED' END), "
+    "E',\\n' || repeat(' ', CASE p.relkind WHEN 'p' THEN 12 ELSE 14 END) "
+    "ORDER BY pg_catalog.pg_get_expr(c.relpartbound, c.oid) = 'DEFAULT', c.relname) " CHILDREN
+    "HAVING count(c.oid) > 0";
+static const char parents_query[] =
+    "SELECT 'Inherits: ' || string_agg(inhparent::pg_catalog.regclass::text, E',\\n          ' "
+    "ORDER BY inhseqno) FROM pg_catalog.pg_inherits JOIN pg_catalog.pg_class ON oid = inhrelid "
+    "WHERE inhrelid = @ AND NOT relispartition HAVING count(*) > 0";
+
 static const char columns_query[] =
     "SELECT a.attname AS \"Column\", pg_catalog.format_type(a.atttypid, a.atttypmod) AS \"Type\", "
     "'' AS \"Collation\", CASE WHEN a.attnotnull THEN 'not null' ELSE '' END AS \"Nullable\", "
@@ -496,6 +525,10 @@ static const char *kind_name(char kind)
         return "View";
     case 'i':
         return "Index";
+    case 'p':
+        return "Partitioned table";
+    case 'I':
+        return "Partitioned index";
     case 'S':
         return "Sequence";
     default:
@@ -515,12 +548,16 @@ static bool describe_relation(struct shell *s, const char *oid, const char *sche
     buf_printf(&title, "%s \"%s.%s\"", kind_name(kind), schema, name);
     buf_printf(&sql, columns_query, oid);
     r = shell_query(s, buf_cstr(&sql));
-    for (size_t i = 0; i < ARRAY_LEN(sections) && r != NULL && kind == 'r'; i++)
-        put_section(s, &footers, sections[i].heading, oid, sections[i].query);
+    if (r != NULL && (kind == 'r' || kind == 'p')) {
+        for (size_t i = 0; i < ARRAY_LEN(sections); i++)
+            put_section(s, &footers, sections[i].heading, oid, sections[i].query);
+        put_section(s, &footers, NULL, oid, parents_query);
+        put_section(s, &footers, NULL, oid, verbose ? children_query : count_query);
+    }
     if (kind == 'v' && verbose)
         put_section(s, &footers, "View definition", oid,
                     "SELECT pg_catalog.pg_get_viewdef(@, true)");
-    if (kind == 'i')
+    if (kind == 'i' || kind == 'I')
         put_section(s, &footers, "Definition", oid,
                     "SELECT '    ' || pg_catalog.pg_get_indexdef(@)");
     if (r != NULL)

@@ -88,8 +88,8 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
 @test "an object of an unknown kind is an error" {
     start_postgres
     local n=0 statement
-    for statement in 'create text search template t (lexize = dsimple_lexize)' 'create table p (n int) partition by list (n)' \
-        'create table a (); create table b () inherits (a)' 'create publication p' 'select lo_create(0)' 'create type shell'; do
+    for statement in 'create text search template t (lexize = dsimple_lexize)' \
+        'create publication p' 'select lo_create(0)' 'create type shell'; do
         in_postgres run_sql -U postgres -d postgres -c "create database d$((++n))" -c "\\connect d$n" -c "$statement"
         PGUSER=postgres in_postgres run -1 --separate-stderr linera-dump schema "d$n"
         [[ $stderr == *'is of a kind that this program does not know' && -z $output ]]

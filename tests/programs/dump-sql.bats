@@ -103,7 +103,7 @@ NOTES
     pg_dump -Fc | fails 1 'pg_restore reads' restore -d copy
     fails 1 'pg_restore reads' restore -d copy .
     gzip <good.sql | head -c 200 | fails 1 'the gzip stream is cut short' restore -d copy
-    sed 's/^CREATE TABLE/CREATE TABLE p (n int) PARTITION BY RANGE (n); &/' good.sql | fails 1 'remove that from the dump' restore -d copy
+    sed 's/^CREATE TABLE/CREATE PUBLICATION p; &/' good.sql | fails 1 'remove that from the dump' restore -d copy
     sed 's/^CREATE TABLE/\\! touch ran\n&/' good.sql | fails 1 'commands of psql are not run' restore -d copy
     sed 's/^CREATE TABLE/COMMIT; &/' good.sql | fails 1 'cannot begin or end transactions' restore -d copy
     sed 's/^2/x/' good.sql | fails 1 "line $row: invalid input syntax" restore -d copy

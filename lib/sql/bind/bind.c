@@ -43,6 +43,8 @@ static const struct {
     [CLAUSE_INDEX_EXPRESSION] = {"index expression", "index expressions", "index expression", false, false, true},
     [CLAUSE_INDEX_PREDICATE]  = {"index predicate", "index predicates", "index predicate", false, false, true},
     [CLAUSE_GENERATED]        = {"GENERATED AS", "column generation expressions", "column generation expression", false, false, true},
+    [CLAUSE_PARTITION_KEY]    = {"PARTITION BY", "partition key expressions", "partition key expression", false, false, true},
+    [CLAUSE_PARTITION_BOUND]  = {"partition bound", "partition bound", "partition bound", false, false, false},
 };
 /* clang-format on */
 

@@ -215,8 +215,8 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
 }
 
 /* As candidate_filter(), where the row of a child may stand for one of its ancestor. */
-static size_t filter_by_ancestors(const struct binder *b, const struct call *c,
-                                  const struct match *m, size_t count, struct candidate *out)
+static size_t filter_by_ancestors(struct binder *b, const struct call *c, const struct match *m,
+                                  size_t count, struct candidate *out)
 {
     uint32_t *types = ARENA_ARRAY(b->a, uint32_t, c->count + 1);
     size_t    left = 0;
@@ -225,7 +225,7 @@ static size_t filter_by_ancestors(const struct binder *b, const struct call *c,
         for (size_t k = 0; k < c->count; k++)
             types[k] =
                 row_type_descends(b->c, c->types[k], m[i].types[k]) ? m[i].types[k] : c->types[k];
-        if (can_coerce(c->count, types, m[i].types, CAST_IMPLICIT))
+        if (can_coerce(b, c->count, types, m[i].types, CAST_IMPLICIT))
             out[left++] = (struct candidate){&m[i], m[i].types};
     }
     return left;

@@ -197,6 +197,21 @@ static struct expr *xmax_of(const struct scope *s, int location)
     return e;
 }
 
+/* Each row has the OID of the member that stores it. Rules put other rows in the place of the target's. */
+static status member_oid(const struct scope *s, const struct scope_item *item,
+                         const struct table_ref *t, int levels, int location, struct expr **out)
+{
+    if (!t->has_members || (t->used_for_write && t->table->rule_count > 0))
+        return binder_unsupported(s->b, location,
+                                  "system column \"tableoid\" is not supported for a table with "
+                                  "both children and rules");
+    *out = expr_new(s->b->a, EXPR_COLUMN, OID_OID, -1, location);
+    (*out)->column.table = item->table;
+    (*out)->column.column = TABLE_OID_COLUMN;
+    (*out)->column.levels_up = levels;
+    return STATUS_OK;
+}
+
 /* A relation's own OID is known here; the rest speaks of PostgreSQL's pages and transactions. */
 static status system_column(struct scope *s, const struct scope_item *item, struct table_ref *t,
                             const char *name, int levels, int location, struct expr **out)
@@ -215,6 +230,9 @@ static status system_column(struct scope *s, const struct scope_item *item, stru
         return binder_unsupported(
             s->b, location, arena_printf(s->b->a, "system column \"%s\" is not supported", name));
     table_ref_need(s->b->a, t, 0, ACL_SELECT);
+    if (t->has_members ||
+        (s->b->rule_scope != NULL && !t->is_only && t->table->hierarchy.child_count > 0))
+        return member_oid(s, item, t, levels, location, out);
     *out = expr_const(s->b->a, OID_OID, (datum){.i = t->table->oid}, location);
     (*out)->constant.oid_of = item->table + 1;
     (*out)->constant.levels_up = levels;
@@ -567,7 +585,8 @@ static status column_ref(struct scope *s, const PgQuery__ColumnRef *r, struct ex
 
     if (!clause_allows_columns(s->clause))
         return binder_unsupported(s->b, r->location,
-                                  "cannot use column reference in DEFAULT expression");
+                                  arena_printf(s->b->a, "cannot use column reference in %s",
+                                               clause_subquery_name(s->clause)));
     if (n == 1 && f[0]->node_case != NODE(A_STAR))
         return unqualified_ref(s, node_string(f[0]), r->location, out);
     if (n == 2)

@@ -9,13 +9,14 @@ bool second_release_may_run(const struct catalog_view *v)
            !gate_is_open(catalog_view_txns(v), GATE_THIRD_FUNCTIONS);
 }
 
-/* current_query(), trigger functions, positions in the log, uuidv7() and pg_ls_tmpdir() with their kin. The release casts inet to
- * citext without a function, and those of ICU collations stand in no text. */
+/* current_query(), functions of triggers and partitions, positions in the log, uuidv7() and pg_ls_tmpdir() with their kin. The
+ * release casts inet to citext without a function, and those of ICU collations stand in no text. */
 bool second_release_lacks_function(uint32_t oid)
 {
-    static const uint32_t added[] = {817,  1291, 2849, 2852, 3330, 3354, 3752, 3753, 3808, 3820,
-                                     3821, 3830, 5029, 5030, 5031, 6342, 6343, 6428, 6429, 6430,
-                                     9920, 9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
+    static const uint32_t added[] = {817,  1291, 2849, 2852, 3330, 3354, 3408, 3424,
+                                     3752, 3753, 3808, 3820, 3821, 3830, 5028, 5029,
+                                     5030, 5031, 6342, 6343, 6428, 6429, 6430, 9920,
+                                     9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
 
     for (size_t i = 0; i < ARRAY_LEN(added); i++)
         if (added[i] == oid)

@@ -6,6 +6,7 @@
 #ifndef LINERA_SQL_DDL_ALTER_H
 #define LINERA_SQL_DDL_ALTER_H
 
+#include "base/hmap.h"
 #include "sql/ddl/internal.h"
 
 /* PostgreSQL's AT_PASS_...: drops first, what others rely on before them. */
@@ -29,7 +30,16 @@ struct alter_step {
     const char                   *column;
 };
 
+/* The alterations of one statement: of its own table, and then of children that it has reached. */
+struct alter_family {
+    bool                is_only; /* ALTER TABLE ONLY */
+    struct alteration **items;
+    size_t              count, capacity;
+    struct umap         by_table; /* OID -> struct alteration * */
+};
+
 struct alteration {
+    struct alter_family     *family; /* NULL: it is that of ALTER INDEX */
     uint32_t                 table;
     const struct table_desc *before; /* as the statement found it */
     struct alter_step       *steps;
@@ -47,6 +57,16 @@ struct alteration {
     } * checks;
     size_t check_count, check_capacity;
 };
+
+/* Call `fn` with an alteration of `t`, which is held. Then do what it has noted, for all tables. */
+typedef status alter_fn(const struct ddl *d, const struct table_desc *t, const void *arg);
+status alter_run(const struct ddl *d, const struct table_desc *t, bool is_only, alter_fn *fn,
+                 const void *arg) MUST_CHECK;
+/* Hold another table of the user's: *at_work has its alteration, and *draft its newest version. */
+status alter_enter(const struct ddl *d, uint32_t oid, struct ddl *at_work,
+                   struct table_desc **draft) MUST_CHECK;
+/* NULL: the statement has no alteration of that table. */
+struct alteration *alter_of(const struct ddl *d, uint32_t table);
 
 enum alter_pass constraint_pass(const PgQuery__Constraint *k);
 void            alter_add_step(const struct ddl *d, const struct alter_step *step);
@@ -72,6 +92,9 @@ status alter_finish(const struct ddl *d) MUST_CHECK;
  * nor in alter_table.c. */
 status alter_column(const struct ddl *d, const struct table_desc *t,
                     const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
+/* Note what the rows need for `c`, a new column of the draft. */
+status alter_fill_column(const struct ddl *d, struct table_desc *t, struct column_desc *c)
+    MUST_CHECK;
 /* Put the draft without the column's identity, and drop the sequence. DEPENDENT_OBJECTS: others use it. */
 status alter_drop_identity(const struct ddl *d, struct table_desc *t, int16_t number,
                            bool missing_ok) MUST_CHECK;

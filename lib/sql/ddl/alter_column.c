@@ -7,6 +7,7 @@
 #include "sql/ddl/view.h"
 #include "sql/eval/eval.h"
 #include "sql/types/user.h"
+#include "sql/ddl/hierarchy.h"
 
 status alter_find_column(const struct table_desc *t, const char *name, int16_t *number)
 {
@@ -56,12 +57,18 @@ static status default_for_rows(const struct ddl *d, struct table_desc *t, struct
     return STATUS_OK;
 }
 
+status alter_fill_column(const struct ddl *d, struct table_desc *t, struct column_desc *c)
+{
+    TRY_RETURN(default_for_rows(d, t, c));
+    d->alteration->null_check |= c->not_null && c->missing_text == NULL;
+    return STATUS_OK;
+}
+
 static status add_column(const struct ddl *d, struct table_desc *t,
                          const PgQuery__AlterTableCmd *cmd)
 {
     struct pending       pending = {0};
     struct column_extras extras;
-    struct column_desc  *c;
 
     if (table_column_by_name(t, cmd->def->column_def->colname) != NULL) {
         if (!cmd->missing_ok)
@@ -75,9 +82,7 @@ static status add_column(const struct ddl *d, struct table_desc *t,
     }
     TRY_RETURN(column_define(d, t, cmd->def->column_def, &pending, &extras));
     TRY_RETURN(column_finish(d, t, (int16_t)t->column_count, &extras));
-    c = &t->columns[t->column_count - 1];
-    TRY_RETURN(default_for_rows(d, t, c));
-    d->alteration->null_check |= c->not_null && c->missing_text == NULL;
+    TRY_RETURN(alter_fill_column(d, t, &t->columns[t->column_count - 1]));
     for (size_t i = 0; i < pending.count; i++)
         alter_add_step(d, &(struct alter_step){.pass = constraint_pass(pending.items[i].node),
                                                .constraint = pending.items[i].node,
@@ -122,7 +127,7 @@ static status drop_column(const struct ddl *d, const struct table_desc *t,
         return STATUS_OK;
     }
     item.sub = (uint32_t)c->number;
-    return drop_items(d, &item, 1, cmd->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE);
+    return alter_drop_inherited(d, t, item, cmd->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE);
 }
 
 /* ---- NOT NULL and defaults ---- */

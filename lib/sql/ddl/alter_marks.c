@@ -49,6 +49,8 @@ status ddl_cluster(const struct ddl *d, const PgQuery__ClusterStmt *s)
         return STATUS_OK;
     TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &before));
     t = table_desc_copy(d->a, before, 0);
+    if (table_is_partitioned(t) && given(s->indexname)) /* nothing is moved, and nothing marked */
+        return cluster_on(d, t, s->indexname);
     if (given(s->indexname))
         TRY_RETURN(cluster_on(d, t, s->indexname));
     position = table_index_position(t, t->cluster_index_oid);

@@ -5,6 +5,7 @@
 #include "sql/ddl/online.h"
 #include "sql/table/table.h"
 #include "sql/catalog/history/window.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- noting ---- */
 
@@ -77,7 +78,8 @@ status alter_check_keys(const struct ddl *d)
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *k = &t->constraints[i];
 
-        if (k->kind != CONSTRAINT_FOREIGN || !uses_retyped(al, k->columns, k->column_count))
+        if (k->kind != CONSTRAINT_FOREIGN || k->parent_oid != 0 ||
+            !uses_retyped(al, k->columns, k->column_count))
             continue;
         TRY_RETURN(catalog_table_by_oid(d->v, k->ref_table_oid, &other));
         if (other != NULL)
@@ -123,7 +125,7 @@ static status prove_exclusions(const struct ddl *d, const struct table_desc *t, 
     return STATUS_OK;
 }
 
-static status run_checks(const struct ddl *d, bool rewritten)
+static status run_checks(const struct ddl *d)
 {
     const struct alteration *al = d->alteration;
 
@@ -133,7 +135,7 @@ static status run_checks(const struct ddl *d, bool rewritten)
 
         TRY_RETURN(catalog_table_by_oid(d->v, al->checks[i].table, &t));
         k = t == NULL ? NULL : table_constraint_by_oid(t, al->checks[i].constraint);
-        if (k != NULL && !(rewritten && k->kind == CONSTRAINT_CHECK))
+        if (k != NULL && (k->kind != CONSTRAINT_CHECK || t->storage_id == al->before->storage_id))
             TRY_RETURN(verify_constraint(d, t, k, NULL));
     }
     return STATUS_OK;
@@ -150,15 +152,15 @@ static status rewrite(const struct ddl *d, const struct table_desc *now)
     return rewrite_table(d, d->alteration->before, t, d->alteration->computed);
 }
 
-status alter_finish(const struct ddl *d)
+static status finish_rows(const struct ddl *d)
 {
     const struct alteration *al = d->alteration;
     const struct table_desc *t;
     bool                     rewritten;
 
     TRY_RETURN(catalog_table_by_oid(d->v, al->table, &t));
-    if (d->job != NULL)
-        return online_begin_alteration(d, t);
+    if (t == NULL) /* CASCADE has dropped it */
+        return STATUS_OK;
     rewritten = t->storage_id != al->before->storage_id;
     if (rewritten) {
         TRY_RETURN(rewrite(d, t));
@@ -168,6 +170,84 @@ status alter_finish(const struct ddl *d)
         for (size_t i = 0; i < al->new_index_count; i++)
             TRY_RETURN(fill_index(d, t, al->new_indexes[i]));
     }
-    TRY_RETURN(prove_exclusions(d, t, rewritten));
-    return run_checks(d, rewritten);
+    return prove_exclusions(d, t, rewritten);
+}
+
+status alter_finish(const struct ddl *d)
+{
+    const struct alter_family *family = d->alteration->family;
+    struct alteration *const  *all = family != NULL ? family->items : &d->alteration;
+    size_t                     count = family != NULL ? family->count : 1;
+    const struct table_desc   *t;
+    struct ddl                 one = *d;
+
+    if (d->job != NULL) {
+        TRY_RETURN(catalog_table_by_oid(d->v, d->alteration->table, &t));
+        return online_begin_alteration(d, t);
+    }
+    for (size_t i = 0; i < count; i++) {
+        one.alteration = all[i];
+        TRY_RETURN(finish_rows(&one));
+    }
+    if (count > 1) /* a foreign key may read the new rows of any of them */
+        txn_step_within_statement(d->c->txn);
+    for (size_t i = 0; i < count; i++) {
+        one.alteration = all[i];
+        TRY_RETURN(run_checks(&one));
+    }
+    return STATUS_OK;
+}
+
+/* ---- the tables of one statement ---- */
+
+static struct alteration *add_alteration(const struct ddl *d, struct alter_family *family,
+                                         const struct table_desc *t)
+{
+    struct alteration *al = ARENA_NEW(d->a, struct alteration);
+
+    *al = (struct alteration){.family = family, .table = t->oid, .before = t};
+    al->computed = ARENA_ARRAY(d->a, struct expr *, COLUMNS_MAX);
+    al->retyped = ARENA_ARRAY(d->a, bool, COLUMNS_MAX);
+    ARENA_GROW(d->a, family->items, family->count, family->capacity);
+    family->items[family->count++] = al;
+    umap_put(&family->by_table, t->oid, al);
+    return al;
+}
+
+status alter_run(const struct ddl *d, const struct table_desc *t, bool is_only, alter_fn *fn,
+                 const void *arg)
+{
+    struct alter_family family = {.is_only = is_only};
+    struct ddl          at_work = *d;
+
+    umap_init(&family.by_table, arena_heap(d->a));
+    at_work.alteration = add_alteration(d, &family, t);
+    status st = fn(&at_work, t, arg);
+
+    if (st_ok(st) && t->kind == RELATION_TABLE)
+        st = alter_finish(&at_work);
+    umap_deinit(&family.by_table);
+    return st;
+}
+
+struct alteration *alter_of(const struct ddl *d, uint32_t table)
+{
+    if (d->alteration == NULL || d->alteration->table == table)
+        return d->alteration;
+    return d->alteration->family != NULL ? umap_get(&d->alteration->family->by_table, table) : NULL;
+}
+
+/* Checks and indexes run as the owner of their table, so no other role may add one. */
+status alter_enter(const struct ddl *d, uint32_t oid, struct ddl *at_work,
+                   struct table_desc **draft)
+{
+    TRY_RETURN(hierarchy_draft(d, oid, draft));
+    *at_work = *d;
+    at_work->alteration = alter_of(d, oid);
+    if (at_work->alteration != NULL)
+        return STATUS_OK;
+    TRY_RETURN(access_check_owner(d->v, d->c->user_oid, *draft));
+    TRY_RETURN(ddl_refuse_in_use(d, *draft, "ALTER TABLE"));
+    at_work->alteration = add_alteration(d, d->alteration->family, catalog_peek_table(d->v, oid));
+    return STATUS_OK;
 }

@@ -10,6 +10,7 @@
 
 #include "range/keys.h"
 #include "txn/fresh.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- constraints ---- */
 
@@ -54,9 +55,10 @@ static status drop_constraint(const struct ddl *d, const struct table_desc *t,
 
         TRY_RETURN(catalog_table_by_oid(d->v, t->constraints[at].ref_table_oid, &referenced));
         if (referenced != NULL)
-            TRY_RETURN(ddl_refuse_in_use(d, referenced, "ALTER TABLE"));
+            TRY_RETURN(hierarchy_refuse_in_use(d, referenced));
     }
-    return drop_items(d, &item, 1, cmd->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE);
+    TRY_RETURN(hierarchy_refuse_in_use(d, t));
+    return alter_drop_inherited(d, t, item, cmd->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE);
 }
 
 static status validate_constraint(const struct ddl *d, const struct table_desc *before,
@@ -126,6 +128,16 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
         return validate_constraint(d, t, cmd);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AlterConstraint:
         return alter_constraint(d, t, cmd->def->constraint);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_AddInherit:
+        return alter_inherit(d, t, cmd->def->range_var);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_DropInherit:
+        return alter_no_inherit(d, t, cmd->def->range_var);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_AttachPartition:
+        return alter_attach(d, t, cmd->def->partition_cmd);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartition:
+        return alter_detach(d, t, cmd->def->partition_cmd, false);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartitionFinalize:
+        return alter_detach(d, t, cmd->def->partition_cmd, true);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
         return relation_set_owner(d, t, cmd->newowner);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions:
@@ -206,6 +218,9 @@ static status alter_index(const struct ddl *d, const PgQuery__AlterTableStmt *s,
     if (t == NULL)
         return STATUS_OK;
     *done = true;
+    if (s->cmds[0]->alter_table_cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_AttachPartition)
+        return partition_attach_index(d, t, position,
+                                      s->cmds[0]->alter_table_cmd->def->partition_cmd->name);
     changed = table_desc_copy(d->a, t, 0);
     for (size_t i = 0; i < s->n_cmds; i++)
         TRY_RETURN(run_index_command(d, &changed->indexes[position], s->cmds[i]->alter_table_cmd));
@@ -353,6 +368,38 @@ static enum alter_pass command_pass(const PgQuery__AlterTableCmd *cmd)
     }
 }
 
+/* With what it means for the table's children. */
+static status run_step(const struct ddl *d, size_t *at)
+{
+    const struct alter_step  step = d->alteration->steps[*at];
+    const struct table_desc *t;
+
+    TRY_RETURN(hierarchy_hold(d->v, d->alteration->table, HOLD_WRITE, &t));
+    if (step.command != NULL && table_is_in_hierarchy(t))
+        TRY_RETURN(alter_children_first(d, t, step.command));
+    if (alter_step_adds_column(&step))
+        TRY_RETURN(alter_add_columns(d, t, at));
+    else if (step.command != NULL)
+        TRY_RETURN(run_table_command(d, t, step.command));
+    else
+        TRY_RETURN(add_constraint(d, t, step.constraint, step.column));
+    return t->hierarchy.child_count > 0 ? alter_children_after(d, t, step.command) : STATUS_OK;
+}
+
+/* Keys compare two tables, so all have their new types first. */
+static status follow_types(const struct ddl *d)
+{
+    const struct alter_family *family = d->alteration->family;
+    struct ddl                 one = *d;
+
+    for (size_t i = 0; i < family->count; i++) {
+        one.alteration = family->items[i];
+        TRY_RETURN(alter_retype_texts(&one));
+        TRY_RETURN(alter_check_keys(&one));
+    }
+    return STATUS_OK;
+}
+
 /* Steps may add further ones, for passes that are still to come. */
 static status run_passes(const struct ddl *d)
 {
@@ -360,37 +407,21 @@ static status run_passes(const struct ddl *d)
 
     for (int pass = 0; pass < PASS_COUNT; pass++) {
         for (size_t i = 0; i < al->step_count; i++) {
-            const struct alter_step  step = al->steps[i];
-            const struct table_desc *t;
-
-            if ((int)step.pass != pass)
+            if ((int)al->steps[i].pass != pass)
                 continue;
-            TRY_RETURN(catalog_table_by_oid(d->v, al->table, &t));
-            if (alter_step_adds_column(&step))
-                TRY_RETURN(alter_add_columns(d, t, &i));
-            else if (step.command != NULL)
-                TRY_RETURN(run_table_command(d, t, step.command));
-            else
-                TRY_RETURN(add_constraint(d, t, step.constraint, step.column));
+            TRY_RETURN(run_step(d, &i));
             txn_step_within_statement(d->c->txn);
         }
-        if (pass == PASS_TYPE && memchr(al->retyped, 1, COLUMNS_MAX) != NULL) {
-            TRY_RETURN(alter_retype_texts(d));
-            TRY_RETURN(alter_check_keys(d));
-        }
+        if (pass == PASS_TYPE && memchr(al->retyped, 1, COLUMNS_MAX) != NULL)
+            TRY_RETURN(follow_types(d));
     }
     return STATUS_OK;
 }
 
-static status alter(const struct ddl *d, const struct table_desc *t,
-                    const PgQuery__AlterTableStmt *s)
+static status alter(const struct ddl *d, const struct table_desc *t, const void *statement)
 {
-    struct alteration al = {.table = t->oid, .before = t};
-    struct ddl        at_work = *d;
+    const PgQuery__AlterTableStmt *s = statement;
 
-    al.computed = ARENA_ARRAY(d->a, struct expr *, COLUMNS_MAX);
-    al.retyped = ARENA_ARRAY(d->a, bool, COLUMNS_MAX);
-    at_work.alteration = &al;
     for (size_t i = 0; i < s->n_cmds; i++) {
         const PgQuery__AlterTableCmd *cmd = s->cmds[i]->alter_table_cmd;
 
@@ -399,12 +430,12 @@ static status alter(const struct ddl *d, const struct table_desc *t,
             int16_t number;
 
             TRY_RETURN(alter_find_column(t, cmd->name, &number));
-            TRY_RETURN(alter_prepare_type(&at_work, number, cmd->def->column_def));
+            TRY_RETURN(alter_prepare_children(d, t, cmd));
+            TRY_RETURN(alter_prepare_type(d, number, cmd->def->column_def));
         }
-        alter_add_step(&at_work, &(struct alter_step){.pass = command_pass(cmd), .command = cmd});
+        alter_add_step(d, &(struct alter_step){.pass = command_pass(cmd), .command = cmd});
     }
-    TRY_RETURN(run_passes(&at_work));
-    return t->kind == RELATION_TABLE ? alter_finish(&at_work) : STATUS_OK;
+    return run_passes(d);
 }
 
 /* Readers continue while foreign keys are added and constraints are validated. */
@@ -441,8 +472,13 @@ status ddl_alter_table(const struct ddl *d, const PgQuery__AlterTableStmt *s)
     TRY_RETURN(ddl_hold_relation(d, s->relation, wanted(s), s->missing_ok, hold_for(s), &t));
     if (t == NULL)
         return STATUS_OK;
+    if (t->hierarchy.child_count > 0 &&
+        d->job != NULL) /* it has got one since online_try() looked */
+        return STATUS_NO_DATA;
+    if (table_is_partitioned(t)) /* the writers of its partitions hold it as readers do */
+        TRY_RETURN(hierarchy_hold(d->v, t->oid, HOLD_CHANGE, &t));
     TRY_RETURN(ddl_refuse_in_use(d, t, "ALTER TABLE"));
-    return alter(d, t, s);
+    return alter_run(d, t, !s->relation->inh, alter, s);
 }
 
 static status mark_index(const struct ddl *d, const struct table_desc *t, size_t position,

@@ -435,7 +435,7 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
     struct upkeep           upkeep = c->upkeep;
     status                  st;
 
-    if (t->kind != RELATION_TABLE || t->virtual_table != NULL)
+    if (t->kind != RELATION_TABLE || t->virtual_table != NULL || table_is_partitioned(t))
         return STATUS_OK;
     TRY_RETURN(txn_take_lasting_snapshot(c->txn));
     TRY_RETURN(txn_take_certain_snapshot(c->txn));

@@ -3,6 +3,7 @@
 #include "sql/access/securable.h"
 #include "sql/catalog/collation.h"
 #include "sql/ddl/named.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- types ---- */
 
@@ -292,6 +293,46 @@ status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__C
                           "both default and identity specified for column \"%s\" of table \"%s\"",
                           column->name, t->name);
     return refuse_contradiction(t, column->name, extras);
+}
+
+static status take_options(const struct ddl *d, struct table_desc *t, struct column_desc *column,
+                           const PgQuery__ColumnDef *def, struct pending *pending,
+                           struct column_extras *extras)
+{
+    struct nullability n = {0};
+
+    memset(extras, 0, sizeof *extras);
+    for (size_t i = 0; i < def->n_constraints; i++)
+        TRY_RETURN(
+            take_constraint(d, t, column, def->constraints[i]->constraint, pending, extras, &n));
+    if (extras->identity != NULL || extras->generated)
+        return ddl_unsupported("%s columns are not supported on partitions",
+                               extras->generated ? "generated" : "identity");
+    return STATUS_OK;
+}
+
+status column_redefine(const struct ddl *d, struct table_desc *t, int16_t number,
+                       const PgQuery__ColumnDef *def, struct pending *pending,
+                       struct column_extras *extras)
+{
+    struct column_desc options = {.name = def->colname};
+    struct table_desc *alone = ARENA_NEW(d->a, struct table_desc);
+    const char        *conflict;
+
+    alone->name = t->name;
+    TRY_RETURN(def->type_name != NULL ? column_define(d, alone, def, pending, extras)
+                                      : take_options(d, t, &options, def, pending, extras));
+    TRY_RETURN(
+        inherit_merge_column(d, t, number, def->type_name != NULL ? alone->columns : &options));
+    conflict = extras->generated                          ? "a generation expression"
+               : extras->identity != NULL                 ? "identity"
+               : extras->has_default || extras->is_serial ? "default"
+                                                          : NULL;
+    if (t->columns[number - 1].generated_stored && conflict != NULL)
+        return status_new(ST_INVALID_COLUMN_DEFINITION,
+                          "column \"%s\" inherits from generated column but specifies %s",
+                          def->colname, conflict);
+    return STATUS_OK;
 }
 
 /* ---- defaults ---- */

@@ -318,6 +318,10 @@ static status set_type_of_table(const struct ddl *d, const PgQuery__AlterTableSt
     if (t == NULL)
         return STATUS_OK;
     if (cmd->subtype == CHANGE(AddOf)) {
+        if (t->hierarchy.parent_count > 0)
+            return status_new(ST_WRONG_OBJECT_TYPE, "typed tables cannot inherit");
+        if (table_is_in_hierarchy(t)) /* ALTER TYPE would not reach the children */
+            return ddl_unsupported("a typed table cannot have children or partitions");
         TRY_RETURN(find_type_of_table(d, cmd->def->type_name, &type));
         TRY_RETURN(check_same_columns(t, type));
     } else if (t->of_type == 0) {

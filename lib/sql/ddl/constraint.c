@@ -7,6 +7,7 @@
 #include "sql/ddl/shards.h"
 #include "sql/table/index_versions.h"
 #include "sql/write/key_match.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- keys ---- */
 
@@ -212,6 +213,9 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
         return ddl_at(d,
                       status_new(ST_UNDEFINED_OBJECT, "index \"%s\" does not exist", k->indexname),
                       k->location);
+    if (x->parent_oid != 0)
+        return ddl_unsupported("index \"%s\" is a partition, and cannot become a constraint",
+                               x->name);
     TRY_RETURN(ddl_at(d, refuse_owned(t, x), k->location));
     TRY_RETURN(ddl_at(d, refuse_as_key(x), k->location));
     TRY_RETURN(refuse_second_primary(d, t, k));
@@ -243,6 +247,7 @@ static status add_index(const struct ddl *d, struct table_desc *t, struct index_
 {
     const struct schema_desc *schema;
 
+    TRY_RETURN(partition_key_suits(t, x));
     TRY_RETURN(catalog_schema_by_oid(d->v, t->schema_oid, &schema));
     TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
@@ -294,6 +299,8 @@ status index_add_copy(const struct ddl *d, struct table_desc *t, const struct ta
     int                 at = draft_constraint(from, x->name);
 
     x->state = INDEX_PUBLIC;
+    x->parent_oid = 0;
+    x->is_incomplete = false;
     x->heeds_locale_c = !first_release_may_run(d->v);
     if (at < 0 || from->constraints[at].index_oid != x->oid ||
         !constraint_owns_index(from->constraints[at].kind)) {
@@ -318,6 +325,8 @@ static status add_exclusion(const struct ddl *d, struct table_desc *t, const PgQ
     PgQuery__IndexStmt s = PG_QUERY__INDEX_STMT__INIT;
 
     TRY_RETURN(index_require_gate(d));
+    if (table_is_partitioned(t))
+        return partition_key_suits(t, &(struct index_desc){.enforces = CONSTRAINT_EXCLUSION});
     s.access_method = k->access_method;
     s.options = k->options;
     s.n_options = k->n_options;
@@ -344,26 +353,39 @@ static status add_exclusion(const struct ddl *d, struct table_desc *t, const PgQ
 
 /* ---- CHECK ---- */
 
-static status add_check(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
-                        struct constraint_added *out)
+bool constraint_merge_check(const struct ddl *d, struct table_desc *t, const char *name,
+                            const char *text, bool no_inherit)
+{
+    int                     at = given(name) ? draft_constraint(t, name) : -1;
+    struct constraint_desc *c = at >= 0 ? &t->constraints[at] : NULL;
+
+    if (c == NULL || !c->is_only_inherited || no_inherit || !ddl_equal(c->check_text, text) ||
+        (t->hierarchy.is_partition && d->alteration != NULL))
+        return false;
+    ddl_notice(d,
+               status_new(ST_SUCCESS, "merging constraint \"%s\" with inherited definition", name));
+    c->is_only_inherited = t->hierarchy.is_partition;
+    return true;
+}
+
+/* `name` may be empty. The check is valid, and the last of the draft. */
+static status append_check(const struct ddl *d, struct table_desc *t, const char *name,
+                           const struct expr *e, const char *text)
 {
     struct constraint_desc *c;
-    struct expr            *e;
-    const char             *text, *only = NULL;
+    const char             *only = NULL;
     bool                   *used = ARENA_ARRAY(d->a, bool, COLUMNS_MAX);
     uint32_t                oid;
     size_t                  count = 0;
 
-    TRY_RETURN(refuse_constraint_name(t, k->conname));
-    TRY_RETURN(ddl_expression(d, k->raw_expr, t, OID_BOOL, -1, "check constraint", &e, &text));
+    TRY_RETURN(refuse_constraint_name(t, name));
     TRY_RETURN(catalog_new_oid(d->v, &oid));
     expression_columns(e, used);
     c = draft_add_constraint(d, t);
     c->oid = oid;
     c->kind = CONSTRAINT_CHECK;
     c->check_text = text;
-    c->validated = !k->skip_validation;
-    c->no_inherit = k->is_no_inherit;
+    c->validated = true;
     for (size_t i = 0; i < t->column_count; i++) {
         if (!used[i])
             continue;
@@ -372,10 +394,45 @@ static status add_check(const struct ddl *d, struct table_desc *t, const PgQuery
             c->columns[c->column_count++] = (int16_t)(i + 1);
     }
     c->name = ""; /* keeps the search for a name from meeting itself */
-    c->name = given(k->conname) ? k->conname
-                                : choose_constraint_name(d, t, count == 1 ? only : NULL, "check");
+    c->name = given(name) ? name : choose_constraint_name(d, t, count == 1 ? only : NULL, "check");
+    return STATUS_OK;
+}
+
+status constraint_add_check(const struct ddl *d, struct table_desc *t, const struct expr *e)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    TRY_RETURN(deparse_expr(d->c, d->a, e, t, DEPARSE_STORED, &text));
+    return append_check(d, t, "", e, arena_strdup(d->a, buf_cstr(&text)));
+}
+
+static status add_check(const struct ddl *d, struct table_desc *t, const PgQuery__Constraint *k,
+                        struct constraint_added *out)
+{
+    struct constraint_desc *c;
+    struct expr            *e;
+    const char             *text;
+
+    if (k->is_no_inherit && table_is_partitioned(t))
+        return status_new(ST_INVALID_TABLE_DEFINITION,
+                          "cannot add NO INHERIT constraint to partitioned table \"%s\"", t->name);
+    TRY_RETURN(ddl_expression(d, k->raw_expr, t, OID_BOOL, -1, "check constraint", &e, &text));
+    int at = given(k->conname) ? draft_constraint(t, k->conname) : -1;
+
+    if (at >= 0 && t->constraints[at].is_only_inherited && !t->constraints[at].validated &&
+        !k->skip_validation)
+        return status_new(
+            ST_INVALID_OBJECT_DEFINITION,
+            "constraint \"%s\" conflicts with NOT VALID constraint on relation \"%s\"", k->conname,
+            t->name);
+    if (constraint_merge_check(d, t, k->conname, text, k->is_no_inherit))
+        return STATUS_OK;
+    TRY_RETURN(append_check(d, t, k->conname, e, text));
+    c = &t->constraints[t->constraint_count - 1];
+    c->validated = !k->skip_validation;
+    c->no_inherit = k->is_no_inherit;
     if (c->validated)
-        out->constraint_oid = oid;
+        out->constraint_oid = c->oid;
     return STATUS_OK;
 }
 
@@ -440,7 +497,7 @@ static status find_target(const struct table_desc *ref, const PgQuery__Constrain
 
     if (k->n_pk_attrs == 0) {
         TRY_RETURN(refuse_deferrable_target(ref, k, c));
-        if (ref->index_count == 0 || !ref->indexes[0].primary)
+        if (ref->index_count == 0 || !ref->indexes[0].primary || ref->indexes[0].is_incomplete)
             return status_new(ST_UNDEFINED_OBJECT,
                               "there is no primary key for referenced table \"%s\"", ref->name);
         x = &ref->indexes[0];
@@ -456,7 +513,7 @@ static status find_target(const struct table_desc *ref, const PgQuery__Constrain
         return status_new(ST_INVALID_FOREIGN_KEY, "number of referencing and referenced columns "
                                                   "for foreign key disagree");
     for (size_t i = 0; i < ref->index_count && x == NULL; i++)
-        if (ref->indexes[i].oid != 0 && ref->indexes[i].unique &&
+        if (ref->indexes[i].oid != 0 && ref->indexes[i].unique && !ref->indexes[i].is_incomplete &&
             ref->indexes[i].predicate_text == NULL &&
             same_columns(&ref->indexes[i], c->ref_columns, k->n_pk_attrs))
             x = &ref->indexes[i];
@@ -552,6 +609,8 @@ status foreign_key_link(const struct ddl *d, struct table_desc *t, uint32_t ref_
         TRY_RETURN(catalog_hold_by_oid(d->v, ref_table_oid, HOLD_EXTEND, &ref));
         if (ref == NULL)
             return status_new(ST_UNDEFINED_TABLE, "the referenced table was dropped meanwhile");
+        if (table_is_partitioned(ref)) /* the writers of its partitions hold it as readers do */
+            TRY_RETURN(hierarchy_hold(d->v, ref_table_oid, HOLD_CHANGE, &ref));
         changed = table_desc_copy(d->a, ref, 1);
     }
     draft_add_inbound(d, changed, t->oid, constraint_oid);

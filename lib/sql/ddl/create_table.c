@@ -9,6 +9,7 @@
 #include "sql/ddl/statistics_object.h"
 #include "sql/ddl/window.h"
 #include "txn/fresh.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- LIKE ---- */
 
@@ -28,19 +29,28 @@ static status like_column(const struct ddl *d, struct table_desc *t,
                           const PgQuery__TableLikeClause *like, const struct table_desc *from,
                           const struct column_desc *column, int16_t *map)
 {
-    struct column_desc *copy;
+    struct column_desc *copy = draft_column(t, column->name);
 
-    if (table_column_by_name(t, column->name) != NULL)
+    if (copy != NULL && !copy->is_only_inherited)
         return status_new(ST_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
                           column->name);
-    copy = draft_add_column(d, t);
+    if (copy != NULL) {
+        struct column_desc plain = *column;
+
+        plain.identity = IDENTITY_NONE;
+        TRY_RETURN(inherit_merge_column(d, t, copy->number, &plain));
+    } else {
+        copy = draft_add_column(d, t);
+    }
     map[column->number - 1] = copy->number;
     copy->name = column->name;
     copy->type = column->type;
     copy->typmod = column->typmod;
     copy->collation = column->collation;
-    copy->not_null = column->not_null;
+    copy->not_null |= column->not_null;
     copy->comment = like_comment(like, column->comment);
+    if (copy->generated_stored) /* it keeps the expression of its parent */
+        return STATUS_OK;
     if (column->generated_stored) {
         if (like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_GENERATED)) {
             copy->default_text = column->default_text;
@@ -58,7 +68,8 @@ static status like_column(const struct ddl *d, struct table_desc *t,
             arena_printf(d->a, "pg_catalog.nextval('%u'::pg_catalog.regclass)", copy->sequence_oid);
         return STATUS_OK;
     }
-    if (like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_DEFAULTS)) {
+    if (column->default_text != NULL &&
+        like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_DEFAULTS)) {
         copy->default_text = column->default_text;
         copy->default_sequence_oid = column->default_sequence_oid;
     }
@@ -131,6 +142,8 @@ static status like_checks(const struct ddl *d, struct table_desc *t, const struc
                 ddl_unsupported("cannot convert whole-row table reference"),
                 "Constraint \"%s\" contains a whole-row reference to table \"%s\".", c->name,
                 l->from->name);
+        if (constraint_merge_check(d, t, c->name, c->check_text, c->no_inherit))
+            continue;
         if (draft_constraint(t, c->name) >= 0)
             return status_new(ST_DUPLICATE_OBJECT,
                               "constraint \"%s\" for relation \"%s\" already "
@@ -140,6 +153,8 @@ static status like_checks(const struct ddl *d, struct table_desc *t, const struc
         for (size_t j = 0; j < c->column_count; j++)
             copy.columns[j] = l->map[c->columns[j] - 1];
         copy.validated = true;
+        copy.inherit_count = 0;
+        copy.is_only_inherited = false;
         copy.comment = like_comment(l->like, c->comment);
         *draft_add_constraint(d, t) = copy;
     }
@@ -189,10 +204,8 @@ static status like_statistics(const struct ddl *d, const struct table_desc *t,
 
 static status refuse_extras(const struct ddl *d, const PgQuery__CreateStmt *s)
 {
-    if (s->n_inh_relations > 0)
-        return ddl_unsupported("table inheritance is not supported");
-    if (s->partspec != NULL || s->partbound != NULL)
-        return ddl_unsupported("partitioned tables are not supported");
+    if (s->partspec != NULL)
+        TRY_RETURN(partition_refuse_options(s->options, s->n_options));
     if (s->of_typename != NULL)
         return ddl_unsupported("typed tables are not supported");
     if (given(s->tablespacename) && !ddl_equal(s->tablespacename, "pg_default"))
@@ -202,6 +215,30 @@ static status refuse_extras(const struct ddl *d, const PgQuery__CreateStmt *s)
         return status_new(ST_UNDEFINED_OBJECT, "access method \"%s\" does not exist",
                           s->access_method);
     return options_check(d, s->options, s->n_options, OPTIONS_OF_TABLE);
+}
+
+/* A new column, or one that the table inherits. Its number follows the `count` in `numbers`. */
+static status define_column(const struct ddl *d, struct table_desc *t,
+                            const PgQuery__ColumnDef *def, struct pending *pending,
+                            struct column_extras *extras, int16_t *numbers, size_t count)
+{
+    const struct column_desc *c =
+        t->hierarchy.is_partition || (t->column_count > 0 && t->columns[0].inherit_count > 0)
+            ? table_column_by_name(t, def->colname)
+            : NULL;
+
+    if (c == NULL && t->hierarchy.is_partition)
+        return status_new(ST_UNDEFINED_COLUMN, "column \"%s\" does not exist", def->colname);
+    for (size_t i = 0; c != NULL && i < count; i++)
+        if (numbers[i] == c->number)
+            return status_new(ST_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
+                              c->name);
+    if (c != NULL && c->is_only_inherited) {
+        numbers[count] = c->number;
+        return column_redefine(d, t, c->number, def, pending, extras);
+    }
+    numbers[count] = (int16_t)(t->column_count + 1);
+    return column_define(d, t, def, pending, extras);
 }
 
 static status define_elements(const struct ddl *d, struct table_desc *t,
@@ -217,8 +254,8 @@ static status define_elements(const struct ddl *d, struct table_desc *t,
 
         switch (n->node_case) {
         case PG_QUERY__NODE__NODE_COLUMN_DEF:
-            TRY_RETURN(column_define(d, t, n->column_def, pending, &extras[count]));
-            numbers[count++] = (int16_t)t->column_count;
+            TRY_RETURN(define_column(d, t, n->column_def, pending, &extras[count], numbers, count));
+            count++;
             break;
         case PG_QUERY__NODE__NODE_CONSTRAINT:
             pending_add(d, pending, n->constraint, NULL);
@@ -235,7 +272,7 @@ static status define_elements(const struct ddl *d, struct table_desc *t,
     if (taken) /* PostgreSQL looks behind the syntax and types, before defaults and constraints */
         return status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", t->name);
     for (size_t i = 0; i < count; i++) /* no generated column may read another one */
-        t->columns[numbers[i] - 1].generated_stored = extras[i].generated;
+        t->columns[numbers[i] - 1].generated_stored |= extras[i].generated;
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(column_finish(d, t, numbers[i], &extras[i]));
     return STATUS_OK;
@@ -311,12 +348,43 @@ static status add_constraints(const struct ddl *d, struct table_desc *t, const s
     return constraint_add_all(d, t, &some);
 }
 
+/* A partition lies where its parent says, unless it has a locality of its own. */
+static status place(const struct ddl *d, const PgQuery__Node *n, const struct table_list *parents,
+                    struct table_desc *t)
+{
+    if (t->hierarchy.is_partition) {
+        t->zone = parents->items[0]->zone;
+        t->locality = parents->items[0]->locality;
+        t->home_region = parents->items[0]->home_region;
+    }
+    TRY_RETURN(locality_of_new_table(d, own_placement_of(n), t));
+    return storage_id_settle(d->v, t);
+}
+
+/* All that the table has from its parents, but for the columns; and its own key. */
+static status join_hierarchy(const struct ddl *d, const PgQuery__CreateStmt *s,
+                             const struct table_list *parents, struct table_desc *t)
+{
+    TRY_RETURN(inherit_checks(d, t, parents));
+    if (s->partbound != NULL) {
+        TRY_RETURN(partition_bound_define(d, parents->items[0], t->name, s->partbound,
+                                          &t->hierarchy.bound));
+        TRY_RETURN(partition_check_default(d, parents->items[0], t->hierarchy.bound));
+    }
+    if (s->partspec != NULL)
+        TRY_RETURN(partition_key_define(d, t, s->partspec));
+    for (size_t i = 0; i < parents->count; i++)
+        TRY_RETURN(hierarchy_link(d, parents->items[i]->oid, t));
+    return s->partbound != NULL ? partition_copy_parts(d, t, parents->items[0]) : STATUS_OK;
+}
+
 status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
 {
     const PgQuery__CreateStmt *s = n->create_stmt;
     struct table_desc         *t;
     struct pending             pending = {0};
     struct like_later         *likes = NULL, **tail = &likes;
+    struct table_list          parents = {0};
     bool                       taken;
 
     TRY_RETURN(refuse_extras(d, s));
@@ -324,9 +392,10 @@ status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
     if (t == NULL)
         return STATUS_OK;
     TRY_RETURN(table_set_on_commit(t, s->oncommit));
+    TRY_RETURN(inherit_begin(d, s, t, &parents));
     TRY_RETURN(define_elements(d, t, s, taken, &pending, &tail));
-    TRY_RETURN(locality_of_new_table(d, own_placement_of(n), t));
-    TRY_RETURN(storage_id_settle(d->v, t));
+    TRY_RETURN(place(d, n, &parents, t));
+    TRY_RETURN(join_hierarchy(d, s, &parents, t));
     TRY_RETURN(add_constraints(d, t, &pending, false));
     TRY_RETURN(like_rest(d, t, likes));
     TRY_RETURN(shards_of_new_table(d, t, s->options, s->n_options));

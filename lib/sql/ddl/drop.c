@@ -16,6 +16,7 @@
 #include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
+#include "sql/ddl/hierarchy.h"
 
 struct entry {
     struct drop_item item;
@@ -218,7 +219,7 @@ static status add_readers(struct drop *p, const struct descriptors *users, uint3
     return STATUS_OK;
 }
 
-/* Foreign keys of other tables that rely on an index of `t`; 0: on any. */
+/* Foreign keys that rely on an index of `t`; 0: on any. Those of a table that goes go with it. */
 static status add_references(struct drop *p, const struct table_desc *t, uint32_t index_oid,
                              size_t cause)
 {
@@ -227,8 +228,7 @@ static status add_references(struct drop *p, const struct table_desc *t, uint32_
         const struct constraint_desc *c =
             from == NULL ? NULL : table_constraint_by_oid(from, t->inbound[i].constraint_oid);
 
-        if (c == NULL || (index_oid == 0 && from->oid == t->oid) ||
-            (index_oid != 0 && c->index_oid != index_oid))
+        if (c == NULL || (index_oid != 0 && c->index_oid != index_oid))
             continue;
         TRY_RETURN(add_item(p, DROP_CONSTRAINT, from->oid, c->oid, false, cause));
     }
@@ -503,6 +503,39 @@ static status add_sequences(struct drop *p, uint32_t table, int16_t column, size
     return STATUS_OK;
 }
 
+/* Partitions go silently. A foreign key that references their parent relies on each. */
+static status add_relatives(struct drop *p, const struct table_desc *t, size_t at)
+{
+    for (size_t i = 0; i < t->hierarchy.child_count; i++)
+        TRY_RETURN(
+            add_item(p, DROP_RELATION, t->hierarchy.children[i], 0, table_is_partitioned(t), at));
+    while (t->hierarchy.is_partition && (t = find_table(p, t->hierarchy.parents[0])) != NULL)
+        TRY_RETURN(add_references(p, t, 0, at));
+    return STATUS_OK;
+}
+
+/* The copies that partitions have of an index, a foreign key or a trigger. */
+static status add_copies(struct drop *p, const struct table_desc *t, enum drop_kind kind,
+                         uint32_t oid, size_t at)
+{
+    for (size_t i = 0; table_is_partitioned(t) && i < t->hierarchy.child_count; i++) {
+        const struct table_desc *child = find_table(p, t->hierarchy.children[i]);
+
+        if (child == NULL)
+            continue;
+        const struct index_desc      *x = partition_index_copy(child, oid);
+        const struct constraint_desc *k = partition_constraint_copy(child, oid);
+        const struct trigger_desc    *g = partition_trigger_copy(child, oid);
+        struct drop_item item = {kind, child->oid, k != NULL ? k->oid : g != NULL ? g->oid : 0};
+
+        if (x != NULL)
+            item = user_in_table(child, &(struct use){.part = USE_INDEX, .sub = x->oid});
+        if (item.sub != 0)
+            TRY_RETURN(visit(p, &item, true, at));
+    }
+    return STATUS_OK;
+}
+
 static status relation_dependents(struct drop *p, const struct table_desc *t, size_t at)
 {
     struct descriptors users = users_of(p, t->oid);
@@ -515,6 +548,7 @@ static status relation_dependents(struct drop *p, const struct table_desc *t, si
             TRY_RETURN(add_index_users(p, t->indexes[i].oid, at));
     TRY_RETURN(add_needing(p, &users, t->oid, 0, at));
     TRY_RETURN(add_users(p, &users, relation_row_type(t), 0, at));
+    TRY_RETURN(add_relatives(p, t, at));
     return add_sequences(p, t->oid, 0, at);
 }
 
@@ -575,6 +609,9 @@ static status column_dependents(struct drop *p, const struct table_desc *t, int1
     struct descriptors users = users_of(p, t->oid);
     bool               uses;
 
+    TRY_RETURN(partition_key_uses(p->d, t, column, &uses));
+    if (uses)
+        return add_item(p, DROP_RELATION, t->oid, 0, false, at);
     TRY_RETURN(add_readers(p, &users, t->oid, column, at));
     TRY_RETURN(add_needing(p, &users, t->oid, column, at));
     TRY_RETURN(add_users(p, &users, relation_row_type(t), column, at));
@@ -644,6 +681,8 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
 
     TRY_RETURN(sql_turn(p->d->c));
     TRY_RETURN(sql_check_stack(p->d->c));
+    if (t == NULL && item->kind != DROP_NAMED && item->kind != DROP_SCHEMA) /* dropped meanwhile */
+        return STATUS_OK;
     switch (item->kind) {
     case DROP_NAMED:
         return named_dependents(p, find_named(p, item->oid), at);
@@ -655,14 +694,20 @@ static status dependents(struct drop *p, const struct drop_item *item, size_t at
         return column_dependents(p, t, (int16_t)item->sub, at);
     case DROP_CONSTRAINT:
         c = table_constraint_by_oid(t, item->sub);
-        if (c == NULL || c->kind == CONSTRAINT_FOREIGN || c->kind == CONSTRAINT_CHECK)
+        if (c == NULL || c->kind == CONSTRAINT_CHECK)
             return STATUS_OK;
+        if (c->kind == CONSTRAINT_FOREIGN)
+            return add_copies(p, t, DROP_CONSTRAINT, c->oid, at);
+        TRY_RETURN(add_copies(p, t, DROP_INDEX, c->index_oid, at));
         if (c->kind == CONSTRAINT_PRIMARY)
             TRY_RETURN(add_grouping(p, t->oid, at));
         TRY_RETURN(add_arbitrated(p, t->oid, c->oid, at));
         TRY_RETURN(add_index_users(p, c->index_oid, at));
         return add_references(p, t, c->index_oid, at);
+    case DROP_TRIGGER:
+        return add_copies(p, t, DROP_TRIGGER, item->sub, at);
     case DROP_INDEX:
+        TRY_RETURN(add_copies(p, t, DROP_INDEX, item->sub, at));
         TRY_RETURN(add_index_users(p, item->sub, at));
         return add_references(p, t, item->sub, at);
     default:
@@ -754,18 +799,32 @@ static status tell(struct drop *p, bool cascade)
     return STATUS_OK;
 }
 
+/* Before their children, so that none of these has to be taken out of a list. */
+static status drop_parents(struct drop *p)
+{
+    for (size_t i = 0; i < p->count; i++)
+        if (p->entries[i].item.kind == DROP_RELATION &&
+            find_table(p, p->entries[i].item.oid) != NULL &&
+            find_table(p, p->entries[i].item.oid)->hierarchy.child_count > 0)
+            TRY_RETURN(drop_one(p->d, &p->entries[i].item));
+    return STATUS_OK;
+}
+
 /* Parts of relations go before relations, these before schemas; each in the order they were found,
  * so that what needs an object goes after what it needs was looked up. */
-static status carry_out(const struct drop *p)
+static status carry_out(struct drop *p)
 {
     static const enum drop_kind order[] = {
         DROP_DOMAIN_CHECK, DROP_POLICY, DROP_RULE,     DROP_TRIGGER, DROP_CONSTRAINT, DROP_INDEX,
         DROP_DEFAULT,      DROP_COLUMN, DROP_RELATION, DROP_NAMED,   DROP_SCHEMA};
 
-    for (size_t k = 0; k < ARRAY_LEN(order); k++)
+    for (size_t k = 0; k < ARRAY_LEN(order); k++) {
+        if (order[k] == DROP_RELATION)
+            TRY_RETURN(drop_parents(p));
         for (size_t i = p->count; i-- > 0;)
             if (p->entries[i].item.kind == order[k] && !goes_with_whole(p, &p->entries[i].item))
                 TRY_RETURN(drop_one(p->d, &p->entries[i].item));
+    }
     return STATUS_OK;
 }
 
@@ -838,6 +897,31 @@ static status hold_found(struct drop *p, bool *is_final)
     return STATUS_OK;
 }
 
+/* The same for tables, which may have gained a child, and for the parents of partitions. Without
+ * CASCADE only those are held that go in any case. */
+static status hold_tables(struct drop *p, bool cascade, bool *is_final)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const struct entry      *e = &p->entries[i];
+        const struct table_desc *seen =
+            e->item.kind != DROP_SCHEMA ? find_table(p, e->item.oid) : NULL;
+
+        if (seen == NULL || seen->kind != RELATION_TABLE ||
+            (!cascade && !e->wanted && !e->silent) ||
+            (e->item.kind != DROP_RELATION && !table_is_partitioned(seen)))
+            continue;
+        for (enum table_hold hold = HOLD_CHANGE; seen != NULL; hold = HOLD_READ) {
+            const struct table_desc *now;
+
+            TRY_RETURN(catalog_hold_by_oid(p->d->v, seen->oid, hold, &now));
+            now = catalog_peek_table(p->d->v, seen->oid);
+            *is_final &= now != NULL && now->version == seen->version;
+            seen = seen->hierarchy.is_partition ? find_table(p, seen->hierarchy.parents[0]) : NULL;
+        }
+    }
+    return STATUS_OK;
+}
+
 static status search_and_drop(struct drop *p, const struct drop_item *items, size_t count,
                               bool cascade)
 {
@@ -846,6 +930,7 @@ static status search_and_drop(struct drop *p, const struct drop_item *items, siz
         is_final = true;
         if (cascade)
             TRY_RETURN(hold_found(p, &is_final));
+        TRY_RETURN(hold_tables(p, cascade, &is_final));
     }
     TRY_RETURN(tell(p, cascade));
     return carry_out(p);
@@ -946,6 +1031,34 @@ static status may_drop(const struct catalog_view *v, uint32_t role, const struct
     return catalog_guard_owner(v, role, t, index);
 }
 
+/* Queries hold a parent before its partitions. The same order keeps DROP from a deadlock with them. */
+static status hold_parent_first(const struct ddl *d, const char *schema, const char *name)
+{
+    const struct table_desc *t = catalog_peek_table(d->v, catalog_relation_oid(d->v, schema, name));
+
+    if (t == NULL || !t->hierarchy.is_partition)
+        return STATUS_OK;
+    TRY_RETURN(catalog_check_usage(d->v, schema));
+    TRY_RETURN(may_drop(d->v, d->c->user_oid, t, NULL));
+    return catalog_table_by_oid_for_change(d->v, t->hierarchy.parents[0], &t);
+}
+
+static status check_index(const struct ddl *d, const PgQuery__DropStmt *s,
+                          const struct table_desc *t, const struct index_desc *x)
+{
+    uint32_t    schema;
+    const char *parent;
+
+    if (s->concurrent && table_is_partitioned(t) && !t->is_temporary)
+        return ddl_unsupported("cannot drop partitioned index \"%s\" concurrently", x->name);
+    if (x->parent_oid == 0 || !catalog_relation_name(d->v, x->parent_oid, &schema, &parent))
+        return STATUS_OK;
+    return status_hint(status_new(ST_DEPENDENT_OBJECTS,
+                                  "cannot drop index %s because index %s requires it", x->name,
+                                  parent),
+                       "You can drop index %s instead.", parent);
+}
+
 static status find_relation(const struct ddl *d, const PgQuery__DropStmt *s,
                             const PgQuery__Node *node, enum relation_kind kind,
                             struct drop_item *out, bool *found)
@@ -961,13 +1074,17 @@ static status find_relation(const struct ddl *d, const PgQuery__DropStmt *s,
     *found = false;
     node_names(node, &schema, &name);
     TRY_RETURN(drop_skips_schema(d, schema, s->missing_ok, &skips));
-    if (!skips)
+    if (!skips) {
+        TRY_RETURN(hold_parent_first(d, schema, name));
         TRY_RETURN(catalog_hold_guarded(d->v, schema, name, HOLD_CHANGE, may_drop, &t, &index));
+    }
     if (t == NULL)
         return missing(d, s, kind_name, schema, name);
     if (!ddl_equal(kind_name, index != SIZE_MAX ? "index" : relation_noun(t)))
         return wrong_kind(index != SIZE_MAX ? NULL : t, name, kind_name);
     TRY_RETURN(ddl_check_kind(t, WANT_ANY));
+    if (index != SIZE_MAX)
+        TRY_RETURN(check_index(d, s, t, &t->indexes[index]));
     *out = index != SIZE_MAX ? (struct drop_item){DROP_INDEX, t->oid, t->indexes[index].oid}
                              : (struct drop_item){DROP_RELATION, t->oid, 0};
     *found = true;

@@ -11,6 +11,7 @@
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
 #include "sql/catalog/history/window.h"
+#include "sql/ddl/hierarchy.h"
 
 static status lookup(const struct ddl *d, uint32_t oid, struct table_desc **out)
 {
@@ -30,12 +31,13 @@ static status lookup(const struct ddl *d, uint32_t oid, struct table_desc **out)
 static status drop_primary(const struct ddl *d, struct table_desc *t)
 {
     const struct table_desc *before = table_desc_copy(d->a, t, 0);
-    bool                     is_altered = d->alteration != NULL && d->alteration->table == t->oid;
+    struct ddl               at_work = *d;
 
     t->indexes[0] = (struct index_desc){.key_id = 1, .name = "", .unique = true};
     t->has_row_id = true;
-    if (is_altered) {
-        TRY_RETURN(alter_new_storage(d, t));
+    at_work.alteration = alter_of(d, t->oid);
+    if (at_work.alteration != NULL) {
+        TRY_RETURN(alter_new_storage(&at_work, t));
         return catalog_put_table(d->v, t);
     }
     TRY_RETURN(catalog_new_storage(d->v, t));
@@ -57,7 +59,7 @@ static status drop_index(const struct ddl *d, uint32_t table, uint32_t oid)
     if (at == 0)
         return drop_primary(d, t);
     /* The rows may be about to move; then all that is in the old place goes with them. */
-    if (d->alteration == NULL || d->alteration->before->storage_id == t->storage_id)
+    if (alter_of(d, table) == NULL || alter_of(d, table)->before->storage_id == t->storage_id)
         TRY_RETURN(table_wipe(d->c, t, at));
     draft_remove_index(t, at);
     return catalog_put_table(d->v, t);
@@ -76,7 +78,7 @@ static status drop_constraint(const struct ddl *d, uint32_t table, uint32_t oid)
         return STATUS_OK;
     c = t->constraints[i];
     draft_remove_constraint(t, i);
-    if (c.kind == CONSTRAINT_FOREIGN)
+    if (c.kind == CONSTRAINT_FOREIGN && c.parent_oid == 0)
         TRY_RETURN(foreign_key_unlink(d, t, c.ref_table_oid, c.oid));
     TRY_RETURN(catalog_put_table(d->v, t));
     if (constraint_owns_index(c.kind))
@@ -161,8 +163,10 @@ static status drop_relation(const struct ddl *d, uint32_t oid)
         return STATUS_OK;
     if (t->kind != RELATION_VIEW)
         TRY_RETURN(ddl_refuse_in_use(d, t, "DROP TABLE"));
+    for (size_t i = 0; i < t->hierarchy.parent_count; i++)
+        TRY_RETURN(hierarchy_remove_child(d, t->hierarchy.parents[i], t));
     for (size_t i = 0; i < t->constraint_count; i++)
-        if (t->constraints[i].kind == CONSTRAINT_FOREIGN)
+        if (t->constraints[i].kind == CONSTRAINT_FOREIGN && t->constraints[i].parent_oid == 0)
             TRY_RETURN(
                 foreign_key_unlink(d, t, t->constraints[i].ref_table_oid, t->constraints[i].oid));
     if (t->kind == RELATION_SEQUENCE)

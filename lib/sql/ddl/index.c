@@ -6,6 +6,7 @@
 #include "sql/ddl/shards.h"
 #include "sql/table/index_versions.h"
 #include "sql/table/table_exclusion.h"
+#include "sql/ddl/hierarchy.h"
 
 void index_add_row_id(const struct ddl *d, struct table_desc *t)
 {
@@ -258,6 +259,28 @@ static status fill(const struct ddl *d, const struct table_desc *t, size_t posit
     return st;
 }
 
+static status give_last_index(const struct ddl *d, const struct table_desc *t,
+                              UNUSED const void *arg)
+{
+    return partition_give_index(d, t, &t->indexes[t->index_count - 1], 0);
+}
+
+/* The last index of the draft has no entries. Its copies in the partitions have. */
+static status add_to_partitioned(const struct ddl *d, struct table_desc *t,
+                                 const PgQuery__IndexStmt *s)
+{
+    if (d->job != NULL)
+        return STATUS_NO_DATA;
+    if (s->concurrent)
+        return ddl_unsupported("cannot create index on partitioned table \"%s\" concurrently",
+                               t->name);
+    TRY_RETURN(partition_key_suits(t, &t->indexes[t->index_count - 1]));
+    t->indexes[t->index_count - 1].is_incomplete =
+        !s->relation->inh && t->hierarchy.child_count > 0;
+    TRY_RETURN(catalog_put_table(d->v, t));
+    return s->relation->inh ? alter_run(d, t, false, give_last_index, NULL) : STATUS_OK;
+}
+
 status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 {
     const struct table_desc *before;
@@ -271,6 +294,8 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
                                         "cannot create index on relation \"%s\"", before->name),
                              "This operation is not supported for %ss.",
                              relation_kind_name(before->kind));
+    if (table_is_partitioned(before))
+        TRY_RETURN(hierarchy_hold(d->v, before->oid, HOLD_CHANGE, &before));
     TRY_RETURN(ddl_refuse_in_use(d, before, "CREATE INDEX"));
     TRY_RETURN(index_describe(d, before, s, x));
     TRY_RETURN(index_name(d, before, s, x, &exists));
@@ -285,6 +310,8 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     TRY_RETURN(index_versions_record(d->c, d->a, t, x));
     *draft_add_index(d, t) = *x;
     d->result->table_with_new_terms = index_is_inverted(x) ? t->oid : 0;
+    if (table_is_partitioned(t))
+        return add_to_partitioned(d, t, s);
     if (d->job != NULL)
         return online_begin_index(d, t);
     return fill(d, t, t->index_count - 1);
@@ -294,6 +321,12 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 
 static bool is_referenced(const struct ddl *d, const struct table_desc *t, uint32_t index_oid)
 {
+    const struct table_desc *parent = partition_parent(d->v, t);
+    size_t                   at = table_index_position(t, index_oid);
+
+    if (parent != NULL && at < t->index_count && t->indexes[at].parent_oid != 0 &&
+        is_referenced(d, parent, t->indexes[at].parent_oid))
+        return true;
     for (size_t i = 0; i < t->inbound_count; i++) {
         const struct table_desc *from = catalog_peek_table(d->v, t->inbound[i].table_oid);
 
@@ -326,6 +359,25 @@ static status rebuild_all(const struct ddl *d, const struct table_desc *before)
 
     for (size_t i = 1; i < t->index_count; i++)
         TRY_RETURN(rebuild(d, t, i));
+    return STATUS_OK;
+}
+
+/* One index, or with `oid` 0 all, in the table and in each of its partitions. */
+static status rebuild_below(const struct ddl *d, const struct table_desc *t, uint32_t oid)
+{
+    struct table_list all = {&t, 1, 1};
+
+    if (table_is_partitioned(t))
+        TRY_RETURN(hierarchy_hold_all(d->v, d->a, t, HOLD_CHANGE, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        const struct table_desc *one = all.items[i];
+        const struct index_desc *x = oid != 0 ? partition_index_of(d->v, one, oid) : NULL;
+
+        if (oid == 0)
+            TRY_RETURN(rebuild_all(d, one));
+        else if (x != NULL && x != one->indexes)
+            TRY_RETURN(rebuild(d, table_desc_copy(d->a, one, 0), (size_t)(x - one->indexes)));
+    }
     return STATUS_OK;
 }
 
@@ -366,7 +418,7 @@ status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
         return STATUS_OK; /* system tables have no indexes */
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE) {
         TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &t));
-        return rebuild_all(d, t);
+        return rebuild_below(d, t, 0);
     }
     if (s->kind != PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_INDEX)
         return reindex_many(d, s);
@@ -374,5 +426,5 @@ status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
     TRY_RETURN(catalog_index_by_name_for_change(d->v, schema, s->relation->relname, &t, &position));
     if (t == NULL)
         return catalog_relation_missing(d->v, schema, s->relation->relname);
-    return position == 0 ? STATUS_OK : rebuild(d, table_desc_copy(d->a, t, 0), position);
+    return rebuild_below(d, t, t->indexes[position].oid);
 }

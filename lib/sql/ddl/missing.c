@@ -51,14 +51,9 @@ static const struct node_name objects[] = {
 
 static const struct node_name changes[] = {
     ALTER(AlterColumnGenericOptions, "ALTER COLUMN ... OPTIONS"),
-    ALTER(AddInherit, "INHERIT"),
-    ALTER(DropInherit, "NO INHERIT"),
     ALTER(AddOf, "OF beside other commands"),
     ALTER(DropOf, "NOT OF beside other commands"),
     ALTER(GenericOptions, "OPTIONS"),
-    ALTER(AttachPartition, "ATTACH PARTITION"),
-    ALTER(DetachPartition, "DETACH PARTITION"),
-    ALTER(DetachPartitionFinalize, "DETACH PARTITION"),
 };
 
 static const char *find(const struct node_name *names, size_t count, int node)

@@ -1,5 +1,6 @@
 /* How a table of the past finds its place among others: names and foreign keys. */
 #include "sql/ddl/undo.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- names ---- */
 
@@ -144,8 +145,8 @@ static bool index_suits(const struct index_desc *x, const struct constraint_desc
             k++;
         matches += k < x->part_count;
     }
-    return x->unique && x->state == INDEX_PUBLIC && x->predicate_text == NULL &&
-           matches == key->column_count && matches == x->part_count;
+    return x->unique && x->state == INDEX_PUBLIC && !x->is_incomplete &&
+           x->predicate_text == NULL && matches == key->column_count && matches == x->part_count;
 }
 
 status foreign_key_refit(const struct ddl *d, const struct table_desc *child,
@@ -210,10 +211,14 @@ status foreign_key_put_back(const struct ddl *d, uint32_t child, struct constrai
                            : status_new(ST_UNDEFINED_TABLE, "its table has been dropped");
     if (!st_ok(*misfit))
         return STATUS_OK;
+    if (table_is_partitioned(from))
+        TRY_RETURN(hierarchy_hold(d->v, child, HOLD_CHANGE, &from));
     t = table_desc_copy(d->a, from, 1);
+    key.parent_oid = 0;
     *draft_add_constraint(d, t) = key;
     TRY_RETURN(foreign_key_link(d, t, key.ref_table_oid, key.oid));
-    return catalog_put_table(d->v, t);
+    TRY_RETURN(catalog_put_table(d->v, t));
+    return partition_give_foreign_key(d, t, &key, 0);
 }
 
 status foreign_key_prove(const struct ddl *d, uint32_t child, uint32_t key)

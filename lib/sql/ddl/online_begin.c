@@ -72,7 +72,7 @@ static status check_worth(const struct ddl *d, const PgQuery__Node *n)
 
     TRY_RETURN(find_table(d, n, &t));
     if (t == NULL || t->kind != RELATION_TABLE || t->virtual_table != NULL ||
-        !catalog_allows_jobs(d->v))
+        table_is_partitioned(t) || t->hierarchy.child_count > 0 || !catalog_allows_jobs(d->v))
         return STATUS_NO_DATA;
     if (statement_is(n, STATEMENT_CREATE_INDEX_CONCURRENTLY) ||
         d->hooks->tiny_jobs) /* CONCURRENTLY */
@@ -191,7 +191,7 @@ static status claim_referenced(const struct ddl *d, const struct table_desc *t,
     struct table_desc       *claimed;
 
     TRY_RETURN(catalog_hold_by_oid(d->v, k->ref_table_oid, HOLD_EXTEND, &ref));
-    if (ref == NULL)
+    if (ref == NULL || table_is_partitioned(ref))
         return STATUS_NO_DATA;
     for (size_t i = 0; i < k->column_count; i++)
         if ((t->columns[k->columns[i] - 1].type == OID_TIMESTAMPTZ) !=

@@ -5,6 +5,7 @@
 #include "sql/catalog/types.h"
 #include "sql/catalog/history/window.h"
 #include "sql/ddl/named.h"
+#include "sql/catalog/partition.h"
 
 /* ---- ALTER TABLE ---- */
 
@@ -39,6 +40,17 @@ static status rewrite(const struct ddl *d, uint32_t oid)
     return st;
 }
 
+static status add_without_dropped_columns(const struct ddl *d, struct purge *p,
+                                          const struct table_desc *t)
+{
+    TRY_RETURN(access_check_past_owner(d->v, d->c->user_oid, t, false));
+    if (has_dropped_column(t)) {
+        TRY_RETURN(rewrite(d, t->oid));
+        TRY_RETURN(catalog_table_by_oid(d->v, t->oid, &t));
+    }
+    return purge_add_table(p, t);
+}
+
 /* The table is held before the actions, which may rename it or move it. */
 status ddl_alter_for_purge(const struct ddl *d, const PgQuery__AlterTableStmt *s)
 {
@@ -55,11 +67,12 @@ status ddl_alter_for_purge(const struct ddl *d, const PgQuery__AlterTableStmt *s
     if (s->n_cmds > 0)
         TRY_RETURN(ddl_alter_any_table(d, s));
     TRY_RETURN(catalog_table_by_oid(d->v, oid, &t));
-    if (has_dropped_column(t)) {
-        TRY_RETURN(rewrite(d, oid));
-        TRY_RETURN(catalog_table_by_oid(d->v, oid, &t));
-    }
-    TRY_RETURN(purge_add_table(&p, t));
+    struct table_list all = {&t, 1, 1};
+
+    if (s->relation->inh)
+        TRY_RETURN(hierarchy_hold_all(d->v, d->a, t, HOLD_WRITE, &all));
+    for (size_t i = 0; i < all.count; i++)
+        TRY_RETURN(add_without_dropped_columns(d, &p, all.items[i]));
     return purge_finish(&p, d->result->tag);
 }
 

@@ -166,6 +166,44 @@ static void search_path(const struct search *s, struct wanted *w)
         w->schema = ddl_equal(path[i], "$user") ? s->d->c->user : path[i];
 }
 
+static bool has_parent_among(const struct dropped *x, const struct umap *tables)
+{
+    for (size_t i = 0; i < x->object->n_parents; i++)
+        if (umap_has(tables, x->object->parents[i]))
+            return true;
+    return false;
+}
+
+/* Level by level. `found` has the dropped parent at first. */
+static status add_levels(struct search *s, struct umap *found)
+{
+    for (size_t before = 0; before < umap_count(found);) {
+        before = umap_count(found);
+        for (const struct dropped *x = s->drops.items; x < s->drops.items + s->drops.count; x++) {
+            if (!has_parent_among(x, found) || umap_put(found, x->object->oid, s) != NULL)
+                continue;
+            if (!is_owned(s, x))
+                return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                  "must be owner of dropped table \"%s\"", x->object->name);
+            TRY_RETURN(add_dropped(s, x));
+        }
+    }
+    return STATUS_OK;
+}
+
+/* The rows of a parent were those of its children too. */
+static status add_children(struct search *s, uint32_t parent)
+{
+    struct umap found;
+
+    umap_init(&found, arena_heap(s->d->a));
+    umap_put(&found, parent, s);
+    status st = add_levels(s, &found);
+
+    umap_deinit(&found);
+    return st;
+}
+
 static status add_matches(struct search *s, const struct wanted *w)
 {
     uint32_t oid = 0;
@@ -175,6 +213,8 @@ static status add_matches(struct search *s, const struct wanted *w)
             continue;
         oid = x->object->oid;
         TRY_RETURN(add_dropped(s, x));
+        if (w->kind == OBJECT_TABLE)
+            TRY_RETURN(add_children(s, oid));
         if (w->kind == OBJECT_DATABASE)
             TRY_RETURN(add_from_database(s, oid, w->name));
         if (w->kind == OBJECT_SCHEMA)

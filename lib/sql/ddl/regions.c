@@ -5,6 +5,7 @@
 #include "sql/catalog/rule_checks.h"
 #include "sql/ddl/by_row.h"
 #include "sql/ddl/privileges.h"
+#include "sql/ddl/hierarchy.h"
 
 enum { SURVIVING_REGIONS_MIN = 3 };
 
@@ -309,7 +310,8 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
         return STATUS_OK;
     t->locality = LOCALITY_BY_ROW;
     t->regions = arena_strdup(d->a, database->regions);
-    return by_row_set_column(d, t, p->region_column);
+    TRY_RETURN(by_row_set_column(d, t, p->region_column));
+    return table_is_in_hierarchy(t) ? hierarchy_admit(d, t) : STATUS_OK;
 }
 
 status locality_of_new_table(const struct ddl *d, const struct own_placement *p,

@@ -5,11 +5,27 @@
 #include "sql/ddl/policy.h"
 #include "sql/ddl/rule.h"
 #include "sql/ddl/undo.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- stored texts ---- */
 
+static status rename_in_key(const struct ddl *d, const struct table_desc *before,
+                            struct table_desc *t)
+{
+    struct partitioning *p = &t->hierarchy.partitioning;
+    struct index_part   *parts = ARENA_ARRAY(d->a, struct index_part, p->part_count + 1);
+
+    for (size_t i = 0; i < p->part_count; i++) {
+        parts[i] = p->parts[i];
+        TRY_RETURN(text_rename(d, before, t, parts[i].expression_text, &parts[i].expression_text));
+    }
+    p->parts = parts;
+    return STATUS_OK;
+}
+
 status rename_texts(const struct ddl *d, const struct table_desc *before, struct table_desc *t)
 {
+    TRY_RETURN(rename_in_key(d, before, t));
     for (size_t i = 0; i < t->column_count; i++)
         if (t->columns[i].generated_stored)
             TRY_RETURN(
@@ -227,23 +243,26 @@ status relation_rename_column(const struct ddl *d, uint32_t oid, const char *fro
 static status rename_column(const struct ddl *d, const PgQuery__RenameStmt *s)
 {
     const struct table_desc *t;
+    struct table_list        all;
 
     TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW | WANT_MATERIALIZED,
                             s->missing_ok, &t));
     if (t != NULL && t->of_type != 0)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot rename column of typed table");
-    return t != NULL ? relation_rename_column(d, t->oid, s->subname, s->newname) : STATUS_OK;
+    if (t == NULL)
+        return STATUS_OK;
+    TRY_RETURN(hierarchy_for_rename(d, t, DROP_COLUMN, s->subname, s->relation->inh, &all));
+    for (size_t i = 0; i < all.count; i++)
+        TRY_RETURN(relation_rename_column(d, all.items[i]->oid, s->subname, s->newname));
+    return STATUS_OK;
 }
 
-static status rename_constraint(const struct ddl *d, const PgQuery__RenameStmt *s)
+static status rename_one_constraint(const struct ddl *d, const struct table_desc *before,
+                                    const PgQuery__RenameStmt *s)
 {
-    const struct table_desc *before;
-    struct table_desc       *t;
-    int                      at;
+    struct table_desc *t;
+    int                at;
 
-    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE, s->missing_ok, &before));
-    if (before == NULL)
-        return STATUS_OK;
     TRY_RETURN(rules_keep_constraints(d, before->oid));
     t = table_desc_copy(d->a, catalog_peek_table(d->v, before->oid), 0);
     at = draft_constraint(t, s->subname);
@@ -260,6 +279,23 @@ static status rename_constraint(const struct ddl *d, const PgQuery__RenameStmt *
                           t->name);
     t->constraints[at].name = s->newname;
     return catalog_put_table(d->v, t);
+}
+
+static status rename_constraint(const struct ddl *d, const PgQuery__RenameStmt *s)
+{
+    const struct table_desc *t;
+    struct table_list        all = {&t, 1, 1};
+
+    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE, s->missing_ok, &t));
+    if (t == NULL)
+        return STATUS_OK;
+    int at = draft_constraint(t, s->subname);
+
+    if (at >= 0 && t->constraints[at].kind == CONSTRAINT_CHECK && !t->constraints[at].no_inherit)
+        TRY_RETURN(hierarchy_for_rename(d, t, DROP_CONSTRAINT, s->subname, s->relation->inh, &all));
+    for (size_t i = 0; i < all.count; i++)
+        TRY_RETURN(rename_one_constraint(d, all.items[i], s));
+    return STATUS_OK;
 }
 
 static status rename_schema(const struct ddl *d, const PgQuery__RenameStmt *s)

@@ -11,6 +11,7 @@
 #include "sql/ddl/rule.h"
 #include "sql/ddl/view.h"
 #include "sql/system/statistics_object.h"
+#include "sql/ddl/hierarchy.h"
 
 static bool has_column(const struct table_desc *t, size_t position)
 {
@@ -432,6 +433,7 @@ static status replace(struct restore *r, const struct table_desc *now)
     TRY_RETURN(drop_new_identities(r, now->oid));
     now = catalog_peek_table(d->v, now->oid);
     t = draft_table(r, now, now->name);
+    TRY_RETURN(hierarchy_keep(d, t, NULL, NULL));
     TRY_RETURN(check_needs(r, t));
     TRY_RETURN(settle_sequences(r, t));
     TRY_RETURN(claim_index_names(d, t, now));
@@ -516,6 +518,7 @@ static status add_beside(struct restore *r, const struct table_desc *now)
     uint32_t          *copies;
 
     t = draft_table(r, copier_finished_table(d->a, now), r->plan->name);
+    TRY_RETURN(hierarchy_keep(d, t, NULL, NULL));
     rights_reset(t, now->owner_oid);
     t->schema_oid = r->plan->schema_oid;
     t->inbound_count = t->rule_count = t->trigger_count = t->of_type = 0;
@@ -552,6 +555,13 @@ status restore_publish(struct restore *r)
     if (now == NULL)
         return status_new(ST_UNDEFINED_TABLE, "table \"%s\" has been dropped", r->then->name);
     TRY_RETURN(access_check_past_owner(d->v, d->c->user_oid, now, false));
+    if (table_is_partitioned(now))
+        return status_hint(
+            ddl_unsupported("RESTORE TABLE of a partitioned table is not supported"),
+            "RESTORE TABLE partition ... AS new_name gives the old rows of one partition.");
+    if (is_in_place && table_is_in_hierarchy(now))
+        return with_as_hint(
+            ddl_unsupported("RESTORE TABLE in place is not supported for a parent or a child"));
     /* The commit checks again. This keeps purged values out of the errors of foreign keys. */
     TRY_RETURN(erasure_check_copy(catalog_view_txns(d->v), &r->then->storage_id, 1, r->plan->time));
     txn_step(

@@ -11,6 +11,8 @@
 #include "sql/eval/eval.h"
 #include "sql/write/key_match.h"
 #include "sql/table/table_ahead.h"
+#include "sql/ddl/hierarchy.h"
+#include "sql/func/hash.h"
 
 status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct table **out)
 {
@@ -151,6 +153,50 @@ static status verify_check(const struct ddl *d, const struct table_desc *t,
     return for_rows(d, t, piece, verify_row, &v);
 }
 
+struct seeking {
+    struct eval *condition;
+    bool         wrong, is_found;
+};
+
+static status seek_offender(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct seeking *s = arg;
+    datum           v;
+    bool            null = false;
+
+    TRY_RETURN(eval_one(s->condition,
+                        &(struct eval_row){.values = row->values, .nulls = row->nulls}, a, &v,
+                        &null));
+    s->is_found = (!null && v.b) == s->wrong;
+    return s->is_found ? status_new(ST_CHECK_VIOLATION, "the search has ended") : STATUS_OK;
+}
+
+status verify_condition(const struct ddl *d, const struct table_desc *t, const char *text,
+                        bool wrong, const struct table_desc **offender)
+{
+    struct table_list all;
+
+    TRY_RETURN(hierarchy_hold_all(d->v, d->a, t, HOLD_CHANGE, &all));
+    *offender = NULL;
+    for (size_t i = 0; i < all.count && *offender == NULL; i++) {
+        struct eval_context ec = {.c = d->c, .arena = d->a, .batch_rows = 1};
+        struct seeking      s = {.wrong = wrong};
+        struct expr        *e;
+
+        if (table_is_partitioned(all.items[i]))
+            continue;
+        TRY_RETURN(bind_expression_text(d->c, d->a, text, all.items[i], OID_BOOL, -1, &e));
+        TRY_RETURN(compile(&ec, all.items[i], e, &s.condition));
+        status st = for_rows(d, all.items[i], NULL, seek_offender, &s);
+
+        if (!s.is_found)
+            TRY_RETURN(st);
+        st_clear(st);
+        *offender = s.is_found ? all.items[i] : NULL;
+    }
+    return STATUS_OK;
+}
+
 /* ---- foreign keys ---- */
 
 /* The referenced index, opened, with the place in the foreign key of each of its parts. */
@@ -158,6 +204,8 @@ struct fk_target {
     const struct ddl             *d;
     const struct table_desc      *from;
     const struct constraint_desc *key;
+    const char                   *ref_name;  /* for messages: not that of a partition */
+    const struct table_desc      *forbidden; /* no row may be referenced, for this partition goes */
     struct table                 *table;
     const struct index_layout    *index;
     struct key_match             *match;
@@ -178,6 +226,7 @@ static status target_open(const struct ddl *d, const struct table_desc *t,
     TRY_RETURN(catalog_table_by_oid(d->v, k->ref_table_oid, &ref));
     if (ref == NULL)
         return status_new(ST_UNDEFINED_TABLE, "the referenced table was dropped meanwhile");
+    out->ref_name = ref->name;
     TRY_RETURN(ddl_open_table(d, ref, &out->table));
     layout = table_layout_of(out->table);
     for (size_t i = 0; i < layout->index_count; i++)
@@ -200,9 +249,8 @@ static status fk_violated(const struct ddl *d, const struct table_row *row,
                           const struct table_desc *t, const struct constraint_desc *k,
                           const struct fk_target *target)
 {
-    SCOPED(buf) struct buf   columns = {0}, values = {0}, key = {0};
-    const struct table_desc *ref = table_layout_of(target->table)->desc;
-    bool                     is_shown = may_disclose(d->c, t, k->columns, k->column_count);
+    SCOPED(buf) struct buf columns = {0}, values = {0}, key = {0};
+    bool                   is_shown = may_disclose(d->c, t, k->columns, k->column_count);
 
     buf_init(&columns, NULL);
     buf_init(&values, NULL);
@@ -218,13 +266,20 @@ static status fk_violated(const struct ddl *d, const struct table_row *row,
             TRY_RETURN(type->output(d->c, type, row->values[at], &values));
     }
     buf_printf(&key, "(%s)=(%s) ", buf_cstr(&columns), buf_cstr(&values));
+    if (target->forbidden != NULL)
+        return status_detail(
+            status_new(ST_FOREIGN_KEY_VIOLATION,
+                       "removing partition \"%s\" violates foreign key constraint \"%s\"",
+                       target->forbidden->name, k->name),
+            "Key %sis still referenced from table \"%s\".", is_shown ? buf_cstr(&key) : "",
+            t->name);
     return status_object_names(
         status_detail(status_new(ST_FOREIGN_KEY_VIOLATION,
                                  "insert or update on table \"%s\" violates foreign key constraint "
                                  "\"%s\"",
                                  t->name, k->name),
                       "Key %sis not present in table \"%s\".", is_shown ? buf_cstr(&key) : "",
-                      ref->name),
+                      target->ref_name),
         table_schema_name(d->c, t), t->name, NULL, NULL, k->name);
 }
 
@@ -269,7 +324,7 @@ static status check_reference(void *arg, const struct table_row *row, struct are
     if (found)
         TRY_RETURN(
             table_find_unique(target->table, target->index, values, nulls, a, &row_key, &found));
-    return found ? STATUS_OK : fk_violated(d, row, t, k, target);
+    return found == (target->forbidden == NULL) ? STATUS_OK : fk_violated(d, row, t, k, target);
 }
 
 static status check_waiting(struct fk_target *target)
@@ -328,11 +383,153 @@ static status check_far_references(struct fk_target *target, struct table_piece 
     return check_waiting(target);
 }
 
+/* ---- foreign keys that reference a partitioned table ---- */
+
+/* The referenced table, or a partition that a row has led to. */
+struct fk_level {
+    const struct table_desc *table;
+    struct constraint_desc   key; /* as if it referenced this table */
+    struct partition_order   order;
+    struct fk_target         target;
+};
+
+struct fk_router {
+    struct fk_level          root;
+    const struct table_desc *forbidden;
+    struct umap              levels; /* OID -> struct fk_level * */
+};
+
+static status level_open(const struct fk_router *r, uint32_t oid, struct fk_level *l)
+{
+    const struct ddl *d = r->root.target.d;
+
+    TRY_RETURN(hierarchy_hold(d->v, oid, HOLD_WRITE, &l->table));
+    if (table_is_partitioned(l->table))
+        partition_order_init(d->v, d->a, l->table, &l->order);
+    const int16_t *map = hierarchy_column_map(d->a, r->root.table, l->table);
+
+    l->key = r->root.key;
+    l->key.ref_table_oid = oid;
+    l->key.index_oid = partition_index_of(d->v, l->table, r->root.key.index_oid)->oid;
+    for (size_t i = 0; i < l->key.column_count; i++)
+        l->key.ref_columns[i] = map[l->key.ref_columns[i] - 1];
+    if (table_is_partitioned(l->table))
+        return STATUS_OK;
+    TRY_RETURN(target_open(d, r->root.target.from, &l->key, &l->target));
+    l->target.ref_name = r->root.table->name;
+    l->target.forbidden = r->forbidden;
+    return table_catch_up(l->target.table);
+}
+
+/* A unique key has all columns of each partition key below it. *oid is 0 if no partition fits. */
+static status choose_partition(const struct fk_router *r, const struct fk_level *l,
+                               const datum *index_values, uint32_t *oid)
+{
+    const struct partitioning *p = l->order.of;
+    const struct fk_target    *root = &r->root.target;
+    datum                      values[INDEX_KEY_PARTS_MAX] = {0};
+    const bool                 nulls[INDEX_KEY_PARTS_MAX] = {false};
+    uint64_t                   hash = 0;
+
+    for (size_t i = 0; i < p->part_count; i++)
+        for (size_t k = 0; k < root->index->part_count; k++)
+            if (l->key.ref_columns[root->places[k]] == p->parts[i].column)
+                values[i] = index_values[k];
+    if (p->strategy != PARTITION_HASH)
+        return partition_find(&l->order, values, nulls, oid);
+    for (size_t i = 0; i < p->part_count; i++)
+        hash = partition_hash_add(hash, type_base(type_by_oid(p->parts[i].type)), values[i]);
+    return partition_find_hash(&l->order, hash, oid);
+}
+
+static status route_reference(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct fk_router *r = arg;
+    struct fk_level  *l = &r->root;
+    datum             values[INDEX_KEY_PARTS_MAX];
+    bool              exists = true, is_forbidden = false;
+
+    TRY_RETURN(parent_key(&r->root.target, row, a, values, &exists));
+    while (exists && table_is_partitioned(l->table)) {
+        uint32_t oid;
+
+        TRY_RETURN(choose_partition(r, l, values, &oid));
+        if (oid == 0)
+            break;
+        is_forbidden |= r->forbidden != NULL && oid == r->forbidden->oid;
+        if ((l = umap_get(&r->levels, oid)) != NULL)
+            continue;
+        l = ARENA_NEW(r->root.target.d->a, struct fk_level);
+        umap_put(&r->levels, oid, l);
+        TRY_RETURN(level_open(r, oid, l));
+    }
+    if (r->forbidden != NULL && (!is_forbidden || table_is_partitioned(l->table)))
+        return STATUS_OK;
+    /* The root has no rows, so it gives the right answer for a key without a partition. */
+    return check_reference(table_is_partitioned(l->table) ? &r->root.target : &l->target, row, a);
+}
+
+static status verify_routed(const struct ddl *d, const struct table_desc *t,
+                            const struct constraint_desc *k, const struct table_desc *forbidden)
+{
+    struct fk_router *r = ARENA_NEW(d->a, struct fk_router);
+    uint64_t          oid;
+    void             *level;
+
+    r->root.key = *k;
+    r->forbidden = forbidden;
+    umap_init(&r->levels, arena_heap(d->a));
+    status st = target_open(d, t, k, &r->root.target);
+
+    if (st_ok(st)) {
+        r->root.table = table_layout_of(r->root.target.table)->desc;
+        partition_order_init(d->v, d->a, r->root.table, &r->root.order);
+        st = for_rows(d, t, NULL, route_reference, r);
+    }
+    for (size_t at = 0; umap_next(&r->levels, &at, &oid, &level);)
+        table_close(((struct fk_level *)level)->target.table);
+    table_close(r->root.target.table);
+    umap_deinit(&r->levels);
+    return st;
+}
+
+/* ---- any foreign key ---- */
+
+/* Each partition has the rows for its copy of the key. `forbidden` may be NULL. */
+static status verify_copies(const struct ddl *d, const struct table_desc *t,
+                            const struct constraint_desc *k, const struct table_desc *forbidden)
+{
+    for (size_t i = 0; i < t->hierarchy.child_count; i++) {
+        const struct table_desc *child;
+
+        TRY_RETURN(hierarchy_hold(d->v, t->hierarchy.children[i], HOLD_EXTEND, &child));
+        const struct constraint_desc *copy = partition_constraint_copy(child, k->oid);
+
+        ASSERT(copy != NULL);
+        TRY_RETURN(forbidden != NULL ? verify_unreferenced(d, child, copy, forbidden)
+                                     : verify_constraint(d, child, copy, NULL));
+    }
+    return STATUS_OK;
+}
+
+status verify_unreferenced(const struct ddl *d, const struct table_desc *t,
+                           const struct constraint_desc *k, const struct table_desc *partition)
+{
+    return table_is_partitioned(t) ? verify_copies(d, t, k, partition)
+                                   : verify_routed(d, t, k, partition);
+}
+
 static status verify_foreign_key(const struct ddl *d, const struct table_desc *t,
                                  const struct constraint_desc *k, struct table_piece *piece)
 {
-    struct fk_target target;
-    status           st = target_open(d, t, k, &target);
+    const struct table_desc *ref = catalog_peek_table(d->v, k->ref_table_oid);
+    struct fk_target         target;
+
+    if (table_is_partitioned(t))
+        return verify_copies(d, t, k, NULL);
+    if (ref != NULL && table_is_partitioned(ref)) /* never in a job */
+        return verify_routed(d, t, k, NULL);
+    status st = target_open(d, t, k, &target);
 
     if (st_ok(st) && piece == NULL)
         st = table_catch_up(target.table);

@@ -6,6 +6,7 @@
 #include "sql/ddl/named.h"
 #include "sql/ddl/policy.h"
 #include "sql/ddl/view.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- the list of a relation ---- */
 
@@ -116,6 +117,11 @@ static status check_transitions(const struct table_desc *t, const struct trigger
 
     if (t->kind == RELATION_VIEW)
         return wrong_relation(t, "Triggers on views cannot have transition tables.");
+    if ((g->type & TRIGGER_ROW) != 0 && (table_is_partitioned(t) || t->hierarchy.parent_count > 0))
+        return ddl_unsupported("ROW triggers with transition tables are not supported on %s",
+                               table_is_partitioned(t)     ? "partitioned tables"
+                               : t->hierarchy.is_partition ? "partitions"
+                                                           : "inheritance children");
     if ((g->type & TRIGGER_BEFORE) != 0)
         return invalid("transition table name can only be specified for an AFTER trigger");
     if ((events & TRIGGER_TRUNCATE) != 0)
@@ -256,6 +262,12 @@ static status set_identity(const struct ddl *d, const PgQuery__CreateTrigStmt *s
         return status_new(ST_DUPLICATE_OBJECT,
                           "trigger \"%s\" for relation \"%s\" is a constraint trigger", g->name,
                           t->name);
+    if (before->parent_oid != 0)
+        return status_new(ST_DUPLICATE_OBJECT,
+                          "trigger \"%s\" for relation \"%s\" is an internal or a child trigger",
+                          g->name, t->name);
+    if (table_is_partitioned(t) && (g->type & TRIGGER_ROW) == 0) /* it leaves the partitions */
+        TRY_RETURN(drop_items(d, &(struct drop_item){DROP_TRIGGER, t->oid, before->oid}, 1, false));
     g->oid = before->oid;
     g->comment = before->comment;
     return STATUS_OK;
@@ -283,7 +295,8 @@ status ddl_create_trigger(const struct ddl *d, const PgQuery__CreateTrigStmt *s)
     TRY_RETURN(set_identity(d, s, t, &g));
     if (s->isconstraint)
         TRY_RETURN(set_constraint(d, s, t, &g));
-    return put_replaced(d, t, g.oid, &g);
+    TRY_RETURN(put_replaced(d, t, g.oid, &g));
+    return partition_give_trigger(d, t, &g, s->replace, 0);
 }
 
 /* ---- the other statements ---- */
@@ -296,10 +309,17 @@ status ddl_rename_trigger(const struct ddl *d, const PgQuery__RenameStmt *s)
     d->result->tag = "ALTER TRIGGER";
     TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW, false, &t));
     TRY_RETURN(find_trigger(t, s->subname, &g));
-    if (!ddl_equal(s->subname, s->newname))
-        TRY_RETURN(refuse_taken(t, s->newname));
+    if (g.parent_oid != 0)
+        return status_hint(
+            ddl_unsupported("cannot rename trigger \"%s\" on table \"%s\"", g.name, t->name),
+            "Rename the trigger on the partitioned table \"%s\" instead.",
+            partition_parent(d->v, t)->name);
+    if (ddl_equal(s->subname, s->newname))
+        return STATUS_OK;
+    TRY_RETURN(refuse_taken(t, s->newname));
     g.name = s->newname;
-    return put_replaced(d, t, g.oid, &g);
+    TRY_RETURN(put_replaced(d, t, g.oid, &g));
+    return partition_follow(d, t->oid, g.oid, false);
 }
 
 status ddl_drop_trigger(const struct ddl *d, const PgQuery__DropStmt *s)
@@ -319,7 +339,14 @@ status ddl_drop_trigger(const struct ddl *d, const PgQuery__DropStmt *s)
         return STATUS_OK;
     }
     TRY_RETURN(find_trigger(t, name, &g));
-    return put_replaced(d, t, g.oid, NULL);
+    if (g.parent_oid != 0)
+        return status_hint(
+            status_new(
+                ST_DEPENDENT_OBJECTS,
+                "cannot drop trigger %s on table %s because trigger %s on table %s requires it",
+                name, t->name, name, partition_parent(d->v, t)->name),
+            "You can drop trigger %s on table %s instead.", name, partition_parent(d->v, t)->name);
+    return drop_items(d, &(struct drop_item){DROP_TRIGGER, t->oid, g.oid}, 1, false);
 }
 
 status ddl_comment_on_trigger(const struct ddl *d, const PgQuery__CommentStmt *s)

@@ -8,6 +8,7 @@
 #include "sql/ddl/rule.h"
 #include "sql/catalog/history/window.h"
 #include "sql/write/trigger.h"
+#include "sql/ddl/hierarchy.h"
 
 struct targets {
     const struct table_desc **items;
@@ -37,36 +38,63 @@ static status may_truncate(const struct catalog_view *v, uint32_t role, const st
     return access_check_relation(v, role, t, ACL_TRUNCATE);
 }
 
-/* Tables that reference what is truncated come along with CASCADE, and are a reason to refuse
- * without: their rows would point at nothing. */
+/* The right on a parent covers its children. */
+static status add_with_children(const struct ddl *d, struct targets *p, const struct table_desc *t,
+                                bool tells)
+{
+    struct table_list all;
+
+    TRY_RETURN(hierarchy_hold_all(d->v, d->a, t, HOLD_CHANGE, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        if (tells && !targets_have(p, all.items[i]->oid))
+            ddl_notice(d, status_new(ST_SUCCESS, "truncate cascades to table \"%s\"",
+                                     ddl_relation_name(d, all.items[i])));
+        targets_add(d, p, all.items[i]);
+        TRY_RETURN(sql_turn(d->c));
+    }
+    return STATUS_OK;
+}
+
+/* A table that references `t` comes along with CASCADE, and is a reason to refuse without: its rows
+ * would point at nothing. */
+static status add_referrer(const struct ddl *d, struct targets *p, const struct table_desc *t,
+                           uint32_t oid, bool cascade)
+{
+    const struct table_desc *from = catalog_peek_table(d->v, oid);
+
+    if (from != NULL && cascade) {
+        facts_note_relation(d->c, from->oid, true);
+        TRY_RETURN(may_truncate(d->v, d->c->user_oid, from, NULL));
+    }
+    TRY_RETURN(catalog_hold_by_oid(d->v, oid, cascade ? HOLD_CHANGE : HOLD_READ, &from));
+    if (from == NULL)
+        return STATUS_OK;
+    if (!cascade)
+        return status_hint(
+            status_detail(
+                status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "cannot truncate a table referenced in a foreign key constraint"),
+                "Table \"%s\" references \"%s\".", from->name, t->name),
+            "Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.", from->name);
+    if (table_is_partitioned(from))
+        return add_with_children(d, p, from, true);
+    ddl_notice(
+        d, status_new(ST_SUCCESS, "truncate cascades to table \"%s\"", ddl_relation_name(d, from)));
+    targets_add(d, p, from);
+    return STATUS_OK;
+}
+
+/* A key that references a partitioned table references each of its partitions. */
 static status add_referencing(const struct ddl *d, struct targets *p, bool cascade)
 {
     for (size_t i = 0; i < p->count; i++) {
-        for (size_t j = 0; j < p->items[i]->inbound_count; j++) {
-            const struct table_desc *from;
-
-            if (targets_have(p, p->items[i]->inbound[j].table_oid))
-                continue;
-            from = catalog_peek_table(d->v, p->items[i]->inbound[j].table_oid);
-            if (from != NULL && cascade) {
-                facts_note_relation(d->c, from->oid, true);
-                TRY_RETURN(may_truncate(d->v, d->c->user_oid, from, NULL));
-            }
-            TRY_RETURN(catalog_hold_by_oid(d->v, p->items[i]->inbound[j].table_oid,
-                                           cascade ? HOLD_CHANGE : HOLD_READ, &from));
-            if (from == NULL)
-                continue;
-            if (!cascade)
-                return status_hint(
-                    status_detail(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                             "cannot truncate a table referenced "
-                                             "in a foreign key constraint"),
-                                  "Table \"%s\" references \"%s\".", from->name, p->items[i]->name),
-                    "Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.",
-                    from->name);
-            ddl_notice(d, status_new(ST_SUCCESS, "truncate cascades to table \"%s\"",
-                                     ddl_relation_name(d, from)));
-            targets_add(d, p, from);
+        for (const struct table_desc *t = p->items[i]; t != NULL;) {
+            for (size_t j = 0; j < t->inbound_count; j++)
+                if (!targets_have(p, t->inbound[j].table_oid))
+                    TRY_RETURN(add_referrer(d, p, p->items[i], t->inbound[j].table_oid, cascade));
+            if (!t->hierarchy.is_partition || targets_have(p, t->hierarchy.parents[0]))
+                break;
+            TRY_RETURN(hierarchy_hold(d->v, t->hierarchy.parents[0], HOLD_READ, &t));
         }
     }
     return STATUS_OK;
@@ -125,7 +153,15 @@ status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
         TRY_RETURN(
             ddl_guarded_relation(d, s->relations[i]->range_var, HOLD_CHANGE, may_truncate, &t));
         TRY_RETURN(ddl_check_kind(t, WANT_TABLE));
-        targets_add(d, &p, t);
+        if (s->relations[i]->range_var->inh)
+            TRY_RETURN(add_with_children(d, &p, t, false));
+        else if (table_is_partitioned(t))
+            return status_hint(
+                status_new(ST_WRONG_OBJECT_TYPE, "cannot truncate only a partitioned table"),
+                "Do not specify the ONLY keyword, or use TRUNCATE ONLY on the partitions "
+                "directly.");
+        else
+            targets_add(d, &p, t);
     }
     TRY_RETURN(add_referencing(d, &p, s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE));
     for (size_t i = 0; i < p.count; i++) {

@@ -9,6 +9,7 @@
 #include "sql/catalog/storage_ids.h"
 #include "sql/ddl/named.h"
 #include "sql/types/hlc_value.h"
+#include "sql/ddl/hierarchy.h"
 
 static uint64_t key_of(enum object_kind kind, uint32_t oid)
 {
@@ -138,6 +139,19 @@ static struct descriptor removed_by(const struct deletion *x, enum object_kind k
         if (x->removed[i].kind == kind && x->removed[i].oid == oid)
             return x->removed[i];
     return (struct descriptor){0};
+}
+
+/* Children that went with their parent come back with it, each into its own schema. */
+static void add_children(struct undrop *u, const struct revival *r)
+{
+    for (size_t i = 0; r->was.kind == OBJECT_TABLE && i < r->was.table->hierarchy.child_count;
+         i++) {
+        uint32_t oid = r->was.table->hierarchy.children[i];
+
+        if (undrop_find(u, OBJECT_TABLE, oid) == NULL &&
+            removed_by(r->deletion, OBJECT_TABLE, oid).any != NULL)
+            add_with_parts(u, r->deletion, removed_by(r->deletion, OBJECT_TABLE, oid));
+    }
 }
 
 /* What the named object needs comes back too. A schema that has gone with it comes as a whole. */
@@ -404,7 +418,34 @@ static status place_sequence(const struct ddl *d, const struct revival *r, struc
 static bool come_back_together(const struct revival *r, const struct revival *other)
 {
     return other != NULL && other->deletion == r->deletion && !r->has_lost_rows &&
-           !other->has_lost_rows;
+           !other->has_lost_rows && !table_is_in_hierarchy(r->was.table) &&
+           !table_is_in_hierarchy(other->was.table);
+}
+
+struct reunion {
+    const struct undrop  *u;
+    const struct revival *r;
+};
+
+static const struct table_desc *find_relative(const void *arg, uint32_t oid)
+{
+    const struct reunion *x = arg;
+    const struct revival *other = undrop_find(x->u, OBJECT_TABLE, oid);
+
+    return other != NULL && other->deletion == x->r->deletion ? other->was.table : NULL;
+}
+
+/* A parent that was not dropped may have changed in any way, so the user links the two again. */
+static status keep_relatives(const struct undrop *u, const struct revival *r, struct table_desc *t)
+{
+    TRY_RETURN(hierarchy_keep(u->d, t, find_relative, &(struct reunion){u, r}));
+    if (t->hierarchy.parent_count < r->was.table->hierarchy.parent_count)
+        ddl_warning(u->d, status_hint(status_new(ST_SUCCESS, "%s comes back without its parent",
+                                                 descriptor_label(u->d, r->was)),
+                                      "Use ALTER TABLE ... %s.",
+                                      r->was.table->hierarchy.is_partition ? "ATTACH PARTITION"
+                                                                           : "INHERIT"));
+    return STATUS_OK;
 }
 
 static void keep_sure_links(const struct undrop *u, const struct revival *r, struct table_desc *t)
@@ -429,6 +470,7 @@ static status draft_relation(struct undrop *u, const struct revival *r, struct d
 
     x->table = t;
     keep_sure_links(u, r, t);
+    TRY_RETURN(keep_relatives(u, r, t));
     TRY_RETURN(place_relation(u, r, t));
     if (t->kind == RELATION_SEQUENCE)
         return place_sequence(u->d, r, t);
@@ -537,9 +579,11 @@ static status bring_back(struct undrop *u)
     const struct ddl *d = u->d;
     bool              is_whole = u->revivals[0]->was.kind == OBJECT_DATABASE;
 
-    for (size_t i = 0; i < u->count && !is_whole; i++)
+    for (size_t i = 0; i < u->count && !is_whole; i++) {
+        add_children(u, u->revivals[i]);
         TRY_RETURN(
             era_check_needs(d, &u->revivals[i]->deletion->era, u->revivals[i]->was, provide, u));
+    }
     for (size_t i = 0; i < u->count; i++)
         TRY_RETURN(reserve(u, u->revivals[i]));
     for (size_t i = 0; i < u->count; i++)

@@ -103,7 +103,9 @@ static status link_all(const struct undrop *u, const struct revival *r)
     struct descriptor        child;
 
     for (size_t i = 0; i < t->constraint_count; i++)
-        if (t->constraints[i].kind == CONSTRAINT_FOREIGN)
+        if (t->constraints[i].kind == CONSTRAINT_FOREIGN &&
+            (t->constraints[i].parent_oid == 0 || /* else its parent gives it a copy */
+             !catalog_peek_table(u->d->v, t->oid)->hierarchy.is_partition))
             TRY_RETURN(link_to_parent(u, r, &t->constraints[i]));
     for (const struct inbound_fk *x = t->inbound; x < t->inbound + t->inbound_count; x++) {
         const struct revival *other = undrop_find(u, OBJECT_TABLE, x->table_oid);
@@ -415,10 +417,11 @@ static status return_trigger(struct neighbour *n, const struct trigger_desc *g)
         return STATUS_OK;
     for (size_t i = 0; i < g->column_count; i++)
         has_columns &= !n->now->columns[g->columns[i] - 1].dropped;
-    if (!has_columns)
+    if (!has_columns || g->parent_oid != 0)
         return STATUS_OK;
     TRY_RETURN(may_return(n, (struct table_desc){.trigger_count = 1, .triggers = g},
-                          part_label(d, "trigger", g->name, n->now), true, &returns));
+                          part_label(d, "trigger", g->name, n->now), !table_is_partitioned(n->now),
+                          &returns));
     if (returns)
         draft_put_trigger(d, n->draft, g);
     return STATUS_OK;

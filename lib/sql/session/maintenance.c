@@ -6,6 +6,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/ddl/ddl.h"
 #include "sql/session/utility.h"
+#include "sql/catalog/partition.h"
 
 /* ---- ANALYZE and VACUUM ---- */
 
@@ -136,6 +137,20 @@ static status analyze_all(struct sql_session *s, const PgQuery__VacuumStmt *stmt
     return STATUS_OK;
 }
 
+static status analyze_with_partitions(struct sql_session *s, const PgQuery__VacuumStmt *stmt,
+                                      const struct table_desc *t)
+{
+    struct table_list all;
+
+    if (!table_is_partitioned(t))
+        return analyze_table(s, t);
+    TRY_RETURN(hierarchy_hold_all(s->view, s->scratch, t, HOLD_WRITE, &all));
+    for (size_t i = 1; i < all.count; i++)
+        if (may_maintain(s, stmt, all.items[i]))
+            TRY_RETURN(analyze_table(s, all.items[i]));
+    return STATUS_OK;
+}
+
 static status check_analyzed_columns(const struct table_desc *t, const PgQuery__VacuumRelation *r)
 {
     for (size_t i = 0; i < r->n_va_cols; i++) {
@@ -175,7 +190,7 @@ status utility_vacuum(struct sql_session *s, struct utility_call *u)
             continue;
         TRY_RETURN(check_analyzed_columns(t, stmt->rels[i]->vacuum_relation));
         if (analyzes)
-            TRY_RETURN(analyze_table(s, t));
+            TRY_RETURN(analyze_with_partitions(s, stmt, t));
     }
     return STATUS_OK; /* old versions are collected in the background, always: docs/limits.md */
 }
@@ -247,8 +262,10 @@ static status hold_sources(struct sql_session *s, const struct table_desc *view,
         if (umap_put(seen, oid, s) != NULL)
             continue;
         TRY_RETURN(catalog_hold_by_oid(s->view, oid, mode.hold, &t));
-        if (t != NULL)
-            TRY_RETURN(hold_sources(s, t, mode, seen));
+        if (t == NULL)
+            continue;
+        TRY_RETURN(hierarchy_hold_all(s->view, s->scratch, t, mode.hold, &(struct table_list){0}));
+        TRY_RETURN(hold_sources(s, t, mode, seen));
     }
     return STATUS_OK;
 }
@@ -265,10 +282,16 @@ static status lock_table(struct sql_session *s, const PgQuery__RangeVar *r, stru
     TRY_RETURN(catalog_hold_guarded(v, schema, r->relname, mode.hold, mode.guard, &t, &index));
     if (t == NULL)
         return catalog_relation_missing(v, schema, r->relname);
-    if (s->past.entered != NULL) /* nothing can change it, but its history might go */
-        return t->kind == RELATION_TABLE && t->virtual_table == NULL
-                   ? history_hold(s->context.txn, t->storage_id)
-                   : STATUS_OK;
+    struct table_list all = {&t, 1, 1};
+
+    if (r->inh)
+        TRY_RETURN(hierarchy_hold_all(v, s->scratch, t, mode.hold, &all));
+    if (s->past.entered != NULL) { /* nothing can change them, but their history might go */
+        for (size_t i = 0; i < all.count && t->kind == RELATION_TABLE && t->virtual_table == NULL;
+             i++)
+            TRY_RETURN(history_hold(s->context.txn, all.items[i]->storage_id));
+        return STATUS_OK;
+    }
     umap_init(&seen, s->heap);
     st = hold_sources(s, t, mode, &seen);
     umap_deinit(&seen);

@@ -59,6 +59,14 @@ static bool is_of_access(PgQuery__ObjectType type)
     return type == OBJECT(ROLE) || type == OBJECT(POLICY);
 }
 
+static bool detaches_concurrently(const PgQuery__AlterTableStmt *s)
+{
+    const PgQuery__AlterTableCmd *cmd = s->n_cmds > 0 ? s->cmds[0]->alter_table_cmd : NULL;
+
+    return cmd != NULL && cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartition &&
+           cmd->def->partition_cmd->concurrent;
+}
+
 static bool is_concurrent(const PgQuery__ReindexStmt *stmt)
 {
     for (size_t i = 0; i < stmt->n_params; i++)

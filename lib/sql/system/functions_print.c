@@ -1,6 +1,8 @@
 /* SQL functions that print definitions: pg_get_expr(), pg_get_indexdef(), pg_get_constraintdef(),
  * pg_get_viewdef(). The texts are what psql shows and pg_dump writes, so they are PostgreSQL's to
  * the blank. */
+#include <stdlib.h>
+
 #include "sql/bind/bind.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/builtin/index_class.h"
@@ -14,6 +16,8 @@
 #include "sql/bind/policy.h"
 #include "sql/catalog/collation.h"
 #include "sql/catalog/rule.h"
+#include "sql/system/pg_partitions.h"
+#include "sql/bind/partition_bound.h"
 
 /* ---- texts ---- */
 
@@ -92,6 +96,22 @@ static status print_policy(struct fn_call *call, const datum *args, datum *out, 
     return STATUS_OK;
 }
 
+/* pg_class.relpartbound only names the table that has the bound. */
+static status print_partition_bound(struct fn_call *call, uint32_t oid, datum *out, bool *null)
+{
+    SCOPED(buf) struct buf   text = {0};
+    const struct table_desc *t = catalog_peek_table(call->context->catalog, oid);
+    const struct table_desc *parent =
+        t != NULL ? partition_parent(call->context->catalog, t) : NULL;
+
+    if (parent == NULL)
+        return STATUS_OK;
+    TRY_RETURN(
+        partition_bound_print(call->context, call->arena, parent, t->hierarchy.bound, &text));
+    put_text(call, out, null, &text);
+    return STATUS_OK;
+}
+
 FN(pg_get_expr)
 {
     SCOPED(buf) struct buf   text = {0};
@@ -102,6 +122,12 @@ FN(pg_get_expr)
     *null = true;
     if (call->context->catalog == NULL || args[0].s.size == 0)
         return STATUS_OK;
+    if (slice_starts_with(args[0].s, slice_cstr(PARTITION_BOUND_TREE)))
+        return print_partition_bound(
+            call,
+            (uint32_t)strtoul(arena_cstr(call->arena, args[0].s) + strlen(PARTITION_BOUND_TREE),
+                              NULL, 10),
+            out, null);
     if (args[0].s.data[0] == '{') /* no expression begins so: policy_clause_tree() */
         return print_policy(call, args, out, null);
     if (args[1].i != 0) {
@@ -273,7 +299,7 @@ static status put_index(struct fn_call *call, struct buf *out, const struct tabl
 {
     buf_printf(out, "CREATE %sINDEX ", index_is_unique_key(x) ? "UNIQUE " : "");
     put_name(out, x->name);
-    buf_append_cstr(out, " ON ");
+    buf_append_cstr(out, table_is_partitioned(t) ? " ON ONLY " : " ON ");
     put_relation(call, out, t, !pretty);
     return put_using(call, out, t, x, pretty, false);
 }
@@ -295,6 +321,56 @@ FN(pg_get_indexdef)
         TRY_RETURN(put_part(call, &text, t, &x->parts[column - 1], pretty));
     else if (column > 0 && (size_t)column <= x->part_count + x->include_count)
         put_name(&text, t->columns[x->include[(size_t)column - x->part_count - 1] - 1].name);
+    put_text(call, out, null, &text);
+    return STATUS_OK;
+}
+
+/* ---- partitions ---- */
+
+static const struct table_desc *peek_table(const struct fn_call *call, datum oid)
+{
+    return call->context->catalog != NULL
+               ? catalog_peek_table(call->context->catalog, (uint32_t)oid.i)
+               : NULL;
+}
+
+FN(pg_get_partkeydef)
+{
+    SCOPED(buf) struct buf   text = {0};
+    const struct table_desc *t = peek_table(call, args[0]);
+
+    *null = true;
+    if (t == NULL || !table_is_partitioned(t))
+        return STATUS_OK;
+    const struct partitioning *p = &t->hierarchy.partitioning;
+    struct index_desc         *x = ARENA_NEW(call->arena, struct index_desc);
+
+    x->method = p->strategy == PARTITION_HASH ? METHOD_HASH : METHOD_BTREE;
+    buf_append_cstr(&text, p->strategy == PARTITION_HASH   ? "HASH ("
+                           : p->strategy == PARTITION_LIST ? "LIST ("
+                                                           : "RANGE (");
+    for (size_t i = 0; i < p->part_count; i++) {
+        buf_append_cstr(&text, i > 0 ? ", " : "");
+        TRY_RETURN(put_part(call, &text, t, &p->parts[i], false));
+        put_order(call, &text, x, &p->parts[i]);
+    }
+    buf_append_cstr(&text, ")");
+    put_text(call, out, null, &text);
+    return STATUS_OK;
+}
+
+FN(pg_get_partition_constraintdef)
+{
+    SCOPED(buf) struct buf   text = {0};
+    const struct table_desc *t = peek_table(call, args[0]);
+    struct expr             *e = NULL;
+
+    *null = true;
+    if (t != NULL)
+        TRY_RETURN(partition_constraint(call->context, call->arena, t, &e));
+    if (e == NULL)
+        return STATUS_OK;
+    TRY_RETURN(print_bound(call, e, t, false, &text));
     put_text(call, out, null, &text);
     return STATUS_OK;
 }

@@ -10,6 +10,7 @@
 #include "sql/system/type_rows.h"
 #include "sql/func/function.h"
 #include "sql/catalog/rule.h"
+#include "sql/system/pg_partitions.h"
 
 enum { AM_HEAP = 2 };
 
@@ -153,6 +154,7 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_bool(r, COLUMN_AT(pg_class, relrowsecurity), t->row_security);
     row_bool(r, COLUMN_AT(pg_class, relforcerowsecurity), t->forces_row_security);
     TRY_RETURN(row_options(r, t));
+    class_in_hierarchy(r, t);
     return row_end(r);
 }
 
@@ -165,8 +167,10 @@ static status class_of_index(struct rows *r, const struct table_desc *t, const s
     row_int(r, COLUMN_AT(pg_class, relnamespace), t->schema_oid);
     row_int(r, COLUMN_AT(pg_class, relowner), t->owner_oid);
     row_int(r, COLUMN_AT(pg_class, relam), index_method_def(x->method)->oid);
-    row_int(r, COLUMN_AT(pg_class, relfilenode), x->oid);
-    row_char(r, COLUMN_AT(pg_class, relkind), RELATION_INDEX);
+    row_int(r, COLUMN_AT(pg_class, relfilenode), table_is_partitioned(t) ? 0 : x->oid);
+    row_char(r, COLUMN_AT(pg_class, relkind), table_is_partitioned(t) ? 'I' : RELATION_INDEX);
+    row_bool(r, COLUMN_AT(pg_class, relispartition), x->parent_oid != 0);
+    row_bool(r, COLUMN_AT(pg_class, relhassubclass), index_has_partitions(r->v, t, x));
     row_char(r, COLUMN_AT(pg_class, relpersistence), t->is_temporary ? 't' : 'p');
     row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)(x->part_count + x->include_count));
     row_char(r, COLUMN_AT(pg_class, relreplident), 'n');
@@ -241,6 +245,8 @@ static status attributes_of_table(struct rows *r, const struct table_desc *t)
         row_char(r, COLUMN_AT(pg_attribute, attidentity), c->identity);
         row_char(r, COLUMN_AT(pg_attribute, attgenerated), c->generated_stored ? 's' : 0);
         row_bool(r, COLUMN_AT(pg_attribute, attisdropped), c->dropped);
+        row_bool(r, COLUMN_AT(pg_attribute, attislocal), !c->is_only_inherited);
+        row_int(r, COLUMN_AT(pg_attribute, attinhcount), c->inherit_count);
         if (c->options != NULL)
             TRY_RETURN(row_input(r, COLUMN_AT(pg_attribute, attoptions),
                                  arena_printf(r->a, "{%s}", c->options)));
@@ -370,7 +376,7 @@ static status index_row(struct rows *r, const struct table_desc *t, const struct
     row_bool(r, COLUMN_AT(pg_index, indisexclusion), x->enforces == CONSTRAINT_EXCLUSION);
     row_bool(r, COLUMN_AT(pg_index, indimmediate), !is_deferrable(t, x));
     row_bool(r, COLUMN_AT(pg_index, indisclustered), x->oid == t->cluster_index_oid);
-    row_bool(r, COLUMN_AT(pg_index, indisvalid), public);
+    row_bool(r, COLUMN_AT(pg_index, indisvalid), public && !x->is_incomplete);
     row_bool(r, COLUMN_AT(pg_index, indcheckxmin), false);
     row_bool(r, COLUMN_AT(pg_index, indisready), public);
     row_bool(r, COLUMN_AT(pg_index, indislive), true);
@@ -458,15 +464,17 @@ static status constraint_row(struct rows *r, const struct table_desc *t,
     row_int(r, COLUMN_AT(pg_constraint, conrelid), t->oid);
     row_int(r, COLUMN_AT(pg_constraint, contypid), 0);
     row_int(r, COLUMN_AT(pg_constraint, conindid), c->index_oid);
-    row_int(r, COLUMN_AT(pg_constraint, conparentid), 0);
+    row_int(r, COLUMN_AT(pg_constraint, conparentid), c->parent_oid);
     row_int(r, COLUMN_AT(pg_constraint, confrelid), 0);
     row_char(r, COLUMN_AT(pg_constraint, confupdtype), ' ');
     row_char(r, COLUMN_AT(pg_constraint, confdeltype), ' ');
     row_char(r, COLUMN_AT(pg_constraint, confmatchtype), ' ');
-    row_bool(r, COLUMN_AT(pg_constraint, conislocal), true);
-    row_int(r, COLUMN_AT(pg_constraint, coninhcount), 0);
+    row_bool(r, COLUMN_AT(pg_constraint, conislocal), !c->is_only_inherited && c->parent_oid == 0);
+    row_int(r, COLUMN_AT(pg_constraint, coninhcount), c->inherit_count + (c->parent_oid != 0));
     row_bool(r, COLUMN_AT(pg_constraint, connoinherit),
-             c->kind != CONSTRAINT_CHECK || c->no_inherit);
+             c->kind == CONSTRAINT_CHECK ? c->no_inherit
+                                         : c->parent_oid == 0 && (c->kind != CONSTRAINT_FOREIGN ||
+                                                                  !table_is_partitioned(t)));
     TRY_RETURN(column_numbers(r, COLUMN_AT(pg_constraint, conkey), c->columns, c->column_count));
     row_text(r, COLUMN_AT(pg_constraint, conbin), c->check_text);
     if (c->kind == CONSTRAINT_FOREIGN)
@@ -744,6 +752,7 @@ status scan_pg_depend(struct rows *r)
         TRY_RETURN(depends_of_view(r, list[i]));
         TRY_RETURN(depends_of_policies_and_rules(r, list[i]));
         TRY_RETURN(trigger_depend_rows(r, list[i]));
+        TRY_RETURN(hierarchy_depend_rows(r, list[i]));
     }
     return STATUS_OK;
 }

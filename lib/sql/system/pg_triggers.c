@@ -202,7 +202,7 @@ static status pg_trigger_row(struct rows *r, const struct table_desc *t,
     row_begin(r);
     row_int(r, COLUMN_AT(pg_trigger, oid), g->oid);
     row_int(r, COLUMN_AT(pg_trigger, tgrelid), t->oid);
-    row_int(r, COLUMN_AT(pg_trigger, tgparentid), 0);
+    row_int(r, COLUMN_AT(pg_trigger, tgparentid), g->parent_oid);
     row_text(r, COLUMN_AT(pg_trigger, tgname), g->name);
     row_int(r, COLUMN_AT(pg_trigger, tgfoid), g->function_oid);
     row_int(r, COLUMN_AT(pg_trigger, tgtype), g->type);

@@ -93,4 +93,8 @@ with recursive w (n) as (select 1 union all select n + 1 from w where n < 2) sea
 select grouping(a), sum(a) over (w groups between 1 preceding and unbounded following exclude ties) from t tablesample bernoulli (50) repeatable (1) group by distinct grouping sets ((), rollup (a), cube (a, b)) window w as (partition by b order by a);
 select * from rows from (generate_series(1, 2), json_to_record('{"a": 1}') as (a int)) with ordinality as f (x, y, z);
 drop materialized view mv2; drop statistics s2; drop text search configuration f, f3; drop text search dictionary w; drop domain d2; drop type e2, r; drop collation c, c3; drop extension "uuid-ossp", btree_gist cascade;
+create table pa (a int) partition by range ((a + 1)); create table pb partition of pa (a not null) for values from (minvalue) to (5) partition by hash (a);
+create table pc partition of pb for values with (modulus 1, remainder 0); create index pi on only pb (a); create index pj on pc (a); alter index pi attach partition pj;
+alter table pa detach partition pb concurrently; alter table pa attach partition pb default; create table ia (a int); create table ib () inherits (ia);
+alter table ib no inherit ia; alter table ib inherit ia; drop table pa, ia cascade;
 reset search_path; drop schema n, m cascade; drop role o;

@@ -191,6 +191,9 @@ static void add_dropped(const struct noting *n, const struct object *o)
         x->schema_oid = o->table->schema_oid;
         x->is_materialized = relation_is_materialized(o->table);
         x->owner_oid = o->table->owner_oid;
+        x->parents = ARENA_ARRAY(n->a, uint32_t, o->table->hierarchy.parent_count + 1);
+        for (; x->n_parents < o->table->hierarchy.parent_count; x->n_parents++)
+            x->parents[x->n_parents] = o->table->hierarchy.parents[x->n_parents];
         add_table_storage(n, o->table, x, &(size_t){0});
     } else {
         x->owner_oid = o->kind == OBJECT_SCHEMA ? o->schema->owner_oid : o->database->owner_oid;

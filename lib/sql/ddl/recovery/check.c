@@ -1,6 +1,7 @@
 /* A backup is foreign input. Decoding proves each descriptor alone; this proves what they say of each
  * other, as far as code that uses the catalog takes it for granted. */
 #include "sql/ddl/recovery/internal.h"
+#include "sql/ddl/hierarchy.h"
 
 status backup_damaged(struct descriptor x, const char *what)
 {
@@ -45,8 +46,64 @@ static bool has_parent(const struct recovery *r, const struct table_desc *t,
             return false;
     for (size_t i = 0; i < parent->inbound_count; i++)
         is_known |= parent->inbound[i].constraint_oid == k->oid;
-    return is_known && at < parent->index_count && parent->indexes[at].unique &&
-           parent->indexes[at].part_count == k->column_count;
+    return (is_known || k->parent_oid != 0) && at < parent->index_count &&
+           parent->indexes[at].unique && parent->indexes[at].part_count == k->column_count;
+}
+
+static bool lists(const uint32_t *oids, size_t count, uint32_t oid)
+{
+    for (size_t i = 0; i < count; i++)
+        if (oids[i] == oid)
+            return true;
+    return false;
+}
+
+static bool fits_parent(const struct table_desc *t, const struct table_desc *p)
+{
+    bool fits = lists(p->hierarchy.children, p->hierarchy.child_count, t->oid) &&
+                t->hierarchy.is_partition == table_is_partitioned(p);
+
+    for (const struct column_desc *c = p->columns; fits && c < p->columns + p->column_count; c++) {
+        const struct column_desc *own = table_column_by_name(t, c->name);
+
+        fits = c->dropped || (own != NULL && own->type == c->type);
+    }
+    for (size_t i = 0; fits && t->hierarchy.is_partition && i < p->index_count; i++)
+        fits = p->indexes[i].oid == 0 || p->indexes[i].is_incomplete ||
+               partition_index_copy(t, p->indexes[i].oid) != NULL;
+    for (size_t i = 0; fits && t->hierarchy.is_partition && i < p->constraint_count; i++)
+        fits = p->constraints[i].kind != CONSTRAINT_FOREIGN ||
+               partition_constraint_copy(t, p->constraints[i].oid) != NULL;
+    return fits;
+}
+
+/* `steps` ends a circle, and bounds the work where parents share their ancestors. */
+static bool has_ancestors(const struct recovery *r, const struct table_desc *t, size_t depth,
+                          size_t *steps)
+{
+    for (size_t i = 0; i<t->hierarchy.parent_count && * steps> 0; i++) {
+        const struct table_desc *p = neighbour(r, t, t->hierarchy.parents[i], RELATION_TABLE);
+
+        --*steps;
+        if (p == NULL || depth == HIERARCHY_DEPTH_MAX || (depth == 1 && !fits_parent(t, p)) ||
+            !has_ancestors(r, p, depth + 1, steps))
+            return false;
+    }
+    return true;
+}
+
+static bool has_relatives(const struct recovery *r, const struct table_desc *t)
+{
+    enum { STEPS_MAX = 4096 };
+
+    for (size_t i = 0; i < t->hierarchy.child_count; i++) {
+        const struct table_desc *child = neighbour(r, t, t->hierarchy.children[i], RELATION_TABLE);
+
+        if (child == NULL ||
+            !lists(child->hierarchy.parents, child->hierarchy.parent_count, t->oid))
+            return false;
+    }
+    return has_ancestors(r, t, 1, &(size_t){STEPS_MAX});
 }
 
 static status check_sequence(const struct recovery *r, struct descriptor x)
@@ -84,6 +141,8 @@ static status check_relation(const struct recovery *r, struct descriptor x)
     for (size_t i = 0; i < t->constraint_count; i++)
         if (t->constraints[i].kind == CONSTRAINT_FOREIGN && !has_parent(r, t, &t->constraints[i]))
             return backup_damaged(x, "has a foreign key without its other side");
+    if (r->scope != SCOPE_TABLE && !has_relatives(r, t))
+        return backup_damaged(x, "has a parent or child that does not fit");
     return t->kind == RELATION_SEQUENCE ? check_sequence(r, x) : STATUS_OK;
 }
 

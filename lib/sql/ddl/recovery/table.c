@@ -1,5 +1,6 @@
 /* A single table finds its place in an existing database: names, sequences and foreign keys. */
 #include "sql/ddl/recovery/internal.h"
+#include "sql/ddl/hierarchy.h"
 
 /* ---- names ---- */
 
@@ -21,6 +22,11 @@ static status place_table(const struct recovery *r, const struct ddl *d, struct 
     size_t kept = 0;
     bool   is_taken;
 
+    if (table_is_partitioned(t))
+        return status_hint(
+            ddl_unsupported("cannot restore partitioned table \"%s\" alone", t->name),
+            "Restore its database under another name, or each partition as a table.");
+    TRY_RETURN(hierarchy_keep(d, t, NULL, NULL));
     t->name = table_name(r);
     TRY_RETURN(ddl_claim_relation(d, catalog_peek_schema(d->v, t->schema_oid), t->name, &is_taken));
     if (is_taken)
@@ -81,6 +87,7 @@ static status publish_needed(struct recovery *r, const struct ddl *d, const stru
     if (x.kind == OBJECT_TABLE) {
         struct table_desc *t = table_desc_copy(d->a, x.table, 0);
 
+        TRY_RETURN(hierarchy_keep(d, t, NULL, NULL));
         t->sequence.owner_table_oid = 0;
         t->sequence.owner_column = 0;
         x.table = t;

@@ -1,0 +1,159 @@
+/* lib/sql/ddl/hierarchy.h: what the statements share about partitions and inheritance
+ * (docs/design/29-partitions.md). A function that takes OIDs holds those tables for a change and puts
+ * them. A function that takes a draft leaves the put to its caller. All MAY_YIELD. */
+#ifndef LINERA_SQL_DDL_HIERARCHY_H
+#define LINERA_SQL_DDL_HIERARCHY_H
+
+#include "sql/catalog/partition.h"
+#include "sql/catalog/trigger.h"
+#include "sql/ddl/alter.h"
+
+/* ---- hierarchy.c: the links between parent and child ---- */
+
+/* A copy of the newest version of a table, held for a change. */
+status hierarchy_draft(const struct ddl *d, uint32_t oid, struct table_desc **out) MUST_CHECK;
+/* Refuse a table that cannot have relatives, and all while the gate is closed. */
+status hierarchy_admit(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
+/* Hold the partitions of `t` for a change. ddl_refuse_in_use() for it, and for each of them. */
+status hierarchy_refuse_in_use(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
+/* Make the draft a child of `parent`, which is put. A partition has its bound already. */
+status hierarchy_link(const struct ddl *d, uint32_t parent, struct table_desc *child) MUST_CHECK;
+/* Take the child out of the list of its parent, unless that is gone. */
+status hierarchy_remove_child(const struct ddl *d, uint32_t parent, const struct table_desc *child)
+    MUST_CHECK;
+
+/* The table behind an OID, if it stays a relative; else NULL. Does not yield. */
+typedef const struct table_desc *relative_fn(const void *arg, uint32_t oid);
+/* Make the draft forget its other parents and children; with `find` NULL, all. It keeps what it has
+ * inherited as its own, but loses the triggers and foreign keys of a partitioned parent. */
+status hierarchy_keep(const struct ddl *d, struct table_desc *t, relative_fn *find, const void *arg)
+    MUST_CHECK;
+
+/* ---- inherit.c: columns and checks ---- */
+
+/* Hold the parents of a new table, and give it their columns. */
+status inherit_begin(const struct ddl *d, const PgQuery__CreateStmt *s, struct table_desc *t,
+                     struct table_list *parents) MUST_CHECK;
+/* A new table defines `own`, which it has inherited as column `number`. */
+status inherit_merge_column(const struct ddl *d, struct table_desc *t, int16_t number,
+                            const struct column_desc *own) MUST_CHECK;
+/* column.c: the same for a definition as it is written. That of a partition has no type. */
+status column_redefine(const struct ddl *d, struct table_desc *t, int16_t number,
+                       const PgQuery__ColumnDef *def, struct pending *pending,
+                       struct column_extras *extras) MUST_CHECK;
+/* Behind the table's own columns: refuse defaults that conflict, and take the parents' checks. */
+status inherit_checks(const struct ddl *d, struct table_desc *t, const struct table_list *parents)
+    MUST_CHECK;
+/* Add a parent's column to the draft. */
+struct column_desc *inherit_column(const struct ddl *d, struct table_desc *t,
+                                   const struct column_desc *from);
+/* DATATYPE_MISMATCH, COLLATION_MISMATCH: a child's column differs from its parent's. */
+status inherit_match_column(const struct table_desc *child, const struct column_desc *own,
+                            const struct column_desc *from) MUST_CHECK;
+/* Add a parent's check to the draft, or merge it with the one of its name: *is_new says which. */
+status inherit_check(const struct ddl *d, struct table_desc *t, const struct table_desc *parent,
+                     const struct constraint_desc *k, bool *is_new) MUST_CHECK;
+/* constraint.c: if the draft has only inherited this very check, it becomes its own too. */
+bool   constraint_merge_check(const struct ddl *d, struct table_desc *t, const char *name,
+                              const char *text, bool no_inherit);
+/* constraint.c: add a check that the rows are known to satisfy, under a made-up name. */
+status constraint_add_check(const struct ddl *d, struct table_desc *t, const struct expr *e)
+    MUST_CHECK;
+/* An existing table gets a parent: it must have the columns and checks, which count as inherited. */
+status inherit_adopt(const struct ddl *d, struct table_desc *t, const struct table_desc *parent)
+    MUST_CHECK;
+status alter_inherit(const struct ddl *d, const struct table_desc *t,
+                     const PgQuery__RangeVar *parent) MUST_CHECK;
+status alter_no_inherit(const struct ddl *d, const struct table_desc *t,
+                        const PgQuery__RangeVar *parent) MUST_CHECK;
+
+/* ---- partition_key.c ---- */
+
+/* PARTITION BY, for a draft that has its columns. */
+status partition_key_define(const struct ddl *d, struct table_desc *t,
+                            const PgQuery__PartitionSpec *s) MUST_CHECK;
+status partition_key_uses(const struct ddl *d, const struct table_desc *t, int16_t column,
+                          bool *out) MUST_CHECK;
+/* FEATURE_NOT_SUPPORTED: `t` is partitioned, and its partitions alone cannot enforce the index. */
+status partition_key_suits(const struct table_desc *t, const struct index_desc *x) MUST_CHECK;
+/* INVALID_PARAMETER_VALUE: a partitioned table has no storage parameters. */
+status partition_refuse_options(PgQuery__Node *const *options, size_t count) MUST_CHECK;
+
+/* ---- partition_entries.c ---- */
+
+/* FOR VALUES or DEFAULT, in stored form. INVALID_OBJECT_DEFINITION: it overlaps that of another. */
+status partition_bound_define(const struct ddl *d, const struct table_desc *parent,
+                              const char *name, const PgQuery__PartitionBoundSpec *s, slice *out)
+    MUST_CHECK;
+/* Both keep the draft's list of children in the order of its entries. */
+status partition_entries_add(const struct ddl *d, struct table_desc *parent, uint32_t child,
+                             slice bound) MUST_CHECK;
+status partition_entries_remove(const struct ddl *d, struct table_desc *parent, uint32_t child)
+    MUST_CHECK;
+
+/* ---- partition_parts.c: the copies of a parent's indexes, foreign keys and row triggers ---- */
+
+/* For the draft of a new partition. */
+status partition_copy_parts(const struct ddl *d, struct table_desc *t,
+                            const struct table_desc *parent) MUST_CHECK;
+/* These give one part of `parent` to its partition `child`, or with 0 to each, and to all below.
+ * A partition may have an equal index or foreign key already, which then serves. The first needs
+ * d->alteration. */
+status partition_give_index(const struct ddl *d, const struct table_desc *parent,
+                            const struct index_desc *x, uint32_t child) MUST_CHECK;
+status partition_give_trigger(const struct ddl *d, const struct table_desc *parent,
+                              const struct trigger_desc *g, bool replaces, uint32_t child)
+    MUST_CHECK;
+status partition_give_foreign_key(const struct ddl *d, const struct table_desc *parent,
+                                  const struct constraint_desc *k, uint32_t child) MUST_CHECK;
+/* The copy in `t` of its parent's part with that OID; NULL: it has none. */
+const struct index_desc      *partition_index_copy(const struct table_desc *t, uint32_t oid);
+const struct constraint_desc *partition_constraint_copy(const struct table_desc *t, uint32_t oid);
+const struct trigger_desc    *partition_trigger_copy(const struct table_desc *t, uint32_t oid);
+/* Give the copies below `parent` the name and firing of this trigger, or with 0 of each. With
+ * `with_keys`, or an OID of a foreign key, the copies of keys get their timing and state. */
+status partition_follow(const struct ddl *d, uint32_t parent, uint32_t part, bool with_keys)
+    MUST_CHECK;
+/* ALTER INDEX ... ATTACH PARTITION. */
+status partition_attach_index(const struct ddl *d, const struct table_desc *parent, size_t position,
+                              const PgQuery__RangeVar *name) MUST_CHECK;
+
+/* ---- partition.c ---- */
+
+/* CHECK_VIOLATION: the default partition has a row that belongs to the new bound. */
+status partition_check_default(const struct ddl *d, const struct table_desc *parent, slice bound)
+    MUST_CHECK;
+status alter_attach(const struct ddl *d, const struct table_desc *parent,
+                    const PgQuery__PartitionCmd *cmd) MUST_CHECK;
+status alter_detach(const struct ddl *d, const struct table_desc *parent,
+                    const PgQuery__PartitionCmd *cmd, bool finalizes) MUST_CHECK;
+
+/* ---- alter_children.c: what a command of ALTER TABLE does to the tables below its own ---- */
+
+/* Before the first pass, for ALTER COLUMN ... TYPE. */
+status alter_prepare_children(const struct ddl *d, const struct table_desc *t,
+                              const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
+/* Before the command runs on `t`: refuse it, or run it on the children. */
+status alter_children_first(const struct ddl *d, const struct table_desc *t,
+                            const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
+/* When it has run, and `before` is the version that it found: pass new columns and constraints on. */
+status alter_children_after(const struct ddl *d, const struct table_desc *before,
+                            const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
+/* Drop a column or constraint of `t`, with those that its children have only from it. */
+status alter_drop_inherited(const struct ddl *d, const struct table_desc *t, struct drop_item item,
+                            bool cascade) MUST_CHECK;
+/* The tables in which RENAME must change a column or check of `t`, which is the first. */
+status hierarchy_for_rename(const struct ddl *d, const struct table_desc *t, enum drop_kind kind,
+                            const char *name, bool is_recursive, struct table_list *out) MUST_CHECK;
+
+/* ---- rewrite.c: all committed rows of `t` and of its partitions; `t` is held for a change ---- */
+
+/* *offender is a table with a row for which the stored condition is `wrong`; NULL: there is none. */
+status verify_condition(const struct ddl *d, const struct table_desc *t, const char *text,
+                        bool wrong, const struct table_desc **offender) MUST_CHECK;
+/* FOREIGN_KEY_VIOLATION: a row references one in `partition`, which is below the referenced table. */
+status verify_unreferenced(const struct ddl *d, const struct table_desc *t,
+                           const struct constraint_desc *k, const struct table_desc *partition)
+    MUST_CHECK;
+
+#endif

@@ -1,0 +1,143 @@
+#!/usr/bin/env bats
+# Partitions and inheritance where one server does not show enough: dumps, backups, the past, other nodes. tests/diff/sql has the language.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load dialogue
+load dumps
+
+setup() {
+    export LINERA_CLUSTER
+    cd "$BATS_TEST_TMPDIR" || return
+}
+
+in_db() { PGDATABASE=$1 q "$2"; }
+
+load_hierarchies() {
+    needs_psql_15
+    mkdir backups
+    start_node "$PWD/store" --backup-to "$PWD/backups"
+    q 'create database family'
+    run_sql -d family -f "$ROOT/tests/programs/sql/hierarchies.sql"
+}
+
+# The rows are in their partitions, and the keys hold.
+works() { # DATABASE
+    [ "$(in_db "$1" 'select string_agg(tableoid::regclass::text, $$ $$ order by day) from sale')" = 'old.sale_past sale_good sale_other sale_later' ]
+    [ "$(in_db "$1" 'select (select count(*) from place), (select count(*) from shop where id = 4)')" = '2|1' ]
+    run -1 in_db "$1" "insert into sale values ('2026-05-05', 'glad', 9, 99)"
+    [[ $output == *'"sale_good" violates foreign key constraint "sale_shop_fkey"'* ]]
+    run -1 in_db "$1" 'delete from shop where id = 4'
+    [[ $output == *'violates foreign key constraint'* ]]
+}
+
+@test "parents and children come back from pg_dump and linera-dump, and move to PostgreSQL" {
+    load_hierarchies
+    start_postgres
+    comes_back family
+    works family2
+    moves_to_postgres family
+    in_postgres pg_dump family >from-postgres.sql
+    restore_plain returned from-postgres.sql
+    portable returned | diff family.ours -
+    works returned
+}
+
+@test "templates and backups keep parents and children, and a single child comes back as a plain table" {
+    load_hierarchies
+    dump family >before
+    q 'create database copy template family'
+    linera-admin --http "127.0.0.1:$HTTP_PORT" backup create "$PWD/backups/one" --database family
+    linera-admin --http "127.0.0.1:$HTTP_PORT" restore "$PWD/backups/one" --into beside
+    for db in copy beside; do
+        dump "$db" | sed '/setval/d' | diff <(sed '/setval/d' before) -
+        works "$db"
+    done
+    in_db family 'drop table sale_good'
+    linera-admin --http "127.0.0.1:$HTTP_PORT" restore "$PWD/backups/one" --table public.sale_good
+    [ "$(in_db family 'select count(*) from sale')" = 3 ]
+    in_db family "alter table sale_now attach partition sale_good for values in ('glad', 'calm')"
+    works family
+}
+
+@test "UNDROP brings a parent back with its children, and a child alone" {
+    load_hierarchies
+    dump family >before
+    in_db family 'drop table sale, place cascade'
+    in_db family 'undrop table sale'
+    in_db family 'undrop table place'
+    works family
+    run -0 in_db family 'drop table sale_other'
+    run -0 in_db family 'undrop table sale_other'
+    [[ $output == *'comes back without its parent'* ]]
+    in_db family 'alter table sale_now attach partition sale_other default'
+    works family
+    in_db family 'alter table capital inherit seat'
+    [ "$(in_db family 'select count(*) from seat')" = 1 ]
+
+    local moment
+    moment=$(q 'select linera_hlc()')
+    in_db family 'delete from sale'
+    run -1 in_db family "restore table sale to system time '$moment'"
+    [[ $output == *'of a partitioned table is not supported'* ]]
+    in_db family "restore table sale_good to system time '$moment' as saved"
+    [ "$(in_db family 'select (select count(*) from saved), (select count(*) from sale)')" = '1|0' ]
+}
+
+@test "PURGE on a parent reaches its children, also when they have been dropped" {
+    start_node
+    q 'create table p (k int, secret text) partition by list (k); create table a partition of p default partition by list (k);
+        create table b partition of a default; insert into p values (1, chr(120))'
+    local moment
+    moment=$(q 'select linera_hlc()')
+    q 'alter table p drop secret purge'
+    run -1 q "select * from b as of system time '$moment'"
+    q 'drop table p'
+    q 'purge table p'
+    run -1 q 'undrop table b'
+    [[ $output == *'cannot come back'* ]]
+}
+
+@test "a new partition begins with the zone rule of its parent, and linera-sql describes both as psql does" {
+    needs_psql_15
+    start_node
+    q "create table p (k int) partition by list (k); alter table p configure zone using 'replicas=1'; create table a partition of p for values in (1);
+        create table b partition of p default; alter table b configure zone discard; create table i (); create table j () inherits (i)"
+    [ "$(q "select string_agg(oid::regclass::text, ' ' order by oid) from linera_catalog.placement where zone is not null")" = 'p a' ]
+    for table in p a i j; do
+        diff <(psql -X -c "\\d $table" | grep -E '^(Part|Number|Inherits)') <(linera-sql -c "\\d $table" | grep -E '^(Part|Number|Inherits)')
+    done
+    [[ $(linera-sql -c '\d+ p') == *$'Partitions: a FOR VALUES IN (1),\n            b DEFAULT'* ]]
+}
+
+@test "what is not built is refused by name" {
+    start_node
+    q 'create table plain (a int); create type pair as (a int, b int)'
+    for statement in 'create table p (a int) partition by list ((p))' 'create table p (a pair) partition by list (a)' \
+        'create table p (a regclass) partition by range (a)' 'create temp table c () inherits (plain)'; do
+        run -1 psql -X -v VERBOSITY=sqlstate -c "$statement"
+        [ "$output" = 'ERROR:  0A000' ]
+    done
+}
+
+@test "ATTACH, DETACH and new partitions wait for the writers of other nodes, and see their rows" {
+    three_nodes
+    on 1 'create table p (k int primary key) partition by range (k); create table rest partition of p default;
+        create table a (k int primary key); create table uses (k int references p)'
+    connect a 2
+    connect b 3
+    say a 'begin; insert into a values (50)'
+    send b 'alter table p attach partition a for values from (0) to (10)'
+    say a commit
+    expect b 23514
+    say a 'delete from a; begin; insert into p values (5)'
+    send b 'create table b partition of p for values from (0) to (10)'
+    say a commit
+    expect b 23514
+    say b 'delete from p; alter table p attach partition a for values from (0) to (10)'
+    say a 'insert into rest values (5)' 23514
+    say a 'insert into p values (5); begin; insert into uses values (5)'
+    send b 'alter table p detach partition a'
+    say a commit
+    expect b 23503
+}
