@@ -314,12 +314,25 @@ status partition_find_hash(const struct partition_order *o, uint64_t hash, uint3
 {
     ASSERT(o->of->strategy == PARTITION_HASH);
     *oid = 0;
-    for (size_t at = 0, next; *oid == 0 && at < o->of->entry_count; at = MAX(next, at + 1)) {
+    if (o->of->entry_count >
+        0) { /* usually there is one modulus, and a partition for each remainder */
+        struct bound_value entry[BOUND_ENTRY_VALUES_MAX];
+        size_t             guess = hash % o->of->entry_count;
+
+        TRY_RETURN(partition_entry(o, guess, entry));
+        if (hash % (uint64_t)entry[0].value.i == (uint64_t)entry[1].value.i) {
+            *oid = o->of->entry_oids[guess];
+            return STATUS_OK;
+        }
+    }
+    for (size_t at = 0, next; at < o->of->entry_count; at = MAX(next, at + 1)) {
         struct bound_value key[BOUND_ENTRY_VALUES_MAX];
 
         TRY_RETURN(partition_entry(o, at, key));
         key[1].value.i = (int64_t)(hash % (uint64_t)key[0].value.i);
         TRY_RETURN(find_entry(o, key, oid));
+        if (*oid != 0)
+            break;
         TRY_RETURN(partition_search(o, key, 1, true, &next));
     }
     return STATUS_OK;

@@ -27,7 +27,8 @@ struct members {
     struct prune_input      input;
     struct path_keys        order;
     struct pruner          *pruner;    /* of the named table */
-    struct umap             relatives; /* by OID */
+    struct relative        *first;     /* most runs reach no other, and need no map */
+    struct umap             relatives; /* the others, by OID */
     struct member          *given, **given_tail;
     uint32_t               *heirs; /* of inheritance: the named table and all below it */
     size_t                  heir_count;
@@ -64,8 +65,9 @@ struct member_planner *member_planner_new(struct sql_context *c, struct arena *a
     memset(m, 0, unused); /* the other relations are most of its size */
     memset((char *)m + rest, 0, sizeof *m - rest);
     m->plan = (struct plan){.subplan_count = plan->subplan_count, .subplans = plan->subplans};
-    m->p = (struct planner){
-        .c = c, .a = a, .plan = &m->plan, .level = &m->level, .secret_depth = n->is_secret};
+    m->p = (struct planner){.c = c, .a = a, .plan = &m->plan, .level = &m->level};
+    /* If the node's own filter hides rows, the members' counts include those. */
+    m->p.secret_depth = n->is_secret || (n->hides_rows && n->filter != NULL);
     m->query = n->query;
     m->table = n->family.table;
     m->level.p = &m->p;
@@ -236,7 +238,9 @@ static enum table_hold hold_of(const struct members *m)
 static status relative_of(struct members *m, uint32_t oid, struct relative **out)
 {
     const struct planner    *p = &m->planner->p;
-    struct relative         *r = umap_get(&m->relatives, oid);
+    struct relative         *r = m->first != NULL && m->first->member.desc->oid == oid
+                                     ? m->first
+                                     : umap_get(&m->relatives, oid);
     const struct table_desc *t = m->input.named;
 
     if (r == NULL) {
@@ -249,7 +253,10 @@ static status relative_of(struct members *m, uint32_t oid, struct relative **out
             TRY_RETURN(pruner_new(&m->input, t, &r->pruner));
         else if (!t->hierarchy.is_partition)
             TRY_RETURN(prune_checks_new(m->pruner, t, r->columns, &r->checks));
-        umap_put(&m->relatives, oid, r);
+        if (m->first == NULL)
+            m->first = r;
+        else
+            umap_put(&m->relatives, oid, r);
     }
     *out = r;
     return STATUS_OK;

@@ -968,7 +968,7 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
     m.wants_order = true;
     if (has_lanes(r, ix) && !index_is_inverted(ix->desc))
         add_forward_path(lv, r, ix, &m, out);
-    if (m.has_in) /* it gives no order, and a long list is costly to copy */
+    if (m.has_in || lv->wanted.count == 0) /* a list gives no order, and is costly to copy */
         return;
     n = scan_node(lv, r, ix, &m, &r->quals, true);
     if (order_helps(lv, n))

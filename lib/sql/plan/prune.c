@@ -318,6 +318,11 @@ static status compute(const struct run *r, struct step *s, datum *value, enum va
     status               st;
 
     *state = VALUE_UNKNOWN;
+    if (s->value->kind == EXPR_PARAM && (size_t)s->value->param.number <= ec->param_count) {
+        *value = ec->params[s->value->param.number - 1];
+        *state = ec->param_nulls[s->value->param.number - 1] ? VALUE_NULL : VALUE_KNOWN;
+        return STATUS_OK;
+    }
     if (!is_computable(ec, s->value))
         return STATUS_OK;
     if (s->compiled == NULL)
@@ -677,14 +682,45 @@ static status run_steps(const struct run *r, struct steps *l, const struct limit
     return sql_turn(r->p->in->ec->c);
 }
 
+/* The usual case needs one search: the conditions give the whole key. *oid stays 0 if they do not, or
+ * if no partition has that key. */
+static status choose_by_key(const struct run *r, struct limit *limits, uint32_t *oid)
+{
+    static const bool    no_nulls[INDEX_KEY_PARTS_MAX];
+    const struct pruner *p = r->p;
+    datum                values[INDEX_KEY_PARTS_MAX];
+    uint64_t             hash = 0;
+    bool                 is_key;
+
+    TRY_RETURN(run_plain(r, &r->p->steps, limits, &is_key));
+    for (size_t i = 0; i < p->part_count; i++) {
+        is_key &= limits[i].is_point;
+        values[i] = limits[i].low;
+    }
+    if (!is_key)
+        return STATUS_OK;
+    if (p->order.of->strategy != PARTITION_HASH)
+        return partition_find(&p->order, values, no_nulls, oid);
+    for (size_t i = 0; i < p->part_count; i++)
+        hash = partition_hash_add(hash, type_by_oid(p->order.of->parts[i].type), values[i]);
+    return partition_find_hash(&p->order, hash, oid);
+}
+
 status pruner_choose(struct pruner *p, struct arena *a, const uint32_t **oids, size_t *count)
 {
     const struct partitioning *of = p->order.of;
     const struct run           r = {.p = p, .a = a, .words = of->entry_count / 64 + 1};
-    uint64_t                  *set = ARENA_ARRAY(a, uint64_t, r.words);
-    uint32_t                  *chosen = NULL;
-    size_t                     capacity = 0;
+    struct limit              *limits = ARENA_ARRAY(a, struct limit, p->part_count);
+    uint32_t                  *chosen = ARENA_NEW(a, uint32_t);
+    size_t                     capacity = 1;
+    uint64_t                  *set;
 
+    TRY_RETURN(choose_by_key(&r, limits, chosen));
+    *oids = chosen;
+    *count = 1;
+    if (*chosen != 0)
+        return STATUS_OK;
+    set = ARENA_ARRAY(a, uint64_t, r.words);
     TRY_RETURN(run_steps(&r, &p->steps, ARENA_ARRAY(a, struct limit, p->part_count), set));
     *count = 0;
     for (size_t word = 0; word < r.words; word++) {

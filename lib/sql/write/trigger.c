@@ -440,6 +440,7 @@ status trigger_capture(struct write_target *t, unsigned event, const struct tabl
 {
     struct trigger_event e = {.event = event, .group = group_for(t, event)};
 
+    arena_reset(t->session->packed);
     TRY_RETURN(keep_rows(t, old, row, &e));
     return arena_check(t->session->a);
 }
