@@ -198,15 +198,20 @@ enum session_event session_send(struct session *s)
  * synchronisation. */
 static bool take_results(struct session *s)
 {
+    bool was_null = false;
+
     while (!PQisBusy(s->conn)) {
         PGresult      *r = PQgetResult(s->conn);
         ExecStatusType kind;
 
         if (r == NULL) {
-            if (PQpipelineStatus(s->conn) == PQ_PIPELINE_OFF)
+            /* One NULL stands between two statements of a pipeline. An empty one gives NULL for ever. */
+            if (was_null || PQpipelineStatus(s->conn) == PQ_PIPELINE_OFF)
                 return true;
-            continue; /* between two statements of a pipeline */
+            was_null = true;
+            continue;
         }
+        was_null = false;
         kind = PQresultStatus(r);
         if (kind == PGRES_TUPLES_OK) {
             rows_clear(s);

@@ -437,6 +437,16 @@ PY
     [ "$(jq -r .end <<<"$output")" = complete ]
 }
 
+@test "a run ends although the node crashes while its connections are idle" {
+    node
+    linera-bench init kv --keys 100
+    run_in_background kv --duration 2s --rate 1 --on-error continue
+    stop_node KILL
+    timeout 20 tail -f --pid="$BENCH_PID" /dev/null || kill -KILL "$BENCH_PID"
+    end_of_background
+    [ "$BENCH_EXIT" -lt 128 ]
+}
+
 @test "an error of a statement ends the run, or is counted by SQLSTATE" {
     node
     linera-bench init kv --keys 100
