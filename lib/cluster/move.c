@@ -34,17 +34,28 @@ static void tell(struct placement *p, uint64_t range_id, const struct allocator_
     metric_add(&p->metrics.lease_moves, d->move.lease);
 }
 
+/* Node 0 stands for none: a replica is then added or removed. */
+static const char *describe(struct arena *a, const struct allocator_decision *d)
+{
+    unsigned long long from = d->from, to = d->to;
+    const char        *what = d->move.replica ? "replica" : "lease";
+    const char        *also = d->move.replica && d->move.lease ? ", and the lease" : "";
+
+    if (from == 0)
+        return arena_printf(a, "new %s at node %llu%s: %s", what, to, also, d->reason);
+    if (to == 0)
+        return arena_printf(a, "%s removed from node %llu: %s", what, from, d->reason);
+    return arena_printf(a, "%s from node %llu to node %llu%s: %s", what, from, to, also, d->reason);
+}
+
 /* The note changes first, because it travels ahead of the lease. */
 status move_range(struct placement *p, struct note *n, const struct allocator_decision *d)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
     uint64_t    now_us = env_mono_us(p->env), moves = n->moves, moved_us = n->moved_us;
     const char *last = n->last != NULL ? arena_strdup(a, n->last) : NULL;
-    const char *text = arena_printf(
-        a, "%s from node %llu to node %llu%s: %s", d->move.replica ? "replica" : "lease",
-        (unsigned long long)d->from, (unsigned long long)d->to,
-        d->move.replica && d->move.lease ? ", and the lease" : "", d->reason);
-    status st;
+    const char *text = describe(a, d);
+    status      st;
 
     if (d->move.motive >= MOTIVE_CLIENTS && d->move.motive != MOTIVE_COUNT) {
         n->moves = now_us - moved_us > CALM_WINDOWS * p->settings.window_us ? 1 : moves + 1;
