@@ -2431,7 +2431,8 @@ paths:
   /api/v1/throughput:
     get:
       summary: "Statements and their latency at each node, for up to a day."
-      description: "Each node keeps its own figures in memory, and loses them when it stops. For superusers and members of pg_monitor."
+      description: "Each node keeps its figures in memory. Two others keep a copy, which stands in while the node does not answer. For superusers and
+        members of pg_monitor."
       parameters:
         -
           name: window
@@ -2967,6 +2968,9 @@ components:
         start_key: {type: [string, "null"], description: "Its first key; null from the beginning."}
         end_key: {type: [string, "null"], description: "The first key behind it; null to the end."}
         table: {type: [string, "null"], description: "What its first key belongs to."}
+        tables: {type: [string, "null"], description: "The first few tables that have keys in it, with commas."}
+        start_values: {type: [string, "null"], description: "Such as id = 7. For superusers, if the first key gives its values back."}
+        end_values: {type: [string, "null"], description: "The same for the key behind it."}
         generation: {type: integer, description: "Grows with every change of its bounds and replicas."}
         quorum: {type: boolean, description: Whether enough of its replicas live to serve it.}
         leaseholder: {type: [integer, "null"], description: "The node that serves it."}
@@ -3150,7 +3154,7 @@ components:
             type: object
             properties:
               node: {type: integer}
-              answered: {type: boolean}
+              answered: {type: boolean, description: "If not, the figures are a copy, and lack the last seconds."}
               statements: {$ref: "#/components/schemas/Steps"}
               errors: {$ref: "#/components/schemas/Steps"}
               p50_us: {$ref: "#/components/schemas/Steps"}

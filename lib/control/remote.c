@@ -22,11 +22,15 @@ static status malformed(void)
 static status tell_samples(const struct control_plane *p, const slots_message *m, struct arena *a,
                            answer_message *out)
 {
+    bool                     is_own = m->owner_id == 0 || m->owner_id == cluster_self(p->cluster);
+    const struct throughput *t =
+        is_own ? p->throughput : throughput_find_copy(p->throughput, m->owner_id);
+
     if (m->count > THROUGHPUT_COARSE_SLOTS)
         return malformed();
     out->samples = ARENA_ARRAY(a, sample_message *, m->count + 1);
-    for (uint32_t i = 0; i < m->count; i++) {
-        const struct throughput_sample *s = throughput_at(p->throughput, m->step_us, m->first + i);
+    for (uint32_t i = 0; t != NULL && i < m->count; i++) {
+        const struct throughput_sample *s = throughput_at(t, m->step_us, m->first + i);
         sample_message                 *to;
 
         if (s == NULL)
@@ -120,6 +124,7 @@ status remote_throughput(struct control_plane *p, uint64_t node_id,
     wanted.step_us = slots->step_us;
     wanted.first = slots->first;
     wanted.count = slots->count;
+    wanted.owner_id = slots->owner_id;
     m.what_case = LINERA__REMOTE__REQUEST__WHAT_SLOTS;
     m.slots = &wanted;
     TRY_RETURN(ask(p, node_id, &m, a, &message));

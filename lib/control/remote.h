@@ -16,7 +16,8 @@ void MAY_YIELD remote_stop(struct control_plane *p);
 
 struct remote_slots {
     uint64_t step_us, first;
-    uint32_t count; /* at most THROUGHPUT_COARSE_SLOTS */
+    uint32_t count;    /* at most THROUGHPUT_COARSE_SLOTS */
+    uint64_t owner_id; /* whose samples; 0: those of the node that is asked */
 };
 
 /* Fill out[i] for the slot `first + i`. The other items stay as they are. */

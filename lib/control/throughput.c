@@ -1,5 +1,6 @@
 #include "control/throughput.h"
 
+#include "base/assert.h"
 #include "base/metrics.h"
 #include "sql/session/session.h"
 
@@ -18,6 +19,9 @@ struct ring {
 };
 
 struct throughput {
+    struct heap             *heap;
+    uint64_t                 node_id;                   /* of a copy */
+    struct throughput       *copies[THROUGHPUT_COPIES]; /* owned; they have no copies themselves */
     struct ring              rings[2];
     struct throughput_sample fine[THROUGHPUT_FINE_SLOTS + SPARE_SLOTS];
     struct throughput_sample coarse[THROUGHPUT_COARSE_SLOTS + SPARE_SLOTS];
@@ -27,6 +31,7 @@ struct throughput *throughput_new(struct heap *heap)
 {
     struct throughput *t = heap_must_alloc(heap, 1, sizeof *t);
 
+    t->heap = heap;
     t->rings[0] = (struct ring){THROUGHPUT_FINE_US, ARRAY_LEN(t->fine), .samples = t->fine};
     t->rings[1] = (struct ring){THROUGHPUT_COARSE_US, ARRAY_LEN(t->coarse), .samples = t->coarse};
     return t;
@@ -34,6 +39,8 @@ struct throughput *throughput_new(struct heap *heap)
 
 void throughput_free(struct throughput *t)
 {
+    for (size_t i = 0; t != NULL && i < THROUGHPUT_COPIES; i++)
+        heap_free(t->copies[i]);
     heap_free(t);
 }
 
@@ -96,5 +103,33 @@ const struct throughput_sample *throughput_at(const struct throughput *t, uint64
     for (const struct ring *r = t->rings; r < t->rings + ARRAY_LEN(t->rings); r++)
         if (r->step_us == step_us && slot != 0 && r->samples[slot % r->count].slot == slot)
             return &r->samples[slot % r->count];
+    return NULL;
+}
+
+/* ---- copies ---- */
+
+void throughput_fill(struct throughput *t, uint64_t step_us, const struct throughput_sample *s)
+{
+    for (struct ring *r = t->rings; r < t->rings + ARRAY_LEN(t->rings); r++)
+        if (r->step_us == step_us && r->samples[s->slot % r->count].slot < s->slot)
+            r->samples[s->slot % r->count] = *s;
+}
+
+struct throughput *throughput_keep_copy(struct throughput *t, size_t at, uint64_t node_id)
+{
+    ASSERT(at < THROUGHPUT_COPIES);
+    if (t->copies[at] == NULL || t->copies[at]->node_id != node_id) {
+        heap_free(t->copies[at]);
+        t->copies[at] = throughput_new(t->heap);
+        t->copies[at]->node_id = node_id;
+    }
+    return t->copies[at];
+}
+
+const struct throughput *throughput_find_copy(const struct throughput *t, uint64_t node_id)
+{
+    for (size_t i = 0; i < THROUGHPUT_COPIES; i++)
+        if (t->copies[i] != NULL && t->copies[i]->node_id == node_id)
+            return t->copies[i];
     return NULL;
 }

@@ -16,6 +16,7 @@ enum {
     THROUGHPUT_FINE_SLOTS = 300,
     THROUGHPUT_COARSE_US = 60 * 1000 * 1000,
     THROUGHPUT_COARSE_SLOTS = 24 * 60,
+    THROUGHPUT_COPIES = 2, /* of other nodes' samples (copier.h) */
 };
 
 /* Of the statements that have ended in one slot. The quantiles are 0 if there was none. */
@@ -33,5 +34,13 @@ void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_co
 /* Valid until the next note. NULL: the node has no such step, or does not know that slot. */
 const struct throughput_sample *throughput_at(const struct throughput *t, uint64_t step_us,
                                               uint64_t slot);
+
+/* Add a sample that another node has kept. It replaces none of the same slot or of a later one. */
+void throughput_fill(struct throughput *t, uint64_t step_us, const struct throughput_sample *s);
+
+/* Copy number `at`, which `t` owns. It is empty if it was another node's before; that one is freed. */
+struct throughput       *throughput_keep_copy(struct throughput *t, size_t at, uint64_t node_id);
+/* NULL: `t` keeps no copy for that node. */
+const struct throughput *throughput_find_copy(const struct throughput *t, uint64_t node_id);
 
 #endif

@@ -17,6 +17,7 @@
 #include "control/faults.h"
 #include "control/plane.h"
 #include "control/refusals.h"
+#include "control/copier.h"
 #include "control/remote.h"
 #include "control/survey.h"
 #include "control/spreader.h"
@@ -552,6 +553,8 @@ static status start_control(struct node *n)
     n->control.placement = n->placement;
     survey_start(&n->control);
     TRY_RETURN(start_http(n));
+    if (n->http != NULL && !is_in_memory(n))
+        TRY_RETURN(copier_start(&n->control, &n->copier));
     login_set_audit(n->login, n->audit);
     return STATUS_OK;
 }
@@ -895,6 +898,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     end_sql_requests(n, deadline_us);
     shipper_stop(n->shipper, deadline_us);
     http_server_stop(n->http);
+    copier_stop(n->copier);
     remote_stop(&n->control);
     survey_stop(&n->control);
     spreader_stop(n->spreader);

@@ -62,6 +62,7 @@ struct node {
     struct crash_record  last_life; /* of the process before this one */
     struct catalog      *catalog;
     struct spreader     *spreader; /* NULL in memory */
+    struct copier       *copier;   /* NULL in memory, and without a control plane */
     struct sql_server   *sql;
     struct backups      *backups;
     struct shipper      *shipper; /* NULL: the node is alone */

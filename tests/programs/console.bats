@@ -150,6 +150,44 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
     [[ $output == *'SQL login by password'* && $output == *pg_sleep* && $output == *'rejects connection'* && $output != *marked* ]]
 }
 
+@test "a range names its tables, and gives the values of its bounds to superusers only" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT PGDATABASE=defaultdb
+    q "create user alice password 'alice-secret' in role pg_monitor; create table t (k int primary key); create table u (k int primary key)"
+    linera-admin range split t 4711
+    api ranges | jq -e '.ranges | .[0].end_values == "k = 4711" and .[1].start_values == "k = 4711" and
+                                  .[1].tables == "defaultdb.public.t, defaultdb.public.u"'
+    api ranges -u alice:alice-secret | jq -e '.ranges | length == 2 and all(.start_values == null and .end_values == null)'
+    api ranges/1/split --json "$(api ranges | jq '{key: .ranges[1].start_key[:-2]}')" | jq -e '.range' # half a value
+    api ranges | jq -e '.ranges | length == 3 and .[1].start_values == null'
+}
+
+@test "other nodes stand in for the throughput of a silent node, and give it back after its restart" {
+    local end=$((SECONDS + 90))
+    export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    eval "$(linera-cluster start 3>&-)"
+    LINERA_HTTP=${LINERA_HTTP%%,*}
+    has_errors() { api throughput | jq -e ".nodes[1] | .answered == $1 and (.errors | add) >= 1" >/dev/null; }
+    until has_errors true; do
+        run linera-cluster sql 2 -- -c 'select 1 / (random() * 0)::int'
+        ((SECONDS < end))
+        sleep 0.2
+    done
+    until linera-cluster pause 2 && has_errors false; do # a frozen node can go on if the copy is not made yet
+        linera-cluster resume 2
+        ((SECONDS < end))
+        sleep 1
+    done
+    linera-cluster kill 2
+    linera-cluster restart 2 3>&-
+    until has_errors true; do
+        ((SECONDS < end))
+        sleep 0.2
+    done
+    run -0 linera-admin events
+    [[ $output == *'new replica at node 2'* && $output != *'node 0'* ]]
+}
+
 @test "the throughput counts statements and errors, with a value for each step" {
     one_node
     counted() { api throughput | jq -e '.nodes[0] | (.errors | add) >= 1 and (.statements | add) >= 1 and (.p99_us | max) > 0' >/dev/null; }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "console/files.h"
+#include "control/copier.h"
 #include "control/guard.h"
 #include "control/remote.h"
 #include "control/state.h"
@@ -106,22 +107,36 @@ status serve_console_logout(struct call *c)
 struct question {
     struct control_plane      *plane;
     const struct remote_slots *slots;
-    const struct cluster_node *node;
+    const struct cluster_node *node, *neighbours[THROUGHPUT_COPIES];
+    size_t                     neighbour_count;
     struct throughput_sample  *samples;
     bool                       is_answered;
 };
 
+static bool ask_node(const struct question *q, const struct cluster_node *asked)
+{
+    struct remote_slots slots = *q->slots;
+    status              st;
+    bool                is_answered;
+
+    if (!asked->live)
+        return false;
+    slots.owner_id = q->node->id;
+    st = remote_throughput(q->plane, asked->id, &slots, q->samples);
+    is_answered = st_ok(st);
+    st_clear(st);
+    return is_answered;
+}
+
+/* Both neighbours are asked for a silent node: one of them may have restarted since. */
 static void ask(struct env *env, void *arg)
 {
     struct question *q = arg;
-    status           st;
 
     (void)env;
-    if (!q->node->live)
-        return;
-    st = remote_throughput(q->plane, q->node->id, q->slots, q->samples);
-    q->is_answered = st_ok(st);
-    st_clear(st);
+    q->is_answered = ask_node(q, q->node);
+    for (size_t i = 0; !q->is_answered && i < q->neighbour_count; i++)
+        (void)ask_node(q, q->neighbours[i]);
 }
 
 /* As text: a day of one node would be 5,760 items of cJSON. */
@@ -178,11 +193,17 @@ status serve_throughput(struct call *c)
     struct question     *all = ARENA_ARRAY(c->arena, struct question, node_count + 1);
     cJSON               *list;
 
-    for (size_t i = 0; i < node_count; i++)
-        if (nodes[i].state < NODE_LOST)
-            all[count++] = (struct question){
-                c->plane, &slots, &nodes[i],
-                .samples = ARENA_ARRAY(c->arena, struct throughput_sample, slots.count)};
+    for (size_t i = 0; i < node_count; i++) {
+        struct question *q = &all[count];
+
+        if (nodes[i].state >= NODE_LOST)
+            continue;
+        *q = (struct question){c->plane, &slots, &nodes[i],
+                               .samples =
+                                   ARENA_ARRAY(c->arena, struct throughput_sample, slots.count)};
+        q->neighbour_count = copier_find_neighbours(nodes, node_count, i, q->neighbours);
+        count++;
+    }
     if (count > 0)
         fan_out(c->plane->env, "throughput", ask, all, count, sizeof *all);
     http_add_time(c->answer, "start", slots.first * slots.step_us);

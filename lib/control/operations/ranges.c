@@ -52,6 +52,17 @@ static const char *print_bound(const struct call *c, slice key)
     return arena_printf(c->arena, "%s/...", key_print(c->arena, key_group(key)));
 }
 
+/* NULL: the key gives no values back, or the caller may not see them. */
+static const char *print_values(const struct call *c, const struct tables *t, slice key)
+{
+    const char *text;
+
+    if (!c->is_admin || key.size == 0)
+        return NULL;
+    text = tables_print_key(t, c->plane->env, c->arena, key);
+    return strcmp(text, key_print(c->arena, key)) != 0 ? text : NULL;
+}
+
 static cJSON *describe_range(const struct call *c, const struct tables *t,
                              const struct range_state *r)
 {
@@ -62,6 +73,9 @@ static cJSON *describe_range(const struct call *c, const struct tables *t,
     http_add_text(o, "start_key", print_bound(c, d->start));
     http_add_text(o, "end_key", print_bound(c, d->end));
     http_add_text(o, "table", tables_name_at(t, c->arena, d->start));
+    http_add_text(o, "tables", tables_names_in(t, c->arena, d->start, d->end));
+    http_add_text(o, "start_values", print_values(c, t, d->start));
+    http_add_text(o, "end_values", print_values(c, t, d->end));
     http_add_number(o, "generation", d->generation);
     http_add_number(o, "leaseholder", r->leaseholder > 0 ? r->leaseholder : HTTP_UNKNOWN);
     cJSON_AddBoolToObject(o, "quorum", state_has_quorum(c->plane->cluster, d));

@@ -3,7 +3,8 @@
 #include <stdio.h>
 
 #include "base/metrics.h"
-#include "control/throughput.h"
+#include "cluster/membership.h"
+#include "control/copier.h"
 #include "login/login_internal.h"
 #include "sql/session/session.h"
 #include "tests/common/control_world.h"
@@ -212,6 +213,39 @@ static void keeps_a_day(void **state)
     throughput_free(t);
 }
 
+static void fills_only_gaps(void **state)
+{
+    struct throughput *t = throughput_new(NULL), *copy = throughput_keep_copy(t, 1, 7);
+
+    (void)state;
+    throughput_fill(copy, FINE, &(struct throughput_sample){1000, .statements = 1});
+    for (uint64_t slot = 0; slot <= 1000; slot++)
+        throughput_fill(copy, FINE, &(struct throughput_sample){slot, .statements = 2});
+    assert_int_equal(throughput_at(throughput_find_copy(t, 7), FINE, 1000)->statements, 1);
+    assert_int_equal(throughput_at(copy, FINE, 999)->statements, 2);
+    assert_null(throughput_at(copy, COARSE, 1000));
+    assert_null(throughput_at(t, FINE, 1000));
+    assert_ptr_equal(throughput_keep_copy(t, 1, 7), copy);
+    assert_null(throughput_at(throughput_keep_copy(t, 1, 8), FINE, 1000));
+    assert_null(throughput_find_copy(t, 7));
+    throughput_free(t);
+}
+
+static void neighbours_are_members(void **state)
+{
+    const struct cluster_node nodes[] = {
+        {.id = 1}, {.id = 2, .state = NODE_LOST}, {.id = 3}, {.id = 4}, {.id = 5}};
+    const struct cluster_node *found[THROUGHPUT_COPIES];
+
+    (void)state;
+    assert_int_equal(copier_find_neighbours(nodes, 5, 0, found), 2);
+    assert_int_equal(found[0]->id, 3);
+    assert_int_equal(found[1]->id, 5);
+    assert_int_equal(copier_find_neighbours(nodes, 3, 2, found), 1);
+    assert_int_equal(found[0]->id, 1);
+    assert_int_equal(copier_find_neighbours(nodes, 2, 0, found), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +254,8 @@ int main(void)
         T("a node remembers a token for an hour, however often it is used", only_an_hour),
         T("a link ends after 15 minutes, and a session after 12 hours", passes_end),
         T("the throughput of a day is kept, through stalls and jumps of the clock", keeps_a_day),
+        T("a copied sample replaces no newer one, and a copy belongs to one node", fills_only_gaps),
+        T("a node's neighbours are the members before and after it", neighbours_are_members),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,23 @@
+/* lib/control/copier.h: keeps a node's day of throughput alive while the node is down.
+ *
+ * The members of the cluster form a ring, in order of id. Each node copies the samples of its two
+ * *neighbours* there. After a start it also takes its own samples back from them. */
+#ifndef LINERA_CONTROL_COPIER_H
+#define LINERA_CONTROL_COPIER_H
+
+#include "control/plane.h"
+#include "control/throughput.h"
+
+struct cluster_node;
+struct copier;
+
+/* `p` must have its cluster, and outlive the copier. On error *out is untouched. */
+status         copier_start(struct control_plane *p, struct copier **out) MUST_CHECK;
+/* Accepts NULL. */
+void MAY_YIELD copier_stop(struct copier *c);
+
+/* The neighbours of nodes[at], live or not; returns how many it has. `nodes` is in order of id. */
+size_t copier_find_neighbours(const struct cluster_node *nodes, size_t count, size_t at,
+                              const struct cluster_node *out[THROUGHPUT_COPIES]);
+
+#endif
