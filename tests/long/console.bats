@@ -34,14 +34,22 @@ setup() {
 # shellcheck disable=SC2086 # each word is a scene
 drive() { node "$BROWSER/drive.js" ${SCENES:-$*} 2>&1 3>&- | sed 's/^/# /' >&3; [ "${PIPESTATUS[0]}" -eq 0 ]; }
 
-@test "each page is readable in both themes and on a phone, shows what its reader may see, and takes foreign text as text" {
-    drive pages details sql rights markup origin large
+@test "each page is readable in both themes and on a phone" {
+    drive pages details large
+}
+
+@test "the SQL box and the keyboard work; a page shows what its reader may see, and takes foreign text as text" {
+    drive sql editor keyboard rights markup origin
 }
 
 @test "the map's buttons cut a region and kill a node, and each page works meanwhile" {
     drive chaos
 }
 
-@test "the first page names a blocker, a hot key, a slow disk, a full disk, a dead node and a lost quorum" {
-    drive blocker hot-key slow-disk full-disk lost-nodes
+@test "the first page names a blocker, a hot key, a slow disk and a full disk" {
+    drive blocker hot-key slow-disk full-disk
+}
+
+@test "the first page names a dead node and a lost quorum, and claims no health when its own node is gone" {
+    drive lost-nodes own-node
 }

@@ -23,6 +23,14 @@ export const isAdmin = () => state.caller?.rights === 'admin';
 export const hasToken = () => sessionStorage.getItem(TOKEN) !== null;
 export const keepToken = token => (token === null ? sessionStorage.removeItem(TOKEN) : sessionStorage.setItem(TOKEN, token));
 
+// The node's own words advise a way around the login, which a reader of the console does not need.
+const noQuorum = () => new Problem({status: 503, detail: 'this needs a quorum', hint: 'The overview says how to get it back.'});
+
+// For a read that would wait for seconds, and then fail.
+export function needQuorum() {
+    if (state.caller?.remembered) throw noQuorum();
+}
+
 export async function call(method, path, {body, signal, authorization} = {}) {
     const headers = {'X-Requested-With': 'console'},
         token = sessionStorage.getItem(TOKEN);
@@ -37,6 +45,7 @@ export async function call(method, path, {body, signal, authorization} = {}) {
         throw new Problem({status: 0, detail: 'the node does not answer'});
     }
     if (reply.ok) return document;
+    if (reply.status === 503) needQuorum();
     const problem = new Problem({detail: reply.statusText, ...document, status: reply.status});
 
     if (reply.status === 401 && authorization === undefined && token === sessionStorage.getItem(TOKEN)) state.onRefused(problem);

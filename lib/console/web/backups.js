@@ -1,8 +1,10 @@
 // What the cluster remembers of its backups, and when the next ones are due.
+import {needQuorum} from './api.js';
 import {h} from './dom.js';
 import * as format from './format.js';
 import {badge, card, code, empty, heading, live, table} from './ui.js';
 
+const withAge = when => (when ? [format.time(when, false), h('small', format.ago(when))] : 'never');
 const problem = row => row.problem && h('small.failed', format.sentence(row.problem));
 
 function drawPlaces({places}) {
@@ -11,8 +13,8 @@ function drawPlaces({places}) {
         'Last backups',
         [
             ['Place', place => [code(place.url), h('small', place.scope), problem(place)], 'wide'],
-            ['Last backup', place => format.time(place.last_time, false)],
-            ['Restore tried', place => (place.proven_time ? format.time(place.proven_time, false) : 'never'), 'minor'],
+            ['Last backup', place => withAge(place.last_time)],
+            ['Restore tried', place => withAge(place.proven_time), 'minor'],
             [
                 'Archive',
                 place => [place.archive ?? 'none', place.archive_lag_us !== null && h('small', `${format.roughly(place.archive_lag_us)} behind`)],
@@ -32,7 +34,7 @@ function drawSchedules({schedules}) {
             ['Schedule', schedule => [h('b', schedule.name), code(schedule.url), problem(schedule)], 'wide'],
             ['State', schedule => badge(schedule.state, {failing: 'bad', paused: 'warning', running: 'good'}[schedule.state])],
             ['Every', schedule => format.duration(schedule.every_us), 'minor'],
-            ['Last success', schedule => format.time(schedule.last_success, false), 'minor'],
+            ['Last success', schedule => withAge(schedule.last_success), 'minor'],
             ['Next', schedule => format.time(schedule.next, false), 'minor'],
         ],
         schedules,
@@ -46,12 +48,12 @@ export function backups(page) {
         card(
             'Last backups',
             'An archive also saves the changes between backups, so that any moment can be restored.',
-            live(page, ask => ask('backups/status'), drawPlaces, 5000),
+            live(page, ask => needQuorum() ?? ask('backups/status'), drawPlaces, 5000),
         ),
         card(
             'Schedules',
             null,
-            live(page, ask => ask('backup-schedules'), drawSchedules, 5000),
+            live(page, ask => needQuorum() ?? ask('backup-schedules'), drawSchedules, 5000),
         ),
     ];
 }

@@ -5,13 +5,14 @@ import uPlot from './uplot.js';
 
 const HEIGHT = 190;
 const MARGIN = {top: 10, right: 30, bottom: 28, left: 58};
+const TIME_STEPS = [10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200]; // seconds between two labels
 
 // A scale maps a value to its height and back, and chooses the heights of the grid's lines. The first and the last are the axis' ends.
 export const LINEAR = {
     height: value => value,
     value: height => height,
     grid(heights) {
-        const most = Math.max(1, ...heights);
+        const most = Math.max(1.8, ...heights); // an idle cluster gets the grid 0, 1, 2
         const unit = 10 ** Math.floor(Math.log10(most));
         const top = unit * [1.2, 1.6, 2, 3, 4, 6, 8, 10, 12].find(factor => factor * unit >= 1.05 * most);
 
@@ -36,6 +37,9 @@ const clock = (seconds, hasSeconds) => format.time(1000 * seconds, hasSeconds).r
 // The places of values between two gaps: no line shows them.
 const loneValues = column => [...column.keys()].filter(i => column[i] !== null && column[i - 1] == null && column[i + 1] == null);
 
+// A line of failures would otherwise paint the axis red where there are none.
+const withoutZeros = column => column.map((value, i) => (value || column[i - 1] || column[i + 1] ? value : null));
+
 // Both painters draw [times, ...columns of heights] over the lines of a grid.
 function paintWithUPlot(place, lines, label, onCursor) {
     const colour = selector => getComputedStyle(place.parentNode.querySelector(selector)).color;
@@ -44,7 +48,8 @@ function paintWithUPlot(place, lines, label, onCursor) {
     const timeAxis = {
         ...axis,
         size: MARGIN.bottom,
-        space: 70,
+        space: 64,
+        incrs: TIME_STEPS,
         grid: {show: false},
         values: (self, ticks, i, space, step) => ticks.map(tick => clock(tick, step < 60)),
     };
@@ -104,8 +109,8 @@ function paintPlain(place, lines, label) {
     return {draw, destroy() {}};
 }
 
-// `lines` are {name, tone, isFilled}. `text` and `label` format a value for the legend and for the axis. The element's show() takes the
-// times in seconds and a column for each line; null is a gap.
+// `lines` are {name, tone, isFilled, isRare}. `text` and `label` format a value for the legend and for the axis. The element's show()
+// takes the times in seconds and a column for each line; null is a gap.
 export function chart(page, {name, lines, scale, text, label = text}) {
     const legend = h('div.legend');
     const place = h('div.plot', {'role': 'img', 'aria-label': name});
@@ -128,7 +133,9 @@ export function chart(page, {name, lines, scale, text, label = text}) {
 
     function draw() {
         if (data === null || place.clientWidth === 0) return;
-        const columns = data.slice(1).map(column => column.map(value => (value === null ? null : scale.height(value))));
+        const columns = data
+            .slice(1)
+            .map((column, i) => (lines[i].isRare ? withoutZeros(column) : column).map(value => (value === null ? null : scale.height(value))));
 
         drawLegend();
         painter ??= (uPlot ? paintWithUPlot : paintPlain)(place, lines, height => label(scale.value(height)), onCursor);

@@ -7,6 +7,25 @@ const EVENTS_KEPT = 5000,
     EVENTS_SHOWN = 200;
 const KINDS = {all: /./, nodes: /^(node|cluster)_/, ranges: /^(range|lease)_/, schema: /^(ddl|job|setting)$/};
 const TONES = {node_lost: 'bad', problem: 'bad', history_shrunk: 'warning', node_connected: 'good', range_repaired: 'good'};
+// What follows the name of the node or range. The node's own text is short, because its type stands beside it; a phone hides that.
+const SENTENCES = {
+    cluster_founded: () => 'has founded the cluster',
+    node_joined: address => `has joined, at ${address}`,
+    node_started: text => `has started ${text}`,
+    node_moved: text => `has moved ${text}`,
+    node_connected: () => 'answers',
+    node_lost: () => 'has stopped answering',
+    node_state: text => `is ${text}`,
+};
+
+function describe(event) {
+    const place = event.node && !event.type.endsWith('_moved') ? ` at node ${event.node}` : ''; // a move names its nodes
+    const subject = event.range ? `Range ${event.range}${place}` : event.node && `Node ${event.node}`;
+    const text = event.text || event.type.replaceAll('_', ' ');
+
+    if (!subject) return text;
+    return [h('b', subject), event.type in SENTENCES ? ` ${SENTENCES[event.type](event.text)}` : `: ${text}`];
+}
 
 function drawEvents(all) {
     if (all.length === 0) return empty('There is no such event.');
@@ -15,15 +34,7 @@ function drawEvents(all) {
         [
             ['Time', event => format.time(event.time)],
             ['Kind', event => badge(event.type.replaceAll('_', ' '), TONES[event.type]), 'minor'],
-            [
-                'What',
-                event => [
-                    h('b', [event.node && `Node ${event.node}`, event.range && `Range ${event.range}`].filter(Boolean).join(', ')),
-                    ' ',
-                    event.text || event.type.replaceAll('_', ' '),
-                ],
-                'wide',
-            ],
+            ['What', describe, 'wide'],
         ],
         all.slice(-EVENTS_SHOWN).reverse(),
         event => event.id,

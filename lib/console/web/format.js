@@ -1,11 +1,22 @@
 // Numbers and times for people. What is not known is a dash.
 
 const UNKNOWN = '–';
-const short = value => value.toLocaleString('en', value < 100 ? {maximumSignificantDigits: value < 1 ? 2 : 3} : {maximumFractionDigits: 0});
+
+// toLocaleString() makes a formatter at each call, which costs more than all the rest of a table's cell.
+const numbers = options => new Intl.NumberFormat('en', options).format;
+const dates = options => new Intl.DateTimeFormat('en-GB', options).format;
+const twoDigits = numbers({maximumSignificantDigits: 2}),
+    threeDigits = numbers({maximumSignificantDigits: 3}),
+    whole = numbers({maximumFractionDigits: 0});
+const toMinute = dates({hour: '2-digit', minute: '2-digit'}),
+    toSecond = dates({hour: '2-digit', minute: '2-digit', second: '2-digit'}),
+    day = dates({day: 'numeric', month: 'short'});
+
+const short = value => (value < 1 ? twoDigits : value < 100 ? threeDigits : whole)(value);
 
 export const number = value => (value == null ? UNKNOWN : short(value));
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
-export const compact = value => value.toLocaleString('en', {notation: 'compact', maximumSignificantDigits: 3});
+export const compact = numbers({notation: 'compact', maximumSignificantDigits: 3});
 
 function scaled(value, units) {
     if (value == null) return UNKNOWN;
@@ -47,12 +58,12 @@ export function roughly(us) {
 export function time(when, hasSeconds = true) {
     if (when == null) return UNKNOWN;
     const date = new Date(when);
-    const clock = date.toLocaleTimeString('en-GB', {hour: '2-digit', minute: '2-digit', second: hasSeconds ? '2-digit' : undefined});
+    const clock = (hasSeconds ? toSecond : toMinute)(date);
 
-    return date.toDateString() === new Date().toDateString()
-        ? clock
-        : `${date.toLocaleDateString('en-GB', {day: 'numeric', month: 'short'})}, ${clock}`;
+    return date.toDateString() === new Date().toDateString() ? clock : `${day(date)}, ${clock}`;
 }
+
+export const ago = when => `${roughly(1000 * Math.max(0, Date.now() - Date.parse(when)))} ago`;
 
 // The node's messages begin in lower case and have no full stop. One that has a command is left without it.
 export function sentence(text) {

@@ -1,4 +1,5 @@
 // Long work that outlives its client and its node.
+import {needQuorum} from './api.js';
 import {h} from './dom.js';
 import * as format from './format.js';
 import {action, badge, bar, code, empty, heading, live, table} from './ui.js';
@@ -18,6 +19,7 @@ function buttons(job) {
     const order = (label, done, consequence) =>
         action(label, {
             what: `${label} job ${job.id}`,
+            verb: `${label} the job`,
             path: `jobs/${job.id}/${label.toLowerCase()}`,
             done: `Job ${job.id} was ${done}.`,
             consequence,
@@ -68,7 +70,7 @@ export function jobs(page) {
         heading('Jobs', 'Schema changes, backups and other long work. If a node stops, another one continues its jobs.'),
         h(
             'div.card',
-            live(page, ask => ask('jobs'), drawJobs, 3000),
+            live(page, ask => needQuorum() ?? ask('jobs'), drawJobs, 3000),
         ),
     ];
 }

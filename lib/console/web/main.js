@@ -9,10 +9,10 @@ import {login} from './login.js';
 import {map} from './map.js';
 import {overview} from './overview.js';
 import {sessions} from './sessions.js';
-import {sql} from './sql.js';
+import {closeEditor, forgetDraft, sql} from './sql.js';
 import {statements} from './statements.js';
 import {traces} from './traces.js';
-import {empty, explain, heading, isMember, note, repeat} from './ui.js';
+import {empty, explain, heading, isMember, note, repeat, toast} from './ui.js';
 
 // A page is a function of {signal, id, restart} that returns its elements. The signal ends its requests. "#/traces/ID" gives it the id.
 const PAGES = [
@@ -44,13 +44,15 @@ function show(title, draw, id) {
     replace(main, draw({signal: visit.signal, id, restart: start}));
 }
 
+// A role without rights has only SQL in its menu. The address of another page still tells it what it lacks.
 function route() {
-    const [, name = '', id] = location.hash.split('/');
-    const [path, title, draw] = PAGES.find(([known]) => known === name) ?? PAGES[0];
+    const offered = state.caller.rights === 'role' ? PAGES.filter(([path]) => path === 'sql') : PAGES;
+    const [, name, id] = location.hash.split('/');
+    const [path, title, draw] = (name && PAGES.find(([known]) => known === name)) || offered[0];
 
     update(
         nav,
-        PAGES.map(([to, label]) => h('a', {'href': `#/${to}`, 'aria-current': to === path && 'page'}, label)),
+        offered.map(([to, label]) => h('a', {'href': `#/${to}`, 'aria-current': to === path && 'page'}, label)),
     );
     show(title, draw, /^[0-9a-f]+$/.test(id ?? '') ? id : null);
 }
@@ -87,6 +89,7 @@ function drawAccount() {
         h(
             'div.buttons',
             caller &&
+                caller.rights !== 'role' &&
                 h(
                     'button.small',
                     {
@@ -97,7 +100,7 @@ function drawAccount() {
                     state.isPaused ? 'Resume updates' : 'Pause updates',
                 ),
             h('button.small', {onclick: then(nextTheme)}, `Theme: ${theme()}`),
-            caller && hasToken() && h('button.small', {onclick: () => logOut().then(() => start())}, 'Log out'),
+            caller && hasToken() && h('button.small', {onclick: () => logOut().then(forgetDraft).then(start)}, 'Log out'),
         ),
     );
 }
@@ -117,7 +120,10 @@ function otherConsoles() {
 
 async function lookAround(signal) {
     try {
+        const hadOnlySql = state.caller.rights === 'role';
+
         state.caller = await get('console/session', {}, signal);
+        if (hadOnlySql !== (state.caller.rights === 'role')) route();
         if (state.caller.rights !== 'role') state.cluster = await get('cluster', {}, signal);
         update(
             banner,
@@ -138,6 +144,7 @@ async function lookAround(signal) {
 
 function forgetCaller() {
     watch.abort();
+    closeEditor();
     state.caller = state.cluster = null;
     replace(nav);
     replace(banner);
@@ -182,6 +189,8 @@ async function start() {
         if (problem.status !== 401) return waitForNode(problem);
         return hasToken() ? endSession(problem) : show('Log in', page => login(page, lastRefusal));
     }
+    if (lastRefusal !== null)
+        toast(`${format.sentence(lastRefusal.message)} You continue as ${state.caller.role ?? 'an operator, by your address'}.`);
     lastRefusal = null;
     state.onRefused = endSession;
     watch = new AbortController();

@@ -1,15 +1,15 @@
 // Nodes by region, with a square for each range. It asks for one page of ranges, however many the cluster has.
 import {state} from './api.js';
-import {h, update} from './dom.js';
+import {h, replace, update} from './dom.js';
 import * as format from './format.js';
-import {action, badge, card, code, empty, facts, heading, isMember, live, missing, nodeBadge, regionOf, table} from './ui.js';
+import {action, badge, card, code, dotted, empty, facts, heading, isMember, live, missing, nodeBadge, regionOf, table} from './ui.js';
 
 const RANGES_SHOWN = 120,
     MOVES_SHOWN = 6,
     CUT_MS = 30000,
     FRESH_MS = 5000;
 
-const nameOf = range => range.table ?? (range.start_key === null ? 'catalog and system' : range.start_key);
+const nameOf = range => [range.start_key === null && 'catalog and system', range.tables].filter(Boolean).join(', ') || range.start_key;
 
 // ---- what has changed while the page was open ----
 
@@ -85,6 +85,13 @@ const killButton = node =>
         ],
     });
 
+function describeNode(node, ranges) {
+    if (!node.live) return node.silence_ms === null ? 'Does not answer' : `Silent for ${format.roughly(1000 * node.silence_ms)}`;
+    const isStuck = ranges.length > 0 && ranges.every(range => !range.quorum); // its leases then serve nothing
+
+    return `${isStuck ? 'No quorum' : format.count(node.leases, 'lease')}, ${format.number(node.ranges)} ${node.ranges === 1 ? 'copy' : 'copies'}`;
+}
+
 function drawNode(node, cluster, ranges, moves) {
     const isAsked = node.id === cluster.node;
 
@@ -92,15 +99,7 @@ function drawNode(node, cluster, ranges, moves) {
         `div.node${node.live ? '' : '.down'}`,
         {'data-key': node.id},
         h('div.title', h('h3', `Node ${node.id}`), nodeBadge(node)),
-        h(
-            'p.lead',
-            node.live
-                ? `${format.count(node.leases, 'lease')}, ${format.number(node.ranges)} ${node.ranges === 1 ? 'copy' : 'copies'}`
-                : node.silence_ms === null
-                  ? 'Does not answer'
-                  : `Silent for ${format.roughly(1000 * node.silence_ms)}`,
-            isAsked && ' · serves this page',
-        ),
+        h('p.lead', describeNode(node, ranges), isAsked && ' · serves this page'),
         h(
             'div.squares',
             {'aria-hidden': 'true'},
@@ -110,6 +109,7 @@ function drawNode(node, cluster, ranges, moves) {
             node.live &&
             cluster.nodes.length > 1 &&
             h('div.buttons', cutButton('Cut off', `node ${node.id}`, [node]), !isAsked && killButton(node)),
+        state.caller.chaos && !node.live && h('p.lead.revive', 'If it was killed: ', h('code', `linera-cluster restart ${node.id}`)),
     );
 }
 
@@ -143,6 +143,7 @@ const legend = () =>
         [
             ['lease', 'has the lease'],
             ['copy', 'has a copy'],
+            ['copy.fresh', 'has just moved here'],
             ['absent', 'has no copy'],
             ['silent', 'copy on a silent node'],
             ['stuck', 'no quorum'],
@@ -180,7 +181,7 @@ function drawRanges(ranges) {
         'Ranges',
         [
             ['Range', range => rangeLink(range.id)],
-            ['Begins in', range => code(nameOf(range)), 'wide'],
+            ['Holds', range => [dotted(nameOf(range)), range.start_values && h('small.clip', `from ${range.start_values}`)], 'wide'],
             [
                 'Lease',
                 range => (!range.quorum ? badge('no quorum', 'bad') : range.leaseholder ? `node ${range.leaseholder}` : badge('none', 'warning')),
@@ -209,7 +210,7 @@ function drawBusiest({ranges, missing_nodes}) {
                       ['Range', range => rangeLink(range.id)],
                       [
                           'Table, and its usual statement',
-                          range => [range.keys[0]?.table ?? range.table ?? 'catalog and system', usual(range)],
+                          range => [dotted(range.keys[0]?.table ?? range.table ?? 'catalog and system'), usual(range)],
                           'wide',
                       ],
                       ['Busiest key', hottest, 'number'],
@@ -221,6 +222,8 @@ function drawBusiest({ranges, missing_nodes}) {
               ),
     ];
 }
+
+const bound = (key, values) => (values ? [values, h('small', key)] : key);
 
 function oneRange(page) {
     return [
@@ -236,9 +239,9 @@ function oneRange(page) {
                         'What it is',
                         null,
                         facts(
-                            ['Table', range.table],
-                            ['From', range.start_key ?? 'the first key'],
-                            ['To', range.end_key ?? 'the last key'],
+                            ['Holds', dotted(nameOf(range))],
+                            ['From', bound(range.start_key, range.start_values) ?? 'the first key'],
+                            [range.end_key === null ? 'To' : 'Before', bound(range.end_key, range.end_values) ?? 'the last key'],
                             ['Lease', range.leaseholder ? `node ${range.leaseholder}` : 'none'],
                             ['Size', format.bytes(range.size_bytes)],
                             ['Copies', range.replicas.map(copy => `node ${copy.node} (${copy.type}${copy.live ? '' : ', silent'})`).join(', ')],
@@ -285,7 +288,13 @@ export function map(page) {
             ask('cluster'),
             ask('ranges', {limit: RANGES_SHOWN, table: filter.value.trim(), cursor: cursors.at(-1)}),
             state.caller.chaos ? ask('faults') : {faults: []},
-        ]);
+        ]).catch(problem => {
+            if (problem.status >= 400 && problem.status < 500) {
+                replace(list, empty('None.'));
+                replace(pager);
+            }
+            throw problem;
+        });
     const picture = live(
         page,
         load,

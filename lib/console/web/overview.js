@@ -3,7 +3,7 @@ import {state} from './api.js';
 import {LINEAR, LOGARITHMIC, chart} from './chart.js';
 import {h, update} from './dom.js';
 import * as format from './format.js';
-import {badge, card, choice, endButton, heading, isMember, live, missing, nodeBadge, regionOf, table, tiles} from './ui.js';
+import {badge, card, choice, endButton, heading, isMember, live, nodeBadge, note, regionOf, table, tiles} from './ui.js';
 
 // ---- health ----
 
@@ -11,6 +11,9 @@ import {badge, card, choice, endButton, heading, isMember, live, missing, nodeBa
 const HEADLINES = {
     'cluster-waiting': 'The cluster is not founded yet',
     'quorum-lost': 'The quorum is lost: some data cannot be read or written',
+    'no-replica': 'Some data has no copy that answers',
+    'region-down': 'A region does not answer',
+    'no-leader': 'Some data waits for a leader',
     'cut-off': 'A node is cut off',
     'node-down': 'A node is down',
     'slow-disk': 'A disk is slow',
@@ -22,6 +25,9 @@ const HEADLINES = {
     'long-transaction': 'A transaction stays open',
     'hot-key': 'One key is hot',
     'worker-stalled': 'A node stalls',
+    'clock-skew': 'A clock is wrong',
+    'job-failed': 'A job has failed',
+    'schedule-failing': 'Scheduled backups fail',
 };
 const PAGE_OF_RULE = {
     'blocker': 'sessions',
@@ -30,6 +36,10 @@ const PAGE_OF_RULE = {
     'node-down': 'map',
     'quorum-lost': 'map',
     'cut-off': 'map',
+    'region-down': 'map',
+    'job-failed': 'jobs',
+    'job-paused': 'jobs',
+    'schedule-failing': 'backups',
 };
 const TONES = {error: 'bad', warning: 'warning', note: 'plain'};
 
@@ -66,24 +76,35 @@ function advice(finding) {
 
 const what = finding => format.sentence(finding.what) + (finding.hasMore ? ' Other ranges have the same fault.' : '');
 
+// A silent region is the cause of a lost quorum, but only the quorum tells a reader whether the database still serves.
+function byUrgency(findings) {
+    const region = findings.findIndex(finding => finding.rule === 'region-down'),
+        quorum = findings.findIndex(finding => finding.rule === 'quorum-lost');
+
+    return region >= 0 && quorum > region ? findings.toSpliced(quorum, 1).toSpliced(region, 0, findings[quorum]) : findings;
+}
+
+const verdict = (sign, headline, ...more) =>
+    h('div.verdict', h('span.sign', {'aria-hidden': 'true'}, sign), h('div.stack', h('div', {role: 'status'}, headline), more));
+
+function drawUnknown() {
+    return h('section.card.health.warning', verdict('?', h('h2', 'The state of the cluster is not known'), h('p', 'This node does not answer.')));
+}
+
 function drawHealth({findings, notes}) {
-    const [worst, ...others] = fold(findings),
+    const [worst, ...others] = byUrgency(fold(findings)),
         tone = worst ? TONES[worst.severity] : 'good',
         rest = [...others, ...notes];
-    const headline = !worst ? 'The cluster is healthy' : (HEADLINES[worst.rule] ?? what(worst));
+    const headline = worst ? HEADLINES[worst.rule] : 'The cluster is healthy';
 
     return h(
         `section.card.health.${tone}`,
-        h(
-            'div.verdict',
-            h('span.sign', {'aria-hidden': 'true'}, worst ? '!' : '✓'),
-            h(
-                'div.stack',
-                h('div', {role: 'status'}, h('h2', headline)),
-                !worst
-                    ? h('p', 'The doctor has looked at the nodes, ranges, disks, clocks, sessions and jobs, and has found no fault.')
-                    : [HEADLINES[worst.rule] && h('p', what(worst)), advice(worst)],
-            ),
+        verdict(
+            worst ? '!' : '✓',
+            headline ? h('h2', headline) : h('h2.long', what(worst)),
+            worst
+                ? [headline && h('p', what(worst)), advice(worst)]
+                : h('p', 'The doctor has looked at the nodes, ranges, disks, clocks, sessions and jobs, and has found no fault.'),
         ),
         rest.length > 0 &&
             h(
@@ -93,9 +114,27 @@ function drawHealth({findings, notes}) {
     );
 }
 
+// The last fault stays on the page when the node falls silent: it may be the reason. Good health does not stay.
+function health(page) {
+    let wasHealthy = false;
+
+    async function load(ask) {
+        try {
+            const answer = await ask('findings');
+
+            wasHealthy = answer.findings.length === 0;
+            return answer;
+        } catch (problem) {
+            if (problem.status !== 0 || !wasHealthy) throw problem;
+            return null;
+        }
+    }
+    return live(page, load, answer => (answer === null ? drawUnknown() : drawHealth(answer)), 3000);
+}
+
 // ---- throughput and latency ----
 
-// A node forgets its figures when it stops, just when they are of interest. So this tab keeps what it has seen: step -> node -> slot -> sample.
+// The copies of a dead node's figures lack its last seconds. So this tab keeps what it has seen: step -> node -> slot -> sample.
 const seen = new Map();
 const STEPS_MIN = 30,
     STEPS_MAX = 1440;
@@ -132,7 +171,7 @@ function work(page, onFigures) {
         name: 'Statements a second',
         lines: [
             {name: 'All', tone: 'first', isFilled: true},
-            {name: 'Failed', tone: 'failed'},
+            {name: 'Failed', tone: 'failed', isRare: true},
         ],
         scale: LINEAR,
         text: format.number,
@@ -146,6 +185,7 @@ function work(page, onFigures) {
         ],
         scale: LOGARITHMIC,
         text: format.duration,
+        label: us => (us < 60e6 ? format.duration(us) : `${format.compact(us / 1e6)}\u00a0s`), // powers of ten are no whole minutes
     });
     const period = choice('Period', {'10m': '10 minutes', '1h': 'Hour', '24h': 'Day'}, () => gaps.refresh());
     const gaps = live(
@@ -153,11 +193,12 @@ function work(page, onFigures) {
         ask => ask('throughput', {window: period.value}),
         answer => {
             const {times, statements, errors, p50, p99} = columnsOf(answer);
+            const silent = answer.nodes.filter(node => !node.answered).map(node => node.node);
 
             rates.show(times, statements, errors);
             latency.show(times, p50, p99);
             onFigures(statements.at(-1), p99.at(-1));
-            return missing(answer.nodes.filter(node => !node.answered).map(node => node.node));
+            return silent.length > 0 && note('warning', `The latest figures leave out ${format.nodes(silent)}, which did not answer.`);
         },
     );
 
@@ -186,7 +227,7 @@ function drawNodes(nodes) {
             ['SQL address', node => node.sql, 'minor'],
             ['Copies', known(node => format.number(node.ranges)), 'number minor'],
             ['Leases', known(node => format.number(node.leases)), 'number minor'],
-            ['Stored', node => format.bytes(node.disk_used_bytes), 'number minor'],
+            ['Disk used', node => format.bytes(node.disk_used_bytes), 'number minor'],
             ['Disk left', node => format.bytes(node.disk_available_bytes), 'number'],
             ['Up for', node => format.roughly(node.uptime_us), 'number minor'],
         ],
@@ -196,8 +237,7 @@ function drawNodes(nodes) {
 }
 
 export function overview(page) {
-    const health = live(page, ask => ask('findings'), drawHealth, 3000),
-        summary = h('div');
+    const summary = h('div');
     let nodes = [],
         rate,
         p99;
@@ -214,17 +254,17 @@ export function overview(page) {
                     regions > 0 && `in ${format.count(regions, 'region')}`,
                 ],
                 ['Statements', format.number(rate), 'a second'],
-                ['Latency', format.duration(p99), '99 of 100 are faster'],
-                ['Stored', format.bytes(format.sum(nodes.map(node => node.disk_used_bytes))), 'with all copies'],
+                ['Latency', format.duration(p99), p99 === null ? 'no statement just now' : '99 of 100 are faster'],
+                ['Disk used', format.bytes(format.sum(nodes.map(node => node.disk_used_bytes))), 'by all copies and logs'],
             ),
         );
     }
 
-    if (state.caller.rights === 'role') return [heading('Overview'), health];
+    if (state.caller.rights === 'role') return [heading('Overview'), health(page)];
     drawSummary();
     return [
         heading('Overview'),
-        health,
+        health(page),
         summary,
         work(page, (...figures) => {
             [rate, p99] = figures;

@@ -48,11 +48,11 @@ function stateBadge(session) {
     return badge(session.state, session.state === 'active' ? 'good' : session.state === 'idle' ? 'plain' : 'warning');
 }
 
-function drawSessions({sessions, total, missing_nodes}) {
+function drawSessions({sessions, total, missing_nodes}, isFiltered) {
     return [
         missing(missing_nodes),
         sessions.length === 0
-            ? empty('There is no such session.')
+            ? empty(isFiltered ? 'No session is in this state.' : 'No client is connected.')
             : table(
                   'Sessions',
                   [
@@ -71,7 +71,11 @@ function drawSessions({sessions, total, missing_nodes}) {
 
 export function sessions(page) {
     const kind = choice('Which sessions', {'': 'All', 'active': 'Running', 'waiting': 'Waiting', 'open': 'In a transaction'}, () => list.refresh());
-    const list = live(page, ask => ask('cluster/sessions', {state: kind.value, limit: SESSIONS_SHOWN}), drawSessions);
+    const list = live(
+        page,
+        ask => ask('cluster/sessions', {state: kind.value, limit: SESSIONS_SHOWN}),
+        answer => drawSessions(answer, kind.value !== ''),
+    );
 
     return [
         heading('Sessions', 'The clients of all nodes.'),

@@ -7,38 +7,77 @@ import {drawPlan} from './plan.js';
 import {card, empty, heading, note, table, toast} from './ui.js';
 
 const ROWS_SHOWN = 500,
-    VALUE_SHOWN = 2000;
+    VALUE_SHOWN = 2000,
+    VALUE_UNWRAPPED = 80;
 const SECONDS_AGO = [14400, 7200, 3600, 1800, 600, 300, 120, 60, 30, 10, 5, 0];
 const NUMBERS = /^(int[248]|float[48]|numeric|oid|money)$/;
+const PLANNED = /^(\s|\(|--.*\n|\/\*([^*]|\*(?!\/))*\*\/)*(select|with|values|table|insert|update|delete|merge)\b/i;
+const EXAMPLE = "SELECT schemaname, tablename, tableowner\nFROM pg_tables\nWHERE schemaname = 'public';";
 
-// It outlives a visit to another page, but not a change of the role.
-let draft = null;
+// ---- what outlives the page ----
+
+const DRAFT = 'linera.draft';
+
+// The editor stays while its reader looks at other pages, with its results and a statement that still runs.
+let opened = null;
+
+export function closeEditor() {
+    opened?.life.abort();
+    opened = null;
+}
+
+export const forgetDraft = () => sessionStorage.removeItem(DRAFT);
+
+function loadDraft() {
+    const draft = JSON.parse(sessionStorage.getItem(DRAFT));
+
+    return draft?.role === state.caller.role ? draft : {database: 'defaultdb', text: EXAMPLE};
+}
+
+// The text outlives a reload. A browser may write this storage to its disk, so a text that may have a secret is not kept.
+function saveDraft(text, database) {
+    if (text.length > 65536 || /password|secret/i.test(text)) forgetDraft();
+    else sessionStorage.setItem(DRAFT, JSON.stringify({role: state.caller.role, database, text}));
+}
 
 // ---- results ----
 
-const drawValue = value => (value === null ? h('span.null', 'null') : value.length > VALUE_SHOWN ? `${value.slice(0, VALUE_SHOWN)}…` : value);
+function drawValue(value) {
+    if (value === null) return h('span.null', 'null');
+    return value.length <= VALUE_UNWRAPPED ? value : h('span.wrapped', value.slice(0, VALUE_SHOWN), value.length > VALUE_SHOWN && '…');
+}
 
 function drawResult({command, columns, rows, truncated}) {
     if (command === 'EXPLAIN' && rows.length > 0 && /^[A-Z][^\n]*$/.test(rows[0][0]))
         return card('Plan', null, drawPlan(rows.map(row => row[0]).join('\n')));
     return h(
         'div.card.stack.result',
+        h(
+            'p.lead',
+            command.replace(/^SELECT (\d+)$/, (_, rows) => format.count(Number(rows), 'row')),
+            truncated && `; the first ${format.number(rows.length)} are shown`,
+        ),
         columns.length > 0 &&
             table(
                 'Rows',
                 columns.map((column, i) => [column.name, row => drawValue(row[i]), NUMBERS.test(column.type) ? 'number' : null]),
                 rows,
             ),
-        h(
-            'p.lead',
-            command.replace(/^SELECT (\d+)$/, (_, rows) => format.count(Number(rows), 'row')),
-            truncated && `; the first ${format.number(rows.length)} are shown`,
-        ),
     );
 }
 
+// The node's hint knows nothing of the slider and the buttons.
+function hintFor({sqlstate, message, hint}, text, prefix, isPast) {
+    if (isPast && sqlstate === '25006') return 'Move the slider back to "now" to write.';
+    if (isPast && /no longer kept/.test(message)) return 'Move the slider to the right.';
+    if (sqlstate !== '42601') return hint;
+    if (/^\s*\\/.test(text)) return 'Commands with a backslash belong to psql and linera-sql. Here, select from pg_tables or information_schema.';
+    if (prefix.startsWith('EXPLAIN') && !PLANNED.test(text)) return 'Only queries and changes of rows have a plan. For your own EXPLAIN, press Run.';
+    return hint;
+}
+
 // The position counts characters from 1, in the text that was sent.
-function drawFailure(problem, text, prefix) {
+function drawFailure(problem, text, prefix, isPast) {
     const before = problem.position > prefix.length && [...text].slice(0, problem.position - prefix.length - 1).join('');
     const start = before !== false && before.lastIndexOf('\n') + 1,
         [, word, rest] = before === false ? [] : /^(\S*)(.*)/.exec(text.slice(before.length));
@@ -47,35 +86,19 @@ function drawFailure(problem, text, prefix) {
         'div.note.bad.stack',
         h('p', h('b', format.sentence(problem.message)), problem.sqlstate && ` (${problem.sqlstate})`),
         before !== false && h('pre', before.slice(start), h('mark', word || ' '), rest),
-        [problem.sql_detail, problem.hint].map(more => more && h('p', more)),
+        [problem.sql_detail, hintFor(problem, text, prefix, isPast)].map(more => more && h('p', more)),
     );
 }
 
 // ---- the box ----
 
-function editor(page) {
-    const text = h(
-        'textarea',
-        {
-            'rows': 6,
-            'spellcheck': 'false',
-            'autocapitalize': 'off',
-            'aria-label': 'SQL',
-            'oninput'() {
-                draft.text = text.value;
-            },
-        },
-        draft.text,
-    );
-    const database = h('input', {
-        value: draft.database,
-        size: 12,
-        spellcheck: 'false',
-        autocapitalize: 'off',
-        oninput() {
-            draft.database = database.value;
-        },
-    });
+// `signal` ends a statement that still runs.
+function editor(signal) {
+    const draft = loadDraft(),
+        save = () => saveDraft(text.value, database.value);
+    const text = h('textarea', {'rows': 6, 'spellcheck': 'false', 'autocapitalize': 'off', 'aria-label': 'SQL', 'oninput': save}, draft.text);
+    const database = h('input', {value: draft.database, size: 12, spellcheck: 'false', autocapitalize: 'off', oninput: save});
+    const run = h('button.primary', {'onclick': () => send(''), 'title': 'Ctrl+Enter', 'aria-keyshortcuts': 'Control+Enter'}, 'Run');
     const slider = h('input', {
         type: 'range',
         min: 0,
@@ -87,8 +110,10 @@ function editor(page) {
     const stop = h('button', {hidden: true, onclick: () => request.abort()}, 'Stop');
     const when = h('b', {'aria-hidden': 'true'}),
         summary = h('p.lead', {role: 'status'}),
-        results = h('div.stack');
+        results = h('div.stack.results');
     const secondsAgo = () => SECONDS_AGO[slider.value];
+    const selection = () => text.value.slice(text.selectionStart, text.selectionEnd).trim(),
+        chosen = () => selection() || text.value;
     let request = new AbortController(),
         lastQuery = null;
 
@@ -97,8 +122,15 @@ function editor(page) {
         slider.setAttribute('aria-valuetext', when.textContent);
     }
 
+    function showSelection() {
+        const label = selection() === '' ? 'Run' : 'Run the selection';
+
+        if (run.textContent !== label) run.textContent = label;
+    }
+
     async function send(prefix, more) {
-        const typed = text.value,
+        if (chosen().trim() === '') return text.focus();
+        const typed = chosen(),
             ago = secondsAgo(),
             mine = new AbortController();
         const body = {sql: prefix + typed, database: database.value, limit: ROWS_SHOWN, as_of: ago > 0 ? `-${ago}s` : undefined, ...more};
@@ -107,8 +139,9 @@ function editor(page) {
         request = mine;
         stop.hidden = false;
         summary.textContent = 'Running…';
+        results.classList.add('outdated');
         try {
-            const answer = await post('sql', body, AbortSignal.any([mine.signal, page.signal]));
+            const answer = await post('sql', body, AbortSignal.any([mine.signal, signal]));
             const shown = answer.results.slice(prefix.includes(';') ? 1 : 0);
             const past = ago > 0 ? `, and read the data of ${format.time(Date.now() - 1000 * ago)}` : '';
 
@@ -122,21 +155,24 @@ function editor(page) {
         } catch (problem) {
             if (request !== mine) return;
             summary.textContent = mine.signal.aborted ? 'Stopped. What had committed by then stays.' : 'Failed.';
-            replace(results, !mine.signal.aborted && drawFailure(problem, typed, prefix));
+            replace(results, !mine.signal.aborted && drawFailure(problem, typed, prefix, ago > 0));
         }
         stop.hidden = request === mine;
+        results.classList.toggle('outdated', request !== mine);
     }
 
     // Only a query is repeated by the slider, and it cannot write then.
     function travel() {
-        if (lastQuery === text.value) send(secondsAgo() === 0 ? 'SET TRANSACTION READ ONLY;' : '');
+        if (lastQuery === chosen()) send(secondsAgo() === 0 ? 'SET TRANSACTION READ ONLY;' : '');
     }
 
     text.onkeydown = event => {
         if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) send('');
     };
+    text.addEventListener('input', showSelection);
+    document.addEventListener('selectionchange', showSelection, {signal});
     showTime();
-    replace(results, empty('Run a query, then pull the slider to the left: it shows the same rows as they were.'));
+    replace(results, empty('Ctrl+Enter runs the text, or its selected part. After a query, pull the slider left to see its rows as they were.'));
     return [
         h(
             'div.card.stack',
@@ -145,7 +181,7 @@ function editor(page) {
                 'div.toolbar',
                 h(
                     'div.buttons',
-                    h('button.primary', {'onclick': () => send(''), 'title': 'Ctrl+Enter', 'aria-keyshortcuts': 'Control+Enter'}, 'Run'),
+                    run,
                     h('button', {onclick: () => send('EXPLAIN (FORMAT TEXT) ', {params: []})}, 'Show the plan'),
                     stop,
                 ), // with params the node takes one statement only
@@ -180,11 +216,10 @@ export function sql(page) {
     const top = heading('SQL', 'Each run is a session of its own, with the rights of your role. It commits unless it fails.');
 
     if (state.caller.proof === 'trust') return [top, askForAccount(page)];
-    if (draft?.role !== state.caller.role)
-        draft = {
-            role: state.caller.role,
-            database: 'defaultdb',
-            text: "SELECT schemaname, tablename, tableowner\nFROM pg_tables\nWHERE schemaname = 'public';",
-        };
-    return [top, editor(page)];
+    if (opened === null) {
+        const life = new AbortController();
+
+        opened = {life, elements: editor(life.signal)};
+    }
+    return [top, opened.elements];
 }

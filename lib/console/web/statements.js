@@ -8,6 +8,7 @@ const STATEMENTS_SHOWN = 50;
 
 function drawList({statements, missing_nodes}, order) {
     const most = Math.max(...statements.map(statement => statement[order]));
+    const classes = member => (member === order ? 'number' : 'number minor'); // a phone shows the figure that they are sorted by
 
     return [
         missing(missing_nodes),
@@ -17,9 +18,9 @@ function drawList({statements, missing_nodes}, order) {
                   'Statements',
                   [
                       ['Statement', s => [h('a.plain', {href: `#/statements/${s.id}`}, code(s.statement)), bar(s[order] / most)], 'wide'],
-                      ['Total', s => format.duration(s.total_us), 'number'],
-                      ['Calls', s => format.number(s.calls), 'number minor'],
-                      ['Mean', s => format.duration(s.mean_us), 'number minor'],
+                      ['Total', s => format.duration(s.total_us), classes('total_us')],
+                      ['Calls', s => format.number(s.calls), classes('calls')],
+                      ['Mean', s => format.duration(s.mean_us), classes('mean_us')],
                       ['99th', s => format.duration(s.p99_us), 'number minor'],
                       ['Failed', s => (s.errors > 0 ? h('b.failed', format.number(s.errors)) : 0), 'number minor'],
                   ],

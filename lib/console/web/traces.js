@@ -5,6 +5,15 @@ import {badge, card, choice, code, empty, heading, live, missing, table} from '.
 
 const TRACES_SHOWN = 50;
 const PHASES = {plan: 'planning', lock: 'waiting for a lock', replication: 'replication', disk: 'disk', remote: 'another node'};
+const FAILURES = {
+    '08006': 'client left',
+    '23505': 'duplicate key',
+    '40001': 'conflict',
+    '40P01': 'deadlock',
+    '55P03': 'lock timeout',
+    '57014': 'cancelled',
+    '57P01': 'session ended',
+};
 
 const percent = (part, whole) => `${Math.min(100, (100 * part) / whole || 0).toFixed(2)}%`;
 const legend = () =>
@@ -18,7 +27,7 @@ function longestPhase(trace) {
         .map(([phase, words]) => [trace.phases[`${phase}_us`], words])
         .sort((a, b) => b[0] - a[0])[0];
 
-    return us > trace.duration_us / 3 ? text : 'computing';
+    return us > trace.duration_us / 3 ? text : 'executing';
 }
 
 function drawList({traces, missing_nodes}) {
@@ -37,7 +46,7 @@ function drawList({traces, missing_nodes}) {
                           'Kept as',
                           trace =>
                               trace.sqlstate
-                                  ? badge(`failed: ${trace.sqlstate}`, 'bad')
+                                  ? badge(`${FAILURES[trace.sqlstate] ?? 'failed'} (${trace.sqlstate})`, 'bad')
                                   : badge(trace.reason, trace.reason === 'slow' ? 'warning' : 'plain'),
                           'minor',
                       ],

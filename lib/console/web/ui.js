@@ -14,6 +14,8 @@ export const badge = (text, tone = 'plain') => h(`span.badge.${tone}`, text);
 export const empty = (...text) => h('p.empty', text);
 export const note = (tone, ...text) => h(`p.note.${tone}`, text);
 export const code = text => h('code.clip', {title: text}, text);
+// "database.schema.table" breaks behind its dots.
+export const dotted = name => name.split(/(?<=\.)/).map((part, i) => [i > 0 && h('wbr'), part]);
 export const bar = share => h('span.bar', {'aria-hidden': 'true'}, h('span', {style: {width: `${Math.min(100, 100 * share || 0).toFixed(1)}%`}}));
 export const tiles = (...items) =>
     h(
@@ -87,7 +89,7 @@ export function choice(name, options, onChange) {
 export function explain(problem) {
     if (problem.status === 403 && state.caller?.rights === 'role')
         return note('plain', format.sentence(problem.message), ' You can still ', h('a', {href: '#/sql'}, 'run SQL'), '.');
-    return note(problem.status === 403 ? 'plain' : 'bad', format.sentence(problem.message), ' ', problem.hint);
+    return note(problem.status === 403 ? 'plain' : 'bad', format.sentence(problem.message), ' ', format.sentence(problem.hint));
 }
 
 // ---- parts that follow the cluster ----
@@ -128,18 +130,30 @@ export function repeat(page, everyMs, step) {
 export function live(page, load, draw, everyMs = 2000) {
     const trouble = h('div'),
         content = h('div.stack', empty('Asking…')),
-        element = h('div.live', {'aria-busy': 'true'}, trouble, content);
+        element = h('div.live', {'aria-busy': 'true', 'tabindex': -1}, trouble, content);
     let answeredAt = null;
 
     function fail(problem) {
         if (problem.status === undefined) throw problem; // a fault of the console
         if (problem.status >= 400 && problem.status < 500) answeredAt = null;
         if (answeredAt === null) replace(content);
-        update(
-            trouble,
-            answeredAt === null ? explain(problem) : note('warning', `This is from ${format.time(answeredAt)}. `, format.sentence(problem.message)),
-        );
+        update(trouble, answeredAt === null ? explain(problem) : age(problem));
         element.classList.add('stale');
+    }
+
+    // That the node is silent stands once, at the top of the page.
+    function age(problem) {
+        const text = `This is from ${format.time(answeredAt)}.`;
+
+        return problem.status === 0 ? h('p.lead', text) : note('warning', text, ' ', format.sentence(problem.message));
+    }
+
+    // A button often leaves with the row that it has acted on. The keyboard then stays in this part.
+    function show(answer) {
+        const hadFocus = content.contains(document.activeElement);
+
+        update(content, draw(answer));
+        if (hadFocus && document.activeElement === document.body) element.focus({preventScroll: true});
     }
 
     element.refresh = repeat(page, everyMs, async signal => {
@@ -147,7 +161,7 @@ export function live(page, load, draw, everyMs = 2000) {
             const answer = await load((path, query) => get(path, query, signal));
 
             if (signal.aborted) return;
-            update(content, draw(answer));
+            show(answer);
             replace(trouble);
             element.classList.remove('stale');
             answeredAt = Date.now();
@@ -197,10 +211,11 @@ function confirmed(question, consequence, verb) {
     });
 }
 
-// A button that posts to `path`, for superusers. `what` names the deed for the question; with a `consequence` it asks first.
-export function action(label, {what, consequence, path, body, done}) {
+// A button that posts to `path`, for superusers. `what` names the deed for the question; with a `consequence` it asks first,
+// and `verb` is then the answer that does it.
+export function action(label, {what, consequence, verb = label, path, body, done}) {
     async function onclick() {
-        if (consequence && !(await confirmed(`${what}?`, consequence, label))) return;
+        if (consequence && !(await confirmed(`${what}?`, consequence, verb))) return;
         await post(path, body).then(
             () => toast(done),
             problem => toast(format.sentence(problem.message), 'bad'),
@@ -212,6 +227,7 @@ export function action(label, {what, consequence, path, body, done}) {
 export const cancelButton = id =>
     action('Cancel', {
         what: `Cancel the statement of session ${id}`,
+        verb: 'Cancel the statement',
         path: `sessions/${id}/cancel`,
         done: `Session ${id} was told to cancel its statement.`,
         consequence: 'The statement fails, and the client stays connected.',

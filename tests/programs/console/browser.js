@@ -21,7 +21,8 @@ export function launch() {
 }
 
 // A tab of its own browser profile. Its `faults` lists errors of scripts, breaches of the policy, dialogs, and requests to other origins.
-export async function openTab(browser, url) {
+// With `files`, the scripts and the style sheet come from that folder and not from the node.
+export async function openTab(browser, url, files) {
     const context = await browser.newContext({ignoreHTTPSErrors: true, viewport: {width: 1280, height: 860}}); // the cluster is its own authority
     const tab = await context.newPage();
 
@@ -34,6 +35,8 @@ export async function openTab(browser, url) {
     });
     tab.on('console', line => line.type() === 'error' && !line.text().startsWith('Failed to load resource') && tab.faults.push(line.text()));
     tab.on('request', request => new URL(request.url()).origin === new URL(url).origin || tab.faults.push(request.url()));
+    if (files !== undefined)
+        await tab.route(/\/(?!uplot)\w+\.(js|css)$/, route => route.fulfill({path: `${files}/${route.request().url().split('/').at(-1)}`}));
     await tab.goto(url);
     return tab;
 }

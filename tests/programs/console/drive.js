@@ -44,7 +44,7 @@ async function logIn(role) {
     await tab.getByLabel('Role').fill(role);
     await tab.getByLabel('Password').fill(`${role}-secret`);
     await tab.keyboard.press('Enter');
-    await settle(tab, 'Overview');
+    await settle(tab, role === 'alice' ? 'SQL' : 'Overview');
     return tab;
 }
 
@@ -154,7 +154,7 @@ const scenes = {
         const tab = await logIn('postgres');
 
         for (const [title, link, detail, part] of [
-            ['Map', /^1$/, 'Range 1', '.facts'],
+            ['Map', /^2$/, 'Range 2', 'dd:has-text("id = 500")'],
             ['Statements', /pg_sleep.*JOIN orders/, 'Statement', '.step'],
             ['Traces', /UPDATE.*pg_sleep/, 'Trace', '.track'],
         ]) {
@@ -201,14 +201,80 @@ const scenes = {
         assert.deepEqual(tab.faults, []);
     },
 
+    async 'editor'() {
+        const tab = await logIn('postgres'),
+            box = tab.locator('textarea');
+
+        await visit(tab, 'SQL');
+        await box.fill("SELECT 'first';\nSELECT 'second'");
+        await box.press('Shift+Home');
+        await button(tab, 'Run the selection').click();
+        await tab.getByText(/^Took /).waitFor();
+        assert.deepEqual(await tab.locator('td').allTextContents(), ['second']);
+        await runSql(tab, '\\dt');
+        await tab.getByText('belong to psql').waitFor();
+        await runSql(tab, 'CREATE TABLE planless (k int)', 'Show the plan');
+        await tab.getByText('Only queries and changes of rows have a plan.').waitFor();
+        await tab.getByRole('slider').press('ArrowLeft');
+        await runSql(tab, 'CREATE TABLE planless (k int)');
+        await tab.getByText('Move the slider back').waitFor();
+        await tab.getByRole('slider').press('End');
+        await runSql(tab, "SELECT repeat('word ', 100) AS long, 'in sight' AS last");
+        assert(await tab.locator('.result .scroll').evaluate(rows => rows.scrollWidth <= rows.clientWidth));
+        await inspect(tab, 'sql-long');
+
+        // A statement runs on while its author looks at it from another page.
+        await box.fill('SELECT pg_sleep(601)');
+        await box.press('Control+Enter');
+        await visit(tab, 'Sessions');
+        await tab.getByRole('row', {name: /pg_sleep\(601\)/}).waitFor();
+        await visit(tab, 'SQL');
+        await button(tab, 'Stop').click();
+        await tab.getByText('Stopped.').waitFor();
+
+        await tab.reload();
+        assert.equal(await box.inputValue(), 'SELECT pg_sleep(601)');
+        await box.fill("ALTER ROLE alice PASSWORD 'marked'");
+        assert.doesNotMatch(await tab.evaluate(() => JSON.stringify(sessionStorage)), /marked/);
+        await box.fill("SELECT 'marked'");
+        await button(tab, 'Log out').click();
+        await settle(tab, 'Log in');
+        assert.equal(await tab.evaluate(() => sessionStorage.length), 0);
+    },
+
+    async 'keyboard'() {
+        await block();
+        const tab = await logIn('postgres'),
+            menu = () => tab.locator('nav').boundingBox(),
+            before = await menu();
+
+        await button(tab, 'Skip to the content').focus();
+        assert.deepEqual(await menu(), before);
+        await visit(tab, 'Sessions');
+        await tab.locator('.waiter').getByRole('button', {name: /^Cancel/}).press('Enter');
+        await tab.keyboard.press('Tab');
+        assert.equal(await tab.locator(':focus').textContent(), 'Cancel the statement');
+        await tab.keyboard.press('Enter');
+        await tab.getByText('Nobody waits for a lock.').waitFor();
+        assert.equal(await tab.locator('main :focus').count(), 1);
+
+        await visit(tab, 'Map');
+        await tab.getByRole('searchbox').fill('nothing');
+        await tab.keyboard.press('Enter');
+        await tab.getByText('There is no table').waitFor();
+        assert.equal(await tab.getByRole('group', {name: 'Ranges', exact: true}).count(), 0);
+    },
+
     async 'rights'() {
         await sql("SELECT 'marked literal'");
         await client("BEGIN; SELECT 'marked literal'");
         for (const role of ['alice', 'watcher']) {
             const tab = await logIn(role);
 
-            for (const title of PAGES) {
-                await visit(tab, title);
+            assert.deepEqual(await tab.locator('nav a').allTextContents(), role === 'alice' ? ['SQL'] : PAGES);
+            for (const title of role === 'alice' ? PAGES.slice(1) : PAGES) {
+                await tab.goto(`${ORIGIN}/#/${title.toLowerCase()}`);
+                await settle(tab, title);
                 const text = await tab.locator('main').innerText();
 
                 assert.equal(
@@ -406,7 +472,8 @@ const scenes = {
         const tab = await logIn('postgres');
 
         await run('linera-cluster', 'kill', '3');
-        await headline(tab, /node is down/);
+        await headline(tab, /region does not answer/); // it was the region's only node
+        await tab.getByText(/^Node 3 has been silent/).waitFor();
         await run('linera-cluster', 'kill', '2');
         await headline(tab, /quorum is lost/);
         await tab.getByText('This node cannot read the accounts.').waitFor();
@@ -417,9 +484,28 @@ const scenes = {
             await visit(tab, title);
             await assertNoTrouble(tab);
         }
+        for (const title of ['Jobs', 'Backups']) {
+            await visit(tab, title);
+            await tab.getByText('This needs a quorum.').first().waitFor();
+        }
+        await visit(tab, 'Overview');
         await run('linera-cluster', 'start');
         await healthy(tab);
         await tab.getByText('may do everything').waitFor();
+        await visit(tab, 'Events');
+        await tab.getByText('Node 3 has stopped answering').first().waitFor();
+    },
+
+    async 'own-node'() {
+        const tab = await logIn('postgres');
+
+        await healthy(tab);
+        await run('linera-cluster', 'kill', '1');
+        await headline(tab, /is not known/);
+        await tab.getByRole('link', {name: 'node 2'}).waitFor();
+        await inspect(tab, 'node-gone');
+        await run('linera-cluster', 'restart', '1');
+        await settle(tab, 'Log in');
     },
 };
 
