@@ -1184,7 +1184,7 @@ static status modify_all(struct modify_op *o)
     st = txn_defer_end(x->c->txn, modify_rows(o));
     if (x->feed != NULL && !o->is_view)
         x->feed->failed_line = table_objected_tag(table);
-    for (struct write_member *m = write_members(o->named.target);
+    for (const struct write_member *m = write_members(o->named.target);
          x->feed != NULL && x->feed->failed_line == 0 && m != NULL; m = m->next)
         x->feed->failed_line = table_objected_tag(write_target_table(m->target));
     return st;
