@@ -285,7 +285,7 @@ static status append_text(struct fn_call *call, const datum *args, const bool *n
     bool            is_in_place;
 
     *null = r->has_assigned = true;
-    if (cell->value.null || memchr(nulls + 1, true, count) != NULL)
+    if (cell->value.null || memchr(nulls + 1, 1, count) != NULL)
         return assign_whole(r, variable, SLICE_EMPTY, true);
     out->s = cell->value.datum.s;
     size = out->s.size;
