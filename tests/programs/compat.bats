@@ -292,6 +292,10 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
         'create view v6 as select id from t where exists (with w as (select b from other where b = t.a) table w)'
         "create policy p on t using (a in ($with select * from (select b from other where b in (table w)) s))"
         "create rule r as on delete to t do also $with select * from (select b from other where b in (table w)) s"
+        'create table parted (a int) partition by list (a)'
+        'create table heir () inherits (other)'
+        'create table plain (a int); alter table t inherit plain'
+        'create view v7 as select pg_partition_root(id) from t'
     )
     unpack 1f179565/newer-words
     start_node "$BATS_TEST_TMPDIR/old/store"
