@@ -345,6 +345,8 @@ static void io_job(void *arg)
     if (LIKELY(!atomic_load_explicit(&faults->any, memory_order_relaxed)) ||
         !disk_fails(faults, io))
         io->result = is_confined(io) ? io_do_confined(io) : io_do(io);
+    if (UNLIKELY(io->kind == IO_DISK_FREE) && atomic_load(&faults->full))
+        io->offset = 0; /* the room that is left */
 }
 
 static void write_job(void *arg)
