@@ -7,6 +7,7 @@
 #include "cluster/allocator.h"
 #include "cluster/settings.h"
 #include "cluster/zones.h"
+#include "control/lags.h"
 #include "control/state.h"
 #include "env/process.h"
 #include "env/spans.h"
@@ -59,7 +60,9 @@ enum { RANGES_A_TURN = 1000 };
       "Round trip to the peer, without queues and losses.")                                        \
     X(GAUGE, offset_us, "linera_peer_clock_offset_us", "How far the peer's clock is ahead.")       \
     X(GAUGE, lag, "linera_replica_lag_entries",                                                    \
-      "Committed entries of the ranges led here that the peer has not acknowledged.")
+      "Committed entries of the ranges led here that the peer has not acknowledged.")              \
+    X(GAUGE, lag_us, "linera_replica_lag_us",                                                      \
+      "Age of the oldest entry that the peer lacks, from the first scrape that saw it.")
 
 #define SESSION_METRICS(X)                                                                         \
     X(GAUGE, limit, "linera_sql_sessions_limit", "Client connections that the node admits.")       \
@@ -123,6 +126,7 @@ struct gauges {
     struct cluster_node        *nodes;
     struct peer_gauges         *peers; /* of each */
     size_t                      node_count, member_count;
+    uint64_t                    now_us; /* 0: the clock is not read */
     struct disk_gauges          disk;
     const void                **shown;
     size_t                      shown_count, shown_capacity;
@@ -157,6 +161,14 @@ static struct peer_gauges *peer_of(const struct gauges *g, uint64_t node_id)
     return NULL;
 }
 
+static void add_lag(const struct gauges *g, struct peer_gauges *peer, struct lagging x)
+{
+    uint64_t us = g->now_us != 0 ? lags_note(g->plane->lags, x, g->now_us) : 0;
+
+    metric_gauge_add(&peer->lag, (int64_t)(x.commit - x.match));
+    metric_set(&peer->lag_us, MAX((int64_t)peer->lag_us.value, (int64_t)us));
+}
+
 static void add_lags(struct gauges *g, const struct range_info *r)
 {
     struct raft_peer all[REPLICAS_MAX];
@@ -168,7 +180,8 @@ static void add_lags(struct gauges *g, const struct range_info *r)
             struct peer_gauges *peer = d->replica_id == all[i].id ? peer_of(g, d->node_id) : NULL;
 
             if (peer != NULL && all[i].match < r->raft.commit)
-                metric_gauge_add(&peer->lag, (int64_t)(r->raft.commit - all[i].match));
+                add_lag(g, peer,
+                        (struct lagging){r->desc->id, d->node_id, all[i].match, r->raft.commit});
         }
     }
 }
@@ -191,6 +204,8 @@ static void MAY_YIELD look_at_ranges(struct gauges *g)
         allocator_voters(cluster_setting_number(p->cluster, "range.replicas"), g->member_count);
     struct range_info r;
 
+    if (p->tracer != NULL) /* a simulation notices each reading of the clock */
+        g->now_us = env_mono_us(p->env);
     for (size_t seen = 1; store_next_range(p->store, &position, &r); seen++) {
         metric_gauge_add(&g->disk.unavailable, !state_has_quorum(p->cluster, r.desc));
         metric_gauge_add(&g->disk.apply_lag,
@@ -202,6 +217,7 @@ static void MAY_YIELD look_at_ranges(struct gauges *g)
         if (seen % RANGES_A_TURN == 0)
             env_yield(p->env);
     }
+    lags_forget(p->lags, g->now_us);
 }
 
 /* ---- the groups ---- */

@@ -2,6 +2,7 @@
 
 #include "audit/audit.h"
 #include "control/guard.h"
+#include "control/lags.h"
 #include "control/throughput.h"
 #include "env/env.h"
 #include "http/idempotency.h"
@@ -11,11 +12,13 @@ void control_plane_init(struct control_plane *p, struct env *env)
 {
     *p = (struct control_plane){.env = env,
                                 .done = idempotency_new(env_heap(env)),
-                                .throughput = throughput_new(env_heap(env))};
+                                .throughput = throughput_new(env_heap(env)),
+                                .lags = lags_new(env_heap(env))};
 }
 
 void control_plane_deinit(struct control_plane *p)
 {
+    lags_free(p->lags);
     throughput_free(p->throughput);
     idempotency_free(p->done);
 }

@@ -45,6 +45,7 @@ struct control_plane {
     size_t          stream_count;   /* clients that follow the events */
     struct idempotency *done;       /* owned */
     struct throughput  *throughput; /* owned */
+    struct lags        *lags;       /* owned */
     size_t              sql_request_count; /* under way */
 };
 

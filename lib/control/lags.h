@@ -1,0 +1,28 @@
+/* lib/control/lags.h: by how much time the followers of this node's ranges are behind.
+ *
+ * A leader does not know when it has committed an entry. So each request for the metrics notes the
+ * commit index of the ranges whose followers lag. A follower is at least as far behind as the oldest
+ * note that it has not reached. Nothing here yields. */
+#ifndef LINERA_CONTROL_LAGS_H
+#define LINERA_CONTROL_LAGS_H
+
+#include <stdint.h>
+
+struct heap;
+struct lags;
+
+struct lags *lags_new(struct heap *heap);
+/* Accepts NULL. */
+void         lags_free(struct lags *l);
+
+/* The replica of a range on a node has the entries up to `match`, which is below `commit`. */
+struct lagging {
+    uint64_t range_id, node_id, match, commit;
+};
+
+/* Note it at `now_us`, and return its lag. That is 0 the first time, and never above the true one. */
+uint64_t lags_note(struct lags *l, struct lagging x, uint64_t now_us);
+/* Forget the replicas that were not noted since then. */
+void     lags_forget(struct lags *l, uint64_t since_us);
+
+#endif
