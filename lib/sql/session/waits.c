@@ -10,14 +10,47 @@ static bool blocks(const struct lock_fact *other, const struct lock_fact *waiter
            lock_conflicts(other->strength, waiter->strength);
 }
 
-/* [first, end) are the entries of the waiter's key. */
+enum {
+    OWN_MAX = 4, /* entries of one key that may belong to the waiter's own session */
+    HOLDERS_MAX = WAIT_BLOCKERS_MAX + OWN_MAX,
+};
+
+/* The entries of a key among which each of its waiters has its blockers: of each strength, the first
+ * holders and the longest waiter. The waiter does not block itself, but then no waiter of that
+ * strength is ahead of it. */
+struct suspects {
+    const struct lock_fact *all[LOCK_STRENGTH_COUNT * (HOLDERS_MAX + 1)];
+    size_t                  count;
+};
+
+static void list_suspects(const struct lock_fact *first, const struct lock_fact *end,
+                          struct suspects *out)
+{
+    const struct lock_fact *longest[LOCK_STRENGTH_COUNT] = {0};
+    size_t                  holders[LOCK_STRENGTH_COUNT] = {0};
+
+    out->count = 0;
+    for (const struct lock_fact *l = first; l < end; l++) {
+        if (l->granted && holders[l->strength]++ < HOLDERS_MAX)
+            out->all[out->count++] = l;
+        else if (!l->granted &&
+                 (longest[l->strength] == NULL || l->waited_us > longest[l->strength]->waited_us))
+            longest[l->strength] = l;
+    }
+    for (size_t s = 0; s < LOCK_STRENGTH_COUNT; s++)
+        if (longest[s] != NULL)
+            out->all[out->count++] = longest[s];
+}
+
 static struct lock_waiting find_blockers(struct arena *a, const struct lock_fact *waiter,
-                                         const struct lock_fact *first, const struct lock_fact *end)
+                                         const struct suspects *suspects)
 {
     const struct lock_fact *found[WAIT_BLOCKERS_MAX] = {0}, *ahead = NULL;
     size_t                  count = 0;
 
-    for (const struct lock_fact *l = first; l < end && count < WAIT_BLOCKERS_MAX; l++) {
+    for (size_t i = 0; i < suspects->count && count < WAIT_BLOCKERS_MAX; i++) {
+        const struct lock_fact *l = suspects->all[i];
+
         if (l->granted && blocks(l, waiter))
             found[count++] = l;
         else if (l->waited_us > (ahead != NULL ? ahead : waiter)->waited_us && blocks(l, waiter))
@@ -44,12 +77,14 @@ struct lock_waiting *activity_waits(struct arena *a, const struct activity *all,
 
     *count = 0;
     for (size_t first = 0, end = 1; first < all->lock_count; first = end++) {
+        struct suspects suspects;
+
         while (end < all->lock_count && all->locks[end].same_key)
             end++;
+        list_suspects(&all->locks[first], &all->locks[end], &suspects);
         for (size_t i = first; i < end; i++) {
             if (!all->locks[i].granted)
-                waits[(*count)++] =
-                    find_blockers(a, &all->locks[i], &all->locks[first], &all->locks[end]);
+                waits[(*count)++] = find_blockers(a, &all->locks[i], &suspects);
         }
     }
     sort_stable(arena_heap(a), waits, *count, sizeof *waits, compare_waits, NULL);

@@ -164,15 +164,18 @@ status scan_pg_stat_activity(struct rows *r)
 {
     struct activity_query q = {.sessions = true, .contended_locks = true};
     struct activity       all;
+    struct umap           awaited;
+    status                st = STATUS_OK;
 
     TRY_RETURN(get_activity(r->c, r->a, q, &all));
-    for (size_t i = 0; i < all.session_count; i++) {
-        const struct session_info *s = &all.sessions[i];
-        size_t                     at = awaited_lock(&all, s->process_id);
-
-        TRY_RETURN(activity_row(r, s, at < all.lock_count ? &all.locks[at] : NULL));
-    }
-    return STATUS_OK;
+    umap_init(&awaited, arena_heap(r->a));
+    for (size_t i = all.lock_count; i-- > 0;)
+        if (!all.locks[i].granted)
+            umap_put(&awaited, all.locks[i].process_id, &all.locks[i]);
+    for (size_t i = 0; i < all.session_count && st_ok(st); i++)
+        st = activity_row(r, &all.sessions[i], umap_get(&awaited, all.sessions[i].process_id));
+    umap_deinit(&awaited);
+    return st;
 }
 
 /* ---- processes that a node does not have; monitors insist on one row ---- */
