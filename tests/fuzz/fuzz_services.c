@@ -3,6 +3,7 @@
  * fuzz_peer has the calls of replication and transactions. */
 #include "base/assert.h"
 #include "cluster/store_keys.pb-c.h"
+#include "control/survey.pb-c.h"
 #include "env/sim.h"
 #include "kv/bulk.pb-c.h"
 #include "kv/catalog_lease.pb-c.h"
@@ -19,6 +20,7 @@
 #include "sql/catalog/sequence.pb-c.h"
 #include "sql/session/sessions.pb-c.h"
 #include "tests/common/any_message.h"
+#include "trace/trace.pb-c.h"
 #include "txn/ticket.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -44,6 +46,8 @@ static const struct service {
     {RPC_SHIP, &ship__request__descriptor, false},
     {RPC_SHIP_END, &ship__notice__descriptor, true},
     {RPC_HOT_INDEX, &linera__catalog__hot_index__descriptor, true},
+    {RPC_TRACES, &linera__trace__query__descriptor, false},
+    {RPC_SURVEY, &survey__request__descriptor, false},
 };
 
 struct world {
@@ -180,10 +184,13 @@ static void act(struct env *env, struct node *n, struct world *w)
 static void node_main(struct env *env, void *arg)
 {
     struct world       *w = arg;
-    struct node_options o = {
-        .store = "/store", .user = "postgres", .sql = {.host = "127.0.0.1"}, .connections_max = 10};
-    struct node *n;
-    int64_t      count;
+    struct node_options o = {.store = "/store",
+                             .user = "postgres",
+                             .sql = {.host = "127.0.0.1"},
+                             .connections_max = 10,
+                             .traces = true};
+    struct node        *n;
+    int64_t             count;
 
     must(node_start(env, &o, &n));
     for (int i = 0; i < CALLS_MAX && w->source.in.size > 0; i++)
