@@ -4,6 +4,8 @@ bats_require_minimum_version 1.5.0
 load ../programs/common
 load ../programs/cluster
 
+PATH=$PATH:$ROOT/build/exporter/usr/bin # where make check-long unpacks it
+
 setup() {
     export LINERA_CLUSTER
     cd "$BATS_TEST_TMPDIR" || return
