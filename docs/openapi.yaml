@@ -2334,8 +2334,8 @@ paths:
       description: "It needs Content-Type: application/json, and a password, token or certificate, also from a trusted address. It takes no
         Idempotency-Key. Rules for logins, limits of the role and the audit log apply as on the SQL port.\nSeveral statements are one transaction,
         unless they say otherwise. A transaction that stays open is rolled back, and is an error. Values come in PostgreSQL's text form. Rows beyond
-        the limit or beyond 4 MiB are dropped; their statement runs to its end. Hanging up cancels the statement. Runs with the SQL privileges of the
-        caller's role."
+        the limit or beyond 4 MiB are dropped; their statement runs to its end. Hanging up cancels the statement. pg_stat_activity shows literals only
+        to superusers. Runs with the SQL privileges of the caller's role."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
@@ -2346,7 +2346,7 @@ paths:
               required: [sql]
               properties:
                 sql: {type: string, description: "The statements; with params, exactly one."}
-                params: {type: array, items: {type: string}, maxItems: 1000, description: "The values of $1, $2 and so on."}
+                params: {type: array, items: {type: [string, "null"]}, maxItems: 1000, description: "The values of $1, $2 and so on."}
                 database: {type: string, description: "Default: defaultdb."}
                 as_of: {type: string, description: "Read the past, as with the setting linera.as_of."}
                 limit: {type: integer, minimum: 1, maximum: 100000, description: "Rows of each result; default 1000."}

@@ -44,7 +44,7 @@ static bool is_valid(const struct parameter *p, const cJSON *value)
     if (!cJSON_IsArray(value) || (p->max != 0 && (uint64_t)cJSON_GetArraySize(value) > p->max))
         return false;
     for (const cJSON *item = value->child; item != NULL; item = item->next) {
-        if (!is_valid_item(p, item))
+        if (!is_valid_item(p, item) && !(p->takes_null && cJSON_IsNull(item)))
             return false;
     }
     return value->child != NULL || !p->required;
@@ -57,7 +57,7 @@ static const char *describe_item(struct arena *a, const struct parameter *p)
     if (p->choices != NULL)
         return arena_printf(a, "one of %s", p->choices);
     if (!parameter_is_number(p))
-        return "a text";
+        return p->takes_null ? "a text or null" : "a text";
     if (p->max != 0 && !parameter_is_list(p))
         return arena_printf(a, "a number from %" PRId64 " to %" PRIu64, parameter_min(p), p->max);
     return parameter_min(p) > 0 ? "a number above 0" : "a whole number";

@@ -50,13 +50,14 @@ struct parameter {
     const char         *label; /* of its value in the help: "N"; NULL for a flag */
     const char         *text;  /* one line */
     bool                required;
-    bool                local;    /* for linera-admin only; no request carries it */
-    const char         *option;   /* NULL: the name with hyphens, "dry-run" */
-    char                letter;   /* of the short option; 0: none */
-    const char         *choices;  /* of a text, or of each in a list: "in|out"; NULL: any */
-    uint64_t            max;      /* of a number, or of a list's length; 0: no limit of its own */
-    const char         *complete; /* the verb whose first column has its values: "node list" */
-    const char         *example;  /* for the API's description */
+    bool                local;      /* for linera-admin only; no request carries it */
+    bool                takes_null; /* as an item of a list in the body */
+    const char         *option;     /* NULL: the name with hyphens, "dry-run" */
+    char                letter;     /* of the short option; 0: none */
+    const char         *choices;    /* of a text, or of each in a list: "in|out"; NULL: any */
+    uint64_t            max;        /* of a number, or of a list's length; 0: no limit of its own */
+    const char         *complete;   /* the verb whose first column has its values: "node list" */
+    const char         *example;    /* for the API's description */
 };
 
 enum column_kind {

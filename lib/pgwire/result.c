@@ -50,6 +50,7 @@ static bool sink_rewind(struct result_sink *k, size_t mark)
         return false;
     buf_cut(&w->out, mark - (size_t)w->sent);
     w->message_at = w->out.size;
+    w->told = MIN(w->told, w->out.size);
     return true;
 }
 
@@ -58,15 +59,19 @@ static void sink_retract_rows(struct result_sink *k, size_t mark)
     struct wire *w = sink_of(k)->wire;
     slice        rest, body;
     char         type;
+    size_t       told = w->told;
 
     if (w->sent > mark || w->out.size == 0)
         return;
+    w->told = MIN(told, mark - (size_t)w->sent);
     rest = slice_from(buf_slice(&w->out), mark - (size_t)w->sent);
     for (slice before = rest; wire_take_message(&rest, &type, &body); before = rest) {
         if (type != 'N')
             continue;
         memmove(w->out.data + (mark - (size_t)w->sent), before.data, before.size - rest.size);
         mark += before.size - rest.size;
+        if (w->out.size - rest.size <= told)
+            w->told = mark - (size_t)w->sent;
     }
     (void)sink_rewind(k, mark);
 }
@@ -212,7 +217,7 @@ static status sink_empty(struct result_sink *k)
     return STATUS_OK;
 }
 
-/* A loop may raise notices without end. Only a flood is sent early: what has left cannot be taken
+/* A loop may raise notices without end. Only a flood flushes the output: what has left cannot be taken
  * back for a retry. */
 static status sink_notice(struct result_sink *k, const char *severity, status st)
 {
@@ -224,6 +229,11 @@ static status sink_notice(struct result_sink *k, const char *severity, status st
         wire_put_error(w, 'N', severity, st);
     st_clear(st);
     return sent;
+}
+
+static status sink_send_notices(struct result_sink *k)
+{
+    return wire_send_notices(sink_of(k)->wire);
 }
 
 static status sink_parameter_status(struct result_sink *k, const char *name, const char *value)
@@ -395,6 +405,7 @@ static bool sink_replace(struct result_sink *k, size_t from, size_t *to)
         return false;
     buf_append_slice(&with->out, slice_from(buf_slice(&w->out), *to - (size_t)w->sent));
     buf_cut(&w->out, from - (size_t)w->sent);
+    w->told = MIN(w->told, w->out.size);
     buf_append_slice(&w->out, buf_slice(&with->out));
     w->message_at = w->out.size;
     if (sink->completed_at >= *to)
@@ -423,6 +434,7 @@ void wire_sink_init(struct wire_sink *k, struct wire *w, struct arena *scratch)
                  .peek_run = sink_peek_run,
                  .empty = sink_empty,
                  .notice = sink_notice,
+                 .send_notices = sink_send_notices,
                  .parameter_status = sink_parameter_status,
                  .copy_in_begin = sink_copy_in_begin,
                  .copy_in_read = sink_copy_in_read,

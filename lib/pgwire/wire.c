@@ -364,7 +364,42 @@ void wire_put_text(struct wire *w, slice text)
 void wire_forget(struct wire *w)
 {
     buf_reset(&w->out);
-    w->message_at = 0;
+    w->message_at = w->told = 0;
+}
+
+/* Append the notices among the messages, or all others. Returns the size of the whole messages. */
+static size_t pick_messages(slice messages, bool notices, struct buf *out)
+{
+    slice rest = messages, before = messages, body;
+    char  type;
+
+    for (; wire_take_message(&rest, &type, &body); before = rest)
+        if ((type == 'N') == notices)
+            buf_append(out, before.data, before.size - rest.size);
+    return messages.size - before.size;
+}
+
+status wire_send_notices(struct wire *w)
+{
+    SCOPED(buf) struct buf notices = {.heap = w->out.heap};
+    slice                  part;
+
+    if (w->conn == NULL || w->told >= w->message_at)
+        return STATUS_OK;
+    w->told +=
+        pick_messages(slice_make(w->out.data + w->told, w->message_at - w->told), true, &notices);
+    part = buf_slice(&notices);
+    return part.size > 0 ? conn_write(w->conn, &part, 1, 0) : STATUS_OK;
+}
+
+static status write_untold(struct wire *w)
+{
+    SCOPED(buf) struct buf others = {.heap = w->out.heap};
+    size_t                 size = pick_messages(slice_make(w->out.data, w->told), false, &others);
+    slice                  parts[] = {buf_slice(&others), slice_from(buf_slice(&w->out), size)};
+
+    return parts[0].size + parts[1].size > 0 ? conn_write(w->conn, parts, ARRAY_LEN(parts), 0)
+                                             : STATUS_OK;
 }
 
 status wire_flush(struct wire *w)
@@ -375,12 +410,12 @@ status wire_flush(struct wire *w)
         return STATUS_OK;
     wire_digest_flush(w);
     if (w->conn != NULL)
-        TRY_RETURN(conn_write(w->conn, &out, 1, 0));
+        TRY_RETURN(LIKELY(w->told == 0) ? conn_write(w->conn, &out, 1, 0) : write_untold(w));
     else if (w->port != NULL)
         TRY_RETURN(w->port->write(w->port, out));
     w->sent += out.size;
     buf_reset(&w->out);
-    w->message_at = 0;
+    w->message_at = w->told = 0;
     if (w->out.capacity > 2 * KEEP_SIZE)
         buf_deinit(&w->out);
     return STATUS_OK;

@@ -36,6 +36,7 @@ struct wire {
     struct buf            out;        /* written and not yet sent */
     size_t                message_at; /* where the message being built begins */
     uint64_t              sent;       /* bytes that have left, for marks */
+    size_t                told;       /* the notices among so many bytes of `out` have left early */
     struct wire_digest   *digest;     /* digest.c; NULL before the first */
     struct mem_account   *account;    /* pays for large messages; NULL: nobody */
     size_t                in_paid;    /* of the message that is arriving, or at hand */
@@ -112,6 +113,9 @@ static inline void wire_put_cstr(struct wire *w, const char *text)
 void   wire_forget(struct wire *w);
 /* Send what was written. Blocks the fiber while the client does not read. MAY_YIELD. */
 status wire_flush(struct wire *w) MUST_CHECK;
+/* Send the notices among the whole messages that wait, and nothing else. They stay in `out`, where
+ * marks and digests count them, and wire_flush() passes over them. Only with a `conn`. MAY_YIELD. */
+status wire_send_notices(struct wire *w) MUST_CHECK;
 /* Flush when much has gathered. MAY_YIELD. */
 status wire_flush_if_full(struct wire *w) MUST_CHECK;
 

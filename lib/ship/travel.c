@@ -285,6 +285,7 @@ void travel_follow_clock(struct sql_session *s, int64_t now_us)
 
     if (now_us > own_us - OFFSET_MAX_US && now_us < own_us + OFFSET_MAX_US)
         s->context.clock_offset_us = now_us - own_us;
+    s->is_forwarded = true; /* each request brings the clock */
 }
 
 slice travel_announce(struct sql_session *s)

@@ -144,6 +144,8 @@ struct sql_facts {
     /* Tell the audit log of a relation that the statement uses without a plan of the session. May be
      * NULL: call facts_note_relation(). */
     void (*note_relation)(struct sql_context *c, uint32_t oid, bool is_write);
+    /* The statement is about to sleep so long. May be NULL. MAY_YIELD. */
+    void (*expect_wait)(struct sql_context *c, uint64_t us);
 };
 
 static inline void facts_note_relation(struct sql_context *c, uint32_t oid, bool is_write)

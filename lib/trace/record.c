@@ -55,8 +55,25 @@ static bool has_span(const struct builder *b, uint64_t id)
     return false;
 }
 
-static void take_spans(struct builder *b, const struct recording *r)
+/* The gateway's clock is not this node's, so the whole round trip stands before all else. */
+static void add_forwarding(struct builder *b, const struct traced_statement *s)
 {
+    uint64_t us = MIN(s->forwarding_us, b->start_us);
+
+    b->start_us -= us;
+    b->spans[b->count++] = (struct span){.id = s->recording->id_last + 1,
+                                         .node = s->gateway,
+                                         .start_us = b->start_us,
+                                         .duration_us = us,
+                                         .subject = b->origin->node,
+                                         .method = RPC_SHIP,
+                                         .kind = SPAN_CALL};
+}
+
+static void take_spans(struct builder *b, const struct traced_statement *s)
+{
+    const struct recording *r = s->recording;
+
     b->count = r->count;
     b->spans = ARENA_ARRAY(b->arena, struct span, r->count + 1);
     for (size_t i = 0; i < r->count; i++) {
@@ -64,6 +81,8 @@ static void take_spans(struct builder *b, const struct recording *r)
         b->start_us = MIN(b->start_us, r->spans[i].start_us);
         b->end_us = MAX(b->end_us, r->spans[i].start_us + r->spans[i].duration_us);
     }
+    if (s->forwarding_us > 0)
+        add_forwarding(b, s);
     for (size_t i = 0; i < b->count; i++)
         if (b->spans[i].parent != 0 && !has_span(b, b->spans[i].parent))
             b->spans[i].parent = 0;
@@ -147,7 +166,7 @@ trace_record *trace_record_of(struct arena *a, const struct traced_statement *s,
 
     linera__trace__statement__init(m);
     describe_statement(a, s, m);
-    take_spans(&b, s->recording);
+    take_spans(&b, s);
     m->node = origin->node;
     m->started_us = origin->wall_us - (origin->mono_us - b.start_us);
     m->duration_us = b.end_us - b.start_us;

@@ -19,6 +19,7 @@ struct traced_statement {
     uint64_t                client_span; /* 0: none */
     enum trace_reason       reason;
     uint64_t                gateway;          /* as in trace.proto */
+    uint64_t                forwarding_us;    /* its way from there and back; 0: no span */
     uint64_t                start_us, end_us; /* by env_mono_us(); its spans may lie outside */
     const char             *name, *kind, *database, *user;
     slice                   text;     /* without literals */

@@ -355,6 +355,9 @@ status txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lo
         out->skipped = !l->granted;
         if (out->skipped)
             return STATUS_OK;
+        /* A row that the caller has seen is read again only if it has changed. */
+        if (stored && txn_lock_found(l) && (!q->was_seen || l->newest.ts > seen_ts))
+            t->usage.read_bytes += key.size + l->newest.value.size;
         if (stored)
             return q->keeps_floor ? give_key(t, l, seen_ts, out)
                                   : give_locked(t, l, q->takes_newer, out);

@@ -8,7 +8,7 @@ struct txn;
 
 /* Bytes are those of keys and values. A rollback to a savepoint takes nothing back. */
 struct txn_usage {
-    uint64_t read_bytes; /* by txn_get() and cursors */
+    uint64_t read_bytes; /* by txn_get(), locking reads and cursors */
     uint64_t written_bytes, writes;
 };
 

@@ -55,6 +55,7 @@ static void describe_parameter(struct arena *a, const struct operation *of,
                                                   : NULL);
     cJSON_AddBoolToObject(o, "list", parameter_is_list(p));
     cJSON_AddBoolToObject(o, "required", p->required);
+    cJSON_AddBoolToObject(o, "takes_null", p->takes_null);
     http_add_number(o, "min",
                     parameter_is_number(p) && parameter_min(p) >= 0 ? (uint64_t)parameter_min(p)
                                                                     : HTTP_UNKNOWN);

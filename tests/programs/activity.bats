@@ -56,12 +56,32 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     has '[3,[1,2,3]]' json '.statements[] | select(.statement | startswith("select pg_sleep")) | [.calls, .nodes]' statement top
     has 1 on 1 "select sessions_killed from pg_stat_database where datname = 'defaultdb'"
 
+    counts="select n_tup_ins, idx_scan, tup_inserted > 0, stats_reset is not null from pg_stat_user_tables, pg_stat_database
+            where relname = 'n' and datname = 'defaultdb'"
+    has '6|6|t|f' on 2 "$counts"
+    on 1 "select pg_stat_reset_single_table_counters('n'::regclass), pg_stat_reset_shared('wal'), pg_stat_clear_snapshot()"
+    has '0|6|t|t' on 2 "$counts"
+    on 3 'select pg_stat_reset()'
+    has '0|0|f|t' on 2 "$counts"
+    run -1 on 1 'set role pg_monitor; select pg_stat_reset()'
+    [[ $output == *'permission denied for function pg_stat_reset'* ]]
+    run -1 on 1 "select pg_stat_reset_shared('all')"
+    [[ $(on 2 'explain (analyze, buffers) select from n where k = 1 for update') == *'Scan'*'Buffers: shared hit=1'* ]]
+
+    lead_from 1 >/dev/null
+    trace=4bf92f3577b34da6a3ce929d0e0e4736
+    client_of 2 psql -Xq -c 'set linera.shipping = always' -c "update t set k = k where k = 9 /*traceparent='00-$trace-00f067aa0ba902b7-01'*/"
+    has '[[2,1,1]]' json '[.spans[] | select(.name == "call SHIP") | [.node, .peer, .depth]]' trace "$trace"
+
     has '[[1,2,3],[]]' json '[[.disks[] | select(.sync_us > 0).node], .missing_nodes]' check disk
     linera-cluster kill 3
     run -5 --separate-stderr linera-admin check disk
     run -0 --separate-stderr linera-admin session list
     # shellcheck disable=SC2154 # run sets it
     [ "$stderr" = 'linera-admin: warning: node 3 has not answered, and is left out' ]
+    on 1 'insert into n values (4, 0)'
+    lags() { curl -sf "$LINERA_HTTP/metrics" | awk '/^linera_replica_lag_seconds.peer="3"/ && $2 > 0 { found = 1 } END { exit !found }'; }
+    until_true 20 lags
 }
 
 @test "slow statements are logged with their plans, waits with their blockers, and nothing shows a literal or a password" {
@@ -115,6 +135,64 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     psql -Xq -c "do 'begin for i in 1..30 loop raise notice ''%'', repeat(''x'', 100000); end loop; perform pg_sleep(60); end'" 2>notices 3>&- &
     SESSIONS+=($!)
     until_true 20 grep -q '^NOTICE:  xxx' notices
+}
+
+@test "the notices of a long statement arrive while it runs, once each, and it is still repeated after a conflict" {
+    one_node
+    psql -Xq -c "do 'begin raise notice ''sleeps''; perform pg_sleep(60); end'" 2>sleeper 3>&- &
+    SESSIONS+=($!)
+    until_true 20 grep -q 'NOTICE:  sleeps' sleeper
+    q "create table t (k int primary key, v int); insert into t values (1, 0), (2, 0);
+       create function slowly(n int) returns int language plpgsql as \$\$ begin
+           raise notice 'has read %', n;
+           while (select count(*) from pg_stat_activity where application_name = 'go') = 0 loop perform pg_sleep(0.01); end loop;
+           raise notice 'writes';
+           return n + 1;
+       end \$\$"
+    psql -X -c 'update t set v = slowly((select v from t where k = 2)) where k = 1' >writer 2>&1 3>&- &
+    writer=$!
+    SESSIONS+=("$writer")
+    until_true 20 grep -q 'has read 0' writer
+    q 'update t set v = 10 + (select v from t where k = 1) where k = 2'
+    PGAPPNAME=go psql -Xq -c 'select pg_sleep(60)' 3>&- &
+    SESSIONS+=($!)
+    wait "$writer"
+    [ "$(grep -v writes writer | xargs)" = 'NOTICE: has read 0 NOTICE: has read 10 UPDATE 1' ]
+    has 11 q 'select v from t where k = 1'
+}
+
+@test "over HTTP a monitor finds no literal in any view, and a password is in none for anybody" {
+    one_node "$PWD/store"
+    export PGDATABASE=defaultdb
+    q "create extension pg_stat_statements; create table t (k text primary key); insert into t values ('MARK'); analyze;
+       create user watcher in role pg_monitor;
+       create function queries() returns setof text security definer language sql as 'select query from pg_stat_activity'"
+    linera-admin range split t MARK
+    psql -Xq -c "select pg_sleep(60), 'MARK' from t for update" 3>&- &
+    SESSIONS+=($!)
+    psql -Xq -c "do \$\$ begin create role r password 'SECRET'; perform pg_sleep(60); end \$\$" 3>&- &
+    SESSIONS+=($!)
+    until_true 20 has 2 json '.sessions | length' session list --state active
+    as() { curl -sf -H "Authorization: Bearer $(linera-admin token create "$1")" -H 'Content-Type: application/json' \
+        -d "$(jq -n --arg sql "$2" '{$sql}')" "$LINERA_HTTP/api/v1/sql"; }
+    views=$(q "select string_agg(format('table %s', oid::regclass), '; ') from pg_class where has_table_privilege('watcher', oid, 'select')
+               and (relnamespace = 'linera_catalog'::regnamespace or relname ~ '^pg_(stat|locks|cursors|prepared)') and relkind in ('r', 'v')")
+    as watcher "$views; select queries()" >seen.json
+    grep -qF "select pg_sleep(\$1), \$2 from t" seen.json
+    refute grep -i -e MARK -e 4d41524b -e SECRET seen.json
+    as postgres 'table pg_stat_activity' >all.json
+    PGUSER=watcher q 'table pg_stat_activity' >port.txt
+    grep -q MARK all.json
+    grep -q MARK port.txt
+    refute grep SECRET all.json port.txt
+}
+
+@test "the doctor names a disk that a fault has filled, although nothing is written" {
+    one_node "$PWD/store" --chaos
+    curl -sf -o /dev/null -d '{"kind": "disk-full"}' "$LINERA_HTTP/api/v1/faults"
+    is_named() { [[ $(linera-admin doctor -F table) == *'store 1 of node 1 '@(has 0 MiB|takes no writes)* ]]; }
+    until_true 20 is_named
+    curl -sf -o /dev/null -X DELETE "$LINERA_HTTP/api/v1/faults"
 }
 
 @test "a role with CONNECTION LIMIT 0 reads the metrics with its token, and runs no SQL" {

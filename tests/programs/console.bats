@@ -107,6 +107,7 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
         .results[2].rows == [["1", null], ["2", "\"ü\n"]] and
         .results[2].columns[0] == {name: "k", type: "int4", type_oid: 23} and .notices[0].severity == "NOTICE"'
     http_sql 'select v is null, current_user from t where k = $1' 'params: ["1"]' | jq -e '.results[0].rows == [["t", "alice"]]'
+    http_sql 'select $1::int is null, $2::text' 'params: [null, ""]' | jq -e '.results[0].rows == [["t", ""]]'
     http_sql "set client_encoding = latin1; select 'ü'" | jq -e '.results[1].rows == [["ü"]]'
     http_sql 'select generate_series(1, 20000)' 'limit: 3' | jq -e '.results[0] | .command == "SELECT 20000" and .truncated and (.rows | length) == 3'
     http_sql "select repeat('x', 1000000) from generate_series(1, 6)" | jq -e '.results[0] | .truncated and (.rows | length) == 4'

@@ -48,6 +48,18 @@ spec["paths"] = {path: x for path, x in spec["paths"].items() if "/traces" in pa
     [ "$(metric 'sql_phase_seconds_count{phase="replication"}')" = 4 ]
 }
 
+@test "a failure in Parse or Bind has a trace, and a text that does not parse is not kept" {
+    quiet_node
+    fails() { refute pgbench -n -M extended -t 1 -D n=MARK -f - <<<"$1 /*traceparent='$PARENT'*/"; }
+    fails "select nothing, 'MARK' from t"
+    fails 'select v from t where k = :n'
+    fails "select 'it's MARK it's'"
+    run -1 q "select 'it's MARK it's' /*traceparent='$PARENT'*/"
+    admin trace "$TRACE" --format json | jq -e '.statements | map([.kind, .sqlstate, .statement]) == [["select", "42703", "select nothing, $1 from t"],
+        ["select", "22P02", "select v from t where k = $1"], ["other", "42601", ""], ["other", "42601", ""]]'
+    [ "$(metric 'sql_failures_total{cause="statement"}')" = 4 ]
+}
+
 @test "a slow statement is kept although nothing is sampled, and trace.enabled ends all timing" {
     quiet_node
     admin settings set trace.per_second 0
@@ -72,7 +84,7 @@ spec["paths"] = {path: x for path, x in spec["paths"].items() if "/traces" in pa
     [[ $seen == *'create role marten password $'* && $seen == *'"23505"'* ]]
     refute grep -i 'marked\|424242' <<<"$seen"
     refute grep -i marked < <(curl -sf "http://127.0.0.1:$HTTP_PORT/metrics")
-    [ "$(metric 'sql_failures_total{cause="statement"}')" = 2 ]
+    [ "$(metric 'sql_failures_total{cause="statement"}')" = 4 ]
 }
 
 @test "the address of the collector is a plain URL, and no error repeats it" {

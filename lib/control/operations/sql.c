@@ -20,7 +20,8 @@ static status open_session(struct call *c, struct login_attempt *t, struct resul
                                     .client_address = c->request->peer,
                                     .settings = settings,
                                     .setting_count = as_of != NULL ? 2 : 1,
-                                    .tls = c->request->tls};
+                                    .tls = c->request->tls,
+                                    .hides_literals = true};
 
     TRY_RETURN(login_enter_database(c->plane->login, t, c->caller));
     TRY_RETURN(session_open(c->plane->sql, &start, sink, out));
@@ -48,13 +49,13 @@ static struct bind_values values_of(struct call *c)
     const cJSON *given = call_value(c, "params");
     size_t       count = 0, size = (size_t)cJSON_GetArraySize(given) + 1;
     slice       *values = ARENA_ARRAY(c->arena, slice, size);
+    bool        *nulls = ARENA_ARRAY(c->arena, bool, size);
 
-    for (const cJSON *item = given->child; item != NULL; item = item->next)
-        values[count++] = slice_cstr(item->valuestring);
-    return (struct bind_values){.values = values,
-                                .nulls = ARENA_ARRAY(c->arena, bool, size),
-                                .count = count,
-                                .is_utf8 = true};
+    for (const cJSON *item = given->child; item != NULL; item = item->next, count++) {
+        nulls[count] = cJSON_IsNull(item);
+        values[count] = nulls[count] ? SLICE_EMPTY : slice_cstr(item->valuestring);
+    }
+    return (struct bind_values){.values = values, .nulls = nulls, .count = count, .is_utf8 = true};
 }
 
 static status run_portal(struct call *c, struct sql_session *s, struct result_sink *sink)

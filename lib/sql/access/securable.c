@@ -138,7 +138,8 @@ static void find_function(const struct function *f, struct securable *s)
     s->noun = f->kind == FUNCTION_AGGREGATE ? "aggregate" : "function";
     if (slice_starts_with(slice_cstr(f->name), slice_cstr("pg_ls_")))
         s->initial = &monitor_function;
-    if (strcmp(f->name, "linera_crash") == 0) /* of test builds */
+    if (slice_starts_with(slice_cstr(f->name), slice_cstr("pg_stat_reset")) ||
+        strcmp(f->name, "linera_crash") == 0) /* of test builds */
         s->initial = &closed_function;
 }
 

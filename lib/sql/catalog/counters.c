@@ -74,6 +74,25 @@ int64_t *counters_of(const struct counted *x)
     return found->n;
 }
 
+void counters_reset(struct catalog *c, uint32_t database_oid, uint32_t oid, int64_t now_us)
+{
+    struct counted database = counted_database(c, database_oid);
+    int64_t       *of_database = counters_of(&database);
+    uint64_t       key;
+    void          *value;
+
+    for (size_t position = 0; umap_next(&c->counters, &position, &key, &value);) {
+        struct counters *x = value;
+
+        if (x->of.database_oid != database_oid || (oid != 0 && key != counted_key(oid, false)))
+            continue;
+        if (oid != 0)
+            bequeath(c, x);
+        memset(x->n, 0, sizeof x->n);
+    }
+    of_database[COUNT_RESET_US] = now_us;
+}
+
 struct counters *counters_list(struct catalog *c, struct arena *a, size_t *count)
 {
     struct counters *list = ARENA_ARRAY(a, struct counters, umap_count(&c->counters) + 1);
@@ -92,7 +111,7 @@ struct counters *counters_list(struct catalog *c, struct arena *a, size_t *count
 void counters_add(struct counters *sum, const int64_t *n, size_t count)
 {
     for (size_t k = 0; k < MIN(count, (size_t)COUNTER_COUNT); k++) {
-        if (k == COUNT_ANALYZED_US || k == COUNT_AUTO_ANALYZED_US)
+        if (k == COUNT_ANALYZED_US || k == COUNT_AUTO_ANALYZED_US || k == COUNT_RESET_US)
             sum->n[k] = MAX(sum->n[k], n[k]);
         else
             sum->n[k] = (int64_t)((uint64_t)sum->n[k] + (uint64_t)n[k]);

@@ -36,6 +36,7 @@ enum counter {
     COUNT_SESSIONS_KILLED,
     COUNT_TEMP_FILES,
     COUNT_TEMP_BYTES,
+    COUNT_RESET_US, /* a time, as above */
     COUNTER_COUNT
 };
 
@@ -59,6 +60,10 @@ struct counted counted_relation(struct catalog_view *v, const struct table_desc 
 
 /* Its counts, by enum counter, to add to. They stay where they are until the next call. */
 int64_t *counters_of(const struct counted *x);
+
+/* Set the counts of a table or an index of the database to 0, which leaves the database's sums. With
+ * `oid` 0, those of the database and of all that it has. */
+void counters_reset(struct catalog *c, uint32_t database_oid, uint32_t oid, int64_t now_us);
 
 /* A copy of all, in `a`, which must have no account. */
 struct counters       *counters_list(struct catalog *c, struct arena *a, size_t *count);

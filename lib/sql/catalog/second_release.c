@@ -18,6 +18,12 @@ bool second_release_lacks_function(uint32_t oid)
                                      5030, 5031, 6342, 6343, 6428, 6429, 6430, 9920,
                                      9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
 
+    /* pg_stat_reset() and its kin. */
+    static const uint32_t resets[] = {2137, 2230, 2274, 2307, 3775, 3776, 3777};
+
+    for (size_t i = 0; i < ARRAY_LEN(resets); i++)
+        if (resets[i] == oid)
+            return true;
     for (size_t i = 0; i < ARRAY_LEN(added); i++)
         if (added[i] == oid)
             return true;

@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "base/version.h"
 #include "env/env.h"
+#include "sql/facts.h"
 #include "sql/func/datetime/datetime.h"
 #include "sql/types/ops.h"
 #include "sql/func/text/text.h"
@@ -147,12 +148,19 @@ FN(gen_random_uuid)
 }
 
 /* MAY_YIELD; a cancelled statement's wait ends with its status. */
+static status pause_us(struct sql_context *c, uint64_t us)
+{
+    if (c->facts != NULL && c->facts->expect_wait != NULL)
+        c->facts->expect_wait(c, us);
+    return env_sleep_us(c->env, us);
+}
+
 FN(pg_sleep)
 {
     out->s = SLICE_EMPTY;
     if (!(args[0].f > 0) || call->context->env == NULL)
         return STATUS_OK;
-    return env_sleep_us(call->context->env, (uint64_t)(MIN(args[0].f, 1e9) * 1e6));
+    return pause_us(call->context, (uint64_t)(MIN(args[0].f, 1e9) * 1e6));
 }
 
 /* ---- sizes ---- */
@@ -283,7 +291,7 @@ static status sleep_us(struct fn_call *call, int64_t us, datum *out)
     out->s = SLICE_EMPTY;
     if (us <= 0 || call->context->env == NULL)
         return STATUS_OK;
-    return env_sleep_us(call->context->env, (uint64_t)MIN(us, INT64_C(1000000000000000)));
+    return pause_us(call->context, (uint64_t)MIN(us, INT64_C(1000000000000000)));
 }
 
 FN(pg_sleep_for_3935)

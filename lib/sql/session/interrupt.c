@@ -12,6 +12,7 @@
 #include "sql/statement/retry.h"
 
 enum { LOOK_US = 1000 * 1000 }; /* how long a client may be gone before its statement ends */
+enum { LONG_US = 500 * 1000 };  /* from then on the notices of a statement leave at once */
 
 /* ---- the watch ---- */
 
@@ -39,6 +40,8 @@ static uint64_t look_at_sessions(struct sql_server *server)
 
         if (at_us == 0)
             at_us = now_us + LOOK_US;
+        s->is_long |=
+            s->running && s->log.text.data != NULL && s->statement_mono_us + LONG_US <= now_us;
         if (s->running && s->deadline_us != 0 && s->deadline_us <= now_us)
             interrupt(s, s->deadline_kind);
         else if (s->running && s->sink->is_gone != NULL && s->sink->is_gone(s->sink))
@@ -139,7 +142,7 @@ status interruptible_end(struct sql_session *s, status st)
 {
     enum interrupt why = s->interrupt;
 
-    s->running = false;
+    s->running = s->is_long = s->has_notices = false;
     mem_member_end(&s->account);
     spare_note(s);
     if (umap_count(&s->silent_nodes) > 0)
@@ -157,6 +160,25 @@ status interruptible_end(struct sql_session *s, status st)
     return st;
 }
 
+/* Those of a long statement, which would wait for its end. Only the session's own fiber writes to the
+ * client. */
+static void MAY_YIELD send_notices(struct sql_session *s)
+{
+    if (!s->is_long || !s->has_notices || s->sink->send_notices == NULL ||
+        fiber_self(s->server->env) != s->fiber)
+        return;
+    s->has_notices = false;
+    st_clear(s->sink->send_notices(s->sink)); /* a broken connection shows at the next read */
+}
+
+void session_expect_wait(struct sql_context *c, uint64_t us)
+{
+    struct sql_session *s = c->session;
+
+    s->is_long |= s->running && us >= LONG_US;
+    send_notices(s);
+}
+
 status session_check_interrupts(struct sql_context *c)
 {
     enum { SHORT_CHECKS = 2 }; /* of a statement on a few rows, which is faster without a switch */
@@ -164,6 +186,8 @@ status session_check_interrupts(struct sql_context *c)
 
     if (++s->checks > SHORT_CHECKS || env_yield_due(s->server->env))
         env_yield(s->server->env);
+    if (UNLIKELY(s->is_long))
+        send_notices(s);
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&
         env_mono_us(s->server->env) > s->deadline_us)
         interrupt(s, s->deadline_kind);

@@ -21,6 +21,49 @@ void session_count(const struct sql_session *s, enum counter which)
     counters_of(&database)[which]++;
 }
 
+static status reset_counters(struct fn_call *call, uint32_t oid, datum *out)
+{
+    struct sql_session *s;
+
+    TRY_RETURN(session_of_call(call, &s));
+    out->s = SLICE_EMPTY;
+    return peers_reset_counters(s, oid);
+}
+
+FN(pg_stat_reset)
+{
+    return reset_counters(call, 0, out);
+}
+
+FN(pg_stat_reset_single_table_counters)
+{
+    out->s = SLICE_EMPTY;
+    return args[0].i != 0 ? reset_counters(call, (uint32_t)args[0].i, out) : STATUS_OK;
+}
+
+/* The counts of these views are always 0. */
+FN(pg_stat_reset_shared)
+{
+    static const char *const targets[] = {"archiver", "bgwriter", "recovery_prefetch", "wal"};
+
+    out->s = SLICE_EMPTY;
+    for (size_t i = 0; i < ARRAY_LEN(targets); i++)
+        if (slice_eq(args[0].s, slice_cstr(targets[i])))
+            return STATUS_OK;
+    return status_hint(
+        status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized reset target: \"%.*s\"",
+                   (int)args[0].s.size, args[0].s.data),
+        "Target must be \"archiver\", \"bgwriter\", \"recovery_prefetch\", or \"wal\".");
+}
+
+/* No node counts calls of functions or has such caches. Each scan of a view asks for fresh counts, so
+ * there is no snapshot to clear, and nothing to flush. */
+FN(no_statistics)
+{
+    out->s = SLICE_EMPTY;
+    return STATUS_OK;
+}
+
 uint64_t server_log_position(struct sql_server *server, uint64_t heard)
 {
     server->log_position = MAX(server->log_position, heard);

@@ -5,6 +5,7 @@
 #include "rpc/version.h"
 #include "sql/access/access.h"
 #include "sql/catalog/counters.h"
+#include "sql/parse/fingerprint.h"
 #include "sql/table/index_versions.h"
 #include "sql/session/activity.h"
 #include "sql/session/all_nodes.h"
@@ -74,6 +75,11 @@ static void reset_statements(struct sql_server *server, const Sessions__Reset *m
                           sql_now_us(server->env));
 }
 
+static void reset_counters(struct sql_server *server, const Sessions__ResetCounters *m)
+{
+    counters_reset(server->catalog, m->database_oid, m->oid, sql_now_us(server->env));
+}
+
 static status serve(void *server, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
@@ -87,6 +93,9 @@ static status serve(void *server, const struct rpc_peer *from, const ProtobufCMe
         m = tell_libraries(server, a);
     } else if (q->reset != NULL) {
         reset_statements(server, q->reset);
+        return STATUS_OK;
+    } else if (q->reset_counters != NULL) {
+        reset_counters(server, q->reset_counters);
         return STATUS_OK;
     } else if (q->signal != NULL || q->snapshot != NULL) {
         m = ARENA_NEW(a, Sessions__Answer);
@@ -381,6 +390,34 @@ static Sessions__Query encode_query(const struct activity_query *q)
     return m;
 }
 
+static void warn_of_old_nodes(struct sql_session *s, const uint64_t *ids, size_t count)
+{
+    SCOPED(buf) struct buf list = {.heap = s->heap};
+    status                 st;
+
+    for (size_t i = 0; i < count; i++)
+        buf_printf(&list, "%s%llu", i > 0 ? ", " : "", (unsigned long long)ids[i]);
+    st = status_new(ST_SUCCESS, "the statistics leave out node%s %s", count > 1 ? "s" : "",
+                    buf_cstr(&list));
+    st = status_detail(st, "A node of an earlier release does not report its counts.");
+    s->context.notice(&s->context, "WARNING", status_hint(st, "Finish the upgrade."));
+}
+
+/* A node of version 2 answers without its counts, and without its id. Returns the number of those. */
+static size_t list_old_nodes(const struct survey *v, uint64_t *out)
+{
+    size_t count = 0;
+
+    if (!v->request.query->counters && !v->request.query->statements)
+        return 0;
+    for (const struct call *call = v->calls; call < v->calls + v->count; call++)
+        if (call->answer != NULL && call->answer->node_id == 0)
+            out[count++] = call->node_id;
+    if (count > 0 && v->session != NULL)
+        warn_of_old_nodes(v->session, out, count);
+    return count;
+}
+
 static status survey(struct sql_server *server, struct sql_session *s, struct arena *a,
                      const struct activity_query *q, struct activity *out)
 {
@@ -396,12 +433,15 @@ static status survey(struct sql_server *server, struct sql_session *s, struct ar
     answers = ARENA_ARRAY(a, Sessions__Answer *, v.count + 1);
     missing = ARENA_ARRAY(a, uint64_t, v.count + 1);
     for (size_t i = 0; i < v.count; i++) {
-        if (take_result(s, &v.calls[i]))
+        if (take_result(s, &v.calls[i])) {
             answers[count++] = v.calls[i].answer;
-        else
+        } else {
+            v.calls[i].answer = NULL;
             missing[missing_count++] = v.calls[i].node_id;
+        }
     }
     TRY_RETURN(st);
+    missing_count += list_old_nodes(&v, missing + missing_count);
     answers[count++] = activity_describe(a, server, &m, SIZE_MAX);
     activity_merge(a, answers, count, out);
     out->missing = missing;
@@ -421,26 +461,54 @@ status sql_server_survey(struct sql_server *server, struct arena *a, const struc
     return survey(server, NULL, a, q, out);
 }
 
+/* This node has done its part. */
+static status reset_elsewhere(struct survey *v)
+{
+    struct sql_context *c = &v->session->context;
+    size_t              peers;
+    status              st;
+
+    if (!rpc_has_version(kv_rpc(kv_of(v->server)), VERSION_RESET)) {
+        (void)list_peers(v->arena, v->server, &peers);
+        if (peers > 0)
+            c->notice(c, "WARNING",
+                      status_hint(status_new(ST_SUCCESS, "only the counts of this node were reset"),
+                                  "Finish the upgrade with \"linera-admin upgrade finalize\"."));
+        return STATUS_OK;
+    }
+    st = run_calls(v);
+    for (size_t i = 0; i < v->count; i++)
+        (void)take_result(v->session, &v->calls[i]);
+    return st;
+}
+
+status peers_reset_counters(struct sql_session *s, uint32_t oid)
+{
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    struct survey               v = {s->server, s, a, .request = SESSIONS__REQUEST__INIT};
+    Sessions__ResetCounters     m = SESSIONS__RESET_COUNTERS__INIT;
+
+    m.database_oid = s->context.database_oid;
+    m.oid = oid;
+    reset_counters(s->server, &m);
+    v.request.reset_counters = &m;
+    return reset_elsewhere(&v);
+}
+
 status peers_reset_statements(struct sql_session *s, const char *database, const char *user,
                               uint64_t id)
 {
     SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
     struct survey               v = {s->server, s, a, .request = SESSIONS__REQUEST__INIT};
     Sessions__Reset             m;
-    status                      st;
 
     sessions__reset__init(&m);
     m.database = arena_strdup(a, database);
     m.user = arena_strdup(a, user);
     m.statement_id = id;
     reset_statements(s->server, &m);
-    if (!rpc_has_version(kv_rpc(kv_of(s->server)), VERSION_RESET))
-        return STATUS_OK;
     v.request.reset = &m;
-    st = run_calls(&v);
-    for (size_t i = 0; i < v.count; i++)
-        (void)take_result(s, &v.calls[i]);
-    return st;
+    return reset_elsewhere(&v);
 }
 
 /* Tell all nodes this one's position, and take the highest of theirs. */
@@ -482,10 +550,26 @@ static struct session_info hidden(const struct session_info *s)
                                  .is_hidden = true};
 }
 
+static void hide_literals(struct arena *a, struct activity *all)
+{
+    SCOPED(buf) struct buf shape = {.heap = arena_heap(a)};
+
+    for (struct session_info *s = all->sessions; s < all->sessions + all->session_count; s++) {
+        buf_reset(&shape);
+        fingerprint(slice_cstr(s->query), 2 * strlen(s->query) + sizeof "$10", &shape);
+        s->query = arena_cstr(a, buf_slice(&shape));
+    }
+}
+
 status peers_activity(struct sql_context *c, struct arena *a, const struct activity_query *q,
                       struct activity *out)
 {
+    const struct sql_session *own = c->session;
+
     TRY_RETURN(peers_survey(c->session, a, q, out));
+    /* By the role that has logged in: a SECURITY DEFINER function must not put them on a page. */
+    if (own->hides_literals && !access_is_superuser(c->catalog, own->identity.login_oid))
+        hide_literals(a, out);
     if (access_has_role(c->catalog, c->user_oid, OID_ROLE_READ_ALL_STATS))
         return STATUS_OK;
     for (size_t i = 0; i < out->session_count; i++) {

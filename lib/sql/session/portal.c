@@ -14,6 +14,7 @@
 #include "sql/session/held_rows.h"
 #include "sql/session/routines.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/timing.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
 #include "sql/types/user.h"
@@ -480,8 +481,10 @@ status session_bind(struct sql_session *s, const char *portal, const char *state
         st = mem_account_room(&s->account, portal_cost(portal));
     if (st_ok(st))
         st = bind(s, portal, p, v);
-    if (!st_ok(st))
+    if (!st_ok(st)) {
         audited_record_bind_error(s, p, st);
+        timing_refuse(s, p->text, p->node, st);
+    }
     return interruptible_end(s, st);
 }
 

@@ -930,6 +930,7 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
 static status refuse_query(struct sql_session *s, slice text, status st)
 {
     audited_record_error(s, NULL, text, st);
+    timing_refuse(s, text, NULL, st);
     st_clear(transaction_end_statement(s, true));
     return st;
 }

@@ -347,6 +347,7 @@ static void context_notice(struct sql_context *c, const char *severity, status s
     }
     st_clear(
         s->sink->notice(s->sink, severity, st)); /* a broken connection shows at the next read */
+    s->has_notices = true;
 }
 
 static status context_setting_get(struct sql_context *c, slice name, struct arena *a,
@@ -875,6 +876,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->heap = server->heap;
     s->sink = sink;
     s->tls = start->tls;
+    s->hides_literals = start->hides_literals;
     s->fiber = fiber_self(server->env);
     s->process_id = s->local_id = next_process_id(server);
     s->node_start_us = server->start_us;

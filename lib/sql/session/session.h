@@ -109,6 +109,8 @@ struct session_start {
     size_t                        setting_count;
     const struct tls_info        *tls; /* borrowed for the life of the session; NULL: plain */
     struct session_socket         socket;
+    /* pg_stat_activity shows statements without their literals, unless a superuser has logged in. */
+    bool                          hides_literals;
 };
 
 /* Open a session. Errors: unknown role (28000), unknown database (3D000), too many connections

@@ -277,17 +277,26 @@ struct sql_session {
     struct travel       *travel; /* NULL: the server has no hooks */
     struct parse_result behind; /* the statements of the simple query that follow the running one */
     struct series      *series; /* series.c; NULL: none has begun */
+
+    bool hides_literals; /* as in struct session_start */
+    bool is_long;        /* the running statement: its notices do not wait for its end */
+    bool has_notices;    /* of the running statement, which wait in the sink */
+    bool is_forwarded;   /* of a twin: no statement has begun since the last request */
 };
 
 /* session.c: a session that has not logged in. Errors as session_open(). */
-status session_create(struct sql_server *server, const struct session_start *start,
-                      struct result_sink *sink, struct sql_session **out) MUST_CHECK;
+status           session_create(struct sql_server *server, const struct session_start *start,
+                                struct result_sink *sink, struct sql_session **out) MUST_CHECK;
 /* session.c: ParameterStatus, unless the client has that value, or `id` is no reported setting. */
-void   session_tell_setting(struct sql_session *s, int id, const char *value);
+void             session_tell_setting(struct sql_session *s, int id, const char *value);
+/* interrupt.c: a member of struct sql_facts. */
+void MAY_YIELD   session_expect_wait(struct sql_context *c, uint64_t us);
+/* peers.c: pg_stat_reset() on all nodes; `oid` as for counters_reset(). */
+status MAY_YIELD peers_reset_counters(struct sql_session *s, uint32_t oid) MUST_CHECK;
 /* session.c: as the hook before_binding(). */
-status session_before_binding(struct sql_session *s) MUST_CHECK;
+status           session_before_binding(struct sql_session *s) MUST_CHECK;
 /* run.c: for pg_stat_activity. */
-void   session_show_text(struct sql_session *s, slice text);
+void             session_show_text(struct sql_session *s, slice text);
 
 /* run.c: errors that another way to run the statement would not cure, or not give a second time. */
 bool statement_error_is_final(status st);

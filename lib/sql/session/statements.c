@@ -5,6 +5,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/parse/respell.h"
 #include "sql/session/routines.h"
+#include "sql/session/timing.h"
 #include "sql/session/utility.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
@@ -261,6 +262,7 @@ status session_parse(struct sql_session *s, const char *name, slice given,
         st = parse_and_keep(s, p, text, param_types, param_count);
     }
     if (!st_ok(st)) {
+        timing_refuse(s, text, p != NULL ? p->node : NULL, st);
         prepared_unref(p);
         st = text.data != given.data ? respell_position(st, given) : st;
         audited_record_error(s, NULL, text, st);

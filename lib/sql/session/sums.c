@@ -87,12 +87,13 @@ static void describe_statements(struct arena *a, struct sql_server *server, uint
         x->buckets = memcpy(arena_alloc(a, size + 1), times[i].buckets, size);
     }
     m->statements_evicted = statement_stats_evicted(server->stats);
-    m->node_id = kv_node_id(txn_system_kv(server->txns));
 }
 
 void sums_describe(struct arena *a, struct sql_server *server, const Sessions__Query *q,
                    Sessions__Answer *m)
 {
+    if (q->counters || q->statements)
+        m->node_id = kv_node_id(txn_system_kv(server->txns));
     if (q->counters)
         describe_counters(a, server, m);
     if (q->statements)

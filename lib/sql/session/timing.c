@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "env/request.h"
+#include "kv/kv.h"
+#include "rpc/distance.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
 #include "trace/tracer.h"
@@ -71,7 +73,8 @@ struct session_timing {
     const struct statement_kind *kind; /* NULL: not known */
     enum trace_reason            reason;
     bool                         has_id;
-    struct trace_parent          parent; /* if it has an id */
+    bool                         is_forwarded; /* the first statement of a request to a twin */
+    struct trace_parent          parent;       /* if it has an id */
     uint64_t                     start_us, end_us;
     uint64_t                     before_us, until_end_us; /* the phases up to these two */
     char                         sqlstate[SQLSTATE_SIZE];
@@ -199,32 +202,41 @@ static const char *name_of(const struct statement_kind *kind)
     return kind->id == STATEMENT_INSERT ? "INSERT" : kind->tag;
 }
 
-/* The client's message may be gone by now, so the text is the session's copy. */
-static NOINLINE void keep_trace(struct sql_session *s, struct session_timing *t)
+/* The gateway keeps no trace, so the hop is told by the round trip that heartbeats have measured. */
+static uint64_t forwarding_us(const struct sql_session *s, uint64_t gateway)
+{
+    if (!s->timing->is_forwarded || gateway == 0)
+        return 0;
+    return MAX(rpc_round_trip_us(kv_rpc(txn_system_kv(s->server->txns)), gateway), (uint64_t)1);
+}
+
+/* `given` NULL: the client's message may be gone by now, so the text is the session's copy. */
+static NOINLINE void keep_trace(struct sql_session *s, struct session_timing *t, const slice *given)
 {
     SCOPED(buf) struct buf text = {.heap = s->heap};
     struct tracer         *tracer = s->server->timing->tracer;
+    uint64_t               gateway = s->place.is_twin ? env_request(s->server->env).client : 0;
 
     give_id(tracer, t);
-    fingerprint(slice_cstr(s->query_text), TEXT_SIZE_MAX, &text);
-    tracer_keep(tracer, &(struct traced_statement){
-                            .trace = t->parent.trace,
-                            .client_span = t->parent.span,
-                            .reason = t->reason,
-                            .gateway = s->place.is_twin ? env_request(s->server->env).client : 0,
-                            .start_us = t->start_us,
-                            .end_us = t->end_us,
-                            .name = name_of(t->kind),
-                            .kind = kind_names[timed_kind_of(t->kind)],
-                            .database = s->database,
-                            .user = s->user,
-                            .text = slice_cstr(buf_cstr(&text)),
-                            .sqlstate = t->sqlstate,
-                            .recording = t->recording});
+    fingerprint(given != NULL ? *given : slice_cstr(s->query_text), TEXT_SIZE_MAX, &text);
+    tracer_keep(tracer, &(struct traced_statement){.trace = t->parent.trace,
+                                                   .client_span = t->parent.span,
+                                                   .reason = t->reason,
+                                                   .gateway = gateway,
+                                                   .forwarding_us = forwarding_us(s, gateway),
+                                                   .start_us = t->start_us,
+                                                   .end_us = t->end_us,
+                                                   .name = name_of(t->kind),
+                                                   .kind = kind_names[timed_kind_of(t->kind)],
+                                                   .database = s->database,
+                                                   .user = s->user,
+                                                   .text = slice_cstr(buf_cstr(&text)),
+                                                   .sqlstate = t->sqlstate,
+                                                   .recording = t->recording});
 }
 
 /* A client may pause between Bind, Execute and Sync. So only the phases count outside the run. */
-static void count_statement(struct sql_session *s, struct session_timing *t)
+static void count_statement(struct sql_session *s, struct session_timing *t, const slice *text)
 {
     struct server_timing *all = s->server->timing;
     uint64_t              elapsed_us =
@@ -236,7 +248,7 @@ static void count_statement(struct sql_session *s, struct session_timing *t)
     if (UNLIKELY(tracer_is_slow(all->tracer, elapsed_us)))
         t->reason = TRACE_SLOW;
     if (UNLIKELY(t->reason != TRACE_NOT_KEPT))
-        keep_trace(s, t);
+        keep_trace(s, t, text);
 }
 
 /* ---- the steps of a statement ---- */
@@ -259,7 +271,7 @@ void timing_leave(struct sql_session *s)
     if (t == NULL || t->state == TIMING_IDLE)
         return;
     if (t->state == TIMING_ENDED)
-        count_statement(s, t);
+        count_statement(s, t, NULL);
     count_phases(s->server->timing, t->recording);
     stop_recording(t);
 }
@@ -299,20 +311,26 @@ static bool find_parent(const struct sql_session *s, slice text, struct trace_pa
            (setting[0] != '\0' && trace_parent_parse(slice_cstr(setting), out));
 }
 
-void timing_begin(struct sql_session *s, slice text)
+static void begin_at(struct sql_session *s, slice text, uint64_t now_us)
 {
     struct session_timing *t = s->timing;
 
-    if (!is_in(s, TIMING_PREPARING))
-        return;
     t->state = TIMING_RUNNING;
     t->kind = NULL;
-    t->start_us = s->statement_mono_us;
+    t->is_forwarded = s->is_forwarded;
+    s->is_forwarded = false;
+    t->start_us = now_us;
     t->before_us = t->recording->total_us;
     t->has_id = find_parent(s, text, &t->parent);
     t->reason =
         tracer_sample(s->server->timing->tracer, t->has_id ? &t->parent : NULL, t->start_us);
     t->recording->is_sampled = t->reason != TRACE_NOT_KEPT;
+}
+
+void timing_begin(struct sql_session *s, slice text)
+{
+    if (is_in(s, TIMING_PREPARING))
+        begin_at(s, text, s->statement_mono_us);
 }
 
 void timing_classify(struct sql_session *s, const PgQuery__Node *node)
@@ -342,6 +360,21 @@ void timing_end(struct sql_session *s, status st)
     t->until_end_us = t->recording->total_us;
     t->sqlstate[0] = '\0';
     note_outcome(t, st);
+}
+
+/* A text that does not parse may have a wrong quote, and then its literals look like names. */
+void timing_refuse(struct sql_session *s, slice text, const PgQuery__Node *node, status st)
+{
+    timing_enter(s);
+    if (is_in(s, TIMING_PREPARING))
+        begin_at(s, text, env_mono_us(s->server->env));
+    timing_classify(s, node);
+    timing_end(s, st);
+    if (!is_in(s, TIMING_ENDED))
+        return;
+    count_statement(s, s->timing, node != NULL ? &text : &(slice){"", 0});
+    count_phases(s->server->timing, s->timing->recording);
+    stop_recording(s->timing);
 }
 
 void timing_begin_commit(struct sql_session *s)

@@ -35,6 +35,9 @@ void timing_begin(struct sql_session *s, slice text);
 void timing_classify(struct sql_session *s, const PgQuery__Node *node);
 /* `st` is borrowed. */
 void timing_end(struct sql_session *s, status st);
+/* In place of the three above: the statement has failed before it could run. `node` is NULL if the text
+ * was not parsed; the trace then has no text. */
+void timing_refuse(struct sql_session *s, slice text, const PgQuery__Node *node, status st);
 /* Around an implicit commit, which counts for the statement that has ended. */
 void timing_begin_commit(struct sql_session *s);
 void timing_end_commit(struct sql_session *s, status st);

@@ -57,6 +57,9 @@ struct result_sink {
     /* Put what the silent sink has got since silent() in the place of what lies between the marks
  * `from` and *to, and move *to. False: some of the old output has left, or the new is too large. */
     bool (*replace)(struct result_sink *k, size_t from, size_t *to);
+    /* Send the notices that wait, ahead of all other output. Marks, digests and rewinding behave as if
+     * they had not left. NULL: the sink cannot. */
+    status (*send_notices)(struct result_sink *k);
 };
 
 #endif

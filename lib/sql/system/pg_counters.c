@@ -231,6 +231,8 @@ static status database_row(struct rows *r, const struct activity *all,
     row_int(r, DATABASE_AT(deadlocks), n[COUNT_DEADLOCKS]);
     row_int(r, DATABASE_AT(sessions), n[COUNT_SESSIONS]);
     row_int(r, DATABASE_AT(sessions_killed), n[COUNT_SESSIONS_KILLED]);
+    if (n[COUNT_RESET_US] != 0)
+        row_int(r, DATABASE_AT(stats_reset), n[COUNT_RESET_US]);
     return row_end(r);
 }
 
