@@ -1,6 +1,7 @@
 #include "sql/ddl/extension.h"
 
 #include "cluster/version.h"
+#include "sql/catalog/second_release.h"
 #include "sql/ddl/privileges.h"
 #include "sql/extension/members.h"
 #include "sql/types/keywords.h"
@@ -164,7 +165,8 @@ static status choose_schema(const struct ddl *d, const PgQuery__DefElem *option,
 static status claim_type_names(const struct ddl *d, const struct extension *e, uint32_t schema)
 {
     for (size_t i = 0; type_at(i) != NULL; i++)
-        if (type_at(i)->oid == OID_FIRST_EXTENSION + 1000 * e->number)
+        if (type_at(i)->oid / 1000 == OID_FIRST_EXTENSION / 1000 + e->number &&
+            type_at(i)->element_oid == 0)
             TRY_RETURN(type_claim_name(d, schema, type_at(i)->name));
     return STATUS_OK;
 }
@@ -177,6 +179,32 @@ static status exists_already(const struct ddl *d, const PgQuery__CreateExtension
     if (!s->if_not_exists)
         return st;
     ddl_notice(d, st);
+    return STATUS_OK;
+}
+
+/* With CASCADE a missing one is created, in the same schema. */
+static status add_required(const struct ddl *d, const char *name, const PgQuery__DefElem *cascade,
+                           const char *schema, struct named_desc *n)
+{
+    const struct named_desc *found;
+
+    TRY_RETURN(catalog_find_named(d->v, OBJECT_EXTENSION, NULL, name, &found));
+    if (found == NULL && cascade == NULL)
+        return status_hint(
+            status_new(ST_UNDEFINED_OBJECT, "required extension \"%s\" is not installed", name),
+            "Use CREATE EXTENSION ... CASCADE to install required extensions too.");
+    if (found == NULL) {
+        ddl_notice(d, status_new(ST_SUCCESS, "installing required extension \"%s\"", name));
+        TRY_RETURN(run_text(d, arena_printf(d->a, "CREATE EXTENSION IF NOT EXISTS %s SCHEMA %s",
+                                            name, quoted(d, schema))));
+        TRY_RETURN(catalog_find_named(d->v, OBJECT_EXTENSION, NULL, name, &found));
+    }
+    if (found == NULL)
+        return status_new(ST_SERIALIZATION,
+                          "could not serialize access due to a concurrent drop of extension \"%s\"",
+                          name);
+    n->needs = ARENA_NEW(d->a, struct named_need);
+    n->needs[n->need_count++] = (struct named_need){.kind = OBJECT_EXTENSION, .oid = found->oid};
     return STATUS_OK;
 }
 
@@ -199,10 +227,17 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     TRY_RETURN(check_version(d, e, options[VERSION]));
     TRY_RETURN(check_may_create(d, e));
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_EXTENSIONS));
+    if (e->number >= EXTENSION_FIRST_OF_VERSION_3 && second_release_may_run(d->v))
+        return status_hint(
+            status_new(ST_WRONG_STATE,
+                       "cannot use the extension \"%s\" before the upgrade is finalized", e->name),
+            "Move all nodes to this release, then run \"linera-admin upgrade finalize\".");
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_EXTENSION, d->c->database_oid, e->name, &n.oid));
     if (n.oid != 0)
         return exists_already(d, s);
     TRY_RETURN(choose_schema(d, options[SCHEMA], &schema));
+    if (e->requires != NULL)
+        TRY_RETURN(add_required(d, e->requires, options[CASCADE], schema->name, &n));
     TRY_RETURN(claim_type_names(d, e, schema->oid));
     TRY_RETURN(role_hold(d, d->c->user_oid));
     TRY_RETURN(catalog_hold(d->v, OBJECT_DATABASE, d->c->database_oid, false));

@@ -8,17 +8,22 @@ static const char *const statement_views[] = {"pg_stat_statements(true)",
                                               "pg_stat_statements_info()", NULL};
 
 static const struct extension extensions[] = {
-    {EXTENSION_PLPGSQL, "plpgsql", "1.0", true, "PL/pgSQL procedural language", NULL},
-    {1, "uuid-ossp", "1.1", true, "functions that make UUIDs", NULL},
-    {2, "pgcrypto", "1.3", true, "hashes, password hashes and ciphers", NULL},
-    {3, "pg_trgm", "1.6", true, "similarity of texts and search by trigrams", NULL},
-    {4, "citext", "1.6", true, "a text type that ignores case", NULL},
-    {5, "btree_gin", "1.3", true, "scalar types in GIN indexes", NULL},
-    {6, "btree_gist", "1.7", true, "scalar types in GiST indexes", NULL},
-    {7, "hstore", "1.8", true, "a type for sets of keys with values", NULL},
-    {8, "unaccent", "1.1", true, "a function and a dictionary that remove accents", NULL},
+    {EXTENSION_PLPGSQL, "plpgsql", "1.0", true, "PL/pgSQL procedural language", NULL, NULL},
+    {1, "uuid-ossp", "1.1", true, "functions that make UUIDs", NULL, NULL},
+    {2, "pgcrypto", "1.3", true, "hashes, password hashes and ciphers", NULL, NULL},
+    {3, "pg_trgm", "1.6", true, "similarity of texts and search by trigrams", NULL, NULL},
+    {4, "citext", "1.6", true, "a text type that ignores case", NULL, NULL},
+    {5, "btree_gin", "1.3", true, "scalar types in GIN indexes", NULL, NULL},
+    {6, "btree_gist", "1.7", true, "scalar types in GiST indexes", NULL, NULL},
+    {7, "hstore", "1.8", true, "a type for sets of keys with values", NULL, NULL},
+    {8, "unaccent", "1.1", true, "a function and a dictionary that remove accents", NULL, NULL},
     {9, "pg_stat_statements", "1.10", false, "what the statements of this node cost",
-     statement_views},
+     statement_views, NULL},
+    {10, "ltree", "1.2", true, "a type for paths in a tree", NULL, NULL},
+    {11, "cube", "1.5", true, "a type for boxes of many dimensions", NULL, NULL},
+    {12, "earthdistance", "1.1", false, "distances on the surface of the Earth", NULL, "cube"},
+    {13, "tablefunc", "1.0", true, "functions that return whole tables, such as crosstab", NULL,
+     NULL},
 };
 
 const struct extension *extension_at(size_t number)

@@ -9,6 +9,8 @@
 
 /* plpgsql has no members and no stored object: every database has it. */
 enum { EXTENSION_PLPGSQL = 0, OID_EXTENSION_PLPGSQL = 13559 };
+/* Programs of cluster version 2 lack the extensions from this number on. */
+enum { EXTENSION_FIRST_OF_VERSION_3 = 10 };
 
 struct extension {
     uint32_t           number; /* stored, and part of the members' OIDs */
@@ -18,6 +20,7 @@ struct extension {
     /* Views, each over the function of its name: `name(arguments)`. NULL, or ended by NULL. Their
      * OIDs, u32le each, are the `data` of the named object. */
     const char *const *views;
+    const char *requires; /* the name of another one; NULL: none */
 };
 
 /* By number; NULL behind the last. */

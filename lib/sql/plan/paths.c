@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/extension/ltree.h"
 #include "sql/table/table_divisions.h"
 #include "sql/table/terms.h"
 #include "sql/plan/family.h"
@@ -379,6 +380,14 @@ static bool is_regex_match(const char *name)
     return strcmp(name, "~") == 0 || strcmp(name, "~*") == 0;
 }
 
+/* Between a path and another, or an lquery. Such an operator has no order, but scalar terms serve it. */
+static bool relates_paths(const struct operator_def *op)
+{
+    return op->user == NULL && op->order == 0 &&
+           (op->left_type == OID_LTREE || op->left_type == OID_LQUERY) &&
+           (op->right_type == OID_LTREE || op->right_type == OID_LQUERY);
+}
+
 /* `part op value` in either writing, for an operator that the part's terms serve. */
 static bool match_operator(struct level *lv, const struct rel *r, const struct layout_part *p,
                            struct expr *e, uint64_t outer_rels, struct part_bound *b)
@@ -388,6 +397,7 @@ static bool match_operator(struct level *lv, const struct rel *r, const struct l
 
     if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.arg_count != 2 ||
         (p->terms == TERMS_SCALAR &&
+         !(type_base(p->type)->oid == OID_LTREE && relates_paths(e->call.op)) &&
          !comparison_with_part(lv, r, p, e, outer_rels, &order, &value)))
         return false;
     if (p->terms == TERMS_TRIGRAM && lv->p->c->settings.no_regex_search &&

@@ -1,70 +1,11 @@
-/* The functions of text search that run a query of their own: ts_stat() and ts_rewrite(). The query
- * is a SELECT, with the caller's rights and within the caller's statement. */
+/* The functions of text search that run a query of their own: ts_stat() and ts_rewrite(). */
 #include "base/hmap.h"
-#include "sql/facts.h"
 #include "sql/func/implement.h"
-#include "sql/parse/own_syntax.h"
 #include "sql/search/common.h"
 #include "sql/search/functions_query.h"
-#include "sql/statement/runner.h"
+#include "sql/statement/inner_query.h"
 
 enum { OID_TSVECTOR = 3614, OID_TSQUERY = 3615 };
-
-struct inner_query {
-    slice        text;
-    uint32_t     type; /* of each column */
-    size_t       column_count;
-    const char  *fault; /* the message for other columns */
-    row_sink_fn *sink;
-    void        *sink_arg;
-};
-
-static status check_plan(struct sql_context *c, const struct planned *p,
-                         const struct inner_query *q)
-{
-    size_t                      count;
-    const struct result_column *columns = plan_result_columns(p->plan, &count);
-    bool                        fits = count == q->column_count;
-
-    for (size_t i = 0; i < count; i++)
-        fits &= columns[i].type == q->type;
-    for (size_t i = 0; i < p->query->cte_count; i++)
-        fits &= p->query->ctes[i].query == NULL || !query_writes(p->query->ctes[i].query);
-    for (size_t i = 0; i < p->table_count; i++)
-        facts_note_relation(c, p->table_oids[i], false);
-    return fits && !query_writes(p->query) ? STATUS_OK
-                                           : status_new(ST_INVALID_PARAMETER_VALUE, "%s", q->fault);
-}
-
-static status run_inner(struct sql_context *c, const struct inner_query *q)
-{
-    struct prepared *p = prepared_new(c, "");
-    struct runner    r;
-    uint64_t         rows;
-    status           st;
-
-    p->forbids_params = true;
-    runner_init(&r, c, p, c->account);
-    TRY(st, sql_check_stack(c), done);
-    TRY(st, prepared_parse(c, p, q->text), done);
-    if (p->node == NULL || !statement_is_plannable(p->node)) {
-        st = status_new(ST_INVALID_PARAMETER_VALUE, "%s", q->fault);
-        goto done;
-    }
-    if (own_syntax_of(p->node) != NULL) {
-        st = status_new(ST_FEATURE_NOT_SUPPORTED,
-                        "the query of a function cannot have AS OF SYSTEM TIME or PURGE");
-        goto done;
-    }
-    TRY(st, prepared_plan(c, p, NULL), done);
-    TRY(st, check_plan(c, p->planned, q), done);
-    st = runner_run(&r, q->sink, q->sink_arg, &rows);
-
-done:
-    runner_deinit(&r);
-    prepared_unref(p);
-    return st;
-}
 
 /* ---- ts_rewrite() ---- */
 
@@ -94,7 +35,7 @@ FN(tsquery_rewrite_query)
                             2,           "ts_rewrite query must return two tsquery columns",
                             apply_rules, &r};
 
-    TRY_RETURN(run_inner(call->context, &q));
+    TRY_RETURN(inner_query_run(call->context, &q));
     out->s = r.query;
     return STATUS_OK;
 }
@@ -169,7 +110,7 @@ FN_SET(ts_stat)
             if (ts_weight_of(args[1].s.data[i]) >= 0)
                 s->weights |= BIT(ts_weight_of(args[1].s.data[i]));
         hmap_init(&s->by_lexeme, arena_heap(call->arena));
-        st = run_inner(call->context, &q);
+        st = inner_query_run(call->context, &q);
         hmap_deinit(&s->by_lexeme);
         TRY_RETURN(st);
     }

@@ -9,9 +9,10 @@
 
 #include "base/assert.h"
 #include "range/keys.h"
+#include "sql/extension/ltree.h"
 #include "sql/types/array.h"
 
-enum { SCALAR_SIZE_MAX = 200 };
+enum { SCALAR_SIZE_MAX = 200, KEY_END_SIZE = 2 };
 
 #define NO_ELEMENTS SLICE_LIT("\1")
 
@@ -118,9 +119,47 @@ static status scalar_terms(const struct term_maker *m, datum value)
     return STATUS_OK;
 }
 
+/* The terms of all paths that begin with this one. The key of a path ends with two bytes, and has no others
+ * that need an escape. */
+static struct term_query *query_descendants(const struct term_maker *m, slice path)
+{
+    size_t empty = scalar_term(m, m->part, (datum){.s = SLICE_EMPTY}).size;
+    slice  term = scalar_term(m, m->part, (datum){.s = path});
+
+    term.size = MIN(empty - KEY_END_SIZE + path.size, (size_t)SCALAR_SIZE_MAX);
+    return query_span(m, term, term);
+}
+
+static status path_query(const struct term_maker *m, const struct term_operand *o,
+                         struct term_query **out)
+{
+    enum { ANCESTORS_MAX = 1000 };
+    slice path = o->value.s, rest = path, label;
+
+    if (!operand_is(o, "@>")) {
+        *out = query_descendants(m, operand_is(o, "~") ? lquery_fixed_path(m->arena, path) : path);
+        return STATUS_OK;
+    }
+    if (ltree_levels(path) > ANCESTORS_MAX)
+        return STATUS_OK;
+    struct term_query *group = query_group(m);
+
+    do {
+        TRY_RETURN(sql_turn(m->c));
+        query_add(
+            m, group,
+            query_term(m, scalar_term(m, m->part,
+                                      (datum){.s = slice_make(path.data, path.size - rest.size)})));
+    } while (ltree_next(&rest, &label));
+    *out = query_any_of(group);
+    return STATUS_OK;
+}
+
 static status scalar_query(const struct term_maker *m, const struct term_operand *o,
                            struct term_query **out)
 {
+    if (operand_is(o, "<@") || operand_is(o, "@>") || operand_is(o, "~"))
+        return path_query(m, o, out);
     slice term = scalar_term(m, m->part, o->value);
 
     if (operand_is(o, "=")) {
@@ -188,7 +227,15 @@ static const struct {
 } kinds[TERMS_COUNT] = {
     [TERMS_SCALAR] = {scalar_terms,
                       scalar_query,
-                      {{"=", "="}, {"<", ">"}, {"<=", ">="}, {">", "<"}, {">=", "<="}}},
+                      {{"=", "="},
+                       {"<", ">"},
+                       {"<=", ">="},
+                       {">", "<"},
+                       {">=", "<="},
+                       /* of ltree only */
+                       {"<@", "@>"},
+                       {"@>", "<@"},
+                       {"~", "~"}}},
     [TERMS_ARRAY] = {array_terms,
                      array_query,
                      {{"=", "="}, {"&&", "&&"}, {"@>", "<@"}, {"<@", "@>"}}},

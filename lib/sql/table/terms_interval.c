@@ -10,6 +10,7 @@
  * An empty range has the byte ff. */
 #include <math.h>
 
+#include "sql/extension/cube.h"
 #include "sql/table/terms.h"
 #include "sql/types/geometry.h"
 #include "sql/types/network.h"
@@ -182,9 +183,21 @@ status network_query(const struct term_maker *m, const struct term_operand *o,
 
 /* ---- figures: their shadow on the x axis ---- */
 
+/* Only the first dimension counts. A cube without one, or with a NaN there, may meet any other. */
+static struct bounding_box cube_bounds(datum value)
+{
+    struct cube c;
+
+    cube_unpack(value.s, &c);
+    if (c.dimensions == 0 || isnan(c.corners[0][0]) || isnan(c.corners[1][0]))
+        return (struct bounding_box){.low.x = NAN};
+    return (struct bounding_box){.low.x = cube_low(&c, 0), .high.x = cube_high(&c, 0)};
+}
+
 static struct extent shape_extent(const struct type *t, datum value, double margin)
 {
-    struct bounding_box box = geometry_bounds(type_base(t)->oid, value);
+    struct bounding_box box =
+        t->output == cube_output ? cube_bounds(value) : geometry_bounds(type_base(t)->oid, value);
 
     if (!isfinite(box.low.x) || !isfinite(box.high.x))
         return whole_line;

@@ -12,7 +12,12 @@ enum {
     AM_BRIN = 3580,
     AM_SPGIST = 4000
 };
-enum { TYPE_CITEXT = OID_FIRST_EXTENSION + 4000, TYPE_HSTORE = OID_FIRST_EXTENSION + 7000 };
+enum {
+    TYPE_CITEXT = OID_FIRST_EXTENSION + 4000,
+    TYPE_HSTORE = OID_FIRST_EXTENSION + 7000,
+    TYPE_LTREE = OID_FIRST_EXTENSION + 10000,
+    TYPE_CUBE = OID_FIRST_EXTENSION + 11000,
+};
 
 /* ---- methods ---- */
 
@@ -145,6 +150,8 @@ bool index_class_has_operator(const struct index_class *k, uint32_t operator_oid
 {
     const char *name = operator_by_oid(operator_oid)->name;
 
+    if (k->type == TYPE_CUBE && k->method_oid == AM_GIST)
+        return strcmp(name, "&&") == 0;
     if (k->oid >= OID_FIRST_EXTENSION)
         return strcmp(name, "=") == 0 || (k->method_oid == AM_GIST && strcmp(name, "<>") == 0);
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
@@ -188,6 +195,8 @@ enum term_kind index_class_terms(const struct index_class *k, uint32_t type)
         {"kd_point_ops", TERMS_SHAPE},
         {"poly_ops", TERMS_SHAPE},
         {"circle_ops", TERMS_SHAPE},
+        {"gist_cube_ops", TERMS_SHAPE},
+        {"gist__ltree_ops", TERMS_NONE},
     };
     /* Hash and btree_gin use some of these names for classes of plain values. */
     bool is_plain = k->method_oid == AM_HASH ||

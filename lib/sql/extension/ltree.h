@@ -1,0 +1,43 @@
+/* lib/sql/extension/ltree.h: paths of labels, and the two kinds of patterns for them.
+ *
+ * An ltree is its labels, each followed by the byte 01. So paths order as their bytes do, and an ancestor is
+ * a prefix. An lquery and an ltxtquery are their texts as they are printed. */
+#ifndef LINERA_SQL_EXTENSION_LTREE_H
+#define LINERA_SQL_EXTENSION_LTREE_H
+
+#include "sql/func/function.h"
+#include "sql/types/ops.h"
+
+enum {
+    OID_LTREE = OID_FIRST_EXTENSION + 10000,
+    OID_LQUERY = OID_LTREE + 2,
+    OID_LTXTQUERY = OID_LTREE + 4,
+    LTREE_LABEL_END = 1,
+    LTREE_LEVELS_MAX = 65535,
+};
+
+TYPE_IO_DECLARE(ltree);
+TYPE_IO_DECLARE(lquery); /* ltxtquery too */
+
+#define OPS_ltree  TYPE_IO(ltree), TYPE_ORDER(text)
+#define OPS_lquery TYPE_IO(lquery)
+
+/* ---- ltree.c ---- */
+
+/* Take the first label off a path. False: it has none. */
+bool   ltree_next(slice *path, slice *label);
+size_t ltree_levels(slice path);
+/* Take the characters that a label may have; there may be none. NAME_TOO_LONG. */
+status ltree_take_label(slice *text, slice *out) MUST_CHECK;
+/* For `rest`, the end of `whole`, which is a text of the type. */
+status ltree_syntax_error(const char *type, slice rest, slice whole) MUST_CHECK;
+
+/* ---- ltree_query.c ---- */
+
+/* Whether the path matches a pattern of the type lquery or ltxtquery. */
+status MAY_YIELD ltree_matches(struct fn_call *call, slice path, uint32_t type, slice pattern,
+                               bool *out) MUST_CHECK;
+/* The path that all matches of an lquery begin with, in `a`. It may be empty. */
+slice            lquery_fixed_path(struct arena *a, slice pattern);
+
+#endif

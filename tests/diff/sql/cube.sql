@@ -1,0 +1,37 @@
+-- The extensions cube and earthdistance.
+CREATE EXTENSION earthdistance;
+CREATE EXTENSION earthdistance CASCADE;
+DROP EXTENSION cube;
+SELECT '1'::cube, '1, 2'::cube, '(1,2),(3,4)'::cube, '[(3, 4), (1e0, -2)]'::cube, '(1),(1)'::cube, '()'::cube, '(nan, inf)'::cube;
+SELECT ''::cube;
+SELECT '(1),(2,3)'::cube;
+SELECT '(1,)'::cube;
+SELECT '1e999'::cube;
+SELECT cube(array_fill(1.0::float8, '{101}'));
+SELECT cube(1), cube(1, 2), cube('{1,2}'::float8[]), cube('{1,2}'::float8[], '{3,4}'), cube(cube(1), 2), cube(cube(1), 2, 3);
+SELECT cube('{1,2}'::float8[], '{3}');
+SELECT cube('{1,NULL}'::float8[]);
+CREATE TABLE boxes (n int PRIMARY KEY, c cube);
+INSERT INTO boxes VALUES (1, '(0,0),(2,2)'), (2, '(3,1),(1,3)'), (3, '(1,1)'), (4, '(5,5),(6,9)'), (5, '(-1,0),(0,0)'), (6, NULL);
+SELECT n, cube_dim(c), cube_size(c), cube_is_point(c), cube_ll_coord(c, 1), cube_ur_coord(c, 2), cube_ll_coord(c, 3), c -> 3, c ~> 2, c ~> -1, cube_subset(c, '{2,1,1}'), cube_enlarge(c, -0.75, 2), cube_enlarge(c, 1, 3) FROM boxes;
+SELECT a.n, b.n, a.c && b.c, a.c @> b.c, a.c <@ b.c, a.c < b.c, a.c = b.c, a.c <-> b.c, a.c <#> b.c, a.c <=> b.c, cube_union(a.c, b.c), cube_inter(a.c, b.c) FROM boxes a, boxes b;
+SELECT c && '1', c @> '(1,1,0)', c <-> '(1,1,1)', cube_union(c, '7') FROM boxes;
+SELECT c -> 5 FROM boxes;
+SELECT cube_subset(c, '{3}') FROM boxes;
+SELECT n FROM boxes ORDER BY c;
+CREATE INDEX ON boxes USING gist (c);
+SET enable_seqscan = off;
+SELECT n FROM boxes WHERE c && '(2,2),(5,5)';
+SELECT n FROM boxes WHERE c @> '(1,1)';
+SELECT n FROM boxes WHERE c <@ '(-1,-1),(2,2)';
+SELECT n FROM boxes WHERE c IS NOT NULL ORDER BY c <-> '(4,4)', n LIMIT 2;
+
+CREATE TABLE towns (name text PRIMARY KEY, lat float8, lon float8);
+INSERT INTO towns VALUES ('Berlin', 52.52, 13.405), ('Potsdam', 52.39, 13.065), ('Lima', -12.046, -77.043), ('Pole', 90, 0);
+CREATE INDEX ON towns USING gist (ll_to_earth(lat, lon));
+SELECT name, round(earth_distance(ll_to_earth(lat, lon), ll_to_earth(52.52, 13.405))), round(point(lon, lat) <@> point(13.405, 52.52)), latitude(ll_to_earth(lat, lon))::numeric(9, 5), longitude(ll_to_earth(lat, lon))::numeric(9, 5) FROM towns;
+SELECT name FROM towns WHERE earth_box(ll_to_earth(52.5, 13.4), 50000) @> ll_to_earth(lat, lon);
+SELECT earth(), round(sec_to_gc(1e6)), round(gc_to_sec(1e6)), sec_to_gc(-1), round(gc_to_sec(1e9));
+SELECT '(1,2,3)'::cube::earth;
+DROP EXTENSION cube CASCADE;
+SELECT extname FROM pg_extension;
