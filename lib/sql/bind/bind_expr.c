@@ -1,6 +1,7 @@
 #include "sql/bind/current_of.h"
 #include "base/ascii.h"
 #include "sql/bind/parts.h"
+#include "sql/bind/xml.h"
 #include "sql/catalog/types.h"
 #include "sql/types/bits.h"
 
@@ -584,8 +585,9 @@ static status bind_node(struct scope *s, const PgQuery__Node *n, struct expr **o
     case NODE(GROUPING_FUNC):
         return bind_grouping_call(s, n->grouping_func, out);
     case NODE(XML_EXPR):
+        return bind_xml_expr(s, n->xml_expr, out);
     case NODE(XML_SERIALIZE):
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "XML is not supported");
+        return bind_xml_serialize(s, n->xml_serialize, out);
     case NODE(CURRENT_OF_EXPR):
         return bind_current_of(s, n->current_of_expr->cursor_name, out);
     default:

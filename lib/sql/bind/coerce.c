@@ -3,6 +3,7 @@
 #include "sql/bind/routine_internal.h"
 #include "sql/bind/user_cast.h"
 #include "sql/catalog/types.h"
+#include "sql/xml/xml.h"
 
 /* From one type to another, by the rules of PostgreSQL 15 chapters 10.1 to 10.5. */
 
@@ -168,6 +169,11 @@ static status read_literal(struct binder *b, const struct type *t, const struct 
 {
     struct bind_literals *l = is_read_once(b, t) ? b->params->literals : NULL;
 
+    if (t->oid == OID_XML &&
+        binder_reads_stored(b)) { /* it was checked, perhaps under another xmloption */
+        out->s = arena_copy(b->a, e->constant.value.s);
+        return STATUS_OK;
+    }
     if (l != NULL && recall_literal(l, e->location, t->oid, out))
         return STATUS_OK;
     TRY_RETURN(t->input(b->c, b->a, t, e->constant.value.s, typmod, out));

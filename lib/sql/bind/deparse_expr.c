@@ -2,6 +2,7 @@
 #include "sql/bind/deparse.h"
 #include "sql/bind/stored_form.h"
 #include "sql/bind/user_cast.h"
+#include "sql/bind/xml.h"
 #include "sql/catalog/operator.h"
 #include "sql/catalog/types.h"
 #include "sql/catalog/collation.h"
@@ -471,7 +472,7 @@ static void put_call(struct deparse *d, const struct expr *e)
         deparse_put_cast(d, e, e->call.args[0]);
     } else if ((form = sql_form(e)) != NULL) {
         put_sql_form(d, e, form);
-    } else {
+    } else if (!deparse_put_xml(d, e)) {
         put_function_name(d, e);
         put(d, "(");
         put_arguments(d, e);

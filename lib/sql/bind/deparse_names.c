@@ -1,4 +1,5 @@
 #include "sql/bind/deparse.h"
+#include "sql/bind/xml.h"
 
 /* What tables and columns are called in a printed query. Its text must mean the same when it is read
  * again, although names may have changed since it was written: names that clash get numbers, and
@@ -215,8 +216,8 @@ static void name_columns(struct naming *n, const struct table_ref *ref, struct p
         changed |= !equal(t->columns[i], real);
     }
     t->listed_count = count;
-    t->has_list =
-        changed || ref->kind == TABLE_REF_FUNCTION || (!is_relation(ref) && ref->names_written > 0);
+    t->has_list = changed || (ref->kind == TABLE_REF_FUNCTION && !table_ref_is_xml_table(ref)) ||
+                  (!is_relation(ref) && ref->names_written > 0);
 }
 
 /* The columns of a join that are not merged, as its inputs call them unless it has an alias. */

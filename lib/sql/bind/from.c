@@ -4,6 +4,7 @@
 #include "sql/bind/family.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/trigger.h"
+#include "sql/bind/xml.h"
 #include "sql/catalog/search.h"
 
 /* What FROM names: relations, views, common table expressions, subqueries. */
@@ -513,7 +514,7 @@ status bind_from_item(struct scope *s, const PgQuery__Node *n, struct from_node 
         st = bind_table_sample(s, n->range_table_sample, out);
         break;
     case NODE(RANGE_TABLE_FUNC):
-        st = binder_unsupported(s->b, n->range_table_func->location, "XMLTABLE is not supported");
+        st = bind_xml_table(s, n->range_table_func, out);
         break;
     default:
         st = status_new(ST_FEATURE_NOT_SUPPORTED, "this kind of FROM item is not supported");

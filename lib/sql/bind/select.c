@@ -1,5 +1,6 @@
 #include "sql/bind/parts.h"
 #include "sql/bind/routine_internal.h"
+#include "sql/bind/xml.h"
 #include "sql/types/record.h"
 
 /* ---- target lists ---- */
@@ -150,6 +151,12 @@ static const char *figure_name(const PgQuery__Node *n, int *strength)
         return n->min_max_expr->op == PG_QUERY__MIN_MAX_OP__IS_GREATEST ? "greatest" : "least";
     case NODE(SQLVALUE_FUNCTION):
         return name_of_value_function(n->sqlvalue_function, strength);
+    case NODE(XML_EXPR):
+        *strength = xml_expr_name(n->xml_expr) != NULL ? 2 : 0;
+        return *strength > 0 ? xml_expr_name(n->xml_expr) : "?column?";
+    case NODE(XML_SERIALIZE):
+        *strength = 2;
+        return "xmlserialize";
     default:
         return "?column?";
     }

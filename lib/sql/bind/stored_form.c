@@ -401,6 +401,8 @@ static enum walk_step stop_at_third(struct expr **at, UNUSED int depth, void *no
 {
     const struct expr *e = *at;
 
+    if (e->kind == EXPR_AGGREGATE)
+        return is_second_function(e->aggregate.fn->oid, novelty) ? WALK_INTO : WALK_STOP;
     if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL)
         return is_second_function(e->call.fn->oid, novelty) ? WALK_INTO : WALK_STOP;
     return e->kind != EXPR_CONST || is_second_constant(e, novelty) ? WALK_INTO : WALK_STOP;

@@ -9,14 +9,14 @@ bool second_release_may_run(const struct catalog_view *v)
            !gate_is_open(catalog_view_txns(v), GATE_THIRD_FUNCTIONS);
 }
 
-/* current_query(), functions of triggers and partitions, positions in the log, uuidv7() and pg_ls_tmpdir() with their kin. The
+/* current_query(), functions of triggers and partitions, XML, positions in the log, uuidv7() and pg_ls_tmpdir() with their kin. The
  * release casts inet to citext without a function, and those of ICU collations stand in no text. */
 bool second_release_lacks_function(uint32_t oid)
 {
-    static const uint32_t added[] = {817,  1291, 2849, 2852, 3330, 3354, 3408, 3424,
-                                     3752, 3753, 3808, 3820, 3821, 3830, 5028, 5029,
-                                     5030, 5031, 6342, 6343, 6428, 6429, 6430, 9920,
-                                     9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
+    static const uint32_t added[] = {
+        817,  1291, 2614, 2849, 2852, 2895, 2896, 2901, 2931, 2932, 3049, 3050, 3051, 3052, 3053,
+        3330, 3354, 3408, 3424, 3752, 3753, 3808, 3820, 3821, 3830, 5028, 5029, 5030, 5031, 6342,
+        6343, 6428, 6429, 6430, 9920, 9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
 
     /* pg_stat_reset() and its kin. */
     static const uint32_t resets[] = {2137, 2230, 2274, 2307, 3775, 3776, 3777};

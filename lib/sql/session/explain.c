@@ -13,6 +13,7 @@
 #include "sql/plan/plan.h"
 #include "sql/session/utility.h"
 #include "sql/types/type.h"
+#include "sql/xml/xml.h"
 
 /* The value of an option as text; NULL: it has none. */
 static const char *option_text(struct arena *a, const PgQuery__DefElem *o)
@@ -88,8 +89,6 @@ static status explain_options(struct arena *a, const PgQuery__ExplainStmt *stmt,
     out->summary = has_summary ? out->summary : out->analyze;
     return STATUS_OK;
 }
-
-enum { OID_XML = 142 };
 
 static const char *const explain_names[] = {"QUERY PLAN"};
 

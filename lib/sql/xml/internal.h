@@ -1,0 +1,27 @@
+/* lib/sql/xml/internal.h: what the files of this folder share. */
+#ifndef LINERA_SQL_XML_INTERNAL_H
+#define LINERA_SQL_XML_INTERNAL_H
+
+#include "sql/func/implement.h"
+#include "sql/xml/xml.h"
+
+/* A DATA_EXCEPTION that shows one of the SQLSTATEs 2200x of SQL/XML. */
+status xml_error(const char *sqlstate, const char *message) MUST_CHECK;
+
+/* <?xml version="1.0" standalone="yes"?> */
+struct declaration {
+    slice               version; /* no data: it has none */
+    enum xml_standalone standalone;
+};
+
+/* Take it off the front, if it is there. False: it is malformed, and stays. */
+bool           xml_take_declaration(slice *text, struct declaration *out);
+/* Nothing if it says only what is the default. */
+void           xml_put_declaration(const struct declaration *d, struct buf *out);
+/* Append a text as character data. */
+void MAY_YIELD xml_put_escaped(slice text, struct buf *out);
+/* Whether a setting has this value. */
+status xml_setting_is(struct sql_context *c, struct arena *a, const char *name, const char *value,
+                      bool *out) MUST_CHECK;
+
+#endif

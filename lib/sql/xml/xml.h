@@ -1,0 +1,51 @@
+/* lib/sql/xml/xml.h: the type xml, and the functions behind the syntax of SQL/XML. A datum is the text as it was
+ * given, which is well-formed content. */
+#ifndef LINERA_SQL_XML_XML_H
+#define LINERA_SQL_XML_XML_H
+
+#include "sql/func/function.h"
+#include "sql/types/ops.h"
+
+enum { OID_XML = 142 };
+
+TYPE_IO_DECLARE(xml);
+
+#define OPS_xml TYPE_IO(xml)
+
+/* FEATURE_NOT_SUPPORTED while a node may run that cannot read such values. `c` may be NULL. */
+status xml_admit(const struct sql_context *c) MUST_CHECK;
+
+/* ---- syntax ----
+ *
+ * These functions have no OID and no name in SQL. Their arguments, where a name is a constant of the type text
+ * that xml_name_of() has made:
+ *
+ *     concat        xml ...
+ *     element       name, the number of attributes, name and value of each, then the content
+ *     forest        name and value of each element
+ *     parse         text, whether it is a document, whether it preserves white space
+ *     instruction   name, and perhaps a text
+ *     root          xml, the version or null, enum xml_standalone
+ *     serialize     xml, whether it is a document, and for printing the type and typmod that were written
+ *     is_document   xml
+ *     table         xml, the path of the rows, the number of namespaces, name or null and URI of each, and for
+ *                   each column enum xml_column_flag, its path and its default. It returns records.
+ */
+extern const struct function xml_concat, xml_element, xml_forest, xml_parse, xml_instruction,
+    xml_root, xml_serialize, xml_is_document, xml_table;
+
+/* The numbers are those of the grammar. */
+enum xml_standalone { STANDALONE_YES, STANDALONE_NO, STANDALONE_NO_VALUE, STANDALONE_OMITTED };
+enum xml_column_flag {
+    XML_ORDINALITY = 1,
+    XML_NOT_NULL = 2,
+    XML_HAS_DEFAULT = 4,
+    XML_HAS_PATH = 8
+};
+
+/* An identifier as a name of XML, in `a`. That of a column `is_implied`, and has more escapes. */
+const char *xml_name_of(struct arena *a, const char *identifier, bool is_implied);
+/* The reverse. */
+const char *xml_identifier_of(struct arena *a, slice name);
+
+#endif
