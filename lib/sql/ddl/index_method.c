@@ -95,8 +95,8 @@ static status class_options(const struct ddl *d, const PgQuery__IndexElem *e,
         owner = OPTIONS_OF_BLOOM;
     else if (strstr(k->name, "_multi_") != NULL)
         owner = OPTIONS_OF_MINMAX;
-    else if (method != METHOD_GIST ||
-             (terms != TERMS_TSVECTOR && terms != TERMS_TRIGRAM && terms != TERMS_HSTORE))
+    else if (method != METHOD_GIST || (terms != TERMS_TSVECTOR && terms != TERMS_TRIGRAM &&
+                                       terms != TERMS_HSTORE && strstr(k->name, "_ltree_") == NULL))
         return status_new(ST_INVALID_PARAMETER_VALUE, "operator class %s has no options", k->name);
     return options_set(d, e->opclassopts, e->n_opclassopts, owner, &part->class_options);
 }

@@ -28,7 +28,7 @@ SELECT a @> 'Top.a.b'::ltree, a <@ 'Top'::ltree, a ~ '*.c'::lquery, a ?@> 'Top.a
 SELECT '{a,NULL}'::ltree[] @> 'b'::ltree;
 
 -- An index gives the same rows.
-CREATE INDEX ON tree USING gist (path);
+CREATE INDEX ON tree USING gist (path gist_ltree_ops (siglen = 16));
 SET enable_seqscan = off;
 SELECT n FROM tree WHERE path <@ 'Top.a';
 SELECT n FROM tree WHERE path <@ '';
