@@ -40,8 +40,8 @@ NOTES
 @test "each kind of object that the language can create is one that dumps know" {
     # A new kind needs its statements in lib/schema/catalog.sql, and an example in sql/hard-to-dump.sql.
     [ "$(sed -n 's/^### CREATE //p' "$ROOT/docs/sql.md" | paste -sd,)" = \
-        'AGGREGATE,COLLATION,DATABASE,DOMAIN,EXTENSION,FUNCTION,INDEX,MATERIALIZED VIEW,POLICY,PROCEDURE,ROLE,RULE,SCHEMA,SEQUENCE,STATISTICS,TABLE,'\
-'TABLE AS,TEXT SEARCH,TRIGGER,TYPE,VIEW' ]
+        'AGGREGATE,CAST,COLLATION,DATABASE,DOMAIN,EXTENSION,FUNCTION,INDEX,MATERIALIZED VIEW,OPERATOR,POLICY,PROCEDURE,ROLE,RULE,SCHEMA,SEQUENCE,'\
+'STATISTICS,TABLE,TABLE AS,TEXT SEARCH,TRIGGER,TYPE,VIEW' ]
 }
 
 @test "--table, --where and --as-of choose what is dumped" {
