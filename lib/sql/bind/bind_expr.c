@@ -1,6 +1,7 @@
 #include "sql/bind/current_of.h"
 #include "base/ascii.h"
 #include "sql/bind/parts.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/xml.h"
 #include "sql/catalog/types.h"
 #include "sql/types/bits.h"
@@ -603,7 +604,7 @@ status bind_expr(struct scope *s, const PgQuery__Node *n, struct expr **out)
     LEVEL_DOWN(s->b);
     st = bind_node(s, n, out);
     LEVEL_UP(s->b);
-    return st;
+    return st_ok(st) && n->node_case == NODE(A_EXPR) ? refuse_order_of_xmin(s->b, *out) : st;
 }
 
 status bind_expr_in(struct scope *s, const PgQuery__Node *n, enum clause clause, struct expr **out)

@@ -1,6 +1,7 @@
 #include "env/env.h"
 #include "sql/bind/deparse.h"
 #include "sql/bind/stored_form.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/xml.h"
 #include "sql/catalog/operator.h"
@@ -197,6 +198,11 @@ static bool find_column(const struct deparse *d, const struct expr *e, struct pr
     *out = (struct printed_column){0};
     if (e->kind == EXPR_CONST)
         return find_tableoid(d, e, out);
+    if (!joined && system_column_name(e) != NULL && e->call.args[0]->kind == EXPR_COLUMN) {
+        (void)find_column(d, e->call.args[0], out);
+        out->name = system_column_name(e);
+        return true;
+    }
     if (!joined && e->kind != EXPR_COLUMN)
         return false;
     l = level_up(d, levels_of(e));

@@ -2,7 +2,9 @@
 
 #include "base/codec.h"
 #include "sql/bind/routine_internal.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/xmax.h"
+#include "sql/catalog/second_release.h"
 
 /* Names to columns: what PostgreSQL's parse_relation.c decides, with its errors and hints. */
 
@@ -212,7 +214,48 @@ static status member_oid(const struct scope *s, const struct scope_item *item,
     return STATUS_OK;
 }
 
-/* A relation's own OID is known here; the rest speaks of PostgreSQL's pages and transactions. */
+/* Where a row may not be stored yet, or a rule puts another in its place. NULL: it is not such a place. */
+static const char *place_without_stored_row(const struct scope *at, const struct scope_item *item,
+                                            const struct table_ref *t)
+{
+    if (at->b->rule_scope != NULL || (t->used_for_write && t->table->rule_count > 0))
+        return "with rules";
+    if (at->clause == CLAUSE_POLICY || at->clause >= CLAUSE_CHECK)
+        return "in the definition of a table";
+    if (at->q->kind == QUERY_INSERT && item->table != at->q->target_table &&
+        strcmp(t->alias, "excluded") == 0)
+        return "for the excluded row";
+    return NULL;
+}
+
+static status ctid_or_xmin(struct scope *s, const struct scope_item *item, struct table_ref *t,
+                           const char *name, int levels, int location, struct expr **out)
+{
+    const struct scope *at = s;
+    bool                is_ctid = strcmp(name, "ctid") == 0;
+    struct expr        *row = expr_new(s->b->a, EXPR_COLUMN, OID_RECORD, -1, location);
+
+    for (int i = 0; i < levels; i++)
+        at = at->parent;
+    const char *obstacle = place_without_stored_row(at, item, t);
+
+    if (is_ctid && (t->table->virtual_table != NULL || t->table->kind != RELATION_TABLE))
+        obstacle = "for system catalogs and sequences";
+    if (second_release_may_run(s->b->c->catalog))
+        obstacle = "until the upgrade is finalized";
+    if (obstacle != NULL)
+        return binder_unsupported(
+            s->b, location,
+            arena_printf(s->b->a, "system column \"%s\" is not supported %s", name, obstacle));
+    table_ref_need(s->b->a, t, 0, ACL_SELECT);
+    row->column.table = item->table;
+    row->column.levels_up = levels;
+    describe_whole_row(s->b, t, row);
+    *out = is_ctid ? ctid_of(s->b->a, t, row) : xmin_of(s->b->a, row);
+    return STATUS_OK;
+}
+
+/* A relation's own OID is known here. cmin, cmax and xmax speak of PostgreSQL's transactions. */
 static status system_column(struct scope *s, const struct scope_item *item, struct table_ref *t,
                             const char *name, int levels, int location, struct expr **out)
 {
@@ -226,6 +269,8 @@ static status system_column(struct scope *s, const struct scope_item *item, stru
         *out = xmax_of(s, location);
         return STATUS_OK;
     }
+    if (strcmp(name, "ctid") == 0 || strcmp(name, "xmin") == 0)
+        return ctid_or_xmin(s, item, t, name, levels, location, out);
     if (strcmp(name, "tableoid") != 0)
         return binder_unsupported(
             s->b, location, arena_printf(s->b->a, "system column \"%s\" is not supported", name));

@@ -335,8 +335,15 @@ static status modify_rewind(struct op *op)
 
 /* ---- the wide row ---- */
 
+static void hand_in_key(struct modify_op *o, const struct table_row *row)
+{
+    if (o->plan->key_slot >= 0)
+        o->op.x->eval.outer[o->plan->key_slot].s = row->key;
+}
+
 static void wide_target(struct modify_op *o, const struct table_row *row)
 {
+    hand_in_key(o, row);
     row = as_named(o, row);
     memcpy(o->wide, row->values, o->columns * sizeof *o->wide);
     memcpy(o->wide_nulls, row->nulls, o->columns);
@@ -381,6 +388,7 @@ static status check_failed(struct modify_op *o, const struct row_check *check,
 
 static status run_checks(struct modify_op *o, enum row_check_kind kind, const struct table_row *row)
 {
+    hand_in_key(o, row);
     row = o->plan->check_count > 0 ? as_named(o, row) : row;
     for (size_t i = 0; i < o->plan->check_count; i++) {
         struct eval_row columns = {.values = row->values, .nulls = row->nulls};

@@ -11,6 +11,7 @@
 #include "sql/exec/spill.h"
 #include "sql/table/term_search.h"
 #include "sql/types/array.h"
+#include "sql/types/tid.h"
 #include "txn/exempt.h"
 
 enum {
@@ -338,6 +339,23 @@ static status add_operands(struct scan_op *o, size_t bound, struct term_conditio
     return STATUS_OK;
 }
 
+static status add_ctid_spans(struct scan_op *o)
+{
+    struct term_condition tids = {0};
+    slice                 key;
+
+    o->by_points = true;
+    o->lanes.shard_count = 0;
+    TRY_RETURN(add_operands(o, 0, &tids));
+    for (size_t i = 0; i < tids.operand_count; i++) {
+        if (tid_row_key(tids.operands[i].value.s, o->op.node->scan.layout->desc->oid, &key))
+            add_span(o, key, SLICE_EMPTY, key.size);
+        TRY_RETURN(sql_turn(o->op.x->c));
+    }
+    order_spans(o);
+    return STATUS_OK;
+}
+
 /* Scans from all regions must meet at one guard. */
 static status guard(struct scan_op *o, slice fixed)
 {
@@ -403,6 +421,8 @@ static status compute_spans(struct scan_op *o)
 
     o->lanes.divisions = (struct divisions){&no_label, 1}; /* finders give whole keys */
     o->index = o->op.node->scan.index;
+    if (UNLIKELY(o->op.node->scan.by_ctid))
+        return add_ctid_spans(o);
     if (UNLIKELY(o->index->desc->shard_count > 0))
         o->lanes.shard_count = scan_shards_per_span(&o->op.node->scan);
     o->by_points = o->op.node->scan.unique_point || o->finders != NULL;

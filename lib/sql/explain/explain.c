@@ -171,6 +171,8 @@ const char *explain_scan_name(const struct plan_node *n)
 {
     bool primary = n->scan.index == &n->scan.layout->indexes[0];
 
+    if (n->scan.by_ctid)
+        return "Tid Scan";
     if (n->child_count > 0)
         return n->scan.intersects ? "Key Intersection Scan" : "Key Union Scan";
     if (index_is_inverted(n->scan.index->desc))
@@ -184,14 +186,14 @@ const char *explain_shards(const struct plan_node *n)
 {
     if (n->scan.index->desc->shard_count == 0)
         return NULL;
-    if (n->child_count > 0 || scan_names_shards(&n->scan))
+    if (n->child_count > 0 || n->scan.by_ctid || scan_names_shards(&n->scan))
         return "one for each key";
     return n->scan.merges_shards ? "all, merged" : "all";
 }
 
 const char *explain_regions(const struct plan_node *n)
 {
-    if (n->scan.layout->desc->region_column == 0 || n->child_count > 0)
+    if (n->scan.layout->desc->region_column == 0 || n->child_count > 0 || n->scan.by_ctid)
         return NULL;
     if (n->scan.prunes)
         return "those named";
@@ -206,7 +208,7 @@ static void put_scan(struct explain *x, const struct plan_node *n)
     const char             *name = explain_scan_name(n);
 
     buf_append_cstr(x->out, name);
-    if (strcmp(name, "Seq Scan") != 0 && strcmp(name, "Sample Scan") != 0) {
+    if (strcmp(name, "Seq Scan") != 0 && strcmp(name, "Sample Scan") != 0 && !s->by_ctid) {
         if (s->reverse)
             buf_append_cstr(x->out, " Backward");
         if (s->index->desc->name != NULL && s->index->desc->name[0] != '\0')

@@ -179,32 +179,41 @@ static void take_all(struct level *lv, struct expr **row, const struct table_lay
     take_from(lv, row, l, q->on_conflict->where);
 }
 
-static bool lacks_oid(struct expr **e, void *unused)
+static bool is_address_of_target(const struct level *lv, const struct expr *column)
 {
-    return (*e)->kind == EXPR_COLUMN ? (*e)->column.column != TABLE_OID_COLUMN
-                                     : plan_walk_children(*e, lacks_oid, unused);
+    return column->column.table == lv->q->target_table &&
+           (column->column.column == ROW_KEY_COLUMN ||
+            (column->column.column == TABLE_OID_COLUMN && lv->oid_slot >= 0));
 }
 
-/* The target's tableoid changes when a row moves, so the executor hands it in. */
-static bool oid_to_outer(struct expr **place, void *level)
+static bool lacks_address(struct expr **e, void *level)
+{
+    return (*e)->kind == EXPR_COLUMN ? !is_address_of_target(level, *e)
+                                     : plan_walk_children(*e, lacks_address, level);
+}
+
+/* The target's tableoid and key change when a row moves, so the executor hands them in. */
+static bool address_to_outer(struct expr **place, void *level)
 {
     struct level *lv = level;
+    struct expr  *e = *place;
 
-    if ((*place)->kind != EXPR_COLUMN)
-        return plan_walk_children(*place, oid_to_outer, level);
-    if ((*place)->column.column == TABLE_OID_COLUMN &&
-        (*place)->column.table == lv->q->target_table) {
-        *place = expr_new(lv->p->a, EXPR_OUTER, OID_OID, -1, -1);
-        (*place)->outer.position = lv->oid_slot;
-    }
+    if (e->kind != EXPR_COLUMN)
+        return plan_walk_children(e, address_to_outer, level);
+    if (!is_address_of_target(lv, e))
+        return true;
+    if (e->column.column == ROW_KEY_COLUMN && lv->key_slot < 0)
+        lv->key_slot = outer_slot_new(lv->p, lv, e);
+    *place = expr_new(lv->p->a, EXPR_OUTER, e->type, -1, -1);
+    (*place)->outer.position = e->column.column == ROW_KEY_COLUMN ? lv->key_slot : lv->oid_slot;
     return true;
 }
 
-static struct expr *with_outer_oid(struct level *lv, struct expr *e)
+static struct expr *with_outer_address(struct level *lv, struct expr *e)
 {
-    if (e != NULL && lv->oid_slot >= 0 && !lacks_oid(&e, NULL)) {
+    if (e != NULL && !lacks_address(&e, lv)) {
         e = plan_copy_expr(lv->p->a, e);
-        oid_to_outer(&e, lv);
+        address_to_outer(&e, lv);
     }
     return e;
 }
@@ -213,7 +222,7 @@ static status wide_expr(struct level *lv, const struct exprs *wide, struct expr 
                         struct expr **out)
 {
     mem_account_pause(arena_account(lv->p->a));
-    *out = with_outer_oid(lv, e);
+    *out = with_outer_address(lv, e);
     return resolve_expr(lv->p, out, wide->items, wide->count);
 }
 
@@ -259,7 +268,7 @@ static status resolve_checks(struct level *lv, struct plan_modify *m, struct exp
     m->checks = ARENA_ARRAY(lv->p->a, struct row_check, m->check_count);
     for (size_t i = 0; i < m->check_count; i++) {
         m->checks[i] = lv->q->row_checks[i];
-        m->checks[i].condition = with_outer_oid(lv, m->checks[i].condition);
+        m->checks[i].condition = with_outer_address(lv, m->checks[i].condition);
         TRY_RETURN(resolve_expr(lv->p, &m->checks[i].condition, row, m->layout->column_count));
     }
     return STATUS_OK;
@@ -341,6 +350,7 @@ static status target_of(struct level *lv, struct plan_modify *m)
     m->actions = lv->q->actions;
     m->given = ref->column_privileges;
     m->has_members = ref->has_members;
+    lv->key_slot = -1;
     m->oid_slot = lv->oid_slot =
         ref->table->hierarchy.child_count == 0
             ? -1
@@ -411,6 +421,7 @@ status plan_modification(struct level *lv, struct plan_node **out)
     TRY_RETURN(resolve_conflict(lv, m, row));
     TRY_RETURN(resolve_checks(lv, m, row));
     m->locks_key = locks_key(m);
+    m->key_slot = lv->key_slot;
     n = node_new(lv->p, PLAN_MODIFY);
     n->left = input;
     n->rows = lv->q->returning_count > 0 ? input->rows : 0;

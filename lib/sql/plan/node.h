@@ -74,6 +74,7 @@ struct plan_scan {
     bool         reverse;
     bool         merges_shards; /* gives the order of an index with shards or divisions */
     bool         intersects;    /* a row must be found by all children, not by any */
+    bool         by_ctid;       /* the only bound is EQUAL or IN, and its values are tids */
     bool         covering;      /* the index alone gives all columns */
     bool         unique_point;  /* each key gives at most one row */
     bool         keys_only;     /* only the rows' keys are wanted: nothing is read */
@@ -312,6 +313,7 @@ struct plan_modify {
     /* The rows lie in the tables below the target. The input has their OID behind the key. */
     bool                       has_members;
     int                        oid_slot; /* the outer value that is the row's tableoid; -1: none */
+    int                        key_slot; /* the same for its key, of which ctid is made */
     /* DELETE: the last outputs of the input are these columns, all that the indexes are made of. */
     size_t                     indexed_count;
     int16_t                   *indexed_columns;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/system_column.h"
 #include "sql/extension/ltree.h"
 #include "sql/table/table_divisions.h"
 #include "sql/table/terms.h"
@@ -65,6 +66,8 @@ static bool matches_part(struct level *lv, const struct rel *r, const struct lay
                          struct expr *e)
 {
     e = expr_strip(e);
+    if (p->column == ROW_KEY_COLUMN)
+        return ctid_table(e) == r->table;
     if (p->column != 0)
         return e->kind == EXPR_COLUMN && e->column.levels_up == 0 && e->column.table == r->table &&
                e->column.column == p->column;
@@ -742,6 +745,30 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     return n;
 }
 
+/* Look up the rows that `e`, one of `conds`, names by ctid. NULL: it is no such condition. */
+static struct plan_node *ctid_path(struct level *lv, struct rel *r, struct expr *e,
+                                   const struct exprs *conds, uint64_t outer_rels)
+{
+    enum { ARRAY_KEYS = 10 };
+    const struct layout_part p = {.column = ROW_KEY_COLUMN, .type = type_by_oid(OID_TID)};
+    struct part_bound        b = {0};
+
+    if (!match_equal(lv, r, &p, e, outer_rels, &b) && !match_in(lv, r, &p, e, outer_rels, &b) &&
+        !match_or(lv, r, &p, e, outer_rels, &b))
+        return NULL;
+    struct index_match m = {.bound_count = 1, .bounds = {b}, .has_in = true};
+
+    m.seeks = b.in_array ? ARRAY_KEYS : (double)b.value_count;
+    m.selectivity = MIN(1, m.seeks / r->raw_rows);
+    exprs_add(lv->p->a, &m.used, e);
+    struct plan_node *n = scan_node(lv, r, &r->layout->indexes[0], &m, conds, false);
+
+    n->scan.by_ctid = true;
+    /* Cheaper than a scan even of a small table: that would conflict with all writers. */
+    n->total = MIN(n->total, COST_SEEK + n->rows * COST_ROW);
+    return n;
+}
+
 /* ---- several scans for one relation ---- */
 
 /* Each arm is matched with all conditions and becomes an operator; joins plan look-ups many times. */
@@ -1015,8 +1042,9 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
             best = n;
     }
     for (size_t i = 0; i < more->count; i++) {
-        struct plan_node *n = or_path(lv, r, more->items[i], &conds, outer_rels);
+        struct plan_node *n = ctid_path(lv, r, more->items[i], &conds, outer_rels);
 
+        n = n != NULL ? n : or_path(lv, r, more->items[i], &conds, outer_rels);
         if (n != NULL && (best == NULL || n->total < best->total))
             best = n;
     }
@@ -1028,8 +1056,9 @@ static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
     for (size_t i = 0; i < r->layout->index_count; i++)
         index_paths(lv, r, &r->layout->indexes[i], out);
     for (size_t i = 0; i < r->quals.count; i++) {
-        struct plan_node *n = or_path(lv, r, r->quals.items[i], &r->quals, 0);
+        struct plan_node *n = ctid_path(lv, r, r->quals.items[i], &r->quals, 0);
 
+        n = n != NULL ? n : or_path(lv, r, r->quals.items[i], &r->quals, 0);
         if (n != NULL)
             path_add(lv, out, n);
     }

@@ -105,6 +105,7 @@ struct level {
     struct path_keys   wanted;      /* the order the top would like */
     double             wanted_rows; /* how many rows the top will take; 0: all */
     int                oid_slot;    /* plan_modify.oid_slot */
+    int                key_slot;    /* plan_modify.key_slot */
     bool               sorts_top;   /* the final sort will know wanted_rows, and can stop early */
 };
 

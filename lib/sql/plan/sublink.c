@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/system_column.h"
 #include "sql/plan/planner_internal.h"
 
 /* Do the query's own FROM and WHERE name a level beyond the one around it, in a way the join could
@@ -235,6 +236,31 @@ static status in_to_join(struct level *lv, struct expr *e, bool *done)
     return STATUS_OK;
 }
 
+/* ctid IN (a batch of rows) becomes ctid = ANY (ARRAY(...)), which looks them up. */
+static bool ctid_batch_to_array(struct level *lv, struct expr *e)
+{
+    struct query *sub = e->subquery.query;
+
+    if (e->subquery.left_count != 1 || ctid_table(e->subquery.left[0]) < 0 ||
+        e->subquery.ops[0]->order != '=' || sub->kind != QUERY_SELECT ||
+        (sub->limit == NULL && sub->lock_count == 0) || sub->targets[0].expr->type != OID_TID ||
+        reads_parent_row(sub))
+        return false;
+    struct expr *any = expr_new(lv->p->a, EXPR_ARRAY_OP, OID_BOOL, -1, e->location);
+    struct expr *array =
+        expr_new(lv->p->a, EXPR_SUBQUERY, type_by_oid(OID_TID)->array_oid, -1, e->location);
+
+    array->subquery.kind = SUBQUERY_ARRAY;
+    array->subquery.query = sub;
+    array->subquery.correlated = e->subquery.correlated;
+    any->binary.left = e->subquery.left[0];
+    any->binary.right = array;
+    any->binary.op = e->subquery.ops[0];
+    any->guard = e->guard;
+    *e = *any;
+    return true;
+}
+
 static status condition_to_join(struct level *lv, struct expr *e, struct exprs *more, bool *done)
 {
     bool negated = false;
@@ -247,7 +273,7 @@ static status condition_to_join(struct level *lv, struct expr *e, struct exprs *
         return STATUS_OK;
     if (e->subquery.kind == SUBQUERY_EXISTS)
         return exists_to_join(lv, e, negated, more, done);
-    if (e->subquery.kind == SUBQUERY_ANY && !negated)
+    if (e->subquery.kind == SUBQUERY_ANY && !negated && !ctid_batch_to_array(lv, e))
         return in_to_join(lv, e, done);
     return STATUS_OK;
 }

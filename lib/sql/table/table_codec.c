@@ -5,6 +5,7 @@
 #include "range/keys.h"
 #include "range/shard.h"
 #include "sql/table/table_internal.h"
+#include "sql/types/tid.h"
 
 enum { MARK_NULL_FIRST = 1, MARK_VALUE = 2, MARK_NULL_LAST = 3 };
 
@@ -381,7 +382,7 @@ static bool skip_value(const struct type *t, slice *in)
     case DATUM_INT:
         return take_varint(in, &n);
     case DATUM_SLICE:
-        return take_sized(in, &bytes);
+        return UNLIKELY(type_is_tid(t)) ? tid_take(in, &bytes) : take_sized(in, &bytes);
     default:
         st = type_value_decode(t, in, &v);
         if (st_ok(st))

@@ -1,5 +1,5 @@
 /* Types whose datum is an integer or a truth value: bool, int2, int4, int8, oid and its kin,
- * "char", tid. */
+ * "char". */
 #include <stdlib.h>
 
 #include "base/keyenc.h"
@@ -266,61 +266,5 @@ status char_send(struct sql_context *c, const struct type *t, datum v, struct bu
 {
     (void)c, (void)t;
     buf_put_u8(out, (uint8_t)v.i);
-    return STATUS_OK;
-}
-
-/* ---- tid: block << 16 | offset ---- */
-
-static bool tid_parts(slice text, int64_t *block, int64_t *offset)
-{
-    const char *comma;
-    bool        overflow;
-    slice       inner;
-
-    if (text.size < 2 || text.data[0] != '(' || text.data[text.size - 1] != ')')
-        return false;
-    inner = slice_make(text.data + 1, text.size - 2);
-    comma = inner.size == 0 ? NULL : memchr(inner.data, ',', inner.size);
-    return comma != NULL &&
-           type_parse_int64(slice_make(inner.data, (size_t)(comma - inner.data)), block,
-                            &overflow) &&
-           type_parse_int64(slice_from(inner, (size_t)(comma - inner.data) + 1), offset,
-                            &overflow) &&
-           *block >= INT32_MIN && *block <= UINT32_MAX && *offset >= 0 && *offset <= UINT16_MAX;
-}
-
-status tid_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
-                 int32_t typmod, datum *out)
-{
-    int64_t block, offset;
-
-    (void)c, (void)a, (void)typmod;
-    if (!tid_parts(ascii_trim(text), &block, &offset))
-        return type_syntax_error(t, text);
-    out->i = (int64_t)(uint32_t)block << 16 | offset;
-    return STATUS_OK;
-}
-
-status tid_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
-{
-    (void)c, (void)t;
-    buf_printf(out, "(%lld,%lld)", (long long)(v.i >> 16), (long long)(v.i & 0xffff));
-    return STATUS_OK;
-}
-
-status tid_receive(struct sql_context *c, struct arena *a, const struct type *t, slice bytes,
-                   int32_t typmod, datum *out)
-{
-    (void)c, (void)a, (void)t, (void)typmod;
-    TRY_RETURN(type_receive_size(bytes, 6));
-    out->i = (int64_t)get_u32be(bytes.data) << 16 | get_u16be(bytes.data + 4);
-    return STATUS_OK;
-}
-
-status tid_send(struct sql_context *c, const struct type *t, datum v, struct buf *out)
-{
-    (void)c, (void)t;
-    buf_put_u32be(out, (uint32_t)(v.i >> 16));
-    buf_put_u16be(out, (uint16_t)v.i);
     return STATUS_OK;
 }

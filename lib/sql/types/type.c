@@ -7,6 +7,7 @@
 #include "sql/types/numeric.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
+#include "sql/types/tid.h"
 #include "sql/types/type_table.h"
 #include "sql/types/user.h"
 
@@ -123,7 +124,10 @@ void type_value_encode(const struct type *t, datum v, struct buf *out)
         return;
     }
     case DATUM_SLICE:
-        buf_put_sized(out, v.s);
+        if (UNLIKELY(type_is_tid(t)))
+            buf_append_slice(out, v.s);
+        else
+            buf_put_sized(out, v.s);
         return;
     case DATUM_INTERVAL:
         buf_put_varint(out, zigzag(v.iv.us));
@@ -169,7 +173,7 @@ static bool decode_value(const struct type *t, slice *in, datum *out)
         return true;
     }
     case DATUM_SLICE:
-        return take_sized(in, &out->s);
+        return UNLIKELY(type_is_tid(t)) ? tid_take(in, &out->s) : take_sized(in, &out->s);
     case DATUM_INTERVAL:
         if (!take_int(in, INT64_MIN, INT64_MAX, &out->iv.us) ||
             !take_int(in, INT32_MIN, INT32_MAX, &days) ||
