@@ -52,7 +52,7 @@ static status check_expression(const struct ddl *d, const struct table_desc *t,
     if (expr_volatility(e) != VOLATILITY_IMMUTABLE)
         return invalid("functions in partition key expression must be marked IMMUTABLE");
     expression_columns(e, used);
-    if (memchr(used, true, t->column_count) == NULL)
+    if (memchr(used, 1, t->column_count) == NULL)
         return invalid("cannot use constant expression as partition key");
     for (size_t i = 0; i < t->column_count; i++)
         if (used[i])
