@@ -197,13 +197,23 @@ static CURLcode perform(struct control *c, struct exchange *x)
 /* Whether the request cannot have arrived. */
 static bool was_not_sent(struct control *c, CURLcode code)
 {
-    curl_off_t connected_us = 0;
+    long sent = 0;
 
     if (code != CURLE_OPERATION_TIMEDOUT)
         return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
                code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL;
-    curl_easy_getinfo(c->curl, CURLINFO_CONNECT_TIME_T, &connected_us);
-    return connected_us == 0;
+    curl_easy_getinfo(c->curl, CURLINFO_REQUEST_SIZE, &sent);
+    return sent == 0;
+}
+
+/* Whether a node that has answered before has left a read unanswered. Only a read may be repeated. */
+static bool has_fallen_silent(struct control *c, const struct exchange *x, CURLcode code)
+{
+    long new_connections = 1;
+
+    curl_easy_getinfo(c->curl, CURLINFO_NUM_CONNECTS, &new_connections);
+    return code == CURLE_OPERATION_TIMEDOUT && new_connections == 0 && !was_not_sent(c, code) &&
+           x->on_part == NULL && strcmp(x->method, "GET") == 0;
 }
 
 /* In TLS 1.3 the node's alert arrives in place of the answer. */
@@ -304,22 +314,29 @@ void control_try_another(struct control *c)
     c->current = (c->current + 1) % c->address_count;
 }
 
-/* From the address that answered last on; the error is that of the last. */
+/* From the address that answered last on. The error is that of the last node that was reached, or
+ * else of the last address. */
 static status ask_all(struct control *c, struct exchange *x)
 {
     status st = STATUS_OK;
 
     for (size_t i = 0; i < c->address_count; i++) {
         CURLcode code = perform_at_current(c, x);
+        status   now = code != CURLE_OK ? failure(c, x, code) : STATUS_OK;
+        bool     is_refused = status_code(now) == ST_CONNECTION_REFUSED;
 
-        st_clear(st);
-        if (code == CURLE_OK)
-            return STATUS_OK;
-        st = failure(c, x, code);
-        if (status_code(st) != ST_CONNECTION_REFUSED)
+        if (is_refused && status_code(st) == ST_TIMED_OUT) {
+            st_clear(now);
+        } else {
+            st_clear(st);
+            st = now;
+        }
+        if (!is_refused && !has_fallen_silent(c, x, code))
             return st;
         control_try_another(c);
     }
+    if (status_code(st) == ST_TIMED_OUT)
+        return st;
     return status_hint(status_wrap(st, "the control plane could not be reached"),
                        "is a node running there? --http or LINERA_HTTP says where");
 }

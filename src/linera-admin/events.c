@@ -4,52 +4,89 @@
 
 #include "admin.h"
 
-enum { STREAM_TIMEOUT_US = 90 * 1000 * 1000 }; /* the node ends a stream after a minute */
+/* Short streams, so that a node that stands still is noticed soon. */
+enum { STREAM_US = 10 * 1000 * 1000, STREAM_TIMEOUT_US = 2 * STREAM_US, TIME_SIZE = 40 };
 
+/* Ids hold only for one life of one node. So each request begins with the last event that is known.
+ * If another comes in its place, the follower starts again, and passes over what is old by its time. */
 struct follower {
     struct admin *a;
-    struct buf    pending; /* an incomplete line */
-    double        last_id;
-    bool          is_unread; /* the output has failed; cli_finish() says so */
+    struct buf    pending;                    /* an incomplete line */
+    cJSON        *last;                       /* NULL: start from the first */
+    enum { UNPROVEN, PROVEN, LOST } position; /* of the request that runs */
+    char newest[TIME_SIZE], known_until[TIME_SIZE];
+    bool has_answer, has_warned;
+    bool is_unread; /* the output has failed; cli_finish() says so */
 };
+
+static bool is_news(struct follower *f, const cJSON *e)
+{
+    const char *time = text_of(e, "time") != NULL ? text_of(e, "time") : "";
+
+    if (f->position != PROVEN) {
+        f->position = f->position == UNPROVEN && cJSON_Compare(e, f->last, true) ? PROVEN : LOST;
+        return false;
+    }
+    cJSON_Delete(f->last);
+    f->last = cJSON_Duplicate(e, true);
+    if (strcmp(time, f->newest) > 0)
+        snprintf(f->newest, sizeof f->newest, "%s", time);
+    return strcmp(time, f->known_until) > 0;
+}
 
 /* Frees the document. */
 static void print_events(struct follower *f, cJSON *document)
 {
-    const cJSON *e;
+    cJSON *list = cJSON_GetObjectItem(document, "events");
 
+    for (cJSON *e = cJSON_GetArrayItem(list, 0), *next; e != NULL; e = next) {
+        next = e->next;
+        if (!is_news(f, e))
+            cJSON_Delete(cJSON_DetachItemViaPointer(list, e));
+    }
     print_list(f->a, document, "events", f->a->operation->columns);
     f->is_unread |= cli_flush(stdout) != 0;
-    cJSON_ArrayForEach(e, cJSON_GetObjectItem(document, "events")) f->last_id = number_of(e, "id");
+    f->has_answer = true;
+    f->has_warned = false;
     cJSON_Delete(document);
 }
 
-/* The node sends each event as one line of data. */
+static double cursor_of(const struct follower *f)
+{
+    return f->last != NULL ? number_of(f->last, "id") - 1 : 0;
+}
+
+/* The node sends each event as one line of data, and a comment when it has no more. */
 static bool take_part(void *follower, slice part)
 {
     struct follower *f = follower;
     cJSON           *document = cJSON_CreateObject();
     cJSON           *list = cJSON_AddArrayToObject(document, "events");
     const char      *line, *end;
+    bool             is_complete = false;
 
     buf_append_slice(&f->pending, part);
     for (line = buf_cstr(&f->pending); (end = strchr(line, '\n')) != NULL; line = end + 1) {
         if (strncmp(line, "data:", 5) == 0)
             cJSON_AddItemToArray(list, cJSON_ParseWithLength(line + 5, (size_t)(end - line) - 5));
+        is_complete |= line[0] == ':';
     }
     f->pending.size = strlen(line);
     memmove(f->pending.data, line, f->pending.size);
     print_events(f, document);
     arena_reset(f->a->arena);
-    return !f->is_unread;
+    if (is_complete && f->position == UNPROVEN)
+        f->position = LOST;
+    return !f->is_unread && f->position != LOST;
 }
 
 static status read_stream(struct follower *f)
 {
-    char path[64];
+    char path[96];
 
     buf_reset(&f->pending);
-    snprintf(path, sizeof path, "/api/v1/events/stream?cursor=%.0f", f->last_id);
+    snprintf(path, sizeof path, "/api/v1/events/stream?cursor=%.0f&duration=%d", cursor_of(f),
+             STREAM_US);
     return control_stream(f->a->control, path, STREAM_TIMEOUT_US, take_part, f);
 }
 
@@ -58,9 +95,44 @@ static status poll_once(struct follower *f)
 {
     cJSON *document;
 
-    TRY_RETURN(ask(f->a, &document, "/api/v1/events?limit=1000&cursor=%.0f", f->last_id));
+    TRY_RETURN(ask(f->a, &document, "/api/v1/events?limit=1000&cursor=%.0f", cursor_of(f)));
     print_events(f, document);
     arena_reset(f->a->arena);
+    if (f->position == UNPROVEN)
+        f->position = LOST;
+    return STATUS_OK;
+}
+
+static bool is_refusal(status st)
+{
+    return status_code(st) == ST_INSUFFICIENT_PRIVILEGE ||
+           status_code(st) == ST_INVALID_AUTHORIZATION;
+}
+
+/* After the first answer only a refusal ends the following: a node that fails is what one follows for. */
+static status follow_once(struct follower *f)
+{
+    status st;
+
+    f->position = f->last != NULL ? UNPROVEN : PROVEN;
+    st = read_stream(f);
+    if (status_code(st) == ST_UNDEFINED_OBJECT) {
+        st_clear(st);
+        st = poll_once(f);
+    }
+    if (f->position == LOST) {
+        cJSON_Delete(f->last);
+        f->last = NULL;
+        memcpy(f->known_until, f->newest, sizeof f->newest);
+    } else if (st_ok(st) || f->is_unread || !f->has_answer || is_refusal(st)) {
+        return st;
+    } else {
+        if (!f->has_warned)
+            fprintf(stderr, "%s: warning: %s; trying again\n", PROGRAM, status_message(st));
+        f->has_warned = true;
+        control_try_another(f->a->control);
+    }
+    st_clear(st);
     return STATUS_OK;
 }
 
@@ -76,15 +148,12 @@ static status follow(struct admin *a)
         a->options.format = TABLE_FORMAT_NDJSON;
     a->options.header = false;
     while (st_ok(st) && !f.is_unread) {
-        st = read_stream(&f);
-        if (status_code(st) == ST_UNDEFINED_OBJECT) {
-            st_clear(st);
-            st = poll_once(&f);
-        }
+        st = follow_once(&f);
         if (st_ok(st))
             sleep(1);
     }
     buf_deinit(&f.pending);
+    cJSON_Delete(f.last);
     if (!f.is_unread)
         return st;
     st_clear(st);

@@ -157,6 +157,7 @@ teardown() {
     [[ "$stderr" == *'2 tables are called "t"; one of them is postgres.'* ]]
     is_hot() { psql -Xq <<<"$(yes 'insert into u values (1);' | head -100)" && [ "$(linera-admin range list --hot | cut -f 1 | xargs)" = '2 1' ]; }
     until_true 30 is_hot
+    linera-admin range list --hot -F json | jq -e 'all(.ranges[].keys[]; .reads_per_second + .writes_per_second + .waiters > 0 or .percent >= 10)'
 }
 
 @test "linera-admin range list has every range of many pages once" {
@@ -188,6 +189,35 @@ teardown() {
     until_true 20 grep -q 'rate_mib is 4' "$BATS_TEST_TMPDIR/events"
     kill "$pid"
     [ "$(<"$BATS_TEST_TMPDIR/events")" = "$(linera-admin events)" ]
+}
+
+@test "linera-admin events --follow continues at another node, which numbers its events differently" {
+    local events=$BATS_TEST_TMPDIR/events other i
+    one_node
+    other=$LINERA_HTTP
+    one_node
+    for i in 1 2 3 4 5 6; do linera-admin settings set snapshot.rate_mib "$i"; done
+    linera-admin events --follow --http "$LINERA_HTTP,$other" >"$events" 3>&- &
+    SESSIONS+=($!)
+    until_true 20 grep -q 'rate_mib is 6' "$events"
+    stop_node KILL
+    linera-admin settings set snapshot.rate_mib 7 --http "$other"
+    until_true 20 grep -q 'rate_mib is 7' "$events"
+    [ "$(grep -c cluster_founded "$events")" -eq 1 ]
+}
+
+@test "linera-admin repeats a read at the next node when one falls silent, and never a change" {
+    local log=$BATS_TEST_TMPDIR/log
+    coproc ENDPOINTS { "$BATS_TEST_DIRNAME/tiring-endpoints" "$log" 3>&-; }
+    read -r -u "${ENDPOINTS[0]}" LINERA_HTTP
+    export LINERA_HTTP
+    run -6 expect -c 'set timeout 30; spawn linera-admin node decommission 3 --timeout 1s; expect "y/N"; send "y\r"; expect eof; exit [lindex [wait] 3]'
+    [[ $output == *'did not answer'*'it may still be done'* ]]
+    [ "$(grep POST "$log")" = '1 POST /api/v1/nodes/3/decommission' ]
+    linera-admin doctor --watch --interval 100ms --timeout 2s >/dev/null 2>"$BATS_TEST_TMPDIR/errors" 3>&- &
+    SESSIONS+=($!)
+    until_true 20 grep -q '2 GET /api/v1/findings' "$log"
+    [ ! -s "$BATS_TEST_TMPDIR/errors" ]
 }
 
 @test "linera-admin top draws rates every second until q, and prints a second of them into a pipe" {

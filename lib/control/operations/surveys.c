@@ -7,7 +7,10 @@
 #include "control/tables.h"
 #include "sql/session/all_nodes.h"
 
-enum { RANGES_SHOWN = 10 };
+enum {
+    RANGES_SHOWN = 10,
+    KEY_PERCENT_MIN = 10 /* of a key that is used less than once a second */
+};
 
 static const struct node_survey *survey(struct call *c, const Survey__Request *q, size_t *count)
 {
@@ -68,8 +71,13 @@ static cJSON *describe_range(const struct call *c, const struct tables *t,
     http_add_number(o, "writes_per_second", r->writes);
     http_add_number(o, "cpu_us", r->cpu_us);
     keys = cJSON_AddArrayToObject(o, "keys");
-    for (size_t i = 0; i < r->at_node->n_keys; i++)
-        cJSON_AddItemToArray(keys, describe_key(c, t, r, r->at_node->keys[i]));
+    for (size_t i = 0; i < r->at_node->n_keys; i++) {
+        const Survey__Key *k = r->at_node->keys[i];
+
+        if (k->reads > 0 || k->writes > 0 || k->waiters > 0 ||
+            hot_key_percent(r, k) >= KEY_PERCENT_MIN)
+            cJSON_AddItemToArray(keys, describe_key(c, t, r, k));
+    }
     add_statements(c, o, all, tables_oid_at(t, busiest));
     return o;
 }
