@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "cluster/version.h"
+#include "env/stall.h"
 #include "sql/catalog/history/journal.h"
 
 enum {
@@ -30,7 +31,8 @@ static status note_record(void *arg, struct journal_entry e)
     f->records[f->count].position = e.position;
     f->records[f->count].wall_us = r->committed_us;
     f->records[f->count].text =
-        arena_printf(f->a, "%s %s by %s%s%s", r->command, journal_objects(f->a, r), r->role,
+        arena_printf(f->a, "%s %s by %s%s%s", r->command, journal_objects(f->a, r),
+                     r->role[0] != '\0' ? r->role : "an operator without a role",
                      r->database[0] != '\0' ? " in " : "", r->database);
     return ++f->count < RECORDS_MAX ? STATUS_OK : STATUS_NO_DATA;
 }
@@ -39,8 +41,10 @@ static void fetch_main(struct env *env, void *arg)
 {
     struct fetch         *f = arg;
     struct control_plane *p = f->plane;
-    status                st = journal_scan(env, p->txns, p->ddl_position, note_record, f);
+    status                st = env_await_disk(env);
 
+    if (st_ok(st))
+        st = journal_scan(env, p->txns, p->ddl_position, note_record, f);
     for (size_t i = f->count; st_ok(st) && i-- > 0;) {
         if (f->records[i].position <= p->ddl_position)
             continue; /* another request was faster */

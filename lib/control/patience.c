@@ -1,5 +1,7 @@
 #include "control/patience.h"
 
+#include "env/stall.h"
+
 enum { PATIENCE_US = 1000 * 1000 };
 
 struct reading {
@@ -12,8 +14,10 @@ struct reading {
 static void read_main(struct env *env, void *arg)
 {
     struct reading *r = arg;
-    status          st = r->fn(r->arg);
+    status          st = env_await_disk(env);
 
+    if (st_ok(st))
+        st = r->fn(r->arg);
     r->is_ok = st_ok(st);
     st_clear(st);
     env_signal(env, &r->done);

@@ -1,4 +1,5 @@
-/* lib/control/patience.h: reads that the control plane does without when the ranges do not answer. */
+/* lib/control/patience.h: reads that the control plane does without when the ranges do not answer,
+ * or this node's disk stalls. */
 #ifndef LINERA_CONTROL_PATIENCE_H
 #define LINERA_CONTROL_PATIENCE_H
 

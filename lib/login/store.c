@@ -1,4 +1,5 @@
 /* What logins read from the ranges, and how long they wait for it. */
+#include "env/stall.h"
 #include "range/keys.h"
 #include "login/login_internal.h"
 
@@ -24,7 +25,9 @@ static void errand_main(struct env *env, void *arg)
 {
     struct errand *e = arg;
 
-    e->result = background_run(&e->sql, &(struct background_options){0}, e->fn, e->arg);
+    e->result = env_await_disk(env);
+    if (st_ok(e->result))
+        e->result = background_run(&e->sql, &(struct background_options){0}, e->fn, e->arg);
     env_signal(env, &e->done);
 }
 

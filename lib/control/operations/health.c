@@ -5,10 +5,11 @@
 #include "control/gauges.h"
 #include "control/state.h"
 #include "env/file.h"
+#include "env/stall.h"
 #include "sql/session/session.h"
 #include "txn/txn.h"
 
-enum { STALLED_SYNC_US = 2 * 1000 * 1000, STALLED_COMMIT_US = 5 * 1000 * 1000 };
+enum { STALLED_COMMIT_US = 5 * 1000 * 1000 };
 
 status serve_health(struct call *c)
 {
