@@ -2229,8 +2229,8 @@ paths:
   "/api/v1/sessions/{session}/cancel":
     post:
       summary: "End a session's running statement."
-      description: "Its client gets the error 57014. A session that is idle keeps its transaction and its locks. For superusers. Command: linera-admin
-        session cancel."
+      description: "Its client gets the error 57014. It fails for an idle session, which keeps its transaction and its locks. For superusers. Command:
+        linera-admin session cancel."
       parameters:
         -
           name: session

@@ -239,8 +239,8 @@ static void show_disk(struct gauges *g, const struct cluster_node *self)
 
     metric_set(&g->disk.used, (int64_t)self->load.used);
     metric_set(&g->disk.available, (int64_t)self->load.available);
-    metric_set(&g->disk.writable,
-               engine_state(p->engine) == ENGINE_RUNNING && !store_has_failed(p->store));
+    metric_set(&g->disk.writable, engine_state(p->engine) == ENGINE_RUNNING &&
+                                      !store_has_failed(p->store) && !state_is_full(self));
     metric_set(&g->disk.sync_us, (int64_t)self->load.sync_us);
     show(g, disk_descs, ARRAY_LEN(disk_descs), &g->disk, NULL);
 }

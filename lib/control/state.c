@@ -8,7 +8,7 @@ struct store_state state_of_store(const struct control_plane *p, const struct cl
         .state = ENGINE_RUNNING, .used = n->load.used, .available = n->load.available};
 
     if (n->id != cluster_self(p->cluster)) {
-        if (s.used > 0 && s.available == 0)
+        if (state_is_full(n))
             s.state = ENGINE_READ_ONLY;
         return s;
     }

@@ -12,6 +12,12 @@ struct store_state {
     uint64_t          used, available; /* bytes; UINT64_MAX: it has no disk */
 };
 
+/* By what the node has told. It then gives its leases away, although its log may have room left. */
+static inline bool state_is_full(const struct cluster_node *n)
+{
+    return n->load.used > 0 && n->load.available == 0;
+}
+
 /* Exact for this node's store; for another one, what its node has told. */
 struct store_state MAY_YIELD state_of_store(const struct control_plane *p,
                                             const struct cluster_node  *n);

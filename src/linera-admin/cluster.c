@@ -121,15 +121,16 @@ static status name_releases(struct admin *a, cJSON *mismatch)
 }
 
 /* For eyes a finding is a line, and what to do about it one below: both are too long for a table.
- * They have names and statements of any user. */
+ * The runbook lists findings by their rules. They have names and statements of any user. */
 static void print_findings(struct admin *a, FILE *out, const cJSON *list)
 {
     const cJSON *f;
 
     cJSON_ArrayForEach(f, list)
     {
-        const char *text = arena_printf(a->arena, "%s: %s\n    %s\n", text_of(f, "severity"),
-                                        text_of(f, "what"), text_of(f, "advice"));
+        const char *text =
+            arena_printf(a->arena, "%s: %s [%s]\n    %s\n", text_of(f, "severity"),
+                         text_of(f, "what"), text_of(f, "rule"), text_of(f, "advice"));
 
         text_put(out, text, strlen(text), true);
     }

@@ -13,6 +13,7 @@ static const struct arguments defaults = {.store = STORE_DEFAULT,
                                           .log_level = "info",
                                           .log_format = "text",
                                           .ready_fd = UINT64_MAX,
+                                          .stores = 1,
                                           .connections = 20000};
 
 /* In `arena`; their values are those of *a. */

@@ -112,6 +112,19 @@ status config_file_read(struct arena *a, const char *path, const struct cli_opti
 
 /* ---- printing: an option without a value is a comment ---- */
 
+/* A token, a key in place of its file's name, or a URL with a password. */
+static bool is_secret(const struct cli_option *o, const char *text)
+{
+    enum { KEY_DIGITS = 64 };
+    const char *host = strstr(text, "://");
+
+    if (strcmp(o->name, "token") == 0)
+        return text[0] != '@';
+    if (strstr(o->name, "store-key") != NULL)
+        return strspn(text, "0123456789abcdefABCDEF") >= KEY_DIGITS;
+    return host != NULL && host[3 + strcspn(host + 3, "@/")] == '@';
+}
+
 static void print_text(const struct cli_option *o, const char *text)
 {
     slice value = slice_cstr(text != NULL ? text : "");
@@ -121,7 +134,7 @@ static void print_text(const struct cli_option *o, const char *text)
 
     if (value.size == 0)
         printf("# %s = %s\n", o->name, o->argument);
-    else if (strcmp(o->name, "token") == 0 && value.data[0] != '@')
+    else if (is_secret(o, text))
         printf("# %s is set, and not shown\n", o->name);
     else
         printf(needs_quotes ? "%s = \"%s\"\n" : "%s = %s\n", o->name, text);

@@ -35,6 +35,8 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     [[ $(linera-admin locks -F table) == *"$first "*"+->$second "*"+--->$third "* ]]
     has "[[$third,[$second]],[$second,[$first]]]" json '[.sessions[] | [.id, .blocked_by]]' session list --state waiting
 
+    run -1 linera-admin session cancel "$first"
+    [[ $output == *'it is idle in transaction'*"session kill $first"* ]]
     linera-admin session cancel "$third"
     expect c 57014
     linera-admin session kill "$first"
@@ -128,6 +130,28 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     until_true 20 names_it
     run -5 linera-admin doctor -F table
     [[ $output == *'"\x1B[2J"'* && $output != *$'\e'* ]]
+}
+
+@test "the runbook lists every rule of the doctor" {
+    local rule count=0
+    sed -n '/^## Findings of the doctor/,/^## Install/p' "$BATS_TEST_DIRNAME/../../docs/runbook.md" >section
+    while read -r rule; do
+        grep -qF "\`$rule\`" section || { echo "not listed: $rule"; false; }
+        count=$((count + 1))
+    done < <(grep -oP '^    \{"\K[a-z-]+' "$BATS_TEST_DIRNAME/../../lib/control/operations/findings.c")
+    [ "$count" -gt 50 ]
+}
+
+@test "events say for whom a role's setting is, and who has given the order" {
+    one_node "$PWD/store"
+    q "alter role all set work_mem = '1MB'"
+    q "alter role postgres set work_mem = '2MB'"
+    q "alter role all set work_mem = '3MB'"
+    linera-admin user create ann
+    has 'ALTER ROLE ALL by postgres in postgres
+ALTER ROLE postgres by postgres in postgres
+ALTER ROLE ALL by postgres in postgres
+CREATE ROLE ann by an operator without a role' json '.events[] | select(.type == "ddl").text' events
 }
 
 @test "a flood of notices leaves the node while its statement runs" {
@@ -246,6 +270,9 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     has $'connections = 77\ncache = 1GiB\nlocality = "zone=a #1"\nchaos = true\nbackup-to = /c' \
         grep -E '^(connections|cache|locality|chaos|backup-to|token) =' printed.conf
     refute grep MARK printed.conf
+    grep -qx 'stores = 1' printed.conf
+    has 3 grep -c 'is set, and not shown' <(linera-node --print-config --backup-to s3://key:MARK@b/x --backup-to s3://b/x@y \
+        --store-key "$(printf '%064d' 1)" --old-store-key "$(printf '%064d' 2)")
     diff <(grep -v '^#' printed.conf) <(linera-node --config printed.conf --print-config | grep -v '^#')
     for line in 'colour = red' 'cache = much' 'chaos = perhaps' 'cache' 'user = a # b' 'config = other' 'connections = 2'; do
         printf 'connections = 1\n%s\n' "$line" >bad.conf

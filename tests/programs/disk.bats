@@ -2,6 +2,7 @@
 # Stores on disks that cannot take them: read-only, or full. bad-disk.c plays the disk, so that no rights are needed.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 
 setup_file() {
     ${CC:-cc} -shared -fPIC -o "$BATS_FILE_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
@@ -16,6 +17,18 @@ setup() {
 # The disk is full while the file $BAD_DISK_FULL is there.
 start_on_bad_disk() {
     LD_PRELOAD=$BATS_FILE_TMPDIR/bad-disk.so start_node "$STORE"
+}
+
+@test "a disk without room counts as full in the doctor and the metrics, although the log still has some" {
+    BAD_DISK_LEFT=$BATS_TEST_TMPDIR/left start_on_bad_disk
+    writable_is() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -qx "linera_store_writable $1"; }
+    until_true 20 writable_is 1
+    echo 0 >"$BATS_TEST_TMPDIR/left"
+    until_true 20 writable_is 0
+    run -5 linera-admin doctor --http "127.0.0.1:$HTTP_PORT"
+    [[ $output == *store-read-only*'look for other files'* && $output != *disk-nearly-full* ]]
+    rm "$BATS_TEST_TMPDIR/left"
+    until_true 20 writable_is 1
 }
 
 # refused PATH: a node does not start there, and says why in one line.

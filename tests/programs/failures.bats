@@ -24,7 +24,8 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     until_true 15 finds_nothing
     linera-chaos inject kill 3
     until_true 15 finds node-down
-    [[ "$(says node-down)" == 'node 3 has been silent for '*' s: start it again; if it is lost for good: linera-admin node decommission 3' ]]
+    [[ "$(says node-down)" == 'node 3 has been silent for '*' s: start it again; if it is lost for good, add a node with --join, and then: linera-admin node decommission 3' ]]
+    [[ "$(linera-admin doctor --format table)" == 'error: node 3 has been silent for '*' s [node-down]'$'\n'* ]]
     [[ "$(says under-replicated)" == 'range 1 has 2 live replicas instead of 3: start the nodes that are down again, or add one' ]]
     linera-chaos inject kill 2
     until_true 15 finds quorum-lost
@@ -173,6 +174,8 @@ EOF
     [[ "$(says cut-off)" == 'node 2 is cut off from node 1'*'it is not lost' ]]
     [[ "$(linera-admin doctor)" != *recover* ]]
     [ "$(on 2 'insert into t values (101) returning k')" = 101 ]
+    is_not_called_down() { [[ "$(ask_node 2; says under-replicated)" == *'these nodes are silent, not down: 1;'* ]]; }
+    until_true 15 is_not_called_down
     run linera-admin recover 2 3 --yes
     [ "$status" -eq 1 ]
     [[ "$output" == *'node 2 is cut off'* ]]

@@ -31,6 +31,14 @@ finds() { grep -qx "$2" <(findings "$1"); }
     linera-chaos inject disk-slow 1 --by 400ms
     until_true 30 finds 1 'slow-disk 1'
     until_true 30 finds 3 'slow-disk 1'
+    advice() { linera-admin doctor --http "$(http_of 3)" --format json | jq -r '.findings[], .notes[] | .advice'; }
+    advises() { [[ $(advice) == *"$1"* ]]; }
+    until_true 30 advises 'meanwhile: linera-admin node drain 1'
+    linera-admin node drain 1 --http "$(http_of 3)"
+    until_true 30 advises 'the node is drained already'
+    advises 'linera-admin node undrain 1'
+    linera-chaos inject disk-slow 2 --by 250ms
+    until_true 30 advises 'no drain helps'
     run -1 grep clock-skew "$BATS_TEST_TMPDIR/found"
     run -1 grep -E 'kept the worker.* fiber=gossip us=([4-9][0-9]{5}|[0-9]{7,}) cpu_us=[0-9]{1,4}\b' <(linera-cluster logs 1)
     linera-chaos heal 3>&-
@@ -66,6 +74,24 @@ finds() { grep -qx "$2" <(findings "$1"); }
     until_true 30 ready_says 1 'does not reach a quorum'
     linera-cluster restart 2 3>&-
     until_true 30 ready_says 1 '"ready"'
+}
+
+@test "doctor, events and metrics answer while the node's own disk stalls" {
+    local token
+    start_node "$BATS_TEST_TMPDIR/store" --chaos
+    LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    token=$(linera-admin token create postgres)
+    metrics() { curl -sf -m 30 -H "Authorization: Bearer $token" "$LINERA_HTTP/metrics" >/dev/null; }
+    stalls() { [[ $(curl -s "$LINERA_HTTP/ready") == *'the disk stalls'* ]]; }
+    metrics
+    curl -sf -d '{"kind": "disk-slow", "ms": 4000}' "$LINERA_HTTP/api/v1/faults"
+    until_true 30 stalls
+    metrics 3>&- &
+    linera-admin events --timeout 20s >/dev/null
+    run -5 linera-admin doctor --timeout 20s
+    [[ $output == *slow-disk* && $output != *drain* ]]
+    wait $!
+    stop_node KILL
 }
 
 @test "commits do not wait while a slow disk fills a new log file with zeros" {

@@ -132,6 +132,16 @@ bool doctor_is_cut_off(const struct scene *s, const struct cluster_node *n, stru
     return true;
 }
 
+/* As decommission_begin() counts. */
+static bool can_be_spared(const struct scene *s, const struct cluster_node *n)
+{
+    size_t left = 0;
+
+    for (const struct cluster_node *m = s->nodes; m < s->nodes + s->node_count; m++)
+        left += m != n && m->state == NODE_ACTIVE;
+    return left >= s->replicas_wanted;
+}
+
 bool doctor_is_down(const struct scene *s, const struct cluster_node *n, struct finding *out)
 {
     if (!is_silent(n) || s->found[n - s->nodes] != RPC_ABSENT)
@@ -143,10 +153,21 @@ bool doctor_is_down(const struct scene *s, const struct cluster_node *n, struct 
     if (s->has_gap || s->lacks_quorum)
         out->advice = "start it again, with its store: it may have commits that no other node has";
     else
-        out->advice = arena_printf(s->a,
-                                   "start it again; if it is lost for good: linera-admin node "
-                                   "decommission %" PRIu64,
-                                   n->id);
+        out->advice =
+            arena_printf(s->a,
+                         "start it again; if it is lost for good%s: linera-admin node "
+                         "decommission %" PRIu64,
+                         can_be_spared(s, n) ? "" : ", add a node with --join, and then", n->id);
+    return true;
+}
+
+/* A drain outlasts restarts, and is easily forgotten. */
+bool doctor_is_drained(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    if (!n->live || n->state != NODE_DRAINING)
+        return false;
+    out->what = arena_printf(s->a, "node %" PRIu64 " is drained, and takes no leases", n->id);
+    out->advice = arena_printf(s->a, "when it is sound: linera-admin node undrain %" PRIu64, n->id);
     return true;
 }
 

@@ -53,7 +53,7 @@ bool doctor_has_no_leader(const struct scene *s, const struct range_state *r, st
     out->what = arena_printf(s->a, "range %" PRIu64 " has no leader", r->desc.id);
     out->advice = arena_printf(s->a,
                                "an election takes less than a second: look again; if it stays so, "
-                               "see the logs of nodes %s",
+                               "look for slow disks, and see the logs of nodes %s",
                                list_nodes(s, r, true));
     return true;
 }
@@ -111,8 +111,14 @@ bool doctor_lacks_replicas(const struct scene *s, const struct range_state *r, s
         return false;
     out->what = arena_printf(s->a, "range %" PRIu64 " has %zu live replicas instead of %zu",
                              r->desc.id, v.live, wanted);
-    out->advice = live_nodes(s) > v.live ? "another is made by itself; linera-admin events tells"
-                                         : "start the nodes that are down again, or add one";
+    if (live_nodes(s) > v.live)
+        out->advice = "another is made by itself; linera-admin events tells";
+    else if (scene_list_found(s, RPC_PRESENT)[0] != '\0')
+        out->advice =
+            arena_printf(s->a, "these nodes are silent, not down: %s; follow the advice on them",
+                         scene_list_found(s, RPC_PRESENT));
+    else
+        out->advice = "start the nodes that are down again, or add one";
     return true;
 }
 

@@ -9,17 +9,35 @@ enum {
     DISK_FREE_LEAST = 1024 << 20, /* bytes, or half of a smaller disk */
 };
 
+/* A drain helps only if the other nodes can make a quorum of fast disks. */
+static const char *advise_on_slow_disk(const struct scene *s, const struct cluster_node *n)
+{
+    size_t members = 0, slow = 0;
+
+    for (const struct cluster_node *m = s->nodes; m < s->nodes + s->node_count; m++) {
+        members += m->state < NODE_LOST;
+        slow += m->state < NODE_LOST && vitals_of(s, m)->sync_us >= SLOW_SYNC_US;
+    }
+    if (members == 1)
+        return "";
+    if (2 * slow > members)
+        return "; most nodes have a slow disk, so look for what they share: no drain helps";
+    if (n->state != NODE_ACTIVE)
+        return "; the node is drained already";
+    return arena_printf(s->a, "; meanwhile: linera-admin node drain %" PRIu64, n->id);
+}
+
 static bool names_slow_disk(const struct scene *s, const struct cluster_node *n,
                             struct finding *out)
 {
+    if (vitals_of(s, n)->sync_us < SLOW_SYNC_US)
+        return false;
     out->what = arena_printf(
         s->a, "the disk of node %" PRIu64 " is slow: a sync of its log takes %" PRIu64 " ms%s",
         n->id, vitals_of(s, n)->sync_us / 1000, is_silent(n) ? ", and the node is silent" : "");
-    out->advice = arena_printf(s->a,
-                               "look at that disk (iostat -x, the kernel's log); meanwhile: "
-                               "linera-admin node drain %" PRIu64,
-                               n->id);
-    return vitals_of(s, n)->sync_us >= SLOW_SYNC_US;
+    out->advice = arena_printf(s->a, "look at that disk (iostat -x, the kernel's log)%s",
+                               advise_on_slow_disk(s, n));
+    return true;
 }
 
 bool doctor_has_slow_disk(const struct scene *s, const struct cluster_node *n, struct finding *out)
@@ -48,8 +66,15 @@ bool doctor_is_read_only(const struct scene *s, const struct cluster_node *n,
     out->what = arena_printf(
         s->a, "store %" PRIu64 " of node %" PRIu64 " takes no writes: its disk is full", n->id,
         n->id);
-    out->advice = "make room on the disk, or delete rows; writes resume by themselves";
-    return x->state == ENGINE_READ_ONLY;
+    out->advice =
+        x->used < n->load.disk_size / 2
+            ? arena_printf(s->a,
+                           "make room on the disk: the store has only %" PRIu64 " of its %" PRIu64
+                           " MiB, so look for other files; writes resume by themselves",
+                           x->used >> 20, n->load.disk_size >> 20)
+            : "make room on the disk, or delete rows; writes resume by themselves";
+    /* The node itself says what others say of it, although its log may have room left. */
+    return x->state == ENGINE_READ_ONLY || (x->state == ENGINE_RUNNING && x->available == 0);
 }
 
 bool doctor_cannot_flush(const struct scene *s, const struct cluster_node *n,
@@ -69,7 +94,7 @@ bool doctor_is_nearly_full(const struct scene *s, const struct cluster_node *n,
     uint64_t least = n->load.disk_size != 0 ? MIN((uint64_t)DISK_FREE_LEAST, n->load.disk_size / 2)
                                             : DISK_FREE_LEAST;
 
-    if (x->state != ENGINE_RUNNING || x->available == HTTP_UNKNOWN ||
+    if (x->state != ENGINE_RUNNING || x->available == HTTP_UNKNOWN || x->available == 0 ||
         (x->available >= least &&
          x->available / DISK_FREE_PERCENT >= (x->used + x->available) / 100))
         return false;

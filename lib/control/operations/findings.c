@@ -90,6 +90,7 @@ static const struct rule {
     {"index-outdated", "warning", .of_index = doctor_needs_rebuild},
     {"version-mismatch", "warning", .of_node = doctor_is_of_another_version},
     {"worker-stalled", "note", .of_node = doctor_stood_still},
+    {"node-drained", "note", .of_node = doctor_is_drained},
     {"keys-lost", "note", .of_cluster = doctor_has_unused_gap},
     {"no-backup", "note", .of_cluster = doctor_lacks_backups},
 };

@@ -186,8 +186,28 @@ static status signal_session(struct call *c, enum session_signal signal, const c
     return STATUS_OK;
 }
 
+/* A cancel would do nothing, and the operator would believe that the session's locks are gone. */
+static status refuse_idle(const struct call *c, uint32_t id)
+{
+    struct activity_query q = {.sessions = true, .without_text = true};
+    struct activity       all;
+
+    TRY_RETURN(sql_server_survey(c->plane->sql, c->arena, &q, &all));
+    for (size_t i = 0; i < all.session_count; i++) {
+        const struct session_info *x = &all.sessions[i];
+
+        if (x->process_id == id && strncmp(x->state, "idle", strlen("idle")) == 0)
+            return status_hint(
+                status_new(ST_WRONG_STATE, "session %" PRIu32 " runs no statement: it is %s", id,
+                           x->state),
+                "\"linera-admin session kill %" PRIu32 "\" ends it, and frees its locks", id);
+    }
+    return STATUS_OK;
+}
+
 status serve_session_cancel(struct call *c)
 {
+    TRY_RETURN(refuse_idle(c, (uint32_t)call_number(c, "session", 0)));
     return signal_session(c, SIGNAL_CANCEL, "cancelled");
 }
 

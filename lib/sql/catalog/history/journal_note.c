@@ -107,13 +107,36 @@ static void name_indexes(const struct noting *n, const struct object *o, const s
     }
 }
 
+static const struct stored_setting *next_for_everybody(const struct role_desc *r, size_t *at)
+{
+    while (*at < r->settings.count && r->settings.items[*at].database_oid != STORED_FOR_EVERYBODY)
+        ++*at;
+    return *at < r->settings.count ? &r->settings.items[(*at)++] : NULL;
+}
+
+/* The settings of ALTER ROLE ALL are stored with one role. */
+static bool changes_all_roles(const struct difference *d)
+{
+    if (d->before == NULL || d->after == NULL || d->after->kind != OBJECT_ROLE)
+        return false;
+    for (size_t i = 0, k = 0;;) {
+        const struct stored_setting *x = next_for_everybody(d->before->role, &i);
+        const struct stored_setting *y = next_for_everybody(d->after->role, &k);
+
+        if (x == NULL || y == NULL)
+            return x != y;
+        if (strcmp(x->name, y->name) != 0 || strcmp(x->value, y->value) != 0)
+            return true;
+    }
+}
+
 static void name_difference(const struct noting *n, const struct difference *d)
 {
     const struct object *o = either(d);
 
     if (d->before != NULL && strcmp(object_name(d->before), object_name(o)) != 0)
         add_name(n, schema_of(n, d->before), object_name(d->before));
-    add_name(n, schema_of(n, o), object_name(o));
+    add_name(n, schema_of(n, o), changes_all_roles(d) ? "ALL" : object_name(o));
     if (o->kind == OBJECT_TABLE && d->before != NULL && d->after != NULL) {
         name_indexes(n, d->before, d->after);
         name_indexes(n, d->after, d->before);
