@@ -229,6 +229,13 @@ static bool may_bind(const struct raft *r, uint64_t leader)
     return is_standby(r, leader) || raft_is_voter(r, leader);
 }
 
+/* A leader that was removed names its successor when a quorum has answered: one round trip, and three
+ * for lost packets. A campaign before that would only compete with the successor's. */
+static void await_successor(struct raft *r)
+{
+    r->timeout += 4 * raft_trip_ticks(r);
+}
+
 void raft_accept_leader(struct raft *r, uint64_t leader)
 {
     ASSERT(r->role == RAFT_FOLLOWER);
@@ -245,6 +252,8 @@ void raft_accept_leader(struct raft *r, uint64_t leader)
     /* Support that has not begun yet (epoch 0) does not mean that the leader is gone: it will ask
      * again once it has support, so wait for a shorter time. */
     set_timeout(r, r->epoch == 0 ? raft_retry_ticks(r, leader) : patience(r));
+    if (!may_bind(r, leader))
+        await_successor(r);
 }
 
 bool raft_is_bound(const struct raft *r)
@@ -579,8 +588,10 @@ void raft_set_conf(struct raft *r, const struct raft_conf *conf)
 {
     raft_enter(r);
     r->conf = *conf;
-    if (r->leader != RAFT_NONE && !may_bind(r, r->leader))
+    if (r->leader != RAFT_NONE && !may_bind(r, r->leader)) {
         r->epoch = 0;
+        await_successor(r);
+    }
     if (r->lead != NULL)
         raft_lead_refresh(r);
     if (r->role == RAFT_LEADER) { /* a smaller quorum may confirm what an earlier one did not */

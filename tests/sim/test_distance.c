@@ -389,6 +389,39 @@ static void move_main(struct env *env, void *arg)
     st_clear(st);
 }
 
+static uint64_t count_elections(const struct world *w)
+{
+    uint64_t count = 0;
+
+    for (size_t n = 1; n <= topology_nodes(&w->topology); n++)
+        count += store_elections(node_store(lab_node(w->lab, n)));
+    return count;
+}
+
+/* The followers could elect one of them before the leader has heard from any. */
+static void removed_leaders_hand_over(void **state)
+{
+    struct topology t = even(1, 300 * MS);
+    struct world    w;
+    struct move     m;
+    uint64_t        before;
+
+    (void)state;
+    t.regions[1].nodes = 2;
+    t.links[1][2].round_trip_us = t.links[2][1].round_trip_us = 120 * MS;
+    open_world(&w, t, 1);
+    lab_pass(w.lab, 20 * SECOND_US);
+    assert_true(lab_gather_leases(w.lab, 1));
+    m = (struct move){node_store(lab_node(w.lab, 1)), lab_node_id(w.lab, 1),
+                      .to = lab_node_id(w.lab, has_replica(&w, 2) ? 4 : 2)};
+    before = count_elections(&w);
+    lab_run(w.lab, 1, move_main, &m);
+    lab_pass(w.lab, 3 * SECOND_US);
+    assert_true(m.has_moved);
+    assert_int_equal(count_elections(&w), before);
+    close_world(&w);
+}
+
 static void copies_continue(void **state)
 {
     enum { ROWS = 300, SIZE = ROWS * ROW_SIZE };
@@ -487,6 +520,7 @@ int main(int argc, char **argv)
         T("a region gets each entry once, or directly if its nodes do not reach each other",
           entries_cross_once),
         T("an interrupted copy of a replica continues where it stopped", copies_continue),
+        T("a far leader that is removed names its successor", removed_leaders_hand_over),
         T("a read of the past goes to the nearest replica, and to the next when that fails",
           reads_go_to_the_nearest),
     };
