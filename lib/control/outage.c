@@ -69,31 +69,43 @@ static void add_gap(const struct control_plane *p, struct arena *a, slice start,
     out->items[out->count++] = outage_judge_gap(p, a, start, end);
 }
 
-status outage_list_gaps(const struct control_plane *p, struct arena *a, struct gaps *out)
+static bool reaches(slice key, slice end)
+{
+    return key.size == 0 || (end.size > 0 && slice_cmp(key, end) >= 0);
+}
+
+status outage_add_gaps(const struct control_plane *p, struct arena *a, slice start, slice end,
+                       struct gaps *out)
 {
     SCOPED(arena) struct arena *step = arena_new(env_heap(p->env), NULL);
     SCOPED(buf) struct buf      from = {.heap = env_heap(p->env)};
-    struct absences             absent = count_absences(p->cluster);
     struct range_state         *ranges;
     size_t                      count;
 
-    *out = (struct gaps){0};
-    if (absent.silent + absent.lost == 0)
-        return STATUS_OK;
+    buf_set(&from, start);
     do {
         arena_reset(step);
-        TRY_RETURN(ranges_list(p->ranges, step, buf_slice(&from), SLICE_EMPTY, RANGES_A_STEP,
-                               &ranges, &count));
+        TRY_RETURN(
+            ranges_list(p->ranges, step, buf_slice(&from), end, RANGES_A_STEP, &ranges, &count));
         for (size_t i = 0; i < count; i++) {
             if (slice_cmp(ranges[i].desc.start, buf_slice(&from)) > 0)
                 add_gap(p, a, buf_slice(&from), ranges[i].desc.start, out);
             buf_set(&from, ranges[i].desc.end);
         }
         env_yield(p->env);
-    } while (count == RANGES_A_STEP && from.size > 0);
-    if (count == 0 || from.size > 0)
-        add_gap(p, a, buf_slice(&from), SLICE_EMPTY, out);
+    } while (count == RANGES_A_STEP && !reaches(buf_slice(&from), end));
+    if (count == 0 || !reaches(buf_slice(&from), end))
+        add_gap(p, a, buf_slice(&from), end, out);
     return STATUS_OK;
+}
+
+status outage_list_gaps(const struct control_plane *p, struct arena *a, struct gaps *out)
+{
+    struct absences absent = count_absences(p->cluster);
+
+    *out = (struct gaps){0};
+    return absent.silent + absent.lost > 0 ? outage_add_gaps(p, a, SLICE_EMPTY, SLICE_EMPTY, out)
+                                           : STATUS_OK;
 }
 
 bool outage_describe_gaps(struct arena *a, const struct gaps *gaps, const char **what,

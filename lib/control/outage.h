@@ -28,6 +28,9 @@ struct gaps {
  * leaves a gap too. The errors are those of ranges_list(). */
 status MAY_YIELD outage_list_gaps(const struct control_plane *p, struct arena *a, struct gaps *out)
     MUST_CHECK;
+/* Add those of [start, end), whatever the state of the nodes. An empty `end` is the end of all keys. */
+status MAY_YIELD outage_add_gaps(const struct control_plane *p, struct arena *a, slice start,
+                                 slice end, struct gaps *out) MUST_CHECK;
 
 /* For the doctor. Each returns false if it has nothing to say; the texts are in `a`. */
 bool outage_describe_gaps(struct arena *a, const struct gaps *gaps, const char **what,

@@ -100,6 +100,11 @@ struct findings {
     struct finding *list; /* on the heap of the arena */
     size_t          count, capacity;
     uint64_t        ranges[ARRAY_LEN(rules)]; /* found by each rule */
+    /* For each step of ranges that had gaps: from the start of its first to the end of its last. */
+    struct doubt {
+        slice start, end;
+    } * doubts;
+    size_t doubt_count, doubt_capacity;
 };
 
 static void keep(struct findings *f, const struct finding *found)
@@ -134,6 +139,16 @@ static void examine_range(struct findings *f, const struct range_state *range)
     }
 }
 
+static void note_gap(struct findings *f, slice start, slice end, bool is_first_of_step)
+{
+    if (is_first_of_step) {
+        ARENA_GROW(f->scene.a, f->doubts, f->doubt_count, f->doubt_capacity);
+        f->doubts[f->doubt_count++].start = arena_copy(f->scene.a, start);
+    }
+    f->doubts[f->doubt_count - 1].end = arena_copy(f->scene.a, end);
+    f->scene.has_gap = true;
+}
+
 static status examine_ranges(struct findings *f)
 {
     SCOPED(arena) struct arena *step = arena_new(env_heap(f->scene.plane->env), NULL);
@@ -142,19 +157,24 @@ static status examine_ranges(struct findings *f)
     size_t                      count;
 
     do {
+        size_t doubts_before = f->doubt_count;
+
         arena_reset(step);
         TRY_RETURN(ranges_list(f->scene.plane->ranges, step, buf_slice(&from), SLICE_EMPTY,
                                RANGES_A_STEP, &ranges, &count));
         for (size_t i = 0; i < count; i++) {
             examine_range(f, &ranges[i]);
             f->scene.lacks_quorum |= !state_has_quorum(f->scene.cluster, &ranges[i].desc);
-            f->scene.has_gap |= slice_cmp(ranges[i].desc.start, buf_slice(&from)) > 0;
+            if (slice_cmp(ranges[i].desc.start, buf_slice(&from)) > 0)
+                note_gap(f, buf_slice(&from), ranges[i].desc.start,
+                         f->doubt_count == doubts_before);
             buf_reset(&from);
             buf_append_slice(&from, ranges[i].desc.end);
         }
         env_yield(f->scene.plane->env);
     } while (count == RANGES_A_STEP && from.size > 0);
-    f->scene.has_gap |= count == 0 || from.size > 0;
+    if (count == 0 || from.size > 0)
+        note_gap(f, buf_slice(&from), SLICE_EMPTY, true);
     return STATUS_OK;
 }
 
@@ -303,9 +323,10 @@ static status examine(struct findings *f)
     }
     TRY_RETURN(scene_find_nodes(scene));
     TRY_RETURN(ask_nodes_and_ranges(f)); /* first: the advice on nodes depends on the ranges */
-    /* A second look: a split or a slow answer leaves a gap too. */
+    /* A second look at the gaps: a split or a slow answer leaves one too. */
     if (scene->has_gap && misses_node(scene)) {
-        TRY_RETURN(outage_list_gaps(scene->plane, scene->a, &scene->gaps));
+        for (const struct doubt *d = f->doubts; d < f->doubts + f->doubt_count; d++)
+            TRY_RETURN(outage_add_gaps(scene->plane, scene->a, d->start, d->end, &scene->gaps));
         scene->has_gap = doctor_has_gap(scene, &(struct finding){0});
     }
     scene_read_ranges(scene);
