@@ -116,7 +116,21 @@ static bool find_at_end(slice text, struct trace_parent *out)
     return false;
 }
 
+static NOINLINE bool find_at_both_ends(slice text, struct trace_parent *out)
+{
+    return find_at_end(text, out) || find_at_start(text, out);
+}
+
+/* Each statement comes here, and for most of them the first and the last character decide. */
 bool trace_parent_in_comment(slice statement, struct trace_parent *out)
 {
-    return find_at_end(statement, out) || find_at_start(statement, out);
+    const unsigned char *p = (const unsigned char *)statement.data;
+    unsigned char        last;
+
+    if (statement.size < PARENT_SIZE)
+        return false;
+    last = p[statement.size - 1 - (p[statement.size - 1] == ';')];
+    if (LIKELY(p[0] > ' ' && p[0] != '/' && last > ' ' && last != '/' && last != ';'))
+        return false;
+    return find_at_both_ends(statement, out);
 }

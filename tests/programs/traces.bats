@@ -12,6 +12,7 @@ metric() { curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="linera_
 
 quiet_node() {
     start_node "$BATS_TEST_TMPDIR/store"
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
     admin settings set trace.sample_ppm 0
     admin settings set trace.slow_ms 0
     q 'create table t (k int primary key, v text)'

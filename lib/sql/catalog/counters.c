@@ -58,13 +58,11 @@ static void sweep(struct catalog *c)
     c->counters_kept = umap_count(&c->counters);
 }
 
-int64_t *counters_of(const struct counted *x)
+static NOINLINE int64_t *add(const struct counted *x)
 {
     struct catalog  *c = x->catalog;
-    struct counters *found = umap_get(&c->counters, key_of(x));
+    struct counters *found;
 
-    if (LIKELY(found != NULL))
-        return found->n;
     if (umap_count(&c->counters) >= 2 * c->counters_kept + SWEEP_MIN)
         sweep(c);
     found = heap_must_alloc(c->heap, 1, sizeof *found);
@@ -72,6 +70,14 @@ int64_t *counters_of(const struct counted *x)
     found->of.catalog = NULL;
     umap_put(&c->counters, key_of(x), found);
     return found->n;
+}
+
+/* Each statement comes here twice. The work of add() would cost all calls a frame. */
+int64_t *counters_of(const struct counted *x)
+{
+    struct counters *found = umap_get(&x->catalog->counters, key_of(x));
+
+    return LIKELY(found != NULL) ? found->n : add(x);
 }
 
 void counters_reset(struct catalog *c, uint32_t database_oid, uint32_t oid, int64_t now_us)

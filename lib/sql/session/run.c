@@ -94,7 +94,8 @@ static inline void audit_statement(struct sql_session *s, const PgQuery__Node *n
         audited_record(s, node, text, st);
 }
 
-static status statement_ended(struct sql_session *s, status st)
+/* `now_us`: as for timing_end(). */
+static status statement_ended_at(struct sql_session *s, status st, uint64_t now_us)
 {
     /* As in PostgreSQL, a block's first query takes the snapshot even if it reads no row. A query of
      * the past does not: the snapshot would hold back the garbage of all tables. */
@@ -102,7 +103,7 @@ static status statement_ended(struct sql_session *s, status st)
         (void)txn_read_ts(s->txn);
     advisory_sweep(s);
     st = interruptible_end(s, st);
-    timing_end(s, st);
+    timing_end(s, st, now_us);
     s->log.text = (slice){0}; /* it is borrowed */
     s->state_change_us = sql_now_us(s->server->env);
     s->has_paid = s->place.may_depart = false;
@@ -112,6 +113,11 @@ static status statement_ended(struct sql_session *s, status st)
     if (!st_ok(st))
         s->server->errors_total++;
     return st;
+}
+
+static status statement_ended(struct sql_session *s, status st)
+{
+    return statement_ended_at(s, st, 0);
 }
 
 /* `st` is the commit's behind the last statement. Clients take CommandComplete for the promise that
@@ -418,7 +424,7 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
 {
     struct portal   *x = portal_find(s, portal);
     struct prepared *p;
-    uint64_t         before_us;
+    uint64_t         before_us, now_us = 0;
     status           st;
 
     if (x == NULL)
@@ -450,17 +456,21 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
         x->is_audited = true;
         audit_statement(s, p->node, p->text, st);
     }
-    if (*suspended)
+    if (*suspended) {
         x->elapsed_us = before_us + env_mono_us(s->server->env) - s->statement_mono_us;
-    else if (p->node != NULL)
-        note_statement(s, p, p->text, measure(s, !st_ok(st), before_us));
+    } else if (p->node != NULL) {
+        struct statement_run run = measure(s, !st_ok(st), before_us);
+
+        now_us = s->statement_mono_us + run.elapsed_us - before_us;
+        note_statement(s, p, p->text, run);
+    }
     s->client_query = (slice){0};
     if (*suspended || x->cursor != NULL)
         x->references--; /* it goes on in the next call */
     else
         portal_free(s, x);
     arena_reset(s->scratch);
-    return statement_ended(s, st);
+    return statement_ended_at(s, st, now_us);
 }
 
 void session_note_error(struct sql_session *s)

@@ -346,7 +346,7 @@ static void note_outcome(struct session_timing *t, status st)
         snprintf(t->sqlstate, sizeof t->sqlstate, "%s", status_sqlstate(st));
 }
 
-void timing_end(struct sql_session *s, status st)
+void timing_end(struct sql_session *s, status st, uint64_t now_us)
 {
     struct session_timing *t = s->timing;
 
@@ -356,7 +356,7 @@ void timing_end(struct sql_session *s, status st)
         stop_recording(t);
         return;
     }
-    t->end_us = env_mono_us(s->server->env);
+    t->end_us = now_us != 0 ? now_us : env_mono_us(s->server->env);
     t->until_end_us = t->recording->total_us;
     t->sqlstate[0] = '\0';
     note_outcome(t, st);
@@ -369,7 +369,7 @@ void timing_refuse(struct sql_session *s, slice text, const PgQuery__Node *node,
     if (is_in(s, TIMING_PREPARING))
         begin_at(s, text, env_mono_us(s->server->env));
     timing_classify(s, node);
-    timing_end(s, st);
+    timing_end(s, st, 0);
     if (!is_in(s, TIMING_ENDED))
         return;
     count_statement(s, s->timing, node != NULL ? &text : &(slice){"", 0});

@@ -33,8 +33,8 @@ void timing_enter(struct sql_session *s);
 void timing_begin(struct sql_session *s, slice text);
 /* `node` may be NULL. */
 void timing_classify(struct sql_session *s, const PgQuery__Node *node);
-/* `st` is borrowed. */
-void timing_end(struct sql_session *s, status st);
+/* `st` is borrowed. `now_us` is env_mono_us() if the caller has just read it, and else 0. */
+void timing_end(struct sql_session *s, status st, uint64_t now_us);
 /* In place of the three above: the statement has failed before it could run. `node` is NULL if the text
  * was not parsed; the trace then has no text. */
 void timing_refuse(struct sql_session *s, slice text, const PgQuery__Node *node, status st);
