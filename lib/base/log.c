@@ -111,6 +111,8 @@ static void put_hex(struct buf *b, enum log_format format, slice s)
 
 static void put_kv(struct buf *b, enum log_format format, const struct log_kv *kv)
 {
+    if (kv->kind == KV_STATUS && kv->v.st == STATUS_OK)
+        return;
     put_name(b, format, kv->name);
     switch (kv->kind) {
     case KV_U64:

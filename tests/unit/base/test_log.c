@@ -48,7 +48,8 @@ static void text_lines(void **state)
     status         st = status_new(ST_DISK_FULL, "no \"room\"");
 
     (void)state;
-    log_info(l, "range split", kv_u64("range", 81), kv_key("at", SLICE_LIT("\x01\xff")));
+    log_info(l, "range split", kv_u64("range", 81), kv_status(STATUS_OK),
+             kv_key("at", SLICE_LIT("\x01\xff")));
     log_debug(l, "not shown", kv_u64("x", 1));
     log_error(l, "write failed", kv_status(st), kv_str("who", "a b"), kv_bool("again", true));
     log_info(NULL, "nobody listens");
