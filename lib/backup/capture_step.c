@@ -1,6 +1,7 @@
 /* What the jobs of backups and archives have in common. */
 #include "backup/capture.h"
 
+#include "backup/ended.h"
 #include "cluster/membership.h"
 #include "cluster/version.h"
 #include "env/request.h"
@@ -270,7 +271,10 @@ static status step_in(struct step *k, step_fn *fn)
     /* Before the commit, so that a crash leaves no pin. A last step needs none if it is repeated. */
     if (job_has_ended(k->s->job))
         TRY_RETURN(capture_unpin(k->b, k->a, k->s->id, has_parent));
-    return txn_commit(k->t);
+    TRY_RETURN(txn_commit(k->t));
+    if (job_has_ended(k->s->job))
+        backups_tell_end(k->b->cluster, k->s->id, k->s->job->kind, k->s->job->state);
+    return STATUS_OK;
 }
 
 /* A node that has stood still may have pinned after another node had adopted and ended its job. */

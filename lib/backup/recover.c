@@ -6,6 +6,7 @@
  * sql/ddl/recovery/recovery.h does the work on the catalog. */
 #include "backup/recover.h"
 
+#include "backup/ended.h"
 #include "base/codec.h"
 #include "base/format.h"
 #include "cluster/membership.h"
@@ -203,6 +204,7 @@ struct stepping {
     struct job_step       *step;
     struct recover_source *source; /* NULL: it is not open */
     bool                   has_ended;
+    enum job_state         end_state;
     /* Of one attempt. */
     struct sql_context    *c;
     struct arena          *a;
@@ -220,6 +222,7 @@ static status end(struct stepping *x)
     set_phase(x, "");
     job_end(x->job);
     x->has_ended = true;
+    x->end_state = x->job->state;
     return STATUS_OK;
 }
 
@@ -408,6 +411,8 @@ status recover_step(void *ctx, struct job_step *step)
     struct stepping           x = {b, step, .source = umap_remove(&b->recover_sources, step->id)};
     status                    st = background_run(b->background, &o, step_in, &x);
 
+    if (st_ok(st) && x.has_ended)
+        backups_tell_end(b->cluster, step->id, RECOVER_JOB_KIND, x.end_state);
     if (status_code(st) == ST_CONNECTION_FAILURE && x.source != NULL && x.source->is_away) {
         struct absence n = {&x, st};
 

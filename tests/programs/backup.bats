@@ -18,12 +18,14 @@ load backup-verbs
     fails 0 'no faults' backup verify "$URL"
     job=$(linera-admin backup create "$URL-2" --database shop --table orders --detach | cut -f 1)
     soon has succeeded json .job.state job show "$job"
+    soon fails 0 "job $job (backup) has succeeded" events
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" "url=$URL" \
         archives faults warnings notes findings schedules sessions refusals tokens entries violations
 
     new_node
     [ "$(json .job.state restore "$URL")" = succeeded ]
     [ "$(shop 'select count(*) from orders')" = 4000 ]
+    soon fails 0 '(restore from backup) has succeeded' events
     fails 1 'exists' restore "$URL" --database shop
     linera-admin restore "$URL" --backup "$full" --database shop --table orders --into before
     linera-admin restore "$URL-2" --database shop --table orders --into again

@@ -1,0 +1,12 @@
+/* lib/backup/ended.h: the event for the end of a backup, an archive or a restore. */
+#ifndef LINERA_BACKUP_ENDED_H
+#define LINERA_BACKUP_ENDED_H
+
+#include "jobs/job.h"
+
+struct cluster;
+
+/* Call it after the commit of the job's last step. Never yields. */
+void backups_tell_end(struct cluster *c, uint64_t job_id, const char *kind, enum job_state state);
+
+#endif
