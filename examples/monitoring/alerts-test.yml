@@ -113,6 +113,15 @@ tests:
       - {expr: 'count(ALERTS{alertname="LineraDiskNearlyFull",alertstate="firing"})', eval_time: 79m, exp_samples: [{value: 1}]}
       - {expr: 'count(ALERTS{alertname="LineraDiskNearlyFull"})', eval_time: 110m, exp_samples: []}
 
+  - interval: 1m # a small disk is nearly full below its half, as the doctor judges it
+    input_series:
+      - {series: 'linera_store_available_bytes{job="linera",instance="a"}', values: 2e8x19 1e8x19}
+      - {series: 'linera_store_used_bytes{job="linera",instance="a"}', values: 1e8x19 2e8x19}
+      - {series: 'linera_store_disk_bytes{job="linera",instance="a"}', values: 3e8x39}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="LineraDiskNearlyFull"})', eval_time: 19m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="LineraDiskNearlyFull",alertstate="firing"})', eval_time: 39m, exp_samples: [{value: 1}]}
+
   - interval: 1m
     input_series:
       - {series: 'linera_store_sync_seconds{job="linera",instance="a"}', values: 0.002x9 0.5x69 0.002x39}

@@ -92,7 +92,7 @@ groups:
       - alert: LineraDiskNearlyFull
         expr: >-
           linera_store_available_bytes < (linera_store_available_bytes + linera_store_used_bytes) / 10
-          or linera_store_available_bytes < 2 ^ 30
+          or (linera_store_available_bytes < 2 ^ 30 unless linera_store_available_bytes >= (linera_store_disk_bytes > 0) / 2)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -211,11 +211,24 @@ static void apply_node(struct cluster *c, const struct member *m)
     rpc_set_address(c->options.rpc, m->id, m->record->host, (uint16_t)m->record->port);
 }
 
+static bool has_full_disk(const Cluster__Node *n)
+{
+    return n != NULL && n->disk_size > 0 && n->available == 0;
+}
+
+static void describe_room(struct cluster *c, const Cluster__Node *old, const Cluster__Node *now)
+{
+    if (now->disk_size > 0 && has_full_disk(old) != has_full_disk(now))
+        events_add(c->events, EVENT_NODE_STATE, now->id, 0, "%s",
+                   has_full_disk(now) ? "out of disk space" : "writable again: its disk has room");
+}
+
 /* What there is to say of a record beside its load; false: nothing. */
 static bool describe_change(struct cluster *c, const Cluster__Node *old, const Cluster__Node *now)
 {
     struct events *e = c->events;
 
+    describe_room(c, old, now);
     if (old == NULL)
         events_add(e, EVENT_NODE_JOINED, now->id, 0, "%s:%u", now->host, now->port);
     else if (strcmp(old->host, now->host) != 0 || old->port != now->port)

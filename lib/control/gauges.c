@@ -44,6 +44,7 @@ enum { RANGES_A_TURN = 1000 };
 #define DISK_METRICS(X)                                                                            \
     X(GAUGE, used, "linera_store_used_bytes", "Size of the store's files.")                        \
     X(GAUGE, available, "linera_store_available_bytes", "Room that is left on its disk.")          \
+    X(GAUGE, disk_size, "linera_store_disk_bytes", "Size of its disk; 0 if that is not known.")    \
     X(GAUGE, writable, "linera_store_writable", "0 if the disk is full or has failed; else 1.")    \
     X(GAUGE, sync_us, "linera_store_sync_us",                                                      \
       "Recent time of a sync of the log; it includes a sync that still hangs.")                    \
@@ -239,6 +240,7 @@ static void show_disk(struct gauges *g, const struct cluster_node *self)
 
     metric_set(&g->disk.used, (int64_t)self->load.used);
     metric_set(&g->disk.available, (int64_t)self->load.available);
+    metric_set(&g->disk.disk_size, (int64_t)self->load.disk_size);
     metric_set(&g->disk.writable, engine_state(p->engine) == ENGINE_RUNNING &&
                                       !store_has_failed(p->store) && !state_is_full(self));
     metric_set(&g->disk.sync_us, (int64_t)self->load.sync_us);

@@ -63,10 +63,18 @@ enum {
 
 /* ---- upkeep ---- */
 
+/* The engine logs a full disk only when a write fails, and its log may have room for long. */
 static void look_at_disk(struct node *n)
 {
-    if (!is_in_memory(n))
-        st_clear(env_disk_room(n->env, n->options.store, &n->disk_free, &n->disk_size));
+    bool was_full = n->disk_size > 0 && n->disk_free == 0;
+
+    if (is_in_memory(n))
+        return;
+    st_clear(env_disk_room(n->env, n->options.store, &n->disk_free, &n->disk_size));
+    if (was_full && n->disk_free > 0)
+        log_info(env_log(n->env), "the disk has room again", kv_str("store", n->options.store));
+    else if (!was_full && n->disk_size > 0 && n->disk_free == 0)
+        log_error(env_log(n->env), "the disk has no room left", kv_str("store", n->options.store));
 }
 
 static void on_cluster_change(void *ctx, uint64_t node_id, const char *setting)

@@ -21,6 +21,7 @@ start_on_bad_disk() {
 
 @test "a disk without room counts as full in the doctor and the metrics, although the log still has some" {
     BAD_DISK_LEFT=$BATS_TEST_TMPDIR/left start_on_bad_disk
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
     writable_is() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -qx "linera_store_writable $1"; }
     until_true 20 writable_is 1
     echo 0 >"$BATS_TEST_TMPDIR/left"
@@ -29,6 +30,10 @@ start_on_bad_disk() {
     [[ $output == *store-read-only*'look for other files'* && $output != *disk-nearly-full* ]]
     rm "$BATS_TEST_TMPDIR/left"
     until_true 20 writable_is 1
+    [ "$(linera-admin events -F json | jq -r '.events[] | select(.type == "node_state").text' | grep disk)" = \
+        $'out of disk space\nwritable again: its disk has room' ]
+    [ "$(grep -c 'error the disk has no room left' "$BATS_TEST_TMPDIR/node.err")" = 1 ]
+    curl -s "$LINERA_HTTP/metrics" | grep -q '^linera_store_disk_bytes [1-9]'
 }
 
 # refused PATH: a node does not start there, and says why in one line.
