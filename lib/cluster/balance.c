@@ -497,7 +497,9 @@ void balance_decide(const struct allocator_input *in, struct allocator_decision 
         send_lease(in, MOTIVE_PIN, p->pinned, "range.pin_leases names that node", out))
         return;
     if (in->is_held) {
-        out->why_replicas = out->why_lease = "it was placed by hand less than range.hold_ms ago";
+        out->why_replicas = out->why_lease =
+            "it was placed by hand, and stays for a while: 10 minutes, "
+            "unless the setting range.hold_ms is changed";
         return;
     }
     if (p->balance && spread_domains(in, out))

@@ -9,7 +9,6 @@
 #include "txn/txn.h"
 
 enum {
-    VERSION_SURVEY = 3,
     PATIENCE_US = 750 * 1000,
     DISK_PATIENCE_US = 20 * 1000 * 1000,
 };

@@ -8,6 +8,7 @@
 #include "control/survey.pb-c.h"
 
 enum { SLOW_SYNC_US = 200 * 1000 }; /* a disk that takes so long is slow */
+enum { VERSION_SURVEY = 3 };        /* before that version a node asks no other */
 
 /* Answer other nodes. The plane has its cluster by then; stopping a plane without one does nothing. */
 void           survey_start(struct control_plane *p);

@@ -57,6 +57,9 @@ status verb_statement_show(struct admin *a, int *exit)
     plan = text_of(cJSON_GetObjectItem(answer, "statement"), "plan");
     if (plan != NULL && a->options.format == TABLE_FORMAT_TABLE)
         text_put(stdout, plan, strlen(plan), true);
+    else if (a->options.format == TABLE_FORMAT_TABLE)
+        printf("No plan is kept. A query or a write gets one when a node has run it 100 times, or "
+               "for 20 ms in all.\n");
     cJSON_Delete(answer);
     return STATUS_OK;
 }

@@ -120,6 +120,17 @@ static status name_releases(struct admin *a, cJSON *mismatch)
     return STATUS_OK;
 }
 
+/* A line break is shown as text_put() shows other control characters. */
+static void print_line(FILE *out, const char *text)
+{
+    for (const char *end; (end = strchr(text, '\n')) != NULL; text = end + 1) {
+        text_put(out, text, (size_t)(end - text), true);
+        fputs("\\x0A", out);
+    }
+    text_put(out, text, strlen(text), true);
+    fputc('\n', out);
+}
+
 /* For eyes a finding is a line, and what to do about it one below: both are too long for a table.
  * The runbook lists findings by their rules. They have names and statements of any user. */
 static void print_findings(struct admin *a, FILE *out, const cJSON *list)
@@ -128,11 +139,9 @@ static void print_findings(struct admin *a, FILE *out, const cJSON *list)
 
     cJSON_ArrayForEach(f, list)
     {
-        const char *text =
-            arena_printf(a->arena, "%s: %s [%s]\n    %s\n", text_of(f, "severity"),
-                         text_of(f, "what"), text_of(f, "rule"), text_of(f, "advice"));
-
-        text_put(out, text, strlen(text), true);
+        print_line(out, arena_printf(a->arena, "%s: %s [%s]", text_of(f, "severity"),
+                                     text_of(f, "what"), text_of(f, "rule")));
+        print_line(out, arena_printf(a->arena, "    %s", text_of(f, "advice")));
     }
 }
 

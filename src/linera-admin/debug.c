@@ -11,19 +11,20 @@
 
 #define API "/api/v1/"
 
-enum { PLANS_MAX = 20, SHORT_TIMEOUT_US = 3 * 1000 * 1000 };
+enum { PLANS_MAX = 20, SHORT_TIMEOUT_US = 3 * 1000 * 1000, NO_QUORUM_TIMEOUT_US = 1000 * 1000 };
 
 struct report {
     struct admin *a;
     struct zip    zip;
     struct buf    errors;
+    bool          lacks_quorum; /* says the doctor */
 };
 
-/* Takes `st` over. Without a quorum several pages never answer: only the first gets the whole time. */
+/* Takes `st` over. Of several pages that never answer, only the first gets the whole time. */
 static void note_error(struct report *r, const char *name, status st)
 {
     if (status_code(st) == ST_TIMED_OUT)
-        r->a->read_timeout_us = SHORT_TIMEOUT_US;
+        r->a->read_timeout_us = MIN(r->a->read_timeout_us, (uint64_t)SHORT_TIMEOUT_US);
     if (!st_ok(st))
         buf_printf(&r->errors, "%s: %s\n", name, status_message(st));
     st_clear(st);
@@ -84,20 +85,64 @@ static void add_plans(struct report *r, const cJSON *statements)
     }
 }
 
+static bool names_lost_quorum(const cJSON *findings)
+{
+    const cJSON *f;
+
+    cJSON_ArrayForEach(f, findings)
+    {
+        const char *rule = text_of(f, "rule");
+
+        if (rule != NULL && (strcmp(rule, "quorum-lost") == 0 || strcmp(rule, "no-replica") == 0))
+            return true;
+    }
+    return false;
+}
+
 static void add_page(struct report *r, const struct operation *o)
 {
     const char *name = o->path + strlen(API);
     cJSON      *document = NULL;
+    status      st = ask_page(r->a, o, &document);
 
-    note_error(r, name, ask_page(r->a, o, &document));
+    if (status_code(st) == ST_TIMED_OUT && r->lacks_quorum && !o->is_own_state) {
+        st_clear(st); /* it names the node that was asked, which is not at fault */
+        st = status_new(ST_TIMED_OUT, "no answer while ranges have no quorum: see findings.json");
+    }
+    note_error(r, name, st);
     if (document == NULL)
         return;
     add_document(r, name, document);
+    if (strcmp(name, "findings") == 0)
+        r->lacks_quorum = names_lost_quorum(cJSON_GetObjectItem(document, "findings"));
     /* Each request would wait for a silent node again. */
     if (strcmp(name, "cluster/statements") == 0 &&
         cJSON_GetArraySize(cJSON_GetObjectItem(document, "missing_nodes")) == 0)
         add_plans(r, cJSON_GetObjectItem(document, "statements"));
     cJSON_Delete(document);
+}
+
+static void add_pages(struct report *r, bool of_own_state)
+{
+    for (size_t i = 0; i < control_operation_count; i++) {
+        const struct operation *o = &control_operations[i];
+
+        if (is_collected(o) && o->is_own_state == of_own_state)
+            add_page(r, o);
+    }
+}
+
+/* First the pages that need no range. The others are tried even without a quorum, since their ranges
+ * may still have one. */
+static void add_all_pages(struct report *r)
+{
+    uint64_t timeout_us = r->a->read_timeout_us;
+
+    add_pages(r, true);
+    if (r->lacks_quorum)
+        r->a->read_timeout_us = NO_QUORUM_TIMEOUT_US;
+    add_pages(r, false);
+    r->a->read_timeout_us = timeout_us;
 }
 
 static void add_metrics(struct report *r, const cJSON *node)
@@ -140,10 +185,7 @@ status verb_debug_zip(struct admin *a, int *exit)
         return status_new(ST_SYNTAX_ERROR,
                           "name a file: an archive is not for a terminal, or for --watch");
     TRY_RETURN(ask(a, &cluster, API "cluster?redacted=true"));
-    for (size_t i = 0; i < control_operation_count; i++) {
-        if (is_collected(&control_operations[i]))
-            add_page(&r, &control_operations[i]);
-    }
+    add_all_pages(&r);
     cJSON_ArrayForEach(node, cJSON_GetObjectItem(cluster, "nodes")) add_metrics(&r, node);
     if (r.errors.size > 0)
         add_file(&r, "errors.txt", arena_copy(a->arena, buf_slice(&r.errors)));

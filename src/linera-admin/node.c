@@ -11,12 +11,18 @@ struct goal {
     const char *state; /* NULL: when none is left */
 };
 
+/* The leases of a silent node are not known. */
+static bool is_known(const cJSON *node, const char *name)
+{
+    return cJSON_IsNumber(cJSON_GetObjectItem(node, name));
+}
+
 static bool is_reached(const struct goal *g, const cJSON *node)
 {
     const char *state = text_of(node, "state");
 
     if (g->state == NULL)
-        return number_of(node, g->left) == 0;
+        return is_known(node, g->left) && number_of(node, g->left) == 0;
     return state != NULL && strcmp(state, g->state) == 0;
 }
 
@@ -30,8 +36,10 @@ static status wait_for(struct admin *a, uint64_t id, const struct goal *g, cJSON
 
     while (node = cJSON_GetObjectItem(*document, "node"), !is_reached(g, node)) {
         left = number_of(node, g->left);
-        if (isatty(STDERR_FILENO) && left != shown)
+        if (isatty(STDERR_FILENO) && left != shown && is_known(node, g->left))
             fprintf(stderr, "node %" PRIu64 ": %.0f %s left\n", id, shown = left, g->left);
+        if (now_us() > deadline && !is_known(node, g->left))
+            return status_new(ST_TIMED_OUT, "node %" PRIu64 " does not answer", id);
         if (now_us() > deadline)
             return status_hint(
                 status_new(ST_TIMED_OUT, "node %" PRIu64 " still has %.0f %s", id, left, g->left),

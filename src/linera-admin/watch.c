@@ -1,4 +1,5 @@
-/* --watch: a verb again and again. A terminal shows the last answer; a pipe gets all of them. */
+/* --watch: a verb again and again. A terminal shows the last answer; a pipe gets all of them, each
+ * behind a line with its time. */
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +16,18 @@ static void begin_screen(const struct admin *a)
     if (localtime_r(&now, &parts) != NULL)
         strftime(text, sizeof text, "%H:%M:%S", &parts);
     printf("\033[H\033[2J%s %s, %s; Ctrl-C ends it\n\n", PROGRAM, a->operation->verb, text);
+}
+
+/* A program that reads the answers would stumble over the line, so it then goes to standard error. */
+static void begin_answer(const struct admin *a)
+{
+    time_t    now = time(NULL);
+    struct tm parts;
+    char      text[32] = "";
+
+    if (gmtime_r(&now, &parts) != NULL)
+        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts);
+    fprintf(is_for_eyes(a) ? stdout : stderr, "--- %s\n", text);
 }
 
 status watch_verb(struct admin *a, verb_fn *verb)
@@ -35,6 +48,8 @@ status watch_verb(struct admin *a, verb_fn *verb)
 
         if (redraws)
             begin_screen(a);
+        else
+            begin_answer(a);
         st = verb(a, &exit);
         if (cli_flush(stdout) != 0 || (is_first && !st_ok(st)))
             return st;

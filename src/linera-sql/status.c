@@ -7,6 +7,10 @@
 static void put(struct shell *s, const char *name, const char *text)
 {
     fprintf(s->out, "%-13s", name);
+    for (const char *end; (end = strchr(text, '\n')) != NULL; text = end + 1) {
+        text_put(s->out, text, (size_t)(end - text), true);
+        fputs("\\x0A", s->out); /* a name may have a line break */
+    }
     text_put(s->out, text, strlen(text), true);
     fputc('\n', s->out);
 }

@@ -111,6 +111,8 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     linera-admin debug zip report.zip
     unzip -q report.zip
     jq -e '.locks | length == 2' linera-debug/locks.json
+    jq -e '.ranges[-1].start_key | endswith("/1/...")' linera-debug/ranges.json
+    has 't|t' q 'select bool_and((waitstart is null) = granted), max(waitstart) <= clock_timestamp() from pg_locks'
     grep -q linera_sql_statements_total linera-debug/metrics/node-1.txt
     refute grep -ri -e MARK -e 4d41524b -e 7654321 node.err linera-debug
 
@@ -130,6 +132,30 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     until_true 20 names_it
     run -5 linera-admin doctor -F table
     [[ $output == *'"\x1B[2J"'* && $output != *$'\e'* ]]
+}
+
+@test "a line break in a name does not break the doctor's line" {
+    one_node
+    linera-admin settings set doctor.long_transaction_ms 1
+    q $'create user "a\nb"; grant all on database postgres to "a\nb"'
+    PGUSER=$'a\nb' psql -Xq -c begin -c 'select pg_sleep(60)' 3>&- &
+    SESSIONS+=($!)
+    names_role() { [[ $(linera-admin doctor -F table) == *'a\x0Ab'* ]]; }
+    until_true 20 names_role
+    [[ $(linera-sql -c '\status') == *'a\x0Ab'* ]]
+}
+
+@test "RAISE LOG reaches the log, ALTER SYSTEM has a hint, ANALYZE of a parent counts, and a missing plan is explained" {
+    one_node mem: --log-level info --log-format json
+    has '' q "do 'begin raise log ''order %'', 7; raise debug ''not this''; end'"
+    until_true 20 has 'order 7' logged 'message of a routine' .text
+    run -1 q "alter system set work_mem = '1MB'"
+    [[ $output == *'HINT:  ALTER ROLE ALL SET'* ]]
+    q 'create table p (k int) partition by list (k); create table c partition of p default'
+    q 'analyze p'
+    has 'c p' q "select string_agg(relname, ' ' order by relname) from pg_stat_user_tables where last_analyze is not null"
+    id=$(json '[.statements[] | select(tostring | test("analyze p"; "i"))][0].id' statement top)
+    [[ $(linera-admin statement show "$id" -F table) == *'No plan is kept'* ]]
 }
 
 @test "the runbook lists every rule of the doctor" {
@@ -248,6 +274,8 @@ CREATE ROLE ann by an operator without a role' json '.events[] | select(.type ==
     [[ $output == *'Content-Type: text/event-stream'*"id: $last"$'\ndata: {'*'rate_mib is 4'* ]]
     [ "$(grep -c ^data: <<<"$output")" = 1 ]
     [ "$(linera-admin locks --watch --interval 100ms -F json | head -2 | jq -c .locks)" = $'[]\n[]' ]
+    [[ $(linera-admin locks --watch --interval 100ms -F table | head -1) == '--- 20'*T*Z ]]
+    [[ $(linera-admin range list --watch --interval 100ms 2>&1 | head -2) == '--- 20'*$'Z\n1\t'* ]]
     run -2 linera-admin locks --watch --interval 1ms
 }
 

@@ -38,6 +38,21 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     [ "$(on 3 'select count(*) from t')" = 100 ]
 }
 
+@test "without a quorum the doctor says that before the regions, and other verbs blame no live node" {
+    three_regions
+    ask_node 1
+    linera-cluster kill 2
+    linera-cluster kill 3
+    until_true 15 finds quorum-lost
+    both_are_silent() { [ "$(linera-admin node list -F json | jq -c '[.nodes[1:][].leases]')" = '[null,null]' ]; }
+    until_true 15 both_are_silent
+    [[ $(rules) == 'quorum-lost region-down'* ]]
+    [ "$(linera-admin check disk -F json | grep -o '"the node does not answer"' | wc -l)" = 2 ]
+    linera-admin debug zip "$BATS_TEST_TMPDIR/report.zip"
+    run -0 unzip -p "$BATS_TEST_TMPDIR/report.zip" linera-debug/errors.txt
+    [[ $output == *'jobs: no answer while ranges have no quorum'* && $output != *'did not answer'* ]]
+}
+
 @test "doctor names an emptied first node that has founded another cluster, on both sides" {
     three_nodes
     linera-cluster kill 1

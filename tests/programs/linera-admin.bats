@@ -217,7 +217,7 @@ teardown() {
     linera-admin doctor --watch --interval 100ms --timeout 2s >/dev/null 2>"$BATS_TEST_TMPDIR/errors" 3>&- &
     SESSIONS+=($!)
     until_true 20 grep -q '2 GET /api/v1/findings' "$log"
-    [ ! -s "$BATS_TEST_TMPDIR/errors" ]
+    refute grep -v '^--- 20' "$BATS_TEST_TMPDIR/errors"
 }
 
 @test "linera-admin top draws rates every second until q, and prints a second of them into a pipe" {

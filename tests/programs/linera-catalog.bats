@@ -57,10 +57,11 @@ as() { PGUSER=$1 q "$2"; }
     start_node "$BATS_TEST_TMPDIR/store"
     q 'create user ann; create user bob; create user watcher in role pg_monitor; grant create on schema public to ann'
     as ann 'create table t (name text primary key)'
-    linera-admin range split t secret --http "http://127.0.0.1:$HTTP_PORT"
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    linera-admin range split t secret
     local query="select index_name, start_key from linera_catalog.ranges where table_name = 't' and nodes = '{1}' and quorum"
     [[ $(as ann "$query") == *'t_pkey|'*736563726574* ]]
-    [[ $(as watcher "$query") == *'t_pkey|'*'/...' ]]
+    [[ $(as watcher "$query") == *'t_pkey|'*'/1/...' ]]
     [ "$(as bob 'select count(*) from (select id from linera_catalog.ranges union all select id from linera_catalog.nodes) x')" = 0 ]
     as ann 'alter table t enable row level security, force row level security'
     [[ $(as ann "$query") == *'/...' ]]

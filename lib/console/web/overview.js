@@ -76,14 +76,6 @@ function advice(finding) {
 
 const what = finding => format.sentence(finding.what) + (finding.hasMore ? ' Other ranges have the same fault.' : '');
 
-// A silent region is the cause of a lost quorum, but only the quorum tells a reader whether the database still serves.
-function byUrgency(findings) {
-    const region = findings.findIndex(finding => finding.rule === 'region-down'),
-        quorum = findings.findIndex(finding => finding.rule === 'quorum-lost');
-
-    return region >= 0 && quorum > region ? findings.toSpliced(quorum, 1).toSpliced(region, 0, findings[quorum]) : findings;
-}
-
 const verdict = (sign, headline, ...more) =>
     h('div.verdict', h('span.sign', {'aria-hidden': 'true'}, sign), h('div.stack', h('div', {role: 'status'}, headline), more));
 
@@ -92,7 +84,7 @@ function drawUnknown() {
 }
 
 function drawHealth({findings, notes}) {
-    const [worst, ...others] = byUrgency(fold(findings)),
+    const [worst, ...others] = fold(findings),
         tone = worst ? TONES[worst.severity] : 'good',
         rest = [...others, ...notes];
     const headline = worst ? HEADLINES[worst.rule] : 'The cluster is healthy';

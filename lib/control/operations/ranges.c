@@ -49,7 +49,7 @@ static const char *print_bound(const struct call *c, slice key)
     if (c->is_admin || !key_take_index(&rest, &storage_id, &index_id) || rest.size == 0 ||
         shard_start(key).size == key.size || division_start(key).size == key.size)
         return key_print(c->arena, key);
-    return arena_printf(c->arena, "%s/...", key_print(c->arena, key_group(key)));
+    return arena_printf(c->arena, "%s...", key_print(c->arena, key_group(key)));
 }
 
 /* NULL: the key gives no values back, or the caller may not see them. */

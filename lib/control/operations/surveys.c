@@ -5,6 +5,7 @@
 #include "control/hot_ranges.h"
 #include "control/state.h"
 #include "control/tables.h"
+#include "rpc/version.h"
 #include "sql/session/all_nodes.h"
 
 enum {
@@ -110,16 +111,20 @@ status serve_hot_ranges(struct call *c)
 /* ---- disks ---- */
 
 /* NULL: it has none. */
-static const char *problem_of(struct arena *a, const struct node_survey *n)
+static const char *problem_of(const struct call *c, const struct node_survey *n)
 {
     const Survey__Disk *d = n->answer != NULL ? n->answer->disk : NULL;
 
     if (n->answer == NULL)
-        return "the node does not answer, or the upgrade is not finalized";
+        return state_is_live(c->plane->cluster, n->node_id) &&
+                       !rpc_has_version(c->plane->rpc, VERSION_SURVEY)
+                   ? "the upgrade is not finalized: ask that node itself"
+                   : "the node does not answer";
     if (d != NULL && d->error[0] != '\0')
         return d->error;
     if (d != NULL && d->sync_us >= SLOW_SYNC_US)
-        return arena_printf(a, "the disk is slow: a sync takes %" PRIu64 " ms", d->sync_us / 1000);
+        return arena_printf(c->arena, "the disk is slow: a sync takes %" PRIu64 " ms",
+                            d->sync_us / 1000);
     return NULL;
 }
 
@@ -158,7 +163,7 @@ status serve_disk_check(struct call *c)
     q.test_disk = true;
     nodes = survey(c, &q, &count);
     for (const struct node_survey *n = nodes; n < nodes + count; n++) {
-        const char *problem = problem_of(c->arena, n);
+        const char *problem = problem_of(c, n);
 
         cJSON_AddItemToArray(list, describe_disk(c, n, problem));
         if (problem != NULL)

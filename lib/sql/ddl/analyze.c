@@ -435,6 +435,8 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
     struct upkeep           upkeep = c->upkeep;
     status                  st;
 
+    if (table_is_partitioned(t)) /* its statistics are those of its partitions */
+        count_analysis(c, t);
     if (t->kind != RELATION_TABLE || t->virtual_table != NULL || table_is_partitioned(t))
         return STATUS_OK;
     TRY_RETURN(txn_take_lasting_snapshot(c->txn));

@@ -148,7 +148,7 @@ static status analyze_with_partitions(struct sql_session *s, const PgQuery__Vacu
     for (size_t i = 1; i < all.count; i++)
         if (may_maintain(s, stmt, all.items[i]))
             TRY_RETURN(analyze_table(s, all.items[i]));
-    return STATUS_OK;
+    return analyze_table(s, t);
 }
 
 static status check_analyzed_columns(const struct table_desc *t, const PgQuery__VacuumRelation *r)

@@ -125,5 +125,10 @@ const struct statement_kind *statement_kind(const PgQuery__Node *n)
 
 status statement_kind_missing(const struct statement_kind *k)
 {
-    return status_new(ST_FEATURE_NOT_SUPPORTED, "%s is not supported", k->tag);
+    status st = status_new(ST_FEATURE_NOT_SUPPORTED, "%s is not supported", k->tag);
+
+    if (k->id != STATEMENT_ALTER_SYSTEM)
+        return st;
+    return status_hint(st, "ALTER ROLE ALL SET changes a setting for all new sessions, and "
+                           "\"linera-admin settings set\" changes one of the cluster.");
 }

@@ -143,8 +143,7 @@ static const char *bound_text(const struct rows *r, const struct places *p, slic
          rows_user_owns(r, in->table->owner_oid) &&
          !policies_apply(r->v, r->c->user_oid, in->table)))
         return key_print(r->a, key);
-    return arena_printf(r->a, "%s/...",
-                        key_print(r->a, slice_make(key.data, key.size - rest.size)));
+    return arena_printf(r->a, "%s...", key_print(r->a, slice_make(key.data, key.size - rest.size)));
 }
 
 static void row_table(struct rows *r, const struct table_desc *t, slice start)

@@ -242,6 +242,8 @@ static status finish_lock_row(struct rows *r, const struct lock_fact *l, const c
     row_text(r, COLUMN_AT(pg_locks, mode), mode);
     row_bool(r, COLUMN_AT(pg_locks, granted), l->granted);
     row_bool(r, COLUMN_AT(pg_locks, fastpath), false);
+    if (!l->granted && l->waited_us != 0)
+        row_int(r, COLUMN_AT(pg_locks, waitstart), sql_now_us(r->c->env) - (int64_t)l->waited_us);
     return row_end(r);
 }
 

@@ -445,7 +445,8 @@ static void leases_follow(void **state)
     assert_has(ask(&s, 2, "GET /api/v1/ranges/1/why"), "from node 1 to node 3");
     assert_has(ask(&s, 1, "POST /api/v1/ranges/1/lease\n{\"to\":2}"), "200 {");
     pass(&s, 5);
-    assert_has(ask(&s, 1, "GET /api/v1/ranges/1/why"), "\"lease\":\"it was placed by hand");
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/1/why"),
+               "\"lease\":\"it was placed by hand, and stays for a while");
     set(&s, "pin_leases", 1);
     await(&s, 2, "GET /api/v1/ranges/1", "\"leaseholder\":1");
     stop_clients(&s);
