@@ -24,6 +24,13 @@ bool txn_set_loose(struct txn *t, bool is_loose)
     return was_loose;
 }
 
+hlc_ts txn_bound_snapshot(const struct txn *t)
+{
+    return t->isolation == TXN_READ_COMMITTED && !t->as_of && (t->snapshot_used || t->view != NULL)
+               ? t->read_ts
+               : 0;
+}
+
 bool txn_may_miss_commits(const struct txn *t)
 {
     uint64_t nodes[2];

@@ -22,6 +22,8 @@ bool             txn_may_miss_commits(const struct txn *t);
 /* READ COMMITTED, before a query reads its first row: replace its snapshot by such a one. A query
  * that outlives its statement cannot move, because its reads are forgotten; an export cannot run again. */
 status MAY_YIELD txn_take_lasting_snapshot(struct txn *t) MUST_CHECK;
+/* READ COMMITTED: the snapshot, if the statement has read from it or keeps it as a view; else 0. */
+hlc_ts           txn_bound_snapshot(const struct txn *t);
 /* SERIALIZABLE: move a snapshot that has been used up to now, if all that was read is unchanged. */
 status MAY_YIELD txn_freshen_snapshot(struct txn *t) MUST_CHECK;
 

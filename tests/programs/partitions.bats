@@ -110,6 +110,15 @@ works() { # DATABASE
     [[ $(linera-sql -c '\d+ p') == *$'Partitions: a FOR VALUES IN (1),\n            b DEFAULT'* ]]
 }
 
+@test "a zone rule that does not reach a partition gives a warning" {
+    start_node
+    q 'create table p (k int) partition by list (k); create table a partition of p for values in (1); create table b (k int)'
+    run -0 q "alter table p configure zone using 'replicas=1'"
+    [[ $output == *'partitions of "p" keep their placement'* ]]
+    run -0 q 'alter table p attach partition b default'
+    [[ $output == *'"b" does not get the placement of "p"'* ]]
+}
+
 @test "what is not built is refused by name" {
     start_node
     q 'create table plain (a int); create type pair as (a int, b int)'

@@ -104,6 +104,17 @@ static status give_parts(const struct ddl *d, const struct table_desc *parent, u
     return STATUS_OK;
 }
 
+static void warn_of_placement(const struct ddl *d, const struct table_desc *parent,
+                              const struct table_desc *t)
+{
+    if ((parent->zone != NULL && t->zone == NULL) ||
+        (parent->home_region != NULL && t->home_region == NULL))
+        ddl_warning(d, status_hint(status_new(ST_SUCCESS,
+                                              "table \"%s\" does not get the placement of \"%s\"",
+                                              t->name, parent->name),
+                                   "Use CONFIGURE ZONE or SET LOCALITY on the partition."));
+}
+
 status alter_attach(const struct ddl *d, const struct table_desc *parent,
                     const PgQuery__PartitionCmd *cmd)
 {
@@ -122,6 +133,7 @@ status alter_attach(const struct ddl *d, const struct table_desc *parent,
     TRY_RETURN(inherit_adopt(d, t, parent));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(check_rows(d, parent, t));
+    warn_of_placement(d, parent, t);
     return give_parts(d, parent, t->oid);
 }
 

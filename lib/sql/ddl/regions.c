@@ -366,6 +366,12 @@ status ddl_place_relation(const struct ddl *d, const PgQuery__Node *n)
     if (!p->configures_zone || p->zone != NULL)
         TRY_RETURN(placement_check(d->v, catalog_peek_database(d->v, t->database_oid), t));
     warn_of_fields(d, p, placement_pins(catalog_peek_database(d->v, t->database_oid), t));
+    if (table_is_partitioned(t) && t->hierarchy.child_count > 0)
+        ddl_warning(d,
+                    status_hint(status_new(ST_SUCCESS,
+                                           "the existing partitions of \"%s\" keep their placement",
+                                           t->name),
+                                "Run the same statement for each partition."));
     TRY_RETURN(by_row_alter(d, before, t));
     note_moved(d, t);
     return STATUS_OK;

@@ -181,9 +181,8 @@ void family_expect_limit(struct op *op, uint64_t rows)
 bool families_use_table(const struct execution *x, uint32_t oid)
 {
     for (const struct family_op *o = x->families; o != NULL; o = o->next)
-        for (const struct reader *r = o->readers; r != NULL; r = r->next)
-            if (r->member->desc->oid == oid)
-                return true;
+        if (members_have(o->members, oid))
+            return true;
     return false;
 }
 
@@ -343,6 +342,8 @@ static status family_next(struct op *op, const struct batch **out)
     if (!o->has_chosen) {
         o->has_chosen = true;
         TRY_RETURN(members_choose(o->members, op->arena));
+        if (o->limit == 0 && op->node->family.wanted_rows <= 0)
+            TRY_RETURN(members_hold(o->members));
     }
     for (;;) {
         status st = o->current != NULL  ? next_of_current(o, out)

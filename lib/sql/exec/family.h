@@ -12,7 +12,7 @@ void                  family_expect_limit(struct op *op, uint64_t rows);
 /* As scan_can_expect() and scan_expect(), for the members that the outer values choose. */
 bool                  family_can_expect(const struct op *op);
 status MAY_YIELD      family_expect(struct op *op, bool rows) MUST_CHECK;
-/* Whether a family scan of the execution has begun to read the table. */
+/* Whether a family scan of the execution has chosen to read the table. */
 bool                  families_use_table(const struct execution *x, uint32_t oid);
 /* For EXPLAIN ANALYZE: the members of the operator that has these counts. */
 const struct members *family_members(const struct op_stats *stats);

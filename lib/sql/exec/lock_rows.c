@@ -1,5 +1,7 @@
 /* SELECT ... FOR UPDATE and its kin: each row is locked as it passes. One that changed while it was
  * waited for is looked at again (READ COMMITTED), as UPDATE does. */
+#include "sql/exec/lock_rows.h"
+
 #include <string.h>
 
 #include "base/assert.h"
@@ -9,6 +11,7 @@
 #include "sql/table/partition_key.h"
 #include "txn/adaptive.h"
 #include "txn/exempt.h"
+#include "txn/nest.h"
 
 /* A table below the one that a lock names. */
 struct locked_member {
@@ -240,6 +243,29 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
         has_changed |= row.changed;
     }
     return *take && has_changed ? look_again(o, at, take) : STATUS_OK;
+}
+
+/* PostgreSQL computes the outputs before it locks, and so finds such a row replaced. */
+status lock_confirm(struct op *op, bool *take)
+{
+    struct lock_op *o = (struct lock_op *)op;
+
+    if (!txn_has_nested_writes(op->x->c->txn))
+        return STATUS_OK;
+    for (size_t i = 0; *take && i < op->node->lock.count; i++) {
+        const struct plan_lock *l = &op->node->lock.locks[i];
+        const struct column    *keys = &o->raw.columns[l->key->slot.position];
+        struct locked_member   *m;
+        struct txn_row          row;
+
+        if (keys->nulls[o->selected])
+            continue;
+        TRY_RETURN(member_of(o, i, &o->raw, o->selected, &m));
+        TRY_RETURN(table_get_for(m != NULL ? m->table : o->tables[i], keys->values[o->selected].s,
+                                 strength_of(l->strength), wait_of(l->wait), op->rows, NULL, &row));
+        *take = !row.by_nested;
+    }
+    return STATUS_OK;
 }
 
 static void copy_row(struct lock_op *o, const struct batch *b, size_t at)

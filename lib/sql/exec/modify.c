@@ -837,6 +837,8 @@ static status merge_matched(struct modify_op *o, slice key, bool *is_matched)
     TRY_RETURN(table_get_row_for(write_target_table(o->target), &key,
                                  action->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength,
                                  LOCK_WAIT, false, o->op.rows, &o->old, &lock));
+    if (UNLIKELY(lock.by_nested))
+        return changed_by_nested(o);
     if (lock.own_command)
         return status_hint(
             status_new(ST_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time"),

@@ -7,6 +7,7 @@
 #include "env/env.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/family.h"
+#include "sql/exec/lock_rows.h"
 #include "sql/exec/scan_cache.h"
 #include "sql/types/order.h"
 #include "txn/usage.h"
@@ -351,6 +352,8 @@ static status next_rows(struct op *op, const struct batch **out)
             }
             TRY_RETURN(compute_batch(op, raw, &any));
         }
+        if (UNLIKELY(op->node->kind == PLAN_LOCK_ROWS) && any)
+            TRY_RETURN(lock_confirm(op, &any));
         if (any) {
             *out = &op->result;
             break;

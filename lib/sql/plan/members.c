@@ -7,6 +7,7 @@
 #include "base/hmap.h"
 #include "history/history.h"
 #include "sql/catalog/history/past.h"
+#include "sql/catalog/late_hold.h"
 #include "sql/plan/family.h"
 #include "sql/plan/prune.h"
 #include "sql/table/partition_key.h"
@@ -235,18 +236,24 @@ static enum table_hold hold_of(const struct members *m)
     return m->node->query->tables[m->node->family.table]->used_for_write ? HOLD_WRITE : HOLD_READ;
 }
 
+/* NULL: no run has reached it. */
+static struct relative *known_relative(const struct members *m, uint32_t oid)
+{
+    return m->first != NULL && m->first->member.desc->oid == oid ? m->first
+                                                                 : umap_get(&m->relatives, oid);
+}
+
 static status relative_of(struct members *m, uint32_t oid, struct relative **out)
 {
     const struct planner    *p = &m->planner->p;
-    struct relative         *r = m->first != NULL && m->first->member.desc->oid == oid
-                                     ? m->first
-                                     : umap_get(&m->relatives, oid);
+    struct relative         *r = known_relative(m, oid);
     const struct table_desc *t = m->input.named;
 
     if (r == NULL) {
         r = ARENA_NEW(p->a, struct relative);
         if (oid != t->oid)
-            TRY_RETURN(hierarchy_hold(p->c->catalog, oid, hold_of(m), &t));
+            TRY_RETURN(
+                late_hold(p->c->catalog, oid, hold_of(m), late_hold_snapshot(p->c->catalog), &t));
         r->member.desc = t;
         TRY_RETURN(member_columns(p->a, m->input.named, t, &r->columns));
         if (table_is_partitioned(t))
@@ -265,9 +272,13 @@ static status relative_of(struct members *m, uint32_t oid, struct relative **out
 static status list_heirs(struct members *m)
 {
     const struct planner *p = &m->planner->p;
+    hlc_ts                snapshot = late_hold_snapshot(p->c->catalog);
     struct table_list     all;
 
     TRY_RETURN(hierarchy_hold_all(p->c->catalog, p->a, m->input.named, hold_of(m), &all));
+    for (size_t i = 1; snapshot != 0 && i < all.count; i++)
+        TRY_RETURN(
+            late_hold(p->c->catalog, all.items[i]->oid, hold_of(m), snapshot, &all.items[i]));
     m->heirs = ARENA_ARRAY(p->a, uint32_t, all.count);
     for (; m->heir_count < all.count; m->heir_count++)
         m->heirs[m->heir_count] = all.items[m->heir_count]->oid;
@@ -327,6 +338,34 @@ status members_choose(struct members *m, struct arena *a)
     m->is_merged = m->order.count > 0 && !is_sequence;
     m->is_backward = is_sequence && m->order.keys[0].descending;
     return STATUS_OK;
+}
+
+static status hold_chosen(struct members *m, const uint32_t *oids, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct relative *r = NULL;
+        const uint32_t  *below = NULL;
+        size_t           below_count = 0;
+
+        TRY_RETURN(relative_of(m, oids[i], &r));
+        if (r->pruner != NULL)
+            TRY_RETURN(pruner_choose(r->pruner, m->a, &below, &below_count));
+        TRY_RETURN(hold_chosen(m, below, below_count));
+        TRY_RETURN(sql_turn(m->planner->p.c));
+    }
+    return STATUS_OK;
+}
+
+/* A single child is one group, and members_next() holds all of a group before any is read. */
+status members_hold(struct members *m)
+{
+    return m->given == NULL && m->chosen_count > 1 ? hold_chosen(m, m->chosen, m->chosen_count)
+                                                   : STATUS_OK;
+}
+
+bool members_have(const struct members *m, uint32_t oid)
+{
+    return m != NULL && known_relative(m, oid) != NULL;
 }
 
 /* Add the table to the group, or the chosen ones of its partitions. */

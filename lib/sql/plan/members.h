@@ -29,6 +29,11 @@ void members_close(struct members *m);
 
 /* Choose again, for the values as they are now. `a` must last until the next call. */
 status MAY_YIELD members_choose(struct members *m, struct arena *a) MUST_CHECK;
+/* Before the first members_next(): hold all the chosen at once. A wait for one of them then comes before
+ * the first read, while the statement can still take a newer snapshot. */
+status MAY_YIELD members_hold(struct members *m) MUST_CHECK;
+/* Whether it has held the table for reading. Accepts NULL. */
+bool             members_have(const struct members *m, uint32_t oid);
 /* The next of the chosen members, at least one. Under an order their rows must be merged, and come
  * before those of the next call. NO_DATA behind the last. */
 status MAY_YIELD members_next(struct members *m, struct member ***out, size_t *count) MUST_CHECK;

@@ -2,6 +2,7 @@
 #include "sql/catalog/change.h"
 #include "sql/catalog/search.h"
 #include "sql/catalog/trigger.h"
+#include "sql/ddl/hierarchy.h"
 #include "sql/write/write.h"
 #include "sql/session/repeat.h"
 #include "sql/session/utility.h"
@@ -13,23 +14,47 @@ struct named {
     size_t              count, capacity;
 };
 
+static void add_oid(struct named *n, uint32_t oid)
+{
+    ARENA_GROW(n->session->scratch, n->oids, n->count, n->capacity);
+    n->oids[n->count++] = oid;
+}
+
 static status add_constraint(struct named *n, const char *name, uint32_t oid, bool is_deferrable)
 {
     if (!is_deferrable && n->defers)
         return status_new(ST_WRONG_OBJECT_TYPE, "constraint \"%s\" is not deferrable", name);
-    ARENA_GROW(n->session->scratch, n->oids, n->count, n->capacity);
-    n->oids[n->count++] = oid;
+    add_oid(n, oid);
     return STATUS_OK;
+}
+
+/* A copy obeys the setting of the constraint just above it, so those of leaves need none. */
+static void add_key_copies(struct named *n, const struct table_desc *t, uint32_t oid)
+{
+    for (size_t i = 0; table_is_partitioned(t) && i < t->hierarchy.child_count; i++) {
+        const struct table_desc *child =
+            catalog_peek_table(n->session->context.catalog, t->hierarchy.children[i]);
+        const struct constraint_desc *copy = child != NULL && table_is_partitioned(child)
+                                                 ? partition_constraint_copy(child, oid)
+                                                 : NULL;
+
+        if (copy == NULL)
+            continue;
+        add_oid(n, copy->oid);
+        add_key_copies(n, child, copy->oid);
+    }
 }
 
 static status add_from_table(struct named *n, const struct table_desc *t, const char *name)
 {
     const struct trigger_desc *g = trigger_by_name(t, name);
 
-    for (size_t i = 0; i < t->constraint_count; i++)
-        if (strcmp(t->constraints[i].name, name) == 0)
-            TRY_RETURN(
-                add_constraint(n, name, t->constraints[i].oid, t->constraints[i].deferrable));
+    for (size_t i = 0; i < t->constraint_count; i++) {
+        if (strcmp(t->constraints[i].name, name) != 0)
+            continue;
+        TRY_RETURN(add_constraint(n, name, t->constraints[i].oid, t->constraints[i].deferrable));
+        add_key_copies(n, t, t->constraints[i].oid);
+    }
     return g != NULL && g->constraint_oid != 0
                ? add_constraint(n, name, g->constraint_oid, g->deferrable)
                : STATUS_OK;

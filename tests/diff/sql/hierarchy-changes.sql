@@ -123,3 +123,23 @@ SELECT * FROM cons ORDER BY 1, 2;
 DROP TABLE a;
 DROP TABLE a CASCADE;
 SELECT * FROM parts;
+
+-- A statement keeps its own functions from truncating a partition that it has yet to read.
+CREATE TABLE in_use (k int) PARTITION BY LIST (k);
+CREATE TABLE in_use_1 PARTITION OF in_use FOR VALUES IN (1);
+CREATE TABLE in_use_2 PARTITION OF in_use FOR VALUES IN (2);
+INSERT INTO in_use VALUES (1), (2);
+CREATE FUNCTION empty_second() RETURNS int LANGUAGE plpgsql AS $$ BEGIN TRUNCATE in_use_2; RETURN 1; END $$;
+SELECT k, empty_second() FROM in_use;
+SELECT k, empty_second() FROM in_use WHERE k = 1;
+
+-- SET CONSTRAINTS reaches partitions at any depth, and in other schemas.
+CREATE SCHEMA far_away;
+CREATE TABLE later (a int, b int, CONSTRAINT later_key UNIQUE (a, b) DEFERRABLE) PARTITION BY LIST (a);
+CREATE TABLE later_middle PARTITION OF later DEFAULT PARTITION BY LIST (b);
+CREATE TABLE far_away.later_leaf PARTITION OF later_middle DEFAULT;
+BEGIN;
+SET CONSTRAINTS later_key DEFERRED;
+INSERT INTO later VALUES (1, 1), (1, 1);
+SET CONSTRAINTS later_key IMMEDIATE;
+ROLLBACK;

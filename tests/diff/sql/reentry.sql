@@ -135,3 +135,15 @@ declare h cursor with hold for select f(g) from generate_series(1,200) g;
 commit;
 select name from pg_cursors;
 close h;
+
+-- FOR UPDATE leaves out a row that its own select list has changed. MERGE fails for one that its trigger has.
+create table bumped (id int primary key, v int);
+insert into bumped values (1, 1), (2, 2), (3, 3);
+create function bump(i int) returns int language sql as $$ update bumped set v = v + 10 where id = i returning v $$;
+select id, bump(id) from bumped for update;
+select id, bump(id) from bumped order by id limit 1 for share;
+select id, bump(case id when 2 then 2 end) from bumped order by id for update;
+table bumped;
+create function bump_next() returns trigger language plpgsql as $$ begin perform bump(2) where old.id = 1; return new; end $$;
+create trigger bump_next before update on bumped for each row execute function bump_next();
+merge into bumped using (values (1), (2)) s (id) on s.id = bumped.id when matched then update set v = 0;
