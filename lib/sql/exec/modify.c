@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/authorize.h"
 #include "sql/bind/trigger.h"
 #include "sql/catalog/hot_keys.h"
+#include "sql/catalog/late_hold.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/ahead.h"
 #include "sql/table/disclose.h"
@@ -50,6 +52,7 @@ struct modify_op {
     size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
     size_t                    series_row;     /* the next one */
     unsigned                  events;         /* TRIGGER_INSERT ...; 0: it has no triggers */
+    hlc_ts                    snapshot;       /* see note_snapshot() */
     bool needs_columns; /* of the stored row; a plain DELETE has enough with its input */
     bool is_large;      /* a DELETE that has begun to write in bulk */
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
@@ -158,13 +161,28 @@ static status find_arbiters(const struct modify_op *o, struct destination *d)
     return STATUS_OK;
 }
 
+/* Before a row is routed. The hold on its partition may end the snapshot, which only a statement
+ * that reads no table can afford. */
+static void note_snapshot(struct modify_op *o)
+{
+    const struct query_access *access = o->op.x->plan->query->access;
+
+    if (o->plan->kind != QUERY_INSERT || o->op.x->families != NULL ||
+        (access != NULL && access->count > 1))
+        o->snapshot = late_hold_snapshot(o->op.x->c->catalog);
+}
+
 static status turn_to_member(struct modify_op *o, struct write_member *m)
 {
     struct execution *x = o->op.x;
 
     if (m->state == NULL) {
-        struct destination *d = ARENA_NEW(x->arena, struct destination);
+        struct destination      *d = ARENA_NEW(x->arena, struct destination);
+        const struct table_desc *held;
 
+        if (o->snapshot != 0)
+            TRY_RETURN(
+                late_hold(x->c->catalog, m->layout->desc->oid, HOLD_WRITE, o->snapshot, &held));
         *d = (struct destination){.target = m->target, .layout = m->layout, .columns = m->columns};
         table_row_init(d->layout, x->arena, &d->old);
         table_row_init(d->layout, x->arena, &d->row);
@@ -527,13 +545,14 @@ static status move_locked(struct modify_op *o)
         return changed_by_nested(o);
     if (lock.own_command)
         return STATUS_OK;
+    note_snapshot(o);
     TRY_RETURN(write_move_out(o->target, &o->old, &o->row, o->op.rows, &move));
     if (move.to == NULL)
         return STATUS_OK;
     o->at->deleted++;
+    TRY_RETURN(turn_to_member(o, move.to));
     if (move.is_dropped)
         return write_move_in(&move, o->op.rows);
-    TRY_RETURN(turn_to_member(o, move.to));
     TRY_RETURN(run_checks(o, ROW_CHECK_UPDATE, &move.row));
     TRY_RETURN(write_move_in(&move, o->op.rows));
     o->at->inserted++;
@@ -670,6 +689,7 @@ static status insert_row(struct modify_op *o, size_t first, size_t count)
     if (table_is_partitioned(o->named.layout->desc)) {
         struct write_member *m;
 
+        note_snapshot(o);
         TRY_RETURN(write_route(o->target, &o->row, o->plan->given, o->op.rows, &m));
         TRY_RETURN(turn_to_partition(o, m));
     }
@@ -929,6 +949,7 @@ static status expect_probes(struct modify_op *o, const struct batch *b,
         if (table_is_partitioned(o->named.layout->desc)) {
             struct write_member *m;
 
+            note_snapshot(o);
             TRY_RETURN(write_find_partition(o->target, &o->row, o->op.rows, &m));
             if (m != NULL)
                 TRY_RETURN(turn_to_partition(o, m));
