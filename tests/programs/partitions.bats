@@ -84,6 +84,17 @@ works() { # DATABASE
     [ "$(in_db family 'select (select count(*) from saved), (select count(*) from sale)')" = '1|0' ]
 }
 
+@test "a foreign key that UNDROP finds broken is NOT VALID in each partition" {
+    start_node
+    q 'create table r (k int primary key); create table p (k int references r) partition by list (k); create table a partition of p default;
+        insert into r values (1); insert into p values (1)'
+    q 'drop table p; delete from r'
+    q 'undrop table p'
+    [ "$(q "select count(*), bool_or(convalidated) from pg_constraint where contype = 'f'")" = '2|f' ]
+    q 'insert into r values (1); alter table p validate constraint p_k_fkey'
+    [ "$(q "select bool_and(convalidated) from pg_constraint where contype = 'f'")" = t ]
+}
+
 @test "PURGE on a parent reaches its children, also when they have been dropped" {
     start_node
     q 'create table p (k int, secret text) partition by list (k); create table a partition of p default partition by list (k);

@@ -3,6 +3,7 @@
  * statement succeeds: the rows matter most. */
 #include "sql/catalog/rule.h"
 #include "sql/catalog/uses.h"
+#include "sql/ddl/hierarchy.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/undrop.h"
 #include "sql/types/user.h"
@@ -30,23 +31,37 @@ static status never_returns(const char *what)
 
 /* ---- foreign keys ---- */
 
+/* With its copies: a partition that is detached keeps its own. */
+static status invalidate(const struct ddl *d, uint32_t table, uint32_t key)
+{
+    struct table_desc *t = table_desc_copy(d->a, catalog_peek_table(d->v, table), 0);
+
+    t->constraints[table_constraint_by_oid(t, key) - t->constraints].validated = false;
+    TRY_RETURN(catalog_put_table(d->v, t));
+    for (size_t i = 0; table_is_partitioned(t) && i < t->hierarchy.child_count; i++) {
+        const struct table_desc *below;
+
+        TRY_RETURN(hierarchy_hold(d->v, t->hierarchy.children[i], HOLD_CHANGE, &below));
+        TRY_RETURN(invalidate(d, below->oid, partition_constraint_copy(below, key)->oid));
+    }
+    return sql_turn(d->c);
+}
+
 static status prove_or_invalidate(const struct ddl *d, uint32_t child, uint32_t key)
 {
-    status             st = foreign_key_prove(d, child, key);
-    struct table_desc *t;
+    status st = foreign_key_prove(d, child, key);
 
     if (status_code(st) != ST_FOREIGN_KEY_VIOLATION)
         return st;
-    t = table_desc_copy(d->a, catalog_peek_table(d->v, child), 0);
-    struct constraint_desc *k = &t->constraints[table_constraint_by_oid(t, key) - t->constraints];
+    const struct table_desc      *t = catalog_peek_table(d->v, child);
+    const struct constraint_desc *k = table_constraint_by_oid(t, key);
 
-    k->validated = false;
     ddl_warning(d, status_hint(status_detail(status_new(ST_SUCCESS, "%s comes back NOT VALID",
                                                         part_label(d, "foreign key", k->name, t)),
                                              "%s", status_fields(st)->detail),
                                "Mend the rows, then use ALTER TABLE ... VALIDATE CONSTRAINT."));
     st_clear(st);
-    return catalog_put_table(d->v, t);
+    return invalidate(d, child, key);
 }
 
 static status link(const struct ddl *d, uint32_t child, const struct constraint_desc *key)
