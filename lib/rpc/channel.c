@@ -197,12 +197,12 @@ static status write_pieces(struct channel *ch, slice bytes, uint64_t deadline_us
     return STATUS_OK;
 }
 
-/* The first write has the hello. */
+/* The first write has the hello. A peer unpacks nothing that comes from a stranger. */
 static bool is_worth_packing(const struct channel *ch)
 {
-    return ch->writing.size >= PACK_LEAST && ch->handed > ch->writing.size && ch->node != NULL &&
-           rpc_distance_us(ch->rpc, ch->node->id) > 0 && ch->version >= RPC_VERSION_REGIONS &&
-           rpc_has_version(ch->rpc, RPC_VERSION_REGIONS);
+    return ch->writing.size >= PACK_LEAST && ch->handed > ch->writing.size && ch->has_told_id &&
+           ch->node != NULL && rpc_distance_us(ch->rpc, ch->node->id) > 0 &&
+           ch->version >= RPC_VERSION_REGIONS && rpc_has_version(ch->rpc, RPC_VERSION_REGIONS);
 }
 
 /* Replace `writing` by its compressed form. */

@@ -16,6 +16,7 @@ static void put(struct channel *ch, Rpc__Hello *h)
         lives[i] = r->lives[i].incarnation;
         found[i] = r->lives[i].found;
     }
+    ch->has_told_id = h->node_id != 0;
     h->version_min = r->versions.oldest;
     h->version_max = r->versions.newest;
     h->traffic = ch->class;

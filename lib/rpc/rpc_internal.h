@@ -176,6 +176,7 @@ struct channel {
     bool                dialled;     /* by this node: it pings */
     bool                open;        /* false: it ends, nothing more is sent or served */
     bool                is_question; /* of rpc_ask_admission(): nothing comes behind the answer */
+    bool                has_told_id; /* in its hello; if not, the peer takes it for a stranger */
     struct rpc_peer     peer;
     uint8_t             version;
     struct stream       stream;

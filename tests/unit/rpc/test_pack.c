@@ -110,6 +110,35 @@ static void hellos_are_plain(void **state)
     world_close(&w);
 }
 
+/* A node that is starting has no id yet. Its visitor takes it for a stranger until the visit ends. */
+static void nothing_is_packed_after_a_hello_without_id(void **state)
+{
+    struct world      w;
+    char              text[600];
+    struct world_call visit = {.from = &w.nodes[1], .host = "n2", .method = RPC_JOIN, .text = text};
+
+    (void)state;
+    snprintf(text, sizeof text, "sleep 3000000 %0500d", 0);
+    world_open(&w, 1, 1, NULL);
+    world_add(&w, 0, 1);
+    sim_run_us(w.s, 1000);
+    for (size_t i = 1; i <= 2; i++) {
+        rpc_set_versions(w.nodes[i].rpc, (struct rpc_versions){1, 3, 3});
+        sim_link_distance(w.nodes[i].machine, w.nodes[3 - i].machine,
+                          (struct sim_distance){.us = 30000});
+    }
+    world_call_start(&visit);
+    sim_run_us(w.s, SECOND_US);
+    assert_int_equal(w.nodes[2].running, 1);
+    rpc_set_identity(w.nodes[2].rpc, (const uint8_t[16]){1, 1}, 2, 1);
+    rpc_set_address(w.nodes[2].rpc, 1, "n1", WORLD_PORT);
+    assert_int_equal(world_call(&w, 2, 1, "echo"), ST_SUCCESS); /* it learns the distance */
+    assert_int_equal(sim_run_until(w.s, world_call_done, &visit, 10 * SECOND_US), SIM_DONE);
+    assert_st_ok(visit.st);
+    assert_true(visit.answer_size > 500);
+    world_close(&w);
+}
+
 static void delay(void *ctx, uint64_t node_id, struct rpc_fault *out)
 {
     (void)ctx, (void)node_id;
@@ -145,6 +174,8 @@ int main(void)
         T("nothing is compressed before the upgrade is finalized",
           nothing_is_packed_before_the_upgrade),
         T("a long hello to a far node is not compressed", hellos_are_plain),
+        T("a node that has greeted without an id compresses nothing on that connection",
+          nothing_is_packed_after_a_hello_without_id),
         T("an injected delay holds each message up once", delays_do_not_add_up),
     };
 
