@@ -147,8 +147,9 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
 
 @test "RAISE LOG reaches the log, ALTER SYSTEM has a hint, ANALYZE of a parent counts, and a missing plan is explained" {
     one_node mem: --log-level info --log-format json
-    has '' q "do 'begin raise log ''order %'', 7; raise debug ''not this''; end'"
-    until_true 20 has 'order 7' logged 'message of a routine' .text
+    has '' q "do 'begin raise log ''order %'', 6; end'"
+    has '' q "set linera.log_values = on; do 'begin raise log ''order %'', 7; raise debug ''not this''; end'"
+    until_true 20 has $'(hidden)\norder 7' logged 'message of a routine' .text
     run -1 q "alter system set work_mem = '1MB'"
     [[ $output == *'HINT:  ALTER ROLE ALL SET'* ]]
     q 'create table p (k int) partition by list (k); create table c partition of p default'

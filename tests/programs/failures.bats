@@ -44,7 +44,7 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     linera-cluster kill 2
     linera-cluster kill 3
     until_true 15 finds quorum-lost
-    both_are_silent() { [ "$(linera-admin node list -F json | jq -c '[.nodes[1:][].leases]')" = '[null,null]' ]; }
+    both_are_silent() { [ "$(linera-admin node list -F json | jq -c '[.nodes[1:][].leases]')" = '[0,0]' ]; }
     until_true 15 both_are_silent
     [[ $(rules) == 'quorum-lost region-down'* ]]
     [ "$(linera-admin check disk -F json | grep -o '"the node does not answer"' | wc -l)" = 2 ]

@@ -44,7 +44,7 @@ static cJSON *describe_node(const struct call *c, const struct cluster_node *n)
     http_add_text(o, "store", store.path);
     add_contact(o, c, n);
     http_add_number(o, "ranges", n->load.ranges);
-    http_add_number(o, "leases", n->live ? n->load.leases : HTTP_UNKNOWN);
+    http_add_number(o, "leases", n->live ? n->load.leases : 0);
     http_add_number(o, "disk_used_bytes", store.used);
     http_add_number(o, "disk_available_bytes", store.available);
     http_add_time(o, "started", n->started_us);

@@ -334,18 +334,6 @@ static int severity_rank(const char *word)
     return (int)ARRAY_LEN(ranks);
 }
 
-/* RAISE LOG. A replay repeats statements that have written their lines. */
-static void log_notice(const struct sql_session *s, status st)
-{
-    enum { LOGGED_SIZE_MAX = 8192 };
-    const char *text = status_message(st);
-
-    if (!replay_is_running(s))
-        log_info(env_log(s->server->env), "message of a routine", kv_u64("session", s->process_id),
-                 kv_str("user", s->user), kv_str("database", s->database),
-                 kv_slice("text", slice_make(text, strnlen(text, LOGGED_SIZE_MAX))));
-}
-
 static void context_notice(struct sql_context *c, const char *severity, status st)
 {
     struct sql_session *s = session_of(c);
@@ -354,7 +342,7 @@ static void context_notice(struct sql_context *c, const char *severity, status s
     if (status_code(st) == ST_PRIVILEGE_NOT_GRANTED || status_code(st) == ST_PRIVILEGE_NOT_REVOKED)
         audited_note_skipped(s, st);
     if (strcmp(severity, "LOG") == 0)
-        log_notice(s, st);
+        statement_log_notice(s, st);
     if (strcmp(severity, "INFO") != 0 && severity_rank(severity) < severity_rank(least)) {
         st_clear(st);
         return;

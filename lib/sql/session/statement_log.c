@@ -51,6 +51,17 @@ static bool shows_values(const struct sql_session *s, slice text)
            !mentions_password(text);
 }
 
+/* A replay repeats statements that have written their lines. */
+void statement_log_notice(const struct sql_session *s, status st)
+{
+    slice text = slice_cstr(status_message(st));
+
+    if (!replay_is_running(s))
+        log_info(env_log(s->server->env), "message of a routine", kv_u64("session", s->process_id),
+                 kv_str("user", s->user), kv_str("database", s->database),
+                 kv_slice("text", shows_values(s, text) ? text : SLICE_LIT("(hidden)")));
+}
+
 void statement_log_begin(struct sql_session *s, slice text)
 {
     s->log.text = text;

@@ -34,4 +34,7 @@ void           lock_log_expect(struct sql_session *s);
 /* Accepts NULL. */
 void MAY_YIELD lock_log_stop(struct lock_log *l);
 
+/* RAISE LOG. Its message may hold values, and is hidden as they are. */
+void statement_log_notice(const struct sql_session *s, status st);
+
 #endif
