@@ -206,8 +206,9 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
         return STATUS_OK;
     if (c->types[0] == OID_UNKNOWN)
         found = COERCION_RELABEL;
-    else
-        found = coercion_find(b, t->oid, c->types[0], CAST_EXPLICIT, &def);
+    else /* stored text has a user's cast never in this form, but may call a function of that name */
+        found = coercion_find(binder_reads_stored(b) ? NULL : b, t->oid, c->types[0], CAST_EXPLICIT,
+                              &def);
     if (found != COERCION_RELABEL &&
         !(found == COERCION_IO && !(type_is_record(c->types[0]) && t->category == 'S')))
         return STATUS_OK;
