@@ -364,17 +364,21 @@ static struct expr *new_call(const struct collating *g, uint32_t oid, struct exp
     return e;
 }
 
+/* A cast that sets the collation stays, because table/corrected.h looks for it. */
+static struct expr *without_relabels(struct expr *e)
+{
+    while (e->kind == EXPR_CAST && e->cast.method == CAST_RELABEL && e->cast.element_cast == NULL &&
+           !cast_sets_collation(e))
+        e = e->cast.arg;
+    return e;
+}
+
+/* The same call for a query and for an index, however they came to the type and the collation. */
 static struct expr *with_locale(const struct collating *g, uint32_t oid, struct expr *arg,
                                 const char *locale, int64_t flags)
 {
-    struct expr *e;
+    struct expr *e = new_call(g, oid, without_relabels(arg));
 
-    /* The same call for a query and for an index, however they came to the type and the collation.
-     * A cast that sets the collation stays, because table/corrected.h looks for it. */
-    while (arg->kind == EXPR_CAST && arg->cast.method == CAST_RELABEL &&
-           arg->cast.element_cast == NULL && !cast_sets_collation(arg))
-        arg = arg->cast.arg;
-    e = new_call(g, oid, arg);
     e->call.args[1] = expr_const(g->a, OID_TEXT, (datum){.s = slice_cstr(locale)}, -1);
     e->call.args[2] = expr_const(g->a, OID_INT4, (datum){.i = flags}, -1);
     return e;
@@ -881,8 +885,10 @@ static bool regroup(struct expr **child, void *ctx)
 
     if (*child == NULL || (*child)->kind == EXPR_AGGREGATE)
         return true;
-    if (expr_equal(*child, r->key)) {
-        *child = expr_copy_deep(r->g->a, r->from_group);
+    /* with_locale() has taken COLLATE off its operands. */
+    if (expr_equal(*child, r->key) || expr_equal(*child, without_relabels(r->key))) {
+        *child = expr_copy_deep(r->g->a, *child);
+        replace(*child, expr_copy_deep(r->g->a, r->from_group));
         return true;
     }
     if ((*child)->kind == EXPR_SUBQUERY) {

@@ -121,3 +121,12 @@ create view collated as select 'a' collate "en-x-icu" < 'B' as less, 'a' collate
 select * from collated;
 prepare collated_param as select $1 collate "en-x-icu" < 'B', $2 collate "C" from padded where a = $3 collate "C";
 execute collated_param ('a', 'b', 'a ');
+
+-- A key of GROUP BY that has a COLLATE, below a function or a comparison.
+create collation blind_key (provider = icu, locale = '@colStrength=secondary', deterministic = false);
+create table grouped_blindly (c text collate "C", v varchar(9));
+insert into grouped_blindly values ('a', 'x'), ('A', 'X'), ('b', 'y');
+select upper(c collate blind_key), count(c) from grouped_blindly group by c collate blind_key order by 1;
+select count(*) from grouped_blindly group by c collate blind_key having c collate blind_key = 'A';
+select lower(v::text collate blind_key), count(*) from grouped_blindly group by v::text collate blind_key order by 1;
+select c, upper(c collate blind_key) from grouped_blindly group by c collate blind_key, c order by c;
