@@ -354,7 +354,9 @@ static bool get_here(struct ranges *r, struct arena *a, uint64_t range_id, struc
     return true;
 }
 
-status ranges_get(struct ranges *r, struct arena *a, uint64_t range_id, struct range_state *out)
+/* Asks until the leaseholder has answered. *late: a node that did not answer in time, or 0. */
+static bool get_anywhere(struct ranges *r, struct arena *a, uint64_t range_id, uint64_t timeout_us,
+                         struct range_state *out, uint64_t *late)
 {
     uint64_t              nodes[NODES_MAX], self = cluster_self(r->cluster);
     size_t                count = other_nodes(r, nodes);
@@ -362,10 +364,11 @@ status ranges_get(struct ranges *r, struct arena *a, uint64_t range_id, struct r
     bool                  found = get_here(r, a, range_id, out);
 
     q.range_id = range_id;
+    *late = 0;
     for (size_t i = 0; i < count && !(found && out->leaseholder == self); i++) {
         Cluster__RangeAnswer *answer = NULL;
         struct range_state    state;
-        status                st = ask(r, a, nodes[i], &q, LIST_US, &answer);
+        status                st = ask(r, a, nodes[i], &q, timeout_us, &answer);
 
         if (st_ok(st) && answer->n_ranges == 1 && state_unpack(answer->ranges[0], &state) &&
             (!found || state.leaseholder == nodes[i])) {
@@ -373,9 +376,27 @@ status ranges_get(struct ranges *r, struct arena *a, uint64_t range_id, struct r
             *out = state;
             self = state.leaseholder == nodes[i] ? nodes[i] : self;
         }
+        if (status_code(st) == ST_OUTCOME_UNKNOWN)
+            *late = nodes[i];
         st_clear(st);
     }
-    return found ? STATUS_OK : no_such_range(range_id);
+    return found;
+}
+
+/* A busy node's silence does not say that it lacks the range. */
+status ranges_get(struct ranges *r, struct arena *a, uint64_t range_id, struct range_state *out)
+{
+    uint64_t late;
+
+    if (get_anywhere(r, a, range_id, LIST_US, out, &late) ||
+        (late != 0 && get_anywhere(r, a, range_id, PATIENCE_US, out, &late)))
+        return STATUS_OK;
+    if (late == 0)
+        return no_such_range(range_id);
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "node %llu does not say whether it has range %llu",
+                                  (unsigned long long)late, (unsigned long long)range_id),
+                       "Try again.");
 }
 
 status ranges_ask_all(struct ranges *r, struct arena *a, uint64_t range_id, struct range_state *own,

@@ -38,7 +38,7 @@ struct range_state {
 /* The first `limit` ranges with keys in [start, end), in order of key. */
 status MAY_YIELD ranges_list(struct ranges *r, struct arena *a, slice start, slice end,
                              size_t limit, struct range_state **out, size_t *count) MUST_CHECK;
-/* UNDEFINED_OBJECT: no node that answers knows it. */
+/* UNDEFINED_OBJECT: no live node knows it. WRONG_STATE: one that may know it does not answer. */
 status MAY_YIELD ranges_get(struct ranges *r, struct arena *a, uint64_t range_id,
                             struct range_state *out) MUST_CHECK;
 

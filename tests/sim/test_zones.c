@@ -370,6 +370,34 @@ static void musts_hold(UNUSED void **state)
     close_world(&w);
 }
 
+static void ask_busy_main(UNUSED struct env *env, void *arg)
+{
+    struct world               *w = arg;
+    const struct control_plane *p = node_control(lab_node(w->lab, w->asked));
+    struct range_state         *r, again;
+    slice                       start, end;
+    size_t                      count;
+
+    assert_st_ok(tables_find_newest(p->catalog, w->a, "t", &start, &end));
+    assert_st_ok(ranges_list(p->ranges, w->a, start, end, 1, &r, &count));
+    for (size_t machine = 1; machine <= 9; machine += 3)
+        sim_pause(lab_machine(w->lab, machine), 2 * SECOND_US);
+    assert_st_ok(ranges_get(p->ranges, w->a, r->desc.id, &again));
+    assert_int_equal(again.desc.id, r->desc.id);
+}
+
+static void busy_nodes_have_ranges(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 3);
+    must(&w, REGIONS "ALTER DATABASE postgres PLACEMENT RESTRICTED");
+    must(&w, "CREATE TABLE t (k int PRIMARY KEY)");
+    await_place(&w, "t", "a:AAA");
+    lab_run(w.lab, w.asked, ask_busy_main, &w);
+    close_world(&w);
+}
+
 static void hasten_main(UNUSED struct env *env, void *arg)
 {
     struct world               *w = arg;
@@ -526,6 +554,7 @@ int main(void)
         T("no kind of new storage leaves a restricted value on another region's disk",
           new_storage_is_placed),
         T("neither repair nor a hand breaks a must", musts_hold),
+        T("a range is found although all its nodes are slow to answer", busy_nodes_have_ranges),
         T("tables with one rule share a range, and ranges merge only when their rules agree",
           ranges_are_shared),
         T("the rules of a storage go when its history has gone", rows_are_swept),
