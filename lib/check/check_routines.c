@@ -18,7 +18,7 @@ struct routines {
     struct umap   by_number;
     struct write *writes, *versions;
     struct write  first_version;
-    size_t        steps, replaces; /* that have succeeded */
+    size_t        steps, replaces, repartitions; /* that have succeeded */
 };
 
 static const struct history_op *op_of(const struct routines *r, const struct write *w)
@@ -31,20 +31,26 @@ static bool is_named(const struct history_op *op, const char *name)
     return slice_eq_cstr(op->name, name);
 }
 
+static void check_error(struct routines *r, uint32_t id)
+{
+    const struct history_op *op = &r->c->history->ops[id];
+    slice                    error = value_text(value_item(op->value, 2));
+
+    if (error.size > 0)
+        check_found(r->c, ELLE_READ_COMMITTED, "unexpected error", id, CHECK_NOBODY,
+                    "T%u got %.*s, which no fault explains", id, SLICE_FMT(error));
+}
+
 static status take_write(struct routines *r, uint32_t id)
 {
     const struct history_op *op = &r->c->history->ops[id];
     struct write            *w = ARENA_NEW(r->c->arena, struct write);
     struct write           **list = is_named(op, "replace") ? &r->versions : &r->writes;
-    slice                    error = value_text(value_item(op->value, 2));
 
     *w = (struct write){.op = id, .outdated = HISTORY_OPEN, .next = *list};
     if (!check_integer(value_item(op->value, 0), &w->number) ||
         !check_integer(value_item(op->value, 1), &w->steps))
         return check_strange(op, "a call of a routine is [number,steps]");
-    if (error.size > 0)
-        check_found(r->c, ELLE_READ_COMMITTED, "unexpected error", id, CHECK_NOBODY,
-                    "T%u got %.*s, which no fault explains", id, SLICE_FMT(error));
     r->steps += op->outcome == HISTORY_OK ? (size_t)w->steps : 0;
     r->replaces += op->outcome == HISTORY_OK && list == &r->versions;
     umap_put(&r->by_number, (uint64_t)w->number, w);
@@ -166,8 +172,11 @@ static status check_all(struct routines *r)
             TRY_RETURN(take_write(r, i));
     find_outdated(r);
     for (uint32_t i = 0; i < h->count; i++) {
-        if (h->ops[i].outcome != HISTORY_OK)
+        if (h->ops[i].outcome != HISTORY_OK) {
+            check_error(r, i);
             continue;
+        }
+        r->repartitions += is_named(&h->ops[i], "repartition");
         if (is_named(&h->ops[i], "totals"))
             TRY_RETURN(check_totals(r, i));
         if (is_named(&h->ops[i], "effects")) {
@@ -187,8 +196,9 @@ status check_routines(struct check *c)
 
     umap_init(&r.by_number, NULL);
     st = check_all(&r);
-    c->note = arena_printf(c->arena, "%zu steps, across %zu replacements of functions", r.steps,
-                           r.replaces);
+    c->note = arena_printf(
+        c->arena, "%zu steps, across %zu replacements of functions and %zu changes of partitions",
+        r.steps, r.replaces, r.repartitions);
     umap_deinit(&r.by_number);
     return st;
 }

@@ -2,26 +2,35 @@
  *
  * An operation has a number and some *steps*. Each step inserts a row into chaos_effect and raises a
  * counter that others raise too, so that transactions conflict and run again. Three triggers echo the
- * row. No key refuses an effect that happens twice: the reads must find it. */
+ * row. No key refuses an effect that happens twice: the reads must find it.
+ *
+ * The tables are partitioned. Counters move between partitions, and clients detach and attach partitions. */
 #include <inttypes.h>
 
 #include "check/workload.h"
 
-enum { STEPS_MAX = 8, COMMITS_MAX = 3, PAGE = 100, RECENT = 20 };
+enum { STEPS_MAX = 8, COMMITS_MAX = 3, PAGE = 100, RECENT = 20, WINDOW = 10 };
 
 #define CREATE_ECHO                                                                                \
     "create or replace function chaos_echo() returns trigger language plpgsql as $$ begin "        \
     "insert into chaos_echo (id, step, kind) values (new.id, new.step, tg_argv[0]::int); "         \
-    "return null; end $$"
+    "return new; end $$"
+#define FIRST_STEPS "for values from (minvalue) to (2)"
 
 static const char *const tables[] = {
-    "drop table if exists chaos_counter, chaos_effect, chaos_echo",
-    "create table chaos_counter (id int8 primary key, n int8, last int8, first_step int, last_step "
-    "int)",
+    "drop table if exists chaos_counter, chaos_effect, chaos_echo, chaos_window",
+    "create table chaos_counter (id int8, n int8, last int8, first_step int, last_step int, "
+    "side int default 0, primary key (id, side)) partition by list (side); "
+    "create table chaos_counter_0 partition of chaos_counter for values in (0); "
+    "create table chaos_counter_1 partition of chaos_counter for values in (1)",
     "create table chaos_effect (id int8, nonce uuid default gen_random_uuid(), step int, "
-    "version int8, primary key (id, nonce))",
-    "create table chaos_echo (id int8, nonce bigserial, step int, kind int, primary key (id, "
-    "nonce))",
+    "version int8, primary key (id, nonce, step)) partition by range (step); "
+    "create table chaos_effect_first partition of chaos_effect " FIRST_STEPS "; "
+    "create table chaos_effect_rest partition of chaos_effect default",
+    "create table chaos_echo (id int8, nonce bigserial, step int, kind int, "
+    "primary key (id, nonce)) partition by range (id); "
+    "create table chaos_echo_rest partition of chaos_echo default; "
+    "create table chaos_window (kind int, step int, nonce int8, id int8, primary key (id, nonce))",
     "insert into chaos_counter select i, 0 from generate_series(0, %d - 1) i",
     "create or replace function chaos_version() returns int8 stable language sql as 'select "
     "0::int8'",
@@ -31,11 +40,15 @@ static const char *const tables[] = {
     "create or replace function chaos_echo_late() returns trigger language plpgsql as $$ begin "
     "insert into chaos_echo (id, step, kind) "
     "select new.last, generate_series(new.first_step, new.last_step), 3; return null; end $$",
-    "create trigger echo after insert on chaos_effect for each row execute function chaos_echo(1)",
+    "create trigger echo after insert on chaos_effect for each row when (new.id & 4 = 0) "
+    "execute function chaos_echo(1); "
+    "create trigger echo_early before insert on chaos_effect for each row when (new.id & 4 <> 0) "
+    "execute function chaos_echo(1)",
     "create trigger echo_all after insert on chaos_effect referencing new table added "
     "execute function chaos_echo_all()",
-    "create constraint trigger echo_late after update of n on chaos_counter initially deferred "
-    "for each row execute function chaos_echo_late()",
+    /* A row that moves fires the triggers of an insert. */
+    "create constraint trigger echo_late after insert or update of n on chaos_counter "
+    "initially deferred for each row execute function chaos_echo_late()",
     /* Step 0 is always taken back. No handler may see what makes the server run a transaction again. */
     "create or replace function chaos_apply(op int8, counter int8, low int, high int) returns void "
     "language plpgsql as $$ declare seen int8; begin "
@@ -51,9 +64,8 @@ static const char *const tables[] = {
     "select n into strict seen from chaos_counter where id = counter for update; "
     "insert into chaos_effect (id, step, version) "
     "select op, generate_series(low, high), chaos_version(); "
-    "update chaos_counter set n = seen + high - low + 1, last = op, first_step = low, last_step = "
-    "high "
-    "where id = counter; "
+    "update chaos_counter set n = seen + high - low + 1, last = op, first_step = low, "
+    "last_step = high, side = side # (op % 3 = 0)::int where id = counter; "
     "end $$",
     "create or replace procedure chaos_run(op int8, counter int8, steps int) language plpgsql as "
     "$$ "
@@ -78,7 +90,7 @@ static uint64_t new_number(struct client *c)
 }
 
 /* After a failure. An error that no fault explains goes into the history. */
-static void note_error(struct client *c, uint64_t number, uint64_t steps)
+static void note_error(struct client *c, uint64_t first, uint64_t second)
 {
     static const char *const classes[] = {"0A", "21", "22", "23", "27",   "2D",
                                           "2F", "42", "P0", "U0", "XX000"};
@@ -87,7 +99,7 @@ static void note_error(struct client *c, uint64_t number, uint64_t steps)
         if (strncmp(c->error, classes[i], strlen(classes[i])) != 0)
             continue;
         buf_reset(&c->value);
-        buf_printf(&c->value, "[%" PRIu64 ",%" PRIu64 ",\"%.5s\"]", number, steps, c->error);
+        buf_printf(&c->value, "[%" PRIu64 ",%" PRIu64 ",\"%.5s\"]", first, second, c->error);
     }
 }
 
@@ -161,6 +173,63 @@ static void replace(struct client *c)
         (void)client_commit(c);
 }
 
+/* The partition loses its copies of the triggers, and gets new ones. */
+static bool reattach(struct client *c)
+{
+    return client_run(c, "alter table chaos_effect detach partition chaos_effect_first") &&
+           client_run(c,
+                      "alter table chaos_effect attach partition chaos_effect_first " FIRST_STEPS);
+}
+
+static bool close_window(struct client *c)
+{
+    return client_run(c, "alter table chaos_echo detach partition chaos_window") &&
+           client_run(c, "with gone as (delete from chaos_window returning id, nonce, step, kind) "
+                         "insert into chaos_echo select * from gone");
+}
+
+/* The window gets the echoes of the calls that run, and of the next ones. */
+static bool open_window(struct client *c, uint64_t number)
+{
+    uint64_t first = number - MIN(number, (uint64_t)WINDOW), end = number + WINDOW;
+
+    return client_run(c,
+                      "with gone as (delete from chaos_echo where id >= %" PRIu64
+                      " and id < %" PRIu64 " returning kind, step, nonce, id) "
+                      "insert into chaos_window select * from gone",
+                      first, end) &&
+           client_run(c,
+                      "alter table chaos_echo attach partition chaos_window "
+                      "for values from (%" PRIu64 ") to (%" PRIu64 ")",
+                      first, end);
+}
+
+/* An echo that a node routes by old bounds ends in a detached table, or where pruning hides it. */
+static bool move_window(struct client *c, uint64_t number)
+{
+    if (!client_run(c, "lock table chaos_echo") ||
+        !client_run(c, "select from pg_inherits where inhrelid = 'chaos_window'::regclass"))
+        return false;
+    if (client_rows(c) == 0)
+        return open_window(c, number);
+    return close_window(c) && (client_below(c, 2) == 0 || open_window(c, number));
+}
+
+/* No read may notice it. */
+static void repartition(struct client *c)
+{
+    uint64_t number = new_number(c);
+
+    buf_printf(&c->value, "[%" PRIu64 ",0]", number);
+    client_invoke(c, "repartition");
+    if (!client_begin(c) || !(client_below(c, 3) == 0 ? reattach(c) : move_window(c, number)))
+        note_error(c, number, 0);
+    else if (client_below(c, 4) == 0)
+        client_give_up(c, "it changed its mind");
+    else if (!client_commit(c))
+        note_error(c, number, 0);
+}
+
 /* ---- reads ---- */
 
 /* Each step with its number of rows, that of each kind of echo, and its version. */
@@ -176,8 +245,10 @@ static void read_effects(struct client *c, uint64_t first, uint64_t last)
                     "select id, step, kind, null from chaos_echo) e "
                     "where id between %" PRIu64 " and %" PRIu64
                     " group by id, step order by id, step",
-                    first, last))
+                    first, last)) {
+        note_error(c, first, last);
         return;
+    }
     buf_printf(&c->answer, "[%" PRIu64 ",%" PRIu64 ",[", first, last);
     for (size_t i = 0; i < client_rows(c); i++)
         buf_printf(&c->answer, "%s[%s]", i > 0 ? "," : "", client_text(c, i, 0));
@@ -209,9 +280,11 @@ static void operate(struct client *c)
 
     if (lot < 4)
         replace(c);
-    else if (lot < 10)
+    else if (lot < 9)
+        repartition(c);
+    else if (lot < 15)
         read_recent(c);
-    else if (lot < 50)
+    else if (lot < 53)
         run(c);
     else
         apply(c);

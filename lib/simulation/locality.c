@@ -25,17 +25,25 @@ static size_t list_tables(const struct simulation *s, slice names[TABLES_MAX])
     return s->changes_schemas ? 0 : count;
 }
 
+/* A name of list_tables() lies in the statement that makes the table. */
+static bool is_partitioned(slice name)
+{
+    return strstr((const char *)name.data, " partition by ") != NULL;
+}
+
 static const char *any_region(struct simulation *s)
 {
     return s->o.topology->regions[sim_rand_below(s->sim, s->o.topology->region_count)].name;
 }
 
 /* PLACEMENT RESTRICTED keeps a table in its home, which may have too few nodes. */
-static enum kind any_kind(struct simulation *s)
+static enum kind any_kind(struct simulation *s, slice table)
 {
     static const enum kind kinds[] = {GLOBAL, GLOBAL, AT_PRIMARY, BY_TABLE, BY_ROW, BY_ROW};
     enum kind              kind = kinds[sim_rand_below(s->sim, ARRAY_LEN(kinds))];
 
+    if (kind == BY_ROW && is_partitioned(table))
+        kind = BY_TABLE;
     return kind > AT_PRIMARY && s->placement.may_restrict ? AT_PRIMARY : kind;
 }
 
@@ -57,7 +65,7 @@ void locality_put_all(struct simulation *s, struct buf *sql)
     slice names[TABLES_MAX];
 
     for (size_t i = 0, count = list_tables(s, names); i < count; i++)
-        put_locality(s, names[i], any_kind(s), sql);
+        put_locality(s, names[i], any_kind(s, names[i]), sql);
 }
 
 /* A table without the region column refuses the UPDATE. */
@@ -76,6 +84,6 @@ bool locality_put_change(struct simulation *s, struct buf *sql)
         buf_printf(sql, "UPDATE %.*s SET linera_region = '%s' WHERE id %% 2 = %d", (int)table.size,
                    table.data, any_region(s), (int)choice - 1);
     else
-        put_locality(s, table, any_kind(s), sql);
+        put_locality(s, table, any_kind(s, table), sql);
     return true;
 }

@@ -288,6 +288,8 @@ static void routines(void **state)
     planted(NULL, "aborted function", READ(SECOND ",[4,1,1,1,1,1,6]"));
     planted(NULL, "wrong total", READ(SECOND) "\n22-23 ok totals [3,2]");
     planted(NULL, "unexpected error", READ(SECOND) "\n22-23 fail apply [7,1,\"P0001\"]");
+    planted(NULL, "unexpected error", READ(SECOND) "\n22-23 fail repartition [7,0,\"23514\"]");
+    planted(NULL, "unexpected error", READ(SECOND) "\n22-23 fail effects [1,9,\"XX000\"]");
 #undef CALLED
 #undef READ
 #undef SECOND
