@@ -256,6 +256,11 @@ docs:           ## write the tables of docs/sql.md and docs/metrics.md, and the 
 	@scripts/dashboards
 .PHONY: docs
 
+manual:         ## the manual, the design and the slides as web pages and PDF, in build/manual (installs the tools for it)
+	@scripts/deps --build python3 cmark-gfm graphviz weasyprint poppler-utils fonts-open-sans fonts-dejavu-core
+	@scripts/manual/build build/manual
+.PHONY: manual
+
 # -fprofile-update=atomic: offload threads count as well, and lost updates make impossible numbers.
 coverage:       ## line coverage of lib/ by all tests; fails below 80 %
 	@command -v gcovr >/dev/null || { echo "coverage: no gcovr: apt-get install gcovr" >&2; exit 1; }

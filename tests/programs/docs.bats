@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What the documents promise: the statements of docs/sql.md are taken, README's tour works, links lead somewhere.
+# What the documents promise: the statements of docs/sql.md are taken, README's tour works, the files that they name exist.
 # (`make lint` holds the tables of docs/sql.md against the sources.)
 # bats file_tags=fast
 bats_require_minimum_version 1.5.0
@@ -19,9 +19,6 @@ load common
         for path in $(grep -oE '(^|[^/A-Za-z0-9_.-])(docs|lib|src|tests|scripts|man|examples|completions|bin)/[A-Za-z0-9_./-]+[A-Za-z0-9_]' "$document" |
             sed 's/^[^a-z]//' | grep -vE '^bin/|^docs/design/NN|[*<>]' | sort -u); do
             [ -e "$path" ] || { echo "$document names $path, which is not there"; failed=1; }
-        done
-        for link in $(grep -oE '\]\([^)#:]+' "$document" | cut -c3-); do
-            [ -e "$(dirname "$document")/$link" ] || { echo "$document links to $link, which is not there"; failed=1; }
         done
     done
     [ -z "${failed:-}" ]

@@ -1,0 +1,55 @@
+#!/usr/bin/env bats
+# The manual's quick tests: links, man pages that are made from it, and its pages for one node. tests/long/manual.bats runs the other blocks.
+bats_require_minimum_version 1.5.0
+load common
+load manual
+
+man_page() { "$ROOT/scripts/manual/man-page" "$1"; }
+
+@test "no link of any document is broken" {
+    "$ROOT/scripts/manual/links"
+}
+
+@test "a link to a missing file or heading is found, also over two lines, and none inside code" {
+    cd "$BATS_TEST_TMPDIR"
+    # shellcheck disable=SC2016 # Markdown
+    printf '%s\n' '# A `b`, c' '[good](#a-b-c) `[code](x)` [bad' 'one](#b) [worse](gone.md)' '' '    [code](y)' >page.md
+    run -1 "$ROOT/scripts/manual/links" page.md
+    [[ ${#lines[@]} == 2 && ${lines[0]} == *'page.md:2: #b: no such heading' && ${lines[1]} == *'page.md:3: gone.md: no such file' ]]
+}
+
+@test "a transcript fails with another answer than the page shows, or with a failed command that shows none" {
+    cd "$BATS_TEST_TMPDIR"
+    printf '%s\n' '' '    $ x=42' "    \$ echo a \$x b" '    a ... b' >good.md
+    "$ROOT/scripts/manual/play" good.md
+    sed 's/a \.\.\. b/a 43 b/' good.md >other.md
+    run -1 "$ROOT/scripts/manual/play" other.md
+    [[ $output == *'another answer'* ]]
+    printf '%s\n' '' '    $ false' >failed.md
+    run -1 "$ROOT/scripts/manual/play" failed.md
+}
+
+@test "the pages on keys and configuration give the answers that they show" {
+    local_cluster --nodes 1
+    play docs/keys.md
+    play docs/configuration.md
+}
+
+@test "the man pages of sections 5 and 7 have every option, alert and section, and no Markdown" {
+    cd "$BATS_TEST_TMPDIR"
+    local name
+    for name in $(man_page --list); do
+        man_page "$name" >page
+        mv page "$name"
+        refute grep -E '\]\(|^```|<!--|^\|' "$name"
+        ! command -v groff >/dev/null || [ -z "$(groff -k -man -Tutf8 -ww -z "$name" 2>&1)" ]
+    done
+    for name in $(linera-node --print-config | sed -n 's/^\(# \)\?\([a-z-]*\) = .*/\2/p'); do
+        tr -d '\134' <linera.conf.5 | grep -qE "^\.B[IR]? \"?$name\b" || { echo "linera.conf(5) lacks $name"; false; }
+    done
+    sed -n 's/.*- alert: \(.*\)/.SS "\1"/p' "$ROOT/examples/monitoring/alerts.yml" >alerts
+    [ -s alerts ]
+    refute grep -vxFf linera-runbook.7 alerts
+    [ "$(grep -c '^## ' "$ROOT/docs/runbook.md")" -eq "$(($(grep -c '^\.SH ' linera-runbook.7) - 3))" ]
+    grep -q LINERABK linera-backup-format.5
+}
