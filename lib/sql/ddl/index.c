@@ -95,21 +95,30 @@ static status choose_collation(const struct ddl *d, const struct table_desc *t,
     return STATUS_OK;
 }
 
-static status element_part(const struct ddl *d, const struct table_desc *t,
-                           const PgQuery__IndexElem *e, enum index_method method,
-                           struct index_part *part)
+PgQuery__CollateClause index_take_collation(PgQuery__Node **names, size_t count,
+                                            const PgQuery__Node **expression)
 {
     PgQuery__CollateClause clause = PG_QUERY__COLLATE_CLAUSE__INIT;
-    const PgQuery__Node   *node = e->expr;
+    const PgQuery__Node   *node = *expression;
 
-    clause.collname = e->collation;
-    clause.n_collname = e->n_collation;
+    clause.collname = names;
+    clause.n_collname = count;
     clause.location = -1;
-    /* (x COLLATE "C") is x COLLATE "C". */
     for (; node != NULL && node->node_case == PG_QUERY__NODE__NODE_COLLATE_CLAUSE;
          node = node->collate_clause->arg)
         if (clause.n_collname == 0)
             clause = *node->collate_clause;
+    *expression = node;
+    return clause;
+}
+
+static status element_part(const struct ddl *d, const struct table_desc *t,
+                           const PgQuery__IndexElem *e, enum index_method method,
+                           struct index_part *part)
+{
+    const PgQuery__Node   *node = e->expr;
+    PgQuery__CollateClause clause = index_take_collation(e->collation, e->n_collation, &node);
+
     if (given(e->name))
         TRY_RETURN(index_column_part(t, e->name, "does not exist", part));
     else

@@ -10,6 +10,11 @@
 status index_describe(const struct ddl *d, const struct table_desc *t, const PgQuery__IndexStmt *s,
                       struct index_desc *x) MUST_CHECK;
 
+/* The collation of an element of an index or of a partition key, whose names may be none. *expression,
+ * which may be NULL, loses its COLLATE clauses: (x COLLATE "C") is x COLLATE "C". */
+PgQuery__CollateClause index_take_collation(PgQuery__Node **names, size_t count,
+                                            const PgQuery__Node **expression);
+
 /* ---- index_method.c ---- */
 
 /* WRONG_STATE while a node of the cluster cannot keep such an index or constraint. */

@@ -103,18 +103,11 @@ static status define_part(const struct ddl *d, const struct table_desc *t,
                           enum partition_strategy strategy, const PgQuery__PartitionElem *e,
                           struct index_part *part)
 {
-    PgQuery__CollateClause clause = PG_QUERY__COLLATE_CLAUSE__INIT;
     PgQuery__IndexElem     with_class = PG_QUERY__INDEX_ELEM__INIT;
     const PgQuery__Node   *node = e->expr;
+    PgQuery__CollateClause clause = index_take_collation(e->collation, e->n_collation, &node);
     uint32_t               collation = 0, own;
 
-    clause.collname = e->collation;
-    clause.n_collname = e->n_collation;
-    clause.location = -1;
-    for (; node != NULL && node->node_case == PG_QUERY__NODE__NODE_COLLATE_CLAUSE;
-         node = node->collate_clause->arg)
-        if (clause.n_collname == 0)
-            clause = *node->collate_clause;
     TRY_RETURN(given(e->name) ? ddl_at(d, column_part(t, e->name, part), e->location)
                               : expression_part(d, t, node, part, &collation));
     own = part->column != 0 ? t->columns[part->column - 1].collation
