@@ -205,7 +205,9 @@ status cube_send(UNUSED struct sql_context *c, UNUSED const struct type *t, datu
 
 /* ---- order ---- */
 
-enum { ORDER_SIZE_MAX = CUBE_DIMENSIONS_MAX * 17 + 1 };
+enum { ORDER_SIZE_MAX = 2 * (CUBE_DIMENSIONS_MAX * 9 + 1) + 1 };
+/* How the ends from one dimension on compare with zeroes. */
+enum { REST_IS_LESS = 1, REST_IS_ZERO, REST_IS_MORE };
 
 #define SIGN (UINT64_C(1) << 63)
 
@@ -223,23 +225,52 @@ static double from_ordered(const char *bytes)
     return double_of((bits & SIGN) != 0 ? bits & ~SIGN : ~bits);
 }
 
-/* Bytes in the order of cubes: each lower end behind a byte 1, a byte 0, then the upper ends. */
+/* Each end up to the last that is not zero, behind a byte REST_...; then REST_IS_ZERO. */
+static char *put_ends(char *at, const uint64_t *ends, size_t count)
+{
+    for (size_t i = 0, next = 0; i < count; i++, at += 9) {
+        next = MAX(next, i);
+        while (next < count && ends[next] == ordered_bits(0))
+            next++;
+        if (next == count)
+            break;
+        at[0] = ends[next] < ordered_bits(0) ? REST_IS_LESS : REST_IS_MORE;
+        put_u64be(at + 1, ends[i]);
+    }
+    *at = REST_IS_ZERO;
+    return at + 1;
+}
+
+static bool take_ends(slice *order, double ends[CUBE_DIMENSIONS_MAX])
+{
+    for (size_t i = 0; order->size > 0 && order->data[0] != REST_IS_ZERO; i++) {
+        if (order->size < 9 || i == CUBE_DIMENSIONS_MAX)
+            return false;
+        ends[i] = from_ordered(order->data + 1);
+        *order = slice_from(*order, 9);
+    }
+    return read_char(order, REST_IS_ZERO);
+}
+
+/* Bytes in the order of cubes: the lower ends, the upper ends, and the number of dimensions. A missing
+ * dimension counts as zero. PostgreSQL looks at the upper ends of the common dimensions before the lower
+ * ends of the others. That is no order: (1),(5) < (1,1),(9,1) < (1,2),(2,2) < (1),(5). */
 static slice order_of(slice v, char room[ORDER_SIZE_MAX])
 {
+    uint64_t    lower[CUBE_DIMENSIONS_MAX] = {0}, upper[CUBE_DIMENSIONS_MAX] = {0};
     struct cube c;
 
     cube_unpack(v, &c);
-    char *upper = room + 9 * c.dimensions + 1;
-
-    upper[-1] = 0;
     for (size_t i = 0; i < c.dimensions; i++) {
         uint64_t x = ordered_bits(c.corners[0][i]), y = ordered_bits(c.corners[1][i]);
 
-        room[9 * i] = 1;
-        put_u64be(room + 9 * i + 1, MIN(x, y));
-        put_u64be(upper + 8 * i, MAX(x, y));
+        lower[i] = MIN(x, y);
+        upper[i] = MAX(x, y);
     }
-    return slice_make(room, 17 * c.dimensions + 1);
+    char *end = put_ends(put_ends(room, lower, c.dimensions), upper, c.dimensions);
+
+    *end = (char)c.dimensions;
+    return slice_make(room, (size_t)(end + 1 - room));
 }
 
 int cube_compare(datum a, datum b)
@@ -272,13 +303,10 @@ status cube_key_decode(struct arena *a, slice *key, datum *out)
     datum       order;
 
     TRY_RETURN(text_key_decode(a, key, &order));
-    if (order.s.size % 17 != 1 || order.s.size > ORDER_SIZE_MAX)
+    if (!take_ends(&order.s, c.corners[0]) || !take_ends(&order.s, c.corners[1]) ||
+        order.s.size != 1 || (uint8_t)order.s.data[0] > CUBE_DIMENSIONS_MAX)
         return key_corrupt("cube");
-    c.dimensions = order.s.size / 17;
-    for (size_t i = 0; i < c.dimensions; i++) {
-        c.corners[0][i] = from_ordered(order.s.data + 9 * i + 1);
-        c.corners[1][i] = from_ordered(order.s.data + 9 * c.dimensions + 1 + 8 * i);
-    }
+    c.dimensions = (uint8_t)order.s.data[0];
     out->s = cube_pack(a, &c);
     return STATUS_OK;
 }

@@ -19,6 +19,12 @@ SELECT c && '1', c @> '(1,1,0)', c <-> '(1,1,1)', cube_union(c, '7') FROM boxes;
 SELECT c -> 5 FROM boxes;
 SELECT cube_subset(c, '{3}') FROM boxes;
 SELECT n FROM boxes ORDER BY c;
+CREATE TABLE mixed (c cube PRIMARY KEY);
+INSERT INTO mixed VALUES ('()'), ('0'), ('0,0'), ('-1'), ('1'), ('1,0'), ('1,-2'), ('1,2'), ('1,0,-3'), ('1,0,3'), ('1,0,0'), ('0,0,-1'), ('0,-1,5'),
+    ('(2),(3)'), ('(2,0),(3,0)'), ('(2,0),(3,1)'), ('(2,-1),(3,0)'), ('(2,0),(4,0)');
+SELECT c FROM mixed ORDER BY c;
+SELECT c FROM mixed WHERE c > '1' AND c < '(2),(3)' ORDER BY c DESC;
+SELECT a.c, b.c, a.c < b.c, a.c = b.c FROM mixed a, mixed b;
 CREATE INDEX ON boxes USING gist (c);
 SET enable_seqscan = off;
 SELECT n FROM boxes WHERE c && '(2,2),(5,5)';
