@@ -583,6 +583,14 @@ static status row_to_part(struct agg_op *o, const struct batch *b, size_t row, u
     return hash_parts_put(o->parts, 0, hash, o->row_values, o->row_nulls);
 }
 
+/* Make the carried keys of the key at hand null, or give them the values of the row again. */
+static void carry(struct agg_op *o, size_t row, bool hides)
+{
+    for (size_t i = 0; i < o->group_count; i++)
+        if (o->op.node->aggregate.carried[i])
+            o->key_nulls[i] = hides || o->group_columns[i]->nulls[row];
+}
+
 /* The row's group; NULL: it is not in the table, which is full, and the row went to its part. */
 static status hashed_group(struct agg_op *o, const struct batch *b, size_t row, size_t set,
                            struct group **out)
@@ -594,6 +602,8 @@ static status hashed_group(struct agg_op *o, const struct batch *b, size_t row, 
     if (o->set_count > 0)
         narrow_key(o, b == &o->part_batch ? (size_t)b->columns[b->column_count - 1].values[row].i
                                           : set);
+    if (UNLIKELY(o->op.node->aggregate.carried != NULL))
+        carry(o, row, true);
     hash = row_table_hash(o->table, o->key_values, o->key_nulls);
     e = row_table_find(o->table, hash, o->key_values, o->key_nulls);
     *out = e != NULL ? e->extra : NULL;
@@ -601,6 +611,10 @@ static status hashed_group(struct agg_op *o, const struct batch *b, size_t row, 
         return row_to_part(o, b, row, hash);
     if (e == NULL)
         *out = add_group(o, hash);
+    if (e == NULL && o->op.node->aggregate.carried != NULL) {
+        carry(o, row, false);
+        (*out)->key = keep_key(o, o->op.arena);
+    }
     return STATUS_OK;
 }
 

@@ -240,6 +240,8 @@ struct plan_node {
             bool                    may_spill; /* no volatile expression: rows may be read twice */
             size_t                  set_count; /* grouping sets; 0: none */
             const bool             *sets;      /* set_count x group_count: the set has the key */
+            const bool
+                *carried; /* HASHED, by key: it is not compared, the first row gives it; or NULL */
         } aggregate;
         struct {
             size_t        count;

@@ -173,3 +173,47 @@ SELECT satisfies_hash_partition('tree'::regclass, 2, 0, 1, 2);
 SELECT satisfies_hash_partition('tree'::regclass, 2, 0, 'a'::text);
 SELECT satisfies_hash_partition('t'::regclass, 2, 0, 1);
 SELECT satisfies_hash_partition('tree'::regclass, 2, 0, VARIADIC ARRAY[1]), satisfies_hash_partition('tree'::regclass, NULL, 0, 1);
+
+-- Children may repeat the key of their parent. Nothing may take it for unique.
+CREATE TABLE elder (id int PRIMARY KEY, name text, n int UNIQUE NOT NULL);
+CREATE TABLE heir () INHERITS (elder);
+CREATE TABLE keyed (id int PRIMARY KEY, label text);
+INSERT INTO elder VALUES (1, 'a', 1), (2, NULL, 2), (3, 'c', 3);
+INSERT INTO heir VALUES (1, 'x', 1), (2, 'y', 2), (1, NULL, 0), (4, 'd', 4);
+INSERT INTO keyed VALUES (1, 'one'), (2, 'two'), (5, 'five');
+SELECT id, name, count(*) FROM elder GROUP BY id;
+SELECT id, (SELECT e.name), sum(n) FROM elder e GROUP BY id HAVING count(*) > 1 ORDER BY id;
+SELECT id, n, name, count(*) FROM elder GROUP BY id, ROLLUP (n);
+SELECT e::text, count(*) FROM elder e GROUP BY id;
+SELECT k.label, e.name IS NULL OR true, count(*) FROM keyed k LEFT JOIN elder e USING (id) GROUP BY k.id, e.id;
+SELECT id, name, count(*) FROM ONLY elder GROUP BY id;
+SELECT DISTINCT id FROM elder;
+SELECT DISTINCT ON (id) id, n FROM elder ORDER BY id, n;
+SELECT count(DISTINCT id), count(DISTINCT n) FROM elder;
+SELECT k.id FROM keyed k LEFT JOIN elder e USING (id);
+SELECT k.id, e.name FROM keyed k JOIN elder e USING (id);
+SELECT k.id FROM keyed k WHERE id IN (SELECT id FROM elder);
+SELECT id, name FROM elder ORDER BY id, name DESC;
+SELECT name FROM elder WHERE id = 1 ORDER BY name LIMIT 2;
+SELECT (SELECT name FROM elder WHERE id = 1);
+UPDATE elder SET name = 'all' WHERE id = 1;
+DELETE FROM elder WHERE id = 2;
+
+-- The searches of many parents for their children share the scan of a partition without an index.
+CREATE TABLE head (id int PRIMARY KEY);
+CREATE TABLE tail (k int, id int REFERENCES head ON DELETE CASCADE ON UPDATE CASCADE, kept int REFERENCES head) PARTITION BY LIST (k);
+CREATE TABLE tail_0 PARTITION OF tail FOR VALUES IN (0);
+CREATE TABLE tail_1 (kept int, id int, k int);
+ALTER TABLE tail ATTACH PARTITION tail_1 FOR VALUES IN (1);
+CREATE TABLE tail_rest PARTITION OF tail DEFAULT PARTITION BY RANGE (id);
+CREATE TABLE tail_low PARTITION OF tail_rest FOR VALUES FROM (0) TO (20);
+CREATE TABLE tail_high PARTITION OF tail_rest DEFAULT;
+CREATE INDEX ON tail_0 (id);
+INSERT INTO head SELECT generate_series(1, 30);
+INSERT INTO tail SELECT i % 4, 1 + i % 25, CASE i WHEN 77 THEN 30 END FROM generate_series(1, 120) i;
+DELETE FROM head WHERE id > 20;
+UPDATE head SET id = id + 100 WHERE id BETWEEN 10 AND 22;
+DELETE FROM head WHERE id % 3 = 1;
+SELECT tableoid::regclass::text, count(*), sum(id) FROM tail GROUP BY 1;
+DELETE FROM head;
+SELECT count(*) FROM tail;
