@@ -19,6 +19,9 @@ status cursor_rows_add(struct cursor_rows *r, const struct batch *b) MUST_CHECK;
 status cursor_rows_get(struct cursor_rows *r, uint64_t position, bool backward, uint64_t max,
                        const struct batch **out) MUST_CHECK;
 
+/* Before the first row of a query that outlives its statement: hold the partitions and children that it
+ * may read. A rollback to a later savepoint would end a hold that the query takes only when it reads. */
+status MAY_YIELD execution_hold_members(struct execution *x) MUST_CHECK;
 /* The next rows of a SELECT are its first again, as execution_keep_view() has seen them. */
 status MAY_YIELD execution_rewind(struct execution *x) MUST_CHECK;
 

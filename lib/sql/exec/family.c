@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "sql/exec/ahead.h"
+#include "sql/exec/cursor_rows.h"
 #include "txn/batch.h"
 
 enum { KEPT_MAX = 16 };
@@ -191,6 +192,30 @@ const struct members *family_members(const struct op_stats *stats)
     const void *op = (const char *)stats - offsetof(struct op, stats);
 
     return ((const struct family_op *)op)->members;
+}
+
+/* ---- cursors ---- */
+
+static status hold_members_below(struct execution *x, const struct plan_node *n)
+{
+    for (; n != NULL; n = n->left) {
+        if (n->kind == PLAN_FAMILY_SCAN &&
+            execution_context_for(x, n->query->tables[n->family.table]->table) == x->c)
+            TRY_RETURN(members_hold_possible(&x->eval, x->plan, n));
+        TRY_RETURN(hold_members_below(x, n->right));
+        for (size_t i = 0; i < n->child_count; i++)
+            TRY_RETURN(hold_members_below(x, n->children[i]));
+    }
+    return STATUS_OK;
+}
+
+status execution_hold_members(struct execution *x)
+{
+    if (x->plan->root->kind == PLAN_MODIFY) /* it runs to its end at once */
+        return STATUS_OK;
+    for (size_t i = 0; i < x->plan->subplan_count; i++)
+        TRY_RETURN(hold_members_below(x, x->plan->subplans[i]->node));
+    return hold_members_below(x, x->plan->root);
 }
 
 /* ---- reading ahead ---- */

@@ -363,6 +363,30 @@ status members_hold(struct members *m)
                                                    : STATUS_OK;
 }
 
+status members_hold_possible(struct eval_context *ec, const struct plan *plan,
+                             const struct plan_node *n)
+{
+    struct plan_node ahead = *n;
+    struct exprs     known = {0};
+    struct members  *m;
+    size_t           node_count = plan->node_count;
+    status           st;
+
+    for (size_t i = 0; i < n->family.condition_count; i++)
+        if (!expr_has_kind(n->family.conditions[i], EXPR_OUTER) &&
+            !expr_has_kind(n->family.conditions[i], EXPR_SUBQUERY))
+            exprs_add(ec->arena, &known, n->family.conditions[i]);
+    ahead.family.conditions = known.items;
+    ahead.family.condition_count = known.count;
+    st = members_open(ec, plan, &ahead, &node_count, &m);
+    if (st_ok(st))
+        st = members_choose(m, ec->arena);
+    if (st_ok(st))
+        st = hold_chosen(m, m->chosen, m->chosen_count);
+    members_close(m);
+    return st;
+}
+
 bool members_have(const struct members *m, uint32_t oid)
 {
     return m != NULL && known_relative(m, oid) != NULL;

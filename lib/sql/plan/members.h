@@ -32,6 +32,9 @@ status MAY_YIELD members_choose(struct members *m, struct arena *a) MUST_CHECK;
 /* Before the first members_next(): hold all the chosen at once. A wait for one of them then comes before
  * the first read, while the statement can still take a newer snapshot. */
 status MAY_YIELD members_hold(struct members *m) MUST_CHECK;
+/* Hold all members that any run of the node may choose. Memory is in ec->arena. */
+status MAY_YIELD members_hold_possible(struct eval_context *ec, const struct plan *plan,
+                                       const struct plan_node *n) MUST_CHECK;
 /* Whether it has held the table for reading. Accepts NULL. */
 bool             members_have(const struct members *m, uint32_t oid);
 /* The next of the chosen members, at least one. Under an order their rows must be merged, and come

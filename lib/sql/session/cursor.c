@@ -157,6 +157,7 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     session_inherit_params(s, &x->run);
     x->run.is_lasting = true;
     TRY_RETURN(runner_open_planned(&x->run));
+    TRY_RETURN(execution_hold_members(x->run.execution));
     TRY_RETURN(execution_keep_view(x->run.execution));
     TRY_RETURN(current_row_begin(x));
     describe_columns(x);

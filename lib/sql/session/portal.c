@@ -11,6 +11,7 @@
 #include "sql/exec/running.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/plan/node.h"
+#include "sql/exec/cursor_rows.h"
 #include "sql/session/held_rows.h"
 #include "sql/session/routines.h"
 #include "sql/session/session_internal.h"
@@ -60,7 +61,10 @@ status portal_open(struct portal *x)
     bool was_open = x->run.execution != NULL;
 
     TRY_RETURN(runner_open(&x->run));
-    return x->run.is_lasting && !was_open ? current_row_begin(x) : STATUS_OK;
+    if (!x->run.is_lasting || was_open)
+        return STATUS_OK;
+    TRY_RETURN(execution_hold_members(x->run.execution));
+    return current_row_begin(x);
 }
 
 void portal_stop(struct portal *x)
