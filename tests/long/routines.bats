@@ -23,7 +23,10 @@ setup() { export LINERA_CLUSTER; }
     on 1 "create table c (k int primary key, v int); insert into c select generate_series(1, 90), 0; create table p (k int); create table log (n int);
           create function look() returns trigger language plpgsql as
               'begin insert into log values (1); perform sum(v) from c; return null; end';
-          create constraint trigger look after insert on p initially deferred for each row execute function look()"
+          create constraint trigger look after insert on p initially deferred for each row execute function look();
+          create function add() returns void language plpgsql as
+              'declare c refcursor; begin open c for select; insert into p values (3); set constraints all immediate; end';
+          create procedure add_twice() language plpgsql as 'begin insert into p values (4); commit; insert into p values (5); commit; end'"
     local node range http
     http=http://$(field_of 1 http)
     for node in 2 3; do
@@ -34,6 +37,8 @@ setup() { export LINERA_CLUSTER; }
     echo 'update c set v = v + 1 where k % 30 = 1;' >write.sql
     echo 'begin; insert into p values (1); commit; begin; insert into p values (2); set constraints all immediate; commit;' |
         sed 's/; */;\n/g' >check.sql
+    # Neither can run again as a whole: the function has opened a cursor, and the procedure has committed.
+    printf '%s;\n' begin 'select add()' commit 'call add_twice()' >>check.sql
     PGOPTIONS='-c default_transaction_isolation=read\ committed' client_of 2 run -0 pgbench -n --random-seed 1 -c 4 -t 50 -f write.sql -f check.sql
     [[ $output == *'processed: 200/200'* ]]
     [ "$(on 3 'select count(*) = (select count(*) from p) from log')" = t ]

@@ -63,14 +63,15 @@ static status parameter_status(struct result_sink *k, const char *name, const ch
 
 static size_t mark(struct result_sink *k)
 {
-    (void)k;
-    return 0;
+    return capture_of(k)->client->mark(capture_of(k)->client);
 }
 
+/* Notices may still be taken back, rows never. */
 static bool rewind_to(struct result_sink *k, size_t to)
 {
-    (void)k, (void)to;
-    return false;
+    const struct capture *x = capture_of(k);
+
+    return !x->run->has_rows && x->client->rewind(x->client, to);
 }
 
 static bool is_gone(struct result_sink *k)

@@ -48,7 +48,8 @@ static status MAY_YIELD run_from_mark(struct sql_session *s, repeat_work_fn *wor
         if (!st_ok(st = go_back(s, &at, &retry)))
             break;
     }
-    txn_set_certainty(s->txn, TXN_UNCERTAIN);
+    if (s->context.frame == NULL) /* the statement around a routine may be running again itself */
+        txn_set_certainty(s->txn, TXN_UNCERTAIN);
     return st_ok(st) ? undo_release(&s->context, &at.mark) : st;
 }
 
@@ -76,10 +77,18 @@ status repeat_run(struct sql_session *s, struct portal *x, portal_attempt_fn *at
                          &x->run);
 }
 
+/* What a routine has done before the mark does not run again, so it is no obstacle. */
 status repeat_deferred(struct sql_session *s, repeat_work_fn *work, void *arg)
 {
+    bool   was_final = s->is_final, had_touched = s->context.touched_outside;
+    status st;
+
     if (s->txn == NULL || s->held != NULL || !txn_may_miss_commits(s->txn) ||
         !deferred_has_trigger_since(s->context.deferred, 0))
         return work(s, arg);
-    return run_from_mark(s, work, arg, NULL);
+    s->is_final = s->context.touched_outside = false;
+    st = run_from_mark(s, work, arg, NULL);
+    s->is_final |= was_final;
+    s->context.touched_outside |= had_touched;
+    return st;
 }
