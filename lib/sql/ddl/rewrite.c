@@ -696,7 +696,7 @@ status rewrite_table(const struct ddl *d, const struct table_desc *before,
     TRY_RETURN(writer_open(d, before, after, computed, &w));
     st = read_piece(d, before, &w.piece, true, write_row, &w);
     if (d->c->sequences != NULL)
-        sequence_drop_unused(d->c->sequences);
+        sequence_drop_unused(d->c->sequences, d->c->executions);
     table_close(w.table);
     TRY_RETURN(st);
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));

@@ -303,6 +303,6 @@ void execution_close(struct execution *x)
     if (UNLIKELY(x->present != NULL))
         txn_free(x->present->txn);
     if (x->has_expected_values)
-        sequence_drop_unused(x->c->sequences);
+        sequence_drop_unused(x->c->sequences, x->c->executions != NULL ? x : NULL);
     arena_free(x->arena);
 }

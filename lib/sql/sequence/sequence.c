@@ -37,6 +37,7 @@ struct taken {
     int64_t              last;             /* cached up to here */
     struct sequence_desc definition;       /* of the cached values; ALTER SEQUENCE discards them */
     bool                 is_for_statement; /* they are cached by sequence_expect() alone */
+    const void          *taker;            /* the execution that was running; only compared */
 };
 
 /* Values that the store has given since sequence_remember(). */
@@ -200,7 +201,7 @@ bool sequence_expect_no_more(struct sequence_session *s)
     return s->took_ahead;
 }
 
-void sequence_drop_unused(struct sequence_session *s)
+void sequence_drop_unused(struct sequence_session *s, const void *taker)
 {
     uint64_t oid;
     void    *value;
@@ -208,7 +209,7 @@ void sequence_drop_unused(struct sequence_session *s)
     for (size_t at = 0; umap_next(&s->taken, &at, &oid, &value);) {
         struct taken *t = value;
 
-        if (t->is_for_statement)
+        if (t->is_for_statement && (taker == NULL || t->taker == taker))
             t->last = t->current;
     }
 }
@@ -308,7 +309,8 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
                                                   .current = run.first,
                                                   .last = run.last,
                                                   .definition = d->sequence,
-                                                  .is_for_statement = d->sequence.cache == 1};
+                                                  .is_for_statement = d->sequence.cache == 1,
+                                                  .taker = c->executions};
     c->sequences->last_oid = oid;
     *out = run.first;
     return STATUS_OK;

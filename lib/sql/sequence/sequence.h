@@ -28,8 +28,9 @@ enum { SEQUENCE_MANY = 64 }; /* values: one by one they would need several synce
  * and says whether it has done so. */
 void sequence_expect(struct sequence_session *s, size_t count);
 bool sequence_expect_no_more(struct sequence_session *s);
-/* At the end of that statement: values that it has not used are skipped. */
-void sequence_drop_unused(struct sequence_session *s);
+/* At the end of that statement: values that it has not used are skipped. `taker` was c->executions when
+ * it took them, so the statements around it keep theirs. NULL: those of all. */
+void sequence_drop_unused(struct sequence_session *s, const void *taker);
 
 /* For work that may be undone and done again, and must then get the same values. Remember those that
  * are taken from now on; give them out once more; skip those that are left. */
