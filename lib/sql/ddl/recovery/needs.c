@@ -250,18 +250,8 @@ static status check_reads(const struct recovery *r, const struct ddl *d,
     return STATUS_OK;
 }
 
-status needs_check_fit(const struct recovery *r, const struct ddl *d)
+static status check_table(const struct recovery *r, const struct ddl *d, const struct table_desc *t)
 {
-    const struct table_desc *t = r->table->new.table;
-
-    for (const struct item *it = r->items; it < r->items + r->item_count; it++) {
-        const char *misfit = it->use == ITEM_EXISTING
-                                 ? misfit_of(it, catalog_peek(d->v, it->old.kind, it->match))
-                                 : NULL;
-
-        if (misfit != NULL)
-            return refuse(r, d, it, misfit);
-    }
     for (size_t i = 0; i < t->policy_count; i++)
         for (const struct stored_query *q = t->policies[i].clauses;
              q < t->policies[i].clauses + POLICY_CLAUSES; q++)
@@ -270,4 +260,19 @@ status needs_check_fit(const struct recovery *r, const struct ddl *d)
         TRY_RETURN(check_reads(r, d, t->rules[i].definition.depends,
                                t->rules[i].definition.depends_count));
     return check_reads(r, d, t->depends, t->depends_count);
+}
+
+status needs_check_fit(const struct recovery *r, const struct ddl *d)
+{
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++) {
+        const char *misfit = it->use == ITEM_EXISTING
+                                 ? misfit_of(it, catalog_peek(d->v, it->old.kind, it->match))
+                                 : NULL;
+
+        if (misfit != NULL)
+            return refuse(r, d, it, misfit);
+    }
+    for (size_t i = 0; i < r->table_count; i++)
+        TRY_RETURN(check_table(r, d, r->tables[i]->new.table));
+    return STATUS_OK;
 }

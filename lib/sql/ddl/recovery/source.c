@@ -2,6 +2,7 @@
 #include "base/sort.h"
 #include "env/env.h"
 #include "range/keys.h"
+#include "sql/catalog/partition.h"
 #include "sql/catalog/regtypes.h"
 #include "sql/ddl/recovery/internal.h"
 #include "sql/types/string.h"
@@ -394,6 +395,8 @@ static status choose_scope(struct recovery *r, const struct recovery_request *q)
     TRY_RETURN(choose_database(r, n.count == 3 ? n.parts[0] : q->database, q->only_database_oid));
     if (q->table != NULL || q->only_table_oid != 0) {
         TRY_RETURN(choose_table(r, q, &n));
+        if (q->only_table_oid != 0 && table_is_partitioned(r->table->old.table))
+            return backup_damaged(r->table->old, "lacks the rows of its partitions");
         table_oid = r->table->old.oid;
         r->database = item_by_old(r, REFERENCE_DATABASE, r->table->old.table->database_oid);
         if (r->database == NULL)
@@ -448,14 +451,28 @@ static const char *describe(const struct recovery *r, const char *into)
 
 /* ---- what the chosen objects define ---- */
 
-static bool is_part_of(struct descriptor x, uint32_t table)
+/* The chosen table, or a partition of it. The links have not been checked yet. */
+static bool is_own_table(const struct recovery *r, uint32_t oid)
+{
+    for (int depth = 0; oid != r->table->old.oid; depth++) {
+        struct descriptor x = source_find(r, oid);
+
+        if (depth == HIERARCHY_DEPTH_MAX || x.any == NULL || !has_rows(x) ||
+            !x.table->hierarchy.is_partition || x.table->hierarchy.parent_count == 0)
+            return false;
+        oid = x.table->hierarchy.parents[0];
+    }
+    return true;
+}
+
+static bool is_own(const struct recovery *r, struct descriptor x)
 {
     for (size_t i = 0; x.kind == OBJECT_EXTENDED_STATISTICS && i < x.named->need_count; i++)
-        if (x.named->needs[i].oid == table)
+        if (is_own_table(r, x.named->needs[i].oid))
             return true;
     return x.kind == OBJECT_TABLE &&
-           (x.oid == table ||
-            (x.table->kind == RELATION_SEQUENCE && x.table->sequence.owner_table_oid == table));
+           is_own_table(r, x.table->kind == RELATION_SEQUENCE ? x.table->sequence.owner_table_oid
+                                                              : x.oid);
 }
 
 struct defining {
@@ -489,8 +506,8 @@ static status survey(struct recovery *r)
     for (struct item *it = r->items; it < r->items + r->item_count; it++) {
         if (it->old.kind == OBJECT_TABLE)
             finish_table(r, it);
-        it->is_own = r->table != NULL && is_part_of(it->old, r->table->old.oid);
-        if (has_rows(it->old) && (r->table == NULL || it == r->table))
+        it->is_own = r->table != NULL && is_own(r, it->old);
+        if (has_rows(it->old) && (r->table == NULL || it->is_own))
             r->tables[r->table_count++] = it;
         if (reference_to(it->old.kind) != REFERENCE_OBJECT)
             define(&x, reference_to(it->old.kind), it->old.oid);

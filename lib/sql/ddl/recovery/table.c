@@ -1,4 +1,5 @@
-/* A single table finds its place in an existing database: names, sequences and foreign keys. */
+/* A single table finds its place in an existing database: names, sequences and foreign keys. Its
+ * partitions come with it. */
 #include "sql/ddl/recovery/internal.h"
 #include "sql/ddl/hierarchy.h"
 
@@ -17,31 +18,83 @@ static const char *part_name(const struct recovery *r, const struct ddl *d, cons
                                          : part_name_for_copy(d->a, old, table_name(r), name);
 }
 
-static status place_table(const struct recovery *r, const struct ddl *d, struct table_desc *t)
+/* The new descriptor of the table or of one of its partitions; NULL: the OID is another's. */
+static const struct table_desc *own_table(const void *recovery, uint32_t oid)
 {
-    size_t kept = 0;
-    bool   is_taken;
+    const struct recovery *r = recovery;
+    const struct item     *it = umap_get(&r->by_new, reference_key(REFERENCE_OBJECT, oid));
 
-    if (table_is_partitioned(t))
-        return status_hint(
-            ddl_unsupported("cannot restore partitioned table \"%s\" alone", t->name),
-            "Restore its database under another name, or each partition as a table.");
-    TRY_RETURN(hierarchy_keep(d, t, NULL, NULL));
-    t->name = table_name(r);
-    TRY_RETURN(ddl_claim_relation(d, catalog_peek_schema(d->v, t->schema_oid), t->name, &is_taken));
-    if (is_taken)
-        return status_hint(
-            status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", t->name),
-            "Drop it, or restore the table under another name.");
-    TRY_RETURN(type_claim_name(d, t->schema_oid, t->name));
+    return it != NULL && it->is_own && has_rows(it->new) ? it->new.table : NULL;
+}
+
+/* The parent of `t`, if it comes too. */
+static const struct table_desc *own_parent(const struct recovery *r, const struct table_desc *t)
+{
+    return t->hierarchy.is_partition ? own_table(r, t->hierarchy.parents[0]) : NULL;
+}
+
+/* Whether the trigger is the copy of one whose table stays behind. */
+static bool is_orphan(const struct recovery *r, const struct table_desc *t,
+                      const struct trigger_desc *g)
+{
+    while (g != NULL && g->parent_oid != 0) {
+        t = own_parent(r, t);
+        g = t != NULL ? trigger_by_oid(t, g->parent_oid) : NULL;
+    }
+    return g == NULL;
+}
+
+/* Whether the foreign key, with all that it is a copy of, lies within the tables that come. */
+static bool is_inner_key(const struct recovery *r, const struct table_desc *t,
+                         const struct constraint_desc *k)
+{
+    while (k != NULL && k->parent_oid != 0) {
+        t = own_parent(r, t);
+        k = t != NULL ? table_constraint_by_oid(t, k->parent_oid) : NULL;
+    }
+    return k != NULL && own_table(r, k->ref_table_oid) != NULL;
+}
+
+static status cut_links(const struct recovery *r, const struct ddl *d, struct table_desc *t)
+{
+    struct trigger_desc *triggers = ARENA_ARRAY(d->a, struct trigger_desc, t->trigger_count + 1);
+    size_t               kept = 0;
+
     for (size_t i = t->constraint_count; i-- > 0;) /* table_settle() adds them again */
-        if (t->constraints[i].kind == CONSTRAINT_FOREIGN &&
-            t->constraints[i].ref_table_oid != t->oid)
+        if (t->constraints[i].kind == CONSTRAINT_FOREIGN && !is_inner_key(r, t, &t->constraints[i]))
             draft_remove_constraint(t, i);
     for (size_t i = 0; i < t->inbound_count; i++)
-        if (t->inbound[i].table_oid == t->oid)
+        if (own_table(r, t->inbound[i].table_oid) != NULL)
             t->inbound[kept++] = t->inbound[i];
     t->inbound_count = kept;
+    kept = 0;
+    for (size_t i = 0; i < t->trigger_count; i++)
+        if (!is_orphan(r, t, &t->triggers[i]))
+            triggers[kept++] = t->triggers[i];
+    t->triggers = triggers;
+    t->trigger_count = kept;
+    return hierarchy_keep(d, t, own_table, r);
+}
+
+static status name_table(const struct recovery *r, const struct ddl *d, struct table_desc *t)
+{
+    bool is_taken;
+
+    t->name = table_name(r);
+    TRY_RETURN(ddl_claim_relation(d, catalog_peek_schema(d->v, t->schema_oid), t->name, &is_taken));
+    return is_taken ? status_hint(
+                          status_new(ST_DUPLICATE_TABLE, "relation \"%s\" already exists", t->name),
+                          "Drop it, or restore the table under another name.")
+                    : STATUS_OK;
+}
+
+static status place_table(const struct recovery *r, const struct ddl *d, struct table_desc *t)
+{
+    TRY_RETURN(cut_links(r, d, t));
+    TRY_RETURN(t->oid == r->table->new.oid ? name_table(r, d, t)
+                                           : claim_free_name(d, OBJECT_TABLE, t->schema_oid,
+                                                             part_name(r, d, t->name), &t->name));
+    TRY_RETURN(type_claim_name(d, t->schema_oid, t->name));
     for (size_t i = 0; i < t->index_count; i++)
         if (t->indexes[i].oid != 0)
             t->indexes[i].name = part_name(r, d, t->indexes[i].name);
@@ -58,9 +111,9 @@ static status publish_own(struct recovery *r, const struct ddl *d, const struct 
 
         x.table = t;
         t->schema_oid = schema != 0 ? schema : t->schema_oid;
-        TRY_RETURN(it == r->table ? place_table(r, d, t)
-                                  : claim_free_name(d, x.kind, t->schema_oid,
-                                                    part_name(r, d, t->name), &t->name));
+        TRY_RETURN(has_rows(x) ? place_table(r, d, t)
+                               : claim_free_name(d, x.kind, t->schema_oid, part_name(r, d, t->name),
+                                                 &t->name));
     } else {
         struct named_desc *n = ARENA_NEW(d->a, struct named_desc);
 
@@ -172,15 +225,15 @@ static status find_columns(const struct ddl *d, const struct item *parent,
     return STATUS_OK;
 }
 
-static status link_and_prove(const struct recovery *r, const struct ddl *d,
-                             struct constraint_desc key, status *misfit)
+static status link_and_prove(const struct ddl *d, uint32_t oid, struct constraint_desc key,
+                             status *misfit)
 {
     txn_savepoint_id start;
     status           st;
 
     TRY_RETURN(txn_savepoint(d->c->txn, &start));
-    TRY_RETURN(foreign_key_put_back(d, r->table->new.oid, key, false, misfit));
-    st = st_ok(*misfit) ? foreign_key_prove(d, r->table->new.oid, key.oid) : STATUS_OK;
+    TRY_RETURN(foreign_key_put_back(d, oid, key, false, misfit));
+    st = st_ok(*misfit) ? foreign_key_prove(d, oid, key.oid) : STATUS_OK;
     if (status_code(st) == ST_FOREIGN_KEY_VIOLATION) {
         *misfit = st;
         st = txn_rollback_to(d->c->txn, start);
@@ -199,14 +252,15 @@ static bool is_copy(const struct recovery *r)
             (schema == NULL || !ddl_equal(r->into_schema, schema->old.schema->name)));
 }
 
-static status link_parent(const struct recovery *r, const struct ddl *d, size_t position)
+static status link_parent(const struct recovery *r, const struct ddl *d, const struct item *it,
+                          size_t position)
 {
-    struct constraint_desc key = r->table->new.table->constraints[position];
-    uint32_t               old_parent = r->table->old.table->constraints[position].ref_table_oid;
+    struct constraint_desc key = it->new.table->constraints[position];
+    uint32_t               old_parent = it->old.table->constraints[position].ref_table_oid;
     status                 misfit = is_copy(r)
                                         ? status_new(ST_WRONG_STATE, "the table has another name now")
                                         : find_columns(d, item_by_old(r, REFERENCE_OBJECT, old_parent), &key);
-    status                 st = st_ok(misfit) ? link_and_prove(r, d, key, &misfit) : STATUS_OK;
+    status st = st_ok(misfit) ? link_and_prove(d, it->new.oid, key, &misfit) : STATUS_OK;
 
     if (st_ok(st) && !st_ok(misfit))
         ddl_warning(d, status_new(ST_SUCCESS, "foreign key \"%s\" is left out: %s", key.name,
@@ -217,32 +271,42 @@ static status link_parent(const struct recovery *r, const struct ddl *d, size_t 
     return st;
 }
 
-static void tell_children(const struct recovery *r, const struct ddl *d)
+static void tell_children(const struct recovery *r, const struct ddl *d, const struct table_desc *t)
 {
-    const struct table_desc *t = r->table->old.table;
-
     for (const struct inbound_fk *x = t->inbound; x < t->inbound + t->inbound_count; x++) {
         const struct table_desc *child = source_find(r, x->table_oid).table;
 
-        if (x->table_oid != t->oid && r->into_table == NULL)
+        if (!item_by_old(r, REFERENCE_OBJECT, x->table_oid)->is_own && r->into_table == NULL)
             ddl_warning(d, status_new(ST_SUCCESS, "foreign key \"%s\" of table \"%s\" is left out",
                                       table_constraint_by_oid(child, x->constraint_oid)->name,
                                       child->name));
     }
 }
 
-status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
+/* A key that the topmost table gets again reaches its partitions. */
+static status link_parents(const struct recovery *r, const struct ddl *d, const struct item *it)
 {
-    const struct table_desc *t = r->table->new.table;
+    const struct table_desc *t = it->new.table;
 
-    TRY_RETURN(table_follow_name(d, t->oid, t->name));
-    if (is_rehearsal)
-        return STATUS_OK;
     for (size_t i = 0; i < t->constraint_count; i++)
         if (t->constraints[i].kind == CONSTRAINT_FOREIGN &&
-            t->constraints[i].ref_table_oid != t->oid)
-            TRY_RETURN(link_parent(r, d, i));
-    tell_children(r, d);
+            (it == r->table || t->constraints[i].parent_oid == 0) &&
+            own_table(r, t->constraints[i].ref_table_oid) == NULL)
+            TRY_RETURN(link_parent(r, d, it, i));
+    tell_children(r, d, it->old.table);
+    return STATUS_OK;
+}
+
+status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
+{
+    for (size_t i = 0; i < r->table_count; i++)
+        TRY_RETURN(table_follow_name(d, r->tables[i]->new.oid, r->tables[i]->new.table->name));
+    if (is_rehearsal)
+        return STATUS_OK;
+    TRY_RETURN(link_parents(r, d, r->table));
+    for (size_t i = 0; i < r->table_count; i++)
+        if (r->tables[i] != r->table)
+            TRY_RETURN(link_parents(r, d, r->tables[i]));
     for (const struct item *it = r->items; it < r->items + r->item_count; it++)
         if (it->use == ITEM_EXISTING && it->old.kind == OBJECT_TABLE &&
             it->old.table->kind == RELATION_SEQUENCE)
