@@ -299,15 +299,19 @@ SELECT sql FROM (
         FROM columns WHERE gets_default AND expression IS NULL AND attidentity = '') s
 ORDER BY sql
 
---@ before placed: where tables are, before they get their rows
+--@ before placed: where tables are, before they get their rows. Partitions follow their parents, so these come first.
 , placed AS (SELECT oid, name, kind FROM relations UNION ALL SELECT indexrelid, name, 'INDEX' FROM indexes WHERE indisprimary)
+, own AS (SELECT oid, locality, zone FROM linera_catalog.placement WHERE kind <> 'database')
+, places AS (TABLE own UNION ALL SELECT inhrelid, 'REGIONAL BY TABLE IN PRIMARY REGION', NULL
+    FROM pg_inherits JOIN children c ON c.oid = inhrelid JOIN own ON own.oid = inhparent
+    WHERE is_partition AND locality IS NOT NULL AND inhrelid NOT IN (SELECT oid FROM own WHERE locality IS NOT NULL))
 SELECT concat(what, ' of ', r.name) AS name, true AS own, format('ALTER %s %s %s', r.kind, r.name, clause) AS sql
-FROM linera_catalog.placement p JOIN placed r USING (oid), LATERAL (
+FROM places p JOIN placed r USING (oid), LATERAL (
     SELECT 'the locality' AS what, 'SET LOCALITY ' || locality AS clause
         WHERE locality IS NOT NULL
             AND EXISTS (SELECT FROM linera_catalog.placement WHERE database_name = current_database() AND primary_region IS NOT NULL)
     UNION ALL SELECT 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
-WHERE p.kind <> 'database' ORDER BY r.name, what
+ORDER BY (SELECT greatest(count(*), 1) FROM pg_partition_ancestors(r.oid)), r.name, what
 
 --@ tables: with the columns that COPY takes
 SELECT oid AS id, name, coalesce(sql, '') AS sql FROM relations
@@ -332,7 +336,8 @@ FROM pg_inherits JOIN indexes p ON p.indexrelid = inhparent JOIN indexes c ON c.
 
 --@ after placed: the zone rules of the other indexes
 SELECT 'the zone rule of ' || i.name AS name, true AS own, format('ALTER INDEX %s CONFIGURE ZONE USING %L', i.name, zone) AS sql
-FROM linera_catalog.placement p JOIN indexes i ON indexrelid = p.oid WHERE p.kind = 'index' AND NOT indisprimary ORDER BY 1
+FROM linera_catalog.placement p JOIN indexes i ON indexrelid = p.oid WHERE p.kind = 'index' AND NOT indisprimary
+ORDER BY (SELECT greatest(count(*), 1) FROM pg_partition_ancestors(p.oid)), 1
 
 --@ views: those that have only a stub so far
 

@@ -60,6 +60,25 @@ works() { # DATABASE
     works family
 }
 
+@test "a partitioned table comes back alone from the backup of its database" {
+    load_hierarchies
+    restore() { linera-admin --http "127.0.0.1:$HTTP_PORT" restore "$PWD/backups/one" --table "$@"; }
+    run -1 linera-admin --http "127.0.0.1:$HTTP_PORT" backup create "$PWD/backups/none" --database family --table sale
+    [[ $output == *'cannot back up partitioned table "sale" alone'* ]]
+    dump family >before
+    linera-admin --http "127.0.0.1:$HTTP_PORT" backup create "$PWD/backups/one" --database family
+    in_db family 'drop table sale'
+    restore public.sale
+    dump family | sed '/setval/d' | diff <(sed '/setval/d' before) -
+    works family
+    restore public.sale --into copy
+    [ "$(in_db family 'select string_agg(tableoid::regclass::text, $$ $$ order by day) from copy')" = 'old.copy_past copy_good copy_other copy_later' ]
+    # A table in the middle leaves the triggers of its parent behind.
+    restore public.sale_now --into year
+    in_db family "update year set amount = 9; insert into year values ('2040-01-01', 'sad', 7, 99)"
+    [ "$(in_db family "select count(*), (select count(*) from pg_trigger where tgrelid::regclass::text like 'year%') from year")" = '3|0' ]
+}
+
 @test "UNDROP brings a parent back with its children, and a child alone" {
     load_hierarchies
     dump family >before
@@ -114,20 +133,48 @@ works() { # DATABASE
     start_node
     q "create table p (k int) partition by list (k); alter table p configure zone using 'replicas=1'; create table a partition of p for values in (1);
         create table b partition of p default; alter table b configure zone discard; create table i (); create table j () inherits (i)"
-    [ "$(q "select string_agg(oid::regclass::text, ' ' order by oid) from linera_catalog.placement where zone is not null")" = 'p a' ]
+    [ "$(q "select string_agg(oid::regclass::text, ' ' order by oid) from linera_catalog.placement where zone is not null")" = 'p a b' ]
     for table in p a i j; do
         diff <(psql -X -c "\\d $table" | grep -E '^(Part|Number|Inherits)') <(linera-sql -c "\\d $table" | grep -E '^(Part|Number|Inherits)')
     done
     [[ $(linera-sql -c '\d+ p') == *$'Partitions: a FOR VALUES IN (1),\n            b DEFAULT'* ]]
 }
 
-@test "a zone rule that does not reach a partition gives a warning" {
+placed() { in_db "$1" "select string_agg(concat_ws(' ', name, locality, zone), ', ' order by name) from linera_catalog.placement
+    where database_name = '$1' and kind <> 'database'"; }
+
+@test "the zone rule of a parent reaches existing and attached partitions, which keep their own fields" {
     start_node
-    q 'create table p (k int) partition by list (k); create table a partition of p for values in (1); create table b (k int)'
-    run -0 q "alter table p configure zone using 'replicas=1'"
-    [[ $output == *'partitions of "p" keep their placement'* ]]
-    run -0 q 'alter table p attach partition b default'
-    [[ $output == *'"b" does not get the placement of "p"'* ]]
+    q 'create table p (k int, v int) partition by list (k); create table a partition of p for values in (1) partition by list (v);
+        create table a1 partition of a default; create table b partition of p for values in (2); create table c (k int, v int); create index i on p (v)'
+    q "alter table b configure zone using 'replicas=3'; alter table p configure zone using 'replicas=1 forbid=region=mars'"
+    [ "$(placed postgres)" = "$(printf '%s forbid=region=mars, ' 'a replicas=1' 'a1 replicas=1' 'b replicas=3' 'p replicas=1' | sed 's/, $//')" ]
+    q "alter table p configure zone discard; alter index i configure zone using 'replicas=5'"
+    [ "$(q "select string_agg(zone, ' ' order by kind) from linera_catalog.placement")" = 'replicas=5 replicas=5 replicas=5 replicas=5 replicas=3' ]
+    q "alter index i configure zone discard; alter table p configure zone using 'forbid=region=mars'; alter table c configure zone using 'replicas=5';
+        alter table p attach partition c default; alter table b configure zone discard; alter table p detach partition a"
+    [ "$(placed postgres)" = "$(printf '%s forbid=region=mars, ' a a1 b 'c replicas=5' p | sed 's/, $//')" ]
+}
+
+@test "partitions follow the locality of their parent, and PLACEMENT RESTRICTED keeps each in its region" {
+    three_regions
+    q 'create database d primary region eu regions us, ap placement restricted'
+    in_db d 'create table p (k int) partition by list (k); create table a partition of p for values in (1); create table c (k int);
+        create table b partition of p for values in (2) locality regional by table in ap; insert into p values (1), (2)'
+    homes() { in_db d "select string_agg(name || substring(rule from 'require=region(=\w+)'), ' ' order by name) from linera_catalog.placement
+        where database_name = 'd' and kind = 'table'"; }
+    in_db d "alter table p set locality regional by table in us; alter table p configure zone using 'require=region=us'"
+    [ "$(homes)" = 'a=us b=ap p=us' ]
+    run -1 in_db d "alter table p configure zone using 'forbid=region=ap'"
+    [[ $output == *'no node is allowed'*'partition "b"'* ]]
+    run -1 in_db d 'alter table p attach partition c default'
+    [[ $output == *'PLACEMENT RESTRICTED keeps it in region "eu"'* ]]
+    in_db d 'alter table c set locality regional by table in eu; alter table p attach partition c default'
+    [ "$(homes)" = 'a=us b=ap c=eu p=us' ]
+    in_db d 'alter table c set locality regional by table in primary region'
+    q 'create database e'
+    linera-dump sql d | linera-dump restore --database e
+    [ "$(placed d)" = "$(placed e)" ]
 }
 
 @test "what is not built is refused by name" {

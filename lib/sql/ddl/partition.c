@@ -3,6 +3,7 @@
 #include "sql/ddl/hierarchy.h"
 
 #include "sql/bind/partition_bound.h"
+#include "sql/ddl/regions.h"
 
 static status violated(const char *before, const struct table_desc *t, const char *after)
 {
@@ -104,17 +105,6 @@ static status give_parts(const struct ddl *d, const struct table_desc *parent, u
     return STATUS_OK;
 }
 
-static void warn_of_placement(const struct ddl *d, const struct table_desc *parent,
-                              const struct table_desc *t)
-{
-    if ((parent->zone != NULL && t->zone == NULL) ||
-        (parent->home_region != NULL && t->home_region == NULL))
-        ddl_warning(d, status_hint(status_new(ST_SUCCESS,
-                                              "table \"%s\" does not get the placement of \"%s\"",
-                                              t->name, parent->name),
-                                   "Use CONFIGURE ZONE or SET LOCALITY on the partition."));
-}
-
 status alter_attach(const struct ddl *d, const struct table_desc *parent,
                     const PgQuery__PartitionCmd *cmd)
 {
@@ -133,8 +123,8 @@ status alter_attach(const struct ddl *d, const struct table_desc *parent,
     TRY_RETURN(inherit_adopt(d, t, parent));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(check_rows(d, parent, t));
-    warn_of_placement(d, parent, t);
-    return give_parts(d, parent, t->oid);
+    TRY_RETURN(give_parts(d, parent, t->oid));
+    return partition_place_attached(d, parent, t->oid);
 }
 
 /* ---- DETACH ---- */

@@ -3,6 +3,7 @@
 
 #include "sql/bind/trigger.h"
 #include "sql/ddl/index.h"
+#include "sql/ddl/regions.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/view.h"
 
@@ -252,6 +253,7 @@ status partition_attach_index(const struct ddl *d, const struct table_desc *pare
         TRY_RETURN(check_attachable(d, parent, x, t, &t->indexes[at]));
         link_index(parent, x, copy, t->indexes[at].oid);
         TRY_RETURN(catalog_put_table(d->v, copy));
+        TRY_RETURN(partition_place_index(d, parent, position, copy->oid));
     }
     return complete_index(d, parent->oid, x->oid);
 }

@@ -14,8 +14,7 @@ static status require_gate(const struct ddl *d)
     return gate_require(catalog_view_txns(d->v), GATE_ZONES);
 }
 
-/* The session waits for these storages after the commit. */
-static void note_moved(const struct ddl *d, const struct table_desc *t)
+void regions_note_moved(const struct ddl *d, const struct table_desc *t)
 {
     struct ddl_result *r = d->result;
 
@@ -274,7 +273,7 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
     warn_of_fields(d, &p, placement_pins(&database, NULL));
     for (size_t i = 0; i < count; i++)
         if (tables[i]->database_oid == database.oid)
-            note_moved(d, tables[i]);
+            regions_note_moved(d, tables[i]);
     TRY_RETURN(catalog_put_database(d->v, &database));
     for (size_t i = 0; i < count && database.regions != regions; i++)
         if (tables[i]->database_oid == database.oid && tables[i]->region_column != 0)
@@ -338,6 +337,18 @@ static status find_index(const struct ddl *d, const PgQuery__AlterTableStmt *s,
                                       s->relation->relname);
 }
 
+/* `x` is an index of the draft, or NULL. DISCARD gives a partition the rule of its parent. */
+static status configure_relation(const struct ddl *d, const struct own_placement *p,
+                                 struct table_desc *t, struct index_desc *x)
+{
+    const char **zone = x != NULL ? &x->zone : &t->zone;
+
+    TRY_RETURN(configure_zone(d, p, zone));
+    if (p->zone == NULL)
+        *zone = partition_rule_above(d, t, x);
+    return STATUS_OK;
+}
+
 status ddl_place_relation(const struct ddl *d, const PgQuery__Node *n)
 {
     const PgQuery__AlterTableStmt *s = n->alter_table_stmt;
@@ -361,18 +372,12 @@ status ddl_place_relation(const struct ddl *d, const PgQuery__Node *n)
     }
     t = table_desc_copy(d->a, before, 0);
     TRY_RETURN(p->configures_zone
-                   ? configure_zone(d, p, is_index ? &t->indexes[position].zone : &t->zone)
+                   ? configure_relation(d, p, t, is_index ? &t->indexes[position] : NULL)
                    : set_locality(d, p, t));
-    if (!p->configures_zone || p->zone != NULL)
+    if (!p->configures_zone || p->zone != NULL || t->hierarchy.is_partition)
         TRY_RETURN(placement_check(d->v, catalog_peek_database(d->v, t->database_oid), t));
     warn_of_fields(d, p, placement_pins(catalog_peek_database(d->v, t->database_oid), t));
-    if (table_is_partitioned(t) && t->hierarchy.child_count > 0)
-        ddl_warning(d,
-                    status_hint(status_new(ST_SUCCESS,
-                                           "the existing partitions of \"%s\" keep their placement",
-                                           t->name),
-                                "Run the same statement for each partition."));
     TRY_RETURN(by_row_alter(d, before, t));
-    note_moved(d, t);
-    return STATUS_OK;
+    regions_note_moved(d, t);
+    return partitions_place(d, before, t);
 }
