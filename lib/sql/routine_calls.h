@@ -6,6 +6,7 @@
 
 struct cursor_rows;
 struct fn_call;
+struct trigger_batch;  /* write/trigger_batch.h */
 struct trigger_series; /* catalog/trigger.h */
 struct language;       /* routine/language.h */
 
@@ -18,6 +19,7 @@ struct routine_state {
     struct routine_cache *cache;
     uint64_t              generations; /* of settings, that SET clauses have made */
     uint64_t              unnamed_cursors;
+    struct trigger_batch *batch; /* must run before any other routine is called; NULL: none */
 };
 
 /* All but the first two and spool_new() MAY_YIELD. */
@@ -35,10 +37,14 @@ struct routine_calls {
     status (*call_trigger)(struct sql_context *c, uint32_t function_oid, uint32_t table_oid,
                            const struct trigger_call *trigger, struct arena *a, datum *out,
                            bool *null);
-    /* Fire an AFTER trigger for as many rows as its function only inserts rows by one statement. These
-     * become one INSERT. */
+    /* Fire a row trigger for as many rows as its function only computes and inserts rows. These wait in
+     * the batch. For a single row, *out is the packed result in `a`, or empty for null. */
     status (*call_series)(struct sql_context *c, const struct trigger_call *trigger,
-                          struct trigger_series *series);
+                          struct trigger_series *series, struct trigger_batch *batch,
+                          struct arena *a, slice *out);
+    /* Run the inserts that wait. Takes over `later`, the result of the work since, and returns the error
+     * that would have come first. */
+    status (*run_batch)(struct sql_context *c, struct trigger_batch *batch, status later);
 
     /* A spool keeps what triggers will read: byte strings by their position, beyond work_mem in a
      * temporary file. It ends with `owner`. *out is borrowed until the next call. */

@@ -103,6 +103,55 @@ AUDITED='create table item (k int primary key, v int check (v < 100)); create ta
     [ "$(on 3 'select count(*) from audit')" = 2001 ]
 }
 
+@test "several triggers, BEFORE triggers, partitions and their foreign keys need no round trip for each row" {
+    three_nodes
+    lead_from 1
+    local sql messages
+    # shellcheck disable=SC2016
+    on 1 'create table p (k int primary key, t int references t, v int) partition by hash (k);
+        create table indexed (k int references p on delete cascade, at int) partition by list (at); create index on indexed (k);
+        create table scanned (k int references p on delete cascade, at int) partition by list (at);
+        create table early (n serial, line jsonb); create table late (n serial, k int) partition by hash (k); create table last (n serial, k int);
+        do $$ begin for i in 0..1 loop execute format($f$
+            create table p%1$s partition of p for values with (modulus 2, remainder %1$s);
+            create table late%1$s partition of late for values with (modulus 2, remainder %1$s);
+            create table indexed%1$s partition of indexed for values in (%1$s);
+            create table scanned%1$s partition of scanned for values in (%1$s) $f$, i); end loop; end $$;
+        create function early() returns trigger language plpgsql as $$ begin insert into early (line) values (to_jsonb(new)); return coalesce(new, old); end $$;
+        create function late() returns trigger language plpgsql as $$ begin insert into late (k) values (new.k); return null; end $$;
+        create function last() returns trigger language plpgsql as $$ begin insert into last (k) values (old.k); return null; end $$;
+        create trigger early before insert or update or delete on p for each row execute function early();
+        create trigger late after insert or update or delete on p for each row execute function late();
+        create trigger last after insert or update or delete on p for each row execute function last()' 60s
+    for sql in 'insert into p select g, 1 + g % 100 from generate_series(1, 400) g' 'update p set v = 1, t = 101 - t' \
+        'insert into indexed select k, k % 2 from p' 'insert into scanned select k, k % 2 from p' 'delete from p'; do
+        messages=$(on 2 "set linera.shipping = off; explain analyze $sql" 60s | sed -n 's/^Messages: //p')
+        echo "$sql: $messages"
+        ((messages < 100))
+    done
+    [ "$(on 3 'select count(*), (select count(*) from late), (select count(*) from last), (select count(*) from indexed, scanned) from early')" = '1200|1200|1200|0' ]
+}
+
+@test "COPY names the line for which the insert of a BEFORE trigger fails" {
+    start_node
+    q "create table item (k int); create table seen (k int primary key check (k <> 7));
+        create function see() returns trigger language plpgsql as 'begin insert into seen values (new.k); return new; end';
+        create trigger see before insert on item for each row execute function see()"
+    run -1 q 'copy item from stdin' < <(seq 20)
+    [[ $output == *'"seen_k_check"'*'COPY item, line 7'* && $output != *'"20"'* ]]
+}
+
+@test "too many rows for a deferred trigger give an error that says so" {
+    start_node "$BATS_TEST_TMPDIR/store" --sql-memory 16MiB
+    q "create table wide (t text); create function pass() returns trigger language plpgsql as 'begin return null; end';
+       create constraint trigger pass after insert on wide initially deferred for each row execute function pass()"
+    local insert="insert into wide select repeat('x', 10000) from generate_series"
+    for sql in "$insert(1, 2000)" "do \$\$ begin for i in 1..200 loop $insert(1, 10); end loop; end \$\$"; do
+        run -1 q "$sql"
+        [[ $output == *'too many rows wait for deferrable triggers'* ]]
+    done
+}
+
 @test "the rows that wait for AFTER triggers need not fit into memory" {
     start_node "$BATS_TEST_TMPDIR/store" --sql-memory 16MiB
     q "create table wide (k int primary key, t text); create sequence turn; create table seen (rows int, size bigint);

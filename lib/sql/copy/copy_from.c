@@ -365,8 +365,9 @@ static status insert_all(struct source *f, uint64_t *rows)
     runner_deinit(&r);
     if (st_ok(st) || (!f->given && f->feed.failed_line == 0))
         return st;
-    /* PostgreSQL enters rows into indexes in bulk, when it has forgotten their text. */
-    if (!c->options.binary && status_code(st) != ST_UNIQUE_VIOLATION)
+    /* PostgreSQL enters rows into indexes in bulk, when it has forgotten their text. The text of an
+     * earlier line is gone here too. */
+    if (!c->options.binary && status_code(st) != ST_UNIQUE_VIOLATION && f->feed.failed_line == 0)
         st = with_text(st, "", f->line);
     return in_line(f, st);
 }

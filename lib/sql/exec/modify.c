@@ -1128,6 +1128,8 @@ static status modify_batch(struct modify_op *o, const struct batch *b)
         TRY_RETURN(table_lock_seen_batch(table, b, &b->columns[o->plan->key_position]));
     if (x->feed != NULL && !o->is_view)
         table_set_tag(table, x->feed->line);
+    if (x->feed != NULL)
+        triggers_set_tag(o->named.target, x->feed->line);
     for (size_t i = 0; counts && i < batch_live_count(b); i++)
         assigned += is_assigned(o, b, batch_live_row(b, i));
     for (size_t i = 0; i < batch_live_count(b); i++) {
@@ -1172,7 +1174,7 @@ static status adapt_to_size(struct modify_op *o)
     return o->is_large ? txn_expect_bulk(o->op.x->c->txn, &bypasses_log) : STATUS_OK;
 }
 
-static status modify_rows(struct modify_op *o)
+static status modify_input(struct modify_op *o)
 {
     const struct batch *b;
     status              rest = STATUS_OK;
@@ -1189,8 +1191,21 @@ static status modify_rows(struct modify_op *o)
             return st;
         }
     }
-    if (rest != STATUS_NO_DATA)
-        return rest;
+    return rest == STATUS_NO_DATA ? STATUS_OK : rest;
+}
+
+/* The inserts of BEFORE triggers may wait, if no other part of the statement can notice. */
+static status modify_rows(struct modify_op *o)
+{
+    const struct execution *x = o->op.x;
+
+    if (o->events != 0 && o->op.node == x->plan->root && !o->has_rivals &&
+        !x->eval.needs_own_turn) {
+        triggers_begin_batch(o->named.target, x->plan->query);
+        TRY_RETURN(triggers_end_batch(o->named.target, modify_input(o)));
+    } else {
+        TRY_RETURN(modify_input(o));
+    }
     if (!o->is_view)
         TRY_RETURN(table_finish_removals(write_target_table(o->named.target)));
     return finish(o);
@@ -1218,6 +1233,8 @@ static status modify_all(struct modify_op *o)
     for (const struct write_member *m = write_members(o->named.target);
          x->feed != NULL && x->feed->failed_line == 0 && m != NULL; m = m->next)
         x->feed->failed_line = table_objected_tag(write_target_table(m->target));
+    if (x->feed != NULL && x->feed->failed_line == 0)
+        x->feed->failed_line = triggers_failed_tag(o->named.target);
     return st;
 }
 

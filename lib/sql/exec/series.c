@@ -38,20 +38,20 @@ static bool is_one_row(const struct plan_node *n)
     return n->kind == PLAN_RESULT && n->left == NULL && n->filter == NULL && n->result.gate == NULL;
 }
 
-bool plan_is_plain_insert(const struct plan *p)
+bool plan_inserts_one_row(const struct plan *p)
 {
-    const struct plan_node  *root = p->root;
-    const struct table_desc *d;
+    const struct plan_node *root = p->root;
 
-    if (root->kind != PLAN_MODIFY || root->modify->kind != QUERY_INSERT ||
-        root->modify->on_conflict != NULL || !is_one_row(root->left) || p->subplan_count > 0 ||
-        p->query->companion_count > 0)
-        return false;
-    d = root->modify->layout->desc;
-    if (table_is_partitioned(d) || d->hierarchy.is_partition) /* relatives have triggers and keys */
-        return false;
-    return d->trigger_count == 0 && !references_itself(d) &&
-           !has_changing_check(root->modify->write);
+    return root->kind == PLAN_MODIFY && root->modify->kind == QUERY_INSERT &&
+           root->modify->on_conflict == NULL && is_one_row(root->left) && p->subplan_count == 0 &&
+           p->query->companion_count == 0 && !has_changing_check(root->modify->write);
+}
+
+/* Relatives have triggers and keys too. */
+static bool stands_alone(const struct table_desc *d)
+{
+    return !table_is_partitioned(d) && !d->hierarchy.is_partition && d->trigger_count == 0 &&
+           !references_itself(d);
 }
 
 bool execution_joins_rows(struct execution *x)
@@ -65,5 +65,6 @@ bool execution_joins_rows(struct execution *x)
 
 bool execution_suits_series(struct execution *x)
 {
-    return plan_is_plain_insert(x->plan) && modify_is_far(x->root) && execution_joins_rows(x);
+    return plan_inserts_one_row(x->plan) && stands_alone(x->plan->root->modify->layout->desc) &&
+           modify_is_far(x->root) && execution_joins_rows(x);
 }

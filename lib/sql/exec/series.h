@@ -4,8 +4,8 @@
 
 #include "sql/exec/exec.h"
 
-/* It inserts one row, and nothing that it sets off looks at the rows of earlier runs. */
-bool plan_is_plain_insert(const struct plan *p);
+/* It inserts one row, and no check looks at the rows of earlier runs. Triggers and foreign keys may. */
+bool plan_inserts_one_row(const struct plan *p);
 /* For an execution of such a plan: none of its calls tells the runs apart. */
 bool execution_joins_rows(struct execution *x);
 

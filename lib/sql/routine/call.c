@@ -161,20 +161,6 @@ status routine_call_trigger(struct sql_context *c, uint32_t function_oid, uint32
     return STATUS_OK;
 }
 
-status routine_call_series(struct sql_context *c, const struct trigger_call *trigger,
-                           struct trigger_series *series)
-{
-    struct invocation  call = {.trigger = trigger, .series = series};
-    struct routine_use use = {.oid = trigger->trigger->function_oid,
-                              .table_oid = trigger->trigger->oid};
-
-    series->done = 0;
-    TRY_RETURN(cache_routine(c, &use, &call.routine));
-    if (call.routine->desc->returns_set || txn_is_read_only(c->txn))
-        return STATUS_OK;
-    return frame_run(c, &call, &(struct frame_result){0});
-}
-
 /* ---- CALL ---- */
 
 struct call_result procedure_columns(struct arena *a, const struct expr *call)

@@ -9,6 +9,7 @@
 #include "sql/types/keywords.h"
 #include "sql/types/user.h"
 #include "sql/write/trigger.h"
+#include "sql/write/trigger_batch.h"
 
 enum { PATH_MAX_NAMES = 64, CONTEXT_LINES_MAX = 200 };
 
@@ -353,30 +354,40 @@ static void clean_up(struct frame *f)
 }
 
 /* A deferred trigger would fire with the rights of the role that has started the work on the table. */
-static status call_body(struct frame *f, struct trigger_series *series)
+static status call_body(struct frame *f, const struct invocation *call)
 {
     const struct deferred_checks *deferred = f->private->is_restricted ? f->c->deferred : NULL;
     size_t                        count = deferred != NULL ? deferred_checks_count(deferred) : 0;
 
-    TRY_RETURN(series != NULL ? recording_run(f, series) : f->routine->private->language->call(f));
+    TRY_RETURN(call->body != NULL ? call->body(f, call->body_arg)
+                                  : f->routine->private->language->call(f));
     if (deferred != NULL && deferred_has_trigger_since(deferred, count))
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "cannot fire deferred trigger within security-restricted operation");
     return STATUS_OK;
 }
 
-static status run_body(struct frame *f, struct trigger_series *series, struct outside *outside)
+static status run_body(struct frame *f, const struct invocation *call, struct outside *outside)
 {
     status st;
 
     TRY_RETURN(take_role(f, outside));
     TRY_RETURN(take_settings(f, outside));
-    st = call_body(f, series);
+    st = call_body(f, call);
     ASSERT(f->private->mark_count == 0 || !st_ok(st));
     clean_up(f);
     if (outside->has_settings)
         restore_settings(f, outside, st_ok(st));
     return st;
+}
+
+/* The call must see what triggers have inserted before it. A function that is no trigger may be called
+ * again where nothing can be written, as for the error of an index. */
+static status run_batch(struct sql_context *c, struct trigger_batch *b,
+                        const struct invocation *call)
+{
+    b->is_off |= call->trigger == NULL;
+    return b->inserts != NULL ? routine_run_batch(c, b, STATUS_OK) : STATUS_OK;
 }
 
 status frame_run(struct sql_context *c, const struct invocation *call, struct frame_result *result)
@@ -392,13 +403,19 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     struct frame               f = {
                       .c = c, .outer = c->frame, .routine = r, .trigger = call->trigger, .private = &p};
     struct outside outside = {c->user_oid, c->user, c->upkeep, c->variables, .trigger = c->trigger};
-    status         st = sql_check_stack(c);
+    struct trigger_batch *batch = c->routine_state->batch;
+    status                st = sql_check_stack(c);
 
     if (!st_ok(st))
         return status_hint(st, "A function or a trigger may be calling itself without end.");
     if (f.outer != NULL && UNLIKELY(f.outer->private->recording != NULL))
         return recording_give_up(f.outer->private->recording);
     r->private->references++;
+    if (UNLIKELY(batch != NULL) && call->body == NULL && !st_ok(st = run_batch(c, batch, call))) {
+        routine_unref(r);
+        return st;
+    }
+    c->routine_state->batch = NULL;
     if (f.outer != NULL) {
         p.is_restricted = f.outer->private->is_restricted;
         p.kept_table = f.outer->private->kept_table;
@@ -415,8 +432,9 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     c->trigger = call->trigger != NULL ? call->trigger : c->trigger;
     st = sql_turn(c);
     if (st_ok(st))
-        st = run_body(&f, call->series, &outside);
+        st = run_body(&f, call, &outside);
     c->frame = f.outer;
+    c->routine_state->batch = batch;
     c->upkeep = outside.upkeep;
     c->variables = outside.variables;
     c->trigger = outside.trigger;

@@ -38,16 +38,19 @@ struct routine_host {
 };
 
 /* The members of struct routine_calls, but for `language`. */
-void                routines_forget(struct sql_context *c);
-status MAY_YIELD    routine_call(struct fn_call *call, const datum *args, const bool *nulls,
-                                 datum *out, bool *null) MUST_CHECK;
-status MAY_YIELD    routine_call_set(struct fn_call *call, void **cursor, const datum *args,
-                                     const bool *nulls, datum *out, bool *out_nulls) MUST_CHECK;
-status MAY_YIELD    routine_call_trigger(struct sql_context *c, uint32_t function_oid,
-                                         uint32_t table_oid, const struct trigger_call *trigger,
-                                         struct arena *a, datum *out, bool *null) MUST_CHECK;
-status MAY_YIELD    routine_call_series(struct sql_context *c, const struct trigger_call *trigger,
-                                        struct trigger_series *series) MUST_CHECK;
+void             routines_forget(struct sql_context *c);
+status MAY_YIELD routine_call(struct fn_call *call, const datum *args, const bool *nulls,
+                              datum *out, bool *null) MUST_CHECK;
+status MAY_YIELD routine_call_set(struct fn_call *call, void **cursor, const datum *args,
+                                  const bool *nulls, datum *out, bool *out_nulls) MUST_CHECK;
+status MAY_YIELD routine_call_trigger(struct sql_context *c, uint32_t function_oid,
+                                      uint32_t table_oid, const struct trigger_call *trigger,
+                                      struct arena *a, datum *out, bool *null) MUST_CHECK;
+status MAY_YIELD routine_call_series(struct sql_context *c, const struct trigger_call *trigger,
+                                     struct trigger_series *series, struct trigger_batch *batch,
+                                     struct arena *a, slice *out) MUST_CHECK;
+status MAY_YIELD routine_run_batch(struct sql_context *c, struct trigger_batch *b, status later)
+    MUST_CHECK;
 struct cursor_rows *spool_new(struct sql_context *c, struct arena *owner);
 status MAY_YIELD    spool_add(struct cursor_rows *spool, slice bytes) MUST_CHECK;
 status MAY_YIELD    spool_get(struct cursor_rows *spool, uint64_t position, slice *out) MUST_CHECK;

@@ -140,7 +140,9 @@ struct invocation {
     const struct trigger_call *trigger;
     const struct record_shape *query_shape; /* the column list of the query; NULL: none */
     bool                       is_statement, may_commit; /* CALL or DO */
-    struct trigger_series     *series;
+    /* Runs in place of the routine's body; may be NULL. */
+    status (*body)(struct frame *f, void *arg);
+    void *body_arg;
 };
 
 /* Switch role and settings, run the body, and clean up behind it. */
@@ -153,10 +155,8 @@ status MAY_YIELD frame_step(struct frame *f) MUST_CHECK;
 /* Before anything is bound. */
 void             frame_follow_settings(struct frame *f);
 
-/* ---- series.c: the firings of a trigger whose inserts become one ---- */
+/* ---- series.c: the firings of triggers whose inserts run together ---- */
 
-/* In place of the call of the body. */
-status MAY_YIELD recording_run(struct frame *f, struct trigger_series *firings) MUST_CHECK;
 /* In place of running a statement. */
 status MAY_YIELD recording_add(struct frame *f, struct nested *n, struct nested_run *run)
     MUST_CHECK;

@@ -1,28 +1,56 @@
-/* The firings of an AFTER trigger whose function only computes values and inserts them.
+/* The firings of row triggers whose functions only compute values and insert them.
  *
- * One frame calls the body for row after row. Its INSERT does not run: the values are recorded, and in the
- * end they are the rows of one insert, as in COPY. So nothing else may happen meanwhile. A call that
- * tries anything else has had no effect yet. It is given up, and the trigger fires for its row alone. */
+ * Such an INSERT does not run at once. Its values are recorded, and later they are the rows of one insert,
+ * as in COPY. So nothing else may happen meanwhile. A call that tries anything else has had no effect yet.
+ * It is given up, and the trigger fires for its row alone. */
 #include "sql/exec/series.h"
+#include "base/hmap.h"
+#include "env/env.h"
+#include "sql/bind/walk.h"
 #include "sql/catalog/trigger.h"
+#include "sql/plan/node.h"
 #include "sql/routine/internal.h"
+#include "sql/write/trigger_batch.h"
 
-enum { RECORDED_SIZE_MAX = 1 << 20 };
+enum { RECORDED_SIZE_MAX = 1 << 20, INSERTS_MAX = 16 };
 
 struct recorded {
-    datum *values;
-    bool  *nulls;
+    datum   *values;
+    bool    *nulls;
+    uint64_t tag;
 };
 
+/* One INSERT of a compiled function. Each trigger, and so each partition, has a function of its own. */
+struct insert {
+    struct insert      *next;
+    struct routine     *routine; /* it has a reference */
+    struct nested      *statement;
+    const char         *place;  /* of the statement in the body, for CONTEXT */
+    struct runner       runner; /* keeps the plan */
+    struct insert      *keeper; /* of its rows: itself, or an equal one. NULL: it does not suit */
+    /* Of a keeper. */
+    struct trigger_call call;
+    struct row_feed     feed;
+    struct recorded    *rows;
+    size_t              count, capacity, fed;
+    size_t              count_before; /* the running call */
+    bool                has_begun, is_drained;
+};
+
+/* Invariant: the footprints of the keepers do not meet. */
+struct recorded_inserts {
+    struct arena  *arena;
+    struct insert *all;
+    struct umap    by_statement;
+    struct insert *keepers[INSERTS_MAX];
+    size_t         keeper_count;
+};
+
+/* Of one frame. */
 struct recording {
-    struct row_feed  feed;
-    struct arena    *arena;
-    struct nested   *statement; /* NULL before the first */
-    const char      *place;     /* of that statement in the body, for CONTEXT */
-    struct runner    runner;    /* it has one if it has a statement */
-    struct recorded *rows;
-    size_t           count, capacity, fed;
-    bool             has_given_up;
+    struct trigger_batch  *batch;
+    struct trigger_series *firings;
+    bool                   has_given_up;
 };
 
 status recording_give_up(struct recording *s)
@@ -31,18 +59,20 @@ status recording_give_up(struct recording *s)
     return status_new(ST_INTERNAL, "the trigger must fire for each row alone");
 }
 
-/* ---- recording ---- */
+/* ---- the statements ---- */
 
 static status next_row(struct row_feed *feed)
 {
-    struct recording *s = CONTAINER_OF(feed, struct recording, feed);
-    struct runner    *r = &s->runner;
+    struct insert *x = CONTAINER_OF(feed, struct insert, feed);
+    struct runner *r = &x->runner;
 
-    if (s->fed == s->count)
+    x->is_drained = x->fed == x->count;
+    if (x->is_drained)
         return STATUS_NO_DATA;
-    memcpy(r->params, s->rows[s->fed].values, r->param_count * sizeof *r->params);
-    memcpy(r->param_nulls, s->rows[s->fed].nulls, r->param_count);
-    feed->rows_to_come = s->count - ++s->fed;
+    memcpy(r->params, x->rows[x->fed].values, r->param_count * sizeof *r->params);
+    memcpy(r->param_nulls, x->rows[x->fed].nulls, r->param_count);
+    feed->line = x->rows[x->fed].tag;
+    feed->rows_to_come = x->count - ++x->fed;
     return STATUS_OK;
 }
 
@@ -55,118 +85,364 @@ static bool may_name_sequence(const struct bind_variables *variables)
     return false;
 }
 
-static status open_insert(struct frame *f, struct recording *s, struct nested *n)
+static bool same_shape(const struct record_shape *x, const struct record_shape *y)
 {
-    const struct planned *p;
+    bool same = x == NULL || y == NULL ? x == y : x->count == y->count;
 
-    s->statement = n;
-    s->place = f->describe(f->self, s->arena);
-    TRY_RETURN(nested_plan(f, n, false, &s->runner));
-    p = n->prepared->planned;
-    if (n->prepared->has_rows || !plan_is_plain_insert(p->plan) || may_name_sequence(p->variables))
-        return recording_give_up(s);
-    s->runner.feed = &s->feed;
-    TRY_RETURN(runner_open(&s->runner));
-    return execution_joins_rows(s->runner.execution) ? STATUS_OK : recording_give_up(s);
+    for (size_t i = 0; same && x != NULL && i < x->count; i++)
+        same = x->types[i] == y->types[i] && strcmp(x->names[i], y->names[i]) == 0;
+    return same;
 }
 
-static status record_row(struct frame *f, struct recording *s)
-{
-    const struct planned *p = s->runner.planned;
-    size_t                count = s->runner.param_count;
-    struct recorded row = {ARENA_ARRAY(s->arena, datum, count), ARENA_ARRAY(s->arena, bool, count)};
-    bool            fits;
+/* The row types of two partitions. */
+struct retyping {
+    uint32_t from, to;
+};
 
-    TRY_RETURN(nested_read(f, s->statement, p, row.values, row.nulls, &fits));
+static enum walk_step retype(struct expr **place, UNUSED int depth, void *ctx)
+{
+    const struct retyping *r = ctx;
+    struct expr           *e = *place;
+
+    if (e->type == r->from && e->kind == EXPR_PARAM)
+        e->type = r->to;
+    return e->kind == EXPR_CALL && strcmp(e->call.fn->name, "pg_typeof") == 0 ? WALK_STOP
+                                                                              : WALK_INTO;
+}
+
+static bool computes_alike(struct arena *a, struct retyping r, const struct expr *x,
+                           const struct expr *y)
+{
+    struct expr *copy = expr_copy_deep(a, y);
+
+    return walk_expr(&copy, 0, &(struct walker){.expr = retype, .ctx = &r}) && expr_equal(x, copy);
+}
+
+/* Whether two plans do the same with NEW or OLD as a whole, although these have different types. */
+static bool plans_alike(struct arena *a, struct retyping r, const struct plan_node *x,
+                        const struct plan_node *y)
+{
+    bool same = x->left->output_count == y->left->output_count &&
+                x->modify->assignment_count == y->modify->assignment_count;
+
+    for (size_t i = 0; same && i < x->left->output_count; i++)
+        same = computes_alike(a, r, x->left->outputs[i], y->left->outputs[i]);
+    for (size_t i = 0; same && i < x->modify->assignment_count; i++)
+        same =
+            computes_alike(a, r, x->modify->assignments[i].value, y->modify->assignments[i].value);
+    return same;
+}
+
+/* Whether the plan of the keeper can take the rows of `y`, whose call is running. */
+static bool is_equal(const struct frame *f, const struct insert *keeper, const struct insert *y)
+{
+    const struct planned *p = keeper->runner.planned, *q = y->runner.planned;
+    struct retyping       r = {f->trigger->shape->type, keeper->call.shape->type};
+    bool same = keeper->routine->oid == y->routine->oid && strcmp(keeper->place, y->place) == 0 &&
+                slice_eq(keeper->statement->shown, y->statement->shown) &&
+                keeper->runner.param_count == y->runner.param_count;
+
+    for (size_t i = 0; same && i < y->runner.param_count; i++) {
+        const struct variable *v = &p->variables->used[i], *w = &q->variables->used[i];
+
+        same = v->typmod == w->typmod && v->collation == w->collation &&
+               same_shape(v->shape, w->shape);
+        if (same && v->type != w->type)
+            same = v->type == r.to && w->type == r.from &&
+                   same_shape(keeper->call.shape, f->trigger->shape) &&
+                   plans_alike(f->arena, r, p->plan->root, q->plan->root);
+    }
+    return same;
+}
+
+static void find_keeper(const struct frame *f, struct trigger_batch *b, struct insert *x)
+{
+    struct recorded_inserts *all = b->inserts;
+    const struct plan       *plan = x->runner.planned->plan;
+    const struct table_desc *target = plan->root->modify->layout->desc;
+    struct footprint         own = {0};
+
+    for (size_t i = 0; x->keeper == NULL && i < all->keeper_count; i++)
+        if (is_equal(f, all->keepers[i], x))
+            x->keeper = all->keepers[i];
+    if (x->keeper != NULL || all->keeper_count == INSERTS_MAX)
+        return;
+    footprint_add_statement(f->c->catalog, all->arena, &own, target, plan->query);
+    if (!footprint_add_keys(f->c->catalog, all->arena, &own, target) ||
+        footprints_meet(&own, &b->footprint) || footprints_meet(&own, &b->own))
+        return;
+    footprint_add_all(all->arena, &b->footprint, &own);
+    x->call = *f->trigger;
+    x->call.schema_name = arena_strdup(all->arena, x->call.schema_name);
+    x->call.old_row = x->call.new_row = SLICE_EMPTY;
+    x->call.frame = NULL;
+    x->keeper = all->keepers[all->keeper_count++] = x;
+}
+
+static struct insert *add_insert(struct frame *f, struct trigger_batch *b, struct nested *n)
+{
+    struct insert *x;
+
+    if (b->inserts == NULL) {
+        struct arena *a = arena_new(env_heap(f->c->env), f->c->account);
+
+        b->inserts = ARENA_NEW(a, struct recorded_inserts);
+        b->inserts->arena = a;
+        umap_init(&b->inserts->by_statement, arena_heap(a));
+    }
+    x = ARENA_NEW(b->inserts->arena, struct insert);
+    x->next = b->inserts->all;
+    x->routine = f->routine;
+    x->routine->private->references++;
+    x->statement = n;
+    x->place = f->describe(f->self, b->inserts->arena);
+    x->feed.next = next_row;
+    umap_put(&b->inserts->by_statement, (uintptr_t)n, x);
+    return b->inserts->all = x;
+}
+
+/* Only an execution knows what its calls do. */
+static status open_insert(struct frame *f, struct trigger_batch *b, struct insert *x)
+{
+    const struct prepared *p = x->statement->prepared;
+    bool                   joins_rows;
+    status                 st;
+
+    b->steps++;
+    TRY_RETURN(nested_plan(f, x->statement, false, &x->runner));
+    if (p->has_rows || !plan_inserts_one_row(p->planned->plan) ||
+        may_name_sequence(p->planned->variables))
+        return STATUS_OK;
+    x->runner.feed = &x->feed;
+    st = runner_open(&x->runner);
+    joins_rows = st_ok(st) && execution_joins_rows(x->runner.execution);
+    runner_stop(&x->runner);
+    if (joins_rows)
+        find_keeper(f, b, x);
+    return st;
+}
+
+/* ---- recording ---- */
+
+/* They run in the order of their last rows, so that lastval() is that of the last insert. */
+static void put_last(struct recorded_inserts *all, struct insert *keeper)
+{
+    for (size_t i = 0; i + 1 < all->keeper_count; i++) {
+        if (all->keepers[i] != keeper)
+            continue;
+        all->keepers[i] = all->keepers[i + 1];
+        all->keepers[i + 1] = keeper;
+    }
+}
+
+static status record_row(struct frame *f, struct recording *s, struct insert *x)
+{
+    const struct planned *p = x->runner.planned;
+    struct arena         *a = s->batch->inserts->arena;
+    struct insert        *keeper = x->keeper;
+    size_t                count = x->runner.param_count;
+    struct recorded       row = {ARENA_ARRAY(a, datum, count), ARENA_ARRAY(a, bool, count),
+                                 s->batch->tag};
+    bool                  fits;
+
+    TRY_RETURN(nested_read(f, x->statement, p, row.values, row.nulls, &fits));
     if (!fits)
         return recording_give_up(s);
     for (size_t i = 0; i < count; i++)
         if (!row.nulls[i])
-            row.values[i] =
-                datum_copy(s->arena, type_by_oid(p->variables->used[i].type), row.values[i]);
-    TRY_RETURN(arena_check(s->arena));
-    ARENA_GROW(s->arena, s->rows, s->count, s->capacity);
-    s->rows[s->count++] = row;
+            row.values[i] = datum_copy(a, type_by_oid(p->variables->used[i].type), row.values[i]);
+    TRY_RETURN(arena_check(a));
+    ARENA_GROW(a, keeper->rows, keeper->count, keeper->capacity);
+    keeper->rows[keeper->count++] = row;
+    put_last(s->batch->inserts, keeper);
+    s->batch->row_count++;
     return STATUS_OK;
 }
 
 status recording_add(struct frame *f, struct nested *n, struct nested_run *run)
 {
-    struct recording *s = f->private->recording;
+    struct recording              *s = f->private->recording;
+    const struct recorded_inserts *all = s->batch->inserts;
+    struct insert *x = all != NULL ? umap_get(&all->by_statement, (uintptr_t)n) : NULL;
 
     if (s->has_given_up || n->is_dynamic || !statement_is(nested_node(n), STATEMENT_INSERT) ||
-        (s->statement != NULL && s->statement != n) || arena_size(s->arena) > RECORDED_SIZE_MAX)
+        (all != NULL && arena_size(all->arena) > RECORDED_SIZE_MAX))
         return recording_give_up(s);
-    if (s->statement == NULL) {
+    if (x == NULL) {
         status st;
 
+        x = add_insert(f, s->batch, n);
         f->private->recording = NULL;
-        st = open_insert(f, s, n);
+        st = open_insert(f, s->batch, x);
         f->private->recording = s;
         TRY_RETURN(st);
     }
+    if (x->keeper == NULL)
+        return recording_give_up(s);
     run->row_count = 1;
-    return record_row(f, s);
+    return record_row(f, s, x);
 }
 
-/* ---- running ---- */
-
-static status record_calls(struct frame *f, struct recording *s, struct trigger_call *call,
-                           struct trigger_series *firings)
+/* Keep the rows of the call that has ended, or forget them. */
+static void end_call(const struct recording *s)
 {
-    for (; firings->done < firings->count; firings->done++) {
-        size_t count = s->count;
-        status st = sql_turn(f->c);
+    const struct recorded_inserts *all = s->batch->inserts;
 
-        call->old_row = firings->rows[firings->done].old_row;
-        call->new_row = firings->rows[firings->done].new_row;
-        arena_reset(f->arena);
-        if (st_ok(st))
-            st = f->routine->private->language->call(f);
-        if (s->has_given_up) {
-            s->count = count;
-            st_clear(st);
-            break;
-        }
-        TRY_RETURN(st);
+    for (size_t i = 0; all != NULL && i < all->keeper_count; i++) {
+        struct insert *x = all->keepers[i];
+
+        if (s->has_given_up)
+            x->count = x->count_before;
+        x->count_before = x->count;
     }
+}
+
+static status record_call(struct frame *f, struct recording *s)
+{
+    status st = f->routine->private->language->call(f);
+
+    end_call(s);
+    if (!s->has_given_up) {
+        s->firings->done++;
+        return st;
+    }
+    st_clear(st);
     return STATUS_OK;
 }
 
-/* `later` is the result of the calls, and is taken over. The error of an insert has come before it. */
-static status insert_rows(struct recording *s, status later)
+/* One frame serves all calls, and their results are not needed. */
+static status record_calls(struct frame *f, struct recording *s)
 {
-    status st;
-
-    if (s->count == 0 ||
-        (!st_ok(later) && (!nested_may_catch(later) || status_code(later) == ST_OUT_OF_MEMORY ||
-                           status_code(later) == ST_LOCK_NOT_AVAILABLE)))
-        return later;
-    st = runner_drain(&s->runner, 0, NULL, NULL);
-    if (st_ok(st))
-        return later;
-    st_clear(later);
-    return status_add_context(nested_blame(s->statement, st), "%s", s->place);
-}
-
-status recording_run(struct frame *f, struct trigger_series *firings)
-{
-    SCOPED(arena) struct arena *recorded = arena_new(arena_heap(f->arena), f->c->account);
     SCOPED(arena) struct arena *of_call = arena_new(arena_heap(f->arena), f->c->account);
     const struct frame          before = *f;
     struct trigger_call         call = *f->trigger;
-    struct recording            s = {.feed.next = next_row, .arena = recorded};
-    status                      st;
+    status                      st = STATUS_OK;
 
     f->arena = f->private->result->arena = of_call;
     f->trigger = &call;
-    f->private->recording = &s;
-    st = record_calls(f, &s, &call, firings);
-    f->private->recording = NULL;
+    while (st_ok(st) && !s->has_given_up && s->firings->done < s->firings->count) {
+        call.old_row = s->firings->rows[s->firings->done].old_row;
+        call.new_row = s->firings->rows[s->firings->done].new_row;
+        arena_reset(of_call);
+        st = sql_turn(f->c);
+        if (st_ok(st))
+            st = record_call(f, s);
+    }
     f->trigger = before.trigger;
     f->arena = before.arena;
-    st = insert_rows(&s, st);
-    if (s.statement != NULL)
-        runner_deinit(&s.runner);
+    return st;
+}
+
+static status record(struct frame *f, void *recording)
+{
+    struct recording *s = recording;
+    status            st;
+
+    f->private->recording = s;
+    st = s->firings->count > 1 ? record_calls(f, s) : record_call(f, s);
+    f->private->recording = NULL;
+    return st;
+}
+
+status routine_call_series(struct sql_context *c, const struct trigger_call *trigger,
+                           struct trigger_series *series, struct trigger_batch *batch,
+                           struct arena *a, slice *out)
+{
+    struct recording    s = {.batch = batch, .firings = series};
+    struct invocation   call = {.trigger = trigger, .body = record, .body_arg = &s};
+    struct routine_use  use = {.oid = trigger->trigger->function_oid,
+                               .table_oid = trigger->trigger->oid};
+    struct frame_result result = {.arena = a};
+
+    series->done = 0;
+    TRY_RETURN(cache_routine(c, &use, &call.routine));
+    if (call.routine->desc->returns_set || txn_is_read_only(c->txn))
+        return STATUS_OK;
+    TRY_RETURN(frame_run(c, &call, &result));
+    *out = result.null || series->count > 1 ? SLICE_EMPTY : result.value.s;
+    return STATUS_OK;
+}
+
+/* ---- inserting ---- */
+
+/* The frame has the role and the settings of the function. */
+static status insert_rows(struct frame *f, void *insert)
+{
+    struct insert *x = insert;
+    struct runner *r = &x->runner;
+    status         st;
+
+    TRY_RETURN(frame_step(f));
+    x->has_begun = true;
+    st = execution_open_fed(f->c, r->planned->plan, r->params, r->param_nulls, r->param_count,
+                            &r->account, &x->feed, &r->execution);
+    if (st_ok(st))
+        st = runner_drain(r, 0, NULL, NULL);
+    runner_stop(r);
+    return st_ok(st) ? st : status_add_context(nested_blame(x->statement, st), "%s", x->place);
+}
+
+/* *failed: the statement that the error belongs to, if any. The action of a foreign key may be running. */
+static status insert_all(struct sql_context *c, struct trigger_batch *b,
+                         const struct insert **failed)
+{
+    struct upkeep upkeep = c->upkeep;
+    status        st = STATUS_OK;
+
+    c->upkeep = (struct upkeep){0};
+    for (size_t i = 0; st_ok(st) && i < b->inserts->keeper_count; i++) {
+        struct insert    *x = b->inserts->keepers[i];
+        struct invocation call = {
+            .routine = x->routine, .trigger = &x->call, .body = insert_rows, .body_arg = x};
+
+        if (x->count == 0)
+            continue;
+        b->steps++;
+        b->has_written = true;
+        st = frame_run(c, &call, &(struct frame_result){0});
+        *failed = !st_ok(st) && x->has_begun ? x : NULL;
+    }
+    c->upkeep = upkeep;
+    return st;
+}
+
+static void forget_inserts(struct trigger_batch *b)
+{
+    for (struct insert *x = b->inserts->all; x != NULL; x = x->next) {
+        runner_deinit(&x->runner);
+        routine_unref(x->routine);
+    }
+    umap_deinit(&b->inserts->by_statement);
+    arena_free(b->inserts->arena);
+    b->inserts = NULL;
+    b->footprint = (struct footprint){0};
+    b->row_count = 0;
+}
+
+/* Whether the error of an earlier insert should take the place of this one. */
+static bool may_replace(status later)
+{
+    return nested_may_catch(later) && status_code(later) != ST_OUT_OF_MEMORY &&
+           status_code(later) != ST_LOCK_NOT_AVAILABLE;
+}
+
+status routine_run_batch(struct sql_context *c, struct trigger_batch *b, status later)
+{
+    const struct insert *failed = NULL;
+    status st = st_ok(later) || may_replace(later) ? insert_all(c, b, &failed) : STATUS_OK;
+
+    if (failed != NULL)
+        b->failed_tag = failed->is_drained || failed->feed.failed_line != 0
+                            ? failed->feed.failed_line
+                            : failed->feed.line;
+    if (!st_ok(st) && st_ok(b->failure))
+        b->failure = status_copy(st);
+    if (failed == NULL && !st_ok(later)) {
+        st_clear(st);
+        st = later;
+    } else {
+        st_clear(later);
+    }
+    forget_inserts(b);
     return st;
 }

@@ -21,6 +21,7 @@ const struct routine_calls session_routine_calls = {.language = find_language,
                                                     .call_set = routine_call_set,
                                                     .call_trigger = routine_call_trigger,
                                                     .call_series = routine_call_series,
+                                                    .run_batch = routine_run_batch,
                                                     .spool_new = spool_new,
                                                     .spool_add = spool_add,
                                                     .spool_get = spool_get};

@@ -12,7 +12,11 @@
 #include "sql/write/write_internal.h"
 #include "txn/exempt.h"
 
-enum { SPARE = 64 << 10 }; /* must remain, so that the session can still parse a ROLLBACK */
+enum {
+    SPARE = 64 << 10, /* must remain, so that the session can still parse a ROLLBACK */
+    LARGE =
+        1 << 20, /* such a list leaves as much again, or another statement would get the error */
+};
 
 /* Descriptors live until the transaction ends, so they are kept by pointer; values are copied. */
 struct deferred {
@@ -125,7 +129,8 @@ static status add_item(struct deferred_checks *d, struct mem_account *account,
 {
     size_t more = d->count == d->capacity ? 2 * d->capacity * sizeof *d->items : 0;
 
-    TRY_RETURN(mem_account_room(account, more + SPARE));
+    TRY_RETURN(mem_account_room(account,
+                                more + (d->a != NULL && arena_size(d->a) > LARGE ? LARGE : SPARE)));
     if (d->a == NULL)
         d->a = arena_new(d->heap, account);
     ARENA_GROW(d->a, d->items, d->count, d->capacity);
@@ -148,12 +153,24 @@ static void copy_trigger_event(struct deferred_checks *d, const struct fk_event 
     to->trigger->new_row = arena_copy(d->a, e->trigger->new_row);
 }
 
+status deferred_explain(status st)
+{
+    if (status_code(st) != ST_OUT_OF_MEMORY)
+        return st;
+    status out = status_detail(
+        status_new(ST_OUT_OF_MEMORY, "too many rows wait for deferrable triggers and constraints"),
+        "They are kept in memory: %s.", status_message(st));
+
+    st_clear(st);
+    return status_hint(out, "Change fewer rows in one transaction, or raise --sql-memory.");
+}
+
 status deferred_add(struct deferred_checks *d, const struct fk_event *e)
 {
     const struct constraint_desc *k = e->constraint;
     struct deferred              *to;
 
-    TRY_RETURN(add_item(d, e->target->session->c->account, &to));
+    TRY_RETURN(deferred_explain(add_item(d, e->target->session->c->account, &to)));
     to->event = *e;
     to->event.next = NULL;
     to->changed = e->target->plan->layout->desc;
@@ -171,7 +188,7 @@ status deferred_add(struct deferred_checks *d, const struct fk_event *e)
     } else if (e->kind == FK_TRIGGER) {
         copy_trigger_event(d, e, &to->event);
     }
-    return arena_check(d->a);
+    return deferred_explain(arena_check(d->a));
 }
 
 /* The event's descriptors say where rows and index entries lay when it was queued. The transaction
@@ -211,7 +228,7 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
     SCOPED(arena) struct arena *a = arena_new(d->heap, NULL);
     size_t                      end = MIN(d->count, *at + EXPECTED_ROWS_MAX);
     struct fk_event            *events = NULL, **tail = &events;
-    struct fk_event            *rest;
+    size_t                      count = 0;
 
     for (; *at < end; ++*at) {
         struct deferred *item = &d->items[*at];
@@ -227,15 +244,10 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
         if (exists) {
             *tail = e;
             tail = &e->next;
+            count++;
         }
     }
-    if (events != NULL)
-        TRY_RETURN(fk_expect(s, events, &rest));
-    for (struct fk_event *e = events; e != NULL; e = e->next) {
-        TRY_RETURN(fk_run(s, e));
-        TRY_RETURN(sql_turn(s->c));
-    }
-    return STATUS_OK;
+    return fk_run_all(s, events, count);
 }
 
 static status run_once(struct sql_context *c, struct deferred_checks *d, bool all)

@@ -867,9 +867,10 @@ static status visit_table(struct write_session *s, struct write_target *child, s
 /* ---- children in a partitioned table ---- */
 
 struct partition_walk {
-    struct write_target   *named;
-    const struct fk_event *event;
-    struct table_row probe; /* of the named table: the values that its rows must have, or null */
+    struct write_target *named;
+    struct fk_event     *event;
+    const enum fk_pass  *pass; /* NULL: the event runs. Else it says what it will ask for */
+    struct table_row probe;    /* of the named table: the values that its rows must have, or null */
     struct arena    *a;
 };
 
@@ -921,11 +922,15 @@ static status visit_partition(struct partition_walk *w, uint32_t oid,
     TRY_RETURN(write_member_of(w->named, oid, &m));
     e.child = m->layout->desc;
     e.children = NULL;
+    e.whole = w->event;
     for (size_t i = 0; i < e.child->constraint_count; i++) {
         e.constraint = &e.child->constraints[i];
-        if (e.constraint->parent_oid == above->oid)
-            return m->key != NULL ? visit_below(w, e.child, m->key, e.constraint)
-                                  : visit_table(w->named->session, m->target, &e);
+        if (e.constraint->parent_oid != above->oid)
+            continue;
+        if (m->key != NULL)
+            return visit_below(w, e.child, m->key, e.constraint);
+        return w->pass != NULL ? fk_expect_children(w->named->session, m->target, &e, *w->pass)
+                               : visit_table(w->named->session, m->target, &e);
     }
     return status_new(ST_INTERNAL, "partition \"%s\" lacks foreign key \"%s\"", e.child->name,
                       above->name);
@@ -958,7 +963,7 @@ static status as_violation_of(struct write_session *s, const struct fk_event *e,
 
 /* A row that has vanished from one partition may be in one that was searched before. */
 static status visit_partitions(struct write_session *s, struct write_target *child,
-                               const struct fk_event *e)
+                               struct fk_event *e)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
     struct partition_walk       w = {.named = child, .event = e, .a = a};
@@ -976,6 +981,32 @@ static status visit_partitions(struct write_session *s, struct write_target *chi
     if (s->has_moved_rows)
         renew_view(s);
     return STATUS_OK;
+}
+
+static status expect_partitions(struct write_session *s, struct write_target *child,
+                                struct fk_event *e, enum fk_pass pass)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
+    struct partition_walk       w = {.named = child, .event = e, .pass = &pass, .a = a};
+    struct partition_key       *key = NULL;
+
+    TRY_RETURN(family_key(child, &key));
+    TRY_RETURN(fill_probe(s, &w));
+    return visit_below(&w, e->child, key, e->constraint);
+}
+
+/* About how many tables the event searches. */
+static size_t count_searched(const struct fk_event *e)
+{
+    if (e->kind != FK_PARENT || !table_is_partitioned(e->child))
+        return 1;
+    const struct hierarchy *h = &e->child->hierarchy;
+    size_t                  known = 0;
+
+    for (size_t i = 0; i < h->partitioning.part_count; i++)
+        for (size_t k = 0; k < e->constraint->column_count; k++)
+            known += e->constraint->columns[k] == h->partitioning.parts[i].column;
+    return known == h->partitioning.part_count ? 1 : MAX(h->child_count, (size_t)1);
 }
 
 /* ---- one event ---- */
@@ -1045,10 +1076,9 @@ static status run_event(struct write_session *s, struct fk_event *e)
 
 /* A check fails only on a current view. That is enough for a child's check behind a trigger, so such checks
  * still share their requests. A search for children must not miss what the trigger has written. */
-status fk_run(struct write_session *s, struct fk_event *e)
+static status run_check(struct write_session *s, struct fk_event *e)
 {
-    if (e->kind == FK_TRIGGER)
-        return trigger_run(e);
+    TRY_RETURN(batch_before_check(s, e));
     if (s->has_fired && (e->kind != FK_CHILD || e->is_due))
         renew_view(s);
     s->has_acted |= s->has_fired;
@@ -1106,11 +1136,11 @@ static status expect_children(struct write_session *s, struct fk_event *e, enum 
 {
     struct write_target *child;
 
-    if (table_is_partitioned(e->child) ||
-        (pass == FK_PASS_ROWS && (!fk_changes_children(e) || e->constraint->is_unfinished)))
+    if (pass == FK_PASS_ROWS && (!fk_changes_children(e) || e->constraint->is_unfinished))
         return STATUS_OK;
     TRY_RETURN(write_target_for(s, e->child, &child));
-    return table_is_far(child->table) ? fk_expect_children(s, child, e, pass) : STATUS_OK;
+    return table_is_partitioned(e->child) ? expect_partitions(s, child, e, pass)
+                                          : fk_expect_children(s, child, e, pass);
 }
 
 static status expect_events(struct write_session *s, struct fk_event *e, const struct fk_event *end,
@@ -1131,8 +1161,9 @@ status fk_expect(struct write_session *s, struct fk_event *events, struct fk_eve
     *rest = events->next;
     if (!txn_has_travelled(s->c->txn))
         return STATUS_OK;
-    for (size_t i = 1; *rest != NULL && i < EXPECTED_ROWS_MAX; i++)
-        *rest = (*rest)->next;
+    for (size_t n = count_searched(events); *rest != NULL && n < EXPECTED_ROWS_MAX;
+         *rest = (*rest)->next)
+        n += count_searched(*rest);
     for (struct write_target *t = s->targets; t != NULL; t = t->next) {
         if (t->has_exclusions && table_is_far(t->table))
             TRY_RETURN(rivals_sift_events(t, events, *rest));
@@ -1157,30 +1188,59 @@ static status run_triggers(struct write_session *s, struct fk_event **e,
                            struct fk_event **unexpected)
 {
     if (txn_has_travelled(s->c->txn))
-        return trigger_run_many(e, *unexpected);
-    TRY_RETURN(trigger_run_many(e, NULL));
+        return trigger_run(e, *unexpected);
+    TRY_RETURN(trigger_run(e, NULL));
     *unexpected = (*e)->next;
     return STATUS_OK;
 }
 
+/* A step of the transaction ends what is expected. A batch of triggers takes few steps, so the events
+ * behind them are expected again. That has a limit, since it costs work for each of those events. */
+static status run_events(struct write_session *s, struct fk_event *e)
+{
+    enum { RENEWALS_FIRST = 16, EVENTS_PER_RENEWAL = 64 };
+    const struct trigger_batch *batch = &s->batching.batch;
+    struct fk_event            *unexpected = e;
+    uint64_t                    steps = batch->steps;
+
+    for (size_t done = 0, renewals = 0; e != NULL; e = e->next, done++) {
+        bool renews = steps != batch->steps && e->kind != FK_TRIGGER &&
+                      renewals < RENEWALS_FIRST + done / EVENTS_PER_RENEWAL;
+
+        s->round = e;
+        s->depth = e->depth + 1;
+        if (e == unexpected || renews) {
+            renewals += renews;
+            steps = batch->steps;
+            TRY_RETURN(fk_expect(s, e, &unexpected));
+        }
+        TRY_RETURN(fk_may_wait(e)          ? deferred_add(s->c->deferred, e)
+                   : e->kind == FK_TRIGGER ? run_triggers(s, &e, &unexpected)
+                                           : run_check(s, e));
+        TRY_RETURN(sql_turn(s->c));
+    }
+    return STATUS_OK;
+}
+
+status fk_run_all(struct write_session *s, struct fk_event *events, size_t count)
+{
+    status st;
+
+    batch_begin_events(s, count);
+    st = batch_end(s, run_events(s, events));
+    s->has_fired |= s->batching.batch.has_written;
+    s->round = NULL;
+    return st;
+}
+
 static status run_round(struct write_session *s)
 {
-    struct fk_event *e = s->events, *unexpected = e;
+    struct fk_event *events = s->events;
 
     renew_view(s);
     s->events = NULL;
     s->events_tail = &s->events;
-    for (; e != NULL; e = e->next) {
-        s->round = e;
-        s->depth = e->depth + 1;
-        if (e == unexpected)
-            TRY_RETURN(fk_expect(s, e, &unexpected));
-        TRY_RETURN(fk_may_wait(e)          ? deferred_add(s->c->deferred, e)
-                   : e->kind == FK_TRIGGER ? run_triggers(s, &e, &unexpected)
-                                           : fk_run(s, e));
-    }
-    s->round = NULL;
-    return STATUS_OK;
+    return fk_run_all(s, events, s->event_count + (size_t)s->spool_count);
 }
 
 static bool has_event_for(const struct fk_event *e, uint32_t child_oid)

@@ -56,16 +56,26 @@ status fk_row_points(const struct key_match *m, const struct constraint_desc *k,
 struct search {
     const struct constraint_desc *constraint;
     const struct key_match       *match;
-    const datum                  *values;  /* the parent's */
-    const struct index_layout    *index;   /* of the child */
-    struct umap                  *seekers; /* by hash, in place of `values`; else NULL */
+    const datum                  *values;          /* the parent's */
+    const struct index_layout    *index;           /* of the child */
+    struct umap                  *seekers;         /* by hash, in place of `values`; else NULL */
+    bool                          is_of_partition; /* the seekers are events of the table above */
 };
 
 /* What a scan of the whole table has found for one event. */
 struct scanned_rows {
-    struct found_rows rows;
-    bool              are_all; /* else only the first */
-    uint64_t          view;    /* the session's at that time */
+    struct found_rows      rows;
+    bool                   are_all; /* else only the first */
+    uint64_t               view;    /* the session's at that time */
+    /* Of a partitioned table, whose partitions are scanned when the first event reaches each. */
+    struct scanned_rows   *search; /* the same for all events that share the scans */
+    struct partition_rows *parts;  /* those with rows; `rows` stays empty */
+};
+
+struct partition_rows {
+    struct partition_rows *next;
+    uint32_t               constraint_oid; /* of the partition's copy */
+    struct found_rows      rows;
 };
 
 /* An event among those whose values hash alike. */
@@ -107,13 +117,37 @@ static status hash_child(const struct key_match *m, const struct constraint_desc
     return STATUS_OK;
 }
 
-static status hash_parent(const struct key_match *m, const struct fk_event *e, struct arena *a,
-                          uint64_t *hash)
+static status hash_parent(const struct key_match *m, const struct constraint_desc *k,
+                          const datum *values, struct arena *a, uint64_t *hash)
 {
-    *hash = e->constraint->oid;
-    for (size_t i = 0; i < e->constraint->column_count; i++)
-        TRY_RETURN(key_match_hash_parent(&m[i], a, e->old_values[i], hash));
+    *hash = k->oid;
+    for (size_t i = 0; i < k->column_count; i++)
+        TRY_RETURN(key_match_hash_parent(&m[i], a, values[i], hash));
     return STATUS_OK;
+}
+
+/* NULL: the scan has found none. */
+static struct found_rows *rows_of_partition(const struct scanned_rows *all, uint32_t constraint_oid)
+{
+    for (struct partition_rows *p = all->parts; p != NULL; p = p->next)
+        if (p->constraint_oid == constraint_oid)
+            return &p->rows;
+    return NULL;
+}
+
+/* Where the search adds a row. It scans one partition at a time. */
+static struct found_rows *rows_of_search(struct write_session *s, const struct search *q,
+                                         struct scanned_rows *all)
+{
+    if (!q->is_of_partition)
+        return &all->rows;
+    if (all->parts == NULL || all->parts->constraint_oid != q->constraint->oid) {
+        struct partition_rows *p = ARENA_NEW(s->a, struct partition_rows);
+
+        *p = (struct partition_rows){.next = all->parts, .constraint_oid = q->constraint->oid};
+        all->parts = p;
+    }
+    return &all->parts->rows;
 }
 
 static status tell_seekers(struct write_session *s, const struct search *q,
@@ -125,10 +159,10 @@ static status tell_seekers(struct write_session *s, const struct search *q,
     if (!st_ok(st))
         return st == STATUS_NO_DATA ? STATUS_OK : st;
     for (const struct seeker *k = umap_get(q->seekers, hash); k != NULL; k = k->next) {
-        struct scanned_rows *found = k->event->children;
+        struct found_rows *found = rows_of_search(s, q, k->event->children);
 
-        if (found->rows.count == 0 || found->are_all)
-            TRY_RETURN(note_if_points(s, q, k->event->old_values, row, scratch, &found->rows));
+        if (found->count == 0 || k->event->children->are_all)
+            TRY_RETURN(note_if_points(s, q, k->event->old_values, row, scratch, found));
     }
     return STATUS_OK;
 }
@@ -283,17 +317,24 @@ static struct fk_event *next_alike(struct fk_event *e, const struct constraint_d
     return e;
 }
 
-static status add_seekers(struct write_session *s, const struct search *q, struct fk_event *first,
-                          bool all, struct arena *a)
+/* The event and those like it get empty lists. */
+static void begin_search(struct write_session *s, struct fk_event *first, bool all)
 {
-    for (struct fk_event *e = first; e != NULL; e = next_alike(e->next, q->constraint)) {
-        struct seeker *seeker = ARENA_NEW(a, struct seeker);
-        uint64_t       hash;
-
-        TRY_RETURN(hash_parent(q->match, e, a, &hash));
+    for (struct fk_event *e = first; e != NULL; e = next_alike(e->next, first->constraint)) {
         e->children = ARENA_NEW(s->a, struct scanned_rows);
         e->children->are_all = all || fk_changes_children(e);
         e->children->view = s->view;
+        e->children->search = first->children;
+    }
+}
+
+static status add_seekers(const struct search *q, struct fk_event *first, struct arena *a)
+{
+    for (struct fk_event *e = first; e != NULL; e = next_alike(e->next, first->constraint)) {
+        struct seeker *seeker = ARENA_NEW(a, struct seeker);
+        uint64_t       hash;
+
+        TRY_RETURN(hash_parent(q->match, q->constraint, e->old_values, a, &hash));
         seeker->event = e;
         seeker->next = umap_put(q->seekers, hash, seeker);
     }
@@ -301,7 +342,7 @@ static status add_seekers(struct write_session *s, const struct search *q, struc
 }
 
 static status search_table(struct write_session *s, struct write_target *child, struct children *c,
-                           struct fk_event *first, bool all)
+                           struct fk_event *first)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), arena_account(s->a));
     struct umap                 seekers;
@@ -309,7 +350,7 @@ static status search_table(struct write_session *s, struct write_target *child, 
 
     umap_init(&seekers, arena_heap(s->a));
     c->search.seekers = &seekers;
-    st = add_seekers(s, &c->search, first, all, a);
+    st = add_seekers(&c->search, first, a);
     if (st_ok(st))
         st = search_children(s, child, c, false, NULL);
     if (!st_ok(st))
@@ -324,9 +365,33 @@ static bool was_scanned(const struct write_session *s, const struct fk_event *e,
     return e->children != NULL && e->children->view == s->view && (e->children->are_all || !all);
 }
 
-static bool shares_scan(const struct children *c, const struct fk_event *e)
+static bool shares_scan(const struct write_session *s, const struct children *c,
+                        const struct fk_event *e)
 {
-    return !c->are_none && !c->has_index && next_alike(e->next, e->constraint) != NULL;
+    const struct fk_event *whole = e->whole != NULL ? e->whole : e;
+
+    return !c->are_none && !c->has_index &&
+           (next_alike(e->next, whole->constraint) != NULL ||
+            (e->whole != NULL && was_scanned(s, whole, false)));
+}
+
+/* Find the rows of the event, by a scan that serves those like it too. */
+static status share_scan(struct write_session *s, struct write_target *child, struct children *c,
+                         struct fk_event *e, bool all, struct found_rows *out)
+{
+    struct fk_event         *whole = e->whole != NULL ? e->whole : e;
+    const struct found_rows *rows;
+
+    if (!was_scanned(s, whole, all))
+        begin_search(s, whole, all && !fk_changes_children(e));
+    c->search.is_of_partition = e->whole != NULL;
+    if (umap_put(&s->scanned, e->constraint->oid, whole->children->search) !=
+        whole->children->search)
+        TRY_RETURN(search_table(s, child, c, whole));
+    rows = e->whole != NULL ? rows_of_partition(whole->children, e->constraint->oid)
+                            : &e->children->rows;
+    *out = rows != NULL ? *rows : (struct found_rows){0};
+    return STATUS_OK;
 }
 
 /* ---- rows that actions have revised ---- */
@@ -369,7 +434,7 @@ static status add_revised(struct write_session *s, const struct fk_event *e, str
     if (umap_count(&s->revised) == 0)
         return STATUS_OK;
     TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
-    TRY_RETURN(hash_parent(m, e, s->a, &hash));
+    TRY_RETURN(hash_parent(m, e->constraint, e->old_values, s->a, &hash));
     for (const struct revised_row *r = umap_get(&s->revised, hash); r != NULL; r = r->next) {
         if (r->constraint_oid == e->constraint->oid)
             add_key(s, out, r->key);
@@ -385,16 +450,16 @@ status fk_find_children(struct write_session *s, struct write_target *child, str
     struct children c = {0};
     status          st = STATUS_OK;
 
-    if (!was_scanned(s, e, all)) {
+    if (was_scanned(s, e, all)) {
+        *out = e->children->rows;
+    } else {
         st = locate_children(s, child, e, &c);
-        if (st_ok(st) && shares_scan(&c, e))
-            st = search_table(s, child, &c, e, all && !fk_changes_children(e));
+        if (st_ok(st) && shares_scan(s, &c, e))
+            st = share_scan(s, child, &c, e, all, out);
         else if (st_ok(st) && !c.are_none)
             st = search_children(s, child, &c, !all, out);
         children_deinit(&c);
     }
-    if (st_ok(st) && was_scanned(s, e, all))
-        *out = e->children->rows;
     return st_ok(st) ? add_revised(s, e, out) : st;
 }
 
@@ -435,20 +500,24 @@ void fk_expect_rows(struct write_target *child, const struct fk_event *e, const 
 status fk_expect_children(struct write_session *s, struct write_target *child, struct fk_event *e,
                           enum fk_pass pass)
 {
-    struct children c = {0};
-    status          st = STATUS_OK;
+    struct children   c = {0};
+    struct found_rows rows = {0};
+    status            st = STATUS_OK;
 
-    if (!was_scanned(s, e, false)) {
+    if (!table_is_far(child->table))
+        return STATUS_OK;
+    if (was_scanned(s, e, false)) {
+        rows = e->children->rows;
+    } else {
         st = locate_children(s, child, e, &c);
-        if (st_ok(st) && shares_scan(&c, e))
-            st = pass == FK_PASS_ROWS ? search_table(s, child, &c, e, false) : STATUS_OK;
+        if (st_ok(st) && shares_scan(s, &c, e))
+            st = pass == FK_PASS_ROWS ? share_scan(s, child, &c, e, false, &rows) : STATUS_OK;
         else if (st_ok(st) && c.has_index)
             st = expect_lanes(e, child, &c, pass);
         children_deinit(&c);
     }
     /* As many as an index would show. The event lists further ones when it runs. */
-    if (st_ok(st) && pass == FK_PASS_ROWS && was_scanned(s, e, true))
-        fk_expect_rows(child, e, e->children->rows.keys,
-                       MIN(e->children->rows.count, (size_t)TXN_PREVIEW_ROWS_MAX));
+    if (st_ok(st) && pass == FK_PASS_ROWS)
+        fk_expect_rows(child, e, rows.keys, MIN(rows.count, (size_t)TXN_PREVIEW_ROWS_MAX));
     return st;
 }

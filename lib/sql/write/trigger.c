@@ -310,7 +310,6 @@ static struct trigger_call begin_call(struct write_target *t, const struct trigg
     if (t->session->depth > 0 && (g->type & TRIGGER_BEFORE) != 0)
         call.role = desc_of(t)->owner_oid;
     call.schema_name = arena_strdup(a, call.schema_name);
-    t->session->has_fired = true;
     return call;
 }
 
@@ -325,6 +324,7 @@ static status fire(struct write_target *t, const struct trigger_event *e, struct
     datum                      result;
     bool                       null;
 
+    t->session->has_fired = true;
     TRY_RETURN(sql_turn(c));
     TRY_RETURN(builtin != NULL ? call_builtin(c, builtin, &call, a, &result, &null)
                                : c->routines->call_trigger(c, g->function_oid, g->oid, &call, a,
@@ -334,6 +334,20 @@ static status fire(struct write_target *t, const struct trigger_event *e, struct
 }
 
 /* ---- BEFORE and INSTEAD OF, for each row ---- */
+
+static status fire_before(struct write_target *t, const struct trigger_event *e, struct arena *a,
+                          slice *out)
+{
+    struct trigger_series one = {.count = 1,
+                                 .rows = &(struct trigger_rows){e->old_row, e->new_row}};
+
+    if (batch_takes(t->session, e->trigger, TRIGGER_BEFORE)) {
+        struct trigger_call call = begin_call(t, e, a);
+
+        TRY_RETURN(batch_call(t->session, &call, &one, a, out));
+    }
+    return one.done == 0 ? fire(t, e, a, out) : STATUS_OK;
+}
 
 static status refuse_changed(struct write_target *t, const struct table_row *old, bool deletes,
                              struct arena *a)
@@ -363,7 +377,7 @@ status triggers_before_row(struct write_target *t, const struct table_row *old,
     for (size_t i = 0; row != NULL && i < t->plan->generated_count; i++)
         row->nulls[t->plan->generated[i].column - 1] = true; /* they are computed afterwards */
     for (size_t i = 0; *proceeds && i < t->triggers->count; i++) {
-        slice result;
+        slice result = SLICE_EMPTY;
         bool  fires;
 
         TRY_RETURN(applies(t, &t->triggers->items[i], type, old, row, &fires));
@@ -373,7 +387,7 @@ status triggers_before_row(struct write_target *t, const struct table_row *old,
         e.new_row = SLICE_EMPTY;
         TRY_RETURN(pack(t, old, a, &e.old_row));
         TRY_RETURN(pack(t, row, a, &e.new_row));
-        TRY_RETURN(fire(t, &e, a, &result));
+        TRY_RETURN(fire_before(t, &e, a, &result));
         *proceeds = result.size > 0;
         if (*proceeds && row != NULL)
             TRY_RETURN(unpack(t, result, row));
@@ -491,10 +505,11 @@ status trigger_fire_series(struct write_target *t, const struct trigger_event *e
                            struct trigger_series *series)
 {
     struct trigger_call call;
+    slice               ignored;
 
     arena_reset(t->trigger_scratch);
     call = begin_call(t, e, t->trigger_scratch);
-    return t->session->c->routines->call_series(t->session->c, &call, series);
+    return batch_call(t->session, &call, series, t->trigger_scratch, &ignored);
 }
 
 /* ---- for each statement ---- */

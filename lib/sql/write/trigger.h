@@ -9,6 +9,8 @@
 #include "sql/catalog/trigger.h"
 #include "sql/write/write.h"
 
+struct query;
+
 /* Whether a trigger of this timing and level is enabled for one of the events in `type`. */
 bool write_fires(const struct write_target *t, unsigned type);
 bool write_fires_any(const struct write_target *t);
@@ -25,6 +27,15 @@ status triggers_end(struct write_target *t, unsigned events) MUST_CHECK;
  * if one returns null. TRIGGERED_DATA_CHANGE: they have changed the old row themselves. */
 status triggers_before_row(struct write_target *t, const struct table_row *old,
                            struct table_row *row, struct arena *a, bool *proceeds) MUST_CHECK;
+
+/* Between these two calls the inserts of BEFORE and INSTEAD OF triggers may wait, and run together. `q` is
+ * the statement, which writes only to `t`. The second takes over `st`, the result of the work, and returns
+ * the error that would have come first. */
+void     triggers_begin_batch(struct write_target *t, struct query *q);
+status   triggers_end_batch(struct write_target *t, status st) MUST_CHECK;
+/* The error of such an insert belongs to the row that had this tag; 0: not known. */
+void     triggers_set_tag(struct write_target *t, uint64_t tag);
+uint64_t triggers_failed_tag(const struct write_target *t);
 
 /* Fire the TRUNCATE triggers of a table; `timing` is TRIGGER_BEFORE or TRIGGER_AFTER. */
 status triggers_truncate(struct sql_context *c, const struct table_desc *t, unsigned timing)

@@ -9,9 +9,9 @@
 
 enum {
     KEPT_SIZE_MAX = 512 << 10,
-    SERIES_MIN = 4,
-    SERIES_FIRST = 16, /* a function that does not suit should not cost many checks */
-    SERIES_MAX = 1024,
+    SPARE_SIZE = 1 << 20, /* deferrable events leave it, so that they get their own error */
+    SERIES_MAX = 128,
+    LOADED_MAX = 1024,
     LOADED_SIZE_MAX = 1 << 20,
 };
 
@@ -76,6 +76,9 @@ status trigger_queue(struct write_target *t, const struct constraint_desc *timin
     if (s->kept_size > KEPT_SIZE_MAX && (e->trigger->type & TRIGGER_ROW) != 0 &&
         !timing->deferrable)
         return spool_event(t, timing, e);
+    if (s->kept_size > KEPT_SIZE_MAX && timing->deferrable)
+        TRY_RETURN(deferred_explain(
+            mem_account_room(arena_account(s->a), e->old_row.size + e->new_row.size + SPARE_SIZE)));
     s->kept_size += sizeof(struct fk_event) + sizeof *e + e->old_row.size + e->new_row.size;
     kept = add_event(t, timing, e)->trigger;
     if (e->old_row.size > 0)
@@ -88,12 +91,7 @@ status trigger_queue(struct write_target *t, const struct constraint_desc *timin
 /* How many events from this one on may be tried as a series. */
 static size_t series_size_max(const struct write_target *t, const struct trigger_event *e)
 {
-    const struct trigger_desc *g = e->trigger;
-
-    if ((g->type & TRIGGER_ROW) == 0 || g->old_table != NULL || g->new_table != NULL ||
-        function_by_oid(g->function_oid) != NULL)
-        return 1;
-    return t->series_size != 0 ? t->series_size : SERIES_FIRST;
+    return batch_takes(t->session, e->trigger, TRIGGER_AFTER) ? SERIES_MAX : 1;
 }
 
 static bool is_alike(const struct trigger_event *a, const struct trigger_event *b)
@@ -102,17 +100,15 @@ static bool is_alike(const struct trigger_event *a, const struct trigger_event *
 }
 
 /* Fire for some of the rows, at least for the first, which is that of `e`. The row that ends a series
- * fires alone. After a series that was not worth its frame, the statement tries no other. */
+ * fires alone. */
 static status fire_some(struct write_target *t, const struct trigger_event *e,
                         struct trigger_series *series)
 {
     struct trigger_event alone = *e;
 
     series->done = 0;
-    if (series->count >= SERIES_MIN) {
+    if (batch_takes(t->session, e->trigger, TRIGGER_AFTER))
         TRY_RETURN(trigger_fire_series(t, e, series));
-        t->series_size = series->done >= SERIES_MIN ? MIN(8 * series->done, (size_t)SERIES_MAX) : 1;
-    }
     if (series->done == series->count)
         return STATUS_OK;
     alone.old_row = series->rows[series->done].old_row;
@@ -150,7 +146,7 @@ static status load_event(const struct fk_event *queued, uint64_t position, struc
 static status load_events(const struct fk_event *queued, uint64_t first, uint64_t end,
                           struct arena *a, struct loaded *out)
 {
-    size_t count = (size_t)MIN(end - first, (uint64_t)SERIES_MAX);
+    size_t count = (size_t)MIN(end - first, (uint64_t)LOADED_MAX);
 
     *out = (struct loaded){0, ARENA_ARRAY(a, struct trigger_event, count),
                            ARENA_ARRAY(a, struct trigger_rows, count)};
@@ -194,11 +190,6 @@ static status run_spooled(const struct fk_event *queued)
     return STATUS_OK;
 }
 
-status trigger_run(const struct fk_event *e)
-{
-    return e->trigger->spooled_count > 0 ? run_spooled(e) : trigger_fire(e->target, e->trigger);
-}
-
 /* ---- events in memory ---- */
 
 static bool joins(const struct fk_event *first, const struct fk_event *e)
@@ -207,62 +198,27 @@ static bool joins(const struct fk_event *first, const struct fk_event *e)
            is_alike(first->trigger, e->trigger);
 }
 
-/* A check that finds its parent now would also find it behind a series, which only inserts rows. */
-static status check_early(struct fk_event *e, bool *has_passed)
+status trigger_run(struct fk_event **e, const struct fk_event *end)
 {
-    status st;
+    const struct fk_event *first = *e;
+    struct write_session  *s = first->target->session;
+    struct trigger_series  series = {0};
+    size_t                 max;
 
-    *has_passed = false;
-    if (e->kind != FK_CHILD || fk_may_wait(e))
-        return STATUS_OK;
-    st = fk_run(e->target->session, e);
-    *has_passed = st_ok(st);
-    if (status_code(st) != ST_FOREIGN_KEY_VIOLATION)
-        return st;
-    st_clear(st);
-    return STATUS_OK;
-}
-
-static size_t count_joining(const struct fk_event *first, const struct fk_event *end, size_t max)
-{
-    size_t count = 0;
-
-    for (const struct fk_event *e = first; e != end && count < max; e = e->next) {
-        if (joins(first, e))
-            count++;
-        else if (e->kind != FK_CHILD)
-            break;
-    }
-    return count;
-}
-
-static status run_series(struct fk_event **first, size_t count)
-{
-    const struct write_session *s = (*first)->target->session;
-    SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), arena_account(s->a));
-    struct fk_event           **events = ARENA_ARRAY(a, struct fk_event *, count);
-    struct trigger_series       series = {.rows = ARENA_ARRAY(a, struct trigger_rows, count)};
-    bool                        has_passed = true;
-
-    for (struct fk_event *e = *first; has_passed && series.count < count; e = e->next) {
-        if (e->kind != FK_TRIGGER) {
-            TRY_RETURN(check_early(e, &has_passed));
-            continue;
-        }
-        events[series.count] = e;
+    if (first->trigger->spooled_count > 0)
+        return run_spooled(first);
+    max = series_size_max(first->target, first->trigger);
+    if (max == 1)
+        return trigger_fire(first->target, first->trigger);
+    if (s->series_rows == NULL)
+        s->series_rows = ARENA_ARRAY(s->a, struct trigger_rows, SERIES_MAX);
+    series.rows = s->series_rows;
+    for (const struct fk_event *x = first; x != end && series.count < max && joins(first, x);
+         x = x->next)
         series.rows[series.count++] =
-            (struct trigger_rows){e->trigger->old_row, e->trigger->new_row};
-    }
-    TRY_RETURN(fire_some((*first)->target, (*first)->trigger, &series));
-    *first = events[series.done - 1];
+            (struct trigger_rows){x->trigger->old_row, x->trigger->new_row};
+    TRY_RETURN(fire_some(first->target, first->trigger, &series));
+    for (size_t i = 1; i < series.done; i++)
+        *e = (*e)->next;
     return STATUS_OK;
-}
-
-status trigger_run_many(struct fk_event **e, const struct fk_event *end)
-{
-    size_t count = (*e)->trigger->spooled_count > 0
-                       ? 0
-                       : count_joining(*e, end, series_size_max((*e)->target, (*e)->trigger));
-
-    return count >= SERIES_MIN ? run_series(e, count) : trigger_run(*e);
 }

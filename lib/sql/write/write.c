@@ -85,6 +85,7 @@ struct write_session *write_session_new(struct sql_context *c, struct arena *a)
     s->a = a;
     s->events_tail = &s->events;
     umap_init(&s->revised, arena_heap(a));
+    umap_init(&s->scanned, arena_heap(a));
     return s;
 }
 
@@ -101,6 +102,7 @@ void write_session_close(struct write_session *s)
     }
     s->targets = NULL;
     umap_deinit(&s->revised);
+    umap_deinit(&s->scanned);
     arena_free(s->unchecked_arena);
     s->unchecked_arena = NULL;
     arena_free(s->packed);

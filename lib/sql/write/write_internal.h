@@ -5,6 +5,7 @@
 #include "base/hmap.h"
 #include "sql/catalog/trigger.h"
 #include "sql/write/members.h"
+#include "sql/write/trigger_batch.h"
 
 enum { CASCADE_DEPTH_MAX = 256 };
 
@@ -35,13 +36,14 @@ struct fk_event {
     datum                        *old_values; /* of the constraint's columns; PARENT */
     bool                          deletes;
     bool                          is_due; /* it was deferred, and waits no longer */
-    bool                  is_cleared;     /* RIVAL: a check of many rows has found no conflict */
-    datum                *new_values;     /* NULL when the row is deleted */
-    bool                 *new_nulls;
-    slice                 row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
-    int                   depth;
-    struct scanned_rows  *children; /* PARENT: found by a scan for several events; else NULL */
-    struct trigger_event *trigger;  /* TRIGGER; its `constraint` has only OID, name and timing */
+    bool                 is_cleared;      /* RIVAL: a check of many rows has found no conflict */
+    datum               *new_values;      /* NULL when the row is deleted */
+    bool                *new_nulls;
+    slice                row_key; /* CHILD, RIVAL: the row, to see whether it is still there */
+    int                  depth;
+    struct scanned_rows *children; /* PARENT: found by a scan for several events; else NULL */
+    struct fk_event *whole; /* PARENT: this is its copy for one partition of the child; else NULL */
+    struct trigger_event *trigger; /* TRIGGER; its `constraint` has only OID, name and timing */
 };
 
 /* A partitioned table above a partition, that foreign keys point at. */
@@ -64,18 +66,28 @@ struct write_target {
     struct arena            *scratch;
     struct trigger_set      *triggers;        /* NULL: none is enabled */
     struct arena            *trigger_scratch; /* NULL: the table has no triggers */
-    size_t                  series_size; /* of the next series of its triggers; 0: none was tried */
     /* rivals.c: changes that wait for their check. */
-    struct exclusion_case  *cases;
-    size_t                  case_count, case_capacity, change_count;
-    struct arena           *case_arena; /* NULL before the first */
+    struct exclusion_case   *cases;
+    size_t                   case_count, case_capacity, change_count;
+    struct arena            *case_arena; /* NULL before the first */
     /* members.c */
-    struct write_family    *family; /* NULL: it can have no members */
-    struct write_target    *named;  /* whose member it is; else NULL */
-    struct write_member    *member; /* likewise */
-    struct write_ancestor  *ancestors;
-    struct partition_fence *fence;     /* NULL until a row is checked */
-    bool                    is_moving; /* the change at hand is one half of a move */
+    struct write_family     *family; /* NULL: it can have no members */
+    struct write_target     *named;  /* whose member it is; else NULL */
+    struct write_member     *member; /* likewise */
+    struct write_ancestor   *ancestors;
+    struct partition_fence  *fence;     /* NULL until a row is checked */
+    bool                     is_moving; /* the change at hand is one half of a move */
+};
+
+/* What trigger_batch.c keeps while the rows of a statement are written, or a round of events runs. */
+struct batching {
+    struct trigger_batch batch;
+    unsigned             takes;       /* TRIGGER_BEFORE, TRIGGER_AFTER or 0 */
+    struct write_target *named;       /* BEFORE: the target of the statement */
+    struct query        *query;       /* likewise */
+    size_t               first_alone; /* so many more triggers fire before the first is recorded */
+    size_t               calls;       /* since one was given up */
+    size_t               misses;      /* times in succession that these were too few */
 };
 
 struct write_session {
@@ -95,15 +107,18 @@ struct write_session {
     bool                  has_fired; /* a trigger may have written what reads do not see yet */
 
     /* The events of row triggers (trigger_queue.c). */
-    struct arena       *packed;    /* the rows of the change at hand; NULL: no table has triggers */
-    size_t              kept_size; /* of the events that are in memory */
-    struct cursor_rows *spool;     /* the others; NULL: there are none */
-    uint64_t            spool_count;
-    struct fk_event    *spooling; /* stands for the last of them */
+    struct arena        *packed; /* the rows of the change at hand; NULL: no table has triggers */
+    size_t               kept_size; /* of the events that are in memory */
+    struct cursor_rows  *spool;     /* the others; NULL: there are none */
+    uint64_t             spool_count;
+    struct fk_event     *spooling;    /* stands for the last of them */
+    struct trigger_rows *series_rows; /* room for those of a series; NULL before the first */
+    struct batching      batching;
 
     /* How the tables differ from what the events of a round see (foreign_key.c). */
     uint64_t    view;           /* grows whenever what searches have found becomes void */
     struct umap revised;        /* rows that actions have changed, by a hash of a foreign key */
+    struct umap scanned;        /* by the key of a partition: the search that has scanned it last */
     bool        has_acted;      /* an action has written what reads do not see yet */
     bool        has_vanished;   /* the running event has missed a row that the view shows */
     bool        has_moved_rows; /* to other partitions, where reads do not see them yet */
@@ -127,10 +142,12 @@ status MAY_YIELD fk_note_above(struct write_target *t, const struct table_row *o
 /* Note what foreign keys want to know of a change; old or new is NULL for inserts and deletes. */
 status fk_note(struct write_target *t, const struct table_row *old, const struct table_row *row)
     MUST_CHECK;
-status           fk_run(struct write_session *s, struct fk_event *e) MUST_CHECK;
 /* Expect the requests of the first events of the list (txn/batch.h), and return the event behind
  * them in *rest. */
 status MAY_YIELD fk_expect(struct write_session *s, struct fk_event *events, struct fk_event **rest)
+    MUST_CHECK;
+/* Run or defer a list of events, in their order. `count` says about how many there are. */
+status MAY_YIELD fk_run_all(struct write_session *s, struct fk_event *events, size_t count)
     MUST_CHECK;
 /* Queue an event for the end of the statement. */
 struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
@@ -138,6 +155,8 @@ struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
 bool             fk_may_wait(const struct fk_event *e);
 /* Whether the constraint is checked at the commit, as things stand. */
 bool   constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
+/* `st`, with words about deferred events if it is OUT_OF_MEMORY. */
+status deferred_explain(status st) MUST_CHECK;
 /* Take an event over to the end of the transaction. */
 status deferred_add(struct deferred_checks *d, const struct fk_event *e) MUST_CHECK;
 
@@ -152,18 +171,31 @@ status MAY_YIELD trigger_note(struct write_target *t, const struct table_row *ol
                               const struct table_row *row) MUST_CHECK;
 /* Fire an AFTER trigger. */
 status MAY_YIELD trigger_fire(struct write_target *t, const struct trigger_event *e) MUST_CHECK;
-/* The same for a series of events like `e`. */
+/* The same for as many of a series of events like `e` as the batch takes. */
 status MAY_YIELD trigger_fire_series(struct write_target *t, const struct trigger_event *e,
                                      struct trigger_series *series) MUST_CHECK;
+
+/* ---- trigger_batch.c ---- */
+
+/* As triggers_begin_batch() and triggers_end_batch(), for so many events. */
+void             batch_begin_events(struct write_session *s, size_t count);
+status MAY_YIELD batch_end(struct write_session *s, status st) MUST_CHECK;
+/* Whether batch_call() is worth trying. An INSTEAD OF trigger counts as TRIGGER_BEFORE. */
+bool batch_takes(const struct write_session *s, const struct trigger_desc *g, unsigned timing);
+/* As call_series of struct routine_calls. */
+status MAY_YIELD batch_call(struct write_session *s, const struct trigger_call *call,
+                            struct trigger_series *series, struct arena *a, slice *result)
+    MUST_CHECK;
+/* Before an event that is no trigger: run the inserts that wait, if it could notice them. */
+status MAY_YIELD batch_before_check(struct write_session *s, const struct fk_event *e) MUST_CHECK;
 
 /* ---- trigger_queue.c ---- */
 
 /* The event's rows are copied. `timing` lives as long as the session. */
 status MAY_YIELD trigger_queue(struct write_target *t, const struct constraint_desc *timing,
                                const struct trigger_event *e) MUST_CHECK;
-status MAY_YIELD trigger_run(const struct fk_event *e) MUST_CHECK;
-/* The same, and perhaps with it further events before `end`. *e becomes the last that has run. */
-status MAY_YIELD trigger_run_many(struct fk_event **e, const struct fk_event *end) MUST_CHECK;
+/* Fire *e, and perhaps with it further events before `end`. *e becomes the last that has run. */
+status MAY_YIELD trigger_run(struct fk_event **e, const struct fk_event *end) MUST_CHECK;
 
 /* Add a member's rows, given as rows of `t`, to the transition tables of `t`. Either may be NULL. */
 status MAY_YIELD trigger_capture(struct write_target *t, unsigned event,
