@@ -3,6 +3,7 @@
  * lines is read once. */
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "shell.h"
 
@@ -111,6 +112,35 @@ static size_t behind_line(const char *t, size_t at, size_t size)
     return at + (at < size);
 }
 
+static bool is_word(slice word, const char *keyword)
+{
+    return word.size == strlen(keyword) && strncasecmp(word.data, keyword, word.size) == 0;
+}
+
+/* The statements between BEGIN ATOMIC and its END belong to one CREATE FUNCTION or CREATE PROCEDURE. */
+static void take_word(struct scan *x, const char *t, size_t size)
+{
+    size_t start = x->at;
+
+    while (x->at < size && (is_name_char(t[x->at]) || t[x->at] == '$'))
+        x->at++;
+    slice word = slice_make(t + start, x->at - start);
+
+    if (x->words == WORDS_OTHER || x->brackets > 0 || (start > 0 && t[start - 1] == '.'))
+        return;
+    if (x->blocks > 0)
+        x->blocks += is_word(word, "case") - is_word(word, "end");
+    else if (x->words == WORDS_NONE)
+        x->words = is_word(word, "create") ? WORDS_CREATE : WORDS_OTHER;
+    else if (x->words == WORDS_BEGIN && is_word(word, "atomic"))
+        x->blocks = 1;
+    else if (x->words != WORDS_CREATE)
+        x->words = is_word(word, "begin") ? WORDS_BEGIN : WORDS_ROUTINE;
+    else if (!is_word(word, "or") && !is_word(word, "replace"))
+        x->words =
+            is_word(word, "function") || is_word(word, "procedure") ? WORDS_ROUTINE : WORDS_OTHER;
+}
+
 enum scan_stop scan_step(struct scan *x, const char *text, size_t size)
 {
     while (x->at < size) {
@@ -122,9 +152,12 @@ enum scan_stop scan_step(struct scan *x, const char *text, size_t size)
             x->at = behind_line(text, x->at, size);
         } else if (c == '\\') {
             return SCAN_BACKSLASH;
-        } else if (c == ';' && x->brackets == 0) {
+        } else if (c == ';' && x->brackets == 0 && x->blocks == 0) {
             x->at++;
+            x->words = WORDS_NONE;
             return SCAN_SEMICOLON;
+        } else if (is_name_char(c)) {
+            take_word(x, text, size);
         } else if (!open_quote(x, text, size)) {
             x->brackets += c == '(';
             x->brackets -= c == ')' && x->brackets > 0;

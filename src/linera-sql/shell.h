@@ -48,8 +48,10 @@ struct scan {
     char   open;  /* within ' " $ or a comment (*); 'e' is a string with escapes; 0: none */
     int    depth; /* of comments */
     int    brackets;
-    char   tag[64];    /* of $tag$ */
-    bool   all_escape; /* every string has escapes; the caller sets it */
+    enum { WORDS_NONE, WORDS_CREATE, WORDS_ROUTINE, WORDS_BEGIN, WORDS_OTHER } words; /* so far */
+    int  blocks;     /* BEGIN ATOMIC of a routine, and each CASE in it, that wait for their END */
+    char tag[64];    /* of $tag$ */
+    bool all_escape; /* every string has escapes; the caller sets it */
 };
 
 /* What is read at the moment. */

@@ -102,3 +102,16 @@ reset standard_conforming_strings; select 'b\'; select :n;
 END
     [ "$(linera-sql -v n=1 -f escapes.sql | grep -v '^SET\|^RESET' | tr -d "\\\\" | paste -sd'|')" = "a'; :n|b|1" ]
 }
+
+@test "the statements of BEGIN ATOMIC belong to their routine" {
+    cat >atomic.sql <<'END'
+create table t (begin int, atomic int); begin; create or replace function f(begin int) returns int
+Begin /* ; */ Atomic
+    insert into t values (1);
+    select case when true then (case 1 when 1 then 7 end) end;
+end; commit;
+create procedure begin() begin atomic end; create function g() returns int return case when true then 8 end;
+select begin as atomic from t; select f(1); select g();
+END
+    [ "$(linera-sql -f atomic.sql | grep '^[0-9]' | xargs)" = '7 8' ]
+}
