@@ -160,6 +160,23 @@ admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
     [ "$(admin audit tail -n 100 --format ndjson | jq -r 'select(.action // "" | startswith("select")) | .class' | xargs)" = 'write ddl' ]
 }
 
+@test "the audit log names routines, what a routine defines, and the refusal that a handler hides" {
+    start_node
+    q 'create role ann login; create table t (n int)'
+    admin settings set audit.classes ddl,role,refused
+    last() { admin audit tail -n 1 --format ndjson | jq -r '[.outcome, (.objects | split(", ") | sort[])] | join(" ")'; }
+    q "create function public.f() returns trigger language plpgsql as 'begin return new; end'"
+    [ "$(last)" = 'allowed public.f' ]
+    q 'alter function f security definer'
+    [ "$(last)" = 'allowed f' ]
+    q 'create trigger g before insert on t execute function f()'
+    [ "$(last)" = 'allowed f g t' ]
+    q "do 'begin create role eve password ''secret''; end'"
+    [ "$(last)" = 'allowed eve' ]
+    as ann "do 'begin perform from t; exception when others then end'"
+    [ "$(last)" = 'refused public.t' ]
+}
+
 @test "under conflicts, what a function does counts once, and a prepared CALL can commit" {
     cd "$BATS_TEST_TMPDIR"
     start_node

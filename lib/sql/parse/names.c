@@ -17,9 +17,9 @@ struct walk {
 /* Whether a field of this name, in a statement, holds names of objects. */
 static bool holds_names(const char *field)
 {
-    static const char *const fields[] = {"dbname", "granted_roles", "idxname",
-                                         "object", "objects",       "policy_name",
-                                         "role",   "schemaname",    "subname"};
+    static const char *const fields[] = {"dbname",  "granted_roles", "idxname", "object",
+                                         "objects", "policy_name",   "role",    "schemaname",
+                                         "subname", "trigname"};
 
     for (size_t i = 0; i < ARRAY_LEN(fields); i++)
         if (strcmp(fields[i], field) == 0)
@@ -116,10 +116,46 @@ static void walk_message(struct walk *w, const ProtobufCMessage *m, int depth)
     }
 }
 
+/* The routine, operator or type that a statement defines, and the function of a trigger or a cast. */
+static void put_defined(struct walk *w, const PgQuery__Node *node)
+{
+    const PgQuery__ObjectWithArgs *routine = NULL;
+
+    switch (node->node_case) {
+    case PG_QUERY__NODE__NODE_CREATE_FUNCTION_STMT:
+        put_parts(w, node->create_function_stmt->funcname, node->create_function_stmt->n_funcname);
+        break;
+    case PG_QUERY__NODE__NODE_CREATE_TRIG_STMT:
+        put_parts(w, node->create_trig_stmt->funcname, node->create_trig_stmt->n_funcname);
+        break;
+    case PG_QUERY__NODE__NODE_DEFINE_STMT:
+        put_parts(w, node->define_stmt->defnames, node->define_stmt->n_defnames);
+        break;
+    case PG_QUERY__NODE__NODE_CREATE_CAST_STMT:
+        put_parts(w, node->create_cast_stmt->sourcetype->names,
+                  node->create_cast_stmt->sourcetype->n_names);
+        put_parts(w, node->create_cast_stmt->targettype->names,
+                  node->create_cast_stmt->targettype->n_names);
+        routine = node->create_cast_stmt->func;
+        break;
+    case PG_QUERY__NODE__NODE_ALTER_FUNCTION_STMT:
+        routine = node->alter_function_stmt->func;
+        break;
+    case PG_QUERY__NODE__NODE_ALTER_OPERATOR_STMT:
+        routine = node->alter_operator_stmt->opername;
+        break;
+    default:
+        break;
+    }
+    if (routine != NULL)
+        put_parts(w, routine->objname, routine->n_objname);
+}
+
 void parse_list_names(struct heap *heap, const PgQuery__Node *node, parse_name_fn *fn, void *ctx)
 {
     struct walk w = {.fn = fn, .ctx = ctx, .name.heap = heap};
 
+    put_defined(&w, node);
     walk_message(&w, &node->base, 0);
     buf_deinit(&w.name);
 }

@@ -1,6 +1,8 @@
 /* The flow of control: blocks and their handlers, branches, and loops over values. */
 #include "sql/plpgsql/run.h"
 
+#include "sql/routine/host.h"
+
 #include <string.h>
 
 #include "sql/catalog/types.h"
@@ -100,6 +102,8 @@ static status run_guarded(struct pl_run *r, const struct pl_statement *s)
         st_clear(nested_release(r->f, &mark));
         return caught.error;
     }
+    if (status_code(caught.error) == ST_INSUFFICIENT_PRIVILEGE && r->f->c->host != NULL)
+        r->f->c->host->note_refusal(r->f->c, caught.error);
     caught.statement = r->statement;
     r->flow = FLOW_NEXT;
     r->declaring = NULL;

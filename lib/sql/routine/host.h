@@ -33,6 +33,8 @@ struct routine_host {
     /* `text` is one query, or EXECUTE of one; `node` is its tree. */
     status (*open_cursor)(struct sql_context *c, const char *name, const PgQuery__Node *node,
                           slice text, unsigned options);
+    /* A handler has caught a refusal, which the client will not see. `st` is borrowed. */
+    void (*note_refusal)(struct sql_context *c, status st);
     /* Commit or roll back, and begin the next transaction. */
     status (*end_transaction)(struct sql_context *c, bool commits, bool chain);
 };

@@ -9,6 +9,7 @@
 #include "sql/parse/fingerprint.h"
 #include "sql/parse/names.h"
 #include "sql/parse/own_syntax.h"
+#include "sql/session/routines.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/hlc_value.h"
 
@@ -148,6 +149,17 @@ void audited_note_relation(struct sql_context *c, uint32_t oid, bool is_write)
     t = catalog_peek_table(s->view, oid);
     if (t != NULL)
         add_relation(s, &s->audit.others, t->schema_oid, t->name);
+}
+
+void audited_note_nested(struct sql_session *s, const PgQuery__Node *node)
+{
+    unsigned classes = statement_kind(node)->audit;
+
+    if (!is_noting(s))
+        return;
+    s->audit.of_effects |= classes;
+    if ((classes & ~BIT(AUDIT_CLASS_OTHER)) != 0)
+        parse_list_names(s->heap, node, add_object, &s->audit.others);
 }
 
 void audited_note_skipped(struct sql_session *s, status warning)

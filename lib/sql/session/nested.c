@@ -100,7 +100,6 @@ status session_diverged(void)
 /* What the client's statement may still do again, after a routine of it has run this one. */
 static status note_effects(struct sql_session *s, const struct statement_kind *k)
 {
-    s->audit.of_effects |= s->audit.classes != 0 && !replay_is_running(s) ? k->audit : 0;
     if (k->flags & KIND_REPEATABLE)
         return STATUS_OK;
     if (replay_is_running(s))
@@ -136,6 +135,7 @@ static status admit(struct sql_session *s, const struct statement_kind *k,
                                 cursor->name)
                    : portal_cannot_run(cursor);
     s->is_final |= cursor != NULL && cursor->is_held; /* no rollback moves it back */
+    audited_note_nested(s, node);
     return note_effects(s, k);
 }
 

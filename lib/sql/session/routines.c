@@ -233,6 +233,11 @@ static status set_settings(struct sql_context *c, const struct stored_setting *l
     return st;
 }
 
+static void note_refusal(struct sql_context *c, status st)
+{
+    audited_note_skipped(c->session, st);
+}
+
 const struct routine_host session_routine_host = {.begin_statement = begin_statement,
                                                   .follow_settings = follow_settings,
                                                   .follow_role = follow_role,
@@ -241,4 +246,5 @@ const struct routine_host session_routine_host = {.begin_statement = begin_state
                                                   .run = nested_utility_run,
                                                   .has_cursor = nested_cursor_exists,
                                                   .open_cursor = nested_cursor_declare,
+                                                  .note_refusal = note_refusal,
                                                   .end_transaction = end_transaction};

@@ -34,4 +34,9 @@ status session_diverged(void) MUST_CHECK;
 status MAY_YIELD cursor_declare(struct sql_session *s, struct prepared *p, const char *name,
                                 int options) MUST_CHECK;
 
+/* ---- audited.c ---- */
+
+/* A routine runs this utility statement: its class and its names count for the client's statement. */
+void audited_note_nested(struct sql_session *s, const PgQuery__Node *node);
+
 #endif
