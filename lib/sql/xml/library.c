@@ -152,12 +152,13 @@ static void start_library(void)
     xmlSetExternalEntityLoader(load_nothing);
 }
 
-/* The text is UTF-8, whatever it declares, so that no converter is opened. */
+/* The text is UTF-8, whatever it declares, so that no converter is opened. Naming that encoding would
+ * open one too, and the library would then refuse a text node above 10 MB. */
 xmlDoc *xml_read(slice text, int options, bool is_strict)
 {
     xmlParserCtxt *parser = xmlNewParserCtxt();
     xmlDoc        *doc = xmlCtxtReadMemory(
-               parser, text.size > 0 ? text.data : "", (int)text.size, NULL, "UTF-8",
+               parser, text.size > 0 ? text.data : "", (int)text.size, NULL, NULL,
                options | XML_PARSE_NONET | XML_PARSE_IGNORE_ENC | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 
     return is_strict && !parser->nsWellFormed ? NULL : doc;

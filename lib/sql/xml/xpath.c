@@ -104,7 +104,8 @@ static void add_escaped(xmlBuffer *out, xmlChar *text)
 /* A copy has the namespaces that the node inherits. */
 static void add_node(struct xml_run *run, xmlBuffer *out, xmlNode *node)
 {
-    if (node->type == XML_ATTRIBUTE_NODE || node->type == XML_TEXT_NODE) {
+    if (node->type == XML_ATTRIBUTE_NODE || node->type == XML_TEXT_NODE ||
+        node->type == XML_NAMESPACE_DECL) {
         add_escaped(out, xmlXPathCastNodeToString(node));
         return;
     }
