@@ -1,5 +1,6 @@
 /* RETURN, RETURN NEXT and RETURN QUERY. A row must have the types that the caller expects: no field is
  * converted. */
+#include "sql/catalog/trigger.h"
 #include "sql/catalog/types.h"
 #include "sql/plpgsql/run.h"
 
@@ -33,6 +34,38 @@ static status check_type(struct pl_run *r, const char *message, size_t position,
 
 /* ---- one result ---- */
 
+/* Give a field the length or precision of its column. */
+static status fit_field(struct pl_run *r, struct arena *a, size_t position, struct value *v)
+{
+    const struct record_shape *shape = r->f->result_shape;
+    int32_t                    typmod = shape->typmods != NULL ? shape->typmods[position] : -1;
+
+    return typmod >= 0 && typmod != v->typmod
+               ? nested_convert(r->f, a, shape->types[position], typmod, v)
+               : STATUS_OK;
+}
+
+/* The same for a row that a trigger returns to be written. The writer refuses one of other types. */
+static status fit_to_table(struct pl_run *r, struct value *v)
+{
+    const struct trigger_call *call = r->f->trigger;
+    struct record_view         row;
+    struct value              *fields;
+    size_t                     count;
+
+    if (call->new_row.size == 0 || (call->trigger->type & (TRIGGER_BEFORE | TRIGGER_INSTEAD)) == 0)
+        return STATUS_OK;
+    TRY_RETURN(record_open(v->datum.s, &row));
+    if (row.type == call->shape->type || row.count != call->shape->count)
+        return STATUS_OK;
+    TRY_RETURN(pl_unpack(r, v->datum.s, &fields, &count));
+    for (size_t i = 0; i < count; i++)
+        if (fields[i].type != call->shape->types[i])
+            return STATUS_OK;
+    v->type = OID_RECORD;
+    return nested_convert(r->f, r->scratch, call->shape->type, -1, v);
+}
+
 static status return_fields(struct pl_run *r, const struct value *fields)
 {
     const struct record_shape *shape = r->f->result_shape;
@@ -42,8 +75,7 @@ static status return_fields(struct pl_run *r, const struct value *fields)
     for (size_t i = 0; i < shape->count; i++) {
         struct value v = fields[i];
 
-        if (shape->typmods != NULL && shape->typmods[i] >= 0 && shape->typmods[i] != v.typmod)
-            TRY_RETURN(nested_convert(r->f, r->scratch, shape->types[i], shape->typmods[i], &v));
+        TRY_RETURN(fit_field(r, r->scratch, i, &v));
         values[i] = v.datum;
         nulls[i] = v.null;
     }
@@ -60,6 +92,8 @@ static status return_row(struct pl_run *r, struct value v)
         return status_new(
             ST_DATATYPE_MISMATCH,
             "cannot return non-composite value from function returning composite type");
+    if (r->f->trigger != NULL)
+        TRY_RETURN(fit_to_table(r, &v));
     if (shape == NULL)
         return frame_return(r->f, v.datum, false);
     TRY_RETURN(pl_unpack(r, v.datum.s, &fields, &count));
@@ -174,15 +208,22 @@ static status check_columns(struct returning *w)
 
 static status return_batch(void *arg, const struct batch *b)
 {
-    struct returning *w = arg;
-    struct frame     *f = w->r->f;
+    struct returning           *w = arg;
+    struct frame               *f = w->r->f;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(f->arena), f->c->account);
 
     if (w->values == NULL)
         TRY_RETURN(check_columns(w));
     for (size_t i = 0; i < batch_live_count(b); i++) {
         for (size_t k = 0; k < w->run.column_count; k++) {
-            w->values[k] = b->columns[k].values[batch_live_row(b, i)];
-            w->nulls[k] = b->columns[k].nulls[batch_live_row(b, i)];
+            size_t       at = batch_live_row(b, i);
+            struct value v = {b->columns[k].values[at], b->columns[k].nulls[at],
+                              w->run.columns[k].type, w->run.columns[k].typmod};
+
+            if (f->result_shape != NULL)
+                TRY_RETURN(fit_field(w->r, a, k, &v));
+            w->values[k] = v.datum;
+            w->nulls[k] = v.null;
         }
         TRY_RETURN(f->result_shape != NULL ? frame_return_fields(f, w->values, w->nulls)
                                            : frame_return(f, w->values[0], w->nulls[0]));
