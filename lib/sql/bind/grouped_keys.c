@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/routine_internal.h"
 #include "sql/bind/rule.h"
 #include "sql/bind/walk.h"
 
@@ -74,5 +75,43 @@ status grouped_keys_of_rule(struct sql_context *c, struct arena *a, const struct
         return STATUS_OK;
     TRY_RETURN(bind_rule_text(c, a, t, r, &q));
     grouped_keys_of_query(a, q, out);
+    return arena_check(a);
+}
+
+status grouped_keys_of_routine(struct sql_context *c, struct arena *a, const struct named_desc *n,
+                               struct grouped_keys *out)
+{
+    bool groups = false;
+
+    for (size_t i = 0; n->kind == OBJECT_ROUTINE && i < n->routine->statement_count; i++)
+        groups |= may_group(n->routine->statements[i].text);
+    if (!groups)
+        return STATUS_OK;
+    const struct routine_desc *d = routine_desc_copy(a, n->routine); /* binding yields */
+    struct routine_inputs      inputs = {.name = arena_strdup(a, n->name), .desc = d};
+
+    for (size_t i = 0; i < d->statement_count; i++) {
+        struct bind_variables variables = {.finder = &input_finder,
+                                           .scope = &inputs,
+                                           .conflict = VARIABLE_COLUMN_WINS,
+                                           .stored = &d->statements[i],
+                                           .keeps_numbers = true};
+        struct bind_params    params = {.variables = &variables};
+        struct binder         b = {.c = c,
+                                   .a = a,
+                                   .params = &params,
+                                   .views_closed = true,
+                                   .holds_nothing = true,
+                                   .text = slice_cstr(d->statements[i].text)};
+        struct parse_result   parsed;
+        struct query         *q;
+
+        TRY_RETURN(parse_statements(c->env, a, b.text, &parsed));
+        if (parsed.count != 1)
+            return status_new(ST_CORRUPT, "the body of a function cannot be read");
+        variables_begin(&b);
+        TRY_RETURN(bind_query_node(&b, NULL, parsed.statements[0].node, false, CLAUSE_OTHER, &q));
+        grouped_keys_of_query(a, q, out);
+    }
     return arena_check(a);
 }

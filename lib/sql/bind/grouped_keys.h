@@ -6,6 +6,8 @@
 #include "sql/bind/query.h"
 #include "sql/catalog/policy.h"
 
+struct named_desc;
+
 struct grouped_keys {
     size_t    count, capacity;
     uint32_t *oids; /* of the constraints, each once */
@@ -20,5 +22,9 @@ status MAY_YIELD grouped_keys_of_text(struct sql_context *c, struct arena *a,
 status MAY_YIELD grouped_keys_of_rule(struct sql_context *c, struct arena *a,
                                       const struct table_desc *t, const struct rule_desc *r,
                                       struct grouped_keys *out) MUST_CHECK;
+/* For the statements of BEGIN ATOMIC or RETURN; other named objects have none. It waits for no table. */
+status MAY_YIELD grouped_keys_of_routine(struct sql_context *c, struct arena *a,
+                                         const struct named_desc *n, struct grouped_keys *out)
+    MUST_CHECK;
 
 #endif

@@ -235,17 +235,24 @@ static status add_references(struct drop *p, const struct table_desc *t, uint32_
     return STATUS_OK;
 }
 
+static status add_if_keyed(struct drop *p, const struct grouped_keys *keys, uint32_t table,
+                           struct drop_item item, size_t cause)
+{
+    const struct table_desc *t = catalog_peek_table(p->d->v, table);
+
+    for (size_t i = 0; t != NULL && i < keys->count; i++)
+        if (table_constraint_by_oid(t, keys->oids[i]) != NULL)
+            return visit(p, &item, false, cause);
+    return STATUS_OK;
+}
+
 static status add_if_grouping(struct drop *p, struct query *q, uint32_t table,
                               struct drop_item item, size_t cause)
 {
-    const struct table_desc *t = catalog_peek_table(p->d->v, table);
-    struct grouped_keys      keys = {0};
+    struct grouped_keys keys = {0};
 
     grouped_keys_of_query(p->d->a, q, &keys);
-    for (size_t i = 0; t != NULL && i < keys.count; i++)
-        if (table_constraint_by_oid(t, keys.oids[i]) != NULL)
-            return visit(p, &item, false, cause);
-    return STATUS_OK;
+    return add_if_keyed(p, &keys, table, item, cause);
 }
 
 static status add_grouping_policy(struct drop *p, const struct table_desc *of,
@@ -263,7 +270,17 @@ static status add_grouping_policy(struct drop *p, const struct table_desc *of,
     return STATUS_OK;
 }
 
-/* Views, policies and rules that group by the table's primary key, and use its other columns. */
+static status add_grouping_routine(struct drop *p, const struct named_desc *n, uint32_t table,
+                                   size_t cause)
+{
+    struct drop_item    item = {DROP_NAMED, n->oid, 0};
+    struct grouped_keys keys = {0};
+
+    TRY_RETURN(grouped_keys_of_routine(p->d->c, p->d->a, n, &keys));
+    return add_if_keyed(p, &keys, table, item, cause);
+}
+
+/* Views, policies, rules and routines that group by the table's primary key, and use its other columns. */
 static status add_grouping(struct drop *p, uint32_t table, size_t cause)
 {
     struct descriptors users = users_of(p, table);
@@ -287,6 +304,8 @@ static status add_grouping(struct drop *p, uint32_t table, size_t cause)
                 p, q, table, (struct drop_item){DROP_RULE, t->oid, t->rules[k].oid}, cause));
         }
     }
+    for (size_t i = 0; i < users.named_count; i++)
+        TRY_RETURN(add_grouping_routine(p, users.named[i], table, cause));
     return STATUS_OK;
 }
 

@@ -7,11 +7,13 @@
 #include "sql/catalog/search.h"
 #include "sql/system/pg_triggers.h"
 #include "sql/system/type_rows.h"
+#include "sql/bind/grouped_keys.h"
 #include "sql/catalog/uses.h"
 
 enum {
     CLASS_PG_TYPE = 1247,
     CLASS_PG_CLASS = 1259,
+    CLASS_PG_ATTRDEF = 2604,
     CLASS_PG_CONSTRAINT = 2606,
     CLASS_PG_NAMESPACE = 2615,
     CLASS_PG_REWRITE = 2618,
@@ -125,12 +127,16 @@ static status depend(struct rows *r, struct address from, struct address on, cha
         r, (struct depend){from.class, from.oid, from.part, on.class, on.oid, on.part, type});
 }
 
-/* A default is shown as its column, which orders them alike. */
 static struct address user_address(struct address whole, const struct use *u)
 {
     switch (u->part) {
+    case USE_DEFAULT: /* not its column: pg_dump can set it later, if its function reads the table */
+        return (struct address){
+            CLASS_PG_ATTRDEF,
+            default_oid(whole.class == CLASS_PG_REWRITE ? whole.oid & ~OID_MADE_UP : whole.oid,
+                        u->sub - 1),
+            0};
     case USE_COLUMN:
-    case USE_DEFAULT:
         return (struct address){
             CLASS_PG_CLASS, whole.class == CLASS_PG_REWRITE ? whole.oid & ~OID_MADE_UP : whole.oid,
             u->sub};
@@ -193,6 +199,20 @@ static status depends_of_text(struct rows *r, struct address from, const char *t
     return STATUS_OK;
 }
 
+/* The scan holds nothing, so a table of the body may have gone, or be changing. */
+static status depends_on_keys(struct rows *r, struct address self, const struct named_desc *n)
+{
+    struct grouped_keys keys = {0};
+    status              st = grouped_keys_of_routine(r->c, r->a, n, &keys);
+
+    if (!st_ok(st) && strncmp(status_sqlstate(st), "42", 2) != 0)
+        return st;
+    st_clear(st);
+    for (size_t i = 0; i < keys.count; i++)
+        TRY_RETURN(depend(r, self, (struct address){CLASS_PG_CONSTRAINT, keys.oids[i], 0}, 'n'));
+    return STATUS_OK;
+}
+
 static status depends_of_named(struct rows *r, const struct named_desc *n)
 {
     struct address self = {named_class(n->kind), n->oid, 0};
@@ -217,6 +237,7 @@ static status depends_of_named(struct rows *r, const struct named_desc *n)
         TRY_RETURN(depends_of_text(r, check, n->type.checks[i].text));
     }
     TRY_RETURN(depends_of_text(r, self, n->type.default_text));
+    TRY_RETURN(depends_on_keys(r, self, n));
     return depends_of_uses(r, self, named_uses(r->v, r->a, n));
 }
 

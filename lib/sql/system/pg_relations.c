@@ -24,12 +24,6 @@ enum {
     CLASS_PG_ATTRDEF = 2604
 };
 
-/* Made from the table's OID, outside what is ever given out. */
-static uint32_t default_oid(const struct table_desc *t, size_t column)
-{
-    return (t->oid * 1600u + (uint32_t)column) | OID_MADE_UP;
-}
-
 /* The tables that the scan wants: one when `key_at` is the key column, else all. For scans whose
  * key is the OID of an index or constraint, all are gone through. */
 static status tables(struct rows *r, size_t key_at, const struct table_desc ***out, size_t *count)
@@ -303,7 +297,7 @@ status scan_pg_attrdef(struct rows *r)
             if (!has_default(c))
                 continue;
             row_begin(r);
-            row_int(r, COLUMN_AT(pg_attrdef, oid), default_oid(list[i], j));
+            row_int(r, COLUMN_AT(pg_attrdef, oid), default_oid(list[i]->oid, j));
             row_int(r, COLUMN_AT(pg_attrdef, adrelid), list[i]->oid);
             row_int(r, COLUMN_AT(pg_attrdef, adnum), c->number);
             row_text(r, COLUMN_AT(pg_attrdef, adbin), c->default_text);
@@ -602,11 +596,11 @@ static status depends_of_columns(struct rows *r, const struct table_desc *t)
 
         if (!has_default(c))
             continue;
-        TRY_RETURN(depend_row(r, (struct depend){CLASS_PG_ATTRDEF, default_oid(t, i), 0,
+        TRY_RETURN(depend_row(r, (struct depend){CLASS_PG_ATTRDEF, default_oid(t->oid, i), 0,
                                                  CLASS_PG_CLASS, t->oid, c->number, 'a'}));
         if (c->default_sequence_oid != 0)
             TRY_RETURN(
-                depend_row(r, (struct depend){CLASS_PG_ATTRDEF, default_oid(t, i), 0,
+                depend_row(r, (struct depend){CLASS_PG_ATTRDEF, default_oid(t->oid, i), 0,
                                               CLASS_PG_CLASS, c->default_sequence_oid, 0, 'n'}));
     }
     return STATUS_OK;

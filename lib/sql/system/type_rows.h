@@ -12,6 +12,12 @@ static inline uint32_t listed_row_type(const struct table_desc *t)
     return t->oid >= OID_FIRST_USER ? relation_row_type(t) : 0;
 }
 
+/* pg_attrdef.oid for the column at this position. It is outside what is ever given out. */
+static inline uint32_t default_oid(uint32_t table, size_t column)
+{
+    return (table * 1600u + (uint32_t)column) | OID_MADE_UP;
+}
+
 /* ---- pg_named.c ---- */
 
 /* Rows of pg_constraint, pg_depend and pg_description. */
