@@ -5,8 +5,10 @@
 #include "sql/access/past.h"
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/policy.h"
+#include "sql/bind/system_column.h"
 #include "sql/catalog/history/past.h"
 #include "sql/catalog/named.h"
+#include "sql/catalog/partition.h"
 #include "sql/catalog/temporary.h"
 
 struct listed {
@@ -46,6 +48,7 @@ struct frame {
 };
 
 static bool authorize_query(struct frame *f);
+static void note_refusal(struct authorizer *z, status st);
 
 /* ---- what is needed ---- */
 
@@ -97,6 +100,59 @@ static const struct table_desc *of_today(const struct frame *f, const struct tab
     return f->is_past ? catalog_peek_table(f->z->present, t->oid) : t;
 }
 
+static uint32_t role_today_for(const struct frame *f, const struct table_ref *t)
+{
+    return t->role != 0 ? t->role : f->role_today;
+}
+
+static bool has_key_beyond(struct arena *a, const struct table_desc *child,
+                           const struct table_desc *parent)
+{
+    const struct index_desc *key = &child->indexes[0];
+    const int16_t           *in_parent = hierarchy_column_map(a, child, parent);
+
+    for (size_t i = 0; i < key->part_count; i++)
+        if (key->parts[i].column > 0 && in_parent[key->parts[i].column - 1] == 0)
+            return true;
+    return false;
+}
+
+/* A ctid shows the key of its row. That of a child may have columns that the parent lacks. */
+static bool note_ctid(const struct frame *f, const struct expr *key)
+{
+    struct authorizer      *z = f->z;
+    const struct table_ref *t;
+    struct table_list       all;
+
+    for (int up = key->column.levels_up; up > 0; up--)
+        f = f->outer;
+    t = f->q->tables[key->column.table];
+    if (!t->has_members || table_is_partitioned(t->table) || f->is_unread)
+        return true;
+    z->st = hierarchy_hold_all(z->c->catalog, z->a, t->table, HOLD_READ, &all);
+    for (size_t i = 1; st_ok(z->st) && i < all.count; i++) {
+        const struct table_desc *today = of_today(f, all.items[i]);
+        const struct table_desc *child = today != NULL ? today : all.items[i];
+        uint32_t                 role = role_today_for(f, t);
+
+        if (has_key_beyond(z->a, all.items[i], t->table) &&
+            (!access_has_relation(z->present, role, child, ACL_SELECT) ||
+             policies_apply(z->present, role, child)))
+            note_refusal(z,
+                         status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                    "permission denied for the key of table %s, which ctid shows",
+                                    child->name));
+    }
+    return st_ok(z->st);
+}
+
+static bool is_ctid(const struct expr *e)
+{
+    const char *name = system_column_name(e);
+
+    return name != NULL && strcmp(name, "ctid") == 0 && e->call.args[0]->kind == EXPR_COLUMN;
+}
+
 static bool visit_inner(struct query *q, struct table_ref *t, void *ctx)
 {
     const struct frame *f = ctx;
@@ -131,6 +187,8 @@ static bool visit_child(struct expr **child, void *ctx)
 
     if ((e->kind == EXPR_COLUMN && !note_column(f, e)) || !check_value(f->z, e))
         return false;
+    if (is_ctid(e) && !note_ctid(f, e->call.args[0]))
+        return false;
     if (fn != NULL && fn->user != NULL && f->z->filtered != NULL) {
         f->z->st =
             status_new(ST_FEATURE_NOT_SUPPORTED,
@@ -161,11 +219,6 @@ static bool is_excluded(const struct query *q, size_t table)
 static uint32_t role_for(const struct frame *f, const struct table_ref *t)
 {
     return t->role != 0 ? t->role : f->role;
-}
-
-static uint32_t role_today_for(const struct frame *f, const struct table_ref *t)
-{
-    return t->role != 0 ? t->role : f->role_today;
 }
 
 static bool has_policies(const struct frame *f, size_t table)

@@ -3,6 +3,7 @@
 #include "sql/bind/routine_internal.h"
 #include "sql/bind/user_cast.h"
 #include "sql/catalog/types.h"
+#include "sql/types/stored_input.h"
 #include "sql/xml/xml.h"
 
 /* From one type to another, by the rules of PostgreSQL 15 chapters 10.1 to 10.5. */
@@ -176,7 +177,9 @@ static status read_literal(struct binder *b, const struct type *t, const struct 
     }
     if (l != NULL && recall_literal(l, e->location, t->oid, out))
         return STATUS_OK;
-    TRY_RETURN(t->input(b->c, b->a, t, e->constant.value.s, typmod, out));
+    TRY_RETURN(binder_reads_stored(b)
+                   ? stored_input(b->c, b->a, t, e->constant.value.s, typmod, out)
+                   : t->input(b->c, b->a, t, e->constant.value.s, typmod, out));
     if (l != NULL) {
         if (t->datum_kind == DATUM_SLICE)
             out->s = arena_copy(l->arena, out->s);

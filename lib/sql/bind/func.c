@@ -843,6 +843,17 @@ static status check_schema(struct scope *s, const char *schema)
                      : status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", schema);
 }
 
+/* A stored text has a routine's OID in the place of its name. */
+static const char *shown_name(struct binder *b, const PgQuery__FuncCall *n)
+{
+    uint32_t                 oid = stored_object_oid(node_string(n->funcname[n->n_funcname - 1]));
+    const struct named_desc *routine =
+        oid != 0 && b->c->catalog != NULL ? catalog_peek_named(b->c->catalog, oid) : NULL;
+
+    return routine != NULL ? arena_strdup(b->a, routine->name)
+                           : names_join(b->a, n->funcname, n->n_funcname);
+}
+
 static status bind_written_call(struct scope *s, const PgQuery__FuncCall *n, bool is_statement,
                                 struct expr **out)
 {
@@ -854,7 +865,7 @@ static status bind_written_call(struct scope *s, const PgQuery__FuncCall *n, boo
     status              st;
 
     c.name = node_string(n->funcname[n->n_funcname - 1]);
-    c.shown = names_join(s->b->a, n->funcname, n->n_funcname);
+    c.shown = shown_name(s->b, n);
     c.schema = n->n_funcname > 1 ? node_string(n->funcname[n->n_funcname - 2]) : NULL;
     const struct function *const *fns = functions_by_name(slice_cstr(c.name), &fn_count);
 

@@ -1,6 +1,8 @@
 /* Calls of what is no function: mood('ok'), floatrange(1, 2), name(person). */
 #include "sql/bind/parts.h"
+#include "sql/catalog/change.h"
 #include "sql/catalog/routine.h"
+#include "sql/catalog/temporary.h"
 #include "sql/catalog/types.h"
 
 /* The constructors of numrange and nummultirange, which go by the result type of the call. */
@@ -102,6 +104,31 @@ static status call_type(struct binder *b, const PgQuery__FuncCall *n, const stru
     return coerce_to_target(b, args[0], t->oid, -1, CAST_EXPLICIT, false, n->location, out);
 }
 
+/* As a function, a temporary type is found only as pg_temp.name. *type is 0 if there is none. */
+static status find_called_type(struct binder *b, const char *schema, const char *name,
+                               uint32_t *type)
+{
+    struct catalog_view       *v = b->c->catalog;
+    const struct schema_desc **path;
+    const char               **names;
+    struct type_place          place;
+    size_t                     count;
+
+    TRY_RETURN(catalog_find_type(v, schema, name, type));
+    if (schema != NULL || !type_oid_is_user(*type) || stored_object_oid(name) != 0 ||
+        !catalog_type_place(v, *type, &place) || place.schema_oid != catalog_temp_schema(v))
+        return STATUS_OK;
+    TRY_RETURN(catalog_search_path(v, b->a, true, &path, &count));
+    names = ARENA_ARRAY(b->a, const char *, count + 1);
+    for (size_t i = 0; i < count; i++)
+        names[i] = path[i]->is_temporary ? NULL : arena_strdup(b->a, path[i]->name);
+    *type = 0;
+    for (size_t i = 0; i < count && *type == 0; i++)
+        if (names[i] != NULL)
+            TRY_RETURN(catalog_find_type(v, names[i], name, type));
+    return STATUS_OK;
+}
+
 /* *out stays NULL when the call has no such meaning either. An argument is bound a second time only
  * if it is a mere name, or on the way to an error: nested calls would double the work at each level. */
 static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
@@ -112,7 +139,7 @@ static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct
     struct expr **args;
     uint32_t      type;
 
-    TRY_RETURN(catalog_find_type(s->b->c->catalog, schema, name, &type));
+    TRY_RETURN(find_called_type(s->b, schema, name, &type));
     if (type != 0)
         may_be_field = may_be_field && n->args[0]->node_case == NODE(COLUMN_REF);
     if (!type_oid_is_user(type) && !may_be_field)

@@ -1,4 +1,5 @@
 /* The aggregates of users: a state of any type, a function that moves it, and one that finishes it. */
+#include "sql/access/access.h"
 #include "sql/bind/routine_internal.h"
 
 struct step {
@@ -10,7 +11,7 @@ struct step {
 struct user_aggregate {
     struct aggregate aggregate;
     struct step      transition, final;
-    uint32_t         state_type;
+    uint32_t         state_type, owner;
     const char      *initial;
 };
 
@@ -52,19 +53,30 @@ static struct fn_call call_of(const struct fn_call *call, const struct step *ste
                             .is_ascii = call->is_ascii};
 }
 
-static struct site *site_of(struct fn_call *call)
+/* The caller needs EXECUTE on the aggregate, and its owner on the functions. */
+static status check_step(const struct fn_call *call, const struct step *step)
+{
+    return step->fn != NULL && step->fn->user != NULL
+               ? access_check_function(call->context->catalog, aggregate_of(call)->owner,
+                                       step->fn->oid)
+               : STATUS_OK;
+}
+
+static status find_site(struct fn_call *call, struct site **out)
 {
     const struct user_aggregate *u = aggregate_of(call);
-    struct site                 *s = call->state;
+    struct site                 *s;
 
-    if (s != NULL)
-        return s;
-    s = call->state = ARENA_NEW(call->call_arena, struct site);
+    if ((*out = call->state) != NULL)
+        return STATUS_OK;
+    TRY_RETURN(check_step(call, &u->transition));
+    TRY_RETURN(check_step(call, &u->final));
+    *out = s = call->state = ARENA_NEW(call->call_arena, struct site);
     s->transition = call_of(call, &u->transition, u->state_type);
     s->final = call_of(call, &u->final, call->result_type);
     s->scratch = arena_new(arena_heap(call->call_arena), arena_account(call->call_arena));
     arena_on_end(call->call_arena, free_scratch, s->scratch);
-    return s;
+    return STATUS_OK;
 }
 
 /* The room doubles, so that a state which grows with each row does not leave all its versions behind. */
@@ -99,11 +111,12 @@ static status first_state(struct fn_call *call, struct arena *a, datum *out, boo
 static status update(struct fn_call *call, void *memory, const datum *args, const bool *nulls)
 {
     const struct step *step = &aggregate_of(call)->transition;
-    struct site       *s = site_of(call);
+    struct site       *s;
     struct state      *state = memory;
     datum              value = {0};
     bool               null = false;
 
+    TRY_RETURN(find_site(call, &s));
     arena_reset(s->scratch);
     if (!state->has_begun) {
         TRY_RETURN(first_state(call, s->scratch, &value, &state->awaits_input));
@@ -133,8 +146,9 @@ static status finish(struct fn_call *call, void *memory, datum *out, bool *null)
 {
     const struct user_aggregate *u = aggregate_of(call);
     const struct state          *state = memory;
-    struct site                 *s = site_of(call);
+    struct site                 *s;
 
+    TRY_RETURN(find_site(call, &s));
     *null = state->is_null;
     if (!state->has_begun)
         TRY_RETURN(first_state(call, call->arena, out, null));
@@ -177,14 +191,16 @@ static status result_for(struct binder *b, const struct function *f, const uint3
     return STATUS_OK;
 }
 
-static status find_step(struct binder *b, uint32_t oid, uint32_t *types, size_t count,
-                        uint32_t wanted, struct step *out)
+static status find_step(struct binder *b, const struct aggregate *whole, uint32_t oid,
+                        uint32_t *types, size_t count, uint32_t wanted, struct step *out)
 {
     const struct named_desc *n = catalog_pin_routine(b->c->catalog, oid);
+    struct function         *own = n != NULL ? routine_as_function(b->a, n) : NULL;
     uint32_t                 result;
 
-    *out = (struct step){n != NULL ? routine_as_function(b->a, n) : function_by_oid(oid), count,
-                         types};
+    if (own != NULL) /* it tells the call that EXECUTE has been checked */
+        own->aggregate = whole;
+    *out = (struct step){own != NULL ? own : function_by_oid(oid), count, types};
     if (out->fn == NULL || out->fn->scalar == NULL || out->fn->arg_count != count)
         return status_new(ST_UNDEFINED_FUNCTION, "function with OID %u does not exist", oid);
     TRY_RETURN(result_for(b, out->fn, types, &result));
@@ -206,20 +222,22 @@ status user_aggregate_new(struct binder *b, const struct function *f, const uint
     u->aggregate =
         (struct aggregate){.state_size = sizeof(struct state), .update = update, .finish = finish};
     u->state_type = d->state_type;
+    u->owner = f->user->owner_oid;
     u->initial = d->initial;
     memcpy(types + 1, f->arg_types, f->arg_count * sizeof *types);
     TRY_RETURN(polymorphic_resolve(b, actual, types + 1, f->arg_count, &result));
     memcpy(types + 1, f->arg_types, f->arg_count * sizeof *types);
     TRY_RETURN(polymorphic_resolve(b, actual, types + 1, f->arg_count, &u->state_type));
     types[0] = u->state_type;
-    TRY_RETURN(find_step(b, d->transition, types, count, u->state_type, &u->transition));
+    TRY_RETURN(
+        find_step(b, &u->aggregate, d->transition, types, count, u->state_type, &u->transition));
     if (u->transition.fn->strict && u->initial == NULL && (count == 1 || types[1] != types[0]))
         return status_new(ST_INVALID_FUNCTION_DEFINITION,
                           "aggregate %s needs to have compatible input type and transition type",
                           f->user->name);
     if (d->final != 0)
-        TRY_RETURN(
-            find_step(b, d->final, types, d->final_takes_args ? count : 1, result, &u->final));
+        TRY_RETURN(find_step(b, &u->aggregate, d->final, types, d->final_takes_args ? count : 1,
+                             result, &u->final));
     *out = &u->aggregate;
     return STATUS_OK;
 }

@@ -103,8 +103,7 @@ static status fill_index(const struct ddl *d, const struct table_desc *t, uint32
     for (size_t i = 1; i < t->index_count; i++) {
         if (t->indexes[i].oid != oid)
             continue;
-        TRY_RETURN(index_is_new(d, t, i));
-        TRY_RETURN(table_backfill_index(d->c, t, i));
+        TRY_RETURN(index_fill(d, t, i));
         txn_step_within_statement(d->c->txn);
     }
     return STATUS_OK;

@@ -19,7 +19,7 @@ static bool owns_type(const struct ddl *d, uint32_t type)
             access_has_role(d->v, d->c->user_oid, place.owner_oid));
 }
 
-static status check_owns(const struct ddl *d, const struct cast_desc *c)
+status cast_check_owns(const struct ddl *d, const struct cast_desc *c)
 {
     if (owns_type(d, c->source_type) || owns_type(d, c->target_type))
         return STATUS_OK;
@@ -130,7 +130,7 @@ status ddl_create_cast(const struct ddl *d, const PgQuery__CreateCastStmt *s)
     TRY_RETURN(catalog_hold(d->v, OBJECT_DATABASE, n.database_oid, false));
     TRY_RETURN(read_type(d, s->sourcetype, "source", &c.source_type));
     TRY_RETURN(read_type(d, s->targettype, "target", &c.target_type));
-    TRY_RETURN(check_owns(d, &c));
+    TRY_RETURN(cast_check_owns(d, &c));
     TRY_RETURN(ddl_check(d, ACL_ON_TYPE, c.source_type, ACL_USAGE));
     TRY_RETURN(ddl_check(d, ACL_ON_TYPE, c.target_type, ACL_USAGE));
     warn_of_domain(d, &c);
@@ -143,7 +143,8 @@ status ddl_create_cast(const struct ddl *d, const PgQuery__CreateCastStmt *s)
     TRY_RETURN(claim(d, &c));
     TRY_RETURN(catalog_new_oid(d->v, &n.oid));
     TRY_RETURN(catalog_put_named(d->v, &n));
-    return check_owns(d, &c); /* the types are held now; their owners may have changed before */
+    return cast_check_owns(d,
+                           &c); /* the types are held now; their owners may have changed before */
 }
 
 status cast_find_written(const struct ddl *d, const PgQuery__List *types, uint32_t *oid)
@@ -168,7 +169,7 @@ status cast_hold(const struct ddl *d, uint32_t oid, struct named_desc **out)
     if (oid < OID_FIRST_USER || oid >= OID_FIRST_EXTENSION)
         return ddl_unsupported("cannot alter a built-in cast");
     if (n != NULL)
-        TRY_RETURN(check_owns(d, n->cast));
+        TRY_RETURN(cast_check_owns(d, n->cast));
     TRY_RETURN(named_hold_any(d, oid, true, out));
-    return check_owns(d, (*out)->cast);
+    return cast_check_owns(d, (*out)->cast);
 }

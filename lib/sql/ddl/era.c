@@ -2,6 +2,7 @@
 #include "cluster/version.h"
 #include "history/history.h"
 #include "sql/catalog/builtin/index_class.h"
+#include "sql/catalog/operator.h"
 #include "sql/catalog/rule.h"
 #include "sql/catalog/trigger.h"
 #include "sql/catalog/types.h"
@@ -122,6 +123,10 @@ const char *descriptor_label(const struct ddl *d, struct descriptor x)
         return arena_printf(d->a, "schema \"%s\"", x.schema->name);
     if (x.kind == OBJECT_DATABASE)
         return arena_printf(d->a, "database \"%s\"", x.database->name);
+    if (x.kind == OBJECT_CAST)
+        return arena_printf(d->a, "cast from %s to %s",
+                            catalog_type_format(d->v, d->a, x.named->cast->source_type, -1),
+                            catalog_type_format(d->v, d->a, x.named->cast->target_type, -1));
     return arena_printf(d->a, "%s \"%s\"", named_kind_name(x.kind), x.named->name);
 }
 

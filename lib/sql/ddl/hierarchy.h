@@ -148,9 +148,11 @@ status hierarchy_for_rename(const struct ddl *d, const struct table_desc *t, enu
 
 /* ---- rewrite.c: all committed rows of `t` and of its partitions; `t` is held for a change ---- */
 
-/* *offender is a table with a row for which the stored condition is `wrong`; NULL: there is none. */
-status verify_condition(const struct ddl *d, const struct table_desc *t, const char *text,
-                        bool wrong, const struct table_desc **offender) MUST_CHECK;
+/* *offender is a table with a row for which the stored condition is `wrong`; NULL: there is none.
+ * The condition has the key of `parent`, and runs as its owner: a partition may be another role's. */
+status verify_condition(const struct ddl *d, const struct table_desc *parent,
+                        const struct table_desc *t, const char *text, bool wrong,
+                        const struct table_desc **offender) MUST_CHECK;
 /* FOREIGN_KEY_VIOLATION: a row references one in `partition`, which is below the referenced table. */
 status verify_unreferenced(const struct ddl *d, const struct table_desc *t,
                            const struct constraint_desc *k, const struct table_desc *partition)

@@ -249,23 +249,29 @@ status index_prove(const struct ddl *d, const struct table_desc *t, size_t posit
         return STATUS_OK;
     txn_step_within_statement(d->c->txn);
     TRY_RETURN(ddl_open_table(d, t, &table));
+    struct actor user = ddl_act_for(d, t);
+
     st = exclusion_prove(table, position);
+    ddl_act_again(d, user);
     table_close(table);
     return st;
 }
 
-/* The expressions are the owner's, so they run with the owner's rights. */
-static status fill(const struct ddl *d, const struct table_desc *t, size_t position)
+status index_fill(const struct ddl *d, const struct table_desc *t, size_t position)
 {
-    TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(index_is_new(d, t, position));
     struct actor user = ddl_act_for(d, t);
     status       st = table_backfill_index(d->c, t, position);
 
-    if (st_ok(st))
-        st = index_prove(d, t, position);
     ddl_act_again(d, user);
     return st;
+}
+
+static status fill(const struct ddl *d, const struct table_desc *t, size_t position)
+{
+    TRY_RETURN(catalog_put_table(d->v, t));
+    TRY_RETURN(index_fill(d, t, position));
+    return index_prove(d, t, position);
 }
 
 static status give_last_index(const struct ddl *d, const struct table_desc *t,

@@ -48,6 +48,9 @@ status ddl_cluster(const struct ddl *d, const PgQuery__ClusterStmt *s) MUST_CHEC
 /* The only tablespace for relations is pg_default. An empty name passes. */
 status ddl_check_tablespace(const char *name) MUST_CHECK;
 
+/* Give a new index its entries. Here and in index_prove(), its expressions run as the table's owner. */
+status MAY_YIELD index_fill(const struct ddl *d, const struct table_desc *t, size_t position)
+    MUST_CHECK;
 /* Check the rows against a filled index that a constraint searches. Such an index takes any rows, so
  * filling it proves nothing. Other indexes pass. */
 status MAY_YIELD index_prove(const struct ddl *d, const struct table_desc *t, size_t position)

@@ -1,6 +1,7 @@
 /* Owners, grants and policies of the past, in the present. Roles are the present's: they are not
  * brought back, and a new role with an old name is another role. */
 #include "sql/catalog/policy.h"
+#include "sql/catalog/routine.h"
 #include "sql/ddl/undo.h"
 
 static bool is_gone(const struct ddl *d, uint32_t role)
@@ -70,7 +71,9 @@ static bool mend_owned(const struct ddl *d, struct descriptor x, enum acl_kind k
                               descriptor_label(d, x),
                               is_foreign ? "does not exist here" : "has been dropped", d->c->user));
     *owner = d->c->user_oid;
-    *acl = x.kind == OBJECT_SCHEMA || x.kind == OBJECT_DATABASE || *acl != NULL
+    /* Without a list these kinds are open to PUBLIC. */
+    *acl = x.kind == OBJECT_SCHEMA || x.kind == OBJECT_DATABASE || x.kind == OBJECT_ROUTINE ||
+                   *acl != NULL
                ? acl_add(d->a, NULL, all)
                : NULL;
     return true;
@@ -139,6 +142,33 @@ static struct acl_entries mend_entries(const struct ddl *d, struct acl_entries o
     return (struct acl_entries){count, items};
 }
 
+/* Its body would run with the rights of a role that has not written it. No grant is needed for that:
+ * a trigger of another role's table may call it. */
+static void make_invoker(const struct ddl *d, struct descriptor x, struct named_desc *n)
+{
+    struct routine_desc *routine = routine_desc_copy(d->a, n->routine);
+
+    routine->is_security_definer = false;
+    n->routine = routine;
+    ddl_warning(d, status_hint(status_new(ST_SUCCESS, "%s is no longer SECURITY DEFINER",
+                                          descriptor_label(d, x)),
+                               "Give it an owner, then use ALTER ROUTINE ... SECURITY DEFINER."));
+}
+
+static const struct named_desc *mend_named(const struct ddl *d, struct descriptor x,
+                                           bool is_foreign)
+{
+    struct named_desc *n = ARENA_NEW(d->a, struct named_desc);
+    bool               is_routine = x.kind == OBJECT_ROUTINE;
+
+    *n = *x.named;
+    if (mend_owned(d, x, is_routine ? ACL_ON_FUNCTION : ACL_ON_TYPE, &(struct heirs){0},
+                   &n->owner_oid, &n->acl, is_foreign) &&
+        is_routine && n->routine->is_security_definer)
+        make_invoker(d, x, n);
+    return n;
+}
+
 void rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_foreign)
 {
     struct heirs h = {0};
@@ -159,11 +189,7 @@ void rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_f
         b->entries = mend_entries(d, b->entries);
         x->database = b;
     } else if (object_kind_is_named(x->kind)) {
-        struct named_desc *n = ARENA_NEW(d->a, struct named_desc);
-
-        *n = *x->named;
-        (void)mend_owned(d, *x, ACL_ON_TYPE, &h, &n->owner_oid, &n->acl, is_foreign);
-        x->named = n;
+        x->named = mend_named(d, *x, is_foreign);
     }
 }
 

@@ -21,6 +21,8 @@ status operator_claim_name(const struct ddl *d, const struct named_desc *n) MUST
 /* ---- cast.c ---- */
 
 status ddl_create_cast(const struct ddl *d, const PgQuery__CreateCastStmt *s) MUST_CHECK;
+/* INSUFFICIENT_PRIVILEGE: the user owns neither of its types. */
+status cast_check_owns(const struct ddl *d, const struct cast_desc *c) MUST_CHECK;
 /* The cast between this list of two types, built in or not. UNDEFINED_OBJECT. */
 status cast_find_written(const struct ddl *d, const PgQuery__List *types, uint32_t *oid) MUST_CHECK;
 /* Hold a user's cast exclusively, for the owner of one of its types. *out is a copy to change and put. */

@@ -22,7 +22,7 @@ status partition_check_default(const struct ddl *d, const struct table_desc *par
         return STATUS_OK;
     TRY_RETURN(hierarchy_hold(d->v, oid, HOLD_CHANGE, &t));
     TRY_RETURN(partition_bound_condition(d->c, d->a, parent, bound, &text));
-    TRY_RETURN(verify_condition(d, t, text, true, &t));
+    TRY_RETURN(verify_condition(d, parent, t, text, true, &t));
     return t == NULL ? STATUS_OK
                      : violated("updated partition constraint for default partition", t,
                                 "would be violated");
@@ -79,7 +79,7 @@ static status check_rows(const struct ddl *d, const struct table_desc *parent,
     TRY_RETURN(partition_constraint_text(d->c, d->a, parent, t->hierarchy.bound, &text));
     if (text == NULL)
         return STATUS_OK;
-    TRY_RETURN(verify_condition(d, t, text, false, &t));
+    TRY_RETURN(verify_condition(d, parent, t, text, false, &t));
     return t == NULL ? STATUS_OK : violated("partition constraint of relation", t, "is violated");
 }
 

@@ -360,6 +360,7 @@ static status copy_trigger(const struct ddl *d, const struct table_desc *parent,
     if (old != NULL && (!replaces || old->constraint_oid != 0))
         return status_new(ST_DUPLICATE_OBJECT, "trigger \"%s\" for relation \"%s\" already exists",
                           g->name, t->name);
+    TRY_RETURN(access_check_function(d->v, d->c->user_oid, g->function_oid));
     copy.parent_oid = g->oid;
     copy.comment = copy.constraint_comment = NULL;
     copy.columns = ARENA_ARRAY(d->a, int16_t, g->column_count + 1);

@@ -22,8 +22,10 @@ status ddl_open_table(const struct ddl *d, const struct table_desc *t, struct ta
     return table_open(d->c, d->a, layout, out);
 }
 
-/* `catches_up`: include the rows that were committed after the snapshot. */
-static status read_piece(const struct ddl *d, const struct table_desc *t, struct table_piece *piece,
+/* `catches_up`: include the rows that were committed after the snapshot. `fn` computes expressions of
+ * the table `author`, so they run as its owner. */
+static status read_piece(const struct ddl *d, const struct table_desc *t,
+                         const struct table_desc *author, struct table_piece *piece,
                          bool catches_up, table_row_fn *fn, void *arg)
 {
     struct upkeep upkeep = d->c->upkeep;
@@ -32,7 +34,7 @@ static status read_piece(const struct ddl *d, const struct table_desc *t, struct
 
     TRY_RETURN(ddl_open_table(d, t, &table));
     st = catches_up ? table_catch_up(table) : STATUS_OK;
-    d->c->upkeep = (struct upkeep){t->oid, t->owner_oid}; /* checks and indexes are the owner's */
+    d->c->upkeep = (struct upkeep){author->oid, author->owner_oid};
     if (st_ok(st))
         st = table_read_piece(table, piece, NULL, fn, arg);
     d->c->upkeep = upkeep;
@@ -44,7 +46,7 @@ static status read_piece(const struct ddl *d, const struct table_desc *t, struct
 static status for_rows(const struct ddl *d, const struct table_desc *t, struct table_piece *piece,
                        table_row_fn *fn, void *arg)
 {
-    return read_piece(d, t, piece != NULL ? piece : &(struct table_piece){0}, piece == NULL, fn,
+    return read_piece(d, t, t, piece != NULL ? piece : &(struct table_piece){0}, piece == NULL, fn,
                       arg);
 }
 
@@ -171,8 +173,9 @@ static status seek_offender(void *arg, const struct table_row *row, struct arena
     return s->is_found ? status_new(ST_CHECK_VIOLATION, "the search has ended") : STATUS_OK;
 }
 
-status verify_condition(const struct ddl *d, const struct table_desc *t, const char *text,
-                        bool wrong, const struct table_desc **offender)
+status verify_condition(const struct ddl *d, const struct table_desc *parent,
+                        const struct table_desc *t, const char *text, bool wrong,
+                        const struct table_desc **offender)
 {
     struct table_list all;
 
@@ -187,7 +190,8 @@ status verify_condition(const struct ddl *d, const struct table_desc *t, const c
             continue;
         TRY_RETURN(bind_expression_text(d->c, d->a, text, all.items[i], OID_BOOL, -1, &e));
         TRY_RETURN(compile(&ec, all.items[i], e, &s.condition));
-        status st = for_rows(d, all.items[i], NULL, seek_offender, &s);
+        status st =
+            read_piece(d, all.items[i], parent, &(struct table_piece){0}, true, seek_offender, &s);
 
         if (!s.is_found)
             TRY_RETURN(st);
@@ -694,7 +698,7 @@ status rewrite_table(const struct ddl *d, const struct table_desc *before,
     ASSERT(before->storage_id != after->storage_id);
     TRY_RETURN(storage_is_new(d, after));
     TRY_RETURN(writer_open(d, before, after, computed, &w));
-    st = read_piece(d, before, &w.piece, true, write_row, &w);
+    st = read_piece(d, before, before, &w.piece, true, write_row, &w);
     if (d->c->sequences != NULL)
         sequence_drop_unused(d->c->sequences, d->c->executions);
     table_close(w.table);

@@ -2,6 +2,7 @@
 #include "env/env.h"
 #include "sql/catalog/history/past.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/regions.h"
 #include "sql/ddl/undo.h"
@@ -170,6 +171,16 @@ static status check_relation(const struct copying *k, struct descriptor x,
                        today != NULL ? today->owner_oid : then->owner_oid);
 }
 
+/* The copy has the old body and the old grants. With them its maker could act as the routine's owner,
+ * also outside of the copy: roles belong to the cluster. */
+static status check_routine(const struct copying *k, struct descriptor x)
+{
+    if (!x.named->routine->is_security_definer || access_is_superuser(k->d->v, k->d->c->user_oid) ||
+        access_has_role(k->d->v, k->d->c->user_oid, x.named->owner_oid))
+        return STATUS_OK;
+    return refuse_past(k, x, "which is SECURITY DEFINER and belongs to another role");
+}
+
 /* A grant that has been revoked must not come back when a copy of the past is opened. */
 static status narrow(const struct copying *k, struct descriptor *x, size_t *narrowed)
 {
@@ -216,6 +227,8 @@ static status mend_rights(const struct copying *k, bool is_past)
     for (struct descriptor *x = k->objects; x < k->objects + k->count; x++) {
         if (is_past && x->kind == OBJECT_TABLE)
             TRY_RETURN(narrow(k, x, &narrowed));
+        if (is_past && x->kind == OBJECT_ROUTINE)
+            TRY_RETURN(check_routine(k, *x));
         rights_drop_gone_roles(d, x, false);
         TRY_RETURN(sql_turn(d->c));
     }

@@ -4,6 +4,7 @@
 #include "sql/catalog/rule.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/hierarchy.h"
+#include "sql/ddl/operator.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/undrop.h"
 #include "sql/types/user.h"
@@ -243,6 +244,17 @@ static status check_fit(const struct undrop *u, struct deletion *from, struct de
 
 /* ---- views, and other objects without rows of their own ---- */
 
+static bool may_create(const struct ddl *d, struct descriptor x)
+{
+    if (x.kind != OBJECT_CAST)
+        return access_has(d->v, d->c->user_oid, ACL_ON_SCHEMA, descriptor_schema(x), ACL_CREATE);
+    status st = cast_check_owns(d, x.named->cast);
+    bool   may = st_ok(st);
+
+    st_clear(st);
+    return may;
+}
+
 static status check_place(const struct ddl *d, struct descriptor x)
 {
     bool        is_relation = x.kind == OBJECT_TABLE;
@@ -251,8 +263,9 @@ static status check_place(const struct ddl *d, struct descriptor x)
 
     if (catalog_peek_schema(d->v, schema) == NULL)
         return status_new(ST_WRONG_STATE, "its schema has been dropped");
-    if (!access_has(d->v, d->c->user_oid, ACL_ON_SCHEMA, schema, ACL_CREATE))
-        return status_new(ST_WRONG_STATE, "permission denied for its schema");
+    if (!may_create(d, x))
+        return status_new(ST_WRONG_STATE, "permission denied for its %s",
+                          x.kind == OBJECT_CAST ? "types" : "schema");
     TRY_RETURN(catalog_claim_name(d->v, x.kind, is_relation ? schema : named_parent(x.named), name,
                                   &taken));
     if (taken == 0 && (is_relation || x.kind == OBJECT_TYPE))

@@ -38,7 +38,9 @@ static status find_routine(struct fn_call *call, struct site **out)
     if (LIKELY(site->routine != NULL && site->epoch == cache_of(c)->epoch && site->role == role))
         return STATUS_OK;
     site->routine = NULL;
-    TRY_RETURN(access_check_function(c->catalog, role, use.oid));
+    if (call->fn->aggregate ==
+        NULL) /* else a step of that aggregate, whose owner needs the right */
+        TRY_RETURN(access_check_function(c->catalog, role, use.oid));
     TRY_RETURN(cache_routine(c, &use, &site->routine));
     site->epoch = c->routine_state->cache->epoch;
     site->role = role;

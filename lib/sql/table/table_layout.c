@@ -11,6 +11,7 @@
 #include "sql/func/text/collated.h"
 #include "sql/table/index_versions.h"
 #include "sql/table/table_internal.h"
+#include "sql/types/stored_input.h"
 
 static status layout_columns(struct sql_context *c, struct arena *a, struct table_layout *l)
 {
@@ -28,8 +29,8 @@ static status layout_columns(struct sql_context *c, struct arena *a, struct tabl
             return status_new(ST_INTERNAL, "column \"%s\" of relation \"%s\" has no type",
                               column->name, l->desc->name);
         if (!l->missing_null[i])
-            TRY_RETURN(l->types[i]->input(c, a, l->types[i], slice_cstr(column->missing_text),
-                                          column->typmod, &l->missing[i]));
+            TRY_RETURN(stored_input(c, a, l->types[i], slice_cstr(column->missing_text),
+                                    column->typmod, &l->missing[i]));
     }
     return STATUS_OK;
 }

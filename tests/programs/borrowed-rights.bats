@@ -1,0 +1,129 @@
+#!/usr/bin/env bats
+# A role's function never runs with the rights of another role that only maintains, prints or restores its objects.
+bats_require_minimum_version 1.5.0
+load common
+load rights
+
+admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
+
+# ann.guard() fails for every other role.
+start_with_guard() {
+    start_node
+    q 'create role ann login; create role bob login; create schema ann authorization ann; grant usage on schema ann to public'
+    as ann "create function guard(n int) returns int immutable language plpgsql as \$\$ begin return n / (current_user = 'ann')::int; end \$\$"
+    is 22012 'select ann.guard(1)'
+}
+
+@test "the indexes of partitions and exclusion constraints are computed as the table's owner" {
+    start_with_guard
+    as ann "create table p (a int, b int) partition by list (a); create table p1 partition of p for values in (1); insert into p values (1, 1);
+        create index on p (guard(a)); create table loose as select 2 as a, 2 as b;
+        create table x (a int, b int, exclude using gist (int4range(guard(a), a + 1) with &&)); insert into x values (1, 1), (2, 2)"
+    is '' 'create index on ann.p (ann.guard(b))'
+    is '' 'alter table ann.p attach partition ann.loose for values in (2)'
+    is '' 'alter table ann.x alter b type bigint'
+    is '' 'alter table ann.x add exclude using gist (int4range(ann.guard(a), a + 1) with &&)'
+}
+
+@test "a partition key is computed as the owner of the parent, also in a default partition of another role" {
+    start_with_guard
+    as ann 'create table p (a int) partition by list (guard(a)); create table rest partition of p default; insert into p values (1)'
+    q 'alter table ann.rest owner to postgres'
+    is '' 'create table p2 partition of p for values in (2)' ann
+    is 23514 'create table p1 partition of p for values in (1)' ann
+}
+
+@test "printing or renaming a definition runs no check of a domain" {
+    needs_psql_15
+    start_with_guard
+    as ann "create domain d as int check (guard(value) > 0); create type pair as (a d, b d);
+        create view v as select '{1}'::d[] as list, '(1,2)'::pair as two; create function f(list d[] default '{1}') returns int return 1;
+        create function g() returns d[] return '{1}'::d[];
+        create table t (list d[] default '{1}' check (list <> '{2}')); insert into t default values; alter table t add two pair default '(1,2)';
+        create index on t (two) where list <> '{3}'; create policy p on t using (list <> '{4}')"
+    is 23514 "create view w as select '{0}'::d[]" ann
+    is 23514 "alter table t alter list set default '{0}'" ann
+    pg_dump | grep -F "'{4}'::ann.d[]"
+    is '' 'alter table ann.t rename list to items; alter table ann.t rename to u'
+    is '{1}|(1,2)' 'table ann.u'
+}
+
+@test "a routine that has lost its owner comes back closed, and no longer SECURITY DEFINER" {
+    cd "$BATS_TEST_TMPDIR"
+    mkdir backups
+    start_node "$PWD/store" --backup-to "$PWD/backups"
+    q 'create role ann login; create role bob login'
+    q 'create database shop owner bob'
+    export PGDATABASE=shop
+    as bob 'create schema s; grant all on schema s to ann; create table s.t (who text)'
+    as ann "create function s.who() returns text security definer return current_user;
+        create function s.sign() returns trigger security definer language plpgsql as 'begin new.who := current_user; return new; end'"
+    as bob 'create trigger sign before insert on s.t for each row execute function s.sign()'
+    admin backup create "$PWD/backups/one" --database shop
+    q 'drop schema s cascade'
+    q 'drop role ann'
+    q 'undrop schema s' 2>&1 | grep 'function "sign" is no longer SECURITY DEFINER'
+    admin restore "$PWD/backups/one" --into restored
+    for PGDATABASE in shop restored; do
+        is 42501 'select s.who()' bob
+        is bob 'insert into s.t default values returning who' bob
+        is '{postgres=X/postgres}' "select proacl from pg_proc where proname = 'who'"
+    done
+}
+
+@test "a copy of the past does not bring back another role's SECURITY DEFINER function" {
+    start_node
+    q 'create role bob login createdb'
+    q 'create database shop owner bob'
+    export PGDATABASE=shop
+    local own open
+    as bob 'create function mine() returns text security definer return current_user'
+    own=$(q 'select linera_hlc()')
+    q 'create function theirs() returns text security definer return current_user'
+    open=$(q 'select linera_hlc()')
+    q 'revoke execute on function theirs from public'
+    is 42501 "create database copied template shop as of system time $open" bob
+    as bob "create database copied template shop as of system time $own"
+    q "create database whole template shop as of system time $open"
+}
+
+@test "the ctid of a parent shows no key that only a child has" {
+    start_with_guard
+    as ann 'create table parent (a int); create table same (primary key (a)) inherits (parent); insert into same values (1);
+        grant select on parent to bob'
+    q 'grant create on schema public to bob'
+    as bob 'create view early as select ctid as address from ann.parent'
+    is 1 'select count(address) from early' bob
+    as ann "create table wider (secret text primary key) inherits (same); insert into wider values (2, 'hidden')"
+    is 42501 'select ctid from ann.parent' bob
+    is 42501 'select (select p.ctid) from ann.parent p' bob
+    is 42501 'table early' bob
+    is 0 'select count(ctid) from only ann.parent' bob
+    is 2 'select count(ctid) from parent' ann
+    as ann 'grant select on wider to bob'
+    is 2 'select count(address) from early' bob
+}
+
+@test "an aggregate calls its functions by its owner's EXECUTE, and a new partition needs that of its triggers" {
+    start_with_guard
+    as ann "create function add(int, int) returns int strict return \$1 + \$2; create aggregate total(int) (sfunc = add, stype = int);
+        create function pass() returns trigger language plpgsql as 'begin return new; end'; revoke execute on function add from public"
+    is 3 'select ann.total(n) from generate_series(1, 2) n' bob
+    is 42501 'select ann.add(1, 2)' bob
+    as ann 'revoke execute on function add from ann'
+    is 42501 'select ann.total(n) from generate_series(1, 2) n' bob
+
+    q 'grant create on schema public to bob'
+    as bob 'create table p (a int) partition by list (a); create trigger pass before insert on p for each row execute function ann.pass()'
+    as ann 'revoke execute on function pass from public'
+    is 42501 'create table rest partition of p default' bob
+}
+
+@test "UNDROP gives the owner of a type its casts back" {
+    start_with_guard
+    q 'grant create on database postgres to ann'
+    as ann "create schema s; create type s.mood as enum ('sad'); create function s.size(s.mood) returns int return 3;
+        create cast (s.mood as int) with function s.size"
+    as ann 'drop schema s cascade'
+    is 3 "undrop schema s; select 'sad'::s.mood::int" ann
+}
