@@ -97,8 +97,8 @@ static status find_shape(struct sql_context *c, struct routine *r)
     return STATUS_OK;
 }
 
-static status compile(struct sql_context *c, const struct named_desc *n,
-                      const struct routine_use *use, struct routine *r)
+static status describe(struct sql_context *c, const struct named_desc *n,
+                       const struct routine_use *use, struct routine *r)
 {
     struct arena *a = r->arena;
     uint32_t     *actual = ARENA_ARRAY(a, uint32_t, use->type_count + 1);
@@ -119,8 +119,17 @@ static status compile(struct sql_context *c, const struct named_desc *n,
                           routine_language_name(r->desc->language));
     TRY_RETURN(resolve_routine_types(c, a, r->desc, actual, types, &r->result_type));
     TRY_RETURN(find_shape(c, r));
-    TRY_RETURN(r->private->language->compile(c, r));
     return arena_check(a);
+}
+
+status routine_compile(struct sql_context *c, struct routine *r)
+{
+    status st = r->private->language->compile(c, r);
+
+    if (st_ok(st))
+        st = arena_check(r->arena);
+    r->private->is_compiled = st_ok(st);
+    return status_in_query(st, r->desc->body, strlen(r->desc->body));
 }
 
 status routine_new(struct sql_context *c, const struct named_desc *n, const struct routine_use *use,
@@ -137,13 +146,13 @@ status routine_new(struct sql_context *c, const struct named_desc *n, const stru
                           .is_validating = is_validating,
                           .private = ARENA_NEW(a, struct routine_private)};
     r->private->references = 1;
-    st = compile(c, n, use, r);
+    st = describe(c, n, use, r);
     if (st_ok(st)) {
         *out = r;
         return st;
     }
     routine_unref(r);
-    return status_in_query(st, n->routine->body, strlen(n->routine->body));
+    return st;
 }
 
 static bool serves(const struct routine *r, const struct routine_use *use)
@@ -179,7 +188,7 @@ status cache_routine(struct sql_context *c, const struct routine_use *use, struc
             return status_new(ST_UNDEFINED_FUNCTION, "function with OID %u does not exist",
                               use->oid);
         TRY_RETURN(routine_new(c, n, use, false, out));
-        if (version == catalog_routine_version(c->catalog, use->oid)) { /* compiling may yield */
+        if (version == catalog_routine_version(c->catalog, use->oid)) { /* that may have yielded */
             cache = cache_of(c);
             (*out)->private->next = umap_put(&cache->routines, use->oid, *out);
             cache->count++;

@@ -305,6 +305,8 @@ status routine_validate(struct sql_context *c, uint32_t oid)
     if (c->host != NULL && d->setting_count > 0)
         TRY_RETURN(c->host->set_settings(c, d->settings, d->setting_count, &before));
     st = routine_new(c, &n, &use, true, &r);
+    if (st_ok(st))
+        st = routine_compile(c, r);
     if (st_ok(st) && d->language == OID_LANGUAGE_SQL && !is_polymorphic)
         st = sql_language_check(c, r);
     routine_unref(r);

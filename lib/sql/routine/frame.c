@@ -353,12 +353,25 @@ static void clean_up(struct frame *f)
         txn_nest_end(f->c->txn, &p->nest);
 }
 
+static status compile_body(struct frame *f)
+{
+    status st;
+
+    frame_follow_settings(f);
+    st = routine_compile(f->c, f->routine);
+    if (!st_ok(st) && f->routine->oid != 0) /* each attempt would make the cached routine larger */
+        cache_empty(cache_of(f->c));
+    return st;
+}
+
 /* A deferred trigger would fire with the rights of the role that has started the work on the table. */
 static status call_body(struct frame *f, const struct invocation *call)
 {
     const struct deferred_checks *deferred = f->private->is_restricted ? f->c->deferred : NULL;
     size_t                        count = deferred != NULL ? deferred_checks_count(deferred) : 0;
 
+    if (UNLIKELY(!f->routine->private->is_compiled))
+        TRY_RETURN(compile_body(f));
     TRY_RETURN(call->body != NULL ? call->body(f, call->body_arg)
                                   : f->routine->private->language->call(f));
     if (deferred != NULL && deferred_has_trigger_since(deferred, count))

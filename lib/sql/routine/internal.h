@@ -26,6 +26,7 @@ struct routine_private {
     int                        references;
     struct routine            *next; /* of the same OID */
     const struct language     *language;
+    bool                       is_compiled;
     uint32_t                   owner;
     const uint32_t            *actual; /* the types that it was made for: those of a call */
     size_t                     actual_count;
@@ -47,10 +48,13 @@ void                  cache_empty(struct routine_cache *cache);
 /* *out is borrowed until the cache's epoch changes. */
 status MAY_YIELD      cache_routine(struct sql_context *c, const struct routine_use *use,
                                     struct routine **out) MUST_CHECK;
-/* Compiled, with one reference, and in no cache. `n` is pinned, or made up for DO. */
+/* Not yet compiled, with one reference, and in no cache. `n` is pinned, or made up for DO. */
 status MAY_YIELD      routine_new(struct sql_context *c, const struct named_desc *n,
                                   const struct routine_use *use, bool is_validating,
                                   struct routine **out) MUST_CHECK;
+/* Read the body. It looks up the types of its variables, so the routine's own role and settings must be
+ * in force. After an error its arena holds garbage. */
+status MAY_YIELD      routine_compile(struct sql_context *c, struct routine *r) MUST_CHECK;
 void                  routine_unref(struct routine *r); /* Accepts NULL. */
 
 /* ---- quick.c: expressions that need neither planner nor executor ---- */

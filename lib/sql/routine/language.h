@@ -56,7 +56,7 @@ struct frame {
 };
 
 struct language {
-    /* Parse desc->body, and set r->compiled. */
+    /* Parse desc->body, and set r->compiled. The first call does it, with its role and settings. */
     status (*compile)(struct sql_context *c, struct routine *r);
     /* Run the body; it may be entered again while it runs. The result is null unless it calls
      * frame_return(). It adds its own line to an error, by status_add_context(). Marks and loops that it
