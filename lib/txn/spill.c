@@ -13,6 +13,7 @@
 #include "range/keys.h"
 #include "txn/batch.h"
 #include "txn/txn_internal.h"
+#include "txn/written.h"
 
 enum {
     SPILL_LEAST = 1 << 20, /* bytes that are worth a run when memory is short */
@@ -138,6 +139,15 @@ status txn_find_own(struct txn *t, slice key, uint32_t seq, struct arena *a, str
         return txn_find_spilled(t, key, seq, a, out);
     *out = (struct own_write){
         .is_one = true, .tombstone = r->tombstone, .seq = r->seq, .value = revision_value(r)};
+    return STATUS_OK;
+}
+
+status txn_has_written(struct txn *t, slice key, struct arena *a, bool *out)
+{
+    struct own_write own = {0};
+
+    TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
+    *out = own.is_one;
     return STATUS_OK;
 }
 

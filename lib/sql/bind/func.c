@@ -924,12 +924,16 @@ status choose_support_function(struct binder *b, PgQuery__Node *const *name, siz
                : STATUS_OK;
 }
 
-status bind_call(struct scope *s, const char *name, struct expr **args, size_t count, int location,
-                 struct expr **out)
+static status call_by_name(struct scope *s, const char *name, bool is_internal, struct expr **args,
+                           size_t count, int location, struct expr **out)
 {
-    PgQuery__FuncCall n = PG_QUERY__FUNC_CALL__INIT;
-    struct call       c = {
-              .n = &n, .name = name, .shown = name, .count = count, .args = args, .is_internal = true};
+    PgQuery__FuncCall   n = PG_QUERY__FUNC_CALL__INIT;
+    struct call         c = {.n = &n,
+                             .name = name,
+                             .shown = name,
+                             .count = count,
+                             .args = args,
+                             .is_internal = is_internal};
     const struct match *m;
     struct expr        *as_cast = NULL;
 
@@ -944,4 +948,18 @@ status bind_call(struct scope *s, const char *name, struct expr **args, size_t c
         return STATUS_OK;
     }
     return make_call(s, &c, m, out);
+}
+
+status bind_call(struct scope *s, const char *name, struct expr **args, size_t count, int location,
+                 struct expr **out)
+{
+    return call_by_name(s, name, true, args, count, location, out);
+}
+
+status bind_dotted_call(struct scope *s, const char *name, struct expr *arg, struct expr **out)
+{
+    struct expr **args = ARENA_NEW(s->b->a, struct expr *);
+
+    args[0] = arg;
+    return call_by_name(s, name, false, args, 1, arg->location, out);
 }

@@ -62,7 +62,10 @@ status inline_call(struct sql_context *c, struct arena *a, struct expr **e) MUST
 /* The same for the set-returning SQL functions in the FROM clauses of a statement that is bound, and not
  * yet authorized. */
 status inline_sets(struct sql_context *c, struct arena *a, struct query *q) MUST_CHECK;
+/* Whether `e` would be immutable with all such calls replaced, whatever their functions declare. */
+status inline_is_immutable(struct sql_context *c, struct arena *a, const struct expr *e, bool *out)
+    MUST_CHECK;
 /* Whether `st`, which is borrowed, only says that a body cannot be bound. The call gives that error. */
-bool   inlining_may_ignore(status st);
+bool inlining_may_ignore(status st);
 
 #endif

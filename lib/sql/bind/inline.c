@@ -155,14 +155,65 @@ bool inlining_may_ignore(status st)
            strncmp(status_sqlstate(st), "40", 2) != 0 && strncmp(status_sqlstate(st), "08", 2) != 0;
 }
 
+/* PostgreSQL judges an index after inlining, so schemas have indexes on functions that nobody declared
+ * IMMUTABLE. The call stays here, and gets the volatility of its body. */
+static status adopt_immutable(struct sql_context *c, struct arena *a, struct expr **e)
+{
+    struct expr     *body = NULL;
+    struct function *f;
+
+    if ((*e)->call.fn->volatility == VOLATILITY_IMMUTABLE)
+        return STATUS_OK;
+    TRY_RETURN(bind_body(c, a, *e, &body));
+    if (body == NULL || !may_replace(*e, body) || expr_volatility(body) != VOLATILITY_IMMUTABLE)
+        return STATUS_OK;
+    f = ARENA_NEW(a, struct function);
+    *f = *(*e)->call.fn;
+    f->volatility = VOLATILITY_IMMUTABLE;
+    *e = expr_copy(a, *e);
+    (*e)->call.fn = f;
+    return STATUS_OK;
+}
+
+struct judging {
+    struct sql_context *c;
+    struct arena       *a;
+    status              st;
+};
+
+static bool judge_calls(struct expr **e, void *ctx)
+{
+    struct judging *w = ctx;
+
+    if (!expr_walk_children(*e, judge_calls, w))
+        return false;
+    if ((*e)->kind == EXPR_CALL && (*e)->call.fn->user != NULL && is_candidate(*e))
+        w->st = adopt_immutable(w->c, w->a, e);
+    return st_ok(w->st);
+}
+
+status inline_is_immutable(struct sql_context *c, struct arena *a, const struct expr *e, bool *out)
+{
+    struct judging w = {c, a, STATUS_OK};
+    struct expr   *copy = expr_copy(a, e);
+
+    (void)judge_calls(&copy, &w);
+    *out = expr_volatility(copy) == VOLATILITY_IMMUTABLE;
+    if (!inlining_may_ignore(w.st))
+        return w.st;
+    st_clear(w.st);
+    return STATUS_OK;
+}
+
 status inline_call(struct sql_context *c, struct arena *a, struct expr **e)
 {
     const struct expr *call = *e;
     struct expr       *body = NULL;
 
-    if (!is_candidate(call) || catalog_view_is_past(c->catalog) ||
-        is_in_index(c, a, call->call.fn->oid))
+    if (!is_candidate(call) || catalog_view_is_past(c->catalog))
         return STATUS_OK;
+    if (is_in_index(c, a, call->call.fn->oid))
+        return adopt_immutable(c, a, e);
     TRY_RETURN(bind_body(c, a, call, &body));
     if (body == NULL || !may_replace(call, body))
         return STATUS_OK;

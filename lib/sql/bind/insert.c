@@ -121,21 +121,81 @@ static status check_given(struct scope *s, const struct insert *in,
                             overrides(in, PG_QUERY__OVERRIDING_KIND__OVERRIDING_SYSTEM_VALUE), -1);
 }
 
-static status bind_one_row(struct scope *s, struct insert *in, const PgQuery__List *row)
-{
-    enum clause saved = s->clause;
-    status      st;
+/* A row of VALUES, in which r.* counts once for each of its fields. */
+struct values_row {
+    size_t                count;
+    PgQuery__Node *const *nodes;
+    struct expr         **fields; /* by position; NULL: it is no field. NULL: the row has no star */
+};
 
-    st = match_count(s, in, row->n_items,
-                     row->n_items > in->count ? node_location(row->items[in->count]) : -1);
+static bool has_star(const PgQuery__List *list)
+{
+    for (size_t i = 0; i < list->n_items; i++)
+        if (is_star(list->items[i]))
+            return true;
+    return false;
+}
+
+static status expand_row(struct scope *s, const PgQuery__List *list, struct values_row *out)
+{
+    PgQuery__Node **nodes = NULL;
+    size_t          node_capacity = 0, field_capacity = 0;
+
+    *out = (struct values_row){.count = list->n_items, .nodes = list->items};
+    if (!has_star(list))
+        return STATUS_OK;
+    out->count = 0;
+    for (size_t i = 0; i < list->n_items && out->count <= TARGETS_MAX; i++) {
+        struct expr **fields = NULL;
+        size_t        count = 1;
+
+        if (is_star(list->items[i]))
+            TRY_RETURN(bind_row_entries(s, &list->items[i], 1, &fields, &count));
+        for (size_t k = 0; k < count; k++) {
+            ARENA_GROW(s->b->a, nodes, out->count, node_capacity);
+            ARENA_GROW(s->b->a, out->fields, out->count, field_capacity);
+            nodes[out->count] = list->items[i];
+            out->fields[out->count++] = fields != NULL ? fields[k] : NULL;
+        }
+    }
+    out->nodes = nodes;
+    return STATUS_OK;
+}
+
+static bool is_default_at(const struct values_row *row, size_t i)
+{
+    return row->nodes[i]->node_case == NODE(SET_TO_DEFAULT);
+}
+
+static status bind_value_at(struct scope *s, const struct values_row *row, size_t i,
+                            struct expr **out)
+{
+    *out = row->fields != NULL ? row->fields[i] : NULL;
+    return *out != NULL ? STATUS_OK : bind_expr(s, row->nodes[i], out);
+}
+
+static status match_row(struct scope *s, struct insert *in, const struct values_row *row)
+{
+    return match_count(s, in, row->count,
+                       row->count > in->count ? node_location(row->nodes[in->count]) : -1);
+}
+
+static status bind_one_row(struct scope *s, struct insert *in, const PgQuery__List *list)
+{
+    enum clause       saved = s->clause;
+    struct values_row row;
+    status            st;
+
     s->clause = s->q->kind == QUERY_MERGE ? CLAUSE_VALUES : CLAUSE_VALUES_SINGLE;
+    st = expand_row(s, list, &row);
+    if (st_ok(st))
+        st = match_row(s, in, &row);
     for (size_t i = 0; i < in->count && st_ok(st); i++) {
-        const PgQuery__Node *n = row->items[i];
-        bool                 is_default = n->node_case == NODE(SET_TO_DEFAULT);
-        struct expr         *e = NULL;
+        bool         is_default = is_default_at(&row, i);
+        struct expr *e = NULL;
 
         if (!is_default)
-            st = bind_expr(s, n, &e);
+            st = bind_value_at(s, &row, i, &e);
         if (st_ok(st) && !is_default)
             st = fit_value(s, in, i, e, &in->values[i]);
         if (st_ok(st))
@@ -149,16 +209,16 @@ static status bind_one_row(struct scope *s, struct insert *in, const PgQuery__Li
 
 /* ---- several rows ---- */
 
-static bool only_defaults(const PgQuery__SelectStmt *n, size_t column)
+static bool only_defaults(const struct values_row *rows, size_t count, size_t column)
 {
-    for (size_t r = 0; r < n->n_values_lists; r++)
-        if (n->values_lists[r]->list->items[column]->node_case != NODE(SET_TO_DEFAULT))
+    for (size_t r = 0; r < count; r++)
+        if (!is_default_at(&rows[r], column))
             return false;
     return true;
 }
 
 static status bind_values_row_item(struct scope *s, struct scope *inner, struct insert *in,
-                                   size_t i, const PgQuery__Node *n, struct expr **out)
+                                   const struct values_row *row, size_t i, struct expr **out)
 {
     struct expr *e;
 
@@ -166,19 +226,19 @@ static status bind_values_row_item(struct scope *s, struct scope *inner, struct 
         *out = expr_null(s->b->a, in->columns[i]->type, -1);
         return STATUS_OK;
     }
-    if (n->node_case == NODE(SET_TO_DEFAULT))
+    if (is_default_at(row, i))
         return in->parts[i] != NULL
                    ? bind_assigned_part(s, in->columns[i], in->parts[i], NULL, NULL, out)
                    : bind_target_default(s, in->columns[i], out);
-    TRY_RETURN(bind_expr(inner, n, &e));
+    TRY_RETURN(bind_value_at(inner, row, i, &e));
     return fit_value(inner, in, i, e, out);
 }
 
 static status bind_values_row(struct scope *s, struct scope *inner, struct insert *in,
-                              const PgQuery__List *row, struct expr **out)
+                              const struct values_row *row, struct expr **out)
 {
     for (size_t i = 0; i < in->count; i++)
-        TRY_RETURN(bind_values_row_item(s, inner, in, i, row->items[i], &out[i]));
+        TRY_RETURN(bind_values_row_item(s, inner, in, row, i, &out[i]));
     return STATUS_OK;
 }
 
@@ -225,15 +285,17 @@ static status assign_from_source(struct scope *s, struct insert *in, struct quer
 }
 
 /* One VALUES row with a set-returning function is as many rows as that returns: a SELECT. */
-static status bind_row_of_sets(struct scope *s, struct insert *in, const PgQuery__List *row)
+static status bind_row_of_sets(struct scope *s, struct insert *in, const PgQuery__List *list)
 {
-    struct scope *inner = scope_new(s->b, s, QUERY_SELECT);
+    struct scope     *inner = scope_new(s->b, s, QUERY_SELECT);
+    struct values_row row;
 
     inner->clause = CLAUSE_VALUES_SINGLE;
+    TRY_RETURN(expand_row(inner, list, &row));
     for (size_t i = 0; i < in->count; i++) {
         struct expr *e;
 
-        TRY_RETURN(bind_values_row_item(s, inner, in, i, row->items[i], &e));
+        TRY_RETURN(bind_values_row_item(s, inner, in, &row, i, &e));
         query_add_target(inner, e, in->columns[i]->name, false);
     }
     s->q->has_set_calls = false;
@@ -242,28 +304,28 @@ static status bind_row_of_sets(struct scope *s, struct insert *in, const PgQuery
 
 static status bind_many_rows(struct scope *s, struct insert *in, const PgQuery__SelectStmt *n)
 {
-    struct scope     *inner = scope_new(s->b, s, QUERY_SELECT);
-    size_t            width = n->values_lists[0]->list->n_items;
-    struct from_node *f = ARENA_NEW(s->b->a, struct from_node);
-    struct table_ref *t;
+    struct scope      *inner = scope_new(s->b, s, QUERY_SELECT);
+    struct values_row *rows = ARENA_ARRAY(s->b->a, struct values_row, n->n_values_lists);
+    struct from_node  *f = ARENA_NEW(s->b->a, struct from_node);
+    struct table_ref  *t;
 
     inner->clause = CLAUSE_VALUES;
-    TRY_RETURN(match_count(
-        s, in, width,
-        width > in->count ? node_location(n->values_lists[0]->list->items[in->count]) : -1));
+    for (size_t r = 0; r < n->n_values_lists; r++)
+        TRY_RETURN(expand_row(inner, n->values_lists[r]->list, &rows[r]));
+    TRY_RETURN(match_row(s, in, rows));
     t = values_of(s, in, n->n_values_lists);
     for (size_t r = 0; r < n->n_values_lists; r++) {
-        const PgQuery__List *row = n->values_lists[r]->list;
+        const struct values_row *row = &rows[r];
 
-        if (row->n_items != width)
+        if (row->count != in->count)
             return binder_at(
-                s->b, row->n_items > 0 ? node_location(row->items[0]) : -1,
+                s->b, row->count > 0 ? node_location(row->nodes[0]) : -1,
                 status_new(ST_SYNTAX_ERROR, "VALUES lists must all be the same length"));
-        t->values[r] = ARENA_ARRAY(s->b->a, struct expr *, width + 1);
+        t->values[r] = ARENA_ARRAY(s->b->a, struct expr *, in->count + 1);
         TRY_RETURN(bind_values_row(s, inner, in, row, t->values[r]));
     }
     for (size_t i = 0; i < in->count; i++) {
-        TRY_RETURN(check_given(s, in, in->columns[i], only_defaults(n, i)));
+        TRY_RETURN(check_given(s, in, in->columns[i], only_defaults(rows, n->n_values_lists, i)));
         if (in->parts[i] == NULL)
             continue;
         t->column_types[i] = t->values[0][i]->type;

@@ -344,14 +344,11 @@ status bind_field(struct scope *s, struct expr *record, const char *name, struct
 static status bind_field_or_call(struct scope *s, struct expr *record, const char *name,
                                  struct expr **out)
 {
-    status        st = bind_field(s, record, name, out), other;
-    struct expr **args;
+    status st = bind_field(s, record, name, out), other;
 
     if (status_code(st) != ST_UNDEFINED_COLUMN && status_code(st) != ST_WRONG_OBJECT_TYPE)
         return st;
-    args = ARENA_ARRAY(s->b->a, struct expr *, 1);
-    args[0] = record;
-    other = bind_call(s, name, args, 1, record->location, out);
+    other = bind_dotted_call(s, name, record, out);
     if (status_code(other) == ST_UNDEFINED_FUNCTION) {
         st_clear(other);
         return st;

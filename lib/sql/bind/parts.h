@@ -55,6 +55,9 @@ status bind_any_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **
 
 /* ---- elsewhere ---- */
 
+/* func.c: x.name as the call name(x), of any function on the search path. */
+status bind_dotted_call(struct scope *s, const char *name, struct expr *arg, struct expr **out)
+    MUST_CHECK;
 /* coerce.c: a value of a domain as one of its base; any other as it is. */
 struct expr *coerce_to_base(struct binder *b, struct expr *e);
 /* oper.c: functions_by_name() and operator_choose() for a name with that schema (NULL: none). Members

@@ -4,6 +4,7 @@
 #include "sql/bind/routine_internal.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/xmax.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/second_release.h"
 
 /* Names to columns: what PostgreSQL's parse_relation.c decides, with its errors and hints. */
@@ -604,6 +605,27 @@ static status unqualified_ref(struct scope *s, const char *name, int location, s
     return whole_row(s, item, at, levels, location, out);
 }
 
+/* t.f is f(t), for a user's function. *out stays NULL if none takes the row. */
+static status call_on_row(struct scope *s, const struct scope_item *item, struct scope *at,
+                          int levels, const char *name, int location, struct expr **out)
+{
+    struct expr *row;
+    status       st;
+
+    if (s->b->c->catalog == NULL)
+        return STATUS_OK;
+    TRY_RETURN(catalog_view_prove(s->b->c->catalog));
+    if (!catalog_knows_routine(s->b->c->catalog, name))
+        return STATUS_OK;
+    TRY_RETURN(whole_row(s, item, at, levels, location, &row));
+    st = bind_dotted_call(s, name, row, out);
+    if (status_code(st) != ST_UNDEFINED_FUNCTION)
+        return st;
+    st_clear(st);
+    *out = NULL;
+    return STATUS_OK;
+}
+
 static status qualified_ref(struct scope *s, const char *schema, const char *table,
                             const PgQuery__Node *field, int location, struct expr **out)
 {
@@ -619,8 +641,8 @@ static status qualified_ref(struct scope *s, const char *schema, const char *tab
         return whole_row(s, item, at, levels, location, out);
     TRY_RETURN(item_column(s, at, item, column, levels, location, out));
     if (*out == NULL)
-        return missing_column(s, table, column, location);
-    return STATUS_OK;
+        TRY_RETURN(call_on_row(s, item, at, levels, column, location, out));
+    return *out != NULL ? STATUS_OK : missing_column(s, table, column, location);
 }
 
 static status column_ref(struct scope *s, const PgQuery__ColumnRef *r, struct expr **out)

@@ -17,16 +17,21 @@ static status compute_ctid(struct fn_call *call, const datum *args, UNUSED const
     return STATUS_OK;
 }
 
-static status compute_xmin(UNUSED struct fn_call *call, const datum *args, UNUSED const bool *nulls,
-                           datum *out, UNUSED bool *null)
+status xmin_of_record(slice record, datum *out)
 {
     struct record_view row;
 
-    TRY_RETURN(record_open(args[0].s, &row));
+    TRY_RETURN(record_open(record, &row));
     uint32_t sum = crc32c(0, row.rest.data, row.rest.size);
 
     out->i = sum < FIRST_ORDINARY_XID ? sum + FIRST_ORDINARY_XID : sum;
     return STATUS_OK;
+}
+
+static status compute_xmin(UNUSED struct fn_call *call, const datum *args, UNUSED const bool *nulls,
+                           datum *out, UNUSED bool *null)
+{
+    return xmin_of_record(args[0].s, out);
 }
 
 static const struct function ctid_function = {.name = "ctid",

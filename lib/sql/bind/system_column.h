@@ -10,6 +10,8 @@ struct binder;
 /* `row` is the whole row of `t`, as a column. */
 struct expr *ctid_of(struct arena *a, const struct table_ref *t, struct expr *row);
 struct expr *xmin_of(struct arena *a, struct expr *row);
+/* The value of xmin for a whole row. */
+status       xmin_of_record(slice record, datum *out) MUST_CHECK;
 
 /* "ctid" or "xmin", if `e` is that; else NULL. Its first argument tells the table. */
 const char *system_column_name(const struct expr *e);

@@ -229,6 +229,25 @@ const char *routine_name(struct catalog_view *v, struct arena *a, const struct n
     return arena_cstr(a, buf_slice(&text));
 }
 
+const char *routine_type_name(struct catalog_view *v, struct arena *a, uint32_t type)
+{
+    const struct type *t = type < OID_FIRST_USER ? type_by_oid(type) : NULL;
+
+    return t != NULL ? t->sql_name : catalog_type_format(v, a, type, -1);
+}
+
+status routine_find_relation(struct catalog_view *v, const char *schema, const char *name,
+                             const struct table_desc **out)
+{
+    uint32_t type;
+
+    TRY_RETURN(catalog_find_type(v, schema, name, &type));
+    *out = row_type_relation(type) != 0 ? catalog_peek_table(v, row_type_relation(type)) : NULL;
+    return *out != NULL && (*out)->kind == RELATION_COMPOSITE
+               ? STATUS_OK
+               : catalog_hold_by_name(v, schema, name, HOLD_READ, out);
+}
+
 const char *routine_signature(struct catalog_view *v, struct arena *a, const struct named_desc *n)
 {
     SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
@@ -238,7 +257,7 @@ const char *routine_signature(struct catalog_view *v, struct arena *a, const str
     for (size_t i = 0; i < n->routine->arg_count; i++)
         if (arg_is_input(&n->routine->args[i]))
             buf_printf(&text, "%s%s", count++ > 0 ? "," : "",
-                       catalog_type_format(v, a, n->routine->args[i].type, -1));
+                       routine_type_name(v, a, n->routine->args[i].type));
     buf_put_u8(&text, ')');
     return arena_cstr(a, buf_slice(&text));
 }

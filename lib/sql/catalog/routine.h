@@ -113,6 +113,12 @@ bool        catalog_routine_is_visible(struct catalog_view *v, const struct name
 /* Quoted, with the schema if it `qualifies` or is not visible. */
 const char *routine_name(struct catalog_view *v, struct arena *a, const struct named_desc *n,
                          bool qualifies);
+/* The name of an argument's or result's type. These have no length, so it is "character", not "bpchar". */
+const char *MAY_YIELD routine_type_name(struct catalog_view *v, struct arena *a, uint32_t type);
+/* What stands before %ROWTYPE, or before .column%TYPE: a relation, which is then held, or a composite
+ * type. *out is NULL if there is none, and valid until the next yield. */
+status MAY_YIELD routine_find_relation(struct catalog_view *v, const char *schema, const char *name,
+                                       const struct table_desc **out) MUST_CHECK;
 /* "f(integer,text)", as regprocedure prints it. */
 const char *routine_signature(struct catalog_view *v, struct arena *a, const struct named_desc *n);
 

@@ -18,9 +18,14 @@ bool second_release_lacks_function(uint32_t oid)
         3330, 3354, 3408, 3424, 3752, 3753, 3808, 3820, 3821, 3830, 5028, 5029, 5030, 5031, 6342,
         6343, 6428, 6429, 6430, 9920, 9921, 9930, 9931, 9932, 9933, 9934, 9940, 9941};
 
+    /* age() of an xid, and the steps of bool_and() and bool_or(). */
+    static const uint32_t small[] = {1181, 2515, 2516, 3939};
     /* pg_stat_reset() and its kin. */
     static const uint32_t resets[] = {2137, 2230, 2274, 2307, 3775, 3776, 3777};
 
+    for (size_t i = 0; i < ARRAY_LEN(small); i++)
+        if (small[i] == oid)
+            return true;
     for (size_t i = 0; i < ARRAY_LEN(resets); i++)
         if (resets[i] == oid)
             return true;

@@ -78,9 +78,12 @@ struct trigger_call {
     const struct table_desc      *table;
     const char                   *schema_name;
     unsigned                      event;
-    uint32_t                      role;  /* that its function runs as; 0: the current one */
-    const struct record_shape    *shape; /* of the table's rows */
-    slice                         old_row, new_row;    /* packed; empty: there is none */
+    bool                          is_in_cascade; /* it fires inside the action of a foreign key */
+    uint32_t                      role;          /* that its function runs as; 0: the current one */
+    const struct record_shape    *shape;         /* of the table's rows */
+    slice                         old_row, new_row; /* packed; empty: there is none */
+    /* Of OLD in a BEFORE trigger: the start of all keys of its table, and its own. Else empty. */
+    slice                         key_prefix, old_key;
     const struct transition_rows *old_rows, *new_rows; /* NULL unless the trigger names them */
     const struct frame *frame; /* the call that may read these tables; its language sets it */
 };

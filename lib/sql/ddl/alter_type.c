@@ -335,7 +335,7 @@ static status retype_index(const struct ddl *d, const struct table_desc *t, stru
         TRY_RETURN(retype_text(d, t, 0, &p->expression_text, &e));
         if (e == NULL)
             continue;
-        TRY_RETURN(index_refuse_mutable(e, "expression"));
+        TRY_RETURN(index_refuse_mutable(d, e, "expression"));
         p->type = e->type;
         if (e->kind == EXPR_COLUMN) { /* a::text, and a is text now */
             p->column = e->column.column;
@@ -344,7 +344,7 @@ static status retype_index(const struct ddl *d, const struct table_desc *t, stru
     }
     TRY_RETURN(index_settle(d, t, x));
     TRY_RETURN(retype_text(d, t, OID_BOOL, &x->predicate_text, &e));
-    return e == NULL ? STATUS_OK : index_refuse_mutable(e, "predicate");
+    return e == NULL ? STATUS_OK : index_refuse_mutable(d, e, "predicate");
 }
 
 static status bind_text(const struct ddl *d, const struct table_desc *t, const char *text)

@@ -1,6 +1,7 @@
 /* Column definitions: types, defaults, serial, identity, generated columns. */
 #include "sql/ddl/internal.h"
 #include "sql/access/securable.h"
+#include "sql/bind/in_routine.h"
 #include "sql/catalog/collation.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/hierarchy.h"
@@ -341,13 +342,16 @@ static status set_expression(const struct ddl *d, struct table_desc *t, struct c
                              const PgQuery__Node *node, bool generated)
 {
     struct expr *e;
+    bool         is_immutable = false;
 
     TRY_RETURN(ddl_expression(d, node, generated ? t : NULL, column->type, column->typmod,
                               generated ? "column generation expression" : "DEFAULT expression", &e,
                               &column->default_text));
     column->generated_stored = generated;
     column->default_sequence_oid = expression_sequence(e);
-    if (generated && expr_volatility(e) != VOLATILITY_IMMUTABLE)
+    if (generated)
+        TRY_RETURN(inline_is_immutable(d->c, d->a, e, &is_immutable));
+    if (generated && !is_immutable)
         return status_new(ST_INVALID_OBJECT_DEFINITION, "generation expression is not immutable");
     /* DEFAULT NULL is no default, as in PostgreSQL. */
     if (!generated && e->kind == EXPR_CONST && e->constant.is_null)

@@ -1,6 +1,7 @@
 /* Indexes: CREATE INDEX, REINDEX, and the parts that constraints share. DROP INDEX is in drop.c. */
 #include "sql/ddl/index.h"
 
+#include "sql/bind/in_routine.h"
 #include "sql/catalog/first_release.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/shards.h"
@@ -39,9 +40,12 @@ status index_refuse_unordered(const struct ddl *d, uint32_t type)
                        "operator class for the data type.");
 }
 
-status index_refuse_mutable(const struct expr *e, const char *what)
+status index_refuse_mutable(const struct ddl *d, const struct expr *e, const char *what)
 {
-    if (expr_volatility(e) == VOLATILITY_IMMUTABLE)
+    bool is_immutable;
+
+    TRY_RETURN(inline_is_immutable(d->c, d->a, e, &is_immutable));
+    if (is_immutable)
         return STATUS_OK;
     return status_new(ST_INVALID_OBJECT_DEFINITION,
                       "functions in index %s must be marked IMMUTABLE", what);
@@ -69,7 +73,7 @@ static status expression_part(const struct ddl *d, const struct table_desc *t,
     struct expr *e;
 
     TRY_RETURN(ddl_expression(d, node, t, 0, -1, "index expression", &e, &part->expression_text));
-    TRY_RETURN(index_refuse_mutable(e, "expression"));
+    TRY_RETURN(index_refuse_mutable(d, e, "expression"));
     /* (a) in parentheses is column a. */
     if (e->kind == EXPR_COLUMN) {
         part->column = e->column.column;
@@ -223,7 +227,7 @@ status index_describe(const struct ddl *d, const struct table_desc *t, const PgQ
         return STATUS_OK;
     TRY_RETURN(ddl_expression(d, s->where_clause, t, OID_BOOL, -1, "index predicate", &predicate,
                               &x->predicate_text));
-    return index_refuse_mutable(predicate, "predicate");
+    return index_refuse_mutable(d, predicate, "predicate");
 }
 
 static status index_name(const struct ddl *d, const struct table_desc *t,

@@ -260,7 +260,7 @@ const char *index_name_parts(const struct ddl *d, const struct table_desc *t, st
 /* What a key of an index must be: of a type with an order, and the same for ever. `what`:
  * "expression" or "predicate". */
 status      index_refuse_unordered(const struct ddl *d, uint32_t type) MUST_CHECK;
-status      index_refuse_mutable(const struct expr *e, const char *what) MUST_CHECK;
+status index_refuse_mutable(const struct ddl *d, const struct expr *e, const char *what) MUST_CHECK;
 
 /* ---- options.c ---- */
 

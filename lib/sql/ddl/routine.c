@@ -146,14 +146,29 @@ static const PgQuery__DefElem *find_option(const PgQuery__CreateFunctionStmt *s,
 
 /* ---- the body ---- */
 
-static status read_language(const struct ddl *d, const PgQuery__CreateFunctionStmt *s,
-                            struct routine_desc *r)
+static const char *language_of(const struct ddl *d, const PgQuery__CreateFunctionStmt *s)
 {
     const PgQuery__DefElem *language = find_option(s, "language");
 
-    if (language == NULL && s->sql_body == NULL)
+    return language != NULL ? defelem_text(d, language) : s->sql_body != NULL ? "sql" : NULL;
+}
+
+static bool is_native(const char *language)
+{
+    return ddl_equal(language, "c") || ddl_equal(language, "internal");
+}
+
+/* Migrations catch 42501 for the language C, and then define the function in another way. */
+static status read_language(const struct ddl *d, const PgQuery__CreateFunctionStmt *s,
+                            struct routine_desc *r)
+{
+    const char *language = language_of(d, s);
+
+    if (language == NULL)
         return invalid("no language specified");
-    return language_find(d->c, language != NULL ? defelem_text(d, language) : "sql", &r->language);
+    if (is_native(language) && !access_is_superuser(d->v, d->c->user_oid))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for language %s", language);
+    return language_find(d->c, is_native(language) ? "sql" : language, &r->language);
 }
 
 static status check_type(const struct ddl *d, const struct routine_desc *r, uint32_t type,
@@ -251,6 +266,24 @@ static status read_statements(const struct ddl *d, const char *name, PgQuery__No
     return STATUS_OK;
 }
 
+/* A function in C that is built in becomes one in SQL that calls it. */
+static status read_native_body(const struct ddl *d, const PgQuery__CreateFunctionStmt *s,
+                               const char *name, struct routine_desc *r)
+{
+    const PgQuery__DefElem *as = find_option(s, "as");
+    struct ddl              inner = *d;
+    struct parse_result     parsed;
+
+    inner.text = as != NULL ? routine_native_call(d, as->arg->list, name, r) : NULL;
+    if (inner.text == NULL)
+        return status_hint(ddl_unsupported("language \"%s\" is not supported", language_of(d, s)),
+                           "Write the function in SQL or PL/pgSQL.");
+    TRY_RETURN(parse_statements(d->c->env, d->a, slice_cstr(inner.text), &parsed));
+    r->body_form = BODY_RETURN;
+    r->statements = ARENA_NEW(d->a, struct stored_query);
+    return add_statement(&inner, name, parsed.statements[0].node, r);
+}
+
 static status read_body(const struct ddl *d, const PgQuery__CreateFunctionStmt *s, const char *name,
                         struct routine_desc *r)
 {
@@ -259,6 +292,8 @@ static status read_body(const struct ddl *d, const PgQuery__CreateFunctionStmt *
     if ((as == NULL) == (s->sql_body == NULL))
         return invalid(as == NULL ? "no function body specified"
                                   : "duplicate function body specified");
+    if (is_native(language_of(d, s)))
+        return read_native_body(d, s, name, r);
     if (as == NULL)
         return r->language == OID_LANGUAGE_SQL
                    ? read_statements(d, name, s->sql_body, r)

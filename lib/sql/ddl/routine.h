@@ -46,4 +46,11 @@ status routine_check_replacement(const struct ddl *d, const struct named_desc *o
 status routine_begin(const struct ddl *d, struct written_name name, const struct routine_desc *r,
                      bool replaces, struct named_desc **out) MUST_CHECK;
 
+/* ---- routine_native.c ---- */
+
+/* `as` is the AS of a function in the language C or internal. If it names the code of a built-in function
+ * with the arguments and result of `r`: a SELECT that calls that, in d->a. Else NULL. */
+const char *routine_native_call(const struct ddl *d, const PgQuery__List *as, const char *name,
+                                const struct routine_desc *r);
+
 #endif

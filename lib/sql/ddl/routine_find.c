@@ -23,7 +23,7 @@ static status type_of_column(const struct ddl *d, const PgQuery__TypeName *name,
         return status_new(ST_SYNTAX_ERROR, "improper %%TYPE reference (too few dotted names): %s",
                           column);
     table = name_of_parts(name->names, name->n_names - 1);
-    TRY_RETURN(catalog_hold_by_name(d->v, table.schema, table.name, HOLD_READ, &t));
+    TRY_RETURN(routine_find_relation(d->v, table.schema, table.name, &t));
     if (t == NULL)
         return catalog_relation_missing(d->v, table.schema, table.name);
     if ((c = table_column_by_name(t, column)) == NULL)

@@ -74,7 +74,7 @@ static status row_type_of(struct pl_parser *p, const char *const *names, size_t 
     const struct table_desc *t = NULL;
 
     if (p->c->catalog != NULL)
-        TRY_RETURN(catalog_hold_by_name(p->c->catalog, schema, names[count - 1], HOLD_READ, &t));
+        TRY_RETURN(routine_find_relation(p->c->catalog, schema, names[count - 1], &t));
     if (t == NULL)
         return status_new(ST_UNDEFINED_TABLE, "relation \"%s\" does not exist", names[count - 1]);
     *out = relation_row_type(t);

@@ -3,6 +3,10 @@
 
 #include "sql/catalog/types.h"
 #include "sql/plpgsql/run.h"
+#include "sql/write/trigger_columns.h"
+
+/* As the position of a place: it is a system column of OLD or NEW. */
+#define SYSTEM_FIELD SIZE_MAX
 
 /* ---- cells ---- */
 
@@ -409,7 +413,8 @@ static status assign_composite(struct pl_run *r, int variable, const struct valu
     for (size_t i = 0; i < shape->count; i++) {
         struct value field = value_at(values, count, i);
 
-        TRY_RETURN(convert(r, shape->types[i], shape->typmods[i], &field));
+        if (values != NULL) /* without a row, even a field of a NOT NULL domain is null */
+            TRY_RETURN(convert(r, shape->types[i], shape->typmods[i], &field));
         datums[i] = field.datum;
         nulls[i] = field.null;
     }
@@ -633,10 +638,24 @@ static int slot_of_field(struct pl_run *r, const struct pl_place *place)
     return (int)(p->variable_count + at);
 }
 
+/* Of OLD.ctid and its kin; 0: the place is none of them. No column of a table has such a name. */
+static uint32_t system_field_type(const struct pl_run *r, const struct pl_place *place)
+{
+    return r->f->trigger != NULL && (place->variable == TG_OLD || place->variable == TG_NEW)
+               ? trigger_column_type(r->f->trigger, place->field)
+               : 0;
+}
+
 static status describe_field(struct pl_run *r, struct pl_place place, struct variable *out)
 {
     struct pl_fields *fields;
 
+    if ((out->type = system_field_type(r, &place)) != 0) {
+        out->slot = slot_of_field(r, &place);
+        out->typmod = -1;
+        r->program->fields[(size_t)out->slot - r->program->variable_count]->position = SYSTEM_FIELD;
+        return STATUS_OK;
+    }
     TRY_RETURN(find_field(r, &place, &fields));
     out->slot = slot_of_field(r, &place);
     out->type = fields->shape->types[place.position];
@@ -700,6 +719,11 @@ static status read_slot(void *frame, int slot, struct value *out)
         return STATUS_OK;
     }
     place = r->program->fields[(size_t)slot - r->program->variable_count];
+    if (UNLIKELY(place->position == SYSTEM_FIELD)) {
+        *out = (struct value){.type = system_field_type(r, place), .typmod = -1};
+        return trigger_column_read(r->f->c, r->scratch, r->f->trigger, place->variable == TG_OLD,
+                                   place->field, &out->datum, &out->null);
+    }
     TRY_RETURN(find_field(r, place, &fields));
     *out = (struct value){fields->values[place->position], fields->nulls[place->position],
                           fields->shape->types[place->position],

@@ -285,12 +285,32 @@ static status run_last(struct state *s, struct nested *n)
     return judge_run(s);
 }
 
+/* A function of type void returns null. But PostgreSQL inlines one that only selects a void, such as
+ * pg_notify(), and so returns that value. */
+static status run_void_expression(struct state *s, struct nested *n, bool *has_run)
+{
+    struct value v;
+
+    TRY_RETURN(nested_try_simple(s->f, n, s->f->arena, &v, has_run));
+    return *has_run && v.type == OID_VOID ? frame_return(s->f, v.datum, v.null) : STATUS_OK;
+}
+
+static bool may_be_inlined(const struct routine_desc *d)
+{
+    return d->kind == ROUTINE_FUNCTION && !d->returns_set && !d->is_security_definer &&
+           d->setting_count == 0;
+}
+
 static status run_statements(struct state *s)
 {
     const struct routine *r = s->f->routine;
     const struct body    *body = r->compiled;
-    bool                  has_result = r->result_type != OID_VOID;
+    bool                  has_result = r->result_type != OID_VOID, has_run = false;
 
+    if (!has_result && body->count == 1 && may_be_inlined(r->desc))
+        TRY_RETURN(run_void_expression(s, body->statements[0], &has_run));
+    if (has_run)
+        return STATUS_OK;
     if (has_result && body->count == 0)
         return judge(s->f->c, s->f->arena, r, NULL, NULL, 0, &s->is_whole);
     for (; s->position + has_result < body->count; s->position++)

@@ -39,6 +39,18 @@ FN(pg_current_xact_id_if_assigned)
     return *null ? STATUS_OK : fn_pg_current_xact_id(call, args, nulls, out, null);
 }
 
+/* No number wraps around here, so the 0 that the catalog shows as relfrozenxid never gets older. */
+FN(xid_age)
+{
+    out->i = 0;
+    if (args[0].i == 0 ||
+        (call->context->txn != NULL && args[0].i == (uint32_t)txn_id(call->context->txn)))
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "age() of a row's xmin is not supported"),
+        "xmin is a checksum of the row. To find changed rows, use a change feed.");
+}
+
 /* Null unless the client came by TCP. */
 #define SOCKET_FUNCTION(name, result)                                                              \
     FN(name)                                                                                       \

@@ -73,12 +73,27 @@ static status put_condition(const struct printing *p)
     return deparse_condition(p->c, p->a, q, p->is_pretty ? DEPARSE_PRETTY : DEPARSE_PLAIN, p->out);
 }
 
+/* The function of an extension may lie outside the search path. */
+static const char *builtin_name(const struct printing *p, const struct function *f)
+{
+    SCOPED(buf) struct buf    text = {.heap = arena_heap(p->a)};
+    const struct schema_desc *schema;
+
+    if (catalog_builtin_is_in(p->c->catalog, f->oid, NULL))
+        return f->name;
+    schema = catalog_peek_schema(p->c->catalog, catalog_builtin_schema(p->c->catalog, f->oid));
+    if (schema == NULL)
+        return f->name;
+    reg_quote_identifier(slice_cstr(schema->name), &text);
+    return arena_printf(p->a, "%s.%s", buf_cstr(&text), f->name);
+}
+
 static void put_call(const struct printing *p)
 {
     const struct named_desc *own = catalog_pin_routine(p->c->catalog, p->g->function_oid);
     const struct function   *builtin = function_by_oid(p->g->function_oid);
     const char              *name = own != NULL ? routine_name(p->c->catalog, p->a, own, false)
-                                    : builtin != NULL ? builtin->name
+                                    : builtin != NULL ? builtin_name(p, builtin)
                                                       : "?";
 
     buf_printf(p->out, "EXECUTE FUNCTION %s(", name);

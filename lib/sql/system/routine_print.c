@@ -55,7 +55,7 @@ static void put_argument(struct sql_context *c, struct arena *a, const struct ro
         put_name(out, arg->name);
         buf_put_u8(out, ' ');
     }
-    buf_append_cstr(out, catalog_type_format(c->catalog, a, arg->type, -1));
+    buf_append_cstr(out, routine_type_name(c->catalog, a, arg->type));
 }
 
 status print_routine_arguments(struct sql_context *c, struct arena *a, const struct routine_desc *d,
@@ -94,7 +94,7 @@ const char *print_routine_result(struct sql_context *c, struct arena *a,
     }
     return columns.size > 0 ? arena_printf(a, "TABLE(%s)", buf_cstr(&columns))
                             : arena_printf(a, "%s%s", d->returns_set ? "SETOF " : "",
-                                           catalog_type_format(c->catalog, a, d->result_type, -1));
+                                           routine_type_name(c->catalog, a, d->result_type));
 }
 
 /* ---- the definition ---- */

@@ -217,6 +217,22 @@ static void put_row(struct write_target *t, size_t first, const struct table_row
     memcpy(t->triggers->nulls + first, row->nulls, count);
 }
 
+/* The action of a foreign key is a trigger in PostgreSQL, so WHEN (pg_trigger_depth() = 0) excludes it. */
+static status check_condition(struct write_target *t, const struct armed *g, bool *out)
+{
+    struct sql_context *c = t->session->c;
+    struct trigger_call action = {.outer = c->trigger, .trigger = g->desc, .table = desc_of(t)};
+    struct eval_row     rows = {.values = t->triggers->values, .nulls = t->triggers->nulls};
+    status              st;
+
+    if (t->session->depth > 0)
+        /* cppcheck-suppress autoVariables ; it is set back below */
+        c->trigger = &action;
+    st = eval_condition(g->condition, &rows, t->trigger_scratch, out);
+    c->trigger = action.outer;
+    return st;
+}
+
 /* `type` has one event. */
 static status applies(struct write_target *t, const struct armed *g, unsigned type,
                       const struct table_row *old, const struct table_row *row, bool *out)
@@ -230,9 +246,7 @@ static status applies(struct write_target *t, const struct armed *g, unsigned ty
     put_row(t, 0, old);
     put_row(t, desc_of(t)->column_count, row);
     arena_reset(t->trigger_scratch);
-    return eval_condition(g->condition,
-                          &(struct eval_row){.values = set->values, .nulls = set->nulls},
-                          t->trigger_scratch, out);
+    return check_condition(t, g, out);
 }
 
 /* ---- rows as records ---- */
@@ -306,8 +320,13 @@ static struct trigger_call begin_call(struct write_target *t, const struct trigg
         call.old_rows = &e->group->old_rows;
         call.new_rows = &e->group->new_rows;
     }
+    if (e->stored != NULL) {
+        call.key_prefix = t->plan->layout->indexes[0].prefix;
+        call.old_key = e->stored->key;
+    }
     /* As PostgreSQL's own query for it, the action of a foreign key runs as the owner of its table. */
-    if (t->session->depth > 0 && (g->type & TRIGGER_BEFORE) != 0)
+    call.is_in_cascade = t->session->depth > 0 && (g->type & TRIGGER_BEFORE) != 0;
+    if (call.is_in_cascade)
         call.role = desc_of(t)->owner_oid;
     call.schema_name = arena_strdup(a, call.schema_name);
     return call;
@@ -368,7 +387,7 @@ static status refuse_changed(struct write_target *t, const struct table_row *old
 status triggers_before_row(struct write_target *t, const struct table_row *old,
                            struct table_row *row, struct arena *a, bool *proceeds)
 {
-    struct trigger_event e = {.event = event_of(old, row)};
+    struct trigger_event e = {.event = event_of(old, row), .stored = t->table != NULL ? old : NULL};
     unsigned type = e.event | TRIGGER_ROW | (t->table != NULL ? TRIGGER_BEFORE : TRIGGER_INSTEAD);
 
     *proceeds = true;

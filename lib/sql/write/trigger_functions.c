@@ -11,7 +11,7 @@ FN(pg_trigger_depth)
 {
     out->i = 0;
     for (const struct trigger_call *g = call->context->trigger; g != NULL; g = g->outer)
-        out->i++;
+        out->i += g->is_in_cascade ? 2 : 1; /* PostgreSQL counts the foreign key's own trigger */
     return STATUS_OK;
 }
 
@@ -149,4 +149,29 @@ FN(tsvector_update_trigger)
 FN(tsvector_update_trigger_column)
 {
     return update_vector(call, true, out);
+}
+
+/* ---- moddatetime(column), of the extension of that name ---- */
+
+FN(moddatetime)
+{
+    struct new_row     row;
+    const struct type *t;
+    size_t             at;
+    status             st;
+
+    TRY_RETURN(firing_of(call, TRIGGER_UPDATE, &row.g));
+    if (row.g->trigger->argument_count != 1)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "moddatetime takes the name of one column");
+    TRY_RETURN(open_row(call->arena, &row));
+    st = find_column(&row, 0, OID_TIMESTAMP, &at);
+    if (!st_ok(st)) {
+        st_clear(st);
+        TRY_RETURN(find_column(&row, 0, OID_TIMESTAMPTZ, &at));
+    }
+    t = type_by_oid(row.g->shape->types[at]);
+    TRY_RETURN(t->input(call->context, call->arena, t, SLICE_LIT("now"), row.g->shape->typmods[at],
+                        &row.values[at]));
+    row.nulls[at] = false;
+    return record_build_shaped(call->arena, row.g->shape, row.values, row.nulls, &out->s);
 }

@@ -25,6 +25,7 @@ struct trigger_event {
     uint64_t                   end; /* of a statement trigger: which end of its group it is for */
     /* With a count, it stands for these entries of the session's spool, which have triggers and rows. */
     uint64_t                   spooled_first, spooled_count;
+    const struct table_row    *stored; /* OLD of a BEFORE trigger on a table; else NULL */
 };
 
 struct fk_event {

@@ -1,0 +1,11 @@
+/* lib/txn/written.h: whether a transaction has written a key. */
+#ifndef LINERA_TXN_WRITTEN_H
+#define LINERA_TXN_WRITTEN_H
+
+#include "txn/txn.h"
+
+/* Writes that a rollback to a savepoint has undone do not count. It is no read, and takes no lock. `a` is
+ * scratch space. */
+status MAY_YIELD txn_has_written(struct txn *t, slice key, struct arena *a, bool *out) MUST_CHECK;
+
+#endif
