@@ -24,6 +24,9 @@ static const struct extension extensions[] = {
     {12, "earthdistance", "1.1", false, "distances on the surface of the Earth", NULL, "cube"},
     {13, "tablefunc", "1.0", true, "functions that return whole tables, such as crosstab", NULL,
      NULL},
+    {14, "moddatetime", "1.0", false, "a trigger that stores the time of an update", NULL, NULL},
+    {15, "intarray", "1.5", true, "functions and operators for arrays of integers", NULL, NULL},
+    {16, "fuzzystrmatch", "1.1", true, "distances between strings, and Soundex", NULL, NULL},
 };
 
 const struct extension *extension_at(size_t number)

@@ -175,6 +175,9 @@ enum term_kind index_class_terms(const struct index_class *k, uint32_t type)
         enum term_kind terms;
     } special[] = {
         {"array_ops", TERMS_ARRAY},
+        {"gin__int_ops", TERMS_ARRAY},
+        {"gist__int_ops", TERMS_ARRAY},
+        {"gist__intbig_ops", TERMS_ARRAY},
         {"jsonb_ops", TERMS_JSONB},
         {"jsonb_path_ops", TERMS_JSONB_PATH},
         {"tsvector_ops", TERMS_TSVECTOR},
