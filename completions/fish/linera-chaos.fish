@@ -1,7 +1,7 @@
 set -l models append register bank set long-fork write-skew monotonic locks notify ledger routines
 set -l levels serializable repeatable-read read-committed
 set -l formats table csv tsv json ndjson markdown vertical unaligned html
-complete -c linera-chaos -n '__fish_is_nth_token 1' -f -a 'run sim workload check inject heal status history'
+complete -c linera-chaos -n '__fish_is_nth_token 1' -f -a 'run soak sim workload check inject heal status history'
 complete -c linera-chaos -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from run' -f -a 'mixed kill partition pause disk clock'
 complete -c linera-chaos -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from workload' -f -a "$models"
 complete -c linera-chaos -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from history' -f -a convert
@@ -41,5 +41,18 @@ complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s f -l faults -x 
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s j -l jobs -x -d 'seeds at a time'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l trace -r -d 'what nodes log'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l topology -r -d 'regions and distances'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s d -l duration -x -d 'of all laps'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -l faults -x -d 'of all laps'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -l for -x -d 'then no further lap'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -l lap -x -d 'between two checks'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -l schedule -r -d 'faults to replay'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s n -l nodes -x -d 'of a new cluster'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -l upgrade-from -r -d 'older programs'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -l seed -x -d 'of random choices'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s c -l clients -x -d 'of each workload'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s r -l rate -x -d 'operations a second'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -l ranges -x -d 'split, merge and move so many'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s F -l format -x -a json -d 'how to print'
+complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s p -l progress -d 'lines on stderr'
 complete -c linera-chaos -s h -l help -d help
 complete -c linera-chaos -l version -d version

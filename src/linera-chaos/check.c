@@ -1,6 +1,4 @@
 /* linera-chaos check, and how its verdict is told. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -8,23 +6,6 @@
 #include "chaos.h"
 #include "client/table.h"
 #include "judge.h"
-
-enum { READ_SIZE = 1 << 20 };
-
-status read_all(const char *path, struct buf *out)
-{
-    bool    standard = strcmp(path, "-") == 0;
-    int     fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = -1;
-
-    while (fd >= 0 && (n = read(fd, buf_reserve(out, READ_SIZE), READ_SIZE)) > 0)
-        buf_advance(out, (size_t)n);
-    if (n < 0)
-        return status_new(ST_IO_ERROR, "could not read \"%s\": %s", path, strerror(errno));
-    if (!standard)
-        close(fd);
-    return STATUS_OK;
-}
 
 struct words {
     const char *isolation, *time, *total, *format;

@@ -1,25 +1,21 @@
 #include "cluster.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "chaos.h"
 #include "clock.h"
 #include "http.h"
+#include "sibling.h"
 
 enum { ASK_MS = 2000, TICK_US = 50000 };
 
 #define DIR_DEFAULT "./linera-cluster.d"
-
-extern char **environ;
 
 /* ---- who there is ---- */
 
@@ -222,38 +218,12 @@ status cluster_signal(const struct node *n, int signal_number)
     return STATUS_OK;
 }
 
-/* Beside this program, or wherever PATH has it. */
-static const char *find_script(struct cluster *c)
-{
-    char    self[4096];
-    ssize_t n = readlink("/proc/self/exe", self, sizeof self - 1);
-    char   *slash, *path;
-
-    self[n > 0 ? n : 0] = '\0';
-    slash = strrchr(self, '/');
-    path = arena_printf(c->arena, "%.*s/linera-cluster", slash != NULL ? (int)(slash - self) : 0,
-                        self);
-    return access(path, X_OK) == 0 ? path : "linera-cluster";
-}
-
 status cluster_start_down(struct cluster *c)
 {
-    char *argv[] = {arena_strdup(c->arena, find_script(c)), (char[]){"start"}, (char[]){"--dir"},
-                    arena_strdup(c->arena, c->dir), NULL};
-    posix_spawn_file_actions_t files;
-    pid_t                      pid;
-    int                        error, code = -1;
+    status st = sibling_run(WORDS("linera-cluster", "start", "--dir", c->dir), NULL);
 
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    error = posix_spawnp(&pid, argv[0], &files, NULL, argv, environ);
-    posix_spawn_file_actions_destroy(&files);
-    if (error != 0)
-        return status_new(ST_SYSTEM_ERROR, "could not run %s: %s", argv[0], strerror(error));
-    while (waitpid(pid, &code, 0) < 0 && errno == EINTR)
-        ;
-    if (code != 0)
-        return status_new(ST_SYSTEM_ERROR, "could not start the nodes of \"%s\" again", c->dir);
+    if (!st_ok(st))
+        return status_wrap(st, "could not start the nodes of \"%s\" again", c->dir);
     return load_directory(c);
 }
 

@@ -128,17 +128,28 @@ void judge_print_document(cJSON *document)
 
 /* ---- the exit code ---- */
 
+status judge_status(const struct check *c)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        if (c->findings[i].forbidden)
+            return status_new(ST_CORRUPT, "%s: %s", c->findings[i].anomaly, c->findings[i].text);
+    }
+    if (c->forbidden > 0)
+        return status_new(ST_CORRUPT, "%zu anomalies", c->forbidden);
+    if (c->undecided != NULL)
+        return status_new(ST_WRONG_STATE, "not all was judged: %s", c->undecided);
+    /* A check that could not run must not look like one that passed. */
+    if (c->history->by_outcome[HISTORY_OK] == 0)
+        return status_new(ST_WRONG_STATE, "no operation succeeded, so nothing was checked");
+    return STATUS_OK;
+}
+
 int judge_exit(const struct check *c)
 {
+    status st;
+
     if (c->forbidden > 0)
         return CLI_VIOLATION;
-    if (c->undecided != NULL) {
-        fprintf(stderr, "%s: %s: not all was judged: %s\n", PROGRAM, c->model, c->undecided);
-        return CLI_FAILED;
-    }
-    if (c->history->by_outcome[HISTORY_OK] > 0)
-        return CLI_DONE;
-    /* A check that could not run must not look like one that passed. */
-    fprintf(stderr, "%s: %s: no operation succeeded, so nothing was checked\n", PROGRAM, c->model);
-    return CLI_FAILED;
+    st = judge_status(c);
+    return st_ok(st) ? CLI_DONE : cli_fail(PROGRAM, status_wrap(st, "%s", c->model));
 }

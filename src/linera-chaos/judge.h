@@ -14,7 +14,9 @@ cJSON *judge_document(const struct check *c);
 /* Print a document, with its version, and delete it. */
 void   judge_print_document(cJSON *document);
 
+/* CORRUPT: something is violated, and the first anomaly. WRONG_STATE: not all could be judged. */
+status judge_status(const struct check *c) MUST_CHECK;
 /* 0, 5 for a violation, or 1 with a line on stderr: not all could be judged. */
-int judge_exit(const struct check *c);
+int    judge_exit(const struct check *c);
 
 #endif

@@ -168,6 +168,17 @@ static void complete(struct pq_client *c)
         pq_client_disconnect(c);
 }
 
+static void operate(struct pq_client *c)
+{
+    const struct load_options *o = &c->load->options;
+    uint64_t                   begun_ns = clock_now_ns();
+
+    c->load->work.workload->operate(&c->client);
+    if (o->observe != NULL && c->client.f != NULL)
+        o->observe(o->observe_ctx, &c->client, clock_now_ns() - begun_ns);
+    complete(c);
+}
+
 static void *client_main(void *arg)
 {
     struct pq_client *c = arg;
@@ -181,8 +192,7 @@ static void *client_main(void *arg)
         }
         if (!await_turn(l))
             break;
-        l->work.workload->operate(&c->client);
-        complete(c);
+        operate(c);
     }
     pq_client_disconnect(c);
     return NULL;

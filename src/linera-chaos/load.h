@@ -15,6 +15,9 @@ struct load_options {
     const char *url;       /* one or several, with commas between; NULL: LINERA_URL, then PG* */
     const char *isolation; /* "repeatable-read" */
     uint64_t    clients, keys, key_size, operations, rate, seed, timeout_us;
+    /* Called by a client's thread after each operation; may be NULL. */
+    void (*observe)(void *ctx, const struct client *c, uint64_t latency_ns);
+    void *observe_ctx;
 };
 
 /* A server that clients connect to. */

@@ -10,6 +10,8 @@ static const struct verb {
 } verbs[] = {
     {"run", "SCENARIO [--duration 60s]", "break a cluster while clients work on it, and check",
      run_main},
+    {"soak", "DIR [--duration 2h]", "the same for days, with backups, upgrades and more",
+     soak_main},
     {"sim", "[--seed N | --seeds A..B]", "the same with a whole cluster in simulated time",
      sim_main},
     {"workload", "MODEL > history.ndjson", "work on a database and write down what clients see",

@@ -102,7 +102,8 @@ static bool choose(struct reshape *r, const cJSON *ranges, const cJSON *nodes, s
 
     c->kind = (enum reshape_kind)below(r, RESHAPE_KINDS);
     if (c->kind == RESHAPE_SPLIT || c->kind == RESHAPE_MERGE) {
-        if ((uint64_t)cJSON_GetArraySize(ranges) <= r->wanted) {
+        if ((uint64_t)cJSON_GetArraySize(ranges) <= r->wanted ||
+            (r->always_splits && below(r, 3) == 0)) {
             choose_split(r, c);
             return true;
         }

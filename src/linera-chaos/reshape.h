@@ -18,7 +18,9 @@ struct relation {
 
 /* Zeroed before the first call. */
 struct reshape {
-    uint64_t        wanted; /* ranges of the cluster */
+    uint64_t wanted; /* ranges of the cluster */
+    bool
+        always_splits; /* also above `wanted`: zones and dropped tables may have that many ranges */
     struct prng     dice;
     char            addresses[CLUSTER_NODES_MAX][300]; /* copies: the run rewrites its own */
     int             address_count;

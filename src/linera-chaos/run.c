@@ -1,4 +1,6 @@
 /* linera-chaos run: workloads and faults at a time, then the check, in one go. */
+#include "run.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -8,47 +10,13 @@
 #include <unistd.h>
 
 #include "chaos.h"
-#include "check/check.h"
 #include "clock.h"
 #include "judge.h"
-#include "load.h"
-#include "nemesis.h"
-#include "reshape.h"
 
-enum { LOADS_MAX = 9, TICK_US = 20000, CLIENTS_MAX = 1000 };
+enum { TICK_US = 20000 };
 
-#define READY_US    UINT64_C(60000000)
 #define HOLD_US_MIN UINT64_C(200000)
 #define HOLD_US_MAX UINT64_C(10000000)
-
-/* A workload with its history. */
-struct part {
-    struct load     load;
-    struct recorder recorder;
-    char           *path;
-    FILE           *file;
-    struct buf      text;
-    struct history *history;
-    struct check   *check;
-};
-
-struct run {
-    const char         *scenario;
-    struct load_options options;
-    uint64_t            duration_us;
-    bool                progress, json;
-    struct cluster      cluster;
-    struct nemesis      nemesis;
-    uint64_t            ranges; /* 0: they are left to the cluster */
-    struct reshape      reshape;
-    struct part         parts[LOADS_MAX];
-    size_t              part_count;
-    const char         *directory; /* of the histories */
-    bool                temporary;
-    uint64_t            started_ns;
-    size_t              faults[FAULT_KIND_COUNT];
-    uint64_t            recovery_us; /* the longest until all was well again */
-};
 
 static atomic_bool interrupted;
 
@@ -84,7 +52,7 @@ static status close_file(struct part *p)
     return bad ? status_new(ST_IO_ERROR, "could not write \"%s\"", p->path) : STATUS_OK;
 }
 
-static status check_part(struct part *p)
+status run_check_part(struct part *p)
 {
     struct check_options options = {.time = ELLE_PER_KEY, .total = CHECK_UNKNOWN};
 
@@ -132,7 +100,7 @@ static void wait_for(const struct run *r, uint64_t us)
 {
     uint64_t until_ns = clock_now_ns() + us * 1000;
 
-    while (clock_now_ns() < until_ns && !is_over(r))
+    while (clock_now_ns() < until_ns && (r->ends_rounds || !is_over(r)))
         clock_sleep_us(TICK_US);
 }
 
@@ -150,40 +118,51 @@ static status await_recovery(struct run *r)
 {
     uint64_t begun_ns = clock_now_ns();
 
-    TRY_RETURN(cluster_await_health(&r->cluster, READY_US));
+    TRY_RETURN(cluster_await_health(&r->cluster, RUN_READY_US));
     r->recovery_us = MAX(r->recovery_us, (clock_now_ns() - begun_ns) / 1000);
     return STATUS_OK;
 }
 
-/* One round: some faults, a while with them, and health again. */
-static status torment(struct run *r)
+status run_draw_round(struct run *r, struct round *out)
 {
-    struct fault faults[NEMESIS_FAULTS_MAX];
-    uint64_t     hold_us = choose_time(r);
-    size_t       count;
-
+    *out = (struct round){.hold_us = choose_time(r)};
     TRY_RETURN(cluster_look_again(&r->cluster));
-    count = nemesis_choose(&r->nemesis, faults);
-    for (size_t i = 0; i < count; i++) {
-        status st;
+    out->count = nemesis_choose(&r->nemesis, out->faults);
+    out->rest_us = choose_time(r) / 2;
+    return STATUS_OK;
+}
 
-        faults[i].for_us = hold_us;
-        note(r, &faults[i], fault_name(faults[i].kind));
-        st = fault_inject(&r->cluster, &faults[i], &r->nemesis.dice);
-        /* No table yet, or an earlier fault has ended the node. */
-        if (status_code(st) == ST_WRONG_STATE || status_code(st) == ST_CONNECTION_REFUSED) {
-            st_clear(st);
-            continue;
-        }
-        TRY_RETURN(st);
-        r->faults[faults[i].kind]++;
+static status inject(struct run *r, struct round *round, size_t i)
+{
+    struct fault *f = &round->faults[i];
+    status        st;
+
+    f->for_us = round->hold_us;
+    note(r, f, fault_name(f->kind));
+    st = fault_inject(&r->cluster, f, &r->nemesis.dice);
+    /* No table yet, or an earlier fault has ended the node. */
+    if (status_code(st) == ST_WRONG_STATE || status_code(st) == ST_CONNECTION_REFUSED) {
+        st_clear(st);
+        return STATUS_OK;
     }
-    wait_for(r, hold_us);
+    TRY_RETURN(st);
+    round->is_injected[i] = true;
+    r->faults[f->kind]++;
+    return STATUS_OK;
+}
+
+status run_round(struct run *r, struct round *round)
+{
+    round->begun_ns = round->healed_ns = clock_now_ns();
+    for (size_t i = 0; i < round->count; i++)
+        TRY_RETURN(inject(r, round, i));
+    wait_for(r, round->hold_us);
+    round->healed_ns = clock_now_ns();
     TRY_RETURN(fault_heal_all(&r->cluster));
-    for (size_t i = 0; i < count; i++)
-        note(r, &faults[i], "heal");
+    for (size_t i = 0; i < round->count; i++)
+        note(r, &round->faults[i], "heal");
     TRY_RETURN(await_recovery(r));
-    wait_for(r, choose_time(r) / 2);
+    wait_for(r, round->rest_us);
     return STATUS_OK;
 }
 
@@ -218,14 +197,14 @@ static const char *cluster_urls(struct run *r)
     return arena_strdup(r->cluster.arena, buf_cstr(&urls));
 }
 
-static status prepare(struct run *r, const char *where, const struct workload *const *workloads,
-                      size_t count)
+status run_prepare(struct run *r, const char *where, const struct workload *const *workloads,
+                   size_t count)
 {
     bool limited;
 
     TRY_RETURN(cluster_connect(&r->cluster, where));
-    TRY_RETURN(cluster_await_ready(&r->cluster, READY_US));
-    TRY_RETURN(cluster_await_health(&r->cluster, READY_US));
+    TRY_RETURN(cluster_await_ready(&r->cluster, RUN_READY_US));
+    TRY_RETURN(cluster_await_health(&r->cluster, RUN_READY_US));
     TRY_RETURN(nemesis_init(&r->nemesis, &r->cluster, r->scenario, r->options.seed, &limited));
     if (limited)
         fprintf(stderr, "%s: the cluster takes only some of the faults of %s\n", PROGRAM,
@@ -255,7 +234,7 @@ static status recover(struct run *r)
         load_stop(&r->parts[i].load);
     }
     TRY_RETURN(healed);
-    TRY_RETURN(cluster_await_ready(&r->cluster, READY_US));
+    TRY_RETURN(cluster_await_ready(&r->cluster, RUN_READY_US));
     TRY_RETURN(await_recovery(r));
     for (size_t i = 0; i < r->part_count && st_ok(st) && !atomic_load(&interrupted); i++)
         st = load_finish(&r->parts[i].load);
@@ -269,16 +248,18 @@ static status recover(struct run *r)
     return st;
 }
 
-static status perform(struct run *r)
+void run_start(struct run *r)
 {
-    status st = STATUS_OK, recovered;
-
     r->started_ns = clock_now_ns();
     for (size_t i = 0; i < r->part_count; i++)
         load_start(&r->parts[i].load);
     wait_for(r, choose_time(r) / 2);
-    while (st_ok(st) && !is_over(r))
-        st = torment(r);
+}
+
+status run_finish(struct run *r, status st)
+{
+    status recovered;
+
     reshape_stop(&r->reshape);
     recovered = recover(r);
     if (!st_ok(st)) {
@@ -286,6 +267,21 @@ static status perform(struct run *r)
         return st;
     }
     return recovered;
+}
+
+static status perform(struct run *r)
+{
+    status st = STATUS_OK;
+
+    run_start(r);
+    while (st_ok(st) && !is_over(r)) {
+        struct round round;
+
+        st = run_draw_round(r, &round);
+        if (st_ok(st))
+            st = run_round(r, &round);
+    }
+    return run_finish(r, st);
 }
 
 /* ---- the end ---- */
@@ -348,7 +344,7 @@ static int conclude(struct run *r)
     status st;
 
     for (size_t i = 0; i < r->part_count; i++) {
-        st = check_part(&r->parts[i]);
+        st = run_check_part(&r->parts[i]);
         if (!st_ok(st))
             code = cli_fail(PROGRAM, status_wrap(st, "%s", r->parts[i].load.work.workload->name));
     }
@@ -365,7 +361,7 @@ static int conclude(struct run *r)
 }
 
 /* Histories without fault are of no use to anyone who has not asked for them. */
-static void close_run(struct run *r, int code)
+void run_close(struct run *r, int code)
 {
     for (size_t i = 0; i < r->part_count; i++) {
         close_part(&r->parts[i]);
@@ -382,7 +378,7 @@ static void close_run(struct run *r, int code)
 static int run(struct run *r, const char *where, const struct workload *const *workloads,
                size_t count)
 {
-    status st = prepare(r, where, workloads, count);
+    status st = run_prepare(r, where, workloads, count);
     int    code = CLI_DONE, judged;
 
     if (st_ok(st)) {
@@ -397,7 +393,7 @@ static int run(struct run *r, const char *where, const struct workload *const *w
 
         code = code == CLI_VIOLATION ? code : failed;
     }
-    close_run(r, code);
+    run_close(r, code);
     return code;
 }
 
@@ -410,7 +406,7 @@ static bool find_workloads(const char *scenario, const struct cli_list *names,
     size_t                   usual_count = strcmp(scenario, "mixed") == 0 ? ARRAY_LEN(usual) : 3;
 
     *count = names->count > 0 ? names->count : usual_count;
-    if (*count > LOADS_MAX)
+    if (*count > RUN_PARTS_MAX)
         return false;
     for (size_t i = 0; i < *count; i++) {
         out[i] = workload_find(names->count > 0 ? names->items[i] : usual[i]);
@@ -428,7 +424,7 @@ int run_main(int argc, char **argv)
 {
     struct run             *r = heap_must_alloc(NULL, 1, sizeof *r);
     struct cli_list        *names = heap_must_alloc(NULL, 1, sizeof *names);
-    const struct workload  *workloads[LOADS_MAX];
+    const struct workload  *workloads[RUN_PARTS_MAX];
     const char             *where = NULL, *format = NULL;
     const struct cli_option table[] = {
         {"cluster", 0, CLI_TEXT, "DIR|URLS",
@@ -462,13 +458,7 @@ int run_main(int argc, char **argv)
     int              code = CLI_USAGE;
 
     r->duration_us = 60000000;
-    r->options = (struct load_options){.isolation = "serializable",
-                                       .clients = 5,
-                                       .keys = 8,
-                                       .key_size = 64,
-                                       .operations = UINT64_MAX,
-                                       .seed = 1,
-                                       .timeout_us = 3000000};
+    r->options = RUN_LOAD_OPTIONS;
     if (!cli_parse(&cli, argc, argv, &positional, &count, &code))
         goto out;
     r->progress |= isatty(STDERR_FILENO) != 0;
@@ -479,8 +469,8 @@ int run_main(int argc, char **argv)
         cli_usage_error(PROGRAM, "the scenarios are " NEMESIS_SCENARIOS);
     else if (!find_workloads(r->scenario, names, workloads, &count))
         cli_usage_error(PROGRAM, "--workload is one of " CHECK_MODELS ", each once");
-    else if (r->options.clients == 0 || r->options.clients > CLIENTS_MAX)
-        cli_usage_error(PROGRAM, "--clients must be from 1 to %d", CLIENTS_MAX);
+    else if (r->options.clients == 0 || r->options.clients > RUN_CLIENTS_MAX)
+        cli_usage_error(PROGRAM, "--clients must be from 1 to %d", RUN_CLIENTS_MAX);
     else if (r->ranges > RESHAPE_RANGES_MAX)
         cli_usage_error(PROGRAM, "--ranges must be at most %d", RESHAPE_RANGES_MAX);
     else

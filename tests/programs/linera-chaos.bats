@@ -266,7 +266,7 @@ END
 }
 
 @test "the man page and the completions of linera-chaos name every verb and option" {
-    local verbs='run sim workload check inject heal status history' text word
+    local verbs='run soak sim workload check inject heal status history' text word
     [ "$(linera-chaos --help | grep -oE '^  [a-z]+' | xargs)" = "$verbs" ]
     text=$(for word in $verbs; do linera-chaos "$word" --help; done | grep -oE '^ +(-[a-zA-Z], )?--[a-z-]+' | grep -oE -- '--[a-z-]+' | sort -u)
     for file in man/linera-chaos.1 completions/{bash/linera-chaos,zsh/_linera-chaos,fish/linera-chaos.fish}; do

@@ -1,0 +1,35 @@
+# Four hours a night, until the soak has seven days. The cache carries the journal from night to night; each night has a new cluster.
+name: soak
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+concurrency: soak
+jobs:
+  soak:
+    runs-on: ubuntu-latest
+    container: debian:12
+    timeout-minutes: 330
+    steps:
+      - run: apt-get update && apt-get install -y git make
+      - uses: actions/checkout@v4
+      - run: make deps && make -j"$(nproc)"
+      - uses: actions/cache/restore@v4
+        with:
+          path: build/soak/journal.ndjson
+          key: soak-${{ github.run_id }}
+          restore-keys: soak-
+      - run: bin/linera-chaos soak build/soak --duration 7d --faults 1000 --for 4h --seed ${{ github.run_number }}
+      - if: always()
+        uses: actions/cache/save@v4
+        with:
+          path: build/soak/journal.ndjson
+          key: soak-${{ github.run_id }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: soak
+          path: |
+            build/soak/*.*
+            build/soak/lap-*
+            build/soak/cluster/*.log

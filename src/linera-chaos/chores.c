@@ -1,0 +1,216 @@
+#include "chores.h"
+
+#include <cjson/cJSON.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "chaos.h"
+#include "clock.h"
+
+enum { JOB_TICK_US = 200000, APPEND_TABLES = 3, KEPT_ROWS = 100 };
+
+#define JOBS_NS  UINT64_C(60000000000)
+#define DATABASE "defaultdb"
+#define RESTORED "soak_restored"
+
+static bool is_open(const cJSON *job)
+{
+    const char *state = cJSON_GetStringValue(cJSON_GetObjectItem(job, "state"));
+
+    return state != NULL && (strcmp(state, "running") == 0 || strcmp(state, "reverting") == 0);
+}
+
+/* A job outlives a command that has lost its node. Open jobs are listed first. */
+static status await_jobs(const struct site *s)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    for (uint64_t until_ns = clock_now_ns() + JOBS_NS; clock_now_ns() < until_ns;
+         clock_sleep_us(JOB_TICK_US)) {
+        cJSON *document;
+        bool   has_open;
+
+        TRY_RETURN(site_admin(s, WORDS("job", "list"), &text));
+        document = cJSON_Parse(buf_cstr(&text));
+        has_open = is_open(cJSON_GetArrayItem(cJSON_GetObjectItem(document, "jobs"), 0));
+        cJSON_Delete(document);
+        if (!has_open)
+            return STATUS_OK;
+    }
+    return status_new(ST_TIMED_OUT, "a job has not ended within a minute");
+}
+
+/* ---- schema changes ---- */
+
+/* The index stays, so that the audit compares it with its table. */
+static status change_schema(const struct site *s, struct prng *dice)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const char *table = arena_printf(a, "chaos_append_%d", (int)prng_below(dice, APPEND_TABLES));
+
+    TRY_RETURN(await_jobs(s));
+    return site_sql(
+        s, DATABASE,
+        WORDS(arena_printf(a, "drop index if exists %s_soak", table),
+              arena_printf(a, "alter table %s drop column if exists extra", table),
+              arena_printf(a, "alter table %s add column extra int8 not null default 7", table),
+              arena_printf(a, "create index %s_soak on %s (list, extra)", table, table),
+              "alter table chaos_bank drop constraint if exists soak",
+              "alter table chaos_bank add constraint soak check (balance >= 0)"),
+        NULL);
+}
+
+/* ---- regions ---- */
+
+static status move_tables(const struct site *s, struct prng *dice)
+{
+    static const char *const    regions[] = {SITE_REGIONS};
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const char                 *home = regions[prng_below(dice, ARRAY_LEN(regions))];
+    const char                 *locality =
+        prng_below(dice, 2) == 0 ? "global" : arena_printf(a, "regional by table in %s", home);
+    const char *table =
+        prng_below(dice, 2) == 0
+            ? "chaos_bank"
+            : arena_printf(a, "chaos_append_%d", (int)prng_below(dice, APPEND_TABLES));
+
+    return site_sql(
+        s, DATABASE,
+        WORDS(
+            arena_printf(a, "alter database " DATABASE " set primary region %s", regions[0]),
+            arena_printf(a, "alter database " DATABASE " add region if not exists %s", regions[1]),
+            arena_printf(a, "alter database " DATABASE " add region if not exists %s", regions[2]),
+            "alter database " DATABASE " survive region failure",
+            arena_printf(a, "alter table %s set locality %s", table, locality)),
+        NULL);
+}
+
+/* ---- backups ---- */
+
+static status read_tables(const struct site *s, const char *database, const char *begin,
+                          struct buf *out)
+{
+    return site_sql(s, database,
+                    WORDS(begin, "select id, balance from chaos_bank order by id",
+                          "select id, list from chaos_append_0 order by id",
+                          "select id, list from chaos_append_1 order by id",
+                          "select id, list from chaos_append_2 order by id", "commit"),
+                    out);
+}
+
+static status take_field(struct arena *a, const char *json, const char *name, const char **out)
+{
+    cJSON *document = cJSON_Parse(json);
+
+    *out = arena_strdup(a, cJSON_GetStringValue(
+                               cJSON_GetObjectItem(cJSON_GetObjectItem(document, "backup"), name)));
+    cJSON_Delete(document);
+    return *out != NULL ? STATUS_OK : status_new(ST_INVALID_TEXT, "the new backup has no %s", name);
+}
+
+/* The restored rows must be those that the database had at the backup's time. */
+static status back_up_and_restore(const struct site *s, struct prng *dice)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    SCOPED(buf) struct buf      answer = {0}, past = {0}, restored = {0};
+    const char *url = site_path(s, a, "backups/soak"), *key = site_path(s, a, "backup.key");
+    const char *id, *time;
+
+    TRY_RETURN(await_jobs(s));
+    TRY_RETURN(site_sql(s, DATABASE, WORDS("drop database if exists " RESTORED), NULL));
+    TRY_RETURN(site_admin(s,
+                          WORDS("backup", "create", url, "--key", key, "--database", DATABASE,
+                                prng_below(dice, 3) > 0 ? "--incremental" : NULL),
+                          &answer));
+    TRY_RETURN(take_field(a, buf_cstr(&answer), "id", &id));
+    TRY_RETURN(take_field(a, buf_cstr(&answer), "commit_time", &time));
+    TRY_RETURN(
+        read_tables(s, DATABASE, arena_printf(a, "begin as of system time '%s'", time), &past));
+    TRY_RETURN(site_admin(s,
+                          WORDS("restore", url, "--key", key, "--backup", id, "--database",
+                                DATABASE, "--into", RESTORED),
+                          NULL));
+    TRY_RETURN(read_tables(s, RESTORED, "begin", &restored));
+    if (!slice_eq(buf_slice(&past), buf_slice(&restored)))
+        return status_new(ST_CORRUPT,
+                          "the database " RESTORED ", from backup %s, differs from " DATABASE
+                          " as of %s",
+                          id, time);
+    TRY_RETURN(site_sql(s, DATABASE, WORDS("drop database " RESTORED), NULL));
+    return site_admin(s, WORDS("backup", "forget", url, "--keep-last", "2", "--prune"), NULL);
+}
+
+/* ---- keys ---- */
+
+/* Some stores may still have the old key, so a rotation that has begun is finished before the next key is made. The mark comes before
+ * the new key and after the copy, which makes each step safe to stop at. */
+static status rotate_keys(const struct site *s, struct prng *dice)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const char                 *mark = site_path(s, a, "rotating");
+
+    (void)dice;
+    if (access(mark, F_OK) != 0) {
+        SCOPED(buf) struct buf key = {0};
+
+        TRY_RETURN(read_all(site_path(s, a, "store.key"), &key));
+        TRY_RETURN(write_all(site_path(s, a, "old-store.key"), buf_slice(&key), true));
+        TRY_RETURN(write_all(mark, SLICE_EMPTY, false));
+        TRY_RETURN(site_write_key(s, "store.key"));
+    }
+    TRY_RETURN(site_admin(s, WORDS("key", "rotate"), NULL));
+    unlink(mark);
+    return STATUS_OK;
+}
+
+const struct chore chores[CHORE_COUNT] = {
+    {"schema", change_schema},
+    {"backup", back_up_and_restore},
+    {"regions", move_tables},
+    {"keys", rotate_keys},
+};
+
+/* ---- audits ---- */
+
+static status compare_replicas(const struct site *s, struct prng *dice)
+{
+    (void)dice;
+    TRY_RETURN(await_jobs(s));
+    return site_admin(s, WORDS("range", "check"), NULL);
+}
+
+/* The workloads' tables last one lap. These rows must outlast all laps, so a file outside the database counts them. */
+static status keep_rows(const struct site *s, struct prng *dice)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    SCOPED(buf) struct buf      text = {0};
+    const char                 *path = site_path(s, a, "kept");
+    uint64_t                    kept, found;
+
+    (void)dice;
+    if (access(path, F_OK) == 0)
+        TRY_RETURN(read_all(path, &text));
+    kept = strtoull(buf_cstr(&text), NULL, 10);
+    TRY_RETURN(site_sql(
+        s, "postgres",
+        WORDS("create table if not exists soak_kept (id int8 primary key, value text not null)",
+              arena_printf(
+                  a,
+                  "insert into soak_kept select n, md5(n::text) from generate_series(%" PRIu64
+                  ", %" PRIu64 ") n on conflict do nothing",
+                  kept + 1, kept + KEPT_ROWS),
+              arena_printf(a,
+                           "select count(*) from soak_kept where id <= %" PRIu64
+                           " and value = md5(id::text)",
+                           kept)),
+        &text));
+    found = strtoull(buf_cstr(&text), NULL, 10);
+    if (found != kept)
+        return status_new(ST_CORRUPT,
+                          "soak_kept has %" PRIu64 " good rows of earlier laps, expected %" PRIu64,
+                          found, kept);
+    return write_all(path, slice_cstr(arena_printf(a, "%" PRIu64 "\n", kept + KEPT_ROWS)), false);
+}
+
+const struct chore audits[AUDIT_COUNT] = {{"replicas", compare_replicas}, {"old-rows", keep_rows}};
