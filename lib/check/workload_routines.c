@@ -20,16 +20,16 @@ enum { STEPS_MAX = 8, COMMITS_MAX = 3, PAGE = 100, RECENT = 20, WINDOW = 10 };
 static const char *const tables[] = {
     "drop table if exists chaos_counter, chaos_effect, chaos_echo, chaos_window",
     "create table chaos_counter (id int8, n int8, last int8, first_step int, last_step int, "
-    "side int default 0, primary key (id, side)) partition by list (side); "
-    "create table chaos_counter_0 partition of chaos_counter for values in (0); "
+    "side int default 0, primary key (id, side)) partition by list (side)",
+    "create table chaos_counter_0 partition of chaos_counter for values in (0)",
     "create table chaos_counter_1 partition of chaos_counter for values in (1)",
     "create table chaos_effect (id int8, nonce uuid default gen_random_uuid(), step int, "
-    "version int8, primary key (id, nonce, step)) partition by range (step); "
-    "create table chaos_effect_first partition of chaos_effect " FIRST_STEPS "; "
+    "version int8, primary key (id, nonce, step)) partition by range (step)",
+    "create table chaos_effect_first partition of chaos_effect " FIRST_STEPS,
     "create table chaos_effect_rest partition of chaos_effect default",
     "create table chaos_echo (id int8, nonce bigserial, step int, kind int, "
-    "primary key (id, nonce)) partition by range (id); "
-    "create table chaos_echo_rest partition of chaos_echo default; "
+    "primary key (id, nonce)) partition by range (id)",
+    "create table chaos_echo_rest partition of chaos_echo default",
     "create table chaos_window (kind int, step int, nonce int8, id int8, primary key (id, nonce))",
     "insert into chaos_counter select i, 0 from generate_series(0, %d - 1) i",
     "create or replace function chaos_version() returns int8 stable language sql as 'select "
@@ -41,7 +41,7 @@ static const char *const tables[] = {
     "insert into chaos_echo (id, step, kind) "
     "select new.last, generate_series(new.first_step, new.last_step), 3; return null; end $$",
     "create trigger echo after insert on chaos_effect for each row when (new.id & 4 = 0) "
-    "execute function chaos_echo(1); "
+    "execute function chaos_echo(1)",
     "create trigger echo_early before insert on chaos_effect for each row when (new.id & 4 <> 0) "
     "execute function chaos_echo(1)",
     "create trigger echo_all after insert on chaos_effect referencing new table added "
