@@ -255,6 +255,8 @@ void lab_mend(struct lab *l)
 {
     sim_heal(l->s.sim);
     regions_mend(&l->s);
+    for (size_t i = 0; i < l->s.member_count; i++) /* also without a topology */
+        l->s.members[i].down_until_us = 0;
 }
 
 uint64_t lab_bytes_sent(const struct lab *l, size_t from_region, size_t to_region)
