@@ -1,0 +1,62 @@
+#include "kv/delegate.h"
+
+#include "kv/gateway/kv_route.h"
+#include "kv/outside.h"
+
+struct kv_place kv_locate(struct kv *kv, slice key, struct arena *a)
+{
+    struct range_lease  lease;
+    uint64_t            node;
+    const struct route *r;
+
+    if (local_find(kv->store, key, &lease, &node) == RANGE_HERE)
+        return (struct kv_place){kv_node_id(kv), arena_copy(a, lease.end)};
+    node = attempt_guess(kv, key, &(struct attempts){0});
+    if (node == 0 || kv_health(kv, node) == PEER_SILENT)
+        return (struct kv_place){0};
+    r = route_at(kv, key);
+    if (r == NULL || r->node != node)
+        r = route_ask(kv, key, node) == node ? route_at(kv, key) : NULL;
+    return r != NULL ? (struct kv_place){r->node, arena_copy(a, r->end)} : (struct kv_place){0};
+}
+
+void kv_forget_place(struct kv *kv, slice key)
+{
+    route_forget(kv, key);
+}
+
+hlc_ts kv_observed_at(const struct kv_txn *t, uint64_t node)
+{
+    const struct kv_contact *c = contact_get(t, node);
+
+    return c != NULL && c->snapshot == t->snapshot ? c->observed : 0;
+}
+
+void kv_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key, hlc_ts observed)
+{
+    struct kv_contact *c;
+
+    if (kv_observed_at(t, node) != 0)
+        return;
+    c = contact_add(kv, t, node, key);
+    c->observed = observed;
+    c->snapshot = t->snapshot;
+}
+
+status kv_admit_read(struct kv *kv, struct kv_read *read)
+{
+    struct hlc *clock = kv->options.clock;
+
+    if (read->ts == 0 || read->limit < read->ts)
+        return status_new(ST_PROTOCOL_VIOLATION, "a read of another node has no time");
+    if (read->ts > hlc_last(clock))
+        TRY_RETURN(hlc_update(clock, read->ts));
+    if (read->observed == 0)
+        read->observed = hlc_last(clock);
+    return STATUS_OK;
+}
+
+status kv_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan, bool *moved)
+{
+    return local_scan(kv->store, read, scan, moved);
+}

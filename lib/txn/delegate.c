@@ -1,0 +1,123 @@
+/* The transaction's side of delegate.h; deputy.c is the other. A view has the rules of a cursor
+ * (cursor.c): at READ COMMITTED it has its own time, which moves only while its statement is the
+ * running one. */
+#include "txn/delegate.h"
+
+#include "kv/delegate.h"
+#include "range/span.h"
+#include "txn/txn_internal.h"
+
+enum { WRITES_SIZE_MAX = 1 << 20, WRITES_MAX = 16384 }; /* in one warrant */
+
+static hlc_ts view_ts(const struct txn_cursor *view)
+{
+    return view->ts != 0 ? view->ts : view->txn->read_ts;
+}
+
+static bool view_moves(const struct txn_cursor *view)
+{
+    return view_ts(view) == view->txn->read_ts;
+}
+
+bool txn_may_delegate(const struct txn *t)
+{
+    return !t->as_of && !t->is_loose;
+}
+
+static bool meets_private_keys(const struct txn *t, struct kv_span span)
+{
+    for (const struct private_span *p = t->privates; p != NULL; p = p->next)
+        if (key_is_below(p->start, span.end) && key_is_below(span.start, p->end))
+            return true;
+    return false;
+}
+
+/* False: they are too many. */
+static bool pack_writes(const struct txn_cursor *view, struct kv_span span, struct buf *out)
+{
+    const struct keymap *map = &view->txn->buffer.map;
+    size_t               count = 0;
+
+    for (struct keymap_node *n = map->count > 0 ? keymap_seek(map, span.start) : NULL;
+         n != NULL && key_is_below(keymap_key(n), span.end); n = keymap_next(n)) {
+        const struct revision *r = buffer_visible(n, view->seq);
+
+        if (++count > WRITES_MAX || (r != NULL && out->size + r->size > WRITES_SIZE_MAX))
+            return false;
+        if (r == NULL)
+            continue;
+        buf_put_sized(out, keymap_key(n));
+        buf_put_u8(out, r->tombstone);
+        buf_put_sized(out, revision_value(r));
+    }
+    return true;
+}
+
+bool txn_delegate(struct txn_cursor *view, uint64_t node, struct kv_span span, struct buf *writes,
+                  struct warrant *out)
+{
+    const struct txn *t = view->txn;
+    bool              moves = view_moves(view);
+
+    ASSERT(span.end.size > 0 && writes->account == NULL);
+    if (t->spilled != NULL || t->buffer.range_deletes != NULL || meets_private_keys(t, span) ||
+        !pack_writes(view, span, writes))
+        return false;
+    *out = (struct warrant){.span = span,
+                            .read = {.ts = view_ts(view),
+                                     .limit = MAX(view_ts(view), moves ? t->limit_ts : view->limit),
+                                     .txn_id = t->id,
+                                     .observed = moves ? kv_observed_at(&t->kv, node) : 0,
+                                     .records_limit = t->kv.records_limit},
+                            .writes = buf_slice(writes),
+                            .snapshot = t->kv.snapshot};
+    return true;
+}
+
+status txn_hear_deputy(struct txn_cursor *view, uint64_t node, const struct warrant *w,
+                       hlc_ts observed, hlc_ts uncertain_ts)
+{
+    struct txn *t = view->txn;
+
+    TRY_RETURN(txn_enter(t));
+    t->kv.trips++;
+    if (view_moves(view) && w->snapshot == t->kv.snapshot)
+        kv_note_observed(t->system->kv, &t->kv, node, w->span.start, observed);
+    if (uncertain_ts <= view_ts(view))
+        return STATUS_OK;
+    return view_moves(view) ? txn_advance(t, uncertain_ts)
+                            : txn_fail(t, txn_concurrent_update(false));
+}
+
+status txn_accept_delegated(struct txn_cursor *view, struct kv_span span, hlc_ts ts, uint64_t size,
+                            bool *counts)
+{
+    struct txn *t = view->txn;
+    bool        has_changed = false;
+
+    TRY_RETURN(txn_enter(t));
+    ASSERT(ts <= view_ts(view));
+    if (ts < view_ts(view))
+        TRY_RETURN(txn_fail(
+            t, kv_refresh(t->system->kv, t->id, &span, 1, ts, view_ts(view), &has_changed)));
+    *counts = !has_changed;
+    if (has_changed)
+        return STATUS_OK;
+    /* The deputy may have found no rows in a part of the span. */
+    TRY_RETURN(txn_confirm_absence(t));
+    t->has_read = t->snapshot_used = true;
+    t->usage.read_bytes += size;
+    if (txn_tracks_reads(t))
+        readset_add_span(txn_plain_reads(t), span.start, span.end);
+    return STATUS_OK;
+}
+
+status txn_scan_in_view(const struct txn_cursor *view, struct kv_span span, struct txn_cursor **out)
+{
+    TRY_RETURN(
+        txn_scan_open(view->txn, &(struct txn_scan){.start = span.start, .end = span.end}, out));
+    (*out)->seq = view->seq;
+    (*out)->ts = view->ts;
+    (*out)->limit = view->limit;
+    return STATUS_OK;
+}

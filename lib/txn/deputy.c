@@ -1,0 +1,141 @@
+/* The leaseholder's side of delegate.h: batches of stored rows, merged with the writes of a
+ * warrant. */
+#include "env/env.h"
+#include "kv/delegate.h"
+#include "txn/delegate.h"
+
+enum { BATCH_ROWS_MAX = 1024, BATCH_BYTES_MAX = 256 << 10 };
+
+struct deputy {
+    struct kv     *kv;
+    struct warrant warrant; /* its writes are those that have not been looked at */
+    struct arena  *rows;    /* of `scan` */
+    struct kv_scan scan;
+    size_t         at;
+    struct buf     covered; /* `scan` and the batches before it have all keys below this one */
+    bool           has_moved;
+    hlc_ts         uncertain_ts;
+};
+
+struct write {
+    slice key, value;
+    bool  is_deletion;
+};
+
+static bool take_write(slice *in, struct write *out)
+{
+    slice flag;
+
+    if (!take_sized(in, &out->key) || !take_bytes(in, 1, &flag) || !take_sized(in, &out->value))
+        return false;
+    out->is_deletion = flag.data[0] != 0;
+    return true;
+}
+
+static bool is_sound(const struct warrant *w)
+{
+    struct write each;
+
+    for (slice in = w->writes; in.size > 0;)
+        if (!take_write(&in, &each))
+            return false;
+    return slice_cmp(w->span.start, w->span.end) < 0;
+}
+
+status deputy_open(struct env *env, struct kv *kv, const struct warrant *w, struct deputy **out)
+{
+    struct heap   *heap = env_heap(env);
+    struct warrant admitted = *w;
+
+    if (!is_sound(w))
+        return status_new(ST_PROTOCOL_VIOLATION, "a read of another node is malformed");
+    TRY_RETURN(kv_admit_read(kv, &admitted.read));
+    *out = heap_must_alloc(heap, 1, sizeof **out);
+    **out = (struct deputy){
+        .kv = kv, .warrant = admitted, .rows = arena_new(heap, NULL), .covered = {.heap = heap}};
+    buf_set(&(*out)->covered, w->span.start);
+    return STATUS_OK;
+}
+
+void deputy_close(struct deputy *d)
+{
+    if (d == NULL)
+        return;
+    arena_free(d->rows);
+    buf_deinit(&d->covered);
+    heap_free(d);
+}
+
+/* The transaction moves above all that may be uncertain here, so that the piece is repeated once and
+ * not for each such version. This node's clock has passed that time. */
+static hlc_ts certain_ts(const struct kv_read *read, hlc_ts version)
+{
+    return MAX(version, MIN(read->limit, read->observed));
+}
+
+static status fetch(struct deputy *d)
+{
+    if (d->has_moved || d->uncertain_ts != 0 ||
+        slice_cmp(buf_slice(&d->covered), d->warrant.span.end) >= 0)
+        return STATUS_NO_DATA;
+    arena_reset(d->rows);
+    d->at = 0;
+    d->scan = (struct kv_scan){.start = arena_copy(d->rows, buf_slice(&d->covered)),
+                               .end = d->warrant.span.end,
+                               .rows_max = BATCH_ROWS_MAX,
+                               .bytes_max = BATCH_BYTES_MAX,
+                               .arena = d->rows};
+    TRY_RETURN(kv_scan_here(d->kv, &d->warrant.read, &d->scan, &d->has_moved));
+    if (!d->has_moved && d->scan.ended == KV_SCAN_UNCERTAIN)
+        d->uncertain_ts = certain_ts(&d->warrant.read, d->scan.uncertain_ts);
+    if (d->has_moved || d->uncertain_ts != 0) {
+        d->scan.row_count = 0;
+        return STATUS_NO_DATA;
+    }
+    buf_set(&d->covered, d->scan.ended == KV_SCAN_DONE ? d->warrant.span.end : d->scan.resume);
+    return STATUS_OK;
+}
+
+status deputy_next(struct deputy *d, slice *key, slice *value)
+{
+    for (;;) {
+        const struct kv_row *stored = d->at < d->scan.row_count ? &d->scan.rows[d->at] : NULL;
+        slice                writes = d->warrant.writes;
+        struct write         own = {0};
+        bool has_own = take_write(&writes, &own) && slice_cmp(own.key, buf_slice(&d->covered)) < 0;
+        int  order;
+
+        if (stored == NULL && !has_own) {
+            TRY_RETURN(fetch(d));
+            continue;
+        }
+        order = stored == NULL ? 1 : !has_own ? -1 : slice_cmp(stored->key, own.key);
+        d->at += order <= 0;
+        if (order < 0) {
+            *key = stored->key;
+            *value = stored->value;
+            return STATUS_OK;
+        }
+        d->warrant.writes = writes;
+        if (!own.is_deletion) {
+            *key = own.key;
+            *value = own.value;
+            return STATUS_OK;
+        }
+    }
+}
+
+slice deputy_moved_at(const struct deputy *d)
+{
+    return d->has_moved ? buf_slice(&d->covered) : SLICE_EMPTY;
+}
+
+hlc_ts deputy_uncertain_ts(const struct deputy *d)
+{
+    return d->uncertain_ts;
+}
+
+hlc_ts deputy_observed(const struct deputy *d)
+{
+    return d->warrant.read.observed;
+}
