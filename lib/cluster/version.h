@@ -50,6 +50,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(ROUTINES, 3, "functions and procedures")                                                     \
     X(TRIGGERS, 3, "triggers")                                                                     \
     X(HIERARCHIES, 3, "partitions and inheritance")                                                \
+    X(DISTRIBUTION, 3, "queries that run on several nodes")                                        \
     X(ZONES, 3, "regions and zone rules")
 
 enum gate {

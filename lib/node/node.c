@@ -42,8 +42,10 @@
 #include "ship/ship.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/hot_keys.h"
+#include "sql/exec/pieces/serve.h"
 #include "sql/session/session.h"
 #include "sql/session/timing.h"
+#include "sql/statement/background.h"
 #include "storage/engine.h"
 #include "storage/rekey.h"
 #include "trace/tracer.h"
@@ -662,6 +664,13 @@ static status start_backups(struct node *n)
     return backups_open(n->env, &o, &n->backups);
 }
 
+static void start_pieces(struct node *n)
+{
+    const struct background *b = sql_server_background(n->sql);
+
+    n->pieces = piece_server_start(n->env, n->kv, b->time_zones, b->account);
+}
+
 static status start_sql(struct node *n)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
@@ -701,6 +710,7 @@ static status start_sql(struct node *n)
     if (!kv_is_alone(n->kv)) {
         TRY_RETURN(shipper_start(n->env, n->sql, o.connections_max, &n->shipper));
         p.router = shipper_router(n->shipper);
+        start_pieces(n);
     }
     system_show_cluster(n->catalog, n->cluster, n->ranges);
     TRY_RETURN(start_backups(n));
@@ -905,6 +915,7 @@ void node_stop(struct node *n, uint64_t grace_us)
         pgwire_server_stop(n->pgwire, grace_us);
     end_sql_requests(n, deadline_us);
     shipper_stop(n->shipper, deadline_us);
+    piece_server_stop(n->pieces);
     http_server_stop(n->http);
     copier_stop(n->copier);
     remote_stop(&n->control);

@@ -66,6 +66,7 @@ struct node {
     struct sql_server   *sql;
     struct backups      *backups;
     struct shipper      *shipper; /* NULL: the node is alone */
+    struct piece_server *pieces;  /* likewise */
     struct pgwire_server *pgwire;
     struct http_server   *http;
 };

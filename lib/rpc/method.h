@@ -54,7 +54,8 @@ enum rpc_class {
     X(ZONES, 62, KV, CALL, NODE, "whether a range obeys its zone rules, at its leaseholder")       \
     X(SURVEY, 63, KV, CALL, NODE, "what a node's sessions, statements and disk are doing")         \
     X(CONSOLE, 65, KV, CALL, NODE, "a node's throughput of a day, and faults for it")              \
-    X(TRACES, 70, KV, CALL, NODE, "the traces that a node has kept")
+    X(TRACES, 70, KV, CALL, NODE, "the traces that a node has kept")                               \
+    X(PIECE, 75, SNAPSHOT, CALL, NODE, "runs a piece of a query, at the leaseholder of its rows")
 
 enum rpc_method {
 #define X(name, number, class, kind, by, help) RPC_##name = (number),

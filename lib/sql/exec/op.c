@@ -8,6 +8,8 @@
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/family.h"
 #include "sql/exec/lock_rows.h"
+#include "sql/exec/pieces/distribute.h"
+#include "sql/exec/pieces/given.h"
 #include "sql/exec/scan_cache.h"
 #include "sql/types/order.h"
 #include "txn/usage.h"
@@ -69,6 +71,8 @@ static const struct op_class *class_of(enum plan_kind kind)
         return &op_materialize;
     case PLAN_MODIFY:
         return &op_modify;
+    case PLAN_GIVEN:
+        return &op_given;
     }
     UNREACHABLE();
 }
@@ -125,10 +129,15 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
     TRY_RETURN(sql_check_stack(x->eval.c));
     if (x->stats != NULL)
         x->stats[n->id] = &op->stats;
-    if (n->left != NULL)
+    op->may_distribute = plan_may_distribute(n);
+    if (n->left != NULL) {
         TRY_RETURN(op_new(x, n->left, &op->left));
-    if (n->right != NULL)
+        op->left->parent = op;
+    }
+    if (n->right != NULL) {
         TRY_RETURN(op_new(x, n->right, &op->right));
+        op->right->parent = op;
+    }
     if (n->output_count > WIDE_OUTPUTS)
         TRY_RETURN(sql_turn(x->c));
     size_t effects_before = x->eval.effects;
@@ -150,6 +159,8 @@ void op_close(struct op *op)
         n[COUNT_SCANS] += (int64_t)op->stats.loops;
         n[COUNT_ROWS_READ] += (int64_t)op->raw_rows;
     }
+    if (UNLIKELY(op->distributed != NULL))
+        distributed_end(op);
     if (op->class->close != NULL)
         op->class->close(op);
     op_close(op->left);
@@ -234,6 +245,8 @@ status op_rewind(struct op *op)
     op->input_left = 0;
     op->stats.loops++;
     op->stats.in_loop = false;
+    if (UNLIKELY(op->distributed != NULL))
+        distributed_end(op);
     if (op->class->leave_arena != NULL)
         op->class->leave_arena(op);
     arena_reset(op->arena);
@@ -252,6 +265,10 @@ static status next_raw(struct op *op, const struct batch **out)
 
     if (UNLIKELY(!st_ok(op->failure)))
         return status_copy(op->failure);
+    if (op->may_distribute)
+        TRY_RETURN(distribute(op));
+    if (UNLIKELY(op->distributed != NULL))
+        return distributed_next(op, out);
     st = op->from_cache ? scan_cache_next(op->cache, out) : op->class->next(op, out);
     op->full_passes += st == STATUS_NO_DATA;
     op->raw_rows += st_ok(st) ? batch_live_count(*out) : 0;
@@ -346,7 +363,7 @@ static status next_rows(struct op *op, const struct batch **out)
         } else {
             arena_reset(op->rows);
             TRY_RETURN(next_raw(op, &raw));
-            if (op->filter == NULL && op->outputs == NULL) {
+            if ((op->filter == NULL && op->outputs == NULL) || op->gets_outputs) {
                 *out = raw;
                 break;
             }

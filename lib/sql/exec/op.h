@@ -12,7 +12,9 @@
 #include "sql/exec/exec.h"
 #include "sql/plan/node.h"
 
+struct distributed;
 struct op;
+struct piece_report;
 struct scan_cache;
 
 struct op_class {
@@ -47,6 +49,8 @@ struct op_stats {
     uint64_t batches; /* hashing: parts that were worked on one after the other */
     bool     top;     /* a sort that kept the first rows only */
     bool     in_loop;
+    bool     in_pieces;                /* it ran in the pieces of an operator above */
+    const struct piece_report *pieces; /* pieces/report.h; NULL: it has sent none */
 };
 
 /* What must be copied to keep a row. */
@@ -61,6 +65,7 @@ struct op {
     const struct plan_node *node;
     struct execution       *x;
     struct op              *left, *right;
+    struct op              *parent; /* whose `left` or `right` it is; else NULL */
     struct eval            *filter;
     struct eval           **outputs;   /* NULL: the raw columns */
     struct batch            result;    /* handed upwards */
@@ -82,6 +87,10 @@ struct op {
     struct row_shape        gathered;    /* op_gather() */
     struct counted          counted;     /* what a scan reads; zeroes for other operators */
     uint64_t                raw_rows;    /* of all loops, before the filter */
+    /* pieces/distribute.h */
+    bool                    may_distribute; /* that is decided at its first row */
+    bool gets_outputs; /* the pieces have applied its filter and computed its outputs */
+    struct distributed *distributed; /* gives its rows in this loop; NULL: its class does */
 };
 
 struct subplan_state;
@@ -168,11 +177,12 @@ extern const struct subquery_runner subplan_runner;
 void                                subplans_renew(struct execution *x, const struct query *q);
 
 /* Only the first `rows` will be asked for; 0: all. */
-void sort_set_top(struct op *op, size_t rows);
+void   sort_set_top(struct op *op, size_t rows);
+size_t sort_top(const struct op *op);
 /* Read the input anew at the next rewind. */
-void materialize_forget(struct op *op);
+void   materialize_forget(struct op *op);
 /* All its rows are in memory, where they stay until it is closed or forgets them. */
-bool materialize_in_memory(const struct op *op);
+bool   materialize_in_memory(const struct op *op);
 
 /* The rows of a CTE's tree so far, at least one more than `have` unless these are all: it runs only
  * as far as its readers want. Those behind the ones in memory are on *tape, which grows; NULL: all

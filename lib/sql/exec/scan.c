@@ -7,6 +7,7 @@
 #include "sql/exec/ahead.h"
 #include "sql/exec/guard.h"
 #include "sql/exec/key_spans.h"
+#include "sql/exec/scan_spans.h"
 #include "sql/table/table_shards.h"
 #include "sql/exec/spill.h"
 #include "sql/table/term_search.h"
@@ -449,6 +450,32 @@ static status find_spans(struct scan_op *o)
     for (size_t i = 0; i < o->span_count && scan_is_guarded(&o->op, &o->guard); i++) {
         TRY_RETURN(guard(o, slice_make(o->spans[i].start.data, o->spans[i].fixed)));
         TRY_RETURN(sql_turn(o->op.x->c));
+    }
+    return STATUS_OK;
+}
+
+status scan_spans(struct op *op, struct arena *a, size_t count_max, struct kv_span **out,
+                  size_t *count)
+{
+    struct scan_op *o = (struct scan_op *)op;
+    size_t          lanes;
+
+    if (!o->has_spans)
+        TRY_RETURN(find_spans(o));
+    lanes = lanes_count(o->lanes);
+    *count = o->span_count * lanes;
+    *out = NULL;
+    if (o->by_points || o->walk != NULL || o->search != NULL || *count > count_max ||
+        (op->node->scan.merges_shards && lanes > 1))
+        return STATUS_OK;
+    *out = ARENA_ARRAY(a, struct kv_span, *count + 1);
+    for (size_t i = 0; i < *count; i++) {
+        const struct span     *span = &o->spans[i % o->span_count];
+        struct table_scan      s = {.index = o->index, .start = span->start, .end = span->end};
+        SCOPED(buf) struct buf start = {0}, end = {0};
+
+        s = lane_scan(&s, o->lanes, i / o->span_count, &start, &end);
+        (*out)[i] = table_scan_span(o->table, &s, a);
     }
     return STATUS_OK;
 }

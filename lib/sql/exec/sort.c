@@ -52,6 +52,11 @@ void sort_set_top(struct op *op, size_t rows)
     ((struct sort_op *)op)->top = rows;
 }
 
+size_t sort_top(const struct op *op)
+{
+    return ((const struct sort_op *)op)->top;
+}
+
 static status sort_rows(struct sort_op *o)
 {
     return rows_sort(&o->op, o->op.node->sort.keys, o->op.node->sort.key_count, o->rows, o->count);

@@ -272,6 +272,8 @@ const char *explain_node_type(const struct plan_node *n)
         return "Materialize";
     case PLAN_MODIFY:
         return "ModifyTable";
+    case PLAN_GIVEN:
+        break;
     }
     UNREACHABLE();
 }
@@ -594,6 +596,7 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
     }
     put_property(x, n, indent, "Filter", n->shown_filter);
     put_removed(x, n, indent);
+    explain_pieces(x, n, indent);
     put_usage(x, n, indent);
 }
 
@@ -619,7 +622,7 @@ static void put_hash(struct explain *x, const struct plan_node *join, int indent
                    n->width);
     put_actual(x, n);
     buf_put_u8(x->out, '\n');
-    if (x->o->analyze && s != NULL && s->loops > 0) {
+    if (x->o->analyze && s != NULL && s->loops > 0 && !s->in_pieces && s->pieces == NULL) {
         put_indent(x, indent + 6);
         buf_printf(x->out, "Buckets: %llu  Batches: %llu  Memory Usage: %llukB\n",
                    (unsigned long long)s->buckets, (unsigned long long)s->batches,

@@ -278,6 +278,7 @@ static void put_details(struct fields *f, const struct plan_node *n)
     if (f->x->o->analyze && n->filter != NULL && s != NULL && !n->hides_rows)
         document_number(&f->d, "Rows Removed by Filter",
                         s->loops > 0 ? (double)s->filtered / (double)s->loops : 0, 0);
+    explain_pieces_fields(f->x, n, &f->d);
 }
 
 static void put_buffers(struct fields *f, const struct op_stats *s)

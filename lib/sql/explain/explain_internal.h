@@ -43,6 +43,12 @@ struct shown_members {
 /* Of a PLAN_FAMILY_SCAN. An error goes to x->failure. */
 struct shown_members MAY_YIELD explain_members(struct explain *x, const struct plan_node *n);
 
+/* explain_pieces.c: where the node has run, if not at the gateway alone: as lines of text, or as
+ * fields. */
+struct document;
+void explain_pieces(struct explain *x, const struct plan_node *n, int indent);
+void explain_pieces_fields(struct explain *x, const struct plan_node *n, struct document *d);
+
 /* "quicksort", "top-N heapsort", "external merge". */
 const char *explain_sort_method(const struct op_stats *s);
 

@@ -36,6 +36,7 @@ enum plan_kind {
     PLAN_MATERIALIZE, /* keeps its input's rows for rescans */
     PLAN_MODIFY,
     PLAN_FAMILY_SCAN, /* a table with the tables below it: members.h */
+    PLAN_GIVEN, /* rows that the executor hands in; no planner makes it: exec/pieces/given.h */
 };
 
 enum { SORT_TOP_MAX = 10000 }; /* below a smaller LIMIT, a sort keeps only the first rows */
@@ -139,6 +140,7 @@ struct plan_aggregate {
 enum aggregate_strategy { AGG_PLAIN, AGG_SORTED, AGG_HASHED };
 
 struct plan_modify;
+struct row_giver;
 
 struct plan_node {
     enum plan_kind      kind;
@@ -294,6 +296,7 @@ struct plan_node {
             struct plan_recheck *recheck; /* recheck.h */
         } lock;
         struct plan_modify *modify;
+        struct row_giver   *giver;
     };
 };
 

@@ -906,6 +906,8 @@ status resolve_plan(struct planner *p, struct plan_node *n, struct expr **want, 
         return resolve_locks(p, n, want, count);
     case PLAN_MODIFY:
         return STATUS_OK; /* modify.c has done it */
+    case PLAN_GIVEN:
+        break;
     }
     UNREACHABLE();
 }

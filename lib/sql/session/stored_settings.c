@@ -110,6 +110,7 @@ static bool waits_for_third_version(enum setting_id id, const char *canonical)
         return strcmp(canonical, "on") != 0;
     case SETTING_SHIPPING:
         return strcmp(canonical, "eager") == 0;
+    case SETTING_DISTRIBUTION:
     case SETTING_ENABLE_BULK_DELETES:
     case SETTING_ENABLE_LARGE_PIECES:
     case SETTING_ENABLE_LIST_WALKS:

@@ -46,6 +46,13 @@ struct table_scan lane_scan(const struct table_scan *s, struct lanes l, size_t l
     return part;
 }
 
+struct kv_span table_scan_span(struct table *t, const struct table_scan *s, struct arena *a)
+{
+    struct txn_scan scan = table_scan_bounds(t, s);
+
+    return (struct kv_span){arena_copy(a, scan.start), arena_copy(a, scan.end)};
+}
+
 status lane_scan_open(struct table *t, const struct table_scan *s, struct lanes l, size_t lane,
                       struct txn_cursor **out)
 {

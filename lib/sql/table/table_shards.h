@@ -3,6 +3,7 @@
 #ifndef LINERA_SQL_TABLE_TABLE_SHARDS_H
 #define LINERA_SQL_TABLE_TABLE_SHARDS_H
 
+#include "kv/write_set.h"
 #include "sql/table/table_divisions.h"
 
 /* The key of a row of a table without a primary key, in `a`: the label, its shard, if any, and the id. */
@@ -22,6 +23,8 @@ static inline size_t lanes_count(struct lanes l)
 /* The part of the span in one lane. Its bounds may be in the two empty buffers. */
 struct table_scan lane_scan(const struct table_scan *s, struct lanes l, size_t lane,
                             struct buf *start, struct buf *end);
+/* The whole keys between which the scan reads, in `a`. */
+struct kv_span    table_scan_span(struct table *t, const struct table_scan *s, struct arena *a);
 /* As table_scan_open(), for the span's entries in one lane. */
 status MAY_YIELD  lane_scan_open(struct table *t, const struct table_scan *s, struct lanes l,
                                  size_t lane, struct txn_cursor **out) MUST_CHECK;

@@ -4,6 +4,7 @@
  * Algorithms", Technometrics 13, 1971). */
 #include <math.h>
 
+#include "sql/func/aggregate/aggregate_halves.h"
 #include "sql/func/implement.h"
 #include "sql/types/numeric.h"
 
@@ -169,6 +170,57 @@ static status moments_combine(struct fn_call *call, void *state, const void *oth
     m->count += o->count;
     TRY_RETURN(total_merge(call->arena, &m->x, &o->x));
     return total_merge(call->arena, &m->xx, &o->xx);
+}
+
+bool aggregate_has_moments(const struct aggregate *g)
+{
+    return g->combine == moments_combine;
+}
+
+static void total_pack(const struct total *t, struct buf *out)
+{
+    buf_put_varint(out, (uint64_t)t->sum);
+    buf_put_varint(out, zigzag((int64_t)(t->sum >> 64)));
+    buf_put_varint(out, t->scale);
+    buf_put_sized(out, t->has_big ? t->big : SLICE_EMPTY);
+}
+
+static bool total_take(slice *in, struct total *t)
+{
+    uint64_t low, high, scale;
+
+    if (!take_varint(in, &low) || !take_varint(in, &high) || !take_varint(in, &scale) ||
+        !take_sized(in, &t->big) || scale > 2 * NUMERIC_SCALE_MAX)
+        return false;
+    t->sum = (int128_t)unzigzag(high) * ((int128_t)1 << 64) + low;
+    t->scale = (unsigned)scale;
+    t->has_big = t->big.size > 0;
+    return true;
+}
+
+status moments_pack(struct fn_call *call, void *state, datum *out, bool *null)
+{
+    const struct moments  *m = state;
+    SCOPED(buf) struct buf packed = {.heap = arena_heap(call->arena)};
+
+    *null = m->count == 0;
+    buf_put_varint(&packed, (uint64_t)m->count);
+    total_pack(&m->x, &packed);
+    total_pack(&m->xx, &packed);
+    return arena_try_copy(call->arena, buf_slice(&packed), &out->s);
+}
+
+status moments_merge(struct fn_call *call, void *state, const datum *args, const bool *nulls)
+{
+    struct moments other = {0};
+    slice          in = args[0].s;
+    uint64_t       count;
+
+    (void)nulls;
+    if (!take_varint(&in, &count) || !total_take(&in, &other.x) || !total_take(&in, &other.xx))
+        return status_new(ST_PROTOCOL_VIOLATION, "a partial sum is malformed");
+    other.count = (int64_t)count;
+    return moments_combine(call, state, &other);
 }
 
 static status sum_finish(struct fn_call *call, void *state, datum *out, bool *null)

@@ -44,9 +44,7 @@ static status compiled(struct fn_call *call, slice pattern, struct regex_flags f
 
 static status check_cancelled(struct fn_call *call)
 {
-    return call->context != NULL && call->context->session != NULL
-               ? sql_check_interrupts(call->context)
-               : STATUS_OK;
+    return call->context != NULL ? sql_check_interrupts(call->context) : STATUS_OK;
 }
 
 /* ---- ~ and its kin ---- */

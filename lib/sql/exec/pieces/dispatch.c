@@ -1,0 +1,408 @@
+/*     UNPLACED -> PLACED -> SENT -> ANSWERED -> accepted, as the first of the list
+ *         ^          |        |        |
+ *         |          +--------|------->|        it runs here
+ *         +-------------------+--------+        it is repeated
+ *
+ * A piece is cut where its range ends, and again where its answer ends. */
+#include "sql/exec/pieces/dispatch.h"
+
+#include <string.h>
+
+#include "kv/delegate.h"
+#include "range/pb.h"
+#include "range/span.h"
+#include "sql/exec/pieces/call.h"
+#include "txn/past.h"
+
+enum {
+    WINDOW = 16,         /* pieces that run, or whose rows wait */
+    NODE_WINDOW = 2,     /* pieces that run at one node */
+    AHEAD_MAX = 64,      /* pieces that are looked at, to find work for idle nodes */
+    MISSES_MAX = 3,      /* nodes in a row that did not have the lease */
+    DETOUR_ROWS = 32768, /* are read from here, before the leaseholder is looked for again */
+    TINY_ROWS = 2,
+};
+
+enum piece_state { UNPLACED, PLACED, SENT, ANSWERED };
+
+struct piece {
+    struct piece         *next;
+    struct arena         *arena; /* of the piece, its span and its answers */
+    struct kv_span        span;
+    enum piece_state      state;
+    uint64_t              node;       /* from PLACED on */
+    bool                  is_detour;  /* it runs here, because no leaseholder takes it now */
+    bool                  stays_here; /* and so does the rest of its span */
+    unsigned              misses;
+    struct warrant        warrant; /* without its writes */
+    struct piece_call    *call;
+    const Pieces__Answer *answer;
+    status                failure; /* of the row behind those of the answer */
+};
+
+struct dispatch {
+    struct row_giver        giver;
+    struct dispatch_options options;
+    struct execution       *x;
+    struct kv              *kv;
+    uint64_t                here;
+    struct txn_cursor      *view;
+    struct piece           *first;
+    bool               is_accepted; /* the first piece is, and `rows` are the rest of its rows */
+    struct packed_rows rows;
+    uint64_t           rows_max; /* of the next piece; 0: no limit */
+    struct env_cond    call_ended;
+};
+
+/* ---- the list ---- */
+
+static struct piece *piece_new(const struct dispatch *d, struct kv_span span, struct piece *next)
+{
+    struct arena *a = arena_new(arena_heap(d->x->arena), &d->x->account);
+    struct piece *p = ARENA_NEW(a, struct piece);
+
+    ASSERT(slice_cmp(span.start, span.end) < 0);
+    *p = (struct piece){
+        .next = next, .arena = a, .span = {arena_copy(a, span.start), arena_copy(a, span.end)}};
+    return p;
+}
+
+static void drop_first(struct dispatch *d)
+{
+    struct piece *p = d->first;
+
+    d->first = p->next;
+    d->is_accepted = false;
+    piece_call_abandon(p->call);
+    st_clear(p->failure);
+    arena_free(p->arena);
+}
+
+/* The keys from `key` on become the next piece, if there are any. */
+static void cut(const struct dispatch *d, struct piece *p, slice key)
+{
+    if (key.size == 0 || !key_is_below(key, p->span.end))
+        return;
+    ASSERT(slice_cmp(p->span.start, key) < 0);
+    p->next = piece_new(d, (struct kv_span){key, p->span.end}, p->next);
+    p->next->stays_here = p->stays_here;
+    p->span.end = arena_copy(p->arena, key);
+}
+
+/* Valid until the next call. */
+static struct node_report *report_of(const struct dispatch *d, uint64_t node)
+{
+    struct piece_report *r = d->options.report;
+    size_t               at = 0;
+
+    while (at < r->node_count && r->nodes[at].node < node)
+        at++;
+    if (at == r->node_count || r->nodes[at].node != node) {
+        ARENA_GROW(d->x->arena, r->nodes, r->node_count, r->node_capacity);
+        memmove(&r->nodes[at + 1], &r->nodes[at], (r->node_count++ - at) * sizeof *r->nodes);
+        r->nodes[at] = (struct node_report){.node = node};
+    }
+    return &r->nodes[at];
+}
+
+static void repeat(const struct dispatch *d, struct piece *p)
+{
+    p->state = UNPLACED;
+    d->options.report->retries++;
+}
+
+/* ---- starting pieces ---- */
+
+static void place(const struct dispatch *d, struct piece *p)
+{
+    struct kv_place at = {.node = d->here};
+
+    if (!p->stays_here)
+        at = kv_locate(d->kv, p->span.start, p->arena);
+    cut(d, p, at.end);
+    p->is_detour = at.node == 0 || (at.node != d->here && p->misses >= MISSES_MAX);
+    p->node = p->is_detour ? d->here : at.node;
+    p->state = PLACED;
+}
+
+static Pieces__Request next_request(struct dispatch *d, const struct piece *p)
+{
+    Pieces__Request q = *d->options.work;
+
+    q.rows_max = d->rows_max;
+    if (p->is_detour && (q.rows_max == 0 || q.rows_max > DETOUR_ROWS))
+        q.rows_max = DETOUR_ROWS;
+    d->rows_max = d->rows_max < DETOUR_ROWS ? 4 * d->rows_max : 0;
+    return q;
+}
+
+/* If that is not possible, the piece is to run here. */
+static void send_piece(struct dispatch *d, struct piece *p)
+{
+    SCOPED(buf) struct buf writes = {.heap = arena_heap(p->arena)};
+    Pieces__Request        q;
+
+    p->is_detour = report_of(d, p->node)->has_failed;
+    if (!p->is_detour && txn_delegate(d->view, p->node, p->span, &writes, &p->warrant)) {
+        q = next_request(d, p);
+        p->call = piece_call_start(d->x->c->env, d->kv, p->node, &q, &p->warrant, &d->call_ended);
+        p->warrant.writes = SLICE_EMPTY;
+    }
+    if (p->call == NULL) {
+        p->node = d->here;
+        return;
+    }
+    p->state = SENT;
+    for (size_t i = 0; i < d->options.work->n_inputs; i++)
+        report_of(d, p->node)->rows_received += d->options.work->inputs[i]->count;
+}
+
+static size_t count_started(const struct dispatch *d)
+{
+    size_t count = 0;
+
+    for (const struct piece *p = d->first; p != NULL; p = p->next)
+        count += p->state >= SENT;
+    return count;
+}
+
+static size_t count_running_at(const struct dispatch *d, uint64_t node)
+{
+    size_t count = 0;
+
+    for (const struct piece *p = d->first; p != NULL; p = p->next)
+        count += p->state == SENT && p->node == node;
+    return count;
+}
+
+/* Send what the windows allow. The first piece is always started, since all others wait for it. Returns
+ * a piece that may run here; NULL: there is none. */
+static struct piece *start_pieces(struct dispatch *d)
+{
+    struct piece *own = NULL;
+    size_t        started = count_started(d), seen = 0;
+
+    for (struct piece *p = d->first; p != NULL && seen++ < AHEAD_MAX; p = p->next) {
+        if (p != d->first && started >= WINDOW)
+            break;
+        if (p->state == UNPLACED)
+            place(d, p);
+        if (p->state == PLACED && p->node != d->here &&
+            (p == d->first || count_running_at(d, p->node) < NODE_WINDOW)) {
+            send_piece(d, p);
+            started += p->state == SENT;
+        }
+        if (p->state == PLACED && p->node == d->here && own == NULL)
+            own = p;
+    }
+    return own;
+}
+
+/* ---- running here ---- */
+
+static status next_entry(void *cursor, slice *key, slice *value)
+{
+    return txn_cursor_next(cursor, key, value);
+}
+
+/* The transaction's own cursor counts the reads and minds the uncertainty. */
+static status run_here(struct dispatch *d, struct piece *p)
+{
+    Pieces__Request    q = next_request(d, p);
+    Pieces__Answer    *answer = ARENA_NEW(p->arena, Pieces__Answer);
+    struct txn_cursor *cursor;
+    status             st;
+
+    TRY_RETURN(txn_scan_in_view(d->view, p->span, &cursor));
+    st = piece_run(d->x->c, &q, (struct piece_entries){next_entry, cursor}, p->arena, answer);
+    txn_cursor_close(cursor);
+    if (!st_ok(st) && answer->rows == NULL)
+        return st;
+    p->failure = st;
+    p->answer = answer;
+    p->state = ANSWERED;
+    cut(d, p, pb_slice(answer->resume));
+    return STATUS_OK;
+}
+
+/* ---- answers ---- */
+
+/* Takes `st` over. A node that is out of reach may be replaced by another leaseholder. One that has run
+ * the piece would only meet the same error again. */
+static void take_failure(const struct dispatch *d, struct piece *p, status st)
+{
+    enum status_code code = status_code(st);
+
+    if (code == ST_CONNECTION_REFUSED || code == ST_OUTCOME_UNKNOWN || code == ST_ADMIN_SHUTDOWN) {
+        report_of(d, p->node)->has_failed = true;
+        kv_forget_place(d->kv, p->span.start);
+    } else {
+        p->stays_here = true;
+    }
+    st_clear(st);
+    repeat(d, p);
+}
+
+static bool is_sound(const struct dispatch *d, const struct piece *p)
+{
+    const Pieces__Answer *m = p->answer;
+    size_t                steps = d->options.source->step_count;
+
+    if (m->uncertain_ts != 0)
+        return m->uncertain_ts > p->warrant.read.ts;
+    return m->rows != NULL && m->n_given == steps && m->n_filtered == steps &&
+           (m->resume.len == 0 ||
+            slice_cmp(pb_slice(m->resume), p->span.start) >= (m->has_moved ? 0 : 1));
+}
+
+static status take_answer(const struct dispatch *d, struct piece *p)
+{
+    const Pieces__Answer *m = p->answer;
+    slice                 resume = pb_slice(m->resume);
+    struct node_report   *r = report_of(d, p->node);
+
+    r->rows_sent += m->rows != NULL ? m->rows->count : 0;
+    r->bytes_sent += m->rows != NULL ? m->rows->data.len : 0;
+    TRY_RETURN(txn_hear_deputy(d->view, p->node, &p->warrant, m->observed, m->uncertain_ts));
+    if (m->has_moved)
+        kv_forget_place(d->kv, resume);
+    if (m->uncertain_ts != 0 || slice_eq(resume, p->span.start)) {
+        p->misses += m->has_moved;
+        repeat(d, p);
+    } else {
+        cut(d, p, resume);
+    }
+    return STATUS_OK;
+}
+
+static status finish_call(const struct dispatch *d, struct piece *p)
+{
+    status st = piece_call_finish(p->call, p->arena, &p->answer);
+
+    p->call = NULL;
+    p->state = ANSWERED;
+    if (st_ok(st) && !is_sound(d, p))
+        st = status_new(ST_PROTOCOL_VIOLATION, "the answer of a piece is malformed");
+    if (st_ok(st))
+        return take_answer(d, p);
+    take_failure(d, p, st);
+    return STATUS_OK;
+}
+
+static struct piece *find_ended_call(const struct dispatch *d)
+{
+    struct piece *p = d->first;
+
+    while (p != NULL && !(p->state == SENT && piece_call_has_ended(p->call)))
+        p = p->next;
+    return p;
+}
+
+/* The last step of rows that are not grouped counts them as it hands them on. */
+static void count_piece(const struct dispatch *d, const struct piece *p)
+{
+    const struct fragment_source *s = d->options.source;
+    struct node_report           *r = report_of(d, p->node);
+
+    r->pieces++;
+    r->rows_read += p->answer->rows_read;
+    s->steps[0]->raw_rows += p->answer->rows_read;
+    for (size_t i = 0; i < s->step_count; i++) {
+        s->steps[i]->stats.filtered += p->answer->filtered[i];
+        if (s->top == TOP_PARTIALS || i + 1 < s->step_count)
+            s->steps[i]->stats.rows += p->answer->given[i];
+    }
+}
+
+static status accept_first(struct dispatch *d)
+{
+    struct piece *p = d->first;
+    bool          counts = true;
+
+    if (p->node != d->here)
+        TRY_RETURN(txn_accept_delegated(d->view, p->span, p->warrant.read.ts, p->answer->bytes_read,
+                                        &counts));
+    if (!counts) {
+        repeat(d, p);
+        return STATUS_OK;
+    }
+    count_piece(d, p);
+    d->rows = (struct packed_rows){pb_slice(p->answer->rows->data), p->answer->rows->count};
+    d->is_accepted = true;
+    return STATUS_OK;
+}
+
+/* ---- rows ---- */
+
+/* One step towards the rows of the first piece. This node works on its own pieces while it waits. */
+static status advance(struct dispatch *d)
+{
+    struct piece *p;
+
+    TRY_RETURN(sql_check_interrupts(d->x->c));
+    while ((p = find_ended_call(d)) != NULL)
+        TRY_RETURN(finish_call(d, p));
+    TRY_RETURN(mem_account_check(&d->x->account));
+    p = start_pieces(d);
+    if (d->first->state == ANSWERED)
+        return accept_first(d);
+    if (find_ended_call(d) != NULL)
+        return STATUS_OK;
+    if (p != NULL)
+        return run_here(d, p);
+    ASSERT(d->first->state == SENT);
+    return env_wait(d->x->c->env, &d->call_ended, 0);
+}
+
+static status give_rows(struct row_giver *g, struct op *op, const struct row_shape *shape,
+                        struct batch *b)
+{
+    struct dispatch *d = CONTAINER_OF(g, struct dispatch, giver);
+
+    while (d->first != NULL) {
+        if (!d->is_accepted)
+            TRY_RETURN(advance(d));
+        else if (d->rows.count > 0)
+            return rows_unpack(&d->rows, shape, op->x->eval.batch_rows, b);
+        else if (!st_ok(d->first->failure))
+            return status_copy(d->first->failure);
+        else
+            drop_first(d);
+    }
+    return STATUS_NO_DATA;
+}
+
+status dispatch_open(struct arena *a, const struct dispatch_options *options, struct dispatch **out)
+{
+    struct execution *x = options->source->steps[0]->x;
+    struct dispatch  *d = ARENA_NEW(a, struct dispatch);
+
+    *d = (struct dispatch){.giver = {give_rows},
+                           .options = *options,
+                           .x = x,
+                           .kv = txn_system_kv(txn_system_of(x->c->txn)),
+                           .rows_max = options->begins_tiny ? TINY_ROWS : 0};
+    TRY_RETURN(txn_keep_view(x->c->txn, &d->view));
+    options->report->gateway = d->here = kv_node_id(d->kv);
+    env_cond_init(&d->call_ended);
+    for (size_t i = options->span_count; i-- > 0;)
+        if (slice_cmp(options->spans[i].start, options->spans[i].end) < 0)
+            d->first = piece_new(d, options->spans[i], d->first);
+    *out = d;
+    return STATUS_OK;
+}
+
+void dispatch_close(struct dispatch *d)
+{
+    if (d == NULL)
+        return;
+    while (d->first != NULL)
+        drop_first(d);
+    env_cond_deinit(&d->call_ended);
+    txn_cursor_close(d->view);
+}
+
+struct row_giver *dispatch_giver(struct dispatch *d)
+{
+    return &d->giver;
+}

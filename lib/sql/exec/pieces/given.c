@@ -1,0 +1,119 @@
+#include "sql/exec/pieces/given.h"
+
+/* ---- the operator ---- */
+
+struct given_op {
+    struct op        op;
+    struct batch     raw;
+    struct row_shape shape;
+};
+
+static status given_open(struct op *op)
+{
+    struct given_op *o = (struct given_op *)op;
+
+    batch_init(op->x, &o->raw, op->node->raw_types, op->node->raw_count);
+    row_shape_from_types(op->x, op->node->raw_types, op->node->raw_count, &o->shape);
+    return STATUS_OK;
+}
+
+static status given_rewind(UNUSED struct op *op)
+{
+    return STATUS_OK;
+}
+
+static status given_next(struct op *op, const struct batch **out)
+{
+    struct given_op *o = (struct given_op *)op;
+
+    *out = &o->raw;
+    return op->node->giver->next(op->node->giver, op, &o->shape, &o->raw);
+}
+
+const struct op_class op_given = {.size = sizeof(struct given_op),
+                                  .open = given_open,
+                                  .rewind = given_rewind,
+                                  .next = given_next};
+
+struct expr *slot_of_type(struct arena *a, uint32_t type, size_t position)
+{
+    struct expr *e = expr_new(a, EXPR_SLOT, type, -1, -1);
+
+    e->slot.position = (int)position;
+    return e;
+}
+
+struct plan_node *given_node(struct arena *a, struct row_giver *g, uint32_t *types, size_t count)
+{
+    struct plan_node *n = ARENA_NEW(a, struct plan_node);
+
+    n->kind = PLAN_GIVEN;
+    n->giver = g;
+    n->raw_types = types;
+    n->raw_count = n->output_count = count;
+    n->identity = true;
+    n->outputs = ARENA_ARRAY(a, struct expr *, count);
+    for (size_t i = 0; i < count; i++)
+        n->outputs[i] = slot_of_type(a, types[i], i);
+    return n;
+}
+
+/* ---- packed rows ---- */
+
+void rows_pack(const struct row_shape *shape, const struct batch *b, struct buf *out)
+{
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        size_t row = batch_live_row(b, i);
+
+        for (size_t k = 0; k < shape->count; k++) {
+            buf_put_u8(out, !b->columns[k].nulls[row]);
+            if (!b->columns[k].nulls[row])
+                type_value_encode(shape->types[k], b->columns[k].values[row], out);
+        }
+    }
+}
+
+static status unpack_row(slice *in, const struct row_shape *shape, struct batch *b, size_t row)
+{
+    for (size_t k = 0; k < shape->count; k++) {
+        slice flag;
+
+        if (!take_bytes(in, 1, &flag))
+            return status_new(ST_PROTOCOL_VIOLATION, "the rows of another node end too early");
+        b->columns[k].nulls[row] = flag.data[0] == 0;
+        if (flag.data[0] != 0)
+            TRY_RETURN(type_value_decode(shape->types[k], in, &b->columns[k].values[row]));
+    }
+    return STATUS_OK;
+}
+
+status rows_unpack(struct packed_rows *rows, const struct row_shape *shape, size_t rows_max,
+                   struct batch *b)
+{
+    b->rows = (size_t)MIN(rows->count, (uint64_t)rows_max);
+    rows->count -= b->rows;
+    for (size_t i = 0; i < b->rows; i++)
+        TRY_RETURN(unpack_row(&rows->bytes, shape, b, i));
+    return b->rows > 0 ? STATUS_OK : STATUS_NO_DATA;
+}
+
+struct packed_giver {
+    struct row_giver   base;
+    struct packed_rows rows;
+};
+
+static status give_packed(struct row_giver *g, struct op *op, const struct row_shape *shape,
+                          struct batch *b)
+{
+    struct packed_giver *p = CONTAINER_OF(g, struct packed_giver, base);
+
+    return rows_unpack(&p->rows, shape, op->x->eval.batch_rows, b);
+}
+
+struct row_giver *packed_giver(struct arena *a, struct packed_rows rows)
+{
+    struct packed_giver *p = ARENA_NEW(a, struct packed_giver);
+
+    *p = (struct packed_giver){{give_packed}, rows};
+    return &p->base;
+}

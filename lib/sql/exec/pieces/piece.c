@@ -1,0 +1,209 @@
+#include "sql/exec/pieces/piece.h"
+
+#include "env/env.h"
+#include "range/keys.h"
+#include "range/pb.h"
+#include "sql/exec/pieces/fragment.h"
+
+enum { OUTPUT_SIZE = 1 << 20 }; /* a piece that has given so many bytes reads no further */
+
+struct piece {
+    struct sql_context     context;
+    struct sql_context    *host;
+    const Pieces__Request *request;
+    struct piece_entries   entries;
+    Pieces__Answer        *answer;
+    struct mem_account     account;
+    struct arena          *arena;
+    struct fragment        fragment;
+    struct row_giver       scan;
+    struct table_row       row;
+    struct buf             output;
+    uint64_t               output_rows;
+    struct buf             last_key;
+    size_t                 memory_at_start; /* when the first entry was read */
+    uint64_t               until_us;
+    bool                   has_ended, is_cut;
+};
+
+static status check_interrupts(struct sql_context *c)
+{
+    return sql_check_interrupts(CONTAINER_OF(c, struct piece, context)->host);
+}
+
+/* ---- the scan ---- */
+
+/* A piece ends by ending its scan, so the operators above finish as they always do. */
+static bool has_had_enough(const struct piece *p)
+{
+    const Pieces__Request *q = p->request;
+
+    return (q->rows_max != 0 && p->answer->rows_read >= q->rows_max) ||
+           p->output.size >= OUTPUT_SIZE || p->account.used > p->memory_at_start + q->memory_max ||
+           env_mono_us(p->context.env) >= p->until_us;
+}
+
+static status put_entry(struct piece *p, struct arena *a, slice key, slice value, struct batch *b)
+{
+    const struct fragment *f = &p->fragment;
+
+    TRY_RETURN(table_decode_entry(f->layout, f->index, a, key, value, f->wanted, &p->row));
+    for (size_t i = 0; i < b->column_count; i++) {
+        b->columns[i].values[b->rows] = p->row.values[f->columns[i] - 1];
+        b->columns[i].nulls[b->rows] = p->row.nulls[f->columns[i] - 1];
+    }
+    b->rows++;
+    return STATUS_OK;
+}
+
+static bool has_slices(const struct row_shape *shape)
+{
+    for (size_t i = 0; i < shape->count; i++)
+        if (shape->is_slice[i])
+            return true;
+    return false;
+}
+
+static status read_batch(struct piece *p, struct op *op, bool copies, struct batch *b)
+{
+    uint64_t rows_max = op->x->eval.batch_rows;
+    size_t   size = 0;
+    slice    key = SLICE_EMPTY, value;
+
+    if (p->request->rows_max != 0)
+        rows_max = MIN(rows_max, p->request->rows_max - p->answer->rows_read);
+    while (b->rows < rows_max && size < OUTPUT_SIZE) {
+        TRY_RETURN(p->entries.next(p->entries.ctx, &key, &value));
+        size += key.size + value.size;
+        p->answer->rows_read++;
+        p->answer->bytes_read += key.size + value.size;
+        if (copies) {
+            TRY_RETURN(arena_try_copy(op->rows, key, &key));
+            TRY_RETURN(arena_try_copy(op->rows, value, &value));
+        }
+        TRY_RETURN(put_entry(p, op->rows, key, value, b));
+    }
+    buf_set(&p->last_key, key);
+    return STATUS_OK;
+}
+
+static status give_entries(struct row_giver *g, struct op *op, const struct row_shape *shape,
+                           struct batch *b)
+{
+    struct piece *p = CONTAINER_OF(g, struct piece, scan);
+    status        st;
+
+    if (p->answer->rows_read == 0)
+        p->memory_at_start = p->account.used;
+    else if (!p->has_ended && has_had_enough(p))
+        p->has_ended = p->is_cut = true;
+    if (p->has_ended)
+        return STATUS_NO_DATA;
+    b->rows = 0;
+    st = read_batch(p, op, has_slices(shape), b);
+    p->has_ended = st == STATUS_NO_DATA;
+    return p->has_ended && b->rows > 0 ? STATUS_OK : st;
+}
+
+/* ---- running ---- */
+
+static status decode(struct piece *p)
+{
+    const Pieces__Request *q = p->request;
+    struct fragment_givers givers = {.scan = &p->scan,
+                                     .joins =
+                                         ARENA_ARRAY(p->arena, struct row_giver *, q->n_inputs),
+                                     .join_count = q->n_inputs};
+
+    for (size_t i = 0; i < q->n_inputs; i++)
+        givers.joins[i] = packed_giver(
+            p->arena, (struct packed_rows){pb_slice(q->inputs[i]->data), q->inputs[i]->count});
+    TRY_RETURN(
+        fragment_decode(&p->context, p->arena, pb_slice(q->fragment), &givers, &p->fragment));
+    table_row_init(p->fragment.layout, p->arena, &p->row);
+    return STATUS_OK;
+}
+
+static status drain(struct piece *p, struct execution *x)
+{
+    struct row_shape    shape;
+    const struct batch *b;
+    status              st;
+
+    if (p->fragment.kept > 0)
+        sort_set_top(x->root, p->fragment.kept);
+    row_shape_of(x, x->root->node, &shape);
+    while (st_ok(st = execution_next(x, 0, &b))) {
+        rows_pack(&shape, b, &p->output);
+        TRY_RETURN(mem_account_check(&p->account));
+        p->output_rows += batch_live_count(b);
+    }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static status fill_answer(const struct piece *p, const struct execution *x, struct arena *a)
+{
+    Pieces__Answer *m = p->answer;
+    slice           rows;
+
+    TRY_RETURN(arena_try_copy(a, buf_slice(&p->output), &rows));
+    m->rows = ARENA_NEW(a, Pieces__Rows);
+    pieces__rows__init(m->rows);
+    m->rows->data = pb_bytes(rows);
+    m->rows->count = p->output_rows;
+    if (p->is_cut)
+        m->resume = pb_bytes(key_next(a, buf_slice(&p->last_key)));
+    m->n_given = m->n_filtered = p->fragment.step_count;
+    m->given = ARENA_ARRAY(a, uint64_t, m->n_given);
+    m->filtered = ARENA_ARRAY(a, uint64_t, m->n_filtered);
+    for (size_t i = 0; i < m->n_given; i++) {
+        m->given[i] = x->stats[i]->rows;
+        m->filtered[i] = x->stats[i]->filtered;
+    }
+    return STATUS_OK;
+}
+
+static status run(struct piece *p, struct arena *a)
+{
+    struct execution *x;
+    status            st, filling;
+
+    TRY_RETURN(decode(p));
+    TRY_RETURN(
+        execution_open(&p->context, &p->fragment.plan, NULL, NULL, 0, &p->account, true, &x));
+    st = drain(p, x);
+    filling = st_ok(st) || is_row_error(st) ? fill_answer(p, x, a) : STATUS_OK;
+    execution_close(x);
+    if (st_ok(filling))
+        return st;
+    st_clear(st);
+    return filling;
+}
+
+status piece_run(struct sql_context *host, const Pieces__Request *q, struct piece_entries entries,
+                 struct arena *a, Pieces__Answer *out)
+{
+    struct piece p = {.host = host,
+                      .request = q,
+                      .entries = entries,
+                      .answer = out,
+                      .scan = {give_entries},
+                      .last_key = {.heap = env_heap(host->env)},
+                      .until_us = env_deadline(host->env, PIECE_TIME_MAX_US)};
+    status       st;
+
+    pieces__answer__init(out);
+    mem_account_init(&p.account, host->account, "query", 0);
+    p.arena = arena_new(env_heap(host->env), &p.account);
+    buf_init_in(&p.output, p.arena);
+    p.context = (struct sql_context){.env = host->env,
+                                     .account = &p.account,
+                                     .time_zones = host->time_zones,
+                                     .settings.time_zone = host->settings.time_zone,
+                                     .check_interrupts = check_interrupts};
+    st = run(&p, a);
+    buf_deinit(&p.output);
+    buf_deinit(&p.last_key);
+    arena_free(p.arena);
+    return st;
+}

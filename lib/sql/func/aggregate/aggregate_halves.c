@@ -1,0 +1,71 @@
+#include "sql/func/aggregate/aggregate_halves.h"
+
+#include "sql/types/type.h"
+
+extern const struct aggregate agg_count, agg_sum_int, agg_min, agg_max, agg_bool_and, agg_bool_or,
+    agg_bit_and, agg_bit_or, agg_bit_xor;
+
+/* The maximum of the maxima is the maximum. */
+static bool is_its_own_half(const struct aggregate *g)
+{
+    static const struct aggregate *const all[] = {&agg_sum_int,  &agg_min,     &agg_max,
+                                                  &agg_bool_and, &agg_bool_or, &agg_bit_and,
+                                                  &agg_bit_or,   &agg_bit_xor};
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (all[i] == g)
+            return true;
+    return false;
+}
+
+uint32_t aggregate_partial_type(const struct function *whole, uint32_t result_type)
+{
+    if (whole->user != NULL || whole->aggregate == NULL)
+        return 0;
+    if (aggregate_has_moments(whole->aggregate))
+        return OID_BYTEA;
+    return whole->aggregate == &agg_count || is_its_own_half(whole->aggregate) ? result_type : 0;
+}
+
+struct half {
+    struct function  fn;
+    struct aggregate aggregate;
+};
+
+static struct half *half_of(struct arena *a, const struct function *whole)
+{
+    struct half *h = ARENA_NEW(a, struct half);
+
+    *h = (struct half){*whole, *whole->aggregate};
+    h->fn.aggregate = &h->aggregate;
+    return h;
+}
+
+const struct function *aggregate_first_half(struct arena *a, const struct function *whole)
+{
+    struct half *h;
+
+    if (!aggregate_has_moments(whole->aggregate))
+        return whole;
+    h = half_of(a, whole);
+    h->aggregate.finish = moments_pack;
+    return &h->fn;
+}
+
+static status add_count(struct fn_call *call, void *state, const datum *args, const bool *nulls)
+{
+    (void)nulls;
+    return agg_count.combine(call, state, &args[0].i);
+}
+
+const struct function *aggregate_second_half(struct arena *a, const struct function *whole)
+{
+    struct half *h;
+
+    if (is_its_own_half(whole->aggregate))
+        return whole;
+    h = half_of(a, whole);
+    h->fn.strict = true;
+    h->aggregate.update = whole->aggregate == &agg_count ? add_count : moments_merge;
+    return &h->fn;
+}
