@@ -13,7 +13,7 @@ static const struct {
     {"long-fork", check_append},    {"write-skew", check_write_skew},
     {"monotonic", check_monotonic}, {"locks", check_locks},
     {"notify", check_notify},       {"ledger", check_ledger},
-    {"routines", check_routines},
+    {"routines", check_routines},   {"sums", check_bank},
 };
 
 /* ---- which model ---- */

@@ -11,6 +11,7 @@
  *   notify      notifications: none lost, none twice, all in the order of their commits
  *   ledger      reads of the past: each shows what was committed until its time
  *   routines    functions, triggers and procedures: each effect once, and no call of a replaced body
+ *   sums        as bank, read by distributed queries
  *
  * docs/formats.md has the operations of each. */
 #ifndef LINERA_CHECK_CHECK_H
@@ -20,7 +21,7 @@
 #include "check/history.h"
 
 #define CHECK_MODELS                                                                               \
-    "append|register|bank|set|long-fork|write-skew|monotonic|locks|notify|ledger|routines"
+    "append|register|bank|set|long-fork|write-skew|monotonic|locks|notify|ledger|routines|sums"
 
 /* One violation. */
 struct check_finding {

@@ -90,7 +90,8 @@ static bool accept(const struct load_options *o, const char *name)
         uint64_t    value, least, most;
     } limits[] = {
         {"clients", o->clients, 1, CLIENTS_MAX},
-        {"keys", o->keys, strcmp(name, "bank") == 0 ? 2 : 1, LOAD_KEYS_MAX},
+        {"keys", o->keys, strcmp(name, "bank") == 0 || strcmp(name, "sums") == 0 ? 2 : 1,
+         LOAD_KEYS_MAX},
         {"writes-per-key", o->key_size, 1, KEY_SIZE_MAX},
         {"timeout", o->timeout_us, 1000, 3600000000},
     };

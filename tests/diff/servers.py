@@ -8,7 +8,7 @@
 Both keep their data in one temporary folder. They end when the `with` block ends, when the program is interrupted, and
 also when it is killed. The node comes from $LINERA_BIN (default: build/test/bin, else bin), PostgreSQL from $PGBIN
 (default: /usr/lib/postgresql/15/bin); as root it runs as the user postgres, because it refuses to run as root.
-With $LINERA_SHIP set, the node ships its transactions to a second one.
+With $LINERA_SHIP set, the node ships its transactions to a second one. With $LINERA_DISTRIBUTE, it sends it the pieces of its queries.
 
 As a program, it runs a command with PGHOST, PGPORT, PGUSER and PGDATABASE set for one of the two:
 
@@ -125,6 +125,8 @@ class Node(Server):
 class ShippingNode(Node):
     """A node that has joined another one, and runs there every transaction that it can."""
 
+    session_settings = {"linera.shipping": "always"}
+
     def __init__(self, folder):
         super().__init__(folder)
         self.other = Node(folder + "-other")
@@ -139,7 +141,7 @@ class ShippingNode(Node):
                 time.sleep(0.02)
 
     def connect(self, database="postgres", seconds=30.0, settings=None):
-        return super().connect(database, seconds, {"linera.shipping": "always", **(settings or {})})
+        return super().connect(database, seconds, {**self.session_settings, **(settings or {})})
 
     def log(self):
         return super().log() + self.other.log()
@@ -147,6 +149,15 @@ class ShippingNode(Node):
     def stop(self):
         super().stop()
         self.other.stop()
+
+
+class DistributingNode(ShippingNode):
+    """A node that has joined another one, and sends it every piece of a query that it can."""
+
+    def start(self):
+        self.session_settings = ShippingNode.session_settings
+        super().start()
+        self.session_settings = {"linera.shipping": "off", "linera.distribution": "forced"}
 
 
 class Postgres(Server):
@@ -216,6 +227,8 @@ def servers(kinds=(Node, Postgres)):
         for kind in kinds:
             if kind is Node and "LINERA_SHIP" in os.environ:
                 kind = ShippingNode
+            if kind is Node and "LINERA_DISTRIBUTE" in os.environ:
+                kind = DistributingNode
             started.append(kind(f"{folder}/{kind.__name__.lower()}"))
             started[-1].start()
         yield started

@@ -36,7 +36,7 @@ END
 
 @test "every workload writes a history in which check finds nothing" {
     node
-    for model in append register bank set long-fork write-skew monotonic locks notify ledger routines; do
+    for model in append register bank set long-fork write-skew monotonic locks notify ledger routines sums; do
         [ $model = routines ] && operations=200 || operations=1000
         linera-chaos workload $model --operations "$operations" --clients 4 | tee "$history" | linera-chaos check >"$BATS_TEST_TMPDIR/verdict"
         grep -q "^$model: [1-9]" "$BATS_TEST_TMPDIR/verdict"
