@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "range/keys.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/cursor_rows.h"
 #include "txn/batch.h"
@@ -220,9 +221,26 @@ status execution_hold_members(struct execution *x)
 
 /* ---- reading ahead ---- */
 
+static bool is_far(const struct sql_context *c, const struct table_desc *t)
+{
+    SCOPED(buf) struct buf prefix = {0};
+
+    if (t == NULL)
+        return false;
+    key_append_table(&prefix, t->storage_id);
+    return txn_is_far(c->txn, buf_slice(&prefix));
+}
+
+/* The holds may have cost no message, so a transaction that has not travelled asks where one child is. */
 bool family_can_expect(const struct op *op)
 {
-    return txn_has_travelled(op->x->c->txn) && !((const struct family_op *)op)->has_subqueries;
+    const struct sql_context *c = op->x->c;
+    const struct hierarchy *h = &op->node->query->tables[op->node->family.table]->table->hierarchy;
+
+    return !((const struct family_op *)op)->has_subqueries &&
+           (txn_has_travelled(c->txn) ||
+            (h->child_count > 0 &&
+             is_far(c, catalog_peek_table(c->catalog, h->children[h->child_count - 1]))));
 }
 
 status family_expect(struct op *op, bool rows)
