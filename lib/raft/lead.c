@@ -542,10 +542,11 @@ static bool peer_needs_tick(const struct raft *r, const struct progress *p)
                           (p->match < r->last || p->commit < raft_lead_commit(r)));
 }
 
-/* Nobody reports that support has ended, so check it while a commit or a read is waiting. */
+/* Nobody reports that support has ended, so check it while a commit or a read is waiting. A tick
+ * must see that it is back, or the short lapses of an idle range would add up. */
 bool raft_lead_needs_tick(const struct raft *r)
 {
-    if (!raft_lead_is_supported(r) || r->hard.commit < r->last ||
+    if (!raft_lead_is_supported(r) || r->lead->ticks_alone > 0 || r->hard.commit < r->last ||
         r->lead->transfer_to != RAFT_NONE || r->lead->read_count > 0)
         return true;
     for (size_t i = 0; i < r->lead->peer_count; i++) {
