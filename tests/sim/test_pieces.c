@@ -272,7 +272,15 @@ static void counts_as_read(void **state)
     }
 }
 
-/* The writer's timestamps are ahead of the reader's clock until the two nodes next exchange a message. */
+static void delay_messages_to(const struct world *w, size_t machine, uint64_t us)
+{
+    for (size_t i = 1; i <= MACHINES; i++)
+        if (i != machine)
+            sim_link_latency(lab_machine(w->lab, i), lab_machine(w->lab, machine), us, us);
+}
+
+/* Every message carries a clock. So the reader must take its snapshot before any message has reached
+ * it: it holds the table already, and messages to it are slow. */
 static void sees_what_was_acknowledged(void **state)
 {
     struct world *w = *state;
@@ -283,10 +291,14 @@ static void sees_what_was_acknowledged(void **state)
         char   sql[80];
 
         snprintf(sql, sizeof sql, "update t set late = late + 1 where k = %d", round * 39);
+        must(w, reader, "begin isolation level read committed; select sum(late) from t");
+        delay_messages_to(w, reader, 20 * MS);
         sim_clock_jump(lab_machine(w->lab, writer), 200 * MS);
         must(w, writer, sql);
         assert_int_equal(atoi(must(w, reader, "select sum(late) from t")), round);
+        delay_messages_to(w, reader, 0);
         sim_clock_jump(lab_machine(w->lab, writer), -200 * MS);
+        must(w, reader, "commit");
         lab_pass(w->lab, 250 * MS);
     }
 }
