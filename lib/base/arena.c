@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/arena_loan.h"
 #include "base/assert.h"
 
 enum {
@@ -192,6 +193,37 @@ void arena_adopt(struct arena *a, struct arena *from)
     mem_account_release(from->account, from->size);
     a->size += from->size;
     heap_free(from);
+}
+
+struct arena *arena_lend(struct arena *a, struct heap *heap)
+{
+    struct arena *loan = arena_new(a->heap, NULL);
+
+    loan->heap = heap;
+    loan->at = a->at;
+    loan->end = a->end;
+    loan->chunk_size_next = a->chunk_size_next;
+    a->at = a->end = NULL;
+    return loan;
+}
+
+void arena_take_back(struct arena *a, struct arena *loan)
+{
+    struct chunk **last = &loan->chunks;
+
+    ASSERT(loan->endings == NULL);
+    while (*last != NULL)
+        last = &(*last)->next;
+    *last = a->chunks;
+    a->chunks = loan->chunks;
+    if (a->at == NULL) { /* else it has taken a chunk meanwhile */
+        a->at = loan->at;
+        a->end = loan->end;
+    }
+    a->chunk_size_next = MAX(a->chunk_size_next, loan->chunk_size_next);
+    a->size += loan->size;
+    mem_account_charge(a->account, loan->size);
+    heap_free(loan);
 }
 
 void *arena_realloc(struct arena *a, void *p, size_t size_old, size_t size_new)

@@ -93,7 +93,7 @@ static bool only_task(const struct env *env, slice *out)
 
 static void blame(struct crash_record *r, const siginfo_t *info)
 {
-    const struct env   *env = crash.options.env;
+    const struct env   *env = running_worker != NULL ? running_worker : crash.options.env;
     const struct fiber *f =
         pthread_equal(pthread_self(), env->thread) ? env->running : real_offloading_fiber();
     slice task = SLICE_EMPTY;
@@ -106,7 +106,7 @@ static void blame(struct crash_record *r, const siginfo_t *info)
         task = f->task;
         r->blame = CRASH_BLAMES_TASK;
         r->shape = f->shape;
-    } else if (only_task(env, &task)) {
+    } else if (env->mail.peer_count == 0 && only_task(env, &task)) {
         r->blame = CRASH_BLAMES_ONLY;
     } else {
         return;

@@ -12,6 +12,7 @@
 #include "base/slice.h"
 #include "env/crash.h"
 #include "env/env.h"
+#include "env/worker.h"
 #include "env/yields.h"
 #include "env/file.h"
 #include "env/net.h"
@@ -73,17 +74,21 @@ struct fiber {
 };
 
 /* env_spawn() with a given context. */
-status    fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
-                      struct request_context request, struct fiber **out) MUST_CHECK;
+status            fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
+                              struct request_context request, struct fiber **out) MUST_CHECK;
 /* As env_record(), for any fiber. */
-void      fiber_record(struct fiber *f, struct recording *r);
+void              fiber_record(struct fiber *f, struct recording *r);
 /* The new fiber writes where the running one does, below its open span. */
-void      fiber_inherit_recording(struct fiber *f);
+void              fiber_inherit_recording(struct fiber *f);
+/* A copy for another worker; NULL if it has no span. */
+struct recording *recording_copy(const struct recording *r);
+/* Add such a copy to the running fiber's recording, below its open span, and free it. */
+void              recording_merge(struct env *env, struct recording *copy);
 /* Run the fiber until it waits, yields or ends. From the scheduler's context. False: it has ended,
  * and may be gone. */
-bool      fiber_resume(struct fiber *f);
+bool              fiber_resume(struct fiber *f);
 /* Back to the scheduler; returns when the fiber is resumed. The caller has queued it somewhere. */
-void      fiber_suspend(struct env *env);
+void              fiber_suspend(struct env *env);
 /* Wait in `waiters` (NULL: for a direct fiber_wake). */
 enum wake fiber_wait(struct env *env, struct list *waiters, uint64_t deadline_us, bool cancellable);
 /* Make a waiting fiber ready. */
@@ -118,16 +123,29 @@ struct disk_pace {
     _Atomic uint64_t last_sync_us, earlier_sync_us;
 };
 
+/* worker.c says what the atomics order. */
+struct mail {
+    struct env *peers[WORKERS_MAX]; /* of a home: its workers. Of a worker: its home */
+    unsigned    peer_count;
+    unsigned    number; /* worker_number() */
+    uint64_t    unrung; /* the peers that have got a letter in this turn, as bits */
+
+    _Atomic(struct letter *) inbox; /* the newest first */
+    _Atomic bool             is_asleep;
+    _Atomic uint32_t         news_waiting; /* orders nothing */
+};
+
 struct env {
     const struct env_ops *ops;
+    struct env           *home; /* NULL: it is one */
     struct heap          *heap;
     struct log           *log;
     const char           *name;
     struct prng           rng;
     struct stack_pool    *stacks; /* the world's */
     struct stack          big_stack;
-    int64_t               wall_error_us;
-    pthread_t             thread; /* the only one that may run its fibers */
+    _Atomic int64_t       wall_error_us; /* the home's counts for its workers too */
+    pthread_t             thread;        /* the only one that may run its fibers */
 
     struct list    fibers;
     struct list    ready[ENV_PRIORITY_COUNT];
@@ -147,6 +165,7 @@ struct env {
     uint64_t         first_turn_us; /* of the running fiber's slice, by coarse_us(); 0: none yet */
     struct slices    slices;
     struct disk_pace pace;
+    struct mail      mail;
 
     bool    yields_always; /* yields.h */
     env_fn *disturb[DISTURBERS];
@@ -185,6 +204,7 @@ void          timers_fire(struct env *env, uint64_t now_us);
 static inline void env_check_thread(const struct env *env)
 {
     DASSERT(pthread_equal(pthread_self(), env->thread));
+    DASSERT(running_worker == NULL || running_worker == env); /* a simulation has one thread */
     (void)env;
 }
 
@@ -197,6 +217,22 @@ void slices_note(struct env *env, const char *fiber, const struct fiber *f, uint
 static inline size_t sched_ready_count(const struct env *env)
 {
     return env->ready_count[ENV_PRIORITY_IO] + env->ready_count[ENV_PRIORITY_SQL];
+}
+
+/* ---- worker.c ---- */
+
+/* After env_init(), while the home waits. */
+void worker_init(struct env *env, struct env *home);
+/* env_send() without the bell. */
+void mail_push(struct env *to, struct letter *l);
+/* The turn ends: wake those that have got letters in it. */
+void mail_ring(struct env *env);
+/* Open the letters that have come. From the scheduler's context. */
+void mail_deliver(struct env *env);
+
+static inline bool mail_has_come(const struct env *env)
+{
+    return atomic_load(&env->mail.inbox) != NULL;
 }
 
 /* ---- operations of a world ----------------------------------------------------------------------
@@ -308,6 +344,13 @@ struct env_ops {
     void (*conn_close)(struct conn *c);
     /* NULL: nothing is outside. */
     status (*http)(struct env *env, const struct env_http_request *r, struct env_http_answer *out);
+    /* worker.h */
+    status (*start_worker)(struct env *home, const char *name, struct env **out);
+    void (*stop_worker)(struct env *worker);
+    void (*ask_home)(struct env *worker, env_fn *fn, void *arg);
+    void (*ring)(struct env *env); /* from any thread; NULL: it never sleeps */
+    void (*conn_release)(struct conn *c, struct conn_parcel *out);
+    int (*conn_adopt)(struct env *env, const struct conn_parcel *p, struct conn **out);
 };
 
 /* ---- sockets ---- */

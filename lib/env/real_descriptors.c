@@ -88,7 +88,7 @@ void descriptors_refill(struct descriptors *d)
 
 bool real_short_of_descriptors(struct env *env)
 {
-    struct descriptors *d = &real_env(env)->descriptors;
+    struct descriptors *d = real_env(env)->descriptors;
 
     descriptors_refill(d);
     return atomic_load(&d->count) < d->wanted - d->wanted / 4;

@@ -149,6 +149,12 @@ static const struct env_ops real_ops = {
     .keep_alive = real_keep_alive,
     .conn_close = real_conn_close,
     .http = real_http,
+    .start_worker = real_start_worker,
+    .stop_worker = real_stop_worker,
+    .ask_home = real_ask_home,
+    .ring = real_ring,
+    .conn_release = real_conn_release,
+    .conn_adopt = real_conn_adopt,
 };
 
 /* ---- life ---- */
@@ -186,7 +192,7 @@ static int loop_init(struct real_env *r)
     return uv_timer_init(&r->loop, &r->timer);
 }
 
-status env_new(const struct env_options *options, struct env **out)
+status real_env_new(const struct env_options *options, struct env *home, struct env **out)
 {
     struct env_options o = options_filled(options);
     struct heap       *heap = heap_new();
@@ -211,7 +217,11 @@ status env_new(const struct env_options *options, struct env **out)
     env_init(&r->base, &real_ops, heap, o.name, seed, &r->stacks);
     list_init(&r->signals);
     env_sem_init(&r->http_room, HTTP_THREADS);
-    descriptors_init(&r->descriptors);
+    r->descriptors = home != NULL ? real_env(home)->descriptors : &r->own_descriptors;
+    if (home != NULL)
+        worker_init(&r->base, home);
+    else
+        descriptors_init(r->descriptors);
     rc = real_offload_init(r, &o);
     if (rc != 0) {
         env_free(&r->base);
@@ -219,6 +229,11 @@ status env_new(const struct env_options *options, struct env **out)
     }
     *out = &r->base;
     return STATUS_OK;
+}
+
+status env_new(const struct env_options *options, struct env **out)
+{
+    return real_env_new(options, NULL, out);
 }
 
 /* Whatever the fibers that were dropped had open: a watched descriptor is closed with its watch. */
@@ -245,6 +260,7 @@ void env_free(struct env *env)
         return;
     ASSERT(env->ops == &real_ops);
     ASSERT(env->running == NULL);
+    ASSERT(env->home != NULL || env->mail.peer_count == 0); /* they use its memory */
     r = real_env(env);
     heap = env->heap;
     real_offload_deinit(r);
@@ -254,7 +270,8 @@ void env_free(struct env *env)
     uv_walk(&r->loop, close_handle, NULL);
     uv_run(&r->loop, UV_RUN_DEFAULT);
     uv_loop_close(&r->loop);
-    descriptors_deinit(&r->descriptors);
+    if (env->home == NULL)
+        descriptors_deinit(r->descriptors);
     if (heap_current() == heap)
         heap_set_current(NULL);
     heap_destroy(heap);
@@ -287,16 +304,30 @@ static void arm_timer(struct real_env *r)
     uv_timer_start(&r->timer, on_timer, next_us <= now_us ? 0 : (next_us - now_us + 999) / 1000, 0);
 }
 
+/* From here on a sender rings. False: a letter has come before. */
+static bool may_sleep(struct env *env)
+{
+    if (env->mail.peer_count == 0)
+        return true;
+    atomic_store(&env->mail.is_asleep, true);
+    return !mail_has_come(env);
+}
+
 static void poll_events(struct real_env *r)
 {
     struct env *env = &r->base;
 
-    if (env_idle(env) && !env->stopping) {
+    if (env->mail.unrung != 0)
+        mail_ring(env);
+    if (env_idle(env) && !env->stopping && may_sleep(env)) {
         arm_timer(r);
         uv_run(&r->loop, UV_RUN_ONCE);
     } else {
         uv_run(&r->loop, UV_RUN_NOWAIT);
     }
+    atomic_store_explicit(&env->mail.is_asleep, false, memory_order_relaxed);
+    if (mail_has_come(env))
+        mail_deliver(env);
     if (env->timer_count > 0)
         timers_fire(env, real_mono_us(env));
 }
@@ -348,6 +379,8 @@ static void run_ready(struct real_env *r)
             f = NULL;
         if (note_slice(env, name, f, looks, start_us))
             return;
+        if (UNLIKELY(mail_has_come(env)))
+            mail_deliver(env);
     }
 }
 

@@ -46,7 +46,7 @@ static int open_file(const struct env_io *io, int flags)
         fd = openat(io->dir_fd, io->path, flags | O_CLOEXEC, 0600);
         error = errno;
     } while (fd < 0 && is_out_of_descriptors(error) &&
-             descriptors_give_up(&real_env(io->env)->descriptors, 0));
+             descriptors_give_up(real_env(io->env)->descriptors, 0));
     if (fd < 0 && (flags & O_NOFOLLOW) && readlinkat(io->dir_fd, io->path, &(char){0}, 1) >= 0)
         return -IO_LINK_REFUSED;
     return fd >= 0 ? fd : -error;
@@ -55,7 +55,7 @@ static int open_file(const struct env_io *io, int flags)
 static void close_file(const struct env_io *io, int fd)
 {
     (void)close(fd);
-    descriptors_refill(&real_env(io->env)->descriptors);
+    descriptors_refill(real_env(io->env)->descriptors);
 }
 
 static ptrdiff_t do_open(struct env_io *io)
@@ -192,7 +192,7 @@ static ptrdiff_t do_list(struct env_io *io)
     }
     error = errno;
     closedir(dir);
-    descriptors_refill(&real_env(io->env)->descriptors);
+    descriptors_refill(real_env(io->env)->descriptors);
     return -error;
 }
 
@@ -396,7 +396,7 @@ static void close_job(void *arg)
 
     /* Data that matters was synced, and the descriptor is gone whatever close() says. */
     (void)close(f->fd);
-    descriptors_refill(&real_env(f->env)->descriptors);
+    descriptors_refill(real_env(f->env)->descriptors);
 }
 
 void real_file_close(struct env_file *f)

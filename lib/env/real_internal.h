@@ -81,17 +81,19 @@ struct http_handle {
 };
 
 struct real_env {
-    struct env         base;
-    struct descriptors descriptors;
-    struct stack_pool  stacks;
-    uv_loop_t          loop;
-    uv_async_t         wake;
-    uv_timer_t         timer;
-    uint64_t           timer_armed_us; /* deadline the libuv timer is set for; 0 none */
-    struct list        signals;
-    struct disk_faults disk;
-    struct env_sem     http_room;
-    struct http_handle http_handles[HTTP_THREADS];
+    struct env            base;
+    struct descriptors   *descriptors; /* of its home, or the next */
+    struct descriptors    own_descriptors;
+    struct worker_thread *thread; /* the home's to touch; NULL: it is a home */
+    struct stack_pool     stacks;
+    uv_loop_t             loop;
+    uv_async_t            wake;
+    uv_timer_t            timer;
+    uint64_t              timer_armed_us; /* deadline the libuv timer is set for; 0 none */
+    struct list           signals;
+    struct disk_faults    disk;
+    struct env_sem        http_room;
+    struct http_handle    http_handles[HTTP_THREADS];
 
     struct offload_lane lanes[LANE_ALL_COUNT];
     pthread_mutex_t     mutex; /* guards done and posts */
@@ -104,7 +106,19 @@ static inline struct real_env *real_env(struct env *env)
     return CONTAINER_OF(env, struct real_env, base);
 }
 
+/* real_env.c: env_new(), for a worker of `home` unless that is NULL. */
+status real_env_new(const struct env_options *options, struct env *home, struct env **out)
+    MUST_CHECK;
+
+/* real_worker.c */
+status real_start_worker(struct env *home, const char *name, struct env **out) MUST_CHECK;
+void   real_stop_worker(struct env *env);
+void   real_ask_home(struct env *env, env_fn *fn, void *arg);
+void   real_ring(struct env *env);
+
 /* real_offload.c */
+/* A thread that gets no signals but those of its own faults. 0 or a negated errno. */
+int                 real_start_thread(pthread_t *out, void *(*fn)(void *arg), void *arg);
 /* 0, or a negated errno when a lane got no thread; real_offload_deinit() must follow in any
  * case. */
 int                 real_offload_init(struct real_env *r, const struct env_options *o);
@@ -161,5 +175,7 @@ void      real_arm_write(struct conn *c);
 void      real_shutdown(struct conn *c, bool both);
 void      real_keep_alive(struct conn *c, const struct conn_keep_alive *k);
 void      real_conn_close(struct conn *c);
+void      real_conn_release(struct conn *c, struct conn_parcel *out);
+int       real_conn_adopt(struct env *env, const struct conn_parcel *p, struct conn **out);
 
 #endif

@@ -170,7 +170,7 @@ static int stream_socket(struct env *env, const struct address *a)
         fd = socket(a->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         error = errno;
     } while (fd < 0 && is_out_of_descriptors(error) &&
-             descriptors_give_up(&real_env(env)->descriptors, 0));
+             descriptors_give_up(real_env(env)->descriptors, 0));
     return fd < 0 ? -error : fd;
 }
 
@@ -394,7 +394,34 @@ void real_conn_close(struct conn *base)
 
     uv_close((uv_handle_t *)&c->poll, on_conn_closed); /* stops watching before it returns */
     close(c->fd);
-    descriptors_refill(&real_env(base->env)->descriptors);
+    descriptors_refill(real_env(base->env)->descriptors);
+}
+
+void real_conn_release(struct conn *base, struct conn_parcel *out)
+{
+    struct real_conn *c = real_conn(base);
+
+    out->fd = c->fd;
+    uv_close((uv_handle_t *)&c->poll, on_conn_closed);
+}
+
+int real_conn_adopt(struct env *env, const struct conn_parcel *p, struct conn **out)
+{
+    struct address    a = {.size = sizeof a.storage};
+    struct real_conn *c;
+    int               rc;
+
+    if (getpeername(p->fd, (struct sockaddr *)&a.storage, &a.size) != 0) {
+        rc = -errno;
+        close(p->fd);
+        return rc;
+    }
+    rc = conn_make(env, p->fd, &a, &c);
+    if (rc != 0)
+        return rc;
+    watch(c, UV_DISCONNECT); /* as in real_accept() */
+    *out = &c->base;
+    return 0;
 }
 
 /* ---- listeners ---- */
@@ -511,7 +538,7 @@ int real_listen(struct env *env, const char *host, uint16_t port, struct listene
  * rest is not for anybody who likes to connect. */
 static bool may_take_reserve(struct real_listener *l, int error)
 {
-    struct descriptors *d = &real_env(l->base.env)->descriptors;
+    struct descriptors *d = real_env(l->base.env)->descriptors;
 
     return is_out_of_descriptors(error) && descriptors_give_up(d, d->wanted / 2);
 }
@@ -542,7 +569,7 @@ int real_accept(struct listener *base, struct conn **out)
     if (rc != 0)
         return rc;
     /* The system gives the lowest number that is free: so many descriptors are in use. */
-    c->base.is_one_too_many = fd >= real_env(base->env)->descriptors.client_limit;
+    c->base.is_one_too_many = fd >= real_env(base->env)->descriptors->client_limit;
     watch(c, UV_DISCONNECT); /* if the whole request is there already, no read will ever wait */
     *out = &c->base;
     return 0;

@@ -76,8 +76,8 @@ static void *lane_main(void *arg)
 /* ---- the worker's side ---- */
 
 /* Threads inherit a mask that leaves signals to the worker, but for those of their own faults:
- * blocked, they would end the process without a report. 0 or a negated errno. */
-static int lane_start_thread(struct offload_lane *lane)
+ * blocked, they would end the process without a report. */
+int real_start_thread(pthread_t *out, void *(*fn)(void *arg), void *arg)
 {
     static const int faults[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL};
     sigset_t         all, before;
@@ -87,11 +87,18 @@ static int lane_start_thread(struct offload_lane *lane)
     for (size_t i = 0; i < ARRAY_LEN(faults); i++)
         sigdelset(&all, faults[i]);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    rc = pthread_create(&lane->threads[lane->thread_count], NULL, lane_main, lane);
+    rc = pthread_create(out, NULL, fn, arg);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (rc == 0)
-        lane->thread_count++;
     return -rc;
+}
+
+static int lane_start_thread(struct offload_lane *lane)
+{
+    int error = real_start_thread(&lane->threads[lane->thread_count], lane_main, lane);
+
+    if (error == 0)
+        lane->thread_count++;
+    return error;
 }
 
 static void lane_submit(struct offload_lane *lane, struct offload_job *job)
@@ -123,11 +130,18 @@ static bool waits_for_others(const struct offload_lane *lane)
     return lane >= &lane->env->lanes[LANE_CONFINED];
 }
 
+/* A node may have many workers, and each uses few lanes. One thread stands in for all others. */
+static bool starts_late(const struct offload_lane *lane)
+{
+    return waits_for_others(lane) ||
+           (lane->env->base.home != NULL && lane != &lane->env->lanes[LANE_LOOKUP]);
+}
+
 static struct offload_lane *lane_choose(struct real_env *r, enum env_lane lane_id)
 {
     struct offload_lane *lane = &r->lanes[lane_id];
 
-    if (waits_for_others(lane) && lane->thread_count <= lane->job_count &&
+    if (starts_late(lane) && lane->thread_count <= lane->job_count &&
         lane->thread_count < lane->thread_max)
         (void)lane_start_thread(lane);
     return lane->thread_count > 0 ? lane : &r->lanes[LANE_LOOKUP];
@@ -251,7 +265,7 @@ static int lane_init(struct real_env *r, struct offload_lane *lane, unsigned thr
     env_sem_init(&lane->room, jobs_max);
     lane->thread_max = threads;
     lane->threads = heap_must_alloc(r->base.heap, threads, sizeof *lane->threads);
-    return waits_for_others(lane) ? 0 : lane_start_thread(lane);
+    return starts_late(lane) ? 0 : lane_start_thread(lane);
 }
 
 enum {

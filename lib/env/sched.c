@@ -46,7 +46,10 @@ void env_set_log(struct env *env, struct log *log)
 
 uint64_t env_wall_us(struct env *env)
 {
-    return env->ops->wall_us(env) + (uint64_t)env->wall_error_us;
+    const struct env *home = env->home != NULL ? env->home : env;
+
+    return env->ops->wall_us(env) +
+           (uint64_t)atomic_load_explicit(&home->wall_error_us, memory_order_relaxed);
 }
 
 void env_set_wall_error(struct env *env, int64_t us)

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "env/sim_internal.h"
+#include "env/sim_worker.h"
 
 enum {
     STACK_SIZE = 2 << 20,
@@ -290,6 +291,69 @@ static int sim_on_signal(struct env *env, int signum, env_fn *fn, void *arg)
     return 0;
 }
 
+/* ---- workers ---- */
+
+static struct sim_env *sim_env_new(struct sim_node *n, const struct env_ops *ops, const char *name)
+{
+    struct heap    *heap = heap_new();
+    struct sim_env *e = heap_must_alloc(heap, 1, sizeof *e);
+
+    e->node = n;
+    env_init(&e->base, ops, heap, name, prng_next(&n->sim->rng), &n->sim->stacks);
+    return e;
+}
+
+static void sim_env_free(struct env *env)
+{
+    struct heap *heap = env->heap;
+
+    env_deinit(env);
+    heap_destroy(heap);
+}
+
+static status sim_start_worker(struct env *home, const char *name, struct env **out)
+{
+    *out = &sim_env_new(sim_node_of(home), home->ops, name)->base;
+    worker_init(*out, home);
+    return STATUS_OK;
+}
+
+/* What a thread would know of the code that it runs. */
+static void become(struct env *env)
+{
+    heap_set_current(env->heap);
+    running_worker = env->home != NULL ? env : NULL;
+}
+
+/* No fiber of the home is running, so it can answer here and now. */
+static void sim_ask_home(struct env *env, env_fn *fn, void *arg)
+{
+    become(env->home);
+    mail_deliver(env->home);
+    fn(env->home, arg);
+    become(env);
+}
+
+/* The home and the workers of a node that is up, by worker_number(). */
+static size_t env_count(const struct sim_node *n)
+{
+    return n->env->base.mail.peer_count + 1;
+}
+
+static struct sim_env *env_at(const struct sim_node *n, size_t number)
+{
+    return number == 0 ? n->env
+                       : CONTAINER_OF(n->env->base.mail.peers[number - 1], struct sim_env, base);
+}
+
+void sim_block_worker(struct sim_node *n, unsigned number, uint64_t us)
+{
+    if (n->env == NULL || number == 0 || number >= env_count(n))
+        return;
+    env_at(n, number)->blocked_until_us = n->sim->now_us + us;
+    sim_trace(n->sim, TRACE_CLOCK, n, us, (uint64_t)number << 8);
+}
+
 static const struct env_ops sim_ops = {
     .wall_us = sim_wall_us,
     .mono_us = sim_mono_us,
@@ -312,18 +376,20 @@ static const struct env_ops sim_ops = {
     .arm_write = sim_arm,
     .shutdown = sim_shutdown,
     .conn_close = sim_conn_close,
+    .start_worker = sim_start_worker,
+    .stop_worker = sim_env_free,
+    .ask_home = sim_ask_home,
+    .conn_release = sim_conn_release,
+    .conn_adopt = sim_conn_adopt,
 };
 
 /* ---- nodes ---- */
 
 static void node_up(struct sim_node *n)
 {
-    struct heap    *heap = heap_new();
-    struct sim_env *e = heap_must_alloc(heap, 1, sizeof *e);
+    struct sim_env *e = sim_env_new(n, &sim_ops, n->name);
     status          st;
 
-    e->node = n;
-    env_init(&e->base, &sim_ops, heap, n->name, prng_next(&n->sim->rng), &n->sim->stacks);
     n->env = e;
     n->incarnation++;
     n->silent = false;
@@ -338,11 +404,9 @@ static void node_up(struct sim_node *n)
 static void node_down(struct sim_node *n, enum sim_crash how)
 {
     struct sim_env *e = n->env;
-    struct heap    *heap;
 
     if (e == NULL)
         return;
-    heap = e->base.heap;
     sim_trace(n->sim, TRACE_DOWN, n, how, 0);
     n->env = NULL;
     n->crash_pending = false;
@@ -350,8 +414,9 @@ static void node_down(struct sim_node *n, enum sim_crash how)
     n->silent = how == SIM_POWER_LOSS;
     sim_net_node_down(n, how);
     sim_disk_node_down(n, how);
-    env_deinit(&e->base);
-    heap_destroy(heap);
+    while (e->base.mail.peer_count > 0)
+        sim_env_free(e->base.mail.peers[--e->base.mail.peer_count]);
+    sim_env_free(&e->base);
     if (how == SIM_POWER_LOSS)
         n->boot_local_us = local_us(n) - sim_between(&n->sim->rng, 1000000, 60000000);
 }
@@ -397,7 +462,7 @@ bool sim_node_is_up(const struct sim_node *n)
 /* The fiber stays where it is until the loop, back on its own stack, takes the node down. */
 void sim_crash_self(struct sim_node *n, enum sim_crash how)
 {
-    struct env *env = &n->env->base;
+    struct env *env = n->sim->running_env;
 
     n->crash_pending = true;
     n->crash_how = how;
@@ -433,9 +498,36 @@ static bool node_runs(const struct sim_node *n)
     return n->env != NULL && n->paused_until_us <= n->sim->now_us;
 }
 
+static bool has_work(const struct env *env)
+{
+    return sched_ready_count(env) > 0 || mail_has_come(env);
+}
+
+static bool env_is_ready(const struct sim_env *e)
+{
+    return has_work(&e->base) && e->blocked_until_us <= e->node->sim->now_us;
+}
+
 static bool node_is_ready(const struct sim_node *n)
 {
-    return node_runs(n) && sched_ready_count(&n->env->base) > 0;
+    for (size_t i = 0; node_runs(n) && i < env_count(n); i++)
+        if (env_is_ready(env_at(n, i)))
+            return true;
+    return false;
+}
+
+/* Of a node that is ready. Threads have no order, so this is drawn also in an ordered world. */
+static struct env *pick_env(struct sim *s, const struct sim_node *n)
+{
+    struct env *ready[WORKERS_MAX + 1];
+    size_t      count = 0;
+
+    if (env_count(n) == 1)
+        return &n->env->base;
+    for (size_t i = 0; i < env_count(n); i++)
+        if (env_is_ready(env_at(n, i)))
+            ready[count++] = &env_at(n, i)->base;
+    return ready[prng_below(&s->rng, count)];
 }
 
 /* In shuffled mode any node with a ready fiber, else the next one in turn. */
@@ -470,16 +562,22 @@ static struct fiber *pick_fiber(struct sim *s, struct env *env)
 
 static void run_slice(struct sim *s, struct sim_node *n)
 {
-    struct env   *env = &n->env->base;
-    struct fiber *f = pick_fiber(s, env);
+    struct env   *env = pick_env(s, n);
+    bool          opens_mail = mail_has_come(env) && (env_idle(env) || prng_below(&s->rng, 2) == 0);
+    struct fiber *f = opens_mail ? NULL : pick_fiber(s, env);
     struct heap  *heap = heap_current();
 
-    sim_trace(s, TRACE_RUN, n, f->id, 0);
-    heap_set_current(env->heap);
+    sim_trace(s, TRACE_RUN, n, f != NULL ? f->id : 0, env->mail.number);
+    become(env);
     assert_set_context(n->context);
     s->running = n;
-    (void)fiber_resume(f);
+    s->running_env = env;
+    if (opens_mail)
+        mail_deliver(env);
+    else
+        (void)fiber_resume(f);
     s->running = NULL;
+    running_worker = NULL;
     assert_set_context(NULL);
     heap_set_current(heap);
     s->now_us += prng_below(&s->rng, SLICE_US_MAX + 1);
@@ -497,23 +595,32 @@ static void fire_due(struct sim *s)
         e.fn(s, e.arg);
     }
     for (size_t i = 0; i < s->node_count; i++) {
-        if (node_runs(s->nodes[i]))
-            timers_fire(&s->nodes[i]->env->base, mono_now_us(s->nodes[i]));
+        const struct sim_node *n = s->nodes[i];
+
+        for (size_t k = 0; node_runs(n) && k < env_count(n); k++)
+            timers_fire(&env_at(n, k)->base, mono_now_us(n));
     }
 }
 
-/* When the node has something to do next, if nobody wakes it. */
+/* When it has something to do next, if nobody wakes it. */
+static uint64_t env_next_us(const struct sim_env *e)
+{
+    uint64_t timer_us = timer_next_us(&e->base);
+
+    if (has_work(&e->base))
+        return MAX(e->node->sim->now_us, e->blocked_until_us);
+    return timer_us != 0 ? world_us_at(e->node, timer_us) : NEVER;
+}
+
 static uint64_t node_next_us(const struct sim_node *n)
 {
-    uint64_t next_us = NEVER, timer_us;
+    uint64_t next_us = NEVER;
 
-    if (n->env == NULL)
-        return NEVER;
-    timer_us = timer_next_us(&n->env->base);
-    if (sched_ready_count(&n->env->base) > 0)
-        next_us = n->sim->now_us;
-    else if (timer_us != 0)
-        next_us = world_us_at(n, timer_us);
+    for (size_t i = 0; n->env != NULL && i < env_count(n); i++) {
+        uint64_t env_us = env_next_us(env_at(n, i));
+
+        next_us = MIN(next_us, env_us);
+    }
     return next_us == NEVER ? NEVER : MAX(next_us, n->paused_until_us);
 }
 
@@ -534,7 +641,8 @@ static size_t fibers_total(const struct sim *s)
     size_t count = 0;
 
     for (size_t i = 0; i < s->node_count; i++)
-        count += s->nodes[i]->env != NULL ? s->nodes[i]->env->base.fiber_count : 0;
+        for (size_t k = 0; s->nodes[i]->env != NULL && k < env_count(s->nodes[i]); k++)
+            count += env_at(s->nodes[i], k)->base.fiber_count;
     return count;
 }
 
@@ -590,22 +698,28 @@ static const char *state_name(enum fiber_state state)
     UNREACHABLE();
 }
 
-static void report_node(const struct sim_node *n, struct buf *out)
+static void report_env(struct env *env, struct buf *out)
 {
-    if (n->env == NULL) {
-        buf_printf(out, "%s: down\n", n->name);
-        return;
-    }
-    LIST_FOR_EACH (it, &n->env->base.fibers) {
+    LIST_FOR_EACH (it, &env->fibers) {
         const struct fiber *f = CONTAINER_OF(it, struct fiber, all_link);
 
-        buf_printf(out, "%s: fiber %llu \"%s\" %s%s", n->name, (unsigned long long)f->id, f->name,
+        if (env->home != NULL)
+            buf_printf(out, "%s, ", env->home->name);
+        buf_printf(out, "%s: fiber %llu \"%s\" %s%s", env->name, (unsigned long long)f->id, f->name,
                    state_name(f->state),
                    f->timer_position != TIMER_NONE ? ", with a deadline" : "");
         buf_printf(out, "%s", f->request.trace != 0 ? ", " : "");
         request_describe(&f->request, out);
         buf_put_u8(out, '\n');
     }
+}
+
+static void report_node(const struct sim_node *n, struct buf *out)
+{
+    if (n->env == NULL)
+        buf_printf(out, "%s: down\n", n->name);
+    for (size_t i = 0; n->env != NULL && i < env_count(n); i++)
+        report_env(&env_at(n, i)->base, out);
 }
 
 void sim_report(const struct sim *s, struct buf *out)

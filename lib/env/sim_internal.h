@@ -39,15 +39,17 @@ struct sim {
     struct sim_node *nodes[SIM_NODES_MAX];
     size_t           node_count, last_run;
     struct sim_node *running;
+    struct env      *running_env; /* of that node: its home, or a worker */
     struct list      streams;
     uint16_t         port_last;
 };
 
-/* A node that is up. Lives in the node's own heap. */
+/* A node that is up, or one of its workers. Lives in its own heap. */
 struct sim_env {
     struct env       base;
     struct sim_node *node;
     uint32_t         posted[POST_QUEUE_COUNT]; /* messages whose fibers have not begun */
+    uint64_t         blocked_until_us;         /* sim_block_worker() */
 };
 
 struct sim_node {
@@ -127,6 +129,8 @@ bool      sim_ready(struct conn *c, bool writing);
 void      sim_arm(struct conn *c);
 void      sim_shutdown(struct conn *c, bool both);
 void      sim_conn_close(struct conn *c);
+void      sim_conn_release(struct conn *c, struct conn_parcel *out);
+int       sim_conn_adopt(struct env *env, const struct conn_parcel *p, struct conn **out);
 void      sim_net_node_down(struct sim_node *n, enum sim_crash how);
 
 #endif

@@ -631,6 +631,18 @@ void sim_conn_close(struct conn *base)
     stream_unref(c->stream);
 }
 
+void sim_conn_release(struct conn *base, struct conn_parcel *out)
+{
+    out->conn = base;
+}
+
+int sim_conn_adopt(struct env *env, const struct conn_parcel *p, struct conn **out)
+{
+    p->conn->env = env;
+    *out = p->conn;
+    return 0;
+}
+
 /* ---- crashes ---- */
 
 /* What a machine had sent when its power failed is on the wire up to some point. */

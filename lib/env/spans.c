@@ -246,6 +246,42 @@ void lock_call_end(struct env *env, uint64_t mark, bool still_waits)
     }
 }
 
+/* ---- between workers, which have the same clock ---- */
+
+struct recording *recording_copy(const struct recording *r)
+{
+    struct recording *copy;
+
+    if (r->id_last == 0)
+        return NULL;
+    copy = heap_must_alloc(r->heap, 1, sizeof *copy + r->count * sizeof *r->spans);
+    *copy = *r;
+    copy->spans = (struct span *)(copy + 1);
+    for (size_t i = 0; i < r->count; i++)
+        copy->spans[i] = r->spans[i];
+    return copy;
+}
+
+void recording_merge(struct env *env, struct recording *copy)
+{
+    struct recording *r = env_recording(env);
+
+    for (size_t p = 0; r != NULL && p < PHASE_COUNT; p++) {
+        count_time(r, (enum phase)p, copy->phases.us[p]);
+        r->phases.count[p] += copy->phases.count[p];
+    }
+    for (struct span *s = copy->spans; r != NULL && s < copy->spans + copy->count; s++) {
+        s->id += r->id_last;
+        s->parent = s->parent != 0 ? s->parent + r->id_last : env->running->spans.parent;
+        list_span(r, s);
+    }
+    if (r != NULL) {
+        r->id_last += copy->id_last;
+        r->dropped += copy->dropped;
+    }
+    heap_free(copy);
+}
+
 /* ---- reports ---- */
 
 /* A report is a head, then spans to its end. All numbers are varints. */

@@ -7,6 +7,8 @@
 #include <openssl/x509v3.h>
 
 #include "base/sort.h"
+#include "env/home.h"
+#include "env/tls_follow.h"
 #include "env/tls_internal.h"
 
 /* Forward secrecy and authenticated encryption only. AES-128 is as strong as the P-256 keys. */
@@ -220,6 +222,7 @@ struct tls *tls_new(struct env *env)
 
     t->env = env;
     list_init(&t->sessions);
+    list_init(&t->followers);
     return t;
 }
 
@@ -228,15 +231,15 @@ void tls_free(struct tls *t)
     if (t == NULL)
         return;
     ASSERT(list_empty(&t->sessions));
+    ASSERT(list_empty(&t->followers));
+    if (t->home != NULL)
+        follower_leave(&t->follower);
     context_free(t->context);
     heap_free(t);
 }
 
-status tls_set(struct tls *t, const struct tls_credentials *credentials)
+static void use_context(struct tls *t, struct tls_context *next)
 {
-    struct tls_context *next;
-
-    TRY_RETURN(context_new(t->env->heap, credentials, &next));
     context_free(t->context);
     t->context = next;
     LIST_FOR_EACH (it, &t->sessions) {
@@ -246,6 +249,57 @@ status tls_set(struct tls *t, const struct tls_credentials *credentials)
             judge_peer(s, ANY_TIME) != X509_V_OK)
             conn_shutdown(s->conn);
     }
+}
+
+/* OpenSSL counts the references of its objects atomically, and nobody changes these. */
+static bool share_context(const struct tls *home, struct tls_context *out)
+{
+    const struct tls_context *c = home->context;
+
+    if (c == NULL)
+        return false;
+    SSL_CTX_up_ref(out->ssl = c->ssl);
+    X509_STORE_up_ref(out->authorities = c->authorities);
+    out->trusted = c->trusted != NULL ? X509_chain_up_ref(c->trusted) : NULL;
+    out->own = c->own != NULL ? X509_chain_up_ref(c->own) : NULL;
+    out->revoked = heap_must_alloc(home->env->heap, c->revoked_count + 1, sizeof *c->revoked);
+    out->revoked_count = c->revoked_count;
+    memcpy(out->revoked, c->revoked, c->revoked_count * sizeof *c->revoked);
+    return true;
+}
+
+HOME_ASK(bool, share_context, (const struct tls *, home), (struct tls_context *, out));
+
+static void follow_home(void *follower, UNUSED slice data)
+{
+    struct tls         *t = CONTAINER_OF(follower, struct tls, follower);
+    struct tls_context *c = heap_must_alloc(t->env->heap, 1, sizeof *c);
+
+    c->foreign.close = context_release;
+    heap_attach(t->env->heap, &c->foreign);
+    if (share_context_at_home(t->home, c))
+        use_context(t, c);
+    else
+        context_free(c);
+}
+
+struct tls *tls_follow(struct env *env, struct tls *home)
+{
+    struct tls *t = tls_new(env);
+
+    t->home = home;
+    follower_join(&t->follower, &home->followers);
+    follow_home(&t->follower, SLICE_EMPTY);
+    return t;
+}
+
+status tls_set(struct tls *t, const struct tls_credentials *credentials)
+{
+    struct tls_context *next;
+
+    TRY_RETURN(context_new(t->env->heap, credentials, &next));
+    use_context(t, next);
+    followers_tell(&t->followers, follow_home, SLICE_EMPTY);
     return STATUS_OK;
 }
 

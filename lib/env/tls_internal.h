@@ -27,6 +27,9 @@ struct tls {
     struct env         *env;
     struct tls_context *context; /* NULL until tls_set() */
     struct list         sessions;
+    struct tls         *home; /* whose credentials it follows; NULL: it has its own */
+    struct follower     follower;
+    struct list         followers;
 };
 
 struct tls_session {
