@@ -7,6 +7,7 @@
 #include "auth/words.h"
 #include "base/assert.h"
 #include "cluster/settings.h"
+#include "env/home.h"
 
 enum {
     WAITING_SIZE_MAX = 1 << 20,  /* beyond it, audited statements are refused */
@@ -111,8 +112,14 @@ static void enqueue(struct audit *a, const struct audit_event *e)
     keeper_wake(a);
 }
 
+HOME_CALL_VOID(audit_record, (struct audit *, a), (const struct audit_event *, e));
+
 void audit_record(struct audit *a, const struct audit_event *e)
 {
+    if (on_worker()) {
+        audit_record_at_home(a, e);
+        return;
+    }
     if (a == NULL)
         return;
     enqueue(a, e);
@@ -120,8 +127,12 @@ void audit_record(struct audit *a, const struct audit_event *e)
         audit_flush(a);
 }
 
+HOME_ASK(status, audit_check_room, (const struct audit *, a));
+
 status audit_check_room(const struct audit *a)
 {
+    if (on_worker())
+        return audit_check_room_at_home(a);
     if (a == NULL || a->waiting.size < WAITING_SIZE_MAX)
         return STATUS_OK;
     return status_hint(
@@ -146,9 +157,11 @@ static void read_settings(struct audit *a)
 {
     const struct cluster *c = a->options.cluster;
     uint64_t              size_max = cluster_setting_number(c, AUDIT_SIZE_SETTING) << 20;
+    unsigned              classes = a->classes;
 
     /* A newer node may know more classes. */
-    st_clear(audit_classes_parse(cluster_setting_text(c, AUDIT_CLASSES_SETTING), &a->classes));
+    st_clear(audit_classes_parse(cluster_setting_text(c, AUDIT_CLASSES_SETTING), &classes));
+    a->classes = classes;
     a->size_max = a->options.store != NULL ? size_max : MIN(size_max, (uint64_t)IN_MEMORY_SIZE_MAX);
 }
 

@@ -25,7 +25,7 @@ struct audit {
     struct env          *env;
     struct audit_options options;
     struct segments     *segments;
-    unsigned             classes;
+    _Atomic unsigned     classes;           /* workers read it too */
     uint64_t             size_max;          /* of all segments */
     uint64_t             started_us, first; /* of this life */
 

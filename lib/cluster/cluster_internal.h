@@ -40,7 +40,8 @@ struct upgrade {
 };
 
 struct cluster {
-    struct env            *env;
+    struct hmap lasting_texts; /* of nodes, as workers have seen them; each maps to its copy */
+    struct env *env;
     struct cluster_options options;
     ProtobufCAllocator     allocator; /* of the node's heap */
     uint8_t                store_id[CLUSTER_ID_SIZE];

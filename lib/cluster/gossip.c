@@ -4,6 +4,7 @@
 
 #include "base/version.h"
 #include "cluster/cluster_internal.h"
+#include "env/home.h"
 #include "rpc/distance.h"
 #include "cluster/settings.h"
 
@@ -708,10 +709,42 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
         out->load.ranges = out->load.leases = 0;
 }
 
+/* The next gossip frees the texts of a record, and does not wait until a worker has yielded. */
+static void make_lasting(struct cluster *c, struct cluster_node *n)
+{
+    const char **texts[] = {&n->host, &n->sql_address, &n->http_address, &n->locality, &n->version};
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        char *copy = hmap_get(&c->lasting_texts, slice_cstr(*texts[i]));
+
+        if (copy == NULL) {
+            copy = heap_strdup(env_heap(c->env), *texts[i]);
+            hmap_put(&c->lasting_texts, slice_cstr(copy), copy);
+        }
+        *texts[i] = copy;
+    }
+}
+
+static bool describe_for_worker(const struct cluster *c, uint64_t id, bool is_next,
+                                struct cluster_node *out)
+{
+    bool found = is_next ? cluster_next_node(c, id, out) : cluster_node(c, id, out);
+
+    if (found)
+        make_lasting((struct cluster *)(uintptr_t)c, out);
+    return found;
+}
+
+HOME_ASK(bool, describe_for_worker, (const struct cluster *, c), (uint64_t, id), (bool, is_next),
+         (struct cluster_node *, out));
+
 bool cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *out)
 {
-    const struct member *m = member_get(c, id);
+    const struct member *m;
 
+    if (on_worker())
+        return describe_for_worker_at_home(c, id, false, out);
+    m = member_get(c, id);
     if (m != NULL)
         describe(c, m, out);
     return m != NULL;
@@ -719,8 +752,11 @@ bool cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *out
 
 bool cluster_next_node(const struct cluster *c, uint64_t after, struct cluster_node *out)
 {
-    size_t at = after == UINT64_MAX ? c->member_count : member_position(c, after + 1);
+    size_t at;
 
+    if (on_worker())
+        return describe_for_worker_at_home(c, after, true, out);
+    at = after == UINT64_MAX ? c->member_count : member_position(c, after + 1);
     if (at == c->member_count)
         return false;
     describe(c, c->members[at], out);

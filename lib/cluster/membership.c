@@ -43,6 +43,7 @@ static struct cluster *cluster_new(struct env *env, const struct cluster_options
     env_cond_init(&c->news);
     env_mutex_init(&c->upgrade.lock);
     list_init(&c->listeners);
+    hmap_init(&c->lasting_texts, env_heap(env));
     c->events = events_new(env, EVENTS_MAX);
     c->waiting_limit.interval_us = LOG_INTERVAL_US;
     return c;
@@ -100,6 +101,8 @@ fail:
 void cluster_close(struct cluster *c)
 {
     struct list *link;
+    slice        text;
+    void        *copy;
 
     if (c == NULL)
         return;
@@ -118,6 +121,9 @@ void cluster_close(struct cluster *c)
     while ((link = list_pop_front(&c->listeners)) != NULL)
         heap_free(CONTAINER_OF(link, struct change_listener, link));
     gossip_free(c);
+    for (size_t at = 0; hmap_next(&c->lasting_texts, &at, &text, &copy);)
+        heap_free(copy);
+    hmap_deinit(&c->lasting_texts);
     events_free(c->events);
     heap_free(c->own_sql_address);
     heap_free(c->own_http_address);

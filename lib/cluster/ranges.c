@@ -7,6 +7,7 @@
 #include "cluster/ranges.pb-c.h"
 #include "cluster/scatter.h"
 #include "cluster/settings.h"
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/fan_out.h"
 #include "range/keys.h"
@@ -314,6 +315,9 @@ static void list_elsewhere(struct ranges *r, const uint64_t *nodes, size_t count
             *list_add(l) = all[i].answer.states[k];
 }
 
+HOME_CALL(status, ranges_list, (struct ranges *, r), (struct arena *, a), (slice, start),
+          (slice, end), (size_t, limit), (struct range_state **, out), (size_t *, count));
+
 /* A node that does not answer is left out; others may have replicas of its ranges. */
 status ranges_list(struct ranges *r, struct arena *a, slice start, slice end, size_t limit,
                    struct range_state **out, size_t *count)
@@ -324,6 +328,8 @@ status ranges_list(struct ranges *r, struct arena *a, slice start, slice end, si
     Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
     Cluster__RangeList    what = list_request(start, end, limit);
 
+    if (on_worker())
+        return ranges_list_at_home(r, a, start, end, limit, out, count);
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LIST;
     q.list = &what;
     list_here(r, start, end, limit, &l);

@@ -11,6 +11,8 @@
 #include "cluster/version.h"
 #include "cluster/zones.pb-c.h"
 #include "cluster/zones_internal.h"
+#include "cluster/zones_worker.h"
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/kv.h"
 #include "range/descriptor.h"
@@ -183,6 +185,7 @@ static status read_in(struct zones *z, struct txn *t, UNUSED const void *arg)
         zone_map_set_complete(z->map);
     z->version = h->version;
     z->read_ts = txn_read_ts(t);
+    z->changes += is_news;
     if (is_news)
         zones_tell(z);
     return STATUS_OK;
@@ -258,12 +261,23 @@ static status write_rows(struct txn *t, struct arena *a, Cluster__ZoneHead *h,
     return txn_overwrite(t, subspace(SYSTEM_HEAD), message_pack(&h->base, a));
 }
 
+static void wake(void *zones, UNUSED slice data)
+{
+    struct zones *z = zones;
+
+    env_signal(z->env, &z->wake);
+}
+
 static void on_txn_event(void *arg, enum txn_event event, UNUSED txn_savepoint_id savepoint)
 {
     struct zones *z = arg;
 
-    if (event == TXN_EVENT_COMMITTED)
-        env_signal(z->env, &z->wake);
+    if (event != TXN_EVENT_COMMITTED)
+        return;
+    z->is_behind = true;
+    env_signal(z->env, &z->wake);
+    if (z->home != NULL)
+        env_tell(z->home->env, wake, z->home, SLICE_EMPTY);
 }
 
 status zones_write(struct txn *t, const struct storage_zones *rows, size_t count, bool completes)
@@ -422,14 +436,28 @@ static status look(struct zones *z)
     return STATUS_OK;
 }
 
+static status follow_home(struct zones *z)
+{
+    uint64_t changes = z->home->changes;
+
+    if (z->read_ts != 0 && changes == z->followed && !z->is_behind)
+        return STATUS_OK;
+    z->is_behind = false;
+    TRY_RETURN(zones_refresh(z));
+    z->followed = changes;
+    return STATUS_OK;
+}
+
 static void zones_main(struct env *env, void *arg)
 {
     struct zones *z = arg;
 
     env_begin_request(env, 0, REQUEST_LOW);
     while (!z->is_stopping) {
-        st_clear(look(z)); /* without a quorum there is nothing to do but to try again */
-        (void)zones_have_new_failure(z); /* so that the end of a failure is seen too */
+        /* Without a quorum there is nothing to do but to try again. */
+        st_clear(z->home != NULL ? follow_home(z) : look(z));
+        if (z->home == NULL)
+            (void)zones_have_new_failure(z); /* so that the end of a failure is seen too */
         if (!z->is_stopping)
             st_clear(env_wait(env, &z->wake, env_deadline(env, LOOK_US)));
     }
@@ -443,24 +471,42 @@ static void on_cluster_change(void *ctx, uint64_t node_id, const char *setting)
         env_signal(z->env, &z->wake);
 }
 
-status zones_open(struct env *env, struct txn_system *txns, struct cluster *cluster,
-                  struct zones **out)
+static status open_copy(struct env *env, struct txn_system *txns, struct cluster *cluster,
+                        struct zones *home, struct zones **out)
 {
     struct zones *z = heap_must_alloc(env_heap(env), 1, sizeof *z);
     status        st;
 
-    *z = (struct zones){
-        .env = env, .txns = txns, .cluster = cluster, .map = zone_map_new(env_heap(env))};
+    *z = (struct zones){.env = env,
+                        .txns = txns,
+                        .cluster = cluster,
+                        .home = home,
+                        .map = zone_map_new(env_heap(env))};
     env_mutex_init(&z->reading);
     env_cond_init(&z->wake);
     txn_system_set_zones(txns, z);
-    cluster_on_change(cluster, on_cluster_change, z);
+    if (home == NULL)
+        cluster_on_change(cluster, on_cluster_change, z);
     st = env_spawn(env, "zone rules", zones_main, z, &z->fiber);
     if (st_ok(st))
         *out = z;
     else
         zones_close(z);
     return st;
+}
+
+status zones_open(struct env *env, struct txn_system *txns, struct cluster *cluster,
+                  struct zones **out)
+{
+    return open_copy(env, txns, cluster, NULL, out);
+}
+
+status zones_open_for_worker(struct env *env, struct txn_system *txns, struct zones *home,
+                             struct zones **out)
+{
+    TRY_RETURN(open_copy(env, txns, home->cluster, home, out));
+    st_clear(follow_home(*out)); /* its fiber tries again */
+    return STATUS_OK;
 }
 
 void zones_close(struct zones *z)
@@ -472,7 +518,8 @@ void zones_close(struct zones *z)
         fiber_cancel(z->fiber);
         fiber_join(z->fiber);
     }
-    cluster_off_change(z->cluster, z);
+    if (z->home == NULL)
+        cluster_off_change(z->cluster, z);
     txn_system_set_zones(z->txns, NULL);
     zone_map_free(z->map);
     env_cond_deinit(&z->wake);

@@ -4,6 +4,7 @@
 #include "cluster/zone_fit.h"
 #include "cluster/zones.pb-c.h"
 #include "cluster/zones_internal.h"
+#include "env/home.h"
 #include "kv/leaseholder.h"
 #include "range/keys.h"
 #include "range/pb.h"
@@ -198,6 +199,18 @@ static bool skip_to_must(struct zones *z, struct buf *key, slice end)
     return false;
 }
 
+/* For a worker, whose copy has that version. */
+static status await_version(struct zones *z, uint64_t version, slice start, slice end,
+                            uint64_t until_us, uint64_t wishes_until_us)
+{
+    if (z->version < version)
+        TRY_RETURN(zones_refresh(z));
+    return zones_await(z, start, end, until_us, wishes_until_us);
+}
+
+HOME_CALL(status, await_version, (struct zones *, z), (uint64_t, version), (slice, start),
+          (slice, end), (uint64_t, until_us), (uint64_t, wishes_until_us));
+
 status zones_await(struct zones *z, slice start, slice end, uint64_t until_us,
                    uint64_t wishes_until_us)
 {
@@ -212,6 +225,8 @@ status zones_await(struct zones *z, slice start, slice end, uint64_t until_us,
                                         .ctx = z};
     uint64_t                    pause_us = PAUSE_US;
 
+    if (z->home != NULL)
+        return await_version_at_home(z->home, z->version, start, end, until_us, wishes_until_us);
     q.version = z->version;
     q.end = pb_bytes(end);
     for (buf_set(&key, start); z->placement != NULL; arena_reset(a)) {

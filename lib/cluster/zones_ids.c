@@ -2,7 +2,16 @@
 #include <string.h>
 
 #include "cluster/zones_internal.h"
+#include "env/home.h"
 #include "range/keys.h"
+
+/* The home keeps the lowest id for all workers. */
+static uint32_t lowest_id(const struct zones *z)
+{
+    return z->id_min;
+}
+
+HOME_ASK(uint32_t, lowest_id, (const struct zones *, z));
 
 bool zones_suit(const struct zones *z, uint64_t first, size_t count, const char *rule)
 {
@@ -19,7 +28,7 @@ bool zones_suit(const struct zones *z, uint64_t first, size_t count, const char 
     for (const struct zone_span *s = spans; s < spans + span_count; s++)
         if (!zone_map_is_sturdy(z->map, s) && (own == NULL || strcmp(own, s->text) != 0))
             return false;
-    return (uint32_t)first >= z->id_min;
+    return (uint32_t)first >= (z->home != NULL ? lowest_id_at_home(z->home) : z->id_min);
 }
 
 /* Without half of its nodes, a region may have ranges without a quorum. */
@@ -37,11 +46,15 @@ static bool has_failed(const struct cluster *c, slice region)
     return 2 * silent >= all;
 }
 
+HOME_ASK(bool, zones_have_new_failure, (struct zones *, z));
+
 bool zones_have_new_failure(struct zones *z)
 {
     struct cluster_node n;
     size_t              failures = 0;
 
+    if (z->home != NULL)
+        return zones_have_new_failure_at_home(z->home);
     for (uint64_t id = 0; cluster_next_node(z->cluster, id, &n); id = n.id)
         failures +=
             n.state == NODE_LOST || (n.state < NODE_LOST && !n.live &&
@@ -51,8 +64,12 @@ bool zones_have_new_failure(struct zones *z)
     return z->has_new_failure;
 }
 
+HOME_ASK_VOID(zones_pass_failure, (struct zones *, z), (uint32_t, id));
+
 void zones_pass_failure(struct zones *z, uint32_t id)
 {
+    if (z->home != NULL)
+        zones_pass_failure_at_home(z->home, id);
     z->has_new_failure = false;
     z->id_min = MAX(z->id_min, id);
 }

@@ -11,6 +11,10 @@ struct zones {
     struct env        *env;
     struct txn_system *txns;
     struct cluster    *cluster;
+    struct zones      *home;      /* NULL: it is the home's (env/worker.h) */
+    _Atomic uint64_t   changes;   /* of the copy; workers read the home's */
+    uint64_t           followed;  /* on a worker: so many of the home's */
+    bool               is_behind; /* on a worker: it has written rows since */
     struct placement  *placement; /* NULL: the node is in memory, or stops */
 
     struct zone_map *map;

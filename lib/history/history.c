@@ -46,6 +46,8 @@ static status renew_copy(struct history_node *h)
         h->rules = rules;
     }
     h->read_ts = now;
+    if (h->home != NULL)
+        return STATUS_OK;
     rules_retention(h->rules, is_keeping(h) ? now : HLC_TS_MAX, &retention);
     kv_set_retention(h->kv, &retention);
     return STATUS_OK;
@@ -250,8 +252,8 @@ static void on_cluster_change(void *ctx, uint64_t node_id, const char *setting)
         env_signal(h->env, &h->wakes[HISTORY_KEEPER]);
 }
 
-status history_open(struct env *env, const struct history_options *options,
-                    struct history_node **out)
+static status open_layer(struct env *env, const struct history_options *options,
+                         struct history_node *home, struct history_node **out)
 {
     struct history_node *h = heap_must_alloc(env_heap(env), 1, sizeof *h);
     status               st;
@@ -259,19 +261,23 @@ status history_open(struct env *env, const struct history_options *options,
     *h = (struct history_node){.env = env,
                                .o = *options,
                                .kv = txn_system_kv(options->txns),
+                               .home = home,
                                .rules = rules_new(env_heap(env)),
                                .warnings.interval_us = WARNING_US};
     env_mutex_init(&h->refreshing);
     umap_init(&h->readers, env_heap(env));
     for (int i = 0; i < HISTORY_FIBERS; i++)
         env_cond_init(&h->wakes[i]);
-    kv_await_retention(h->kv, &h->wakes[HISTORY_REFRESHER]);
     txn_system_set_history(options->txns, h);
-    cluster_on_change(options->cluster, on_cluster_change, h);
+    if (home == NULL) {
+        kv_await_retention(h->kv, &h->wakes[HISTORY_REFRESHER]);
+        cluster_on_change(options->cluster, on_cluster_change, h);
+    }
     TRY(st, env_spawn(env, "history rules", refresher_main, h, &h->fibers[HISTORY_REFRESHER]),
         fail);
     TRY(st, env_spawn(env, "history keeper", keeper_main, h, &h->fibers[HISTORY_KEEPER]), fail);
-    TRY(st, pressure_start(h), fail);
+    if (home == NULL)
+        TRY(st, pressure_start(h), fail);
     *out = h;
     return STATUS_OK;
 
@@ -280,21 +286,41 @@ fail:
     return st;
 }
 
+status history_open(struct env *env, const struct history_options *options,
+                    struct history_node **out)
+{
+    return open_layer(env, options, NULL, out);
+}
+
+status history_open_for_worker(struct env *env, struct txn_system *txns, struct history_node *home,
+                               struct history_node **out)
+{
+    struct history_options o = home->o;
+
+    o.txns = txns;
+    TRY_RETURN(open_layer(env, &o, home, out));
+    st_clear(history_read_rules(*out)); /* its fiber tries again */
+    return STATUS_OK;
+}
+
 void history_close(struct history_node *h)
 {
     if (h == NULL)
         return;
     h->is_stopping = true;
-    pressure_stop(h);
+    if (h->home == NULL)
+        pressure_stop(h);
     for (int i = 0; i < HISTORY_FIBERS; i++)
         if (h->fibers[i] != NULL)
             fiber_cancel(h->fibers[i]);
     for (int i = 0; i < HISTORY_FIBERS; i++)
         if (h->fibers[i] != NULL)
             fiber_join(h->fibers[i]);
-    cluster_off_change(h->o.cluster, h);
     txn_system_set_history(h->o.txns, NULL);
-    kv_await_retention(h->kv, NULL);
+    if (h->home == NULL) {
+        cluster_off_change(h->o.cluster, h);
+        kv_await_retention(h->kv, NULL);
+    }
     readers_free(h);
     rules_free(h->rules);
     for (int i = 0; i < HISTORY_FIBERS; i++)

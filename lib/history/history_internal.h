@@ -16,6 +16,7 @@ struct history_node {
     struct env            *env;
     struct history_options o;
     struct kv             *kv;
+    struct history_node   *home;            /* NULL: it is the home's, which alone has `pressure` */
     struct rules          *rules;           /* replaced during yields */
     hlc_ts                 read_ts;         /* of the rules; 0: they were never read */
     uint64_t               catalog_version; /* of history_follow() */

@@ -173,6 +173,8 @@ status keeper_run(struct history_node *h)
     if (history_of(h->o.txns) == NULL)
         return STATUS_OK;
     st_clear(readers_keep(h)); /* the other duties may be what makes room for it */
+    if (h->home != NULL)
+        return STATUS_OK;
     if (!is_settled(h))
         TRY_RETURN(history_settle(h->o.txns));
     if (leaseholder_range(h->kv, records_of_rules().start) == 0)

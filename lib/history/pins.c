@@ -6,6 +6,7 @@
 #include "history/history_internal.h"
 
 #include "cluster/version.h"
+#include "env/home.h"
 #include "history/pressure.h"
 
 enum {
@@ -196,6 +197,18 @@ static bool has_lost_history(const struct reader *r)
     return false;
 }
 
+static void add_loss_event(const struct reader *r)
+{
+    struct cluster *c = r->history->o.cluster;
+
+    events_add(cluster_events(c), EVENT_HISTORY_SHRUNK, cluster_self(c), 0,
+               "a node lacks room: the history that session %u reads in transaction %llu has "
+               "given way",
+               r->process_id, (unsigned long long)r->txn_id);
+}
+
+HOME_ASK_VOID(add_loss_event, (const struct reader *, r));
+
 /* Only its own node knows a reader without a pin. */
 static void report_loss(struct reader *r)
 {
@@ -205,11 +218,7 @@ static void report_loss(struct reader *r)
         return;
     r->has_given_way = true;
     if (h->reader_events++ < READER_EVENTS_MAX)
-        events_add(cluster_events(h->o.cluster), EVENT_HISTORY_SHRUNK, cluster_self(h->o.cluster),
-                   0,
-                   "a node lacks room: the history that session %u reads in transaction %llu has "
-                   "given way",
-                   r->process_id, (unsigned long long)r->txn_id);
+        HERE_OR_HOME(add_loss_event)(r);
 }
 
 static void reader_free(struct reader *r)
@@ -359,6 +368,14 @@ static status write_changes(struct history_node *h, struct txn *t, const void *c
     return STATUS_OK;
 }
 
+/* The home's pressure does not see the readers of a worker. So these act as those of another node. */
+static bool threatens_workers(const struct history_node *h)
+{
+    return pressure_has_no_room(h) || pressure_is_elsewhere(h);
+}
+
+HOME_ASK(bool, threatens_workers, (const struct history_node *, h));
+
 status readers_keep(struct history_node *h)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(h->env), NULL);
@@ -366,7 +383,9 @@ status readers_keep(struct history_node *h)
     size_t         pos = 0, count = 0;
     uint64_t       id;
     void          *value;
-    bool           is_threatened = umap_count(&h->readers) > 0 && pressure_is_elsewhere(h);
+    bool           is_threatened =
+        umap_count(&h->readers) > 0 &&
+        (h->home != NULL ? threatens_workers_at_home(h->home) : pressure_is_elsewhere(h));
 
     h->reader_events = 0;
     while (umap_next(&h->readers, &pos, &id, &value)) {

@@ -5,6 +5,7 @@
 #include "history/history_internal.h"
 
 #include "cluster/lost_keys.h"
+#include "env/home.h"
 #include "history/pressure.h"
 #include "history/windows.h"
 #include "range/keys.h"
@@ -59,6 +60,20 @@ static status clear(struct history_node *h, struct txn *t, const struct history_
     return STATUS_OK;
 }
 
+/* The size of the span if the store has no room to keep it, which is then reported; else 0. */
+static status size_without_room(struct history_node *h, uint64_t storage_id, struct kv_span span,
+                                uint64_t *size)
+{
+    if (pressure_has_no_room(h))
+        TRY_RETURN(engine_span_size(h->o.engine, span.start, span.end, size));
+    if (*size > 0)
+        pressure_note_not_kept(h, storage_id, *size);
+    return STATUS_OK;
+}
+
+HOME_CALL(status, size_without_room, (struct history_node *, h), (uint64_t, storage_id),
+          (struct kv_span, span), (uint64_t *, size));
+
 status history_retire(struct txn *t, const struct history_retired *r)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
@@ -71,11 +86,10 @@ status history_retire(struct txn *t, const struct history_retired *r)
         TRY_RETURN(may_have_history(t, &is_kept));
     if (!is_kept)
         return txn_delete_range(t, span.start, span.end);
-    if (pressure_has_no_room(h))
-        TRY_RETURN(engine_span_size(h->o.engine, span.start, span.end, &size));
+    TRY_RETURN(h->home != NULL ? size_without_room_at_home(h->home, r->storage_id, span, &size)
+                               : size_without_room(h, r->storage_id, span, &size));
     if (size == 0)
         return records_put_retired(t, r);
-    pressure_note_not_kept(h, r->storage_id, size);
     return clear(h, t, r, 0, &(struct lost_keys){0});
 }
 

@@ -21,8 +21,13 @@ struct history_options {
 
 /* Right after txn_system_new(), without a yield between the two. On success *out belongs to the
  * caller, and the functions of history.h find it through `txns`. */
-status         history_open(struct env *env, const struct history_options *options,
-                            struct history_node **out) MUST_CHECK;
+status           history_open(struct env *env, const struct history_options *options,
+                              struct history_node **out) MUST_CHECK;
+/* On a worker (env/worker.h) whose transactions are `txns`: its own copy of the rules, and the pins
+ * of its readers. Close it before `home`. */
+status MAY_YIELD history_open_for_worker(struct env *env, struct txn_system *txns,
+                                         struct history_node *home, struct history_node **out)
+    MUST_CHECK;
 /* No transaction that has used the layer may be left. Accepts NULL. */
 void MAY_YIELD history_close(struct history_node *h);
 

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/kv.h"
 #include "rpc/distance.h"
@@ -352,8 +353,12 @@ void job_runner_run(struct job_runner *r, const job_record *j)
     st_clear(run_if_own(r, j)); /* the watcher tries again */
 }
 
+HOME_CALL(status, job_runner_wait, (struct job_runner *, r), (uint64_t, id), (status *, outcome));
+
 status job_runner_wait(struct job_runner *r, uint64_t id, status *outcome)
 {
+    if (on_worker())
+        return job_runner_wait_at_home(r, id, outcome);
     for (;;) {
         SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
         job_record                 *j;
@@ -372,10 +377,15 @@ status job_runner_wait(struct job_runner *r, uint64_t id, status *outcome)
     }
 }
 
+HOME_CALL(status, job_runner_cancel, (struct job_runner *, r), (uint64_t, id));
+
 status job_runner_cancel(struct job_runner *r, uint64_t id)
 {
-    const struct known_job *k = umap_get(&r->known, id);
+    const struct known_job *k;
 
+    if (on_worker())
+        return job_runner_cancel_at_home(r, id);
+    k = umap_get(&r->known, id);
     if (k != NULL && k->fiber != NULL)
         fiber_cancel(k->fiber);
     return job_cancel_unless_ended(r->env, r->txns, id);

@@ -9,7 +9,9 @@
  * time; then kv_confirm_locks() and kv_commit() give SERIALIZATION.
  *
  * Other nodes keep this node's locks as long as it reports regularly; kv_open() starts the fiber
- * that reports. */
+ * that reports.
+ *
+ * The gateway belongs to the node's home (env/worker.h). Workers may call what a transaction needs. */
 #ifndef LINERA_KV_KV_H
 #define LINERA_KV_KV_H
 
@@ -67,6 +69,15 @@ void         kv_on_hint(struct kv *kv, kv_hint_fn *fn, void *ctx);
 
 enum { KV_TXN_LEASES = 4 };
 
+/* Of a transaction on a worker: gateway/relay.h. */
+struct kv_relay {
+    struct kv_proxy *proxy; /* NULL: the gateway does not know the transaction */
+    unsigned         trips_under_way;
+    size_t           claim_count, claims_size;
+    uint64_t         sure_until_us;
+    bool             has_contacts;
+};
+
 /* What the stores know of one transaction. Zeroed and given owner.id by the transaction, which adds
  * one to `snapshot` whenever it begins to read at a time of now. */
 struct kv_txn {
@@ -95,6 +106,8 @@ struct kv_txn {
     size_t              lease_count, more_capacity;
     bool     has_own_rows; /* some of those locks may be other than shared ones on descriptors */
     uint64_t leases_held_us;
+
+    struct kv_relay relay;
 };
 
 /* The clocks of other stores as the current snapshot has observed them, which bound its

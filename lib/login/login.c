@@ -6,6 +6,7 @@
 #include "auth/name_map.h"
 #include "base/assert.h"
 #include "cluster/setting_read.h"
+#include "env/home.h"
 #include "env/tls.h"
 #include "login/login_internal.h"
 
@@ -204,10 +205,17 @@ status login_check_admin_only(const struct login *l, const struct login_attempt 
                       "this node runs with --admin-only, and needs an administrator's certificate");
 }
 
+HOME_CALL(status, login_begin, (struct login *, l), (struct login_attempt *, t));
+
 status login_begin(struct login *l, struct login_attempt *t)
 {
     struct finding f = {.attempt = t};
 
+    if (on_worker()) {
+        SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
+
+        return login_begin_at_home(l, t);
+    }
     ASSERT(t->asks == AUTH_REJECT);
     if (l->options.is_admin_only) {
         TRY_RETURN(login_check_admin_only(l, t));
@@ -272,10 +280,18 @@ static status end_turn(struct login *l, const struct throttle_turn *turn, status
     return verdict;
 }
 
+HOME_CALL(status, login_judge, (struct login *, l), (struct login_attempt *, t),
+          (bool, proof_fits));
+
 status login_judge(struct login *l, struct login_attempt *t, bool proof_fits)
 {
     struct throttle_turn turn;
 
+    if (on_worker()) {
+        SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
+
+        return login_judge_at_home(l, t, proof_fits);
+    }
     TRY_RETURN(throttle_take_turn(l->throttle, pair_of(l, t), t->deadline_us, &turn));
     return end_turn(l, &turn, check_verdict(l, t, proof_fits));
 }
@@ -307,10 +323,18 @@ static status check_password(struct login *l, struct login_attempt *t, slice pas
     return check_verdict(l, t, fits);
 }
 
+HOME_CALL(status, login_judge_password, (struct login *, l), (struct login_attempt *, t),
+          (slice, password));
+
 status login_judge_password(struct login *l, struct login_attempt *t, slice password)
 {
     struct throttle_turn turn;
 
+    if (on_worker()) {
+        SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
+
+        return login_judge_password_at_home(l, t, password);
+    }
     t->method = auth_method_name(AUTH_PASSWORD);
     if (t->asks != AUTH_SCRAM)
         TRY_RETURN(account_load_verifier(l, t));
@@ -367,8 +391,17 @@ static void record(const struct login *l, const struct login_attempt *t, status 
     audit_record(l->audit, &e);
 }
 
+HOME_CALL(status, login_end, (struct login *, l), (const struct login_attempt *, t),
+          (status, outcome));
+
 status login_end(struct login *l, const struct login_attempt *t, status outcome)
 {
+    if (on_worker()) {
+        struct login_attempt               copy = *t;
+        SCOPED(home_loan) struct home_loan loan = home_lend(&copy.arena);
+
+        return login_end_at_home(l, &copy, outcome);
+    }
     if (status_code(outcome) == ST_NO_DATA)
         return outcome;
     record(l, t, outcome);

@@ -1,7 +1,8 @@
 /* lib/login/login.h: who may come in, for SQL and the control plane alike (docs/design/16-security.md).
  *
  * A protocol calls login_begin(), obtains the proof that it asks for, and reports the outcome to
- * login_end(). Everything belongs to the node's worker. */
+ * login_end(). Everything belongs to the node's home (env/worker.h), so failures count for the whole
+ * node. Workers may call the functions that take an attempt. */
 #ifndef LINERA_LOGIN_LOGIN_H
 #define LINERA_LOGIN_LOGIN_H
 

@@ -1,6 +1,7 @@
 /* The node's clock: its bound in the store, and its return after a jump. */
 #include "cluster/membership.h"
 #include "env/file.h"
+#include "env/home.h"
 #include "node/node_internal.h"
 
 enum {
@@ -76,6 +77,14 @@ static status persist_bound(void *ctx, hlc_ts bound)
     return st;
 }
 
+HOME_CALL(status, persist_bound, (void *, ctx), (hlc_ts, bound));
+
+/* All workers use the one clock. */
+static status persist_from_anywhere(void *ctx, hlc_ts bound)
+{
+    return HERE_OR_HOME(persist_bound)(ctx, bound);
+}
+
 status node_clock_start(struct node *n)
 {
     bool                durable = strcmp(n->options.store, "mem:") != 0;
@@ -84,7 +93,7 @@ status node_clock_start(struct node *n)
                              .mono_us = mono_us,
                              .source_ctx = n->env,
                              .max_offset_us = n->options.max_clock_offset_us,
-                             .persist = durable ? persist_bound : NULL,
+                             .persist = durable ? persist_from_anywhere : NULL,
                              .persist_ctx = n,
                              .bound_ahead_us = CLOCK_BOUND_AHEAD_US,
                              .log = env_log(n->env)};

@@ -27,9 +27,11 @@
 #include "env/memory.h"
 #include "env/net.h"
 #include "env/slices.h"
+#include "env/worker.h"
 #include "history/erasure.h"
 #include "history/service.h"
 #include "hlc/hlc.h"
+#include "node/workers.h"
 #include "range/keys.h"
 #include "kv/kv.h"
 #include "range/replicator.h"
@@ -42,9 +44,11 @@
 #include "ship/ship.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/hot_keys.h"
+#include "sql/catalog/workers.h"
 #include "sql/exec/pieces/serve.h"
 #include "sql/session/session.h"
 #include "sql/session/timing.h"
+#include "sql/session/workers.h"
 #include "sql/statement/background.h"
 #include "storage/engine.h"
 #include "storage/rekey.h"
@@ -588,23 +592,26 @@ static bool may_pass(const struct node *n, status st)
            (!is_in_memory(n) && status_code(st) == ST_CORRUPT && !is_own_damage(n, st));
 }
 
-static status open_catalog(struct node *n)
+status node_open_catalog(const struct node *n, struct env *env, struct txn_system *txns,
+                         struct catalog **out)
 {
     struct log_limit limit = {.interval_us = LOG_INTERVAL_US};
-    status           st = catalog_open(n->env, n->txns, n->options.user, &n->catalog);
 
-    while (may_pass(n, st)) {
-        log_warn_limited(env_log(n->env), &limit, "waiting for the other nodes", kv_status(st));
+    for (;;) {
+        status st = env == n->env ? catalog_open(env, txns, n->options.user, out)
+                                  : catalog_open_for_worker(env, txns, n->catalog, out);
+
+        if (env == n->env ? !may_pass(n, st) : status_code(st) != ST_CONNECTION_FAILURE)
+            return st;
+        log_warn_limited(env_log(env), &limit, "waiting for the other nodes", kv_status(st));
         st_clear(st);
-        TRY_RETURN(env_sleep_us(n->env, CATALOG_RETRY_US));
-        st = catalog_open(n->env, n->txns, n->options.user, &n->catalog);
+        TRY_RETURN(env_sleep_us(env, CATALOG_RETRY_US));
     }
-    return st;
 }
 
 static status start_catalog(struct node *n)
 {
-    TRY_RETURN(open_catalog(n));
+    TRY_RETURN(node_open_catalog(n, n->env, n->txns, &n->catalog));
     if (is_in_memory(n))
         return STATUS_OK;
     catalog_share(n->catalog);
@@ -691,12 +698,15 @@ static status start_sql(struct node *n)
                                .connections_max = n->options.connections_max,
                                .startup_timeout_us = STARTUP_TIMEOUT_US,
                                .login = n->login,
-                               .tls = n->tls};
+                               .tls = n->tls,
+                               .has_workers = n->options.workers > 1};
 
     if (o.sql_memory == 0)
         o.sql_memory = env_memory_size() / 4;
     TRY_RETURN(temp_dir_ready(n, a, &o.temp_dir));
     TRY_RETURN(sql_server_new(n->env, n->catalog, n->txns, &o, &n->sql));
+    if (p.has_workers)
+        sql_server_expect_workers(n->sql, n->options.workers);
     if (n->tracer != NULL)
         sql_server_start_timing(n->sql, n->tracer, n->metrics);
     if (n->store != NULL)
@@ -716,6 +726,7 @@ static status start_sql(struct node *n)
     TRY_RETURN(start_backups(n));
     release_port(&n->held_sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
+    TRY_RETURN(workers_start(n));
     n->control.catalog = n->catalog;
     n->control.backups = n->backups;
     n->control.sql = n->sql;
@@ -773,8 +784,21 @@ static struct node *node_new(struct env *env, const struct node_options *options
     return n;
 }
 
+static status check_workers(const struct node *n)
+{
+    if (n->options.workers > WORKERS_MAX)
+        return status_new(ST_CONFIG_ERROR, "--workers is %u, maximum is %d", n->options.workers,
+                          WORKERS_MAX);
+    if (n->options.workers > 1 && is_in_memory(n))
+        return status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED, "a store in memory cannot have several workers"),
+            "use a directory as --store, or --workers 1");
+    return STATUS_OK;
+}
+
 static status start_layers(struct node *n)
 {
+    TRY_RETURN(check_workers(n));
     TRY_RETURN(env_reserve_big_stack(n->env)); /* for the parser */
     TRY_RETURN(hold_ports(n));
     TRY_RETURN(start_storage(n));
@@ -913,6 +937,8 @@ void node_stop(struct node *n, uint64_t grace_us)
 
     if (n->pgwire != NULL)
         pgwire_server_stop(n->pgwire, grace_us);
+    n->pgwire = NULL; /* the upkeep goes on */
+    workers_close(n);
     end_sql_requests(n, deadline_us);
     shipper_stop(n->shipper, deadline_us);
     piece_server_stop(n->pieces);
@@ -952,6 +978,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     replicator_free(n->local);
     close_replication(n, grace_us > 0);
     rpc_stop(n->rpc);
+    workers_stop(n);
     tls_free(n->tls);
     if (n->upkeep != NULL) {
         fiber_cancel(n->upkeep);

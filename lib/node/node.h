@@ -56,11 +56,13 @@ struct node_options {
     struct engine_options engine; /* its sizes (cache_size 0: an eighth of the machine's memory);
                                         the    rest is the node's to say */
     uint64_t sql_memory; /* bytes for statements of all sessions; 0: a quarter of the machine's */
-    struct objstore_access      backup;        /* where backups may be; the node sets `metrics` */
-    bool                        traces;        /* time and trace statements */
-    const char                 *otlp_endpoint; /* of the collector for traces; NULL: none */
-    uint64_t                    max_clock_offset_us;
-    size_t                      connections_max;
+    struct objstore_access backup;        /* where backups may be; the node sets `metrics` */
+    bool                   traces;        /* time and trace statements */
+    const char            *otlp_endpoint; /* of the collector for traces; NULL: none */
+    uint64_t               max_clock_offset_us;
+    size_t                 connections_max;
+    unsigned
+        workers; /* threads for SQL, up to WORKERS_MAX. 0 and 1: the caller's thread does it all */
     const struct rpc_distances *distances; /* for trials; borrowed, may be NULL */
     bool     chaos; /* take faults from whoever reaches the control plane; real workers only */
     uint32_t bugs;  /* planted ones, for simulations that must notice them; of all layers */
@@ -120,6 +122,8 @@ struct rpc           *node_rpc(const struct node *n);
 struct certs         *node_certs(const struct node *n); /* NULL: no TLS */
 struct backups       *node_backups(const struct node *n);
 struct txn_system    *node_txns(const struct node *n);
+/* The servers of its workers, from 0; NULL behind the last. Only a simulation may look at them. */
+struct sql_server    *node_worker_sql(const struct node *n, unsigned position);
 /* What operators can ask of the node over HTTP. */
 struct control_plane *node_control(struct node *n);
 

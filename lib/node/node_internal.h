@@ -69,12 +69,18 @@ struct node {
     struct piece_server *pieces;  /* likewise */
     struct pgwire_server *pgwire;
     struct http_server   *http;
+    struct node_worker   *workers; /* workers.h; NULL: there are none */
+    unsigned              worker_count;
 };
 
 static inline bool is_in_memory(const struct node *n)
 {
     return strcmp(n->options.store, "mem:") == 0;
 }
+
+/* node.c: open the catalog of the home or of a worker, and wait for other nodes if it must. */
+status MAY_YIELD node_open_catalog(const struct node *n, struct env *env, struct txn_system *txns,
+                                   struct catalog **out) MUST_CHECK;
 
 /* ---- clock.c ---- */
 

@@ -2,7 +2,9 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "env/home.h"
 #include "env/net.h"
+#include "env/request.h"
 #include "pgwire/connection.h"
 
 enum {
@@ -11,6 +13,7 @@ enum {
     LOBBY_MAX = 1024,             /* connections that have not logged in */
     CROWDED_PAUSE_US = 1000,
     DRAIN_US = 100 * 1000, /* for what a client has sent behind a malformed message */
+    OFFER_US = 20 * 1000,  /* for a worker to take a connection; then the next one is asked too */
 };
 
 struct pgwire_server {
@@ -20,11 +23,30 @@ struct pgwire_server {
     struct listener      *listener;
     struct fiber         *acceptor;
     struct list           connections;
-    size_t                connection_count, session_count;
+    size_t                connection_count;
+    _Atomic size_t        session_count; /* the home's counts for all workers */
     struct lobby          lobby;
     struct env_cond       changed; /* a connection ended */
     bool                  stopping;
+
+    /* At a home with workers. */
+    struct list  workers; /* the one that took a connection last is at the end */
+    struct conn *waiting; /* for a worker to take it */
+
+    /* On a worker. */
+    struct pgwire_server *home;
+    struct follower       follower;
+    _Atomic size_t        load;     /* connections that it has taken and not closed */
+    bool                  is_asked; /* only the home's: it has not answered an offer */
+    bool                  has_offer;
+    uint64_t              grace_end_us; /* once it is stopping */
+    struct env_cond       told;
 };
+
+static struct pgwire_server *of_node(struct pgwire_server *s)
+{
+    return s->home != NULL ? s->home : s;
+}
 
 static struct connection *connection_new(struct pgwire_server *s, struct conn *conn)
 {
@@ -58,7 +80,8 @@ static void connection_free(struct pgwire_server *s, struct connection *c)
     conn_close(c->conn);
     list_remove(&c->link);
     lobby_leave(&s->lobby, &c->guest);
-    s->session_count -= c->is_admitted;
+    of_node(s)->session_count -= c->is_admitted;
+    s->load -= s->home != NULL;
     heap_free(c);
     s->connection_count--;
     env_broadcast(s->env, &s->changed);
@@ -71,7 +94,7 @@ static status too_many(void)
 
 static bool has_room(const struct connection *c)
 {
-    return c->server->session_count < c->server->options.connections_max &&
+    return of_node(c->server)->session_count < c->server->options.connections_max &&
            !conn_is_one_too_many(c->conn) && c->guest.source != NULL;
 }
 
@@ -82,9 +105,15 @@ status connection_check_room(const struct connection *c)
 
 status connection_admit(struct connection *c)
 {
+    struct pgwire_server *node = of_node(c->server);
+
     TRY_RETURN(connection_check_room(c));
+    if (node->session_count++ >=
+        c->server->options.connections_max) { /* another worker was faster */
+        node->session_count--;
+        return too_many();
+    }
     lobby_leave(&c->server->lobby, &c->guest);
-    c->server->session_count++;
     c->is_admitted = true;
     return STATUS_OK;
 }
@@ -142,14 +171,113 @@ static void refuse_silent(struct pgwire_server *s)
     }
 }
 
+static void serve_here(struct pgwire_server *s, struct conn *conn)
+{
+    struct connection *c;
+    status             st;
+
+    /* A burst of clients waits in the kernel's queue while those before it log in. */
+    if (s->lobby.count >= LOBBY_MAX / 2)
+        st_clear(env_sleep_us(s->env, CROWDED_PAUSE_US));
+    if (s->lobby.count >= LOBBY_MAX)
+        evict(s);
+    c = connection_new(s, conn);
+    st = env_spawn(s->env, "session", connection_main, c, NULL);
+    if (!st_ok(st)) {
+        connection_fatal(c, st);
+        connection_free(s, c);
+    }
+}
+
+/* ---- from the home to a worker ----
+ * The home only offers a connection, and a worker fetches it. So none waits at a worker that is busy. */
+
+static struct pgwire_server *worker_of(void *follower)
+{
+    return CONTAINER_OF(follower, struct pgwire_server, follower);
+}
+
+static void hear_offer(void *worker, UNUSED slice data)
+{
+    struct pgwire_server *w = worker;
+
+    w->has_offer = true;
+    env_signal(w->env, &w->told);
+}
+
+/* To the worker with the fewest connections among those that have answered their last offer. */
+static void offer(struct pgwire_server *s)
+{
+    struct pgwire_server *best = NULL;
+
+    LIST_FOR_EACH (it, &s->workers) {
+        struct pgwire_server *w = CONTAINER_OF(it, struct pgwire_server, follower.link);
+
+        if (!w->is_asked && (best == NULL || w->load < best->load))
+            best = w;
+    }
+    if (best == NULL)
+        return;
+    best->is_asked = true;
+    env_tell(best->env, hear_offer, best, SLICE_EMPTY);
+}
+
+static void hand_over(struct pgwire_server *s, struct conn *conn)
+{
+    s->waiting = conn;
+    while (s->waiting != NULL && !s->stopping) {
+        offer(s);
+        st_clear(env_wait(s->env, &s->told, env_deadline(s->env, OFFER_US)));
+    }
+    conn_close(s->waiting);
+    s->waiting = NULL;
+}
+
+/* False: another worker has taken it. */
+static bool give_waiting(struct pgwire_server *w, struct conn_parcel *out)
+{
+    struct pgwire_server *s = w->home;
+
+    w->is_asked = false;
+    if (s->waiting == NULL)
+        return false;
+    *out = conn_release(s->waiting);
+    s->waiting = NULL;
+    w->load++;
+    list_remove(&w->follower.link);
+    list_push_back(&s->workers, &w->follower.link);
+    env_signal(s->env, &s->told);
+    return true;
+}
+
+HOME_ASK(bool, give_waiting, (struct pgwire_server *, w), (struct conn_parcel *, out));
+
+static void take_offer(struct pgwire_server *w)
+{
+    struct conn_parcel parcel;
+    struct conn       *conn;
+    status             st;
+
+    w->has_offer = false;
+    if (!give_waiting_at_home(w, &parcel))
+        return;
+    st = conn_adopt(w->env, parcel, &conn);
+    if (st_ok(st))
+        serve_here(w, conn);
+    else
+        w->load--; /* the client has gone */
+    st_clear(st);
+}
+
+/* ---- life ---- */
+
 static void acceptor_main(struct env *env, void *arg)
 {
     struct pgwire_server *s = arg;
 
     for (;;) {
-        struct conn       *conn;
-        struct connection *c;
-        status             st = env_accept(s->listener, &conn);
+        struct conn *conn;
+        status       st = env_accept(s->listener, &conn);
 
         if (status_code(st) == ST_CANCELLED || s->stopping) {
             st_clear(st);
@@ -162,32 +290,43 @@ static void acceptor_main(struct env *env, void *arg)
             env_yield(env);
             continue;
         }
-        /* A burst of clients waits in the kernel's queue while those before it log in. */
-        if (s->lobby.count >= LOBBY_MAX / 2)
-            st_clear(env_sleep_us(env, CROWDED_PAUSE_US));
-        if (s->lobby.count >= LOBBY_MAX)
-            evict(s);
-        c = connection_new(s, conn);
-        st = env_spawn(env, "session", connection_main, c, NULL);
-        if (!st_ok(st)) {
-            connection_fatal(c, st);
-            connection_free(s, c);
-        }
+        if (s->options.has_workers)
+            hand_over(s, conn);
+        else
+            serve_here(s, conn);
     }
 }
 
-status pgwire_server_start(struct env *env, struct sql_server *sql,
-                           const struct pgwire_options *options, struct pgwire_server **out)
+static struct pgwire_server *server_new(struct env *env, struct sql_server *sql,
+                                        const struct pgwire_options *options)
 {
     struct pgwire_server *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
-    status                st;
 
     s->env = env;
     s->sql = sql;
     s->options = *options;
     list_init(&s->connections);
+    list_init(&s->workers);
     lobby_init(&s->lobby, env_heap(env));
     env_cond_init(&s->changed);
+    env_cond_init(&s->told);
+    return s;
+}
+
+static void server_free(struct pgwire_server *s)
+{
+    lobby_deinit(&s->lobby);
+    env_cond_deinit(&s->changed);
+    env_cond_deinit(&s->told);
+    heap_free(s);
+}
+
+status pgwire_server_start(struct env *env, struct sql_server *sql,
+                           const struct pgwire_options *options, struct pgwire_server **out)
+{
+    struct pgwire_server *s = server_new(env, sql, options);
+    status                st;
+
     TRY(st, env_listen(env, options->host, options->port, &s->listener), fail);
     TRY(st, env_spawn(env, "sql acceptor", acceptor_main, s, &s->acceptor), fail);
     *out = s;
@@ -195,7 +334,7 @@ status pgwire_server_start(struct env *env, struct sql_server *sql,
 
 fail:
     listener_close(s->listener);
-    heap_free(s);
+    server_free(s);
     return st;
 }
 
@@ -206,13 +345,27 @@ uint16_t pgwire_server_port(const struct pgwire_server *s)
 
 size_t pgwire_server_connections(const struct pgwire_server *s)
 {
-    return s->connection_count;
+    size_t count = s->connection_count;
+
+    for (struct list *it = s->workers.next; it != &s->workers; it = it->next)
+        count += CONTAINER_OF(it, struct pgwire_server, follower.link)->load;
+    return count;
+}
+
+static void hear_shed(void *follower, slice data)
+{
+    size_t count;
+
+    memcpy(&count, data.data, sizeof count);
+    (void)pgwire_server_shed(worker_of(follower), count);
+    refuse_silent(worker_of(follower));
 }
 
 size_t pgwire_server_shed(struct pgwire_server *s, size_t count)
 {
     size_t ended = 0;
 
+    followers_hint(&s->workers, hear_shed, slice_make(&count, sizeof count));
     while (ended < count && evict(s))
         ended++;
     LIST_FOR_EACH (it, &s->connections) {
@@ -265,6 +418,67 @@ static bool await_end(struct pgwire_server *s, uint64_t deadline_us)
     return true;
 }
 
+static void end_connections(struct pgwire_server *s, uint64_t deadline_us)
+{
+    tell_all(s, STOP_WHEN_IDLE);
+    if (await_end(s, deadline_us))
+        return;
+    tell_all(s, STOP_NOW);
+    if (await_end(s, env_deadline(s->env, LAST_WORDS_US)))
+        return;
+    cut_all(s);
+    (void)await_end(s, 0);
+}
+
+static void hear_stop(void *follower, slice data)
+{
+    struct pgwire_server *w = worker_of(follower);
+
+    memcpy(&w->grace_end_us, data.data, sizeof w->grace_end_us);
+    w->stopping = true;
+    env_signal(w->env, &w->told);
+}
+
+static void note_worker_ended(struct pgwire_server *w)
+{
+    list_remove(&w->follower.link);
+    env_signal(w->home->env, &w->home->told);
+}
+
+HOME_CALL_VOID(note_worker_ended, (struct pgwire_server *, w));
+
+static void worker_main(struct env *env, void *arg)
+{
+    struct pgwire_server *w = arg;
+
+    while (!w->stopping) {
+        if (w->has_offer)
+            take_offer(w);
+        else
+            env_wait_uncancelled(env, &w->told);
+    }
+    end_connections(w, w->grace_end_us);
+    note_worker_ended_at_home(w);
+    server_free(w);
+}
+
+status pgwire_server_add_worker(struct env *env, struct pgwire_server *home, struct sql_server *sql,
+                                struct tls *tls)
+{
+    struct pgwire_server *w = server_new(env, sql, &home->options);
+    status                st = env_spawn_service(env, "sql acceptor", worker_main, w, NULL);
+
+    if (!st_ok(st)) {
+        server_free(w);
+        return st;
+    }
+    w->home = home;
+    w->options.tls = tls;
+    w->options.router = NULL;
+    follower_join(&w->follower, &home->workers);
+    return STATUS_OK;
+}
+
 void pgwire_server_stop(struct pgwire_server *s, uint64_t grace_us)
 {
     uint64_t deadline_us = env_deadline(s->env, grace_us);
@@ -273,15 +487,9 @@ void pgwire_server_stop(struct pgwire_server *s, uint64_t grace_us)
     fiber_cancel(s->acceptor);
     fiber_join(s->acceptor);
     listener_close(s->listener);
-    tell_all(s, STOP_WHEN_IDLE);
-    if (!await_end(s, deadline_us)) {
-        tell_all(s, STOP_NOW);
-        if (!await_end(s, env_deadline(s->env, LAST_WORDS_US))) {
-            cut_all(s);
-            (void)await_end(s, 0);
-        }
-    }
-    lobby_deinit(&s->lobby);
-    env_cond_deinit(&s->changed);
-    heap_free(s);
+    followers_tell(&s->workers, hear_stop, slice_make(&deadline_us, sizeof deadline_us));
+    end_connections(s, deadline_us);
+    while (!list_empty(&s->workers))
+        env_wait_uncancelled(s->env, &s->told);
+    server_free(s);
 }

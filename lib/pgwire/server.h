@@ -19,6 +19,7 @@ struct pgwire_options {
     struct login  *login;              /* borrowed */
     struct tls    *tls;                /* borrowed; NULL: clients are told that there is no TLS */
     struct router *router;             /* borrowed; NULL: every message runs on this node */
+    bool           has_workers;        /* they serve all connections: pgwire_server_add_worker() */
 };
 
 /* Listen and serve. `sql` is borrowed until pgwire_server_stop(). An address in use is one clear
@@ -26,6 +27,11 @@ struct pgwire_options {
 status pgwire_server_start(struct env *env, struct sql_server *sql,
                            const struct pgwire_options *options, struct pgwire_server **out)
     MUST_CHECK;
+
+/* On a worker (env/worker.h): serve a share of the connections of `home`, until that stops. `sql` and
+ * `tls` are the worker's own, and borrowed until then. Its messages all run on this node. */
+status pgwire_server_add_worker(struct env *env, struct pgwire_server *home, struct sql_server *sql,
+                                struct tls *tls) MUST_CHECK;
 
 /* The port that is listened on. */
 uint16_t pgwire_server_port(const struct pgwire_server *s);
@@ -38,7 +44,8 @@ void pgwire_server_stop(struct pgwire_server *s, uint64_t grace_us);
 size_t pgwire_server_connections(const struct pgwire_server *s);
 
 /* End up to `count` connections that have not logged in, or else are idle outside of a transaction,
- * the oldest first: the process needs their descriptors. Returns how many there were. */
+ * the oldest first: the process needs their descriptors. Returns how many there were. Workers are
+ * only told to, and theirs are not counted. */
 size_t pgwire_server_shed(struct pgwire_server *s, size_t count);
 
 #endif

@@ -4,8 +4,10 @@
 
 #include "auth/throttle.h"
 #include "base/assert.h"
+#include "env/home.h"
 #include "env/tls.h"
 #include "login/login.h"
+#include "sql/session/workers.h"
 #include "sql/types/string.h"
 
 enum {
@@ -45,25 +47,35 @@ static status answer_encryption(struct connection *c, bool accepts, uint64_t dea
     return STATUS_NO_DATA; /* TLS has told the client */
 }
 
-/* There is no answer, whatever comes of it. Wrong keys slow down only the session that they aim at. */
-static status cancel_request(struct connection *c, slice body)
+/* Wrong keys slow down only the session that they aim at. */
+static void try_cancel(const struct connection *c, int32_t process_id, int32_t secret)
 {
-    struct throttle     *throttle = login_throttle(c->login);
-    int32_t              process_id, secret;
-    uint64_t             pair;
+    struct throttle *throttle = login_throttle(c->login);
+    uint64_t         pair =
+        throttle_pair(throttle, conn_peer(c->conn), slice_make(&process_id, sizeof process_id));
     struct throttle_turn turn;
-    status               st;
-
-    TRY_RETURN(wire_take_i32(&body, &process_id));
-    TRY_RETURN(wire_take_i32(&body, &secret));
-    pair = throttle_pair(throttle, conn_peer(c->conn), slice_make(&process_id, sizeof process_id));
     /* Without a free turn the request is dropped: a late one could hit the next statement. */
-    st = throttle_take_turn(throttle, pair, env_mono_us(c->env), &turn);
-    if (st_ok(st) && sql_server_cancel(c->sql, (uint32_t)process_id, (uint32_t)secret))
+    status               st = throttle_take_turn(throttle, pair, env_mono_us(c->env), &turn);
+
+    if (st_ok(st) &&
+        sql_server_cancel(sql_server_of_node(c->sql), (uint32_t)process_id, (uint32_t)secret))
         throttle_forgive(throttle, &turn);
     else if (st_ok(st))
         throttle_punish(throttle, &turn);
     st_clear(st);
+}
+
+HOME_CALL_VOID(try_cancel, (const struct connection *, c), (int32_t, process_id),
+               (int32_t, secret));
+
+/* There is no answer, whatever comes of it. */
+static status cancel_request(struct connection *c, slice body)
+{
+    int32_t process_id, secret;
+
+    TRY_RETURN(wire_take_i32(&body, &process_id));
+    TRY_RETURN(wire_take_i32(&body, &secret));
+    HERE_OR_HOME(try_cancel)(c, process_id, secret);
     return STATUS_NO_DATA;
 }
 

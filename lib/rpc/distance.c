@@ -16,16 +16,16 @@ uint64_t distance_of(uint64_t round_trip_us)
 
 void distance_review(struct rpc *r)
 {
-    uint64_t id;
+    uint64_t id, farthest_us = 0;
     void    *value;
 
-    r->farthest_us = 0;
     for (size_t at = 0; umap_next(&r->nodes, &at, &id, &value);) {
         const struct node *n = value;
 
         if (n->incarnation != UINT64_MAX)
-            r->farthest_us = MAX(r->farthest_us, distance_of(n->trips.least_us));
+            farthest_us = MAX(farthest_us, distance_of(n->trips.least_us));
     }
+    r->farthest_us = farthest_us;
 }
 
 void distance_note(struct node *n, uint64_t sent_us, uint64_t now_us)

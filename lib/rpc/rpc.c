@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "env/crossings.h"
+#include "env/home.h"
 #include "env/spans.h"
 #include "rpc/distance.h"
 #include "rpc/rpc_internal.h"
@@ -77,6 +78,7 @@ static struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
     r->options = *options;
     r->versions = (struct rpc_versions){
         .oldest = RPC_VERSION_MIN, .newest = RPC_VERSION_MAX, .active = RPC_VERSION_MAX};
+    r->active_version = r->versions.active;
     set_defaults(&r->options);
     r->refused_limit.interval_us = r->broken_limit.interval_us = LOG_INTERVAL_US;
     r->denied_limit.interval_us = DENIED_INTERVAL_US;
@@ -260,11 +262,17 @@ bool rpc_is_connected(const struct rpc *r, uint64_t node_id)
     return n != NULL && link_channel(&n->links[RPC_CLASS_RAFT]) != NULL;
 }
 
+HOME_ASK(bool, rpc_measured, (const struct rpc *, r), (uint64_t, node_id),
+         (uint64_t *, round_trip_us), (int64_t *, clock_offset_us));
+
 bool rpc_measured(const struct rpc *r, uint64_t node_id, uint64_t *round_trip_us,
                   int64_t *clock_offset_us)
 {
-    const struct node *n = umap_get(&r->nodes, node_id);
+    const struct node *n;
 
+    if (on_worker())
+        return rpc_measured_at_home(r, node_id, round_trip_us, clock_offset_us);
+    n = umap_get(&r->nodes, node_id);
     if (n == NULL || !n->measured)
         return false;
     *round_trip_us = n->round_trip_us;
@@ -333,6 +341,7 @@ bool rpc_send(struct rpc *r, uint64_t node_id, enum rpc_method method,
     struct channel *ch = channel_to(r, node_id, class);
     size_t          size = protobuf_c_message_get_packed_size(message);
 
+    ASSERT(!on_worker());
     if (ch == NULL || size > RPC_MESSAGE_MAX || !channel_has_room(ch, size)) {
         metric_add(&r->by_class[class].dropped, 1);
         return false;
@@ -395,6 +404,7 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
     struct span_timer timer;
     status            st;
 
+    ASSERT(!on_worker());
     env_add_crossings(r->env, rpc_is_in_other_region(r, node_id));
     if (deadline_us != 0 && deadline_us < UINT64_MAX / 2)
         q.deadline_us += CALL_TRIPS * rpc_distance_us(r, node_id);

@@ -99,6 +99,7 @@ struct rpc {
     struct rpc_peer       self;
     hlc_ts                recovered;
     struct rpc_versions   versions;
+    _Atomic uint32_t      active_version; /* of those; workers read it too, and `farthest_us` */
     struct rpc_life       lives[RPC_LIVES_MAX]; /* that the store remembers, in order */
     size_t                life_count;
     bool                  answers_admissions;
@@ -109,7 +110,7 @@ struct rpc {
     void                 *on_refused_ctx;
     struct umap           nodes;       /* id to struct node */
     char                 *region;      /* of this node; may be NULL */
-    uint64_t              farthest_us; /* rpc_farthest_us() */
+    _Atomic uint64_t      farthest_us; /* rpc_farthest_us() */
     struct list           guests;
     size_t                guest_count;
     struct list           visits;                 /* calls to addresses */

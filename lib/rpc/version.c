@@ -7,11 +7,12 @@ void rpc_set_versions(struct rpc *r, struct rpc_versions versions)
     ASSERT(versions.oldest <= versions.newest);
     ASSERT(versions.active <= versions.newest);
     r->versions = versions;
+    r->active_version = versions.active;
 }
 
 uint32_t rpc_active_version(const struct rpc *r)
 {
-    return r != NULL ? r->versions.active : RPC_VERSION_MAX;
+    return r != NULL ? r->active_version : RPC_VERSION_MAX;
 }
 
 static status too_old(uint32_t has, uint32_t needed)

@@ -154,6 +154,7 @@ static status start(struct member *m, struct env *env)
                    .log_segment_size = 256 << 10},
         .sql_memory = (uint64_t)64 << 20,
         .connections_max = 50,
+        .workers = m->s->o.workers,
         .insecure = true,
         .traces = m->s->o.traces,
         .tiny_jobs = m->s->changes_schemas,

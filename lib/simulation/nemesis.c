@@ -4,6 +4,7 @@
  * mix was to clog links one by one and to unclog them in another order. What is done stays within
  * what must be survived: no acknowledged byte is taken from more than one machine, and
  * clocks stay as close as the nodes are told that they are. */
+#include "env/sim_worker.h"
 #include "hlc/hlc.h"
 #include "simulation/simulation_internal.h"
 
@@ -76,6 +77,14 @@ static void stand_still(struct simulation *s)
     struct member *m = any_member(s);
     uint64_t       us = below(s, PAUSE_US);
 
+    if (s->o.workers > 1 && below(s, 2) == 0) {
+        unsigned number = 1 + (unsigned)below(s, s->o.workers);
+
+        simulation_say(s, "worker %u of %s stands still for %llu us", number, member_name(m),
+                       (unsigned long long)us);
+        sim_block_worker(m->machine, number, us);
+        return;
+    }
     simulation_say(s, "%s stands still for %llu us", member_name(m), (unsigned long long)us);
     sim_pause(m->machine, us);
 }
@@ -560,6 +569,8 @@ void nemesis_stop(struct simulation *s)
         mend_disk(&s->members[i]);
         sim_crash_at_io(s->members[i].machine, 0, SIM_KILL);
         sim_pause(s->members[i].machine, 0);
+        for (unsigned number = 1; number <= s->o.workers; number++)
+            sim_block_worker(s->members[i].machine, number, 0);
         sim_clock_drift(s->members[i].machine, 0); /* nobody corrects it from here on */
     }
     stores_replace_flawed(s);

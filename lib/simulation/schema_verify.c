@@ -111,17 +111,26 @@ done:
     return st;
 }
 
+static bool has_active_session(struct sql_server *server, struct arena *a)
+{
+    size_t                     count;
+    const struct session_info *sessions = sql_server_sessions(server, a, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(sessions[i].state, "active") == 0)
+            return true;
+    return false;
+}
+
 /* The statement of a client that has given up may still wait, and begin a job later. */
 static bool runs_statements(const struct simulation *s, struct arena *a)
 {
     for (size_t m = 0; m < s->member_count; m++) {
-        const struct session_info *sessions = NULL;
-        size_t                     count = 0;
+        const struct node *n = s->members[m].node;
+        struct sql_server *server = n != NULL ? node_sql(n) : NULL;
 
-        if (s->members[m].node != NULL)
-            sessions = sql_server_sessions(node_sql(s->members[m].node), a, &count);
-        for (size_t i = 0; i < count; i++)
-            if (strcmp(sessions[i].state, "active") == 0)
+        for (unsigned i = 0; server != NULL; server = node_worker_sql(n, i++))
+            if (has_active_session(server, a))
                 return true;
     }
     return false;

@@ -127,7 +127,8 @@ struct simulation_options {
     bool                   awaits_old_copy;
     /* Borrowed. It decides the number of nodes. NULL: all are near, and have no locality. */
     const struct topology *topology;
-    bool                   traces; /* see node_options; the same seed then gives another run */
+    unsigned               workers; /* of each node; see node_options */
+    bool                   traces;  /* see node_options; the same seed then gives another run */
 };
 
 struct simulation_result {

@@ -4,6 +4,7 @@
 #include "base/prng.h"
 #include "base/sort.h"
 #include "cluster/settings.h"
+#include "env/home.h"
 #include "kv/fan_out.h"
 #include "range/pb.h"
 #include "rpc/message.h"
@@ -44,8 +45,8 @@ struct tracer {
     struct env           *env;
     struct tracer_options options;
     struct prng           rng;
-    bool                  is_enabled;
-    uint64_t              sample_ppm, per_second, slow_us;
+    _Atomic bool          is_enabled; /* workers read these too */
+    _Atomic uint64_t      sample_ppm, per_second, slow_us;
     struct shelf          shelves[TRACE_NOT_KEPT];
     struct exporter      *exporter; /* NULL: there is no collector */
     struct tracer_metrics metrics;
@@ -85,15 +86,24 @@ static enum trace_reason within_rate(struct tracer *t, enum trace_reason reason,
     return reason;
 }
 
+HOME_ASK(enum trace_reason, within_rate, (struct tracer *, t), (enum trace_reason, reason),
+         (uint64_t, now_us));
+
+static uint64_t next_random(struct tracer *t)
+{
+    return on_worker() ? env_rand64(running_worker) : prng_next(&t->rng);
+}
+
 /* A client that traces has made the choice for its whole trace. */
 enum trace_reason tracer_sample(struct tracer *t, const struct trace_parent *parent,
                                 uint64_t now_us)
 {
     if (parent != NULL)
-        return parent->is_sampled ? within_rate(t, TRACE_REQUESTED, now_us) : TRACE_NOT_KEPT;
-    if (LIKELY((prng_next(&t->rng) >> 32) * MILLION >> 32 >= t->sample_ppm))
+        return parent->is_sampled ? HERE_OR_HOME(within_rate)(t, TRACE_REQUESTED, now_us)
+                                  : TRACE_NOT_KEPT;
+    if (LIKELY((next_random(t) >> 32) * MILLION >> 32 >= t->sample_ppm))
         return TRACE_NOT_KEPT;
-    return within_rate(t, TRACE_SAMPLED, now_us);
+    return HERE_OR_HOME(within_rate)(t, TRACE_SAMPLED, now_us);
 }
 
 bool tracer_is_slow(const struct tracer *t, uint64_t elapsed_us)
@@ -101,14 +111,20 @@ bool tracer_is_slow(const struct tracer *t, uint64_t elapsed_us)
     return t->slow_us != 0 && elapsed_us >= t->slow_us;
 }
 
+HOME_ASK_VOID(tracer_new_id, (struct tracer *, t), (struct trace_id *, out));
+
 void tracer_new_id(struct tracer *t, struct trace_id *out)
 {
+    if (on_worker()) {
+        tracer_new_id_at_home(t, out);
+        return;
+    }
     prng_bytes(&t->rng, out->bytes, TRACE_ID_SIZE);
 }
 
 /* ---- keeping ---- */
 
-void tracer_keep(struct tracer *t, const struct traced_statement *s)
+static void keep(struct tracer *t, const struct traced_statement *s)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(t->env), NULL);
     struct trace_origin         origin = {.node = cluster_self(t->options.cluster),
@@ -131,6 +147,13 @@ void tracer_keep(struct tracer *t, const struct traced_statement *s)
     metric_add(&t->metrics.slow, s->reason == TRACE_SLOW);
     if (t->exporter != NULL)
         exporter_add(t->exporter, record);
+}
+
+HOME_ASK_VOID(keep, (struct tracer *, t), (const struct traced_statement *, s));
+
+void tracer_keep(struct tracer *t, const struct traced_statement *s)
+{
+    HERE_OR_HOME(keep)(t, s);
 }
 
 /* ---- answering ---- */

@@ -1,6 +1,7 @@
 /* lib/trace/tracer.h: which statements are traced, and the traces that a worker keeps.
  *
- * It follows the cluster's settings trace.*. Everything belongs to one worker. */
+ * It follows the cluster's settings trace.*. It belongs to the node's home; workers may call the
+ * functions for sessions. */
 #ifndef LINERA_TRACE_TRACER_H
 #define LINERA_TRACE_TRACER_H
 

@@ -42,8 +42,12 @@ void txn_system_learn(struct txn_system *s, const struct txn_trace *trace)
             lessons_count_loss(&s->lessons, s->env, &trace->reads[i], &news);
     }
     /* The winner may be at another node, which has no loss of its own to learn from. */
-    if (news.size > 0)
+    if (news.size > 0 && s->home != NULL) {
+        worker_send_lessons(s, buf_slice(&news));
+    } else if (news.size > 0) {
         kv_send_hint(s->kv, buf_slice(&news));
+        workers_pass_lessons(s, buf_slice(&news));
+    }
 }
 
 void txn_system_hear(void *system, slice news)
@@ -51,6 +55,7 @@ void txn_system_hear(void *system, slice news)
     struct txn_system *s = system;
 
     lessons_hear(&s->lessons, s->env, news);
+    workers_pass_lessons(s, news);
 }
 
 void txn_note_target(struct txn *t, uint32_t table)

@@ -5,9 +5,11 @@
  * statement, and below it the number of its run, which tells what a range deletion has found there.
  * What a rollback to a savepoint undoes stays in the runs; its statements are remembered as dead.
  * A node that has the only replicas ingests the runs at the commit, without passing the log.
- * Otherwise the commit reads them in order, and sends them in pieces (kv/bulk.h). */
+ * Otherwise the commit reads them in order, and sends them in pieces (kv/bulk.h).
+ * Runs belong to the engine, so the home of a worker does all that touches them (env/home.h). */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "env/home.h"
 #include "kv/borrowed_value.h"
 #include "kv/bulk.h"
 #include "range/keys.h"
@@ -38,6 +40,16 @@ struct spilled {
     struct buf          claim_start, claim_end;
     uint32_t            claim_stage;
 };
+
+HOME_ASK_VOID(engine_runs_conceal, (struct engine_runs *, r));
+HOME_ASK_VOID(engine_runs_close, (struct engine_runs *, r));
+HOME_ASK_VOID(engine_runs_iter_close, (struct engine_runs_iter *, it));
+HOME_CALL(status, engine_runs_write, (struct engine_runs *, r), (engine_run_fn *, next),
+          (void *, ctx));
+HOME_CALL(status, engine_runs_settle, (struct engine_runs *, r),
+          (const struct engine_runs_filter *, f));
+HOME_CALL(status, engine_runs_iter_open, (struct engine_runs *, r), (slice, start), (slice, end),
+          (struct engine_runs_iter **, out));
 
 static uint64_t revision_of(uint32_t seq, uint32_t run)
 {
@@ -119,12 +131,15 @@ static status find_in_runs(struct txn *t, slice key, uint32_t seq, struct arena 
     return borrowed_value_keep(a, &out->value);
 }
 
+HOME_CALL(status, find_in_runs, (struct txn *, t), (slice, key), (uint32_t, seq),
+          (struct arena *, a), (struct own_write *, out));
+
 status txn_find_spilled(struct txn *t, slice key, uint32_t seq, struct arena *a,
                         struct own_write *out)
 {
     *out = (struct own_write){.is_one = false};
     if (UNLIKELY(t->spilled != NULL))
-        TRY_RETURN(find_in_runs(t, key, seq, a, out));
+        TRY_RETURN(HERE_OR_HOME(find_in_runs)(t, key, seq, a, out));
     if (!out->is_one && buffer_range_deleted(&t->buffer, key, seq))
         out->is_one = out->tombstone = true;
     return STATUS_OK;
@@ -191,7 +206,7 @@ static status settle_backward(struct spill_scan *s, slice end)
     status                         st;
 
     s->valid = false;
-    buf_init(&key, s->txn->spilled->heap);
+    buf_init(&key, s->row.heap);
     buf_set(&key, end);
     do {
         TRY(st, engine_runs_seek_before(s->it, buf_slice(&key), &e), out);
@@ -206,21 +221,26 @@ out:
     return st;
 }
 
+HOME_CALL(status, spill_scan_next, (struct spill_scan *, s));
+
 status spill_scan_next(struct spill_scan *s)
 {
+    if (on_worker())
+        return spill_scan_next_at_home(s);
     return s->reverse ? settle_backward(s, s->key) : settle_forward(s, s->at);
 }
 
-status spill_scan_open(struct txn *t, slice start, slice end, bool reverse, uint32_t seq,
-                       slice from, struct spill_scan **out)
+static status open_scan(struct txn *t, slice start, slice end, bool reverse, uint32_t seq,
+                        slice from, struct spill_scan **out)
 {
-    struct spill_scan             *s = heap_must_alloc(t->spilled->heap, 1, sizeof *s);
+    struct heap                   *heap = env_heap(env_or_home(t->system->env));
+    struct spill_scan             *s = heap_must_alloc(heap, 1, sizeof *s);
     const struct engine_run_entry *e;
     char                           last[TXN_KEY_SIZE_MAX + 1];
     status                         st;
 
     *s = (struct spill_scan){.txn = t, .reverse = reverse, .seq = seq};
-    buf_init(&s->row, t->spilled->heap);
+    buf_init(&s->row, heap);
     TRY(st, engine_runs_iter_open(t->spilled->runs, start, end, &s->it), fail);
     if (reverse) {
         memset(last, 0xff, sizeof last);
@@ -240,11 +260,20 @@ fail:
     return st;
 }
 
+HOME_CALL(status, open_scan, (struct txn *, t), (slice, start), (slice, end), (bool, reverse),
+          (uint32_t, seq), (slice, from), (struct spill_scan **, out));
+
+status spill_scan_open(struct txn *t, slice start, slice end, bool reverse, uint32_t seq,
+                       slice from, struct spill_scan **out)
+{
+    return HERE_OR_HOME(open_scan)(t, start, end, reverse, seq, from, out);
+}
+
 void spill_scan_close(struct spill_scan *s)
 {
     if (s == NULL)
         return;
-    engine_runs_iter_close(s->it);
+    HERE_OR_HOME(engine_runs_iter_close)(s->it);
     buf_deinit(&s->row);
     heap_free(s);
 }
@@ -301,7 +330,7 @@ static status begin_spilling(struct txn *t)
     *t->spilled = (struct spilled){
         .heap = heap, .runs = runs, .is_concealed = !bulk_can_ingest(t->system->bulk)};
     if (t->spilled->is_concealed)
-        engine_runs_conceal(runs);
+        HERE_OR_HOME(engine_runs_conceal)(runs);
     buf_init(&t->spilled->claim_start, heap);
     buf_init(&t->spilled->claim_end, heap);
     return STATUS_OK;
@@ -339,7 +368,7 @@ static status spill(struct txn *t)
     if (source.node != NULL)
         source.revision = source.node->value.ptr;
     if (t->buffer.live > 0) {
-        TRY_RETURN(engine_runs_write(s->runs, next_entry, &source));
+        TRY_RETURN(HERE_OR_HOME(engine_runs_write)(s->runs, next_entry, &source));
         s->run_count++;
     }
     forget_buffer(t);
@@ -416,7 +445,7 @@ void spill_free(struct txn *t)
 
     if (s == NULL)
         return;
-    engine_runs_close(s->runs);
+    HERE_OR_HOME(engine_runs_close)(s->runs);
     buf_deinit(&s->claim_start);
     buf_deinit(&s->claim_end);
     heap_free(s->dead);
@@ -581,7 +610,7 @@ struct reading {
 static status next_write(void *ctx, struct batch_op *out)
 {
     struct reading                *r = ctx;
-    struct env                    *env = r->txn->system->env;
+    struct env                    *env = env_or_home(r->txn->system->env);
     const struct engine_run_entry *e;
     size_t                         passed = 0;
 
@@ -639,11 +668,13 @@ static status send_runs(struct txn *t, struct kv_commit *c)
     status st;
 
     collect_spans(t, &writes);
-    TRY_RETURN(engine_runs_iter_open(t->spilled->runs, SLICE_EMPTY, SLICE_EMPTY, &r.it));
-    buf_init(&r.key, t->spilled->heap);
+    TRY_RETURN(
+        HERE_OR_HOME(engine_runs_iter_open)(t->spilled->runs, SLICE_EMPTY, SLICE_EMPTY, &r.it));
+    buf_init(&r.key, env_heap(on_worker() ? env_home(running_worker)
+                                          : t->system->env)); /* of next_write() */
     st = bulk_commit(t->system->bulk, &t->kv, c, &writes);
     buf_deinit(&r.key);
-    engine_runs_iter_close(r.it);
+    HERE_OR_HOME(engine_runs_iter_close)(r.it);
     return st;
 }
 
@@ -654,6 +685,6 @@ status spill_commit(struct txn *t, struct kv_commit *c)
     TRY_RETURN(spill(t));
     if (t->spilled->is_concealed || !bulk_can_ingest(t->system->bulk))
         return send_runs(t, c);
-    TRY_RETURN(engine_runs_settle(t->spilled->runs, &filter));
+    TRY_RETURN(HERE_OR_HOME(engine_runs_settle)(t->spilled->runs, &filter));
     return ingest_runs(t, c);
 }

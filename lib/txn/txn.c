@@ -2,6 +2,7 @@
 #include "txn/txn.h"
 
 #include "base/assert.h"
+#include "env/home.h"
 #include "env/request.h"
 #include "env/spans.h"
 #include "kv/batch.h"
@@ -15,6 +16,7 @@
 #include "txn/pace.h"
 #include "txn/snapshots.h"
 #include "txn/txn_internal.h"
+#include "txn/workers.h"
 
 enum {
     POOL_MAX = 256,
@@ -26,15 +28,16 @@ enum {
 
 static hlc_ts oldest_read(void *system)
 {
-    return txn_oldest_snapshot(system);
+    hlc_ts own = txn_oldest_snapshot(system), of_workers = workers_sum(system).oldest_read;
+
+    return MIN(own, of_workers);
 }
 
 /* A SERIALIZABLE transaction commits at its snapshot if it can, and fails above it if what it has read,
  * or will read, has changed. The other levels commit at any time. */
-static hlc_ts lowest_commit(void *ctx)
+hlc_ts txn_lowest_commit(const struct txn_system *s)
 {
-    const struct txn_system *s = ctx;
-    hlc_ts                   lowest = HLC_TS_MAX;
+    hlc_ts lowest = HLC_TS_MAX;
 
     LIST_FOR_EACH (it, &s->active) {
         const struct txn *t = CONTAINER_OF(it, struct txn, link);
@@ -43,7 +46,14 @@ static hlc_ts lowest_commit(void *ctx)
             (!t->read_only || t->has_shared_writes || t->was_writer))
             lowest = MIN(lowest, MAX(t->read_ts, t->floor_ts));
     }
-    return lowest != HLC_TS_MAX ? lowest : 0;
+    return lowest;
+}
+
+static hlc_ts lowest_commit(void *system)
+{
+    hlc_ts own = txn_lowest_commit(system), of_workers = workers_sum(system).lowest_commit;
+
+    return MIN(own, of_workers) != HLC_TS_MAX ? MIN(own, of_workers) : 0;
 }
 
 /* Unique in the cluster: the node's id in the upper 16 bits, below it a number that goes on from
@@ -52,8 +62,10 @@ enum { ID_NUMBER_BITS = 48 };
 
 uint64_t txn_system_next_id(struct txn_system *s)
 {
-    s->id_last = (s->id_last + 1) & ((UINT64_C(1) << ID_NUMBER_BITS) - 1);
-    return s->id_base | s->id_last;
+    struct txn_system *home = s->home != NULL ? s->home : s;
+    uint64_t number = atomic_fetch_add_explicit(&home->id_last, 1, memory_order_relaxed) + 1;
+
+    return home->id_base | (number & ((UINT64_C(1) << ID_NUMBER_BITS) - 1));
 }
 
 status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct txn_system **out)
@@ -78,6 +90,7 @@ status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct 
     list_init(&s->active);
     list_init(&s->pool);
     list_init(&s->cursors);
+    list_init(&s->workers);
     st = bulk_open(kv, &s->bulk);
     if (st_ok(st))
         st = kv_gc_start(kv, oldest_read, s);
@@ -101,6 +114,15 @@ static void txn_destroy(struct txn *t)
     heap_free(t);
 }
 
+static void leave_gateway(struct txn_system *s)
+{
+    ASSERT(list_empty(&s->workers));
+    kv_on_hint(s->kv, NULL, NULL);
+    kv_on_lowest_commit(s->kv, NULL, NULL);
+    kv_gc_stop(s->kv);
+    bulk_close(s->bulk);
+}
+
 void txn_system_free(struct txn_system *s)
 {
     struct list *link;
@@ -108,10 +130,10 @@ void txn_system_free(struct txn_system *s)
     if (s == NULL)
         return;
     ASSERT(list_empty(&s->active));
-    kv_on_hint(s->kv, NULL, NULL);
-    kv_on_lowest_commit(s->kv, NULL, NULL);
-    kv_gc_stop(s->kv);
-    bulk_close(s->bulk);
+    if (s->home != NULL)
+        follower_leave(&s->follower);
+    else
+        leave_gateway(s);
     while ((link = list_pop_front(&s->pool)) != NULL)
         txn_destroy(CONTAINER_OF(link, struct txn, link));
     while ((link = list_pop_front(&s->cursors)) != NULL)
@@ -124,9 +146,14 @@ struct kv *txn_system_kv(const struct txn_system *s)
     return s->kv;
 }
 
+HOME_ASK_VOID(txn_system_stats, (const struct txn_system *, s), (struct txn_stats *, out));
+
 void txn_system_stats(const struct txn_system *s, struct txn_stats *out)
 {
-    *out = s->stats;
+    if (s->home != NULL)
+        txn_system_stats_at_home(s->home, out);
+    else
+        *out = workers_sum(s).stats;
 }
 
 struct lock_info *txn_system_locks(const struct txn_system *s, struct arena *a, size_t *count)
@@ -237,6 +264,8 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
     list_push_back(&s->active, &t->link);
     s->stats.begun++;
     s->stats.active++;
+    if (UNLIKELY(t->as_of) && s->home != NULL && t->read_ts < s->reported_read)
+        txn_system_report(s);
     *out = t;
     return STATUS_OK;
 }
@@ -727,7 +756,7 @@ static status encode(void *arg, hlc_ts ts, struct engine_batch *out)
 {
     struct txn *t = arg;
 
-    return buffer_encode(&t->buffer, t->system->env, ts, out);
+    return buffer_encode(&t->buffer, env_or_home(t->system->env), ts, out);
 }
 
 static status commit_writes(struct txn *t)

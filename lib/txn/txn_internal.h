@@ -3,6 +3,7 @@
 #define LINERA_TXN_TXN_INTERNAL_H
 
 #include "base/list.h"
+#include "env/worker.h"
 #include "kv/kv.h"
 #include "txn/buffer.h"
 #include "txn/lessons.h"
@@ -10,6 +11,12 @@
 #include "txn/readset.h"
 #include "txn/txn.h"
 #include "txn/usage.h"
+
+/* What the home knows of the transactions of a worker. HLC_TS_MAX: there is no such time. */
+struct txn_report {
+    hlc_ts           oldest_read, lowest_commit;
+    struct txn_stats stats;
+};
 
 struct txn_system {
     struct env          *env;
@@ -20,17 +27,34 @@ struct txn_system {
     size_t               pool_count;
     struct list          cursors; /* closed cursors, kept likewise */
     size_t               cursor_count;
-    uint64_t             id_base, id_last; /* txn_system_next_id() */
-    hlc_ts               floor_ts;         /* txn_all_commit_after() */
+    uint64_t             id_base;
+    _Atomic uint64_t     id_last;  /* txn_system_next_id(); the home's counts for all workers */
+    hlc_ts               floor_ts; /* txn_all_commit_after() */
     bool                 uncertainty;
     size_t               buffer_size; /* of a transaction's writes in memory; 0: no limit */
-    uint64_t             write_rate, paced_us; /* pace.c */
+    _Atomic uint64_t     write_rate;  /* pace.c; the same */
+    uint64_t             paced_us;
     struct txn_stats     stats;
     struct lessons       lessons;
     struct bulk         *bulk;    /* NULL: this node is alone */
     struct history_node *history; /* past.h */
     struct zones        *zones;
+    /* workers.c */
+    struct txn_system   *home;    /* NULL: this is the home's */
+    struct list          workers; /* of the home's */
+    struct follower      follower;
+    hlc_ts               reported_read;
+    struct txn_report    heard; /* only the home touches it */
 };
+
+/* ---- workers.c ---- */
+/* At the home: the last reports of all workers, with its own counters; and news for their lessons. */
+struct txn_report workers_sum(const struct txn_system *s);
+void              workers_pass_lessons(struct txn_system *s, slice news);
+/* On a worker: news for the lessons of all others. */
+void              worker_send_lessons(struct txn_system *s, slice news);
+/* txn.c: as kv_lowest_commit_fn, for the transactions of `s` alone. HLC_TS_MAX: there is none. */
+hlc_ts            txn_lowest_commit(const struct txn_system *s);
 
 /*           state         may end by commit */
 #define TXN_STATES(X)                                                                              \

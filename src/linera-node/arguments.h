@@ -15,7 +15,7 @@ struct arguments {
     const char *store_key, *old_store_key, *password_file;
     const char *rpc, *join, *advertise, *locality, *certs, *token;
     uint64_t    expect;
-    uint64_t    sql_memory, cache, stores, ready_fd, connections;
+    uint64_t    sql_memory, cache, stores, ready_fd, connections, workers;
     uint64_t    max_offset_us, key_timeout_us;
     bool        insecure, admin_only, chaos, restart;
 

@@ -368,6 +368,7 @@ static status start(struct server *s)
                                  .sql_memory = a->sql_memory,
                                  .max_clock_offset_us = a->max_offset_us,
                                  .connections_max = a->connections,
+                                 .workers = (unsigned)a->workers,
                                  .traces = true,
                                  .otlp_endpoint = a->otlp_endpoint,
                                  .chaos = a->chaos,

@@ -111,8 +111,9 @@ class Node(Server):
 
     def start(self):
         port = f"127.0.0.1:{self.port}"          # 0 the first time; a restarted node keeps its port
+        workers = ["--workers", os.environ["LINERA_WORKERS"]] if "LINERA_WORKERS" in os.environ else []
         self.spawn([self.program, "--store", self.folder, "--user", "postgres", "--sql", port, "--http", "127.0.0.1:0",
-                    "--rpc", "127.0.0.1:0", "--log-level", "warn", *self.flags], stdout=subprocess.PIPE)
+                    "--rpc", "127.0.0.1:0", "--log-level", "warn", *workers, *self.flags], stdout=subprocess.PIPE)
         if not select.select([self.process.stdout], [], [], START_SECONDS)[0]:
             self.give_up()
         ready = self.process.stdout.readline()

@@ -15,7 +15,7 @@ on() { PGOPTIONS="-c statement_timeout=${3:-5s}" client_of "$1" q "$2"; }
 
 three_nodes() {
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
-    linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --chaos --user postgres --log-level warn >/dev/null 3>&-
+    linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --chaos --user postgres --log-level warn ${LINERA_WORKERS:+--workers "$LINERA_WORKERS"} >/dev/null 3>&-
     on 1 'create table t (k int primary key); insert into t select generate_series(1, 100)'
     await_replicas
 }

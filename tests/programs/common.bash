@@ -7,9 +7,14 @@ PATH=${LINERA_BIN:-$ROOT/bin}:$PATH
 export PGCONNECT_TIMEOUT=10
 
 # start_node [STORE] [FLAG...]: waits for the ready line; sets NODE_PID, SQL_PORT, HTTP_PORT, READY.
+# With LINERA_WORKERS=N the node has N workers, and a directory in place of mem:.
 start_node() {
     local store=${1:-mem:}
     shift || true
+    if [ -n "${LINERA_WORKERS:-}" ]; then
+        [ "$store" != mem: ] || store=$(mktemp -d -p "$BATS_TEST_TMPDIR")/store
+        set -- --workers "$LINERA_WORKERS" "$@"
+    fi
     local fifo=$BATS_TEST_TMPDIR/ready.$RANDOM
     mkfifo "$fifo"
     linera-node --store "$store" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --user postgres --log-level warn "$@" \

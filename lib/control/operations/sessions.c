@@ -13,6 +13,7 @@
 #include "control/wait_tree.h"
 #include "sql/session/process_id.h"
 #include "sql/session/session.h"
+#include "sql/session/workers.h"
 
 enum { UNIX_SECONDS_OF_2000 = 946684800, WAITERS_SHOWN = 1000, STATEMENTS_SHOWN = 20 };
 
@@ -78,10 +79,11 @@ status serve_sessions(struct call *c)
 {
     uint64_t             after = call_number(c, "cursor", 0);
     size_t               count, limit = call_limit(c), sent = 0, i = 0;
-    struct session_info *infos = sql_server_sessions(c->plane->sql, c->arena, &count);
+    struct session_info *infos;
     cJSON               *list = cJSON_AddArrayToObject(c->answer, "sessions");
     char                 next[32];
 
+    TRY_RETURN(sql_server_node_sessions(c->plane->sql, c->arena, &infos, &count));
     for (; i < count && sent < limit; i++) {
         if (infos[i].process_id <= after)
             continue;
@@ -314,6 +316,11 @@ status serve_statements(struct call *c)
     cJSON                 *list = cJSON_AddArrayToObject(c->answer, "statements");
     char                   next[64];
 
+    if (sql_server_has_workers(c->plane->sql))
+        return status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED,
+                       "the statements of a single node are not listed with several workers"),
+            "Use the list of the whole cluster, or pg_stat_statements.");
     TRY_RETURN(parse_statement_cursor(call_text(c, "cursor"), &page));
     infos = sql_server_statements(c->plane->sql, c->arena, &page, &count, &more, &evicted);
     for (size_t i = 0; i < count; i++) {

@@ -1,6 +1,7 @@
 #include "kv/advisory.h"
 
 #include "kv/gateway/claims.h"
+#include "kv/gateway/relay.h"
 
 /* A store takes the messages of a connection in order, so any answer shows that it has the news. */
 static void await_store(struct kv *kv, uint64_t node)
@@ -19,6 +20,10 @@ void kv_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count)
     uint64_t    node;
     void       *value;
 
+    if (on_worker()) {
+        relay_end_and_wait(kv, txns, count);
+        return;
+    }
     umap_init(&stores, env_heap(kv->env));
     for (size_t i = 0; i < count; i++) {
         for (const struct kv_contact *c = txns[i]->contacts; c != NULL; c = c->next)

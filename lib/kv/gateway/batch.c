@@ -12,6 +12,7 @@
 #include "kv/fan_out.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/gateway/relay.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "rpc/version.h"
@@ -52,7 +53,7 @@ struct kv_batch {
 
 bool kv_can_batch(const struct kv *kv)
 {
-    return !kv_is_alone(kv) && !kv->switches.no_batches &&
+    return !kv_is_alone(kv) && !kv->no_batches &&
            rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
 }
 
@@ -61,14 +62,14 @@ bool kv_leads_key(struct kv *kv, slice key)
     struct range_lease lease;
     uint64_t           leader;
 
-    return local_find(kv->store, key, &lease, &leader) == RANGE_HERE;
+    return !on_worker() && local_find(kv->store, key, &lease, &leader) == RANGE_HERE;
 }
 
 bool kv_leads_prefix(struct kv *kv, slice prefix)
 {
     slice key = prefix;
 
-    for (int i = 0; i < LEASES_LOOKED_AT; i++) {
+    for (int i = 0; i < LEASES_LOOKED_AT && !on_worker(); i++) {
         struct range_lease lease;
         uint64_t           leader;
 
@@ -296,8 +297,8 @@ static status take_results(struct kv_batch *b)
     return st;
 }
 
-status kv_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
-                    struct kv_item *const *items, size_t count, struct arena *a)
+static status try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                        struct kv_item *const *items, size_t count, struct arena *a)
 {
     SCOPED(arena) struct arena *scratch = arena_new(env_heap(kv->env), NULL);
     struct kv_batch             b = {.kv = kv,
@@ -330,4 +331,11 @@ status kv_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
         return taken;
     st_clear(taken);
     return st;
+}
+
+status kv_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                    struct kv_item *const *items, size_t count, struct arena *a)
+{
+    return on_worker() ? relay_try_batch(kv, t, read, items, count, a)
+                       : try_batch(kv, t, read, items, count, a);
 }

@@ -9,6 +9,7 @@
 #include "base/sort.h"
 #include "kv/gateway/bulk_internal.h"
 #include "kv/gateway/bulk_seal.h"
+#include "kv/gateway/relay.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "rpc/message.h"
@@ -530,8 +531,8 @@ static status finish(struct large *l, struct kv_commit *c)
                        c->ts);
 }
 
-status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
-                   const struct bulk_writes *w)
+static status commit_large(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
+                           const struct bulk_writes *w)
 {
     struct heap                *heap = env_heap(b->kv->env);
     SCOPED(arena) struct arena *a = arena_new(heap, NULL);
@@ -567,4 +568,10 @@ status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
     buf_deinit(&l.last);
     buf_deinit(&l.secrets);
     return st;
+}
+
+status bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit *c,
+                   const struct bulk_writes *w)
+{
+    return on_worker() ? relay_bulk_commit(b->kv, b, t, c, w) : commit_large(b, t, c, w);
 }

@@ -2,6 +2,7 @@
  * is gone, the leaseholder of the record does it: it tries the lock of each record twice a second.
  * Every step may be repeated, also by both at the same time. */
 #include "base/log.h"
+#include "env/home.h"
 #include "kv/gateway/bulk_internal.h"
 #include "kv/gateway/bulk_seal.h"
 #include "kv/hash.h"
@@ -291,8 +292,12 @@ void bulk_close(struct bulk *b)
     heap_free(b);
 }
 
+HOME_ASK(bool, bulk_can_ingest, (const struct bulk *, b));
+
 bool bulk_can_ingest(const struct bulk *b)
 {
+    if (on_worker())
+        return bulk_can_ingest_at_home(b);
     return local_may_ingest(b->kv->store);
 }
 

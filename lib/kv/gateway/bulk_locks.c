@@ -2,11 +2,12 @@
  * claims follow. */
 #include "kv/gateway/bulk_internal.h"
 #include "kv/gateway/claims.h"
+#include "kv/gateway/relay.h"
 #include "range/keys.h"
 
 size_t bulk_lock_count(const struct kv_txn *t)
 {
-    return t->owner.hold_count + (t->claims != NULL ? t->claims->count : 0);
+    return t->owner.hold_count + (t->claims != NULL ? t->claims->count : t->relay.claim_count);
 }
 
 /* The claims of the transaction with one stamp. */
@@ -61,6 +62,8 @@ static status condense_elsewhere(struct bulk *b, struct kv_txn *t)
 
 status bulk_condense_locks(struct bulk *b, struct kv_txn *t)
 {
+    if (on_worker())
+        return relay_condense_locks(b->kv, b, t);
     /* This renews the stamps of ranges whose bounds have changed. */
     TRY_RETURN(kv_confirm_locks(b->kv, t, KV_LOCKS_ASKED));
     local_condense(b->kv->store, &t->owner);

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "env/crossings.h"
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/catalog_lease.pb-c.h"
 #include "kv/gateway/claims.h"
@@ -112,8 +113,12 @@ static void enrol_main(struct env *env, void *arg)
     st_clear(st);
 }
 
+HOME_CALL(status, kv_enrol, (struct kv *, kv));
+
 status kv_enrol(struct kv *kv)
 {
+    if (on_worker())
+        return kv_enrol_at_home(kv);
     return kv->leases->enrolled_us != 0 ? STATUS_OK
                                         : lessees_add(kv, lease_wanted_us(&kv->options));
 }

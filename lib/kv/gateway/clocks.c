@@ -1,5 +1,6 @@
 #include "kv/clocks.h"
 
+#include "env/home.h"
 #include "kv/call_all.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/gateway/gateway.h"
@@ -53,11 +54,15 @@ static bool hear_all(struct kv *kv, uint64_t timeout_us)
     return false;
 }
 
+HOME_CALL(status, kv_overtake_clocks, (struct kv *, kv), (bool, may_wait));
+
 status kv_overtake_clocks(struct kv *kv, bool may_wait)
 {
     struct hlc *clock = kv->options.clock;
     hlc_ts      now, limit;
 
+    if (on_worker())
+        return kv_overtake_clocks_at_home(kv, may_wait);
     TRY_RETURN(hlc_now(clock, &now));
     limit = hlc_uncertainty_limit(clock, now);
     if (rpc_active_version(kv_rpc(kv)) < VERSION_POLLS)

@@ -1,5 +1,6 @@
 #include "kv/closed.h"
 
+#include "env/home.h"
 #include "kv/gateway/gateway.h"
 #include "rpc/distance.h"
 
@@ -13,12 +14,19 @@ static hlc_ts follower_read_ts(const struct kv *kv, hlc_ts now)
     return hlc_make(hlc_wall_us(now) - MIN(hlc_wall_us(now), age_us), 0);
 }
 
+HOME_CALL(status, kv_follower_read_ts, (struct kv *, kv), (hlc_ts *, out));
+
 status kv_follower_read_ts(struct kv *kv, hlc_ts *out)
 {
+    if (on_worker())
+        return kv_follower_read_ts_at_home(kv, out);
     TRY_RETURN(hlc_now(kv->options.clock, out));
     *out = follower_read_ts(kv, *out);
     return STATUS_OK;
 }
+
+HOME_CALL(status, kv_nearby_read_ts, (struct kv *, kv), (const struct kv_span *, spans),
+          (size_t, count), (hlc_ts, oldest), (hlc_ts *, out));
 
 /* A read that just misses the closed time makes its range wanted, so the next one finds it closed. */
 status kv_nearby_read_ts(struct kv *kv, const struct kv_span *spans, size_t count, hlc_ts oldest,
@@ -26,6 +34,8 @@ status kv_nearby_read_ts(struct kv *kv, const struct kv_span *spans, size_t coun
 {
     hlc_ts now, closed;
 
+    if (on_worker())
+        return kv_nearby_read_ts_at_home(kv, spans, count, oldest, out);
     TRY_RETURN(hlc_now(kv->options.clock, &now));
     closed = MIN(now, local_closed_ts(kv->store, spans, count));
     if (closed < oldest || closed == 0)

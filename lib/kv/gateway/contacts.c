@@ -3,6 +3,7 @@
  * reports name the transaction. */
 #include "base/codec.h"
 #include "kv/gateway/gateway.h"
+#include "kv/gateway/relay.h"
 
 struct kv_contact *contact_get(const struct kv_txn *t, uint64_t node)
 {
@@ -33,6 +34,10 @@ struct kv_contact *contact_add(struct kv *kv, struct kv_txn *t, uint64_t node, s
 
 void kv_save_observed(const struct kv_txn *t, struct buf *out)
 {
+    if (on_worker()) {
+        relay_save_observed(t, out);
+        return;
+    }
     buf_reset(out);
     for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
         if (c->snapshot != t->snapshot)
@@ -46,6 +51,10 @@ void kv_restore_observed(struct kv_txn *t, slice saved)
 {
     uint64_t node, observed;
 
+    if (on_worker()) {
+        relay_restore_observed(t, saved);
+        return;
+    }
     t->snapshot++;
     while (take_varint(&saved, &node) && take_varint(&saved, &observed)) {
         struct kv_contact *c = contact_get(t, node);

@@ -46,6 +46,7 @@ struct kv {
     struct fiber      *upkeep;  /* NULL: this node is alone */
     struct background  background;
     struct kv_switches switches;
+    _Atomic bool       no_batches; /* of those, for workers too */
 
     /* The layers above. */
     kv_system_write_fn  *system_write;

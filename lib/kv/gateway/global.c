@@ -1,6 +1,8 @@
 #include "kv/global.h"
 
+#include "env/home.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/gateway/relay.h"
 #include "range/keys.h"
 
 void kv_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global)
@@ -8,6 +10,10 @@ void kv_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool i
     struct global_marks *m = &t->global;
     size_t               at = 0;
 
+    if (on_worker()) {
+        relay_mark_global(kv, t, storage_id, is_global);
+        return;
+    }
     while (at < m->count && m->ids[at] != storage_id)
         at++;
     if (at < m->count && !is_global)
@@ -24,16 +30,20 @@ uint64_t route_to_borrower(struct kv *kv, const struct kv_txn *t, slice key)
                                                                     : 0;
 }
 
+HOME_CALL(status, kv_begin_global, (struct kv *, kv));
+
 status kv_begin_global(struct kv *kv)
 {
+    if (on_worker())
+        return kv_begin_global_at_home(kv);
     return kv_is_alone(kv) ? STATUS_OK : env_sleep_us(kv->env, long_loan_max_us(&kv->options));
 }
 
 /* The leaseholders may not know the reads under the loans of their predecessors. */
 status kv_end_global(struct kv *kv, uint64_t storage_id)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    SCOPED(buf) struct buf      start = {.heap = env_heap(kv->env)};
+    SCOPED(arena) struct arena *a = arena_new(heap_current(), NULL);
+    SCOPED(buf) struct buf      start = {.heap = arena_heap(a)};
     struct kv_span              all;
     hlc_ts                      now;
     bool                        changed;

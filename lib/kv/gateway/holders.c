@@ -1,8 +1,12 @@
 #include "kv/holders.h"
 
+#include "env/home.h"
 #include "kv/gateway/gateway.h"
 #include "kv/holders.pb-c.h"
 #include "kv/leaseholder.h"
+
+HOME_CALL(status, kv_lock_holders, (struct kv *, kv), (slice, key), (enum lock_strength, strength),
+          (struct arena *, a), (uint64_t **, ids), (size_t *, count));
 
 status kv_lock_holders(struct kv *kv, slice key, enum lock_strength strength, struct arena *a,
                        uint64_t **ids, size_t *count)
@@ -17,6 +21,8 @@ status kv_lock_holders(struct kv *kv, slice key, enum lock_strength strength, st
                                      .ctx = kv->store};
     ProtobufCMessage        *answer;
 
+    if (on_worker())
+        return kv_lock_holders_at_home(kv, key, strength, a, ids, count);
     q.key = pb_bytes(key);
     q.strength = strength;
     TRY_RETURN(leaseholder_call(kv, &call, a, &answer));

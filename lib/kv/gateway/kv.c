@@ -1,7 +1,9 @@
 #include "kv/kv.h"
 
 #include "base/assert.h"
+#include "env/home.h"
 #include "kv/gateway/claims.h"
+#include "kv/gateway/relay.h"
 
 enum { LOCK_US = 2 * 1000 * 1000 }; /* for one attempt to get a lock; then it looks who leads now */
 
@@ -68,6 +70,8 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
 {
     bool moved;
 
+    if (on_worker())
+        return relay_get(kv, t, read, key, hash, a, out);
     DASSERT(read->limit >= read->ts);
     read->txn_id = t->owner.id;
     read->observed = 0;
@@ -139,6 +143,8 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
 {
     bool moved;
 
+    if (on_worker())
+        return relay_scan(kv, t, read, scan);
     DASSERT(read->limit >= read->ts);
     read->txn_id = t->owner.id;
     read->observed = 0;
@@ -236,6 +242,8 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
 {
     bool moved;
 
+    if (on_worker())
+        return relay_lock(kv, t, l);
     DASSERT(t->errand == NULL && t->batch == NULL); /* one request for locks at a time */
     l->waited = false;
     do {
@@ -275,12 +283,18 @@ status kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hl
         return status_new(ST_PROTOCOL_VIOLATION, "a read was recorded at a time of long ago");
     if (l->noted_ts != 0)
         return STATUS_OK;
+    if (on_worker())
+        return relay_note_read(kv, t, l, ts);
     return local_note_read(kv->store, t->owner.id, l, ts) ? STATUS_OK
                                                           : note_read_elsewhere(kv, t, l, ts);
 }
 
 void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
 {
+    if (on_worker()) {
+        relay_undo_locks(kv, t, stage);
+        return;
+    }
     ASSERT(stage < t->owner.stage);
     leases_uncover(t, stage);
     claims_undo(kv, t, stage);
@@ -290,11 +304,17 @@ void kv_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
 
 bool kv_keeps_waiting(const struct kv *kv, const struct kv_txn *t)
 {
+    if (on_worker())
+        return relay_keeps_waiting(kv, t);
     return local_keeps_waiting(kv->store, &t->owner);
 }
 
 void kv_end(struct kv *kv, struct kv_txn *t, bool may_yield)
 {
+    if (on_worker()) {
+        relay_end(kv, t, may_yield);
+        return;
+    }
     t->has_ended = true;
     own_leases_forget(t);
     if (UNLIKELY(t->global.ids != NULL)) {
@@ -333,11 +353,15 @@ static status counter_elsewhere(struct kv *kv, Kv__Counter *m, slice key, int64_
     return STATUS_OK;
 }
 
+HOME_CALL(status, kv_increment, (struct kv *, kv), (struct kv_increment *, i));
+
 status kv_increment(struct kv *kv, struct kv_increment *i)
 {
     Kv__Counter m;
     bool        moved, found;
 
+    if (on_worker())
+        return kv_increment_at_home(kv, i);
     kv__counter__init(&m);
     m.key = pb_bytes(i->key);
     m.write = true;
@@ -351,11 +375,16 @@ status kv_increment(struct kv *kv, struct kv_increment *i)
     return STATUS_OK;
 }
 
+HOME_CALL(status, kv_counter_get, (struct kv *, kv), (slice, key), (int64_t *, value),
+          (bool *, found));
+
 status kv_counter_get(struct kv *kv, slice key, int64_t *value, bool *found)
 {
     Kv__Counter m;
     bool        moved;
 
+    if (on_worker())
+        return kv_counter_get_at_home(kv, key, value, found);
     kv__counter__init(&m);
     m.key = pb_bytes(key);
     do {
@@ -388,7 +417,7 @@ static status piece_size(struct kv *kv, slice start, slice end, struct arena *a,
     return resume->size == 0 || slice_cmp(*resume, start) > 0 ? STATUS_OK : ask_malformed(&q);
 }
 
-status kv_span_size(struct kv *kv, slice start, slice end, uint64_t *size)
+static status span_size(struct kv *kv, slice start, slice end, uint64_t *size)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
 
@@ -402,4 +431,11 @@ status kv_span_size(struct kv *kv, slice start, slice end, uint64_t *size)
             return STATUS_OK;
         start = resume;
     }
+}
+
+HOME_CALL(status, span_size, (struct kv *, kv), (slice, start), (slice, end), (uint64_t *, size));
+
+status kv_span_size(struct kv *kv, slice start, slice end, uint64_t *size)
+{
+    return HERE_OR_HOME(span_size)(kv, start, end, size);
 }

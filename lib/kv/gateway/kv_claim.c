@@ -149,7 +149,8 @@ static bool is_across(const struct claims *c, const struct claim *m, slice key)
 
 size_t kv_claims_size(const struct kv_txn *t)
 {
-    return t->claims != NULL ? t->claims->count * sizeof(struct claim) + t->claims->keys.size : 0;
+    return t->claims != NULL ? t->claims->count * sizeof(struct claim) + t->claims->keys.size
+                             : t->relay.claims_size;
 }
 
 /* Free what is no longer needed, unless another fiber has positions in the record. */

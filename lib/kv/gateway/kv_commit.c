@@ -17,10 +17,12 @@
  *     04 34 <transaction u64be> */
 #include "base/assert.h"
 #include "base/sort.h"
+#include "env/home.h"
 #include "hlc/lost.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/kv_parallel.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/gateway/relay.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "rpc/version.h"
@@ -732,8 +734,12 @@ done:
 
 enum { VERSION_STAMPED_TABLES = 2 }; /* an older program cannot read their manifest */
 
+HOME_ASK(status, kv_open_runs, (struct kv *, kv), (struct engine_runs **, out));
+
 status kv_open_runs(struct kv *kv, struct engine_runs **out)
 {
+    if (on_worker())
+        return kv_open_runs_at_home(kv, out);
     if (rpc_active_version(kv_rpc(kv)) < VERSION_STAMPED_TABLES)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
     return local_open_runs(kv->store, out);
@@ -741,6 +747,8 @@ status kv_open_runs(struct kv *kv, struct engine_runs **out)
 
 bool kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
 {
+    if (on_worker())
+        return relay_lock_span(kv, t, first, last);
     return !t->owner.lost && local_lock_span(kv->store, &t->owner, first, last);
 }
 
@@ -783,6 +791,8 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
     status       st;
     bool         cancellable;
 
+    if (on_worker())
+        return relay_commit(kv, t, c);
     ASSERT(!t->has_ended);
     DASSERT(c->latch.point_count + c->latch.span_count > 0);
     /* Wait for a lease that is moving now, before any latch is held. */

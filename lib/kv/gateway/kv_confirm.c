@@ -8,6 +8,7 @@
 #include "kv/advisory.h"
 #include "kv/catalog_lease.h"
 #include "kv/gateway/claims.h"
+#include "kv/gateway/relay.h"
 #include "rpc/distance.h"
 
 enum {
@@ -186,9 +187,12 @@ static uint64_t allowed_age_us(const struct kv *kv, enum kv_certainty certainty)
 
 status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
 {
-    uint64_t age_us = allowed_age_us(kv, certainty);
+    uint64_t age_us;
     status   st;
 
+    if (on_worker())
+        return relay_confirm_locks(kv, t, certainty);
+    age_us = allowed_age_us(kv, certainty);
     if (LIKELY(!t->owner.lost && t->claims == NULL && own_leases_hold(kv, t, age_us)))
         return STATUS_OK;
     st = confirm(kv, t, certainty, age_us);
@@ -200,10 +204,34 @@ status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certa
     return t->owner.lost ? locks_were_lost() : locks_have_moved();
 }
 
+/* What kv_confirm_locks() would accept as KV_LOCKS_CURRENT from a store of another node. */
+uint64_t locks_sure_until_us(struct kv *kv, const struct kv_txn *t)
+{
+    uint64_t age_us = allowed_age_us(kv, KV_LOCKS_CURRENT);
+    uint64_t until_us = env_deadline(kv->env, age_us);
+
+    if (t->owner.lost || t->lease_count > KV_TXN_LEASES)
+        return 0;
+    for (size_t i = 0; i < t->lease_count; i++)
+        if (!local_holds(kv->store, t->leases[i]))
+            return 0;
+    if (t->claims == NULL)
+        return until_us;
+    LIST_FOR_EACH (it, &t->claims->shares) {
+        const struct grant *g = CONTAINER_OF(it, struct share, link)->grant;
+        uint64_t            held_us = g->is_doubted ? 0 : g->held_us + age_us;
+
+        until_us = MIN(until_us, MAX(g->promised_us, held_us));
+    }
+    return until_us;
+}
+
 uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t)
 {
     uint64_t held_us = env_mono_us(kv->env);
 
+    if (on_worker())
+        return relay_locks_held_at(kv, t);
     if (t->owner.lost || !own_leases_hold(kv, t, 0))
         return 0;
     if (t->claims == NULL)

@@ -1,5 +1,6 @@
 /* Refreshes: the spans of each leaseholder in one message, and all leaseholders at once. */
 #include "base/assert.h"
+#include "env/home.h"
 #include "kv/gateway/gateway.h"
 
 /* ---- one span after the other, wherever each is ---- */
@@ -135,6 +136,10 @@ static status refresh_groups(struct kv *kv, struct refresh *r)
     return st;
 }
 
+HOME_CALL(status, kv_refresh, (struct kv *, kv), (uint64_t, txn_id),
+          (const struct kv_span *, spans), (size_t, count), (hlc_ts, from), (hlc_ts, to),
+          (bool *, changed));
+
 status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
                   hlc_ts from, hlc_ts to, bool *changed)
 {
@@ -142,6 +147,8 @@ status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, s
     bool           moved;
     status         st;
 
+    if (on_worker())
+        return kv_refresh_at_home(kv, txn_id, spans, count, from, to, changed);
     DASSERT(from <= to);
     st = local_refresh(kv->store, &r, &moved);
     if (st_ok(st) && !refresh_is_done(&r))

@@ -2,6 +2,7 @@
  * loan costs nothing. A loan that saves too few messages is given up for a while. A long loan
  * (global.h) has a slot of its own, and a keeper renews it until it has been unused for long. */
 #include "base/assert.h"
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/catalog_lease.h"
 #include "kv/gateway/gateway.h"
@@ -456,11 +457,17 @@ size_t borrower_long_renewals(const struct kv *kv)
     return count;
 }
 
+HOME_ASK_VOID(kv_forget_global, (struct kv *, kv), (uint64_t, storage_id));
+
 void kv_forget_global(struct kv *kv, uint64_t storage_id)
 {
     uint64_t name;
     void    *slot;
 
+    if (on_worker()) {
+        kv_forget_global_at_home(kv, storage_id);
+        return;
+    }
     for (size_t at = 0;
          kv->borrower != NULL && umap_next(&kv->borrower->long_slots, &at, &name, &slot);) {
         if (marks_have_key((struct global_marks){&storage_id, 1}, ((struct slot *)slot)->key))

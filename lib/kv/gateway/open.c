@@ -1,5 +1,6 @@
 /* The life of a gateway, and what it does for the layers above beside transactions. */
 #include "base/assert.h"
+#include "env/home.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/gateway/claims.h"
 #include "kv/load.h"
@@ -128,8 +129,12 @@ bool kv_is_alone(const struct kv *kv)
     return kv->options.rpc == NULL;
 }
 
+HOME_ASK(size_t, kv_nodes, (const struct kv *, kv), (uint64_t *, nodes), (size_t, max));
+
 size_t kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max)
 {
+    if (on_worker())
+        return kv_nodes_at_home(kv, nodes, max);
     return options_nodes(&kv->options, nodes, max);
 }
 
@@ -250,6 +255,7 @@ uint64_t kv_loan_reads(const struct kv *kv)
 void kv_set_switches(struct kv *kv, struct kv_switches switches)
 {
     kv->switches = switches;
+    kv->no_batches = switches.no_batches;
     local_set_closing(kv->store, !switches.no_closed_timestamps);
 }
 

@@ -4,6 +4,7 @@
  * Results are dropped if it has ended. A read that was recorded, or a lock that was taken in vain,
  * does no harm. */
 #include "base/assert.h"
+#include "env/worker.h"
 #include "kv/borrowed_value.h"
 #include "kv/catalog_lease.h"
 #include "kv/hash.h"
@@ -24,6 +25,7 @@ enum {
 enum range_place local_find(struct kv_store *store, slice key, struct range_lease *out,
                             uint64_t *leader_node)
 {
+    DASSERT(!on_worker());
     return replicator_find(store->replicator, key, out, leader_node);
 }
 

@@ -8,6 +8,7 @@
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/history/past_internal.h"
+#include "sql/catalog/workers.h"
 #include "sql/types/user.h"
 
 /* Subspaces of /system that belong to the catalog. Formats: docs/formats.md. */
@@ -187,7 +188,7 @@ static status open_contents(struct catalog *c, const char *superuser)
 
     c->noted++;
     TRY_RETURN(catalog_refresh(c));
-    if (!is_new_store(c))
+    if (!is_new_store(c) || c->home != NULL)
         return STATUS_OK;
     TRY_RETURN(txn_begin(c->txns, NULL, &t));
     /* Two new nodes may both have found nothing. */
@@ -206,8 +207,8 @@ done:
     return st;
 }
 
-status catalog_open(struct env *env, struct txn_system *txns, const char *superuser,
-                    struct catalog **out)
+static status open_cache(struct env *env, struct txn_system *txns, const char *superuser,
+                         struct catalog *home, struct catalog **out)
 {
     struct catalog *c = heap_zalloc(env_heap(env), sizeof *c);
     status          st;
@@ -217,6 +218,7 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     c->env = env;
     c->heap = env_heap(env);
     c->txns = txns;
+    c->home = home;
     c->version = c->version_last = 1;
     umap_init(&c->objects, c->heap);
     mentions_init(&c->mentions, c->heap);
@@ -224,6 +226,7 @@ status catalog_open(struct env *env, struct txn_system *txns, const char *superu
     umap_init(&c->counters, c->heap);
     user_types_open(c->heap);
     umap_init(&c->temp_spaces, c->heap);
+    umap_init(&c->workers_temp, c->heap);
     sequences_open(c);
     env_mutex_init(&c->oid_mutex);
     env_mutex_init(&c->refresh_mutex);
@@ -243,6 +246,35 @@ fail:
     return status_wrap(st, "could not open the catalog");
 }
 
+status catalog_open(struct env *env, struct txn_system *txns, const char *superuser,
+                    struct catalog **out)
+{
+    return open_cache(env, txns, superuser, NULL, out);
+}
+
+status catalog_open_for_worker(struct env *env, struct txn_system *txns, struct catalog *home,
+                               struct catalog **out)
+{
+    ASSERT(home->shared);
+    home->has_workers = true;
+    TRY_RETURN(open_cache(env, txns, NULL, home, out));
+    (*out)->shared = true;
+    (*out)->cluster = home->cluster;
+    (*out)->ranges = home->ranges;
+    return STATUS_OK;
+}
+
+status catalog_follow_workers(struct catalog *c)
+{
+    uint64_t news = c->news;
+
+    if (!c->has_workers || news == c->news_read)
+        return STATUS_OK;
+    TRY_RETURN(catalog_prove(c));
+    c->news_read = news;
+    return STATUS_OK;
+}
+
 void catalog_close(struct catalog *c)
 {
     size_t   pos = 0;
@@ -252,8 +284,10 @@ void catalog_close(struct catalog *c)
     if (c == NULL)
         return;
     catalog_churn_stop(c);
-    hot_keys_close(c);
-    lease_close(c);
+    if (c->home == NULL) {
+        hot_keys_close(c);
+        lease_close(c);
+    }
     sequences_close(c);
     snapshots_forget(c);
     LIST_FOR_EACH (it, &c->views_free) {
@@ -274,6 +308,7 @@ void catalog_close(struct catalog *c)
     mentions_deinit(&c->mentions);
     user_types_close(c->heap);
     umap_deinit(&c->temp_spaces);
+    umap_deinit(&c->workers_temp);
     env_mutex_deinit(&c->oid_mutex);
     env_mutex_deinit(&c->refresh_mutex);
     heap_free(c);

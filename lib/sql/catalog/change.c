@@ -73,6 +73,8 @@ static void publish(struct catalog_view *v)
     uint64_t        key;
     void           *value;
 
+    if (umap_count(&v->overlay) > 0 && catalog_of_node(c)->has_workers)
+        catalog_of_node(c)->news++;
     if (umap_count(&v->overlay) == 0 || c->head_version >= v->head_version)
         return; /* a refresh may have read the commit already */
     c->head_version = v->head_version;

@@ -20,15 +20,17 @@
 
 /* See lease.c. */
 struct catalog_lease {
-    uint64_t        end_us;   /* the cache is current until then */
-    uint64_t        renew_us; /* a statement asks for the next look from then on */
-    uint64_t        revocations;
-    uint64_t        wanted, begun, ended; /* numbers of looks at the head */
-    status          result;               /* of the look that ended last */
-    struct env_cond wake, done;
-    struct fiber   *keeper, *enroller;   /* NULL until needed */
-    uint64_t        enrol_from_us;       /* the next attempt; UINT64_MAX while one runs */
-    bool            ignores_revocations; /* a planted bug */
+    uint64_t         end_us;   /* the cache is current until then */
+    uint64_t         renew_us; /* a statement asks for the next look from then on */
+    uint64_t         revocations;
+    uint64_t         wanted, begun, ended; /* numbers of looks at the head */
+    status           result;               /* of the look that ended last */
+    struct env_cond  wake, done;
+    struct fiber    *keeper, *enroller;   /* NULL until needed */
+    uint64_t         enrol_from_us;       /* the next attempt; UINT64_MAX while one runs */
+    bool             ignores_revocations; /* a planted bug */
+    /* For the workers. The time is stored behind the version, and loaded before it. */
+    _Atomic uint64_t shown_renew_us, shown_version;
 };
 
 /* See hot_keys.c. */
@@ -63,21 +65,33 @@ struct catalog {
     size_t             views_free_count;
     /* Changes of other nodes: head.h. */
     bool               shared;
-    uint64_t           head_version;    /* that the cache holds */
-    hlc_ts             head_since;      /* at or after the commit of that version */
-    uint64_t           news, news_read; /* descriptors that the store has applied for other nodes */
-    bool               head_is_complete;
+    uint64_t           head_version; /* that the cache holds */
+    hlc_ts             head_since;   /* at or after the commit of that version */
+    _Atomic uint64_t
+             news; /* descriptors that other nodes and workers have committed; the home's counts */
+    uint64_t news_read;
+    bool     head_is_complete;
     struct catalog_lease lease;
     uint64_t             noted, refreshed; /* when they differ, all descriptors must be read */
     struct env_mutex     refresh_mutex;
     bool                 churns; /* churn.c */
-    struct umap unpinned; /* object_key() of what views have let go of since the last yield */
-    uint64_t    journal_sweep_us; /* journal.c: no sweep before then */
-    uint64_t    zone_sweep_us;    /* placement.c: the same */
+    struct umap     unpinned; /* object_key() of what views have let go of since the last yield */
+    uint64_t        journal_sweep_us; /* journal.c: no sweep before then */
+    uint64_t        zone_sweep_us;    /* placement.c: the same */
+    /* workers.h */
+    struct catalog *home;         /* NULL: this is the home's */
+    uint64_t        home_version; /* the cache has all that the home's had at this version */
+    _Atomic bool    has_workers;
+    struct umap     workers_temp; /* at the home: their temporary schemas, as a set */
     /* Earlier versions: past_internal.h. */
-    struct list snapshots;
-    uint64_t    snapshot_count, snapshots_used_until_us;
+    struct list     snapshots;
+    uint64_t        snapshot_count, snapshots_used_until_us;
 };
+
+static inline struct catalog *catalog_of_node(struct catalog *c)
+{
+    return c->home != NULL ? c->home : c;
+}
 
 /* One put or removal. */
 struct change {
@@ -220,6 +234,8 @@ static inline status MAY_YIELD catalog_prove(struct catalog *c)
     return catalog_prove_until(c, 0);
 }
 void MAY_YIELD lease_close(struct catalog *c);
+/* The cache may be behind from now on. */
+void           lease_forget(struct catalog *c);
 
 /* refresh.c: the same by reading the head. */
 status MAY_YIELD   catalog_refresh(struct catalog *c) MUST_CHECK;

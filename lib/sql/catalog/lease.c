@@ -2,6 +2,7 @@
  *
  * One fiber looks at the head for all sessions, so a cancelled statement leaves the others alone.
  * A look proves the cache for those that asked before it began, whether or not it brings a lease. */
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/call_all.h"
 #include "kv/catalog_lease.h"
@@ -34,9 +35,15 @@ static bool lists_this_node(const struct catalog *c, const catalog_head *h)
 
 /* ---- taking leases back ---- */
 
-static void give_up(struct catalog *c)
+void lease_forget(struct catalog *c)
 {
     c->lease.end_us = c->lease.renew_us = 0;
+    c->lease.shown_renew_us = 0;
+}
+
+static void give_up(struct catalog *c)
+{
+    lease_forget(c);
     c->lease.revocations++;
 }
 
@@ -66,7 +73,7 @@ static size_t revoke_at(struct catalog *c, uint64_t *nodes, size_t count, uint64
     return kv_call_all(kv_of(c), nodes, count, RPC_CATALOG, &m.base, deadline_us);
 }
 
-status lease_revoke_all(struct catalog *c, catalog_head *h)
+static status revoke_all(struct catalog *c, catalog_head *h)
 {
     uint64_t deadline_us = env_deadline(c->env, LEASE_WAIT_US), now;
     size_t   count = h->n_lessees;
@@ -76,6 +83,13 @@ status lease_revoke_all(struct catalog *c, catalog_head *h)
     now = env_mono_us(c->env);
     return answered < count && now < deadline_us ? env_sleep_us(c->env, deadline_us - now)
                                                  : STATUS_OK;
+}
+
+HOME_CALL(status, revoke_all, (struct catalog *, c), (catalog_head *, h));
+
+status lease_revoke_all(struct catalog *c, catalog_head *h)
+{
+    return c->home != NULL ? revoke_all_at_home(c->home, h) : revoke_all(c, h);
 }
 
 /* ---- joining the lessees ---- */
@@ -174,6 +188,8 @@ static status look(struct catalog *c)
     } else if (revocations == c->lease.revocations && c->noted == c->refreshed) {
         c->lease.end_us = end_us;
         c->lease.renew_us = began_us + (end_us - began_us) / 2;
+        c->lease.shown_version = c->version;
+        c->lease.shown_renew_us = c->lease.renew_us;
     }
     return STATUS_OK;
 }
@@ -227,6 +243,33 @@ static status want_look(struct catalog *c, uint64_t number)
     return STATUS_OK;
 }
 
+static status prove_for_worker(struct catalog *c, uint64_t deadline_us, uint64_t *version)
+{
+    TRY_RETURN(catalog_prove_until(c, deadline_us));
+    *version = c->version;
+    return STATUS_OK;
+}
+
+HOME_CALL(status, prove_for_worker, (struct catalog *, c), (uint64_t, deadline_us),
+          (uint64_t *, version));
+
+/* A refresh that begins after the home has had a version finds all that this version has. */
+static status prove_by_home(struct catalog *c, uint64_t deadline_us)
+{
+    const struct catalog_lease *l = &c->home->lease;
+    uint64_t                    version = 0;
+
+    if (LIKELY(env_mono_us(c->env) < l->shown_renew_us && l->shown_version == c->home_version))
+        return STATUS_OK;
+    TRY_RETURN(prove_for_worker_at_home(c->home, deadline_us, &version));
+    if (version <= c->home_version)
+        return STATUS_OK;
+    c->noted += !c->head_is_complete; /* older nodes do not write the head */
+    TRY_RETURN(catalog_refresh(c));
+    c->home_version = MAX(c->home_version, version);
+    return STATUS_OK;
+}
+
 status catalog_prove_until(struct catalog *c, uint64_t deadline_us)
 {
     struct catalog_lease *l = &c->lease;
@@ -234,6 +277,8 @@ status catalog_prove_until(struct catalog *c, uint64_t deadline_us)
 
     if (!c->shared)
         return STATUS_OK;
+    if (c->home != NULL)
+        return prove_by_home(c, deadline_us);
     now = env_mono_us(c->env);
     if (LIKELY(now < l->renew_us))
         return STATUS_OK;

@@ -157,7 +157,7 @@ void catalog_note_change(struct catalog *c)
     if (c->head_is_complete)
         return;
     c->noted++;
-    c->lease.end_us = c->lease.renew_us = 0;
+    lease_forget(c);
 }
 
 status catalog_follow_older_nodes(struct catalog *c)

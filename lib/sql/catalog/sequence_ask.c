@@ -3,6 +3,7 @@
  * A node has one request for values under way for each sequence. Sessions that arrive meanwhile
  * queue, and the first of them asks for all. A session never gets a value from a request that was
  * sent before it arrived: that value could be older than one which another node has returned. */
+#include "env/home.h"
 #include "kv/batch.h"
 #include "kv/leaseholder.h"
 #include "sql/catalog/internal.h"
@@ -56,10 +57,14 @@ static status ask(struct catalog *c, const struct table_desc *d, Sequence__Reque
     return STATUS_OK;
 }
 
+HOME_ASK(bool, sequence_is_far, (struct catalog *, c), (const struct table_desc *, d));
+
 bool sequence_is_far(struct catalog *c, const struct table_desc *d)
 {
     SCOPED(buf) struct buf key = {0};
 
+    if (c->home != NULL)
+        return sequence_is_far_at_home(c->home, d);
     if (kv_is_alone(txn_system_kv(c->txns)))
         return false;
     buf_init(&key, c->heap);
@@ -67,16 +72,24 @@ bool sequence_is_far(struct catalog *c, const struct table_desc *d)
     return !kv_leads_key(txn_system_kv(c->txns), buf_slice(&key));
 }
 
+HOME_CALL(status, sequence_ask_position, (struct catalog *, c), (const struct table_desc *, d),
+          (struct sequence_position *, out));
+
 status sequence_ask_position(struct catalog *c, const struct table_desc *d,
                              struct sequence_position *out)
 {
     Sequence__Request  q = SEQUENCE__REQUEST__INIT;
     Sequence__Position p = SEQUENCE__POSITION__INIT;
 
+    if (c->home != NULL)
+        return sequence_ask_position_at_home(c->home, d, out);
     TRY_RETURN(ask(c, d, &q, &p));
     *out = (struct sequence_position){p.last, p.is_called};
     return STATUS_OK;
 }
+
+HOME_CALL(status, sequence_ask_set, (struct catalog *, c), (const struct table_desc *, d),
+          (struct sequence_position, to));
 
 /* A repeated request must not set the sequence back again, so it names the count of setval() calls
  * that it follows. If a concurrent call wins, this one counts as overwritten by it. */
@@ -85,6 +98,8 @@ status sequence_ask_set(struct catalog *c, const struct table_desc *d, struct se
     Sequence__Request  q = SEQUENCE__REQUEST__INIT;
     Sequence__Position p = SEQUENCE__POSITION__INIT;
 
+    if (c->home != NULL)
+        return sequence_ask_set_at_home(c->home, d, to);
     TRY_RETURN(ask(c, d, &q, &p));
     p.last = to.last;
     p.is_called = to.is_called;
@@ -192,8 +207,8 @@ static void queue_leave(struct catalog *c, struct queue *queue, struct waiter *w
     heap_free(queue);
 }
 
-status sequence_ask_next(struct catalog *c, const struct table_desc *d, uint32_t takes,
-                         struct sequence_run *out)
+static status ask_next(struct catalog *c, const struct table_desc *d, uint32_t takes,
+                       struct sequence_run *out)
 {
     struct waiter w = {.desc = d, .takes = takes};
     struct queue *queue = queue_enter(c, &w);
@@ -210,4 +225,13 @@ status sequence_ask_next(struct catalog *c, const struct table_desc *d, uint32_t
     }
     queue_leave(c, queue, &w);
     return st;
+}
+
+HOME_CALL(status, ask_next, (struct catalog *, c), (const struct table_desc *, d),
+          (uint32_t, takes), (struct sequence_run *, out));
+
+status sequence_ask_next(struct catalog *c, const struct table_desc *d, uint32_t takes,
+                         struct sequence_run *out)
+{
+    return c->home != NULL ? ask_next_at_home(c->home, d, takes, out) : ask_next(c, d, takes, out);
 }

@@ -490,7 +490,7 @@ void sequences_on_hand_over(void *catalog, uint64_t range_id, bool begins)
 
 void sequences_open(struct catalog *c)
 {
-    struct rpc *rpc = kv_rpc(txn_system_kv(c->txns));
+    struct rpc *rpc = c->home == NULL ? kv_rpc(txn_system_kv(c->txns)) : NULL;
 
     umap_init(&c->sequences.queues, c->heap);
     umap_init(&c->sequences.reserves, c->heap);
@@ -501,7 +501,7 @@ void sequences_open(struct catalog *c)
 
 void sequences_close(struct catalog *c)
 {
-    struct rpc *rpc = kv_rpc(txn_system_kv(c->txns));
+    struct rpc *rpc = c->home == NULL ? kv_rpc(txn_system_kv(c->txns)) : NULL;
     size_t      pos = 0;
     uint64_t    id;
     void       *r;

@@ -1,5 +1,6 @@
 #include "sql/catalog/temporary.h"
 
+#include "env/home.h"
 #include "range/keys.h"
 #include "sql/catalog/internal.h"
 #include "txn/exempt.h"
@@ -9,18 +10,31 @@ void catalog_view_set_temp(struct catalog_view *v, struct temp_space *space)
     v->temp = space;
 }
 
+/* The home drops the temporary schemas that no session of the node has. */
+static void note_workers_temp(struct catalog *c, uint32_t schema_oid, bool is_open)
+{
+    if (is_open)
+        umap_put(&c->workers_temp, schema_oid, c);
+    else
+        umap_remove(&c->workers_temp, schema_oid);
+}
+
+HOME_ASK_VOID(note_workers_temp, (struct catalog *, c), (uint32_t, schema_oid), (bool, is_open));
+
 bool catalog_close_temp(struct catalog *c, struct temp_space *space)
 {
     if (space->schema_oid == 0)
         return false;
     umap_remove(&c->temp_spaces, space->schema_oid);
+    if (c->home != NULL)
+        note_workers_temp_at_home(c->home, space->schema_oid, false);
     space->schema_oid = 0;
     return true;
 }
 
 bool catalog_temp_is_open(const struct catalog *c, uint32_t schema_oid)
 {
-    return umap_has(&c->temp_spaces, schema_oid);
+    return umap_has(&c->temp_spaces, schema_oid) || umap_has(&c->workers_temp, schema_oid);
 }
 
 status catalog_reserve_temp(struct catalog_view *v, uint32_t *schema_oid)
@@ -30,6 +44,8 @@ status catalog_reserve_temp(struct catalog_view *v, uint32_t *schema_oid)
     if (v->temp->schema_oid == 0) {
         TRY_RETURN(catalog_new_oid(v, &v->temp->schema_oid));
         umap_put(&v->catalog->temp_spaces, v->temp->schema_oid, v->temp);
+        if (v->catalog->home != NULL)
+            note_workers_temp_at_home(v->catalog->home, v->temp->schema_oid, true);
     }
     *schema_oid = v->temp->schema_oid;
     return STATUS_OK;

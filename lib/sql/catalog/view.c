@@ -50,8 +50,8 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     struct catalog_view *v;
 
     /* A cache that is known to be behind must not even admit a role or confirm a database. */
-    if (UNLIKELY(c->news != c->news_read) && txn != NULL) {
-        uint64_t news = c->news;
+    if (UNLIKELY(catalog_of_node(c)->news != c->news_read) && txn != NULL) {
+        uint64_t news = catalog_of_node(c)->news;
 
         TRY_RETURN(catalog_prove(c));
         c->news_read = news;

@@ -5,6 +5,7 @@
 #include "cluster/membership.h"
 #include "cluster/zones.h"
 #include "env/request.h"
+#include "env/worker.h"
 #include "kv/catalog_lease.h"
 #include "kv/kv.h"
 
@@ -220,7 +221,7 @@ bool census_hear(struct census *c, uint64_t node_id, const Notify__News *m)
 
 bool census_is_used(const struct census *c)
 {
-    return rpc_farthest_us(kv_rpc(c->kv)) > 0 && kv_has_catalog_leases(c->kv);
+    return !on_worker() && rpc_farthest_us(kv_rpc(c->kv)) > 0 && kv_has_catalog_leases(c->kv);
 }
 
 static bool lacks(const struct census *c, const struct channel_set *channels)

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "env/request.h"
+#include "env/worker.h"
 #include "kv/kv.h"
 #include "sql/notify/lanes.h"
 
@@ -42,6 +43,9 @@ struct feed {
     size_t               appenders[LANE_COUNT];
     uint64_t             untrimmed; /* the lanes with entries of this node, as bits */
     uint64_t             trim_us;
+    struct feed         *home;    /* NULL: this is the home's */
+    struct list          workers; /* of the home's */
+    struct follower      follower;
 };
 
 static struct kv *kv_of(const struct feed *f)
@@ -283,12 +287,19 @@ static void note_news(struct feed *f)
     env_signal(f->env, &f->work);
 }
 
+static void hear_of_home(void *follower, UNUSED slice data)
+{
+    note_news(CONTAINER_OF(follower, struct feed, follower));
+}
+
 static void on_news(void *feed, const struct rpc_peer *from, const ProtobufCMessage *message)
 {
     struct feed *f = feed;
 
-    if (!census_hear(f->census, from->node_id, (const Notify__News *)message))
-        note_news(f);
+    if (census_hear(f->census, from->node_id, (const Notify__News *)message))
+        return;
+    note_news(f);
+    followers_hint(&f->workers, hear_of_home, SLICE_EMPTY);
 }
 
 static status await_read(struct feed *f, uint64_t timeout_us)
@@ -313,7 +324,7 @@ status feed_sync(struct feed *f)
 
 bool feed_has_subscribers(const struct feed *f)
 {
-    return !list_empty(&f->subscribers);
+    return !list_empty(&f->subscribers) || f->home != NULL || !list_empty(&f->workers);
 }
 
 status feed_subscribe(struct feed *f, struct subscriber *x)
@@ -330,7 +341,9 @@ status feed_subscribe(struct feed *f, struct subscriber *x)
 /* The first lane that this node does not use now, so that readers have few lanes to merge. */
 static unsigned choose_lane(const struct feed *f)
 {
-    unsigned first = (unsigned)(kv_node_id(kv_of(f)) * LANES_APART % LANE_COUNT), best = first;
+    unsigned first = (unsigned)((kv_node_id(kv_of(f)) * LANES_APART + worker_number(f->env)) %
+                                LANE_COUNT),
+             best = first;
 
     for (unsigned i = 1; i < LANE_COUNT; i++)
         if (f->appenders[(first + i) % LANE_COUNT] < f->appenders[best])
@@ -374,6 +387,13 @@ static void tell_nodes(struct feed *f)
     for (size_t i = 0; i < count; i++)
         if (nodes[i] != kv_node_id(kv_of(f)))
             (void)rpc_send(kv_rpc(kv_of(f)), nodes[i], RPC_NOTIFY, &m.base);
+    followers_hint(&f->workers, hear_of_home, SLICE_EMPTY);
+}
+
+static void hear_of_worker(void *feed, UNUSED slice data)
+{
+    note_news(feed);
+    tell_nodes(feed);
 }
 
 void feed_appended(struct feed *f, unsigned lane, bool has_committed, bool listens)
@@ -386,7 +406,10 @@ void feed_appended(struct feed *f, unsigned lane, bool has_committed, bool liste
     f->untrimmed |= UINT64_C(1) << lane;
     if (!has_committed)
         return;
-    tell_nodes(f);
+    if (f->home != NULL)
+        env_tell(f->home->env, hear_of_worker, f->home, SLICE_EMPTY);
+    else
+        tell_nodes(f);
     if (!listens && census_is_used(f->census))
         note_news(f);
     else if (!list_empty(&f->subscribers))
@@ -397,7 +420,11 @@ void feed_appended(struct feed *f, unsigned lane, bool has_committed, bool liste
 
 static void list_channels(void *feed, struct channel_set *out)
 {
-    LIST_FOR_EACH (it, &((struct feed *)feed)->subscribers) {
+    struct feed *f = feed;
+
+    if (!list_empty(&f->workers)) /* their listeners are not known here */
+        memset(out->bits, 0xff, sizeof out->bits);
+    LIST_FOR_EACH (it, &f->subscribers) {
         struct subscriber *x = CONTAINER_OF(it, struct subscriber, link);
 
         x->list(x, out);
@@ -409,16 +436,20 @@ struct census *feed_census(const struct feed *f)
     return f->census;
 }
 
-struct feed *feed_new(struct env *env, struct txn_system *txns, struct mem_account *account)
+struct feed *feed_new(struct env *env, struct txn_system *txns, struct mem_account *account,
+                      struct feed *home)
 {
     struct feed *f = heap_must_alloc(env_heap(env), 1, sizeof *f);
 
-    *f = (struct feed){.env = env, .txns = txns, .account = account};
+    *f = (struct feed){.env = env, .txns = txns, .account = account, .home = home};
     f->census = census_new(env, txns, list_channels, f);
     env_cond_init(&f->work);
     env_cond_init(&f->progress);
     list_init(&f->subscribers);
-    if (kv_rpc(kv_of(f)) != NULL)
+    list_init(&f->workers);
+    if (home != NULL)
+        follower_join(&f->follower, &home->workers);
+    else if (kv_rpc(kv_of(f)) != NULL)
         rpc_on_message(kv_rpc(kv_of(f)), RPC_NOTIFY, &notify__news__descriptor, on_news, f);
     return f;
 }
@@ -428,7 +459,9 @@ void feed_free(struct feed *f)
     if (f == NULL)
         return;
     ASSERT(list_empty(&f->subscribers));
-    if (kv_rpc(kv_of(f)) != NULL)
+    if (f->home != NULL)
+        follower_leave(&f->follower);
+    else if (kv_rpc(kv_of(f)) != NULL)
         rpc_off(kv_rpc(kv_of(f)), RPC_NOTIFY);
     census_free(f->census);
     f->is_stopping = true;

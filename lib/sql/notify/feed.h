@@ -36,8 +36,10 @@ struct subscriber {
     size_t              backlog;                /* bytes of these entries */
 };
 
-/* `account` pays for the entries that wait for subscribers. */
-struct feed   *feed_new(struct env *env, struct txn_system *txns, struct mem_account *account);
+/* `account` pays for the entries that wait for subscribers. On a worker (env/worker.h), `home` is the
+ * feed that passes news to and from all others; else it is NULL. */
+struct feed   *feed_new(struct env *env, struct txn_system *txns, struct mem_account *account,
+                        struct feed *home);
 /* No subscriber may be left. Accepts NULL. */
 void MAY_YIELD feed_free(struct feed *f);
 
@@ -50,6 +52,7 @@ status MAY_YIELD feed_append(struct feed *f, struct txn *t, const struct notific
 void MAY_YIELD   feed_appended(struct feed *f, unsigned lane, bool has_committed, bool listens);
 struct census   *feed_census(const struct feed *f);
 
+/* Also true if another worker of the node may have some. */
 bool             feed_has_subscribers(const struct feed *f);
 /* Subscribing twice, and leaving twice, do nothing. */
 status           feed_subscribe(struct feed *f, struct subscriber *x) MUST_CHECK;

@@ -132,7 +132,8 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
                                     const Sessions__Query *q, size_t locks_max)
 {
     const struct kv  *kv = txn_system_kv(server->txns);
-    bool              has_waiters = kv_waiter_count(kv) > 0;
+    bool              has_locks = server->home == NULL; /* the home tells of those of its workers */
+    bool              has_waiters = has_locks && kv_waiter_count(kv) > 0;
     Sessions__Answer *m = ARENA_NEW(a, Sessions__Answer);
 
     sessions__answer__init(m);
@@ -140,7 +141,7 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
         m->log_position = server_log_position(server, q->log_position);
     if (q->sessions)
         describe_sessions(a, server, q, m);
-    if (q->all_locks)
+    if (q->all_locks && has_locks)
         m->locks_omitted = describe_locks(a, server, locks_max, m);
     else if (q->contended_locks && has_waiters)
         (void)describe_locks(a, server, 0, m);

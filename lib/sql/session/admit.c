@@ -6,6 +6,7 @@
 #include "env/env.h"
 #include "sql/parse/respell.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/workers_internal.h"
 
 status statement_admit(struct sql_session *s, slice text)
 {
@@ -79,6 +80,7 @@ status text_respell(struct sql_session *s, slice text, slice *out)
 void sql_server_set_guard(struct sql_server *s, const struct statement_guard *guard)
 {
     s->guard = *guard;
+    workers_tell_state(s);
 }
 
 size_t sql_server_heaviest(const struct sql_server *s, slice *text)

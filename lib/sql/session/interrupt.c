@@ -98,6 +98,8 @@ void interruptible_begin(struct sql_session *s)
     s->running = true;
     s->checks = 0;
     mem_member_begin(&s->account);
+    if (server->shares_limits)
+        limits_share(s);
     s->interrupt = INTERRUPT_NONE;
     s->fiber = fiber_self(server->env);
     env_begin_request(server->env, s->context.user_oid, REQUEST_NORMAL);
@@ -144,6 +146,8 @@ status interruptible_end(struct sql_session *s, status st)
 
     s->running = s->is_long = s->has_notices = false;
     mem_member_end(&s->account);
+    if (s->server->shares_limits)
+        limits_share(s);
     spare_note(s);
     if (umap_count(&s->silent_nodes) > 0)
         umap_reset(&s->silent_nodes);
@@ -186,6 +190,8 @@ status session_check_interrupts(struct sql_context *c)
 
     if (++s->checks > SHORT_CHECKS || env_yield_due(s->server->env))
         env_yield(s->server->env);
+    if (s->server->shares_limits)
+        limits_share(s);
     if (UNLIKELY(s->is_long))
         send_notices(s);
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&

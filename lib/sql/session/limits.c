@@ -5,10 +5,47 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
+#include "env/home.h"
 #include "sql/access/access.h"
 #include "sql/session/session_internal.h"
 
 enum { SECOND_US = 1000 * 1000 };
+
+/* ---- memory, where several workers use it ---- */
+
+/* Small changes are not told, so that short statements write no memory that workers share. */
+static void share_memory(struct mem_account *a, struct shared_memory *own,
+                         struct shared_memory *home)
+{
+    enum { TOLD_FROM = 64 << 10 };
+    size_t others;
+
+    if (MAX(a->used, own->told) - MIN(a->used, own->told) >= TOLD_FROM ||
+        (a->used == 0 && own->told != 0)) {
+        atomic_fetch_add_explicit(&home->used, a->used - own->told, memory_order_relaxed);
+        own->told = a->used;
+    }
+    others = atomic_load_explicit(&home->used, memory_order_relaxed) - own->told;
+    a->limit = own->limit == 0 ? 0 : own->limit - MIN(others, own->limit - 1);
+}
+
+void limits_share_node(struct sql_server *server)
+{
+    share_memory(&server->account, &server->memory,
+                 server->home != NULL ? &server->home->memory : &server->memory);
+}
+
+static void share_role(struct role_usage *u)
+{
+    share_memory(&u->account, &u->memory, u->home != NULL ? &u->home->memory : &u->memory);
+}
+
+void limits_share(struct sql_session *s)
+{
+    limits_share_node(s->server);
+    if (s->usage->memory.limit != 0 || s->usage->memory.told != 0)
+        share_role(s->usage);
+}
 
 /* ---- what the sessions of a role share on this node ---- */
 
@@ -19,19 +56,47 @@ static void move_account(struct mem_account *a, struct mem_account *parent)
     mem_account_charge(parent, a->used);
 }
 
-void limits_join(struct sql_session *s)
+static struct role_usage *usage_acquire(struct sql_server *server, uint32_t oid);
+static void               usage_release(struct sql_server *server, uint32_t oid);
+
+HOME_ASK(struct role_usage *, usage_acquire, (struct sql_server *, server), (uint32_t, oid));
+HOME_ASK_VOID(usage_release, (struct sql_server *, server), (uint32_t, oid));
+
+static struct role_usage *usage_acquire(struct sql_server *server, uint32_t oid)
 {
-    struct sql_server *server = s->server;
-    struct role_usage *u = umap_get(&server->role_usages, s->identity.login_oid);
+    struct role_usage *u = umap_get(&server->role_usages, oid);
 
     if (u == NULL) {
-        u = heap_must_alloc(s->heap, 1, sizeof *u);
+        u = heap_must_alloc(server->heap, 1, sizeof *u);
         mem_account_init(&u->account, &server->account, u->account_name, 0);
-        umap_put(&server->role_usages, s->identity.login_oid, u);
+        umap_put(&server->role_usages, oid, u);
+        if (server->home != NULL)
+            u->home = usage_acquire_at_home(server->home, oid);
     }
+    u->session_count++;
+    return u;
+}
+
+static void usage_release(struct sql_server *server, uint32_t oid)
+{
+    struct role_usage *u = umap_get(&server->role_usages, oid);
+
+    if (server->shares_limits)
+        share_role(u);
+    /* A role must not get a fresh allowance by connecting again. */
+    if (--u->session_count > 0 || u->statements_per_second != 0)
+        return;
+    if (u->home != NULL)
+        usage_release_at_home(server->home, oid);
+    heap_free(umap_remove(&server->role_usages, oid));
+}
+
+void limits_join(struct sql_session *s)
+{
+    struct role_usage *u = usage_acquire(s->server, s->identity.login_oid);
+
     snprintf(u->account_name, sizeof u->account_name, "role \"%s\" (%s)", s->user,
              setting_def_at(SETTING_MAX_MEMORY)->name);
-    u->session_count++;
     s->usage = u;
     move_account(&s->account, &u->account);
     limits_follow(s);
@@ -39,16 +104,11 @@ void limits_join(struct sql_session *s)
 
 void limits_leave(struct sql_session *s)
 {
-    struct role_usage *u = s->usage;
-
-    if (u == &s->server->no_usage)
+    if (s->usage == &s->server->no_usage)
         return;
     move_account(&s->account, &s->server->account);
     s->usage = &s->server->no_usage;
-    /* A role must not get a fresh allowance by connecting again. */
-    if (--u->session_count > 0 || u->statements_per_second != 0)
-        return;
-    heap_free(umap_remove(&s->server->role_usages, s->identity.login_oid));
+    usage_release(s->server, s->identity.login_oid);
 }
 
 void limits_free(struct sql_server *server)
@@ -102,7 +162,7 @@ void limits_follow(struct sql_session *s)
     settings_force(s->settings, SETTING_AUDIT, role_setting(role, SETTING_AUDIT));
     u->statements_per_second = follow_limit(s, role, SETTING_MAX_STATEMENTS_PER_SECOND);
     u->statement_time_ms = follow_limit(s, role, SETTING_MAX_STATEMENT_TIME);
-    u->account.limit = (size_t)follow_limit(s, role, SETTING_MAX_MEMORY) * 1024;
+    u->account.limit = u->memory.limit = (size_t)follow_limit(s, role, SETTING_MAX_MEMORY) * 1024;
 }
 
 /* ---- statements ---- */
@@ -114,22 +174,31 @@ static status who_can_raise(status st, const struct sql_session *s, enum setting
 }
 
 /* A token bucket that holds one second's worth. */
+static bool take_token(struct role_usage *u, uint64_t rate, uint64_t now_us)
+{
+    uint64_t refill = MIN(now_us - MIN(now_us, u->spent_at_us), (uint64_t)SECOND_US) * rate;
+
+    u->spent = MIN(u->spent, rate * SECOND_US);
+    u->spent -= MIN(u->spent, refill);
+    u->spent_at_us = MAX(u->spent_at_us, now_us);
+    if (u->spent + SECOND_US > rate * SECOND_US)
+        return false;
+    u->spent += SECOND_US;
+    return true;
+}
+
+HOME_ASK(bool, take_token, (struct role_usage *, u), (uint64_t, rate), (uint64_t, now_us));
+
 status limits_count_statement(struct sql_session *s, const PgQuery__Node *node)
 {
     struct role_usage *u = s->usage;
     uint64_t           rate = u->statements_per_second, now_us = env_mono_us(s->server->env);
-    uint64_t           refill = MIN(now_us - u->spent_at_us, (uint64_t)SECOND_US) * rate;
 
     ASSERT(rate > 0);
     if (statement_ends_transaction(node)) /* a refusal would keep locks for longer */
         return STATUS_OK;
-    u->spent = MIN(u->spent, rate * SECOND_US);
-    u->spent -= MIN(u->spent, refill);
-    u->spent_at_us = now_us;
-    if (u->spent + SECOND_US <= rate * SECOND_US) {
-        u->spent += SECOND_US;
+    if (u->home != NULL ? take_token_at_home(u->home, rate, now_us) : take_token(u, rate, now_us))
         return STATUS_OK;
-    }
     return who_can_raise(status_new(ST_CONFIGURATION_LIMIT_EXCEEDED,
                                     "too many statements for role \"%s\": maximum is %llu per "
                                     "second",

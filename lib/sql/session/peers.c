@@ -1,11 +1,13 @@
 /* Sessions and locks of all nodes, by RPC_SESSIONS. A query goes to all nodes at once, a signal to
  * the node that its process id names. No answer is kept beyond its statement. */
 #include "base/assert.h"
+#include "env/home.h"
 #include "kv/kv.h"
 #include "rpc/version.h"
 #include "sql/access/access.h"
 #include "sql/catalog/counters.h"
 #include "sql/parse/fingerprint.h"
+#include "sql/session/workers_internal.h"
 #include "sql/table/index_versions.h"
 #include "sql/session/activity.h"
 #include "sql/session/all_nodes.h"
@@ -80,31 +82,40 @@ static void reset_counters(struct sql_server *server, const Sessions__ResetCount
     counters_reset(server->catalog, m->database_oid, m->oid, sql_now_us(server->env));
 }
 
-static status serve(void *server, const struct rpc_peer *from, const ProtobufCMessage *request,
+status peers_serve_here(struct sql_server *server, const Sessions__Request *q, size_t locks_max,
+                        struct arena *a, Sessions__Answer **out)
+{
+    Sessions__Answer *m = ARENA_NEW(a, Sessions__Answer);
+
+    sessions__answer__init(m);
+    if (q->query != NULL)
+        m = activity_describe(a, server, q->query, locks_max);
+    else if (q->libraries)
+        m = tell_libraries(server, a);
+    else if (q->reset != NULL)
+        reset_statements(server, q->reset);
+    else if (q->reset_counters != NULL)
+        reset_counters(server, q->reset_counters);
+    else if (q->signal != NULL)
+        m->found = deliver(server, q->signal);
+    else if (q->snapshot != NULL)
+        m->found = has_snapshot(server, q->snapshot);
+    else
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "the request about sessions is not known here");
+    *out = m;
+    return STATUS_OK;
+}
+
+static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
+    struct sql_server       *server = ctx;
     const Sessions__Request *q = (const Sessions__Request *)request;
-    Sessions__Answer        *m;
+    Sessions__Answer        *m = NULL;
 
     (void)from;
-    if (q->query != NULL) {
-        m = activity_describe(a, server, q->query, LOCKS_SENT_MAX);
-    } else if (q->libraries) {
-        m = tell_libraries(server, a);
-    } else if (q->reset != NULL) {
-        reset_statements(server, q->reset);
-        return STATUS_OK;
-    } else if (q->reset_counters != NULL) {
-        reset_counters(server, q->reset_counters);
-        return STATUS_OK;
-    } else if (q->signal != NULL || q->snapshot != NULL) {
-        m = ARENA_NEW(a, Sessions__Answer);
-        sessions__answer__init(m);
-        m->found =
-            q->signal != NULL ? deliver(server, q->signal) : has_snapshot(server, q->snapshot);
-    } else {
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "the request about sessions is not known here");
-    }
+    TRY_RETURN(server->workers != NULL ? workers_serve(server, q, LOCKS_SENT_MAX, a, &m)
+                                       : peers_serve_here(server, q, LOCKS_SENT_MAX, a, &m));
     *answer = &m->base;
     return STATUS_OK;
 }
@@ -124,20 +135,29 @@ void peers_stop(struct sql_server *server)
 
 /* ---- asking one node ---- */
 
-/* The other nodes, in `a`. */
+/* A server has only its own sessions. So a node with workers is asked as the others are. */
+static bool is_node_of_workers(const struct sql_server *server, uint64_t node_id)
+{
+    return sql_server_has_workers(server) && node_id == kv_node_id(kv_of(server));
+}
+
+/* The nodes that must be asked, in `a`. */
 static const uint64_t *list_peers(struct arena *a, const struct sql_server *server, size_t *count)
 {
     for (size_t max = 64;; max *= 4) {
         uint64_t *ids = ARENA_ARRAY(a, uint64_t, max);
 
         *count = kv_rpc(kv_of(server)) != NULL ? kv_nodes(kv_of(server), ids, max) : 0;
-        if (*count < max)
-            return ids;
+        if (*count == max)
+            continue;
+        if (sql_server_has_workers(server))
+            ids[(*count)++] = kv_node_id(kv_of(server));
+        return ids;
     }
 }
 
-static status ask(struct sql_server *server, uint64_t node_id, const Sessions__Request *q,
-                  struct arena *a, Sessions__Answer **out)
+static status ask_other(struct sql_server *server, uint64_t node_id, const Sessions__Request *q,
+                        struct arena *a, Sessions__Answer **out)
 {
     struct rpc *rpc = kv_rpc(kv_of(server));
     uint64_t    deadline_us = env_deadline(server->env, PATIENCE_US);
@@ -160,6 +180,23 @@ static status ask(struct sql_server *server, uint64_t node_id, const Sessions__R
         st_clear(st);
         TRY_RETURN(env_sleep_us(server->env, REDIAL_US));
     }
+}
+
+static status ask_node(struct sql_server *server, uint64_t node_id, const Sessions__Request *q,
+                       struct arena *a, Sessions__Answer **out)
+{
+    return is_node_of_workers(server, node_id) ? workers_serve(server, q, SIZE_MAX, a, out)
+                                               : ask_other(server, node_id, q, a, out);
+}
+
+HOME_CALL(status, ask_node, (struct sql_server *, server), (uint64_t, node_id),
+          (const Sessions__Request *, q), (struct arena *, a), (Sessions__Answer **, out));
+
+static status ask(struct sql_server *server, uint64_t node_id, const Sessions__Request *q,
+                  struct arena *a, Sessions__Answer **out)
+{
+    return server->home != NULL ? ask_node_at_home(server->home, node_id, q, a, out)
+                                : ask_node(server, node_id, q, a, out);
 }
 
 status sql_server_ask_libraries(struct sql_server *server, uint64_t node_id, struct arena *a,
@@ -321,7 +358,8 @@ static void start_calls(struct survey *v)
     for (size_t i = 0; i < count; i++) {
         struct call *call = &v->calls[v->count];
 
-        if (v->session != NULL && umap_has(&v->session->silent_nodes, ids[i]))
+        if (v->session != NULL && umap_has(&v->session->silent_nodes, ids[i]) &&
+            !is_node_of_workers(server, ids[i]))
             continue;
         *call = (struct call){.survey = v, .node_id = ids[i]};
         call->result = env_spawn(server->env, "session survey", call_main, call, &call->fiber);
@@ -436,13 +474,16 @@ static status survey(struct sql_server *server, struct sql_session *s, struct ar
         if (take_result(s, &v.calls[i])) {
             answers[count++] = v.calls[i].answer;
         } else {
+            if (v.calls[i].answer != NULL && is_node_of_workers(server, v.calls[i].node_id))
+                answers[count++] = v.calls[i].answer; /* of the workers that have answered */
             v.calls[i].answer = NULL;
             missing[missing_count++] = v.calls[i].node_id;
         }
     }
     TRY_RETURN(st);
     missing_count += list_old_nodes(&v, missing + missing_count);
-    answers[count++] = activity_describe(a, server, &m, SIZE_MAX);
+    if (!sql_server_has_workers(server))
+        answers[count++] = activity_describe(a, server, &m, SIZE_MAX);
     activity_merge(a, answers, count, out);
     out->missing = missing;
     out->missing_count = missing_count;

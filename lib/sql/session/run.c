@@ -10,6 +10,7 @@
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/timing.h"
+#include "sql/session/workers.h"
 #include "sql/statement/retry.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
@@ -77,7 +78,7 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
         e = statement_stats_get(stats, s->database, s->user,
                                 slice_make(text.data, MIN(text.size, (size_t)STATS_TEXT_MAX)));
     statement_stats_note(stats, &e, &run);
-    metric_observe(&s->server->statement_us, run.elapsed_us);
+    metric_observe(&sql_server_of_node(s->server)->statement_us, run.elapsed_us);
     if (p == NULL) {
         statement_entry_unref(e);
         return;

@@ -22,6 +22,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/session/routines.h"
 #include "sql/session/timing.h"
+#include "sql/session/workers_internal.h"
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/notify/feed.h"
@@ -45,6 +46,8 @@ static void pause_if_due(struct mem_account *pool)
 {
     struct sql_server *s = CONTAINER_OF(pool, struct sql_server, account);
 
+    if (s->shares_limits)
+        limits_share_node(s);
     if (env_yield_due(s->env))
         env_yield(s->env);
 }
@@ -86,11 +89,10 @@ static void give_back_all(UNUSED struct env *env, void *server)
     spare_give_back(&s->account, &s->account, 0);
 }
 
-status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txns,
-                      const struct sql_server_options *options, struct sql_server **out)
+static struct sql_server *server_make(struct env *env, struct catalog *c, struct txn_system *txns,
+                                      const struct sql_server_options *options)
 {
     struct sql_server *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
-    status             st;
 
     *s = (struct sql_server){.env = env,
                              .heap = env_heap(env),
@@ -104,6 +106,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     s->temp_is_encrypted = options->temp_is_encrypted;
     s->stats = statement_stats_new(s->heap, STATEMENTS_MAX);
     mem_account_init(&s->account, NULL, "node", options->sql_memory);
+    s->memory.limit = options->sql_memory;
     txn_system_set_buffer_size(txns, write_buffer_size(options->sql_memory));
     s->account.on_chosen = session_chosen_to_fail;
     s->account.give_back = spare_give_back;
@@ -123,8 +126,18 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     list_init(&s->with_spare);
     umap_init(&s->role_usages, s->heap);
     init_process_ids(s);
+    return s;
+}
+
+status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txns,
+                      const struct sql_server_options *options, struct sql_server **out)
+{
+    struct sql_server *s = server_make(env, c, txns, options);
+    status             st;
+
+    s->options.temp_dir = s->temp_dir;
     peers_start(s);
-    s->feed = feed_new(env, txns, &s->account);
+    s->feed = feed_new(env, txns, &s->account, NULL);
     s->job_kinds[0] = (struct job_kind){DDL_JOB_KIND, schema_change_step, s};
     s->job_kinds[1] = (struct job_kind){ANALYZE_JOB_KIND, auto_analyze_step, s};
     s->job_kinds[2] = (struct job_kind){RESTORE_JOB_KIND, schema_change_step, s};
@@ -144,6 +157,28 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     return STATUS_OK;
 }
 
+status sql_server_for_worker(struct env *env, struct catalog *c, struct txn_system *txns,
+                             struct sql_server *home, struct sql_server **out)
+{
+    struct sql_server *s = server_make(env, c, txns, &home->options);
+    status             st;
+
+    s->home = home;
+    s->start_us = home->start_us;
+    s->jobs = home->jobs;
+    s->timing = home->timing; /* its numbers are atomic */
+    s->feed = feed_new(env, txns, &s->account, home->feed);
+    worker_join_home(s);
+    st = session_watch_start(s);
+    if (st_ok(st))
+        st = auto_analyze_start(s);
+    if (st_ok(st))
+        *out = s;
+    else
+        sql_server_free(s);
+    return st;
+}
+
 void sql_server_free(struct sql_server *s)
 {
     if (s == NULL)
@@ -151,16 +186,23 @@ void sql_server_free(struct sql_server *s)
     ASSERT(s->session_count == 0);
     yields_set_disturber(s->env, DISTURB_PLANS, NULL, NULL);
     lock_log_stop(s->lock_log);
-    peers_stop(s);
+    if (s->home != NULL) {
+        worker_leave_home(s);
+        s->timing = NULL;
+    } else {
+        peers_stop(s);
+    }
     feed_free(s->feed);
     umap_deinit(&s->by_process_id);
     limits_free(s);
     auto_analyze_stop(s);
     temp_sweeper_stop(s->temp_sweeper);
-    job_runner_stop(s->jobs);
+    if (s->home == NULL)
+        job_runner_stop(s->jobs);
     session_watch_stop(s);
     sql_server_stop_timing(s);
     statement_stats_free(s->stats);
+    heap_free(s->workers);
     heap_free(s->temp_dir);
     time_zones_free(s->zones);
     heap_free(s);
@@ -174,6 +216,7 @@ struct job_runner *sql_server_jobs(const struct sql_server *s)
 void sql_server_drain(struct sql_server *s)
 {
     s->draining = true;
+    workers_tell_state(s);
 }
 
 static const char *copy_text(struct arena *a, const char *text)
@@ -313,6 +356,7 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out)
                                  .replays_succeeded = s->replays_succeeded,
                                  .replays_diverged = s->replays_diverged,
                                  .statement_us = &s->statement_us};
+    workers_add_counters(s, out);
 }
 
 /* ---- what the context offers the layers below ---- */
@@ -1016,7 +1060,7 @@ void session_close(struct sql_session *s)
     spare_forget(s);
     session_routine_calls.forget(&s->context);
     plan_cache_free(s->plans);
-    temp_sweeper_take(s->server->temp_sweeper, &s->temp);
+    server_take_temp(s->server, &s->temp);
     normalised_deinit(&s->normalised);
     hmap_deinit(&s->statements);
     hmap_deinit(&s->portals);

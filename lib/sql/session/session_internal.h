@@ -41,6 +41,13 @@ struct retry;
 
 enum { SEARCH_PATH_MAX = 63, ROLE_NAME_SIZE = 64, REPORTED_MAX = 16 };
 
+/* One server's part in memory that all servers of the node count against one limit (workers.h). */
+struct shared_memory {
+    size_t         limit; /* 0: none */
+    size_t         told;  /* what this server has added to the home's `used` */
+    _Atomic size_t used;  /* by all servers; only the home's counts. It orders nothing */
+};
+
 /* The limits of a role, and what its sessions on this node have used of them. 0: no limit. */
 struct role_usage {
     size_t             session_count;
@@ -48,6 +55,8 @@ struct role_usage {
     uint64_t           spent, spent_at_us; /* millionths of a statement that are not refilled yet */
     struct mem_account account;            /* between the sessions' and the node's */
     char               account_name[2 * ROLE_NAME_SIZE];
+    struct role_usage *home; /* on a worker: the home's, where it counts as one session */
+    struct shared_memory memory;
 };
 
 /* The OIDs of the two users are in the context, whose names point here. */
@@ -115,6 +124,11 @@ struct sql_server {
     struct statement_guard      guard;
     struct umap                 role_usages; /* by OID */
     struct role_usage           no_usage;    /* of sessions that have not logged in yet */
+    /* workers.h */
+    struct sql_server          *home;    /* NULL: this is the home's */
+    struct server_workers      *workers; /* of the home's; NULL: there are none */
+    bool                        shares_limits;
+    struct shared_memory        memory;
 };
 
 enum interrupt {
@@ -375,6 +389,10 @@ void             limits_leave(struct sql_session *s);
 void             limits_free(struct sql_server *server);
 /* A transaction has begun: the role may have other limits. */
 void             limits_follow(struct sql_session *s);
+/* With `shares_limits`: tell the other servers what this one uses of the node's memory, and leave the
+ * rest of the limit to them. The second function does the same for the session's role too. */
+void             limits_share_node(struct sql_server *server);
+void             limits_share(struct sql_session *s);
 /* TOO_MANY_CONNECTIONS, for the role or the database. */
 status MAY_YIELD limits_admit_connection(struct sql_session         *s,
                                          const struct database_desc *database) MUST_CHECK;

@@ -197,7 +197,9 @@ static struct statement_info sum_parts(struct arena *a, const struct part *parts
 
     for (size_t i = 0; i < count; i++) {
         add_part(&x, &times, parts[i].m);
-        if (parts[i].m->calls > 0)
+        /* A node has one part for each of its workers. */
+        if (parts[i].m->calls > 0 &&
+            (x.node_count == 0 || nodes[x.node_count - 1] != parts[i].node_id))
             nodes[x.node_count++] = parts[i].node_id;
     }
     statement_info_derive(&x);

@@ -7,6 +7,7 @@
 #include "kv/kv.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/change.h"
+#include "sql/catalog/workers.h"
 #include "sql/ddl/temporary.h"
 
 enum {
@@ -98,6 +99,7 @@ static status sweep(struct temp_sweeper *w)
     size_t                      count = 0;
     status                      st;
 
+    TRY_RETURN(catalog_follow_workers(w->node->catalog));
     TRY_RETURN(catalog_view_open_cached(w->node->catalog, &v));
     umap_init(&absent, arena_heap(a));
     st = catalog_list_all_schemas(v, a, &schemas, &count);
@@ -159,10 +161,8 @@ void temp_sweeper_stop(struct temp_sweeper *w)
     heap_free(w);
 }
 
-void temp_sweeper_take(struct temp_sweeper *w, struct temp_space *space)
+void temp_sweeper_wake(struct temp_sweeper *w)
 {
-    if (!catalog_close_temp(w->node->catalog, space))
-        return;
     w->is_due = true;
     env_signal(w->node->env, &w->wake);
 }

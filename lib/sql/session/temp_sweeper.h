@@ -14,7 +14,7 @@ struct temp_sweeper;
 status temp_sweeper_start(const struct background *node, struct temp_sweeper **out) MUST_CHECK;
 void MAY_YIELD temp_sweeper_stop(struct temp_sweeper *w);
 
-/* The session of `space` has ended. */
-void temp_sweeper_take(struct temp_sweeper *w, struct temp_space *space);
+/* A session has closed its temporary schema: look for it at once. */
+void temp_sweeper_wake(struct temp_sweeper *w);
 
 #endif

@@ -7,6 +7,7 @@
 #include "rpc/distance.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/workers_internal.h"
 #include "trace/tracer.h"
 
 enum { TEXT_SIZE_MAX = 1000, SQLSTATE_SIZE = 6 };
@@ -131,7 +132,8 @@ void sql_server_stop_timing(struct sql_server *server)
 
 uint64_t sql_server_oldest_transaction_us(const struct sql_server *server)
 {
-    int64_t oldest_us = INT64_MAX, now_us;
+    int64_t  oldest_us = INT64_MAX, now_us;
+    uint64_t of_workers_us = workers_oldest_transaction_us(server);
 
     LIST_FOR_EACH (it, &server->sessions) {
         const struct sql_session *s = CONTAINER_OF(it, struct sql_session, link);
@@ -141,7 +143,7 @@ uint64_t sql_server_oldest_transaction_us(const struct sql_server *server)
             oldest_us = MIN(oldest_us, s->context.txn_start_us);
     }
     now_us = sql_now_us(server->env);
-    return oldest_us < now_us ? (uint64_t)(now_us - oldest_us) : 0;
+    return MAX(oldest_us < now_us ? (uint64_t)(now_us - oldest_us) : 0, of_workers_us);
 }
 
 size_t sql_server_sessions_limit(const struct sql_server *server)

@@ -4,6 +4,7 @@
 
 #include "base/sort.h"
 #include "cluster/voters.h"
+#include "env/home.h"
 #include "kv/kv.h"
 #include "range/keys.h"
 #include "sql/access/access.h"
@@ -162,6 +163,8 @@ static void row_table(struct rows *r, const struct table_desc *t, slice start)
             row_text(r, RANGE(index_name), t->indexes[i].name);
 }
 
+HOME_ASK(bool, state_has_quorum, (const struct cluster *, c), (const struct range_desc *, d));
+
 static status range_row(struct rows *r, const struct places *p, const struct range_state *s,
                         const struct table_desc *t)
 {
@@ -179,7 +182,7 @@ static status range_row(struct rows *r, const struct places *p, const struct ran
     for (size_t i = 0; i < s->desc.replica_count; i++)
         nodes[i] = (int64_t)s->desc.replicas[i].node_id;
     TRY_RETURN(row_numbers(r, RANGE(nodes), nodes, s->desc.replica_count, false));
-    row_bool(r, RANGE(quorum), state_has_quorum(r->v->catalog->cluster, &s->desc));
+    row_bool(r, RANGE(quorum), HERE_OR_HOME(state_has_quorum)(r->v->catalog->cluster, &s->desc));
     row_figure(r, RANGE(generation), s->desc.generation);
     row_figure(r, RANGE(term), s->term);
     row_figure(r, RANGE(commit_index), s->commit);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/version.h"
+#include "env/worker.h"
 #include "kv/delegate.h"
 #include "range/pb.h"
 #include "range/span.h"
@@ -130,7 +131,8 @@ static bool statement_may_distribute(const struct execution *x)
 {
     const struct sql_context *c = x->c;
 
-    return c->setting_get != NULL && c->txn != NULL && x->present == NULL &&
+    /* Pieces are sent by RPC and read at the store, and a worker has a door to neither. */
+    return !on_worker() && c->setting_get != NULL && c->txn != NULL && x->present == NULL &&
            !kv_is_alone(txn_system_kv(txn_system_of(c->txn))) && txn_may_delegate(c->txn) &&
            !x->eval.changes_settings && gate_is_open(txn_system_of(c->txn), GATE_DISTRIBUTION);
 }

@@ -29,6 +29,15 @@ static void crash_elsewhere(struct env *env, void *arg)
     crash_here(arg);
 }
 
+static status keep_thread(struct env *env)
+{
+    enum { BLOCK_US = 5 * 1000 * 1000 };
+
+    for (uint64_t until_us = env_deadline(env, BLOCK_US); env_mono_us(env) < until_us;)
+        ;
+    return status_new(ST_CANCELLED, "the worker was blocked");
+}
+
 FN(linera_crash)
 {
     struct env *env = call->context->env;
@@ -44,6 +53,8 @@ FN(linera_crash)
         (void)use_up_stack("");
     if (slice_eq_cstr(how, "offload"))
         env_offload(env, ENV_LANE_CPU, crash_here, NULL);
+    if (slice_eq_cstr(how, "block")) /* no crash: it keeps its thread */
+        return keep_thread(env);
     if (slice_eq_cstr(how, "elsewhere")) { /* in a fiber that works for nobody */
         TRY_RETURN(env_spawn(env, "planted crash", crash_elsewhere, NULL, NULL));
         return env_sleep_us(env, 10 * 1000 * 1000);

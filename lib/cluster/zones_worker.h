@@ -1,0 +1,11 @@
+/* lib/cluster/zones_worker.h: a worker's own copy of the zone rules (env/worker.h). */
+#ifndef LINERA_CLUSTER_ZONES_WORKER_H
+#define LINERA_CLUSTER_ZONES_WORKER_H
+
+#include "cluster/zones.h"
+
+/* As zones_open(), on the worker whose transactions are `txns`. Close it before `home`. */
+status MAY_YIELD zones_open_for_worker(struct env *env, struct txn_system *txns, struct zones *home,
+                                       struct zones **out) MUST_CHECK;
+
+#endif

@@ -1,0 +1,400 @@
+#include "kv/gateway/relay.h"
+
+#include "base/assert.h"
+#include "env/home.h"
+#include "kv/advisory.h"
+#include "kv/batch.h"
+#include "kv/gateway/gateway.h"
+
+enum { RELEASED_AT_ONCE_MAX = 1000 }; /* more locks are released in a fiber, which yields */
+
+/* The worker makes it, and the home frees it. */
+struct kv_proxy {
+    struct kv_txn txn;
+    struct kv    *kv;
+    struct letter end;
+};
+
+/* ---- trips to the home ---- */
+
+/* What both sides know of a transaction. */
+struct shown {
+    uint64_t id, client;
+    uint32_t process_id, stage, snapshot, unobserved_reads;
+    bool     records_limit, is_lost, has_ended;
+    /* Only on the way back. */
+    size_t   hold_count, claim_count, claims_size, global_count;
+    uint64_t sure_until_us;
+    bool     has_contacts;
+};
+
+struct trip {
+    struct kv_proxy *proxy;
+    env_fn          *fn;
+    void            *args;
+    struct shown     shown;
+};
+
+static struct kv_txn *proxy_of(struct kv *kv, struct kv_txn *t)
+{
+    if (t->relay.proxy == NULL) {
+        t->relay.proxy = heap_must_alloc(env_heap(running_worker), 1, sizeof *t->relay.proxy);
+        t->relay.proxy->kv = kv;
+    }
+    return &t->relay.proxy->txn;
+}
+
+static struct shown show(const struct kv_txn *t)
+{
+    return (struct shown){.id = t->owner.id,
+                          .client = t->client,
+                          .process_id = t->owner.process_id,
+                          .stage = t->owner.stage,
+                          .snapshot = t->snapshot,
+                          .unobserved_reads = t->unobserved_reads,
+                          .records_limit = t->records_limit,
+                          .is_lost = t->owner.lost,
+                          .has_ended = t->has_ended};
+}
+
+/* Trips of one transaction may overlap, so nothing here goes back. */
+static void take_progress(struct kv_txn *t, const struct shown *s)
+{
+    t->owner.stage = MAX(t->owner.stage, s->stage);
+    t->snapshot = MAX(t->snapshot, s->snapshot);
+    t->owner.lost |= s->is_lost;
+    t->has_ended |= s->has_ended;
+    t->unobserved_reads = s->unobserved_reads;
+}
+
+static void arrive(struct env *home, void *arg)
+{
+    struct trip   *trip = arg;
+    struct kv_txn *t = &trip->proxy->txn;
+
+    t->owner.id = trip->shown.id;
+    t->owner.process_id = trip->shown.process_id;
+    t->client = trip->shown.client;
+    t->records_limit = trip->shown.records_limit;
+    take_progress(t, &trip->shown);
+    trip->fn(home, trip->args);
+    trip->shown = show(t);
+    trip->shown.hold_count = t->owner.hold_count;
+    trip->shown.claim_count = bulk_lock_count(t) - t->owner.hold_count;
+    trip->shown.claims_size = kv_claims_size(t);
+    trip->shown.global_count = t->global.count;
+    trip->shown.sure_until_us = locks_sure_until_us(trip->proxy->kv, t);
+    trip->shown.has_contacts = t->contacts != NULL;
+}
+
+/* `how` is env_call_home() or env_ask_home(). `args` name the proxy in place of `t`. */
+static void travel(struct kv_txn *t, void (*how)(env_fn *fn, void *arg), env_fn *fn, void *args)
+{
+    struct trip trip = {t->relay.proxy, fn, args, show(t)};
+
+    t->relay.trips_under_way++;
+    how(arrive, &trip);
+    t->relay.trips_under_way--;
+    take_progress(t, &trip.shown);
+    t->owner.hold_count = trip.shown.hold_count;
+    t->global.count = trip.shown.global_count;
+    t->relay.claim_count = trip.shown.claim_count;
+    t->relay.claims_size = trip.shown.claims_size;
+    t->relay.sure_until_us = trip.shown.sure_until_us;
+    t->relay.has_contacts = trip.shown.has_contacts;
+}
+
+/* For lib/txn the home is another store, so it sends batches as it does between nodes. */
+static void request(struct kv_txn *t, env_fn *fn, void *args, struct arena **results)
+{
+    SCOPED(home_loan) struct home_loan loan = home_lend(results);
+
+    travel(t, env_call_home, fn, args);
+    t->trips++;
+}
+
+/* ---- reads ---- */
+
+HOME_ARGS(status, kv_get, (struct kv *, kv), (struct kv_txn *, t), (struct kv_read *, read),
+          (slice, key), (uint64_t, hash), (struct arena *, a), (struct engine_value *, out));
+
+status relay_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, uint64_t hash,
+                 struct arena *a, struct engine_value *out)
+{
+    struct kv_get_args x = {kv, proxy_of(kv, t), read, key, hash, a, out, STATUS_OK};
+
+    request(t, kv_get_run, &x, &x.a);
+    return x.result;
+}
+
+HOME_ARGS(status, kv_scan, (struct kv *, kv), (struct kv_txn *, t), (struct kv_read *, read),
+          (struct kv_scan *, scan));
+
+status relay_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan)
+{
+    struct kv_scan_args x = {kv, proxy_of(kv, t), read, scan, STATUS_OK};
+    struct engine_pins *pins = scan->pins;
+
+    scan->pins = NULL; /* the cache of blocks is the home's */
+    request(t, kv_scan_run, &x, &scan->arena);
+    scan->pins = pins;
+    return x.result;
+}
+
+HOME_ARGS(status, kv_try_batch, (struct kv *, kv), (struct kv_txn *, t),
+          (const struct kv_read *, read), (struct kv_item *const *, items), (size_t, count),
+          (struct arena *, a));
+
+status relay_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                       struct kv_item *const *items, size_t count, struct arena *a)
+{
+    struct kv_try_batch_args x = {kv, proxy_of(kv, t), read, items, count, a, STATUS_OK};
+
+    request(t, kv_try_batch_run, &x, &x.a);
+    for (size_t i = 0; i < count; i++)
+        if (items[i]->kind == KV_ITEM_SCAN && items[i]->outcome != KV_ITEM_OPEN)
+            items[i]->scan->arena = a;
+    return x.result;
+}
+
+static slice save_observed(const struct kv_txn *t, struct arena *a)
+{
+    SCOPED(buf) struct buf saved = {.heap = arena_heap(a)};
+
+    kv_save_observed(t, &saved);
+    return arena_copy(a, buf_slice(&saved));
+}
+
+HOME_ARGS(slice, save_observed, (const struct kv_txn *, t), (struct arena *, a));
+
+static slice fetch_observed(const struct kv_txn *t, struct arena *a)
+{
+    struct save_observed_args          x = {.t = &t->relay.proxy->txn, .a = a};
+    SCOPED(home_loan) struct home_loan loan = home_lend(&x.a);
+
+    env_ask_home(arrive, &(struct trip){t->relay.proxy, save_observed_run, &x, show(t)});
+    return x.result;
+}
+
+void relay_save_observed(const struct kv_txn *t, struct buf *out)
+{
+    SCOPED(arena) struct arena *a = NULL;
+
+    buf_reset(out);
+    if (!t->relay.has_contacts)
+        return;
+    a = arena_new(env_heap(running_worker), NULL);
+    buf_append_slice(out, fetch_observed(t, a));
+}
+
+HOME_ARGS_VOID(kv_restore_observed, (struct kv_txn *, t), (slice, saved));
+
+void relay_restore_observed(struct kv_txn *t, slice saved)
+{
+    if (t->relay.has_contacts)
+        travel(t, env_ask_home, kv_restore_observed_run,
+               &(struct kv_restore_observed_args){&t->relay.proxy->txn, saved});
+    else
+        t->snapshot++;
+}
+
+HOME_ARGS_VOID(kv_mark_global, (struct kv *, kv), (struct kv_txn *, t), (uint64_t, storage_id),
+               (bool, is_global));
+
+void relay_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global)
+{
+    struct kv_mark_global_args x = {kv, proxy_of(kv, t), storage_id, is_global};
+
+    travel(t, env_ask_home, kv_mark_global_run, &x);
+}
+
+/* ---- locks ---- */
+
+/* Record the read at once, as a store does for another node. That saves a trip. */
+static status lock_and_note(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
+{
+    hlc_ts ts = l->read_ts;
+
+    TRY_RETURN(kv_lock(kv, t, l));
+    if (!l->granted || !l->note || l->noted_ts != 0)
+        return STATUS_OK;
+    if (ts == 0 || l->newest.ts > ts)
+        TRY_RETURN(hlc_now(kv->options.clock, &ts));
+    if (ts >= l->newest.ts && local_note_read(kv->store, t->owner.id, l, ts))
+        l->noted_ts = ts;
+    return STATUS_OK;
+}
+
+HOME_ARGS(status, lock_and_note, (struct kv *, kv), (struct kv_txn *, t), (struct kv_lock *, l));
+
+status relay_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
+{
+    struct lock_and_note_args x = {kv, NULL, l, STATUS_OK};
+
+    if (t->owner.lost)
+        return locks_were_lost();
+    if (l->only_here) {
+        l->waited = false;
+        l->is_elsewhere = true;
+        return STATUS_OK;
+    }
+    x.t = proxy_of(kv, t);
+    request(t, lock_and_note_run, &x, &l->arena);
+    return x.result;
+}
+
+HOME_ARGS(status, kv_note_read, (struct kv *, kv), (struct kv_txn *, t),
+          (const struct kv_lock *, l), (hlc_ts, ts));
+
+status relay_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l, hlc_ts ts)
+{
+    struct kv_note_read_args x = {kv, proxy_of(kv, t), l, ts, STATUS_OK};
+
+    travel(t, env_call_home, kv_note_read_run, &x);
+    return x.result;
+}
+
+HOME_ARGS(status, kv_confirm_locks, (struct kv *, kv), (struct kv_txn *, t),
+          (enum kv_certainty, certainty));
+
+status relay_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
+{
+    struct kv_confirm_locks_args x = {kv, NULL, certainty, STATUS_OK};
+
+    if (t->owner.lost)
+        return locks_were_lost();
+    if (t->relay.proxy == NULL ||
+        (certainty <= KV_LOCKS_CURRENT && env_mono_us(running_worker) < t->relay.sure_until_us))
+        return STATUS_OK;
+    x.t = &t->relay.proxy->txn;
+    travel(t, env_call_home, kv_confirm_locks_run, &x);
+    return x.result;
+}
+
+HOME_ARGS_VOID(kv_undo_locks, (struct kv *, kv), (struct kv_txn *, t), (uint32_t, stage));
+
+void relay_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
+{
+    if (t->relay.proxy != NULL)
+        travel(t, env_call_home, kv_undo_locks_run,
+               &(struct kv_undo_locks_args){kv, &t->relay.proxy->txn, stage});
+}
+
+HOME_ASK(bool, kv_keeps_waiting, (const struct kv *, kv), (const struct kv_txn *, t));
+
+bool relay_keeps_waiting(const struct kv *kv, const struct kv_txn *t)
+{
+    return t->relay.proxy != NULL && kv_keeps_waiting_at_home(kv, &t->relay.proxy->txn);
+}
+
+HOME_ARGS(uint64_t, kv_locks_held_at, (struct kv *, kv), (struct kv_txn *, t));
+
+uint64_t relay_locks_held_at(struct kv *kv, struct kv_txn *t)
+{
+    struct kv_locks_held_at_args x = {kv, proxy_of(kv, t), 0};
+
+    travel(t, env_ask_home, kv_locks_held_at_run, &x);
+    return x.result;
+}
+
+HOME_ARGS(bool, kv_lock_span, (struct kv *, kv), (struct kv_txn *, t), (slice, first),
+          (slice, last));
+
+bool relay_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
+{
+    struct kv_lock_span_args x = {kv, proxy_of(kv, t), first, last, false};
+
+    travel(t, env_ask_home, kv_lock_span_run, &x);
+    return x.result;
+}
+
+HOME_ARGS(status, bulk_condense_locks, (struct bulk *, b), (struct kv_txn *, t));
+
+status relay_condense_locks(struct kv *kv, struct bulk *b, struct kv_txn *t)
+{
+    struct bulk_condense_locks_args x = {b, proxy_of(kv, t), STATUS_OK};
+
+    travel(t, env_call_home, bulk_condense_locks_run, &x);
+    return x.result;
+}
+
+/* ---- the end ---- */
+
+/* The caller's batch would grow in the worker's heap. `b` is NULL for kv_commit(). */
+static status commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_commit *c,
+                     const struct bulk_writes *w)
+{
+    struct engine_batch *callers = c->batch, own;
+    status               st;
+
+    engine_batch_init(&own, env_heap(kv->env));
+    c->batch = &own;
+    st = b != NULL ? bulk_commit(b, t, c, w) : kv_commit(kv, t, c);
+    c->batch = callers;
+    engine_batch_deinit(&own);
+    return st;
+}
+
+HOME_ARGS(status, commit, (struct kv *, kv), (struct bulk *, b), (struct kv_txn *, t),
+          (struct kv_commit *, c), (const struct bulk_writes *, w));
+
+status relay_bulk_commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_commit *c,
+                         const struct bulk_writes *w)
+{
+    struct commit_args x = {kv, b, proxy_of(kv, t), c, w, STATUS_OK};
+
+    travel(t, env_call_home, commit_run, &x);
+    return x.result;
+}
+
+status relay_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
+{
+    return relay_bulk_commit(kv, NULL, t, c, NULL);
+}
+
+static void open_end(UNUSED struct env *home, struct letter *l)
+{
+    struct kv_proxy *p = CONTAINER_OF(l, struct kv_proxy, end);
+
+    kv_end(p->kv, &p->txn, false);
+    heap_free(p);
+}
+
+HOME_ARGS_VOID(kv_end, (struct kv *, kv), (struct kv_txn *, t), (bool, may_yield));
+
+/* Nobody waits for the letter: it is opened before any request that the caller's client can cause. */
+void relay_end(struct kv *kv, struct kv_txn *t, bool may_yield)
+{
+    struct kv_proxy *p = t->relay.proxy;
+
+    t->has_ended = true;
+    if (p == NULL)
+        return;
+    if (t->relay.trips_under_way > 0) { /* they need the proxy; a later call frees it */
+        travel(t, env_ask_home, kv_end_run, &(struct kv_end_args){kv, &p->txn, false});
+        return;
+    }
+    if (may_yield && t->owner.hold_count > RELEASED_AT_ONCE_MAX)
+        travel(t, env_call_home, kv_end_run, &(struct kv_end_args){kv, &p->txn, true});
+    t->relay = (struct kv_relay){0};
+    t->owner.hold_count = t->global.count = 0;
+    p->end.open = open_end;
+    env_send(kv->env, &p->end);
+}
+
+HOME_CALL_VOID(kv_end_and_wait, (struct kv *, kv), (struct kv_txn *const *, txns), (size_t, count));
+
+void relay_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count)
+{
+    struct kv_txn **proxies = heap_must_alloc(env_heap(running_worker), count + 1, sizeof *proxies);
+    size_t          proxy_count = 0;
+
+    for (size_t i = 0; i < count; i++)
+        if (txns[i]->relay.proxy != NULL)
+            proxies[proxy_count++] = &txns[i]->relay.proxy->txn;
+    if (proxy_count > 0)
+        kv_end_and_wait_at_home(kv, proxies, proxy_count);
+    for (size_t i = 0; i < count; i++)
+        relay_end(kv, txns[i], false);
+    heap_free(proxies);
+}

@@ -1,0 +1,48 @@
+/* lib/kv/gateway/relay.h: the requests of a transaction that runs on a worker (env/worker.h).
+ *
+ * The gateway is the home's. It changes a struct kv_txn at any time, for example when a lease moves.
+ * So it gets a *proxy*, which only the home touches. Each request carries what the transaction has
+ * changed to the proxy, and brings back what the transaction reads.
+ *
+ * Each function is that of kv.h, batch.h, advisory.h or global.h with the prefix kv_. */
+#ifndef LINERA_KV_GATEWAY_RELAY_H
+#define LINERA_KV_GATEWAY_RELAY_H
+
+#include "env/worker.h"
+#include "kv/bulk.h"
+
+status MAY_YIELD relay_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key,
+                           uint64_t hash, struct arena *a, struct engine_value *out) MUST_CHECK;
+status MAY_YIELD relay_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read,
+                            struct kv_scan *scan) MUST_CHECK;
+status MAY_YIELD relay_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l) MUST_CHECK;
+status MAY_YIELD relay_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l,
+                                 hlc_ts ts) MUST_CHECK;
+status MAY_YIELD relay_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                                 struct kv_item *const *items, size_t count, struct arena *a)
+    MUST_CHECK;
+status MAY_YIELD relay_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
+    MUST_CHECK;
+void MAY_YIELD   relay_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage);
+status MAY_YIELD relay_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c) MUST_CHECK;
+void             relay_end(struct kv *kv, struct kv_txn *t, bool may_yield);
+void MAY_YIELD   relay_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count);
+
+bool     relay_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
+uint64_t relay_locks_held_at(struct kv *kv, struct kv_txn *t);
+void     relay_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global);
+void     relay_save_observed(const struct kv_txn *t, struct buf *out);
+void     relay_restore_observed(struct kv_txn *t, slice saved);
+
+bool             relay_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last);
+/* As bulk_condense_locks() and bulk_commit(); the home calls w->next. */
+status MAY_YIELD relay_condense_locks(struct kv *kv, struct bulk *b, struct kv_txn *t) MUST_CHECK;
+status MAY_YIELD relay_bulk_commit(struct kv *kv, struct bulk *b, struct kv_txn *t,
+                                   struct kv_commit *c, const struct bulk_writes *w) MUST_CHECK;
+
+/* ---- kv_confirm.c, at the home ---- */
+
+/* The env_mono_us() until which nobody can get a lock that conflicts with one of `t`; 0: not known. */
+uint64_t locks_sure_until_us(struct kv *kv, const struct kv_txn *t);
+
+#endif

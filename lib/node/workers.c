@@ -1,0 +1,135 @@
+#include "node/workers.h"
+
+#include <stdio.h>
+
+#include "cluster/zones_worker.h"
+#include "env/request.h"
+#include "env/slices.h"
+#include "env/tls_follow.h"
+#include "env/worker.h"
+#include "history/service.h"
+#include "pgwire/server.h"
+#include "sql/catalog/workers.h"
+#include "sql/session/workers.h"
+#include "txn/workers.h"
+
+enum { REPORT_US = 100 * 1000 }; /* closed timestamps must hear of a transaction within 400 ms */
+
+/* The layers in the order in which they start. The struct lies in the home's heap, but only the
+ * worker touches the layers. */
+struct node_worker {
+    const struct node   *node;
+    struct env          *env;
+    status               failure; /* of the start */
+    struct txn_system   *txns;
+    struct history_node *history;
+    struct zones        *zones;
+    struct catalog      *catalog;
+    struct sql_server   *sql;
+    struct fiber        *reporter;
+    struct tls          *tls;
+};
+
+/* ---- on the worker ---- */
+
+static void reporter_main(struct env *env, void *arg)
+{
+    struct node_worker *w = arg;
+
+    while (!env_cancelled(env)) {
+        txn_system_report(w->txns);
+        sql_server_report(w->sql);
+        st_clear(env_sleep_us(env, REPORT_US));
+    }
+}
+
+static status open_layers(struct env *env, struct node_worker *w)
+{
+    const struct node *n = w->node;
+
+    TRY_RETURN(env_reserve_big_stack(env));
+    w->txns = txn_system_for_worker(env, n->txns);
+    TRY_RETURN(history_open_for_worker(env, w->txns, n->history, &w->history));
+    TRY_RETURN(zones_open_for_worker(env, w->txns, n->zones, &w->zones));
+    TRY_RETURN(node_open_catalog(n, env, w->txns, &w->catalog));
+    TRY_RETURN(sql_server_for_worker(env, w->catalog, w->txns, n->sql, &w->sql));
+    TRY_RETURN(env_spawn_service(env, "worker reports", reporter_main, w, &w->reporter));
+    if (n->tls != NULL)
+        w->tls = tls_follow(env, n->tls);
+    return pgwire_server_add_worker(env, n->pgwire, w->sql, w->tls);
+}
+
+static void open_main(struct env *env, void *arg)
+{
+    struct node_worker *w = arg;
+
+    w->failure = open_layers(env, w);
+}
+
+static void close_main(struct env *env, void *arg)
+{
+    struct node_worker *w = arg;
+
+    (void)env;
+    tls_free(w->tls);
+    if (w->reporter != NULL) {
+        fiber_cancel(w->reporter);
+        fiber_join(w->reporter);
+    }
+    sql_server_free(w->sql);
+    catalog_close(w->catalog);
+    zones_close(w->zones);
+    history_close(w->history);
+    txn_system_free(w->txns);
+}
+
+/* ---- at the home ---- */
+
+static status start_worker(struct node *n, struct node_worker *w)
+{
+    char   labels[24];
+    status st;
+
+    w->node = n;
+    TRY_RETURN(worker_start(n->env, &w->env));
+    n->worker_count++;
+    snprintf(labels, sizeof labels, "worker=\"%u\"", worker_number(w->env));
+    env_register_metrics(w->env, n->metrics, labels);
+    env_call(w->env, open_main, w);
+    st =
+        st_ok(w->failure) ? STATUS_OK : status_copy(w->failure); /* it outlives the worker's heap */
+    st_clear(w->failure);
+    return st;
+}
+
+status workers_start(struct node *n)
+{
+    if (n->options.workers <= 1)
+        return STATUS_OK;
+    n->workers = heap_must_alloc(env_heap(n->env), n->options.workers, sizeof *n->workers);
+    for (unsigned i = 0; i < n->options.workers; i++)
+        TRY_RETURN(start_worker(n, &n->workers[i]));
+    return STATUS_OK;
+}
+
+void workers_close(struct node *n)
+{
+    for (unsigned i = 0; i < n->worker_count; i++)
+        env_call(n->workers[i].env, close_main, &n->workers[i]);
+}
+
+void workers_stop(struct node *n)
+{
+    while (n->worker_count > 0) {
+        struct env *env = n->workers[--n->worker_count].env;
+
+        metrics_remove(n->metrics, env_metrics(env));
+        worker_stop(env);
+    }
+    heap_free(n->workers);
+}
+
+struct sql_server *node_worker_sql(const struct node *n, unsigned position)
+{
+    return position < n->worker_count ? n->workers[position].sql : NULL;
+}

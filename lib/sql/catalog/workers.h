@@ -1,0 +1,19 @@
+/* lib/sql/catalog/workers.h: the caches of a node's workers (env/worker.h).
+ *
+ * A worker has a cache of its own, and is to it what a node is: head.h. But it has no lease. It
+ * relies on its home's lease while it has followed the version that this has proved. The values of
+ * sequences are the home's too. */
+#ifndef LINERA_SQL_CATALOG_WORKERS_H
+#define LINERA_SQL_CATALOG_WORKERS_H
+
+#include "sql/catalog/catalog.h"
+
+/* As catalog_open() and catalog_share(), on the worker whose transactions are `txns`. `home` is
+ * shared, and is closed later. */
+status MAY_YIELD catalog_open_for_worker(struct env *env, struct txn_system *txns,
+                                         struct catalog *home, struct catalog **out) MUST_CHECK;
+
+/* At the home, for work that looks only at the cache: let it have what workers have committed. */
+status MAY_YIELD catalog_follow_workers(struct catalog *c) MUST_CHECK;
+
+#endif

@@ -1,0 +1,34 @@
+/* lib/sql/session/workers.h: the servers of a node's workers (env/worker.h, docs/design/30-workers.md).
+ *
+ * Each worker has a server with sessions of its own. The home's server runs the jobs, and stands for
+ * all of them towards other nodes and the control plane.
+ *
+ * workers.c       the life of a worker's server, and its reports
+ * worker_peers.c  requests about sessions, which the home passes to its workers
+ * limits.c        the limits that the servers share */
+#ifndef LINERA_SQL_SESSION_WORKERS_H
+#define LINERA_SQL_SESSION_WORKERS_H
+
+#include "sql/session/session.h"
+
+/* ---- at the home ---- */
+
+/* Leave process ids for so many workers. Before the first session. */
+void sql_server_expect_workers(struct sql_server *home, unsigned count);
+bool sql_server_has_workers(const struct sql_server *s);
+
+/* As sql_server_sessions(), with those of the workers. TIMED_OUT: one of them does not answer. */
+status MAY_YIELD sql_server_node_sessions(struct sql_server *home, struct arena *a,
+                                          struct session_info **out, size_t *count) MUST_CHECK;
+
+/* ---- on a worker ---- */
+
+/* As sql_server_new(), with the options, limits and services of `home`, which is freed later. */
+status MAY_YIELD sql_server_for_worker(struct env *env, struct catalog *c, struct txn_system *txns,
+                                       struct sql_server *home, struct sql_server **out) MUST_CHECK;
+/* Tell the home the counters, and follow the memory that other workers use. Does not yield. */
+void             sql_server_report(struct sql_server *s);
+/* The home's server; `s` itself at the home. */
+struct sql_server *sql_server_of_node(struct sql_server *s);
+
+#endif

@@ -1,0 +1,56 @@
+/* lib/sql/session/workers_internal.h: what the files of this folder need of workers.h. */
+#ifndef LINERA_SQL_SESSION_WORKERS_INTERNAL_H
+#define LINERA_SQL_SESSION_WORKERS_INTERNAL_H
+
+#include "env/worker.h"
+#include "sql/session/session_internal.h"
+#include "sql/session/sessions.pb-c.h"
+#include "sql/session/workers.h"
+
+struct worker_report {
+    struct sql_counters counters;
+    uint64_t            oldest_transaction_us; /* its age */
+};
+
+/* What the home knows of a worker's server. Only the home touches it. */
+struct worker_place {
+    struct sql_server   *server; /* NULL: it has not started, or stops */
+    struct env          *env;
+    struct worker_report report;
+    unsigned             questions; /* under way */
+};
+
+struct server_workers {
+    struct process_ids all_ids; /* of the node; each server has an equal part, the home the first */
+    struct env_cond    answered;
+    unsigned           count;
+    struct worker_place places[]; /* by worker_number() - 1 */
+};
+
+/* ---- workers.c ---- */
+
+/* On the worker. Leaving waits for the questions that are under way. */
+void           worker_join_home(struct sql_server *s);
+void MAY_YIELD worker_leave_home(struct sql_server *s);
+/* At the home, which may have no workers: have them follow its `draining` and `guard`. */
+void           workers_tell_state(const struct sql_server *home);
+void           workers_add_counters(const struct sql_server *home, struct sql_counters *sum);
+uint64_t       workers_oldest_transaction_us(const struct sql_server *home);
+/* The session ends: have its temporary schema dropped. */
+void           server_take_temp(struct sql_server *s, struct temp_space *space);
+
+/* ---- worker_peers.c ---- */
+
+/* At the home: serve the request here and at the workers that it concerns. *out is in `a`. TIMED_OUT:
+ * a worker does not answer; *out then has the answers of the others. */
+status MAY_YIELD workers_serve(struct sql_server *home, const Sessions__Request *q,
+                               size_t locks_max, struct arena *a, Sessions__Answer **out)
+    MUST_CHECK;
+
+/* ---- peers.c ---- */
+
+/* Serve it for the sessions of this one server. */
+status peers_serve_here(struct sql_server *server, const Sessions__Request *q, size_t locks_max,
+                        struct arena *a, Sessions__Answer **out) MUST_CHECK;
+
+#endif

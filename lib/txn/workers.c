@@ -1,0 +1,106 @@
+#include "txn/workers.h"
+
+#include "txn/snapshots.h"
+#include "txn/txn_internal.h"
+
+/* ---- at the home ---- */
+
+static void add_stats(struct txn_stats *sum, const struct txn_stats *x)
+{
+    sum->begun += x->begun;
+    sum->committed += x->committed;
+    sum->rolled_back += x->rolled_back;
+    sum->active += x->active;
+    sum->serialization += x->serialization;
+    sum->deadlocks += x->deadlocks;
+    sum->refreshes += x->refreshes;
+    sum->refresh_failures += x->refresh_failures;
+    sum->commit_pushes += x->commit_pushes;
+    sum->lock_waits += x->lock_waits;
+    sum->guard_waits += x->guard_waits;
+    sum->guard_timeouts += x->guard_timeouts;
+}
+
+struct txn_report workers_sum(const struct txn_system *s)
+{
+    struct txn_report sum = {
+        .oldest_read = HLC_TS_MAX, .lowest_commit = HLC_TS_MAX, .stats = s->stats};
+
+    for (struct list *it = s->workers.next; it != &s->workers; it = it->next) {
+        const struct txn_report *r = &CONTAINER_OF(it, struct txn_system, follower.link)->heard;
+
+        sum.oldest_read = MIN(sum.oldest_read, r->oldest_read);
+        sum.lowest_commit = MIN(sum.lowest_commit, r->lowest_commit);
+        add_stats(&sum.stats, &r->stats);
+    }
+    return sum;
+}
+
+static void hear_report(void *worker, slice data)
+{
+    memcpy(&((struct txn_system *)worker)->heard, data.data, sizeof(struct txn_report));
+}
+
+static void hear_of_home(void *follower, slice news)
+{
+    struct txn_system *s = CONTAINER_OF(follower, struct txn_system, follower);
+
+    lessons_hear(&s->lessons, s->env, news);
+}
+
+void workers_pass_lessons(struct txn_system *s, slice news)
+{
+    followers_hint(&s->workers, hear_of_home, news);
+}
+
+/* The sender has learned already. */
+static void hear_lessons(void *worker, slice news)
+{
+    struct txn_system *from = worker, *home = from->home;
+
+    kv_send_hint(home->kv, news);
+    lessons_hear(&home->lessons, home->env, news);
+    followers_hint_others(&home->workers, &from->follower, hear_of_home, news);
+}
+
+/* ---- on a worker ---- */
+
+void worker_send_lessons(struct txn_system *s, slice news)
+{
+    env_tell(s->home->env, hear_lessons, s, news);
+}
+
+/* A snapshot that is taken later is not below the clock, unless its time is given. */
+static struct txn_report make_report(struct txn_system *s)
+{
+    hlc_ts now = hlc_peek(s->clock), oldest = txn_oldest_snapshot(s);
+
+    s->reported_read = MIN(now, oldest);
+    return (struct txn_report){s->reported_read, txn_lowest_commit(s), s->stats};
+}
+
+void txn_system_report(struct txn_system *s)
+{
+    struct txn_report r = make_report(s);
+
+    env_tell(s->home->env, hear_report, s, slice_make(&r, sizeof r));
+}
+
+struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *home)
+{
+    struct txn_system *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
+
+    s->env = env;
+    s->home = home;
+    s->clock = home->clock;
+    s->kv = home->kv;
+    s->bulk = home->bulk;
+    s->uncertainty = home->uncertainty;
+    list_init(&s->active);
+    list_init(&s->pool);
+    list_init(&s->cursors);
+    list_init(&s->workers);
+    s->heard = make_report(s);
+    follower_join(&s->follower, &home->workers);
+    return s;
+}

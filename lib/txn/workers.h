@@ -1,0 +1,16 @@
+/* lib/txn/workers.h: the transactions of a worker (env/worker.h, docs/design/30-workers.md).
+ *
+ * Each worker has a system of its own. All of them use the home's gateway, clock and counter of ids. */
+#ifndef LINERA_TXN_WORKERS_H
+#define LINERA_TXN_WORKERS_H
+
+#include "txn/txn.h"
+
+/* On the worker. txn_system_free() of the result may yield, and must precede that of `home`. */
+struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *home);
+
+/* Tell the home how far back the worker reads, and its counters. Until the next call, garbage
+ * collection does not pass the time of this one. Does not yield. */
+void txn_system_report(struct txn_system *s);
+
+#endif
