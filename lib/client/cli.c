@@ -93,6 +93,15 @@ int cli_usage_error(const char *program, const char *fmt, ...)
     return CLI_USAGE;
 }
 
+static const struct cli_option *find_letter(const struct cli *c, char letter)
+{
+    for (const struct cli_option *o = c->options; o->name != NULL; o++) {
+        if (o->letter == letter)
+            return o;
+    }
+    return NULL;
+}
+
 static void print_help(const struct cli *c)
 {
     printf("Usage: %s %s\n%s\n\nOptions:\n", c->program, c->usage, c->purpose);
@@ -106,8 +115,8 @@ static void print_help(const struct cli *c)
         printf("%-34s %s%s%s%s\n", left, o->text, o->choices != NULL ? " (" : "",
                o->choices != NULL ? o->choices : "", o->choices != NULL ? ")" : "");
     }
-    printf("%-34s %s\n%-34s %s\n", "  -h, --help", "print this help", "      --version",
-           "print the version");
+    printf("%-34s %s\n%-34s %s\n", find_letter(c, 'h') == NULL ? "  -h, --help" : "      --help",
+           "print this help", "      --version", "print the version");
 }
 
 static bool is_choice(const char *choices, const char *value)
@@ -185,15 +194,6 @@ static const struct cli_option *find_long(const struct cli *c, const char *name,
 {
     for (const struct cli_option *o = c->options; o->name != NULL; o++) {
         if (strlen(o->name) == size && memcmp(o->name, name, size) == 0)
-            return o;
-    }
-    return NULL;
-}
-
-static const struct cli_option *find_letter(const struct cli *c, char letter)
-{
-    for (const struct cli_option *o = c->options; o->name != NULL; o++) {
-        if (o->letter == letter)
             return o;
     }
     return NULL;
