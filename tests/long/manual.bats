@@ -138,8 +138,7 @@ shop() {
 
 @test "the blocks about SQL, roles, monitoring and the console" {
     shop --nodes 1
-    # linera-sql ends a statement at the semicolon inside BEGIN ATOMIC, and psql does not.
-    block functions 'CREATE TABLE item' 's/^linera-sql/psql -X -v ON_ERROR_STOP=1 shop/'
+    block functions 'CREATE TABLE item'
     block functions 'CREATE OPERATOR'
     block partitions 'CREATE TABLE reading'
     block plpgsql 'CREATE TABLE account'

@@ -102,14 +102,14 @@ static status run_guarded(struct pl_run *r, const struct pl_statement *s)
         st_clear(nested_release(r->f, &mark));
         return caught.error;
     }
-    if (status_code(caught.error) == ST_INSUFFICIENT_PRIVILEGE && r->f->c->host != NULL)
-        r->f->c->host->note_refusal(r->f->c, caught.error);
     caught.statement = r->statement;
     r->flow = FLOW_NEXT;
     r->declaring = NULL;
     r->caught = &caught;
     arena_reset(r->scratch);
     st = nested_undo(r->f, &mark);
+    if (r->f->c->host != NULL)
+        r->f->c->host->note_caught(r->f->c, caught.error);
     if (st_ok(st))
         st = run_handler(r, s, h, caught.error);
     r->caught = outer;

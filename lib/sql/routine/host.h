@@ -33,8 +33,8 @@ struct routine_host {
     /* `text` is one query, or EXECUTE of one; `node` is its tree. */
     status (*open_cursor)(struct sql_context *c, const char *name, const PgQuery__Node *node,
                           slice text, unsigned options);
-    /* A handler has caught a refusal, which the client will not see. `st` is borrowed. */
-    void (*note_refusal)(struct sql_context *c, status st);
+    /* A block was rolled back for an error that the client will not see. `st` is borrowed. */
+    void (*MAY_YIELD note_caught)(struct sql_context *c, status st);
     /* Commit or roll back, and begin the next transaction. */
     status (*end_transaction)(struct sql_context *c, bool commits, bool chain);
 };

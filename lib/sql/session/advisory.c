@@ -94,6 +94,12 @@ static void release_unused(struct sql_session *s)
     heap_free(holders);
 }
 
+void advisory_release_unused(struct sql_session *s)
+{
+    if (UNLIKELY(s->advisory.has_unused))
+        release_unused(s);
+}
+
 void advisory_sweep(struct sql_session *s)
 {
     struct advisory_lock *l;
@@ -101,8 +107,7 @@ void advisory_sweep(struct sql_session *s)
     for (size_t at = 0; s->advisory.has_new && (l = next_lock(s, &at)) != NULL;)
         l->new_count = 0;
     s->advisory.has_new = false;
-    if (UNLIKELY(s->advisory.has_unused))
-        release_unused(s);
+    advisory_release_unused(s);
 }
 
 void advisory_undo_statement(struct sql_session *s)

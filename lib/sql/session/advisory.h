@@ -41,6 +41,8 @@ void           advisory_undo_statement(struct sql_session *s);
 void           advisory_end_since(struct sql_session *s, txn_savepoint_id savepoint);
 /* The same for those of the session. */
 void           advisory_unlock_all(struct sql_session *s);
+/* Within a statement that goes on after a rollback. */
+void MAY_YIELD advisory_release_unused(struct sql_session *s);
 /* After a statement and its last attempt. */
 void MAY_YIELD advisory_sweep(struct sql_session *s);
 

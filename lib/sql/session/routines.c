@@ -233,9 +233,11 @@ static status set_settings(struct sql_context *c, const struct stored_setting *l
     return st;
 }
 
-static void note_refusal(struct sql_context *c, status st)
+static void note_caught(struct sql_context *c, status st)
 {
-    audited_note_skipped(c->session, st);
+    if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE)
+        audited_note_skipped(c->session, st);
+    advisory_release_unused(c->session);
 }
 
 const struct routine_host session_routine_host = {.begin_statement = begin_statement,
@@ -246,5 +248,5 @@ const struct routine_host session_routine_host = {.begin_statement = begin_state
                                                   .run = nested_utility_run,
                                                   .has_cursor = nested_cursor_exists,
                                                   .open_cursor = nested_cursor_declare,
-                                                  .note_refusal = note_refusal,
+                                                  .note_caught = note_caught,
                                                   .end_transaction = end_transaction};

@@ -173,6 +173,8 @@ FN(obj_description)
         text = rule_comment(call, oid);
     else if (slice_eq_cstr(args[1].s, "pg_trigger"))
         text = trigger_comment(call, oid);
+    if (text == NULL && call->arg_count == 1)
+        text = trigger_comment(call, oid);
     if (text == NULL)
         text = named_comment(call->context->catalog, oid);
     out_text(call, out, null, text);

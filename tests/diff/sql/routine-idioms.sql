@@ -149,3 +149,6 @@ SELECT oid::regprocedure::text, pg_get_function_arguments(oid), pg_get_function_
 SELECT 'item'::information_schema.sql_identifier = 'item', 3::information_schema.cardinal_number + 1;
 CREATE AGGREGATE any_of (bool) (SFUNC = boolor_statefunc, STYPE = bool);
 SELECT any_of(id = 2), booland_statefunc(true, false) FROM item;
+create aggregate tally(*) (sfunc = int8inc, stype = int8, initcond = '0');
+select tally(*) from generate_series(1, 3);
+select int8inc(9223372036854775807);

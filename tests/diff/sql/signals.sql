@@ -29,3 +29,6 @@ select pg_notify(repeat('a', 64), 'x');
 discard all;
 select count(*) from pg_listening_channels();
 select count(*) from held;
+-- A handler no longer holds the locks of the block that failed.
+create function locks_in_handler() returns bigint language plpgsql as $$ begin perform pg_advisory_xact_lock(1); begin perform pg_advisory_xact_lock(2); perform 1 / 0; exception when division_by_zero then return (select count(*) from held); end; end $$;
+select locks_in_handler();

@@ -99,6 +99,12 @@ ARITHMETIC(int82, 8)
 ARITHMETIC(int48, 8)
 ARITHMETIC(int84, 8)
 
+/* Users' aggregates count with it. */
+FN(int8inc)
+{
+    return __builtin_add_overflow(args[0].i, 1, &out->i) ? bigint_range() : STATUS_OK;
+}
+
 /* Operators of one width. Shifts take the count modulo the width, as the machines do. */
 #define ONE_WIDTH(p, bytes, type)                                                                  \
     FN(p##mod)                                                                                     \
