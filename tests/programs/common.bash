@@ -6,6 +6,9 @@ ROOT=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)
 PATH=${LINERA_BIN:-$ROOT/bin}:$PATH
 export PGCONNECT_TIMEOUT=10
 
+# Four ports that were free a moment ago, for programs that cannot choose their own.
+free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
+
 # start_node [STORE] [FLAG...]: waits for the ready line; sets NODE_PID, SQL_PORT, HTTP_PORT, READY.
 # With LINERA_WORKERS=N the node has N workers, and a directory in place of mem:.
 start_node() {
@@ -15,7 +18,8 @@ start_node() {
         [ "$store" != mem: ] || store=$(mktemp -d -p "$BATS_TEST_TMPDIR")/store
         set -- --workers "$LINERA_WORKERS" "$@"
     fi
-    local fifo=$BATS_TEST_TMPDIR/ready.$RANDOM
+    local fifo
+    fifo=$(mktemp -d -p "$BATS_TEST_TMPDIR")/ready
     mkfifo "$fifo"
     linera-node --store "$store" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --user postgres --log-level warn "$@" \
         >"$fifo" 2>"$BATS_TEST_TMPDIR/node.err" 3>&- &

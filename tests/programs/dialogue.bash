@@ -4,7 +4,8 @@ field_of() { cluster_file | jq -r --argjson id "$1" ".nodes[] | select(.id == \$
 
 # connect NAME NODE: a session that stays open; $NAME has the descriptors of its input and output.
 connect() {
-    local address to from path=$BATS_TEST_TMPDIR/$1.$RANDOM
+    local address to from path
+    path=$(mktemp -d -p "$BATS_TEST_TMPDIR")/$1
     address=$(field_of "$2" sql)
     mkfifo "$path.in" "$path.out"
     psql -X -q -At -v VERBOSITY=sqlstate "postgresql://postgres@$address/defaultdb" <"$path.in" >"$path.out" 2>&1 3>&- &

@@ -22,7 +22,6 @@ is_healthy() { linera-admin doctor >/dev/null; }
 finds() { [[ "$(linera-admin doctor)" == *"$1"* ]]; }
 has_nodes() { [ "$(linera-admin node list | grep -c $'\tt\t127')" = "$1" ]; }
 kill_node() { linera-cluster kill "$(cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .dir[-1:]')" >/dev/null; }
-free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
 
 # waiting_node RPC_PORT HTTP_PORT JOIN_PORT: a new store that waits for a cluster.
 waiting_node() {

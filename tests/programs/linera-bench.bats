@@ -13,8 +13,9 @@ node() {
 
 # A throw-away PostgreSQL 15 instead.
 postgres() {
-    local bin=$PG_BIN dir=$BATS_TEST_TMPDIR/pg port=$((20000 + RANDOM % 20000))
+    local bin=$PG_BIN dir=$BATS_TEST_TMPDIR/pg port
     needs_postgres
+    read -r port _ < <(free_ports)
     mkdir "$dir"
     [ "$(id -u)" -ne 0 ] || { chown postgres "$dir" && chmod 755 "$BATS_TEST_TMPDIR" "$BATS_RUN_TMPDIR" "$BATS_RUN_TMPDIR"/*; }
     as_postgres "$bin/initdb -D $dir/data -A trust -U postgres -E UTF8 --locale=C.UTF-8 >/dev/null"

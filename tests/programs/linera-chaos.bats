@@ -16,9 +16,10 @@ node() {
 # A cluster of one, as linera-cluster keeps it; its processes get ports that were free a moment ago.
 cluster() {
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
-    local port=$((20000 + RANDOM % 12000))
+    local port http
+    read -r port http _ < <(free_ports)
     mkdir "$LINERA_CLUSTER"
-    printf '%s\n' "$(command -v linera-node)" --store "$LINERA_CLUSTER/n1" --sql "127.0.0.1:$port" --http "127.0.0.1:$((port + 1))" \
+    printf '%s\n' "$(command -v linera-node)" --store "$LINERA_CLUSTER/n1" --sql "127.0.0.1:$port" --http "127.0.0.1:$http" \
         --user postgres --log-level warn >"$LINERA_CLUSTER/n1.command"
     linera-cluster start --dir "$LINERA_CLUSTER" >/dev/null 3>&-
     export PGUSER=postgres

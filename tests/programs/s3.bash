@@ -69,7 +69,8 @@ add_s3_user() { # NAME ACTIONS
 # start_s3_proxy [CERTIFICATE KEY]: one more proxy; sets S3_PROXY_PORT.
 # shellcheck disable=SC2120 # tests pass the arguments
 start_s3_proxy() {
-    local fifo=$S3_DIR/port.$RANDOM
+    local fifo
+    fifo=$(mktemp -d -p "$S3_DIR")/port
     mkfifo "$fifo"
     "$ROOT/tests/programs/s3-proxy" "$S3_PORT" "$S3_LOG" "$@" >"$fifo" 2>>"$S3_DIR/proxy.err" 3>&- &
     echo $! >>"$S3_DIR/pids"
