@@ -1,5 +1,5 @@
-/* lib/sql/write/foreign_key_internal.h: between the events of foreign keys and their search for
- * the rows that point at a parent. */
+/* lib/sql/write/foreign_key_internal.h: between the files of foreign keys and the queue of events.
+ * All functions that return a status MAY_YIELD. */
 #ifndef LINERA_SQL_WRITE_FOREIGN_KEY_INTERNAL_H
 #define LINERA_SQL_WRITE_FOREIGN_KEY_INTERNAL_H
 
@@ -24,29 +24,75 @@ static inline bool fk_changes_children(const struct fk_event *e)
     return fk_action_of(e) != FK_NO_ACTION && fk_action_of(e) != FK_RESTRICT;
 }
 
-/* How the columns of the key compare; the array lasts as long as the session. */
-status MAY_YIELD fk_matches(struct write_session *s, const struct table_desc *child,
-                            const struct table_desc *parent, const struct constraint_desc *k,
-                            const struct key_match **out) MUST_CHECK;
+/* ---- foreign_key_children.c ---- */
+
 /* Whether the child's row points at these values of the parent. */
-status           fk_row_points(const struct key_match *m, const struct constraint_desc *k,
-                               const struct table_row *row, const datum *values, struct arena *scratch,
-                               bool *points) MUST_CHECK;
+status fk_row_points(const struct key_match *m, const struct constraint_desc *k,
+                     const struct table_row *row, const datum *values, struct arena *scratch,
+                     bool *points) MUST_CHECK;
 /* The keys of rows that may point at the event's old values. Without `all` the search stops at the
  * first. Rows that actions of this round have revised are always added. */
-status MAY_YIELD fk_find_children(struct write_session *s, struct write_target *child,
-                                  struct fk_event *e, bool all, struct found_rows *out) MUST_CHECK;
+status fk_find_children(struct write_session *s, struct write_target *child, struct fk_event *e,
+                        bool all, struct found_rows *out) MUST_CHECK;
 /* An action has given the row another key, or other values in the columns of `k`. */
-status MAY_YIELD fk_note_revised(struct write_target *child, const struct constraint_desc *k,
-                                 const struct table_row *row, struct arena *scratch) MUST_CHECK;
+status fk_note_revised(struct write_target *child, const struct constraint_desc *k,
+                       const struct table_row *row, struct arena *scratch) MUST_CHECK;
 /* Add what the search will ask of other nodes to the transaction's list (ahead.h). */
-status MAY_YIELD fk_expect_children(struct write_session *s, struct write_target *child,
-                                    struct fk_event *e, enum fk_pass pass) MUST_CHECK;
+status fk_expect_children(struct write_session *s, struct write_target *child, struct fk_event *e,
+                          enum fk_pass pass) MUST_CHECK;
 /* Add the locks of children that an action will change. */
-void fk_expect_rows(struct write_target *child, const struct fk_event *e, const slice *keys,
-                    size_t count);
+void   fk_expect_rows(struct write_target *child, const struct fk_event *e, const slice *keys,
+                      size_t count);
+
+/* ---- foreign_key.c ---- */
+
+/* How the columns of the key compare; the array lasts as long as the session. */
+status fk_matches(struct write_session *s, const struct table_desc *child,
+                  const struct table_desc *parent, const struct constraint_desc *k,
+                  const struct key_match **out) MUST_CHECK;
+bool   fk_key_changed(const struct table_layout *l, const struct table_row *old,
+                      const struct table_row *row, const int16_t *columns, size_t count);
+status fk_child_violation(struct write_session *s, const struct fk_event *e,
+                          const struct table_layout *child, const struct table_desc *parent)
+    MUST_CHECK;
+status fk_parent_violation(struct write_session *s, const struct fk_event *e) MUST_CHECK;
+status fk_check_unchecked(struct write_session *s) MUST_CHECK;
+
+/* ---- foreign_key_parents.c ---- */
+
+/* Is there a row with this key? It is locked FOR KEY SHARE, so that it stays until the end. */
+status fk_find_parent(struct write_target *parent, const struct constraint_desc *k,
+                      const datum *values, bool *found) MUST_CHECK;
+status fk_look_for_parent(struct write_session *s, const struct fk_event *e,
+                          const struct table_desc **parent_desc, bool *found) MUST_CHECK;
+status fk_run_child(struct write_session *s, const struct fk_event *e) MUST_CHECK;
+status fk_expect_parent(struct write_session *s, const struct fk_event *e, enum fk_pass pass)
+    MUST_CHECK;
+
+/* ---- foreign_key_actions.c ---- */
 
 /* How the event locks the rows that point at its parent. */
 enum lock_strength fk_child_strength(const struct write_target *child, const struct fk_event *e);
+status             fk_run_parent(struct write_session *s, struct fk_event *e) MUST_CHECK;
+status fk_expect_action(struct write_session *s, struct fk_event *e, enum fk_pass pass) MUST_CHECK;
+/* About how many tables the event searches. */
+size_t fk_count_searched(const struct fk_event *e);
+
+/* ---- events.c ---- */
+
+/* If another transaction has removed the row or put a different one under its key, it may have moved.
+ * SERIALIZABLE moves its snapshot instead of saying that a row has changed. */
+void   round_note_lock(struct write_session *s, const struct txn_row *lock, bool matches);
+/* Before a check fails: let reads see what the actions of this round have mended. False: they do. */
+bool   round_reveal_actions(struct write_session *s);
+/* Let reads see all that was written so far; under READ COMMITTED also by those who have committed
+ * while this statement waited. */
+void   round_renew_view(struct write_session *s);
+/* A row that has vanished may live on under another primary key, which only a new search shows.
+ * False: there is nothing new to see. */
+bool   round_reveal_vanished(struct write_session *s);
+/* Each new search needs another commit to the same key. But a damaged row, which does not have the
+ * key that leads to it, seems to vanish every time. */
+status round_count_search(const struct fk_event *e, int *searches) MUST_CHECK;
 
 #endif

@@ -116,7 +116,7 @@ struct write_session {
     struct trigger_rows *series_rows; /* room for those of a series; NULL before the first */
     struct batching      batching;
 
-    /* How the tables differ from what the events of a round see (foreign_key.c). */
+    /* How the tables differ from what the events of a round see (events.c). */
     uint64_t    view;           /* grows whenever what searches have found becomes void */
     struct umap revised;        /* rows that actions have changed, by a hash of a foreign key */
     struct umap scanned;        /* by the key of a partition: the search that has scanned it last */

@@ -1,0 +1,164 @@
+/* lib/sql/exec/modify_internal.h: between the files of the operator that writes; modify.c opens and runs it.
+ * All functions that return a status MAY_YIELD. */
+#ifndef LINERA_SQL_EXEC_MODIFY_INTERNAL_H
+#define LINERA_SQL_EXEC_MODIFY_INTERNAL_H
+
+#include <string.h>
+
+#include "sql/exec/ahead.h"
+#include "sql/write/members.h"
+#include "sql/write/trigger.h"
+
+/* One table that rows are written to: the named one, or a member of it (write/members.h). */
+struct destination {
+    struct write_target       *target;
+    const struct table_layout *layout;
+    const int16_t             *columns; /* of a member, by those of the named table; else NULL */
+    struct table_row           old, row;
+    const uint32_t            *arbiters;
+    bool                       fires_before;
+    uint64_t                   inserted, updated, deleted;
+};
+
+struct modify_op {
+    struct op                 op;
+    const struct plan_modify *plan;
+    struct destination        named, *at; /* `at`: that of the row at hand */
+    struct write_target      *target;     /* its target; `old` and `row` are its rows */
+    struct table_row          converted;  /* room for a member's row as one of the named table */
+    size_t                    columns, inputs; /* of the named table; of the input */
+    struct eval             **assignments, **returning, **conflict_sets, **checks;
+    struct eval              *recheck, *conflict_where;
+    datum                    *wide; /* columns + MAX(inputs, columns + 1) */
+    bool                     *wide_nulls;
+    struct table_row          old, row;
+    struct row_shape          shape; /* RETURNING */
+    struct batch              raw;
+    struct kept_row          *kept;
+    size_t                    kept_count, kept_capacity, kept_at;
+    uint64_t                  row_count;
+    struct table_arbiters     arbiters;
+    size_t                    effects; /* among its own expressions: see struct eval_context */
+    size_t                    rows_to_assign; /* of the batch, with the row at hand; 0: not known */
+    size_t                    series_row;     /* the next one */
+    unsigned                  events;         /* TRIGGER_INSERT ...; 0: it has no triggers */
+    hlc_ts                    snapshot;       /* see modify_note_snapshot() */
+    bool needs_columns; /* of the stored row; a plain DELETE has enough with its input */
+    bool is_large;      /* a DELETE that has begun to write in bulk */
+    bool has_seen_rows; /* the input has read each row, and not only computed its key */
+    bool has_rivals;    /* a WITH query writes, and an expression may start it */
+    bool is_view;       /* its rows go to INSTEAD OF triggers */
+    bool fires_before;  /* a BEFORE or INSTEAD OF trigger sees its rows */
+    bool done;
+    /* How an update locks its row. One that finds its key changed under the weaker lock asks for the
+     * stronger. If it has to wait for that, it begins the row again. */
+    enum lock_strength strength;
+    bool               must_redo;
+};
+
+/* ---- the rows at hand, and the wide row ---- */
+
+/* A row of the table at hand as one of the named table; valid until the next call. */
+static inline const struct table_row *as_named(struct modify_op *o, const struct table_row *row)
+{
+    if (o->at->columns == NULL)
+        return row;
+    if (o->converted.values == NULL)
+        table_row_init(o->named.layout, o->op.x->arena, &o->converted);
+    row_to_ancestor(o->at->columns, o->columns, row, &o->converted);
+    return &o->converted;
+}
+
+/* Where the rows at hand have this column of the named table. */
+static inline size_t position_of(const struct modify_op *o, int16_t column)
+{
+    return (size_t)(o->at->columns != NULL ? o->at->columns[column - 1] : column) - 1;
+}
+
+static inline void copy_old_row(struct modify_op *o)
+{
+    memcpy(o->row.values, o->old.values, o->at->layout->column_count * sizeof *o->row.values);
+    memcpy(o->row.nulls, o->old.nulls, o->at->layout->column_count);
+}
+
+static inline void hand_in_key(struct modify_op *o, const struct table_row *row)
+{
+    if (o->plan->key_slot >= 0)
+        o->op.x->eval.outer[o->plan->key_slot].s = row->key;
+}
+
+static inline void wide_target(struct modify_op *o, const struct table_row *row)
+{
+    hand_in_key(o, row);
+    row = as_named(o, row);
+    memcpy(o->wide, row->values, o->columns * sizeof *o->wide);
+    memcpy(o->wide_nulls, row->nulls, o->columns);
+}
+
+static inline void wide_input(struct modify_op *o, const struct batch *b, size_t at)
+{
+    for (size_t i = 0; i < o->inputs; i++) {
+        o->wide[o->columns + i] = b->columns[i].values[at];
+        o->wide_nulls[o->columns + i] = b->columns[i].nulls[at];
+    }
+}
+
+static inline struct eval_row wide_row(const struct modify_op *o)
+{
+    return (struct eval_row){.values = o->wide, .nulls = o->wide_nulls};
+}
+
+static inline enum lock_strength change_strength(const struct modify_op *o)
+{
+    return o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength;
+}
+
+/* ---- modify_members.c ---- */
+
+void   modify_turn_to(struct modify_op *o, struct destination *d);
+/* Before a row is routed. The hold on its partition may end the snapshot, which only a statement
+ * that reads no table can afford. */
+void   modify_note_snapshot(struct modify_op *o);
+status modify_turn_to_member(struct modify_op *o, struct write_member *m) MUST_CHECK;
+/* To the table that stores this row of the input, which has a key. */
+status modify_turn_to_stored(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
+/* o->row, which is the named table's, becomes a row of the partition. */
+status modify_turn_to_partition(struct modify_op *o, struct write_member *m) MUST_CHECK;
+
+/* ---- modify_row.c ---- */
+
+status modify_run_checks(struct modify_op *o, enum row_check_kind kind, const struct table_row *row)
+    MUST_CHECK;
+/* Policies come first: a role that may not write the row learns nothing from constraints. */
+status modify_check_row(struct modify_op *o, enum row_check_kind kind) MUST_CHECK;
+/* The row is written or deleted. */
+status modify_keep_returning(struct modify_op *o, const struct table_row *row) MUST_CHECK;
+status modify_assign(struct modify_op *o, size_t first, size_t count) MUST_CHECK;
+status modify_changed_by_nested(const struct modify_op *o) MUST_CHECK;
+/* o->row is what the statement makes of the locked row. Triggers have the last word. */
+status modify_update_locked(struct modify_op *o) MUST_CHECK;
+status modify_delete_locked(struct modify_op *o) MUST_CHECK;
+status modify_update_row(struct modify_op *o, size_t first, size_t count) MUST_CHECK;
+/* The last assignments give the old row: see bind/trigger.h. */
+status modify_change_view_row(struct modify_op *o) MUST_CHECK;
+status modify_change_row(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
+
+/* ---- modify_insert.c ---- */
+
+status modify_assign_new_row(struct modify_op *o, size_t first, size_t count) MUST_CHECK;
+status modify_insert_row(struct modify_op *o, size_t first, size_t count) MUST_CHECK;
+
+/* ---- modify_merge.c ---- */
+
+/* Only a row that gets an action is locked, so a condition is first asked of the snapshot's row. */
+status merge_choose_before_lock(struct modify_op *o, slice key, const struct merge_action **out)
+    MUST_CHECK;
+status merge_row(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
+
+/* ---- modify_ahead.c ---- */
+
+/* What UPDATE or DELETE asks for each row. */
+struct txn_expected_lock modify_row_lock(const struct modify_op *o);
+status                   modify_expect_locks(struct modify_op *o, const struct batch *b) MUST_CHECK;
+
+#endif

@@ -1,0 +1,89 @@
+/* Which table a statement writes a row to: the named one, a partition, or a child. */
+#include "sql/bind/authorize.h"
+#include "sql/catalog/late_hold.h"
+#include "sql/exec/modify_internal.h"
+
+void modify_turn_to(struct modify_op *o, struct destination *d)
+{
+    o->at = d;
+    o->target = d->target;
+    o->old = d->old;
+    o->row = d->row;
+    o->fires_before = d->fires_before;
+    o->arbiters.oids = d->arbiters;
+    if (o->plan->oid_slot >= 0)
+        o->op.x->eval.outer[o->plan->oid_slot].i = d->layout->desc->oid;
+}
+
+static status find_arbiters(const struct modify_op *o, struct destination *d)
+{
+    uint32_t *oids = ARENA_ARRAY(o->op.x->arena, uint32_t, o->arbiters.count);
+
+    for (size_t i = 0; i < o->arbiters.count; i++) {
+        const struct index_desc *x =
+            partition_index_of(o->op.x->c->catalog, d->layout->desc, o->named.arbiters[i]);
+
+        if (x == NULL)
+            return conflict_lacks_arbiter();
+        oids[i] = x->oid;
+    }
+    d->arbiters = oids;
+    return STATUS_OK;
+}
+
+void modify_note_snapshot(struct modify_op *o)
+{
+    const struct query_access *access = o->op.x->plan->query->access;
+
+    if (o->plan->kind != QUERY_INSERT || o->op.x->families != NULL ||
+        (access != NULL && access->count > 1))
+        o->snapshot = late_hold_snapshot(o->op.x->c->catalog);
+}
+
+status modify_turn_to_member(struct modify_op *o, struct write_member *m)
+{
+    struct execution *x = o->op.x;
+
+    if (m->state == NULL) {
+        struct destination      *d = ARENA_NEW(x->arena, struct destination);
+        const struct table_desc *held;
+
+        if (o->snapshot != 0)
+            TRY_RETURN(
+                late_hold(x->c->catalog, m->layout->desc->oid, HOLD_WRITE, o->snapshot, &held));
+        *d = (struct destination){.target = m->target, .layout = m->layout, .columns = m->columns};
+        table_row_init(d->layout, x->arena, &d->old);
+        table_row_init(d->layout, x->arena, &d->row);
+        d->fires_before = write_fires(d->target, TRIGGER_BEFORE | TRIGGER_ROW | o->events);
+        TRY_RETURN(find_arbiters(o, d));
+        m->state = d;
+    }
+    modify_turn_to(o, m->state);
+    if (x->feed != NULL)
+        table_set_tag(write_target_table(o->target), x->feed->line);
+    return STATUS_OK;
+}
+
+status modify_turn_to_stored(struct modify_op *o, const struct batch *b, size_t at)
+{
+    struct write_member *m;
+    uint32_t             oid;
+
+    if (!o->plan->has_members)
+        return STATUS_OK;
+    oid = (uint32_t)b->columns[o->plan->key_position + 1].values[at].i;
+    if (oid == o->named.layout->desc->oid) {
+        modify_turn_to(o, &o->named);
+        return STATUS_OK;
+    }
+    TRY_RETURN(write_member_of(o->named.target, oid, &m));
+    return modify_turn_to_member(o, m);
+}
+
+status modify_turn_to_partition(struct modify_op *o, struct write_member *m)
+{
+    TRY_RETURN(modify_turn_to_member(o, m));
+    memset(o->row.nulls, true, m->layout->column_count);
+    row_from_ancestor(m->columns, o->columns, &o->named.row, &o->row);
+    return STATUS_OK;
+}

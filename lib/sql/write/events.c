@@ -1,0 +1,237 @@
+/* The queue of a statement's events: checks and actions of foreign keys, deferrable keys, and AFTER triggers.
+ * They run in order when the statement ends.
+ *
+ * The events that are queued at one time make a *round*. They read one view of the tables, so that they
+ * can share requests and scans. Each must still see the work of the earlier ones, as in PostgreSQL. So
+ * a row that was found is read again under its lock, and a check fails only on a new view. */
+#include "sql/table/table_ahead.h"
+#include "sql/write/foreign_key_internal.h"
+#include "sql/write/trigger.h"
+
+enum { SEARCHES_MAX = 10000 };
+
+struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind)
+{
+    struct write_session *s = t->session;
+    struct fk_event      *e = ARENA_NEW(s->a, struct fk_event);
+
+    e->kind = kind;
+    e->target = t;
+    e->depth = s->depth;
+    s->event_count++;
+    *s->events_tail = e;
+    s->events_tail = &e->next;
+    return e;
+}
+
+/* ---- what a round sees ---- */
+
+void round_note_lock(struct write_session *s, const struct txn_row *lock, bool matches)
+{
+    s->has_vanished |=
+        !matches && !lock->own_command &&
+        (!lock->found || lock->changed || txn_isolation(s->c->txn) == TXN_SERIALIZABLE);
+}
+
+bool round_reveal_actions(struct write_session *s)
+{
+    if (!s->has_acted)
+        return false;
+    txn_step_within_statement(s->c->txn);
+    s->has_acted = false;
+    return true;
+}
+
+void round_renew_view(struct write_session *s)
+{
+    if (txn_isolation(s->c->txn) == TXN_READ_COMMITTED)
+        txn_step(s->c->txn);
+    else
+        txn_step_within_statement(s->c->txn);
+    s->view++;
+    s->moment = (struct txn_moment){0};
+    s->has_acted = s->has_vanished = s->has_fired = s->has_moved_rows = false;
+    umap_deinit(&s->revised);
+}
+
+bool round_reveal_vanished(struct write_session *s)
+{
+    if (!s->has_vanished)
+        return false;
+    round_renew_view(s);
+    return true;
+}
+
+status round_count_search(const struct fk_event *e, int *searches)
+{
+    if (++*searches <= SEARCHES_MAX)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_CORRUPT, "could not check foreign key \"%s\": a row does not match its index",
+                   e->constraint->name),
+        "Run \"linera-admin range check\".");
+}
+
+/* ---- one event ---- */
+
+static status run_event(struct write_session *s, struct fk_event *e)
+{
+    if (e->kind == FK_RIVAL)
+        return rivals_decide(e);
+    return e->kind == FK_CHILD ? fk_run_child(s, e) : fk_run_parent(s, e);
+}
+
+/* A check fails only on a current view. That is enough for a child's check behind a trigger, so such checks
+ * still share their requests. A search for children must not miss what the trigger has written. */
+static status run_check(struct write_session *s, struct fk_event *e)
+{
+    TRY_RETURN(batch_before_check(s, e));
+    if (s->has_fired && (e->kind != FK_CHILD || e->is_due))
+        round_renew_view(s);
+    s->has_acted |= s->has_fired;
+    for (int searches = 0;;) {
+        status st;
+
+        TRY_RETURN(round_count_search(e, &searches));
+        s->has_vanished = false;
+        st = run_event(s, e);
+        if (status_code(st) != ST_FOREIGN_KEY_VIOLATION ||
+            (e->kind == FK_PARENT && fk_changes_children(e)) ||
+            !(round_reveal_vanished(s) || round_reveal_actions(s)))
+            return st;
+        st_clear(st);
+    }
+}
+
+bool fk_may_wait(const struct fk_event *e)
+{
+    return !e->is_due && constraint_is_deferred(e->target->session->c, e->constraint) &&
+           (e->kind != FK_PARENT || fk_action_of(e) == FK_NO_ACTION);
+}
+
+/* ---- rows at other nodes: events say what they will ask for ---- */
+
+static status expect_events(struct write_session *s, struct fk_event *e, const struct fk_event *end,
+                            enum fk_pass pass)
+{
+    status st = STATUS_OK;
+
+    txn_expect_list(s->c->txn);
+    for (; st_ok(st) && e != end; e = e->next) {
+        if ((e->kind == FK_CHILD || e->kind == FK_PARENT) && !fk_may_wait(e))
+            st = e->kind == FK_CHILD ? fk_expect_parent(s, e, pass) : fk_expect_action(s, e, pass);
+    }
+    return list_has_ended(st);
+}
+
+status fk_expect(struct write_session *s, struct fk_event *events, struct fk_event **rest)
+{
+    *rest = events->next;
+    if (!txn_has_travelled(s->c->txn))
+        return STATUS_OK;
+    for (size_t n = fk_count_searched(events); *rest != NULL && n < EXPECTED_ROWS_MAX;
+         *rest = (*rest)->next)
+        n += fk_count_searched(*rest);
+    for (struct write_target *t = s->targets; t != NULL; t = t->next) {
+        if (t->has_exclusions && table_is_far(t->table))
+            TRY_RETURN(rivals_sift_events(t, events, *rest));
+    }
+    s->moment = (struct txn_moment){0};
+    TRY_RETURN(expect_events(s, events, *rest, FK_PASS_KEYS));
+    return expect_events(s, events, *rest, FK_PASS_ROWS);
+}
+
+/* ---- the end of the statement ---- */
+
+/* Checks that were gathered become events, or are done. Actions gather them too. */
+static status check_gathered(struct write_session *s)
+{
+    for (struct write_target *t = s->targets; t != NULL; t = t->next)
+        TRY_RETURN(rivals_sift(t));
+    return s->unchecked != NULL ? fk_check_unchecked(s) : STATUS_OK;
+}
+
+/* Events that are expected end before *unexpected. On one node none is, and a series may pass it. */
+static status run_triggers(struct write_session *s, struct fk_event **e,
+                           struct fk_event **unexpected)
+{
+    if (txn_has_travelled(s->c->txn))
+        return trigger_run(e, *unexpected);
+    TRY_RETURN(trigger_run(e, NULL));
+    *unexpected = (*e)->next;
+    return STATUS_OK;
+}
+
+/* A step of the transaction ends what is expected. A batch of triggers takes few steps, so the events
+ * behind them are expected again. That has a limit, since it costs work for each of those events. */
+static status run_events(struct write_session *s, struct fk_event *e)
+{
+    enum { RENEWALS_FIRST = 16, EVENTS_PER_RENEWAL = 64 };
+    const struct trigger_batch *batch = &s->batching.batch;
+    struct fk_event            *unexpected = e;
+    uint64_t                    steps = batch->steps;
+
+    for (size_t done = 0, renewals = 0; e != NULL; e = e->next, done++) {
+        bool renews = steps != batch->steps && e->kind != FK_TRIGGER &&
+                      renewals < RENEWALS_FIRST + done / EVENTS_PER_RENEWAL;
+
+        s->round = e;
+        s->depth = e->depth + 1;
+        if (e == unexpected || renews) {
+            renewals += renews;
+            steps = batch->steps;
+            TRY_RETURN(fk_expect(s, e, &unexpected));
+        }
+        TRY_RETURN(fk_may_wait(e)          ? deferred_add(s->c->deferred, e)
+                   : e->kind == FK_TRIGGER ? run_triggers(s, &e, &unexpected)
+                                           : run_check(s, e));
+        TRY_RETURN(sql_turn(s->c));
+    }
+    return STATUS_OK;
+}
+
+status fk_run_all(struct write_session *s, struct fk_event *events, size_t count)
+{
+    status st;
+
+    batch_begin_events(s, count);
+    st = batch_end(s, run_events(s, events));
+    s->has_fired |= s->batching.batch.has_written;
+    s->round = NULL;
+    return st;
+}
+
+static status run_round(struct write_session *s)
+{
+    struct fk_event *events = s->events;
+
+    round_renew_view(s);
+    s->events = NULL;
+    s->events_tail = &s->events;
+    return fk_run_all(s, events, s->event_count + (size_t)s->spool_count);
+}
+
+static bool has_event_for(const struct fk_event *e, uint32_t child_oid)
+{
+    while (e != NULL && (e->kind != FK_PARENT || e->child->oid != child_oid))
+        e = e->next;
+    return e != NULL;
+}
+
+bool write_session_uses(const struct write_session *s, uint32_t table_oid)
+{
+    for (const struct write_target *t = s->targets; t != NULL; t = t->next)
+        if (t->plan->layout->desc->oid == table_oid)
+            return true;
+    return has_event_for(s->round, table_oid) || has_event_for(s->events, table_oid);
+}
+
+status write_session_finish(struct write_session *s)
+{
+    for (;;) {
+        TRY_RETURN(check_gathered(s));
+        if (s->events == NULL)
+            return STATUS_OK;
+        TRY_RETURN(run_round(s));
+    }
+}
