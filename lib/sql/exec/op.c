@@ -8,6 +8,7 @@
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/family.h"
 #include "sql/exec/lock_rows.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/exec/pieces/distribute.h"
 #include "sql/exec/pieces/given.h"
 #include "sql/exec/scan_cache.h"
@@ -19,6 +20,22 @@
 enum { PASSES_BEFORE_CACHE = 3 };
 
 enum { WIDE_OUTPUTS = 64 }; /* a chain of such operators takes long to make */
+
+enum { VECTOR_ROWS_MIN = 32 }; /* fewer do not repay the preparation of kernels */
+
+/* Rows in one of the two kinds of batches. */
+struct either_batch {
+    const struct batch        *datums; /* NULL: the other */
+    const struct vector_batch *vectors;
+};
+
+struct op_vectors {
+    struct vector_expr  *filter;
+    struct vector_expr **outputs;
+    struct vector_batch  result;    /* filtered and projected */
+    struct vector_batch  handed;    /* by op_next_vectors() */
+    struct batch         converted; /* raw rows or the result, as datums */
+};
 
 /* ---- making operators ---- */
 
@@ -259,19 +276,30 @@ status op_rewind(struct op *op)
     return op->from_cache ? STATUS_OK : op->class->rewind(op);
 }
 
-static status next_raw(struct op *op, const struct batch **out)
+static size_t either_count(struct either_batch b)
+{
+    return b.datums != NULL ? batch_live_count(b.datums) : b.vectors->live.count;
+}
+
+static status next_raw(struct op *op, struct either_batch *out)
 {
     status st;
 
+    *out = (struct either_batch){0};
     if (UNLIKELY(!st_ok(op->failure)))
         return status_copy(op->failure);
     if (op->may_distribute)
         TRY_RETURN(distribute(op));
     if (UNLIKELY(op->distributed != NULL))
-        return distributed_next(op, out);
-    st = op->from_cache ? scan_cache_next(op->cache, out) : op->class->next(op, out);
+        return distributed_next(op, &out->datums);
+    if (op->from_cache)
+        st = scan_cache_next(op->cache, &out->datums);
+    else if (op->next_vectors != NULL)
+        st = op->next_vectors(op, &out->vectors, &out->datums);
+    else
+        st = op->class->next(op, &out->datums);
     op->full_passes += st == STATUS_NO_DATA;
-    op->raw_rows += st_ok(st) ? batch_live_count(*out) : 0;
+    op->raw_rows += st_ok(st) ? either_count(*out) : 0;
     return st;
 }
 
@@ -337,6 +365,13 @@ static status compute_next_row(struct op *op, bool *any)
     return compute(op, one, any);
 }
 
+static status compute_by_rows(struct op *op, const struct batch *raw, bool *any)
+{
+    op->input = *raw;
+    op->input_left = batch_live_count(raw);
+    return compute_next_row(op, any);
+}
+
 /* A batch that fails is repeated row by row: LIMIT or EXISTS may stop before the bad row. */
 static status compute_batch(struct op *op, const struct batch *raw, bool *any)
 {
@@ -347,34 +382,155 @@ static status compute_batch(struct op *op, const struct batch *raw, bool *any)
             return st;
         st_clear(st);
     }
-    op->input = *raw;
-    op->input_left = batch_live_count(raw);
-    return compute_next_row(op, any);
+    return compute_by_rows(op, raw, any);
 }
 
-static status next_rows(struct op *op, const struct batch **out)
+/* ---- typed vectors ---- */
+
+static enum vector_use read_vector_use(struct execution *x)
+{
+    const char *value = NULL;
+
+    if (x->c->setting_get != NULL)
+        st_clear(x->c->setting_get(x->c, slice_cstr("linera.vectors"), x->arena, &value));
+    if (value == NULL || strcmp(value, "auto") == 0)
+        return VECTORS_AUTO;
+    return strcmp(value, "off") == 0 ? VECTORS_OFF : VECTORS_FORCED;
+}
+
+bool execution_uses_vectors(struct execution *x, size_t rows)
+{
+    if (rows <= 1)
+        return false;
+    if (x->vector_use == VECTORS_UNKNOWN)
+        x->vector_use = read_vector_use(x);
+    return x->vector_use == VECTORS_AUTO ? rows >= VECTOR_ROWS_MIN
+                                         : x->vector_use == VECTORS_FORCED;
+}
+
+static struct op_vectors *vectors_of(struct op *op)
+{
+    struct arena *a = op->x->arena;
+
+    if (op->vectors != NULL)
+        return op->vectors;
+    op->vectors = ARENA_NEW(a, struct op_vectors);
+    if (op->filter != NULL)
+        op->vectors->filter = vector_expr_new(a, op->filter);
+    if (op->outputs != NULL)
+        op->vectors->outputs = ARENA_ARRAY(a, struct vector_expr *, op->node->output_count);
+    return op->vectors;
+}
+
+static status as_datums(struct op *op, struct either_batch *b)
+{
+    if (b->datums != NULL)
+        return STATUS_OK;
+    b->datums = &vectors_of(op)->converted;
+    return batch_of_vectors(b->vectors, op->rows, &op->vectors->converted);
+}
+
+/* The copy has an array of columns of its own, so it may be narrowed and loaded. */
+static void copy_as_vectors(struct op *op, struct either_batch b, struct vector_batch *out)
+{
+    if (b.datums != NULL) {
+        vectors_of_batch(b.datums, op->rows, out);
+        return;
+    }
+    *out = *b.vectors;
+    out->columns = arena_alloc(op->rows, out->column_count * sizeof *out->columns);
+    for (size_t i = 0; i < out->column_count; i++)
+        out->columns[i] = b.vectors->columns[i];
+}
+
+/* An output that is a raw column stays lazy, unless another output loads it. */
+static status project_vectors(struct op *op, struct op_vectors *v)
+{
+    size_t         count = op->node->output_count;
+    struct vector *columns = arena_alloc(op->rows, count * sizeof *columns);
+
+    for (size_t i = 0; i < count; i++) {
+        if (op->outputs[i]->expr->kind == EXPR_SLOT)
+            continue;
+        if (v->outputs[i] == NULL)
+            v->outputs[i] = vector_expr_new(op->x->arena, op->outputs[i]);
+        TRY_RETURN(vector_eval(v->outputs[i], &v->result, op->rows, &columns[i]));
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct expr *e = op->outputs[i]->expr;
+
+        if (e->kind == EXPR_SLOT)
+            columns[i] = v->result.columns[e->slot.position];
+        columns[i].type = e->type;
+    }
+    v->result.columns = columns;
+    v->result.column_count = count;
+    return STATUS_OK;
+}
+
+/* Filter and project into op->vectors->result. */
+static status compute_vectors(struct op *op, struct either_batch raw, bool *any)
+{
+    struct op_vectors *v = vectors_of(op);
+
+    copy_as_vectors(op, raw, &v->result);
+    if (v->filter != NULL)
+        TRY_RETURN(vector_filter(v->filter, &v->result, op->rows));
+    *any = v->result.live.count > 0;
+    if (*any && op->outputs != NULL)
+        TRY_RETURN(project_vectors(op, v));
+    op->stats.filtered += either_count(raw) - v->result.live.count;
+    return STATUS_OK;
+}
+
+static bool computes_vectors(struct op *op, struct either_batch raw)
+{
+    return (raw.datums == NULL || execution_uses_vectors(op->x, batch_live_count(raw.datums))) &&
+           op->may_repeat && !op->has_effects && op->node->kind != PLAN_LOCK_ROWS;
+}
+
+/* ---- the next rows ---- */
+
+/* Turn raw rows into the operator's. */
+static status compute_either(struct op *op, struct either_batch *b, bool *any)
+{
+    struct either_batch raw = *b;
+    status              st;
+
+    *b = (struct either_batch){.datums = &op->result};
+    if (!computes_vectors(op, raw)) {
+        TRY_RETURN(as_datums(op, &raw));
+        return compute_batch(op, raw.datums, any);
+    }
+    st = compute_vectors(op, raw, any);
+    if (!is_row_error(st)) {
+        *b = (struct either_batch){.vectors = &op->vectors->result};
+        return st;
+    }
+    st_clear(st);
+    TRY_RETURN(as_datums(op, &raw));
+    return compute_by_rows(op, raw.datums, any);
+}
+
+static status next_rows(struct op *op, struct either_batch *out)
 {
     for (;;) {
-        const struct batch *raw;
-        bool                any = false;
+        bool any = false;
 
         if (op->input_left > 0) {
+            *out = (struct either_batch){.datums = &op->result};
             TRY_RETURN(compute_next_row(op, &any));
         } else {
             arena_reset(op->rows);
-            TRY_RETURN(next_raw(op, &raw));
-            if ((op->filter == NULL && op->outputs == NULL) || op->gets_outputs) {
-                *out = raw;
+            TRY_RETURN(next_raw(op, out));
+            if ((op->filter == NULL && op->outputs == NULL) || op->gets_outputs)
                 break;
-            }
-            TRY_RETURN(compute_batch(op, raw, &any));
+            TRY_RETURN(compute_either(op, out, &any));
         }
         if (UNLIKELY(op->node->kind == PLAN_LOCK_ROWS) && any)
             TRY_RETURN(lock_confirm(op, &any));
-        if (any) {
-            *out = &op->result;
+        if (any)
             break;
-        }
         TRY_RETURN(sql_check_interrupts(op->x->c));
     }
     return mem_account_check(&op->x->account);
@@ -395,7 +551,7 @@ static void count_usage(struct op *op, int sign)
         op->stats.usage[i] += (uint64_t)sign * now[i];
 }
 
-static status next_instrumented(struct op *op, const struct batch **out)
+static status next_instrumented(struct op *op, struct either_batch *out)
 {
     uint64_t start = env_mono_us(op->x->c->env), end;
     status   st;
@@ -409,11 +565,11 @@ static status next_instrumented(struct op *op, const struct batch **out)
         op->stats.first_us += end - start;
     op->stats.in_loop = true;
     if (st_ok(st))
-        op->stats.rows += batch_live_count(*out);
+        op->stats.rows += either_count(*out);
     return st;
 }
 
-status op_next(struct op *op, const struct batch **out)
+static status next_either(struct op *op, struct either_batch *out)
 {
     status st = op->x->instrument ? next_instrumented(op, out) : next_rows(op, out);
 
@@ -423,6 +579,26 @@ status op_next(struct op *op, const struct batch **out)
     st_clear(op->failure);
     op->failure = st;
     return status_copy(st);
+}
+
+status op_next(struct op *op, const struct batch **out)
+{
+    struct either_batch b;
+
+    TRY_RETURN(next_either(op, &b));
+    TRY_RETURN(as_datums(op, &b));
+    *out = b.datums;
+    return STATUS_OK;
+}
+
+status op_next_vectors(struct op *op, struct vector_batch **out)
+{
+    struct either_batch b;
+
+    TRY_RETURN(next_either(op, &b));
+    *out = &vectors_of(op)->handed;
+    copy_as_vectors(op, b, *out);
+    return STATUS_OK;
 }
 
 /* ---- rows ---- */

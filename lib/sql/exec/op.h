@@ -14,8 +14,10 @@
 
 struct distributed;
 struct op;
+struct op_vectors;
 struct piece_report;
 struct scan_cache;
+struct vector_batch;
 
 struct op_class {
     size_t size; /* of the operator's own struct, which begins with struct op */
@@ -87,13 +89,22 @@ struct op {
     struct row_shape        gathered;    /* op_gather() */
     struct counted          counted;     /* what a scan reads; zeroes for other operators */
     uint64_t                raw_rows;    /* of all loops, before the filter */
+    /* op_vectors.h. While it is set, it is called in place of op_class.next. It gives either vectors
+     * or, in *datums, an ordinary batch; both are NULL at the call. An operator may set and clear it at
+     * any time. */
+    status (*next_vectors)(struct op *op, const struct vector_batch **vectors,
+                           const struct batch **datums);
+    struct op_vectors *vectors; /* NULL until vectors pass through it */
     /* pieces/distribute.h */
-    bool                    may_distribute; /* that is decided at its first row */
+    bool               may_distribute; /* that is decided at its first row */
     bool gets_outputs; /* the pieces have applied its filter and computed its outputs */
     struct distributed *distributed; /* gives its rows in this loop; NULL: its class does */
 };
 
 struct subplan_state;
+
+/* The setting linera.vectors. */
+enum vector_use { VECTORS_UNKNOWN, VECTORS_AUTO, VECTORS_OFF, VECTORS_FORCED };
 
 struct execution {
     struct execution      *around; /* while it computes: running.h */
@@ -121,6 +132,7 @@ struct execution {
     bool                   is_taken_in_parts;   /* the client may never ask for the last row */
     bool                   has_expected_values; /* of sequences */
     struct row_feed       *feed;                /* NULL: an ordinary run */
+    enum vector_use        vector_use;          /* read when it is first needed */
 };
 
 /* Run the WITH queries that write to their end, then check what the whole statement has written. */

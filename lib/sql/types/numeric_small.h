@@ -1,0 +1,42 @@
+/* lib/sql/types/numeric_small.h: packed numerics (numeric.h) to and from 64-bit coefficients, for loops
+ * over many values. */
+#ifndef LINERA_SQL_TYPES_NUMERIC_SMALL_H
+#define LINERA_SQL_TYPES_NUMERIC_SMALL_H
+
+#include "sql/types/numeric.h"
+
+enum { NUMERIC_HEADER_SIZE = 3, NUMERIC_SMALL_ROOM = NUMERIC_HEADER_SIZE + 8 };
+
+/* False: the value is not finite, or its coefficient needs more than 63 bits. */
+static inline bool numeric_get_small(slice v, int64_t *coefficient, unsigned *scale)
+{
+    size_t   size = v.size - NUMERIC_HEADER_SIZE;
+    uint64_t m;
+
+    if (size > 8 || (uint8_t)v.data[0] > NUMERIC_NEGATIVE)
+        return false;
+    /* Read the word that ends with the value, and shift the header out. */
+    if (size > 4)
+        m = get_u64le(v.data + v.size - 8) >> (64 - 8 * size);
+    else
+        m = size > 0 ? get_u32le(v.data + v.size - 4) >> (32 - 8 * size) : 0;
+    if (m > INT64_MAX)
+        return false;
+    *coefficient = v.data[0] == NUMERIC_NEGATIVE ? -(int64_t)m : (int64_t)m;
+    *scale = get_u16le(v.data + 1);
+    return true;
+}
+
+/* coefficient * 10^-scale, written to NUMERIC_SMALL_ROOM bytes. */
+static inline slice numeric_put_small(char *room, int64_t coefficient, unsigned scale)
+{
+    uint64_t m = coefficient < 0 ? -(uint64_t)coefficient : (uint64_t)coefficient;
+
+    room[0] = coefficient < 0 ? NUMERIC_NEGATIVE : NUMERIC_POSITIVE;
+    put_u16le(room + 1, (uint16_t)scale);
+    put_u64le(room + NUMERIC_HEADER_SIZE, m);
+    return slice_make(room,
+                      NUMERIC_HEADER_SIZE + (m == 0 ? 0 : (size_t)(71 - __builtin_clzll(m)) / 8));
+}
+
+#endif
