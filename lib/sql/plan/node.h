@@ -128,6 +128,13 @@ struct subplan {
      * WITH query: all that it reads. */
     size_t     input_count;
     const int *inputs;
+    /* Its result for each list of these outer values may be kept; or none. */
+    size_t     key_count;
+    const int *keys;
+    /* A scalar aggregate for all keys at once: it gives the keys, then the result. It takes over after
+     * runs_max runs. NULL: there is no such plan. */
+    struct plan_node *grouped;
+    double            runs_max;
 };
 
 struct plan_aggregate {
@@ -139,6 +146,7 @@ struct plan_aggregate {
 
 enum aggregate_strategy { AGG_PLAIN, AGG_SORTED, AGG_HASHED };
 
+struct look_up;
 struct plan_modify;
 struct row_giver;
 
@@ -170,6 +178,7 @@ struct plan_node {
     uint64_t         rels;
     size_t           order_count; /* rows come in this order */
     struct path_key *order;
+    double           lookups; /* of a scan: what its seeks and fetches cost, in point reads */
 
     union {
         struct plan_scan   scan;
@@ -229,6 +238,13 @@ struct plan_node {
             int                *param_slots;
             struct expr       **param_values;  /* over the left outputs */
             struct expr        *key_condition; /* what the keys say, for EXPLAIN */
+            bool                builds_left;   /* hash: the table is made of the left rows */
+            bool                may_swap;      /* hash: the executor may decide that */
+            /* Nested loop: the hash join that takes over after loops_max left rows. It has the same
+             * left input, and gives the loop's raw rows in the same order. NULL: none. */
+            struct plan_node   *hashed;
+            double              loops_max;
+            struct look_up     *look_up; /* planner: what `hashed` is made of */
         } join;
         struct {
             enum aggregate_strategy strategy;
