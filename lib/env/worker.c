@@ -55,6 +55,20 @@ void env_send(struct env *to, struct letter *l)
     mail_push(to, l);
 }
 
+void env_send_now(struct env *to, struct letter *l)
+{
+    mail_push(to, l);
+    if (atomic_load(&to->mail.is_asleep))
+        to->ops->ring(to);
+}
+
+/* A simulated worker never sleeps, and shares the asker's thread. */
+bool worker_is_idle(const struct env *env)
+{
+    return env->ops->ring != NULL ? atomic_load_explicit(&env->mail.is_asleep, memory_order_relaxed)
+                                  : env_idle(env);
+}
+
 void mail_ring(struct env *env)
 {
     for (struct mail *m = &env->mail; m->unrung != 0; m->unrung &= m->unrung - 1) {

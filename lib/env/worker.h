@@ -1,7 +1,7 @@
 /* lib/env/worker.h: the workers of one node, and how they talk (docs/design/30-workers.md).
  *
  * The first `struct env` of a node is its *home*. The home starts further *workers*, each with a
- * thread, a heap and fibers of its own. A worker talks only to its home, by *letters*.
+ * thread, a heap and fibers of its own. They talk by *letters*, nearly always with the home.
  *
  * Invariants:
  * 1. The home's thread never waits for a worker. Its fibers may.
@@ -54,6 +54,12 @@ struct letter {
 
 /* The letter is the receiver's until it is opened. Does not yield. */
 void env_send(struct env *to, struct letter *l);
+
+/* The same from any thread of the node to any other. The receiver is woken now, for a sender that keeps
+ * computing. The sender must know that the receiver has not been stopped. */
+void env_send_now(struct env *to, struct letter *l);
+/* Whether the worker has nothing to do. Any thread of the node may ask. A hint. */
+bool worker_is_idle(const struct env *env);
 
 /* Run fn(to, arg) in a fiber of `to`, and wait for its end. That fiber has the caller's request,
  * priority and task; its spans count for the caller. A cancellation of the caller is passed on. */

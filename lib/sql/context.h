@@ -15,6 +15,7 @@
 struct bind_variables; /* bind/variables.h */
 struct catalog;
 struct catalog_view;
+struct crew_member;     /* exec/parallel/crew.h */
 struct deferred_checks; /* write/write.h */
 struct env;
 struct execution;
@@ -39,6 +40,9 @@ enum interval_style {
     INTERVAL_ISO_8601
 };
 
+/* Of a mechanism that pays only for many rows. */
+enum use_mode { USE_AUTO, USE_OFF, USE_FORCED };
+
 struct time_zone; /* types/timezone.h */
 struct time_zones;
 
@@ -59,8 +63,12 @@ struct sql_settings {
     bool     no_rewrites;                                     /* linera.enable_rewrites = off */
     bool     no_bulk_deletes, no_large_pieces, no_list_walks; /* the same for linera.enable_... */
     bool     no_regex_search, no_term_statistics;
-    bool     skips_foreign_keys; /* session_replication_role = replica */
-    uint64_t generation;         /* grows when a plan made before may mean something else */
+    bool     no_join_filters, no_adaptive_joins, no_right_joins, no_bulk_costs, no_subquery_cache;
+    uint8_t  distribution, vectors; /* enum use_mode, of linera.distribution and linera.vectors */
+    bool     forces_parallel;       /* force_parallel_mode */
+    uint16_t helpers_max;           /* other workers that may help with a scan */
+    bool     skips_foreign_keys;    /* session_replication_role = replica */
+    uint64_t generation;            /* grows when a plan made before may mean something else */
 };
 
 struct record_shape; /* types/record.h */
@@ -78,6 +86,7 @@ struct sql_context {
     struct env         *env;
     struct mem_account *account; /* the session's; NULL in unit tests */
     struct sql_session *session; /* NULL: there is no client */
+    struct crew_member *crew;    /* this thread's place; NULL: the node has no workers */
     struct catalog_view
         *catalog; /* names and descriptors as the transaction sees them; may be NULL in tests */
     const struct sql_services *services; /* needed wherever there is a catalog */

@@ -16,6 +16,7 @@ struct background {
     const char                 *temp_dir;   /* NULL: nothing spills */
     bool                        temp_is_encrypted;
     const struct routine_calls *routines; /* NULL: functions of users cannot be called */
+    struct crew_member         *crew;     /* NULL: the node has no workers */
 };
 
 /* Zeroes are the defaults. */
