@@ -1,12 +1,11 @@
 #include "kv/store/eval.h"
 
 #include "base/assert.h"
-#include "kv/borrowed_value.h"
 #include "kv/store/deletions.h"
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "kv/store/eval_internal.h"
-#include "kv/store/unwritten.h"
+#include "kv/store/scan_rows.h"
 #include "kv/store/versions_scan.h"
 #include "storage/history.h"
 
@@ -283,147 +282,19 @@ void eval_note_read(struct evaluator *e, uint64_t hash, hlc_ts ts, uint64_t txn_
 
 /* ---- scan ---- */
 
-struct scan_state {
-    struct kv_scan *scan;
-    size_t          capacity, bytes;
-};
-
-/* The row's slices are in the scan's arena, or pinned. */
-static void scan_add(struct scan_state *s, struct kv_row row)
-{
-    struct kv_scan *scan = s->scan;
-
-    if (scan->row_count == s->capacity) {
-        size_t capacity = s->capacity == 0 ? MIN(scan->rows_max, (size_t)16) : 2 * s->capacity;
-
-        scan->rows = arena_realloc(scan->arena, scan->rows, s->capacity * sizeof *scan->rows,
-                                   capacity * sizeof *scan->rows);
-        s->capacity = capacity;
-    }
-    scan->rows[scan->row_count++] = row;
-    s->bytes += row.key.size + row.value.size;
-}
-
-static status add_stored(struct scan_state *s, struct engine_iter *it)
-{
-    enum { PIN_FROM = 256 }; /* bytes; a smaller value is copied as quickly */
-    const struct kv_scan *scan = s->scan;
-    slice                 value = it->value;
-
-    if (value.size < PIN_FROM || scan->pins == NULL || !engine_iter_pin(it, scan->pins))
-        TRY_RETURN(borrowed_value_keep(scan->arena, &value));
-    scan_add(s, (struct kv_row){arena_copy(scan->arena, it->key), value, it->ts});
-    return STATUS_OK;
-}
-
-static bool scan_is_full(const struct scan_state *s)
-{
-    return s->scan->row_count >= s->scan->rows_max || s->bytes >= s->scan->bytes_max;
-}
-
-/* Where a scan that stops after `key` continues. */
-static slice resume_behind(const struct kv_scan *scan, slice key)
-{
-    return scan->reverse ? arena_copy(scan->arena, key) : key_next(scan->arena, key);
-}
-
-static status scan_move(struct engine_iter *it, bool reverse, bool begin)
-{
-    if (begin)
-        return reverse ? engine_iter_last(it) : engine_iter_first(it);
-    return reverse ? engine_iter_prev(it) : engine_iter_next(it);
-}
-
-/* Whether the scan ends at a version with this timestamp. */
-static bool is_uncertain(const struct kv_read *read, struct kv_scan *scan, hlc_ts ts)
-{
-    if (LIKELY(ts <= read->ts))
-        return false;
-    scan->ended = KV_SCAN_UNCERTAIN;
-    scan->uncertain_ts = ts;
-    return true;
-}
-
-/* Whether the scan ends behind its last row. */
-static bool is_at_limit(const struct scan_state *s)
-{
-    if (!scan_is_full(s))
-        return false;
-    s->scan->ended = KV_SCAN_LIMIT;
-    s->scan->resume = resume_behind(s->scan, s->scan->rows[s->scan->row_count - 1].key);
-    return true;
-}
-
-/* Take the first of the unwritten versions. Returns whether the scan ends there. */
-static bool take_unwritten(struct scan_state *s, const struct kv_read *read, struct unwritten *u)
-{
-    const struct unwritten_version *v = u->versions++;
-
-    u->count--;
-    if (is_uncertain(read, s->scan, v->row.ts))
-        return true;
-    if (v->is_tombstone)
-        return false;
-    scan_add(s, v->row);
-    return is_at_limit(s);
-}
-
-static status scan_rows(struct engine_iter *it, const struct kv_read *read, struct kv_scan *scan,
-                        struct unwritten u)
-{
-    struct scan_state s = {.scan = scan};
-
-    scan->ended = KV_SCAN_DONE;
-    for (bool begin = true;; begin = false) {
-        int order = 1;
-
-        TRY_RETURN(scan_move(it, scan->reverse, begin));
-        while (UNLIKELY(u.count > 0) && order != 0) {
-            order = it->valid ? unwritten_order(&u, it->key) : -1;
-            if (order > 0)
-                break;
-            if (take_unwritten(&s, read, &u))
-                return STATUS_OK;
-        }
-        if (order == 0)
-            continue;
-        if (!it->valid || is_uncertain(read, scan, it->ts))
-            return STATUS_OK;
-        if (it->tombstone)
-            continue;
-        TRY_RETURN(add_stored(&s, it));
-        if (is_at_limit(&s))
-            return STATUS_OK;
-    }
-}
-
 /* The part that was read goes into the timestamp cache. */
 static void note_scanned(struct evaluator *e, const struct scan_guard *guard,
                          const struct kv_scan *scan)
 {
-    slice start = scan->start, end = scan->end;
+    struct kv_span read = scan_covered(scan);
 
-    if (scan->ended == KV_SCAN_LIMIT && scan->reverse)
-        start = scan->resume;
-    else if (scan->ended == KV_SCAN_LIMIT)
-        end = scan->resume;
-    tscache_add_span(e->tscache, start, end, guard->ts, guard->owner);
+    tscache_add_span(e->tscache, read.start, read.end, guard->ts, guard->owner);
 }
 
 static status scan_engine(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan,
                           hlc_ts limit, struct unwritten unwritten)
 {
-    struct engine_iter_options options = {.start = scan->start, .end = scan->end, .ts = limit};
-    struct engine_iter        *it = NULL;
-    status                     st;
-
-    /* With an uncertainty interval the newest version up to its top matters, tombstones in it too. */
-    options.newer_than = read->ts;
-    options.mode = limit > read->ts ? ENGINE_ITER_TOMBSTONES : ENGINE_ITER_VISIBLE;
-    TRY_RETURN(engine_iter_open(e->engine, &options, &it));
-    st = scan_rows(it, read, scan, unwritten);
-    engine_iter_close(it);
-    return st;
+    return scan_source(&(struct scan_source){e->engine, NULL, limit, unwritten}, read, scan);
 }
 
 static status scan_versions(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)

@@ -11,6 +11,7 @@
 #include "kv/load.h"
 #include "kv/store/eval_internal.h"
 #include "kv/store/kv_store.h"
+#include "kv/store/scan_rows.h"
 #include "kv/store/stage.h"
 #include "storage/history.h"
 
@@ -127,26 +128,14 @@ static bool find_here_below(struct kv_store *store, slice end, struct arena *a,
 status scan_within(struct kv_store *store, const struct kv_read *read, struct kv_scan *scan,
                    struct kv_span range)
 {
-    slice  start = scan->start, end = scan->end, bound = SLICE_EMPTY;
-    bool   cut = false;
-    status st;
+    struct scan_cut cut = scan_cut_to(scan, range);
+    status          st = eval_scan(store->evaluator, read, scan);
 
-    if (scan->reverse && slice_cmp(range.start, start) > 0) {
-        scan->start = bound = arena_copy(scan->arena, range.start);
-        cut = true;
-    } else if (!scan->reverse && span_ends_before(range.end, end)) {
-        scan->end = bound = arena_copy(scan->arena, range.end);
-        cut = true;
-    }
-    st = eval_scan(store->evaluator, read, scan);
-    if (st_ok(st) && !read->is_closed)
+    if (!st_ok(st))
+        cut.bound = SLICE_EMPTY;
+    else if (!read->is_closed)
         load_note_scan(store->load, read->txn_id, scan);
-    scan->start = start;
-    scan->end = end;
-    if (cut && st_ok(st) && scan->ended == KV_SCAN_DONE) {
-        scan->ended = KV_SCAN_LIMIT;
-        scan->resume = bound;
-    }
+    scan_uncut(scan, &cut);
     return st;
 }
 

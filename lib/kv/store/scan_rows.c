@@ -1,0 +1,177 @@
+#include "kv/store/scan_rows.h"
+
+#include "kv/borrowed_value.h"
+#include "range/keys.h"
+
+/* ---- rows ---- */
+
+struct scan_state {
+    struct kv_scan *scan;
+    size_t          capacity, bytes;
+};
+
+/* The row's slices are in the scan's arena, or pinned. */
+static void scan_add(struct scan_state *s, struct kv_row row)
+{
+    struct kv_scan *scan = s->scan;
+
+    if (scan->row_count == s->capacity) {
+        size_t capacity = s->capacity == 0 ? MIN(scan->rows_max, (size_t)16) : 2 * s->capacity;
+
+        scan->rows = arena_realloc(scan->arena, scan->rows, s->capacity * sizeof *scan->rows,
+                                   capacity * sizeof *scan->rows);
+        s->capacity = capacity;
+    }
+    scan->rows[scan->row_count++] = row;
+    s->bytes += row.key.size + row.value.size;
+}
+
+static status add_stored(struct scan_state *s, struct engine_iter *it)
+{
+    enum { PIN_FROM = 256 }; /* bytes; a smaller value is copied as quickly */
+    const struct kv_scan *scan = s->scan;
+    slice                 value = it->value;
+
+    if (value.size < PIN_FROM || scan->pins == NULL || !engine_iter_pin(it, scan->pins))
+        TRY_RETURN(borrowed_value_keep(scan->arena, &value));
+    scan_add(s, (struct kv_row){arena_copy(scan->arena, it->key), value, it->ts});
+    return STATUS_OK;
+}
+
+static bool scan_is_full(const struct scan_state *s)
+{
+    return s->scan->row_count >= s->scan->rows_max || s->bytes >= s->scan->bytes_max;
+}
+
+/* Where a scan that stops after `key` continues. */
+static slice resume_behind(const struct kv_scan *scan, slice key)
+{
+    return scan->reverse ? arena_copy(scan->arena, key) : key_next(scan->arena, key);
+}
+
+static status scan_move(struct engine_iter *it, bool reverse, bool begin)
+{
+    if (begin)
+        return reverse ? engine_iter_last(it) : engine_iter_first(it);
+    return reverse ? engine_iter_prev(it) : engine_iter_next(it);
+}
+
+/* Whether the scan ends at a version with this timestamp. */
+static bool is_uncertain(const struct kv_read *read, struct kv_scan *scan, hlc_ts ts)
+{
+    if (LIKELY(ts <= read->ts))
+        return false;
+    scan->ended = KV_SCAN_UNCERTAIN;
+    scan->uncertain_ts = ts;
+    return true;
+}
+
+/* Whether the scan ends behind its last row. */
+static bool is_at_limit(const struct scan_state *s)
+{
+    if (!scan_is_full(s))
+        return false;
+    s->scan->ended = KV_SCAN_LIMIT;
+    s->scan->resume = resume_behind(s->scan, s->scan->rows[s->scan->row_count - 1].key);
+    return true;
+}
+
+/* Take the first of the unwritten versions. Returns whether the scan ends there. */
+static bool take_unwritten(struct scan_state *s, const struct kv_read *read, struct unwritten *u)
+{
+    const struct unwritten_version *v = u->versions++;
+
+    u->count--;
+    if (is_uncertain(read, s->scan, v->row.ts))
+        return true;
+    if (v->is_tombstone)
+        return false;
+    scan_add(s, v->row);
+    return is_at_limit(s);
+}
+
+static status scan_rows(struct engine_iter *it, const struct kv_read *read, struct kv_scan *scan,
+                        struct unwritten u)
+{
+    struct scan_state s = {.scan = scan};
+
+    scan->ended = KV_SCAN_DONE;
+    for (bool begin = true;; begin = false) {
+        int order = 1;
+
+        TRY_RETURN(scan_move(it, scan->reverse, begin));
+        while (UNLIKELY(u.count > 0) && order != 0) {
+            order = it->valid ? unwritten_order(&u, it->key) : -1;
+            if (order > 0)
+                break;
+            if (take_unwritten(&s, read, &u))
+                return STATUS_OK;
+        }
+        if (order == 0)
+            continue;
+        if (!it->valid || is_uncertain(read, scan, it->ts))
+            return STATUS_OK;
+        if (it->tombstone)
+            continue;
+        TRY_RETURN(add_stored(&s, it));
+        if (is_at_limit(&s))
+            return STATUS_OK;
+    }
+}
+
+status scan_source(const struct scan_source *from, const struct kv_read *read, struct kv_scan *scan)
+{
+    struct engine_iter_options options = {
+        .snapshot = from->snapshot, .start = scan->start, .end = scan->end, .ts = from->limit};
+    struct engine_iter *it = NULL;
+    status              st;
+
+    /* With an uncertainty interval the newest version up to its top matters, tombstones in it too. */
+    options.newer_than = read->ts;
+    options.mode = from->limit > read->ts ? ENGINE_ITER_TOMBSTONES : ENGINE_ITER_VISIBLE;
+    TRY_RETURN(engine_iter_open(from->engine, &options, &it));
+    st = scan_rows(it, read, scan, from->unwritten);
+    engine_iter_close(it);
+    return st;
+}
+
+/* ---- sizes and bounds ---- */
+
+size_t scan_rows_wanted(const struct kv_scan *scan)
+{
+    return scan->rows_max;
+}
+
+size_t scan_rows_read(const struct kv_scan *scan)
+{
+    return scan->row_count;
+}
+
+struct kv_span scan_covered(const struct kv_scan *scan)
+{
+    if (scan->ended != KV_SCAN_LIMIT)
+        return (struct kv_span){scan->start, scan->end};
+    return scan->reverse ? (struct kv_span){scan->resume, scan->end}
+                         : (struct kv_span){scan->start, scan->resume};
+}
+
+struct scan_cut scan_cut_to(struct kv_scan *scan, struct kv_span range)
+{
+    struct scan_cut cut = {.whole = {scan->start, scan->end}};
+
+    if (scan->reverse && slice_cmp(range.start, scan->start) > 0)
+        scan->start = cut.bound = arena_copy(scan->arena, range.start);
+    else if (!scan->reverse && span_ends_before(range.end, scan->end))
+        scan->end = cut.bound = arena_copy(scan->arena, range.end);
+    return cut;
+}
+
+void scan_uncut(struct kv_scan *scan, const struct scan_cut *cut)
+{
+    scan->start = cut->whole.start;
+    scan->end = cut->whole.end;
+    if (cut->bound.size > 0 && scan->ended == KV_SCAN_DONE) {
+        scan->ended = KV_SCAN_LIMIT;
+        scan->resume = cut->bound;
+    }
+}
