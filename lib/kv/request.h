@@ -30,9 +30,13 @@ struct kv_read {
         is_closed; /* set by the store: the engine has all that will ever be written up to `limit` */
 };
 
+struct stretch; /* storage/stretch.h */
+
 struct kv_row {
-    slice  key, value;
-    hlc_ts ts; /* of the version, if the scan asks for it */
+    slice           key, value;
+    hlc_ts          ts; /* of the version, if the scan asks for it */
+    /* Not NULL: it stands for these rows, and has nothing but the key of the last one. */
+    struct stretch *stretch;
 };
 
 /* Why a scan stopped. */
@@ -47,6 +51,8 @@ struct kv_scan {
     bool                reverse, with_ts;
     size_t              rows_max, bytes_max; /* at least one row is read whatever its size */
     struct engine_pins *pins;                /* keep wide values in place; NULL: all are copied */
+    /* A forward scan with pins may give so many rows in stretches. Each stretch counts as one row. */
+    size_t              stretch_rows_max;
     /* Not 0: give all tombstones that are newer than this, in no order, and nothing else. The limits
      * and the uncertainty interval do not count. */
     hlc_ts              deleted_after;

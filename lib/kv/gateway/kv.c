@@ -97,8 +97,9 @@ static status take_rows(const struct ask *q, struct kv_scan *scan)
     scan->rows = ARENA_ARRAY(scan->arena, struct kv_row, rows->n_rows + 1);
     scan->row_count = rows->n_rows;
     for (size_t i = 0; i < rows->n_rows; i++)
-        scan->rows[i] = (struct kv_row){pb_slice(rows->rows[i]->key),
-                                        pb_slice(rows->rows[i]->value), rows->rows[i]->ts};
+        scan->rows[i] = (struct kv_row){.key = pb_slice(rows->rows[i]->key),
+                                        .value = pb_slice(rows->rows[i]->value),
+                                        .ts = rows->rows[i]->ts};
     scan->ended = (enum kv_scan_end)rows->ended;
     scan->resume = pb_slice(rows->resume);
     scan->uncertain_ts = rows->uncertain_ts;

@@ -34,7 +34,8 @@ static status add_stored(struct scan_state *s, struct engine_iter *it)
 
     if (value.size < PIN_FROM || scan->pins == NULL || !engine_iter_pin(it, scan->pins))
         TRY_RETURN(borrowed_value_keep(scan->arena, &value));
-    scan_add(s, (struct kv_row){arena_copy(scan->arena, it->key), value, it->ts});
+    scan_add(
+        s, (struct kv_row){.key = arena_copy(scan->arena, it->key), .value = value, .ts = it->ts});
     return STATUS_OK;
 }
 

@@ -14,7 +14,7 @@ static void add(void *ctx, const struct latch_point *p)
 {
     struct collection *c = ctx;
     slice              value = slice_make(arena_cstr(c->arena, p->value), p->value.size);
-    struct kv_row      row = {arena_copy(c->arena, p->key), value, p->latch->ts};
+    struct kv_row row = {.key = arena_copy(c->arena, p->key), .value = value, .ts = p->latch->ts};
 
     ARENA_GROW(c->arena, c->versions, c->count, c->capacity);
     c->versions[c->count++] = (struct unwritten_version){row, p->is_tombstone};

@@ -43,7 +43,8 @@ static status add(struct page *p, hlc_ts ts, bool is_tombstone, slice value)
     if (size > 0)
         memcpy(p->flags + 1, value.data, size);
     ARENA_GROW(s->arena, s->rows, s->row_count, p->capacity);
-    s->rows[s->row_count++] = (struct kv_row){p->key, slice_make(p->flags, size + 1), ts};
+    s->rows[s->row_count++] =
+        (struct kv_row){.key = p->key, .value = slice_make(p->flags, size + 1), .ts = ts};
     p->bytes += p->key.size + size;
     return STATUS_OK;
 }
