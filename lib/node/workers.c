@@ -9,6 +9,7 @@
 #include "env/worker.h"
 #include "history/service.h"
 #include "pgwire/server.h"
+#include "ship/ship.h"
 #include "sql/catalog/workers.h"
 #include "sql/session/workers.h"
 #include "txn/workers.h"
@@ -46,6 +47,7 @@ static void reporter_main(struct env *env, void *arg)
 static status open_layers(struct env *env, struct node_worker *w)
 {
     const struct node *n = w->node;
+    struct router     *router = NULL;
 
     TRY_RETURN(env_reserve_big_stack(env));
     w->txns = txn_system_for_worker(env, n->txns);
@@ -56,7 +58,9 @@ static status open_layers(struct env *env, struct node_worker *w)
     TRY_RETURN(env_spawn_service(env, "worker reports", reporter_main, w, &w->reporter));
     if (n->tls != NULL)
         w->tls = tls_follow(env, n->tls);
-    return pgwire_server_add_worker(env, n->pgwire, w->sql, w->tls);
+    if (n->shipper != NULL)
+        TRY_RETURN(shipper_add_worker(env, w->sql, n->shipper, &router));
+    return pgwire_server_add_worker(env, n->pgwire, w->sql, w->tls, router);
 }
 
 static void open_main(struct env *env, void *arg)

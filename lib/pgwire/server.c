@@ -463,7 +463,7 @@ static void worker_main(struct env *env, void *arg)
 }
 
 status pgwire_server_add_worker(struct env *env, struct pgwire_server *home, struct sql_server *sql,
-                                struct tls *tls)
+                                struct tls *tls, struct router *router)
 {
     struct pgwire_server *w = server_new(env, sql, &home->options);
     status                st = env_spawn_service(env, "sql acceptor", worker_main, w, NULL);
@@ -474,7 +474,7 @@ status pgwire_server_add_worker(struct env *env, struct pgwire_server *home, str
     }
     w->home = home;
     w->options.tls = tls;
-    w->options.router = NULL;
+    w->options.router = router;
     follower_join(&w->follower, &home->workers);
     return STATUS_OK;
 }

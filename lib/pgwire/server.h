@@ -28,10 +28,10 @@ status pgwire_server_start(struct env *env, struct sql_server *sql,
                            const struct pgwire_options *options, struct pgwire_server **out)
     MUST_CHECK;
 
-/* On a worker (env/worker.h): serve a share of the connections of `home`, until that stops. `sql` and
- * `tls` are the worker's own, and borrowed until then. Its messages all run on this node. */
+/* On a worker (env/worker.h): serve a share of the connections of `home`, until that stops. `sql`,
+ * `tls` and `router` are the worker's own, and borrowed until then. The last two may be NULL. */
 status pgwire_server_add_worker(struct env *env, struct pgwire_server *home, struct sql_server *sql,
-                                struct tls *tls) MUST_CHECK;
+                                struct tls *tls, struct router *router) MUST_CHECK;
 
 /* The port that is listened on. */
 uint16_t pgwire_server_port(const struct pgwire_server *s);

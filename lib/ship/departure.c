@@ -2,6 +2,7 @@
  * at its leaseholder. It is planned at home and fails before its first row. Then ship.c
  * sends its message to a twin. */
 #include "base/assert.h"
+#include "env/home.h"
 #include "range/keys.h"
 #include "ship/travel_internal.h"
 #include "sql/bind/authorize.h"
@@ -34,6 +35,8 @@ static bool is_worth_it(const struct sql_session *s, const struct plan *p, bool 
            (s->block != BLOCK_EXPLICIT || p->query->lock_count > 0);
 }
 
+HOME_CALL(uint64_t, kv_leader_of_prefix, (struct kv *, kv), (slice, prefix));
+
 /* The node that leads the table; for one with children, the one that leads the first and the last of
  * these. 0: there is none. Nothing is held: the answer is a hint. */
 static uint64_t MAY_YIELD leader_of(struct sql_session *s, const struct table_desc *t)
@@ -51,7 +54,8 @@ static uint64_t MAY_YIELD leader_of(struct sql_session *s, const struct table_de
             return 0;
         buf_reset(&prefix);
         key_append_table(&prefix, at->storage_id);
-        leaders[end] = kv_leader_of_prefix(sql_server_kv(s->server), buf_slice(&prefix));
+        leaders[end] =
+            HERE_OR_HOME(kv_leader_of_prefix)(sql_server_kv(s->server), buf_slice(&prefix));
         if (t->hierarchy.child_count == 0)
             return leaders[0];
     }

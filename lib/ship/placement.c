@@ -2,7 +2,6 @@
  * transactions, what these have cost in messages between nodes. A wrong choice costs only time. */
 #include "base/ascii.h"
 #include "cluster/version.h"
-#include "rpc/distance.h"
 #include "rpc/version.h"
 #include "ship/travel_internal.h"
 #include "sql/parse/own_syntax.h"
@@ -74,9 +73,8 @@ static uint64_t trips_of(const struct sql_session *s)
 /* A near twin does without: the call is short, and a lost twin is settled sooner. */
 bool placement_makes_offers(const struct sql_session *s, uint64_t node_id)
 {
-    const struct rpc *rpc = kv_rpc(sql_server_kv(s->server));
-
-    return rpc_distance_us(rpc, node_id) > 0 && rpc_has_version(rpc, VERSION_OFFERS);
+    return peers_facts(s->travel->peers, node_id).distance_us > 0 &&
+           rpc_has_version(kv_rpc(sql_server_kv(s->server)), VERSION_OFFERS);
 }
 
 struct txn_anchor *placement_anchor(const struct sql_session *s)
@@ -157,8 +155,9 @@ void placement_note_departure(struct sql_session *s, uint64_t node_id)
 static bool is_binder(const struct sql_session *s)
 {
     const struct binders *b = s->travel->binders;
+    size_t                count = b->count;
 
-    for (size_t i = 0; i < MIN(b->count, ARRAY_LEN(b->keys)); i++)
+    for (size_t i = 0; i < MIN(count, ARRAY_LEN(b->keys)); i++)
         if (b->keys[i] == s->travel->key)
             return true;
     return false;
@@ -167,8 +166,10 @@ static bool is_binder(const struct sql_session *s)
 /* Binders are seldom added, so a hint keeps the answer until then. */
 static bool hint_is_binder(const struct sql_session *s, struct hint *h)
 {
-    if (h->binders_seen != s->travel->binders->count) {
-        h->binders_seen = s->travel->binders->count;
+    size_t count = s->travel->binders->count;
+
+    if (h->binders_seen != count) {
+        h->binders_seen = count;
         h->is_binder = is_binder(s);
     }
     return h->is_binder;
@@ -178,8 +179,10 @@ void placement_note_binder(struct sql_session *s)
 {
     struct binders *b = s->travel->binders;
 
-    if (s->travel->key != 0 && !is_binder(s))
-        b->keys[b->count++ % ARRAY_LEN(b->keys)] = s->travel->key;
+    if (s->travel->key == 0 || is_binder(s))
+        return;
+    b->keys[b->taken++ % ARRAY_LEN(b->keys)] = s->travel->key;
+    b->count++;
 }
 
 void placement_forget(struct sql_session *s)
@@ -285,25 +288,8 @@ static bool may_come_first(slice text)
            ascii_skip_space(slice_make(semicolon + 1, (size_t)(end - semicolon) - 1)).size > 0;
 }
 
-/* Preferably one that shares a range with this node. */
-static uint64_t any_other_node(struct kv *kv)
-{
-    uint64_t nodes[8], chosen = 0;
-    size_t   count = kv_nodes(kv, nodes, ARRAY_LEN(nodes));
-
-    for (size_t i = 0; i < count; i++) {
-        if (nodes[i] == kv_node_id(kv) || kv_health(kv, nodes[i]) == PEER_SILENT)
-            continue;
-        if (rpc_is_connected(kv_rpc(kv), nodes[i]))
-            return nodes[i];
-        chosen = nodes[i];
-    }
-    return chosen;
-}
-
 uint64_t travel_choose_node(struct sql_session *s, slice text)
 {
-    struct kv   *kv = sql_server_kv(s->server);
     bool         is_in_block = s->block != BLOCK_NONE;
     struct hint *h;
     uint64_t     node_id = 0;
@@ -322,10 +308,10 @@ uint64_t travel_choose_node(struct sql_session *s, slice text)
     /* It might bind itself to a twin. */
     if ((h == NULL || s->travel->was_bound || hint_is_binder(s, h)) && !mode_is(s, "always"))
         return 0;
-    if (h != NULL && h->credit > 0 && kv_health(kv, h->node_id) != PEER_SILENT)
+    if (h != NULL && h->credit > 0 && !peers_facts(s->travel->peers, h->node_id).is_silent)
         node_id = h->node_id;
     else if (mode_is(s, "always"))
-        node_id = any_other_node(kv);
+        node_id = peers_any(s->travel->peers);
     if (node_id == 0 || !is_free(s) || own_syntax_mentions_time(text)) /* any replica may answer */
         return 0;
     s->place.may_depart = false;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hmap.h"
+#include "env/home.h"
 #include "env/net.h"
 #include "kv/outside.h"
 #include "pgwire/connection.h"
@@ -32,11 +33,17 @@ enum {
 struct shipper {
     struct router      router;
     struct sql_server *sql;
+    struct env        *env;
     struct twins      *twins;
-    struct binders     binders;
+    struct travel_base base;
     struct kv         *kv;
     struct list        shippings;
     struct fiber      *fiber;
+    struct shipper    *of_node; /* the home's; itself at the home */
+    /* Only the home's. */
+    struct binders     binders;
+    _Atomic uint64_t   twins_named;
+    struct shipper    *workers[WORKERS_MAX]; /* by worker_number() - 1 */
 };
 
 struct twin_link {
@@ -81,6 +88,20 @@ static struct shipper *shipper_of(const struct connection *c)
 
 /* ---- twins ---- */
 
+static void send_notice(const struct kv *kv, uint64_t node_id, const Ship__Notice *m)
+{
+    (void)rpc_send(kv_rpc(kv), node_id, RPC_SHIP_END, &m->base);
+}
+
+HOME_ASK_VOID(send_notice, (const struct kv *, kv), (uint64_t, node_id), (const Ship__Notice *, m));
+
+/* Consecutive twins go to different workers: see TWIN_TURN_MASK. */
+static uint64_t new_twin_id(const struct connection *c)
+{
+    return (env_rand64(c->env) & ~(uint64_t)TWIN_TURN_MASK) |
+           (shipper_of(c)->of_node->twins_named++ & TWIN_TURN_MASK);
+}
+
 static void drop_twin(struct connection *c, struct twin_link *l)
 {
     Ship__Notice m = SHIP__NOTICE__INIT;
@@ -89,7 +110,7 @@ static void drop_twin(struct connection *c, struct twin_link *l)
         return;
     m.n_ended = 1;
     m.ended = &l->twin_id;
-    (void)rpc_send(kv_rpc(shipper_of(c)->kv), l->node_id, RPC_SHIP_END, &m.base);
+    HERE_OR_HOME(send_notice)(shipper_of(c)->kv, l->node_id, &m);
     partner_free(l->partner);
     *l = (struct twin_link){0};
     if (c->shipping->in_charge == l)
@@ -144,7 +165,7 @@ static struct twin_link *twin_at(struct connection *c, uint64_t node_id)
         l = &h->twins[h->evicted++ % TWINS_MAX];
     drop_twin(c, l);
     *l = (struct twin_link){
-        .node_id = node_id, .twin_id = env_rand64(c->env), .partner = partner_new(c->session)};
+        .node_id = node_id, .twin_id = new_twin_id(c), .partner = partner_new(c->session)};
     return l;
 }
 
@@ -178,7 +199,7 @@ static void send_notices(struct env *env, const struct shipper *s)
         }
     }
     for (size_t at = 0; umap_next(&by_node, &at, &node_id, &value);)
-        (void)rpc_send(kv_rpc(s->kv), node_id, RPC_SHIP_END, &((struct needed *)value)->m.base);
+        HERE_OR_HOME(send_notice)(s->kv, node_id, &((struct needed *)value)->m);
     umap_deinit(&by_node);
 }
 
@@ -248,11 +269,12 @@ static uint64_t patience_of(const struct exchange *x, bool is_node_silent)
     return is_node_silent ? SILENT_US : PATIENCE_US;
 }
 
+/* At the home. */
 static bool is_vain(void *ctx)
 {
     struct exchange   *x = ctx;
     struct connection *c = x->c;
-    uint64_t           now_us = env_mono_us(c->env);
+    uint64_t           now_us = env_mono_us(env_or_home(c->env));
 
     if (kv_health(shipper_of(c)->kv, c->shipping->in_charge->node_id) != PEER_SILENT)
         x->silent_since_us = 0;
@@ -260,6 +282,20 @@ static bool is_vain(void *ctx)
         x->silent_since_us = now_us;
     return x->silent_since_us != 0 && now_us - x->silent_since_us >= patience_of(x, true);
 }
+
+HOME_ASK(bool, is_vain, (void *, ctx));
+
+static status call_once(struct exchange *x, struct arena *a, ProtobufCMessage **answer)
+{
+    struct connection *c = x->c;
+
+    return rpc_call_watched(kv_rpc(shipper_of(c)->kv), c->shipping->in_charge->node_id, RPC_SHIP,
+                            &x->request.base, env_deadline(env_or_home(c->env), CALL_US),
+                            &(struct rpc_watch){is_vain, x}, a, &ship__answer__descriptor, answer);
+}
+
+HOME_CALL(status, call_once, (struct exchange *, x), (struct arena *, a),
+          (ProtobufCMessage **, answer));
 
 static void pass_on_interrupt(struct exchange *x)
 {
@@ -276,9 +312,8 @@ static void pass_on_interrupt(struct exchange *x)
 /* Send the request until the twin has a result. NULL: the twin is lost. */
 static const Ship__Answer *call(struct exchange *x)
 {
-    struct connection     *c = x->c;
-    const struct rpc_watch watch = {is_vain, x};
-    uint64_t               heard_us = env_mono_us(c->env);
+    struct connection *c = x->c;
+    uint64_t           heard_us = env_mono_us(c->env);
 
     if (x->commit == NULL || !x->is_offered)
         x->sent_us = heard_us;
@@ -291,9 +326,7 @@ static const Ship__Answer *call(struct exchange *x)
 
         pass_on_interrupt(x);
         x->request.now_us = sql_now_us(c->env);
-        st = rpc_call_watched(kv_rpc(shipper_of(c)->kv), c->shipping->in_charge->node_id, RPC_SHIP,
-                              &x->request.base, env_deadline(c->env, CALL_US), &watch,
-                              c->shipping->arena, &ship__answer__descriptor, &m);
+        st = HERE_OR_HOME(call_once)(x, c->shipping->arena, &m);
         code = status_code(st);
         st_clear(st);
         if (code == ST_SUCCESS) {
@@ -303,7 +336,8 @@ static const Ship__Answer *call(struct exchange *x)
                 return a->kind != SHIP__ANSWER__KIND__ENDED ? a : NULL;
             heard_us = env_mono_us(c->env);
         } else if (!env_cancelled(c->env) || x->request.terminate) {
-            if ((code != ST_CONNECTION_REFUSED && code != ST_OUTCOME_UNKNOWN) || is_vain(x) ||
+            if ((code != ST_CONNECTION_REFUSED && code != ST_OUTCOME_UNKNOWN) ||
+                HERE_OR_HOME(is_vain)(x) ||
                 env_mono_us(c->env) - heard_us >= patience_of(x, code == ST_CONNECTION_REFUSED))
                 return NULL;
             st_clear(env_sleep_us(c->env, REDIAL_US));
@@ -729,28 +763,42 @@ static status watch_copy(struct connection *c)
 
 /* ---- the node's part ---- */
 
-status shipper_start(struct env *env, struct sql_server *sql, size_t connections_max,
-                     struct shipper **out)
+/* `home` NULL: this is the home's. After an error *out is to be stopped too. */
+static status shipper_open(struct env *env, struct sql_server *sql, struct shipper *home,
+                           struct shipper **out)
 {
-    struct shipper *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
-    status          st;
+    struct shipper *s = *out = heap_must_alloc(env_heap(env), 1, sizeof *s);
 
     s->router = (struct router){.run = run_anywhere,
                                 .watch_statement = watch_copy,
                                 .watch_idle = poll_while_idle,
                                 .close = close_connection};
+    s->env = env;
     s->sql = sql;
     s->kv = sql_server_kv(sql);
+    s->of_node = home != NULL ? home : s;
+    s->base = (struct travel_base){&s->of_node->binders, {.env = env, .kv = s->kv}};
     list_init(&s->shippings);
-    sql_server_set_hooks(sql, &travel_hooks, &s->binders);
-    TRY(st, env_spawn(env, "shipper", shipper_main, s, &s->fiber), fail);
-    TRY(st, twins_start(env, sql, TWINS_PER_CONNECTION * connections_max, &s->twins), fail);
-    *out = s;
-    return STATUS_OK;
+    sql_server_set_hooks(sql, &travel_hooks, &s->base);
+    return env_spawn(env, "shipper", shipper_main, s, &s->fiber);
+}
 
-fail:
-    shipper_stop(s, 0);
-    return st;
+status shipper_start(struct env *env, struct sql_server *sql, size_t connections_max,
+                     unsigned worker_count, struct shipper **out)
+{
+    TRY_RETURN(shipper_open(env, sql, NULL, out));
+    return twins_start(env, sql, TWINS_PER_CONNECTION * connections_max, worker_count,
+                       &(*out)->twins);
+}
+
+status shipper_add_worker(struct env *env, struct sql_server *sql, struct shipper *home,
+                          struct router **out)
+{
+    struct shipper **place = &home->workers[worker_number(env) - 1];
+
+    TRY_RETURN(shipper_open(env, sql, home, place));
+    *out = &(*place)->router;
+    return twins_add_worker(env, sql, home->twins);
 }
 
 struct router *shipper_router(struct shipper *s)
@@ -758,16 +806,25 @@ struct router *shipper_router(struct shipper *s)
     return &s->router;
 }
 
-void shipper_stop(struct shipper *s, uint64_t deadline_us)
+static void shipper_close(UNUSED struct env *env, void *arg)
 {
-    if (s == NULL)
-        return;
+    struct shipper *s = arg;
+
     ASSERT(list_empty(&s->shippings));
     if (s->fiber != NULL) {
         fiber_cancel(s->fiber);
         fiber_join(s->fiber);
     }
-    twins_stop(s->twins, deadline_us);
     sql_server_set_hooks(s->sql, NULL, NULL);
     heap_free(s);
+}
+
+void shipper_stop(struct shipper *s, uint64_t deadline_us)
+{
+    if (s == NULL)
+        return;
+    twins_stop(s->twins, deadline_us);
+    for (size_t i = 0; i < WORKERS_MAX && s->workers[i] != NULL; i++)
+        env_call(s->workers[i]->env, shipper_close, s->workers[i]);
+    shipper_close(s->env, s);
 }

@@ -1,15 +1,16 @@
 /* A session while its twin is in charge, and the twin itself. */
 #include "base/assert.h"
-#include "rpc/distance.h"
 #include "ship/travel_internal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/sequence/sequence.h"
 
-static struct travel *travel_open(void *binders, struct sql_session *s)
+static struct travel *travel_open(void *ctx, struct sql_session *s)
 {
-    struct travel *t = heap_must_alloc(s->heap, 1, sizeof *t);
+    struct travel_base *base = ctx;
+    struct travel      *t = heap_must_alloc(s->heap, 1, sizeof *t);
 
-    t->binders = binders;
+    t->binders = base->binders;
+    t->peers = &base->peers;
     umap_init(&t->hints, s->heap);
     buf_init(&t->news, s->heap);
     buf_init(&t->offer, s->heap);
@@ -176,7 +177,7 @@ void travel_make_offer(struct sql_session *s, uint64_t node_id, struct buf *out)
 {
     enum { RUN_US = 200 * 1000 }; /* a statement that runs longer hardly notices a round trip */
     const struct txn_anchor *anchor = placement_anchor(s);
-    uint64_t distance_us = rpc_distance_us(kv_rpc(sql_server_kv(s->server)), node_id);
+    uint64_t                 distance_us = peers_facts(s->travel->peers, node_id).distance_us;
 
     buf_reset(out);
     if (anchor != NULL && placement_makes_offers(s, node_id))

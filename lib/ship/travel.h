@@ -7,19 +7,25 @@
 #ifndef LINERA_SHIP_TRAVEL_H
 #define LINERA_SHIP_TRAVEL_H
 
+#include "ship/peers.h"
 #include "sql/session/hooks.h"
 
 /* A planted bug, among kv_options.bugs: a block continues as if its lost twin had done nothing. */
 enum { TRAVEL_BUG_FORGETS = 1 << 13 };
 
 /* Of a node: the first statements of transactions that have bound their session. When it is full,
- * the oldest is forgotten. */
+ * the oldest is forgotten. All workers share it. */
 struct binders {
-    uint64_t keys[256];
-    size_t   count; /* ever added */
+    _Atomic uint64_t keys[256];
+    _Atomic size_t   taken, count; /* places ever taken, and ever filled */
 };
 
-/* Their context is the node's struct binders. */
+/* The context of the hooks, one for each server. */
+struct travel_base {
+    struct binders *binders;
+    struct peers    peers;
+};
+
 extern const struct session_hooks travel_hooks;
 
 /* ---- what the two sessions hand each other ---- */

@@ -9,6 +9,7 @@
 
 struct travel {
     struct binders   *binders; /* the node's */
+    struct peers     *peers;   /* the server's */
     struct txn_ticket ticket;
 
     /* At home. */

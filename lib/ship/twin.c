@@ -2,12 +2,15 @@
  * what it writes becomes their answers. So it runs only while a request waits for it. */
 #include "ship/twin.h"
 
+#include "base/arena_loan.h"
 #include "base/assert.h"
 #include "base/hmap.h"
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/outside.h"
 #include "pgwire/connection.h"
 #include "range/pb.h"
+#include "rpc/message.h"
 #include "ship/ship.pb-c.h"
 #include "ship/travel_internal.h"
 
@@ -27,6 +30,12 @@ struct twins {
     struct fiber      *reaper;
     struct env_cond    changed; /* a twin has ended, or answered */
     bool               is_stopping;
+    uint64_t           stop_us;
+    struct follower    follower; /* of a worker's */
+    /* Of the home's. */
+    struct list        followers;
+    unsigned           worker_count;
+    struct twins      *workers[]; /* by worker_number() - 1; NULL: it has not started */
 };
 
 struct twin {
@@ -438,12 +447,11 @@ static struct twin *twin_start(struct twins *all, uint64_t node_id, const Ship__
 
 /* A late copy of the first request begins an ended twin again. The client has not seen the results
  * of that life, so it ends as soon as home names another one. `life` 0: any. */
-static struct twin *twin_find(const struct twins *all, const struct rpc_peer *from, uint64_t id,
-                              uint64_t life)
+static struct twin *twin_find(const struct twins *all, uint64_t node_id, uint64_t id, uint64_t life)
 {
     struct twin *t = umap_get(&all->by_id, id);
 
-    if (t == NULL || t->node_id != from->node_id)
+    if (t == NULL || t->node_id != node_id)
         return NULL;
     if (life == 0 || life == t->life)
         return t;
@@ -509,20 +517,15 @@ static void await_answer(struct twin *t, const Ship__Request *q, struct arena *a
     out->rest = copy_bytes(a, out->rest);
 }
 
-static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                    struct arena *a, ProtobufCMessage **answer)
+static void answer_request(struct twins *all, uint64_t node_id, const Ship__Request *q,
+                           struct arena *a, Ship__Answer *m)
 {
-    struct twins        *all = ctx;
-    const Ship__Request *q = (const Ship__Request *)request;
-    Ship__Answer        *m = ARENA_NEW(a, Ship__Answer);
-    struct twin         *t = twin_find(all, from, q->twin, q->life);
+    struct twin *t = twin_find(all, node_id, q->twin, q->life);
 
-    ship__answer__init(m);
-    *answer = &m->base;
     if (q->number == 1 && !umap_has(&all->by_id, q->twin))
-        t = twin_start(all, from->node_id, q);
+        t = twin_start(all, node_id, q);
     if (t == NULL)
-        return STATUS_OK;
+        return;
     t->silences = 0;
     if (q->number == t->asked + 1 && t->answered == t->asked)
         take_request(t, q);
@@ -532,20 +535,76 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
     twin_unref(t);
     if (all->is_stopping)
         env_broadcast(all->env, &all->changed);
+}
+
+HOME_ARGS_VOID(answer_request, (struct twins *, all), (uint64_t, node_id),
+               (const Ship__Request *, q), (struct arena *, a), (Ship__Answer *, m));
+
+/* The id alone names the worker, so that each copy of a request finds the same twin. */
+static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                    struct arena *a, ProtobufCMessage **answer)
+{
+    struct twins              *all = ctx;
+    struct answer_request_args x = {all, from->node_id, (const Ship__Request *)request, a,
+                                    ARENA_NEW(a, Ship__Answer)};
+
+    ship__answer__init(x.m);
+    *answer = &x.m->base;
+    if (all->worker_count == 0) {
+        answer_request_run(all->env, &x);
+        return STATUS_OK;
+    }
+    x.all = all->workers[(x.q->twin & TWIN_TURN_MASK) % all->worker_count];
+    if (x.all == NULL)
+        return STATUS_OK;
+    x.a = arena_lend(a, env_heap(x.all->env));
+    env_call(x.all->env, answer_request_run, &x);
+    arena_take_back(a, x.a);
     return STATUS_OK;
 }
 
-static void on_notice(void *all, const struct rpc_peer *from, const ProtobufCMessage *message)
+static void take_notice(struct twins *all, uint64_t node_id, const Ship__Notice *m)
 {
-    const Ship__Notice *m = (const Ship__Notice *)message;
-    struct twin        *t;
+    struct twin *t;
 
     for (size_t i = 0; i < m->n_needed; i++)
-        if ((t = twin_find(all, from, m->needed[i], i < m->n_lives ? m->lives[i] : 0)) != NULL)
+        if ((t = twin_find(all, node_id, m->needed[i], i < m->n_lives ? m->lives[i] : 0)) != NULL)
             t->silences = 0;
     for (size_t i = 0; i < m->n_ended; i++)
-        if ((t = twin_find(all, from, m->ended[i], 0)) != NULL)
+        if ((t = twin_find(all, node_id, m->ended[i], 0)) != NULL)
             twin_end(t);
+}
+
+/* `data`: the sender as a varint, and its notice. */
+static void hear_notice(void *follower, slice data)
+{
+    struct twins               *all = CONTAINER_OF(follower, struct twins, follower);
+    SCOPED(arena) struct arena *a = arena_new(env_heap(all->env), NULL);
+    ProtobufCMessage           *m;
+    uint64_t                    node_id = 0;
+    status                      st;
+
+    (void)take_varint(&data, &node_id);
+    st = message_from_row(&ship__notice__descriptor, data, "a notice", a, &m);
+    if (st_ok(st))
+        take_notice(all, node_id, (const Ship__Notice *)m);
+    st_clear(st);
+}
+
+static void on_notice(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *message)
+{
+    struct twins          *all = ctx;
+    SCOPED(buf) struct buf news = {.heap = env_heap(all->env)};
+
+    if (all->worker_count == 0) {
+        take_notice(all, from->node_id, (const Ship__Notice *)message);
+        return;
+    }
+    SCOPED(arena) struct arena *a = arena_new(news.heap, NULL);
+
+    buf_put_varint(&news, from->node_id);
+    buf_append_slice(&news, message_pack(message, a));
+    followers_hint(&all->followers, hear_notice, buf_slice(&news));
 }
 
 /* ---- all twins ---- */
@@ -570,12 +629,18 @@ static void reaper_main(struct env *env, void *arg)
     }
 }
 
-status twins_start(struct env *env, struct sql_server *sql, size_t count_max, struct twins **out)
+static status twins_open(struct env *env, struct sql_server *sql, size_t count_max,
+                         unsigned worker_count, struct twins **out)
 {
-    struct twins *all = heap_must_alloc(env_heap(env), 1, sizeof *all);
-    status        st;
+    struct twins *all =
+        heap_must_alloc(env_heap(env), 1, sizeof *all + worker_count * sizeof(struct twins *));
+    status st;
 
-    *all = (struct twins){.env = env, .sql = sql, .kv = sql_server_kv(sql), .count_max = count_max};
+    *all = (struct twins){.env = env,
+                          .sql = sql,
+                          .kv = sql_server_kv(sql),
+                          .count_max = count_max,
+                          .worker_count = worker_count};
     st = env_spawn(env, "twin reaper", reaper_main, all, &all->reaper);
     if (!st_ok(st)) {
         heap_free(all);
@@ -583,9 +648,36 @@ status twins_start(struct env *env, struct sql_server *sql, size_t count_max, st
     }
     umap_init(&all->by_id, env_heap(env));
     env_cond_init(&all->changed);
-    rpc_on_call(kv_rpc(all->kv), RPC_SHIP, &ship__request__descriptor, serve, all);
-    rpc_on_message(kv_rpc(all->kv), RPC_SHIP_END, &ship__notice__descriptor, on_notice, all);
+    list_init(&all->followers);
     *out = all;
+    return STATUS_OK;
+}
+
+status twins_start(struct env *env, struct sql_server *sql, size_t count_max, unsigned worker_count,
+                   struct twins **out)
+{
+    struct rpc *rpc = kv_rpc(sql_server_kv(sql));
+
+    TRY_RETURN(twins_open(env, sql, count_max, worker_count, out));
+    rpc_on_call(rpc, RPC_SHIP, &ship__request__descriptor, serve, *out);
+    rpc_on_message(rpc, RPC_SHIP_END, &ship__notice__descriptor, on_notice, *out);
+    return STATUS_OK;
+}
+
+static void take_place(struct twins *home, struct twins *all)
+{
+    home->workers[worker_number(all->env) - 1] = all;
+}
+
+HOME_ASK_VOID(take_place, (struct twins *, home), (struct twins *, all));
+
+status twins_add_worker(struct env *env, struct sql_server *sql, struct twins *home)
+{
+    struct twins *all;
+
+    TRY_RETURN(twins_open(env, sql, (home->count_max - 1) / home->worker_count + 1, 0, &all));
+    follower_join(&all->follower, &home->followers);
+    take_place_at_home(home, all);
     return STATUS_OK;
 }
 
@@ -605,28 +697,65 @@ static bool has_transactions(const struct twins *all)
     return false;
 }
 
-void twins_stop(struct twins *all, uint64_t deadline_us)
+static void begin_stopping(struct twins *all, uint64_t deadline_us)
 {
-    status   st = STATUS_OK;
-    uint64_t id;
-    void    *t;
-
-    if (all == NULL)
-        return;
     all->is_stopping = true;
+    all->stop_us = deadline_us;
+}
+
+static void hear_stop(void *follower, slice data)
+{
+    uint64_t deadline_us;
+
+    memcpy(&deadline_us, data.data, sizeof deadline_us);
+    begin_stopping(CONTAINER_OF(follower, struct twins, follower), deadline_us);
+}
+
+static void end_all(struct env *env, void *arg)
+{
+    struct twins *all = arg;
+    status        st = STATUS_OK;
+    uint64_t      id;
+    void         *t;
+
     while (st_ok(st) && has_transactions(all))
-        st = env_wait(all->env, &all->changed, deadline_us);
+        st = env_wait(env, &all->changed, all->stop_us);
     st_clear(st);
-    env_yield(all->env); /* let the last answers leave */
+    env_yield(env); /* let the last answers leave */
     for (size_t at = 0; umap_next(&all->by_id, &at, &id, &t);)
         twin_end(t);
     while (all->count > 0)
-        env_wait_uncancelled(all->env, &all->changed);
-    rpc_off(kv_rpc(all->kv), RPC_SHIP);
-    rpc_off(kv_rpc(all->kv), RPC_SHIP_END);
+        env_wait_uncancelled(env, &all->changed);
+}
+
+static void twins_close(UNUSED struct env *env, void *arg)
+{
+    struct twins *all = arg;
+
+    if (on_worker())
+        follower_leave(&all->follower);
     fiber_cancel(all->reaper);
     fiber_join(all->reaper);
     umap_deinit(&all->by_id);
     env_cond_deinit(&all->changed);
     heap_free(all);
+}
+
+static void run_everywhere(struct twins *home, env_fn *fn)
+{
+    for (unsigned i = 0; i < home->worker_count && home->workers[i] != NULL; i++)
+        env_call(home->workers[i]->env, fn, home->workers[i]);
+    fn(home->env, home);
+}
+
+void twins_stop(struct twins *all, uint64_t deadline_us)
+{
+    if (all == NULL)
+        return;
+    begin_stopping(all, deadline_us);
+    followers_tell(&all->followers, hear_stop, slice_make(&deadline_us, sizeof deadline_us));
+    run_everywhere(all, end_all);
+    rpc_off(kv_rpc(all->kv), RPC_SHIP);
+    rpc_off(kv_rpc(all->kv), RPC_SHIP_END);
+    run_everywhere(all, twins_close);
 }

@@ -70,6 +70,7 @@ struct control_node *control_world_add(struct control_world *w, const char *stor
                               .max_clock_offset_us = 250 * 1000,
                               .connections_max = 10,
                               .bugs = w->bugs,
+                              .workers = w->workers,
                               .backup = w->backup,
                               .on_store_stopped = stay_up,
                               .on_expelled = stay_up};

@@ -23,8 +23,9 @@ struct control_world {
     struct sim            *sim;
     struct control_node    nodes[CONTROL_NODES_MAX + 1]; /* by node id */
     int                    count;
-    uint32_t               bugs;   /* planted in the nodes that are added */
-    struct objstore_access backup; /* of those nodes */
+    uint32_t               bugs;    /* planted in the nodes that are added */
+    unsigned               workers; /* of those nodes */
+    struct objstore_access backup;  /* of those nodes */
 };
 
 /* Without nodes. */

@@ -233,6 +233,7 @@ static void scene_open(struct scene *s, uint64_t seed, uint32_t bugs)
     *s = (struct scene){.w = control_world_new(seed)};
     s->sim = s->w->sim;
     s->w->bugs = bugs;
+    s->w->workers = seed / 2 % 2 == 0 ? 1 : 2;
     for (int i = 0; i < 3; i++)
         control_world_add(s->w, "/store");
     s->machine = sim_add_node(s->sim, "client", idle, NULL);
@@ -607,9 +608,16 @@ static void large_statements(void **state)
     scene_open(&s, 1, 0);
     run(&s, "INSERT INTO b SELECT generate_series(1, 3000); ANALYZE b");
     move_lease(&s, 1, 1);
-    for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++)
-        if (first_of(&s, cases[i / 2].before, cases[i / 2].sql, i % 2) != cases[i / 2].node)
-            fail_msg("%s, %s", cases[i / 2].sql, i % 2 ? "extended" : "simple");
+    for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++) {
+        const char *before = cases[i / 2].before;
+        /* READ COMMITTED leaves only if its Sync has arrived, and the network may deliver that late. */
+        int tries = i % 2 == 1 && before != NULL && strstr(before, "committed") != NULL ? 20 : 1;
+
+        while (first_of(&s, before, cases[i / 2].sql, i % 2) != cases[i / 2].node)
+            if (--tries == 0)
+                fail_msg("case %zu: %s, %s", i / 2, cases[i / 2].sql,
+                         i % 2 ? "extended" : "simple");
+    }
     assert_int_equal(run(&s, "SELECT count(*) FROM b"), 3004);
     assert_int_equal(first_of(&s, "BEGIN; SET test.k = 1; " EIGHT(MARK_A) "COMMIT",
                               "SELECT n FROM a WHERE k = 1", false),

@@ -1,9 +1,10 @@
 #include "kv/outside.h"
 
+#include "env/home.h"
 #include "kv/gateway/gateway.h"
 #include "rpc/distance.h"
 
-struct kv_traffic kv_traffic(const struct kv_txn *t)
+static struct kv_traffic count_traffic(const struct kv_txn *t)
 {
     struct kv_traffic traffic = {.reads = t->reads - MIN(t->reads, t->lendable)};
     uint64_t          spared = t->lendable + t->coverable;
@@ -20,6 +21,16 @@ struct kv_traffic kv_traffic(const struct kv_txn *t)
     return traffic;
 }
 
+HOME_ASK(struct kv_traffic, count_traffic, (const struct kv_txn *, t));
+
+struct kv_traffic kv_traffic(const struct kv_txn *t)
+{
+    if (!on_worker())
+        return count_traffic(t);
+    return t->relay.has_contacts ? count_traffic_at_home((const struct kv_txn *)t->relay.proxy)
+                                 : (struct kv_traffic){0};
+}
+
 enum peer_health kv_health(const struct kv *kv, uint64_t node_id)
 {
     enum peer_health health = local_health(kv->store, node_id);
@@ -33,8 +44,16 @@ bool kv_is_planted(const struct kv *kv, uint32_t bug)
     return kv_has_bug(&kv->options, (enum kv_bug)bug);
 }
 
+HOME_CALL(status, kv_recall, (struct kv *, kv), (uint64_t, txn_id), (slice, key),
+          (struct commit_outcome *, out));
+HOME_CALL(status, kv_recall_in_span, (struct kv *, kv), (uint64_t, txn_id), (struct kv_span, span),
+          (struct commit_outcome *, out));
+
 status kv_recall(struct kv *kv, uint64_t txn_id, slice key, struct commit_outcome *out)
 {
+    if (on_worker())
+        return kv_recall_at_home(kv, txn_id, key, out);
+
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     struct ask                  q;
     Kv__Outcome                 m = KV__OUTCOME__INIT;
@@ -62,6 +81,9 @@ status kv_recall(struct kv *kv, uint64_t txn_id, slice key, struct commit_outcom
 status kv_recall_in_span(struct kv *kv, uint64_t txn_id, struct kv_span span,
                          struct commit_outcome *out)
 {
+    if (on_worker())
+        return kv_recall_in_span_at_home(kv, txn_id, span, out);
+
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
 
     *out = (struct commit_outcome){.memory_us = UINT64_MAX};

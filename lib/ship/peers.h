@@ -1,0 +1,31 @@
+/* lib/ship/peers.h: what a server knows of the nodes to which it may send transactions. All of it is
+ * a hint. A worker has to ask its home, so it keeps each answer for a moment. */
+#ifndef LINERA_SHIP_PEERS_H
+#define LINERA_SHIP_PEERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct env;
+struct kv;
+
+struct peer_facts {
+    uint64_t node_id, distance_us; /* as rpc_distance_us() */
+    bool     is_silent;
+};
+
+/* Of one server. `known` starts as zeros. */
+struct peers {
+    struct env *env;
+    struct kv  *kv;
+    struct known_peer {
+        struct peer_facts facts;
+        uint64_t          until_us;
+    } known[16];
+};
+
+struct peer_facts peers_facts(struct peers *p, uint64_t node_id);
+/* Some other node that is not silent, preferably one that shares a range with this one; 0: none. */
+uint64_t          peers_any(struct peers *p);
+
+#endif
