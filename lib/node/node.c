@@ -612,7 +612,7 @@ status node_open_catalog(const struct node *n, struct env *env, struct txn_syste
 static status start_catalog(struct node *n)
 {
     TRY_RETURN(node_open_catalog(n, n->env, n->txns, &n->catalog));
-    if (is_in_memory(n))
+    if (is_in_memory(n) && n->options.workers <= 1)
         return STATUS_OK;
     catalog_share(n->catalog);
     if ((n->options.bugs & NODE_BUG_STALE_CATALOG) != 0)
@@ -718,7 +718,8 @@ static status start_sql(struct node *n)
     else if (n->options.user_is_given) /* only for the warning */
         st_clear(login_set_first_password(n->login, n->options.user, NULL));
     if (!kv_is_alone(n->kv)) {
-        TRY_RETURN(shipper_start(n->env, n->sql, o.connections_max, &n->shipper));
+        TRY_RETURN(shipper_start(n->env, n->sql, o.connections_max,
+                                 p.has_workers ? n->options.workers : 0, &n->shipper));
         p.router = shipper_router(n->shipper);
         start_pieces(n);
     }
@@ -789,10 +790,6 @@ static status check_workers(const struct node *n)
     if (n->options.workers > WORKERS_MAX)
         return status_new(ST_CONFIG_ERROR, "--workers is %u, maximum is %d", n->options.workers,
                           WORKERS_MAX);
-    if (n->options.workers > 1 && is_in_memory(n))
-        return status_hint(
-            status_new(ST_FEATURE_NOT_SUPPORTED, "a store in memory cannot have several workers"),
-            "use a directory as --store, or --workers 1");
     return STATUS_OK;
 }
 
@@ -938,9 +935,9 @@ void node_stop(struct node *n, uint64_t grace_us)
     if (n->pgwire != NULL)
         pgwire_server_stop(n->pgwire, grace_us);
     n->pgwire = NULL; /* the upkeep goes on */
-    workers_close(n);
     end_sql_requests(n, deadline_us);
     shipper_stop(n->shipper, deadline_us);
+    workers_close(n);
     piece_server_stop(n->pieces);
     http_server_stop(n->http);
     copier_stop(n->copier);

@@ -6,7 +6,7 @@
 #include "control/state.h"
 #include "env/file.h"
 #include "env/stall.h"
-#include "sql/session/session.h"
+#include "sql/session/workers.h"
 #include "txn/txn.h"
 
 enum { STALLED_COMMIT_US = 5 * 1000 * 1000 };
@@ -127,7 +127,7 @@ static const struct metric_desc statement_us_desc = {
     METRIC_HISTOGRAM, "linera_sql_statement_duration_us", "Time that a statement ran.", 0};
 
 /* The server counts in plain fields. A copy of them is registered while the page is printed. */
-status serve_metrics(struct call *c)
+static status print_metrics(struct call *c)
 {
     struct gauges      *gauges = gauges_show(c->plane, c->arena);
     struct metrics     *m = c->plane->metrics;
@@ -157,4 +157,11 @@ status serve_metrics(struct call *c)
     metrics_remove(m, &copy);
     gauges_hide(gauges);
     return STATUS_OK;
+}
+
+status serve_metrics(struct call *c)
+{
+    if (c->plane->sql != NULL)
+        sql_server_collect_reports(c->plane->sql);
+    return print_metrics(c);
 }

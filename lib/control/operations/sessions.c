@@ -308,27 +308,21 @@ static cJSON *describe_statement(const struct statement_info *x)
 
 status serve_statements(struct call *c)
 {
-    struct statement_page  page = {.limit = call_limit(c), .order = orders[call_choice(c, "sort")]};
-    struct statement_info *infos;
-    size_t                 count;
-    uint64_t               evicted;
-    bool                   more;
-    cJSON                 *list = cJSON_AddArrayToObject(c->answer, "statements");
-    char                   next[64];
+    struct statement_page page = {.limit = call_limit(c), .order = orders[call_choice(c, "sort")]};
+    struct statement_list found;
+    cJSON                *list = cJSON_AddArrayToObject(c->answer, "statements");
+    char                  next[64];
 
-    if (sql_server_has_workers(c->plane->sql))
-        return status_hint(
-            status_new(ST_FEATURE_NOT_SUPPORTED,
-                       "the statements of a single node are not listed with several workers"),
-            "Use the list of the whole cluster, or pg_stat_statements.");
     TRY_RETURN(parse_statement_cursor(call_text(c, "cursor"), &page));
-    infos = sql_server_statements(c->plane->sql, c->arena, &page, &count, &more, &evicted);
-    for (size_t i = 0; i < count; i++) {
-        cJSON_AddItemToArray(list, describe_statement(&infos[i]));
-        snprintf(next, sizeof next, "%" PRIu64 ".%016" PRIx64, infos[i].rank, infos[i].id);
+    TRY_RETURN(sql_server_node_statements(c->plane->sql, c->arena, &page, &found));
+    for (size_t i = 0; i < found.count; i++) {
+        const struct statement_info *x = &found.infos[i];
+
+        cJSON_AddItemToArray(list, describe_statement(x));
+        snprintf(next, sizeof next, "%" PRIu64 ".%016" PRIx64, x->rank, x->id);
     }
-    cJSON_AddNumberToObject(c->answer, "evicted", (double)evicted);
-    http_add_cursor(c->answer, more ? next : NULL);
+    cJSON_AddNumberToObject(c->answer, "evicted", (double)found.evicted);
+    http_add_cursor(c->answer, found.has_more ? next : NULL);
     return STATUS_OK;
 }
 

@@ -1,5 +1,7 @@
 #include "sql/catalog/hot_keys.h"
 
+#include <stdatomic.h>
+
 #include "cluster/version.h"
 #include "kv/kv.h"
 #include "range/keys.h"
@@ -76,8 +78,9 @@ static void note(struct catalog *c, uint64_t storage_id, uint64_t key_id)
         if (h->until_us < place->until_us)
             place = h;
     }
-    *place = (struct hot_index){storage_id, key_id, env_deadline(c->env, WARN_WITHIN_US)};
-    c->has_hot = true;
+    place->storage_id = storage_id;
+    place->key_id = key_id;
+    place->until_us = c->hot_until_us = env_deadline(c->env, WARN_WITHIN_US);
 }
 
 static void tell_nodes(struct catalog *c, struct arena *a, uint64_t storage_id, uint64_t key_id)
@@ -168,18 +171,17 @@ static void warn(struct sql_context *c, const struct table_desc *t, uint64_t key
 
 void hot_keys_warn(struct sql_context *c, const struct table_desc *t)
 {
-    struct catalog *catalog = c->catalog->catalog;
+    struct catalog *own = c->catalog->catalog, *node = own->home != NULL ? own->home : own;
     uint64_t        now_us;
 
-    if (LIKELY(!catalog->has_hot) || c->session == NULL)
+    if (LIKELY(node->hot_until_us == 0) || c->session == NULL)
         return;
     now_us = env_mono_us(c->env);
-    catalog->has_hot = false;
-    for (struct hot_index *h = catalog->hot; h < catalog->hot + HOT_INDEXES_MAX; h++) {
-        if (h->until_us > now_us && h->storage_id == t->storage_id) {
-            h->until_us = 0;
+    for (size_t i = 0; i < HOT_INDEXES_MAX && now_us < node->hot_until_us; i++) {
+        struct hot_index *h = &node->hot[i];
+
+        if (h->storage_id == t->storage_id && h->until_us > now_us &&
+            atomic_exchange(&h->until_us, 0) > now_us)
             warn(c, t, h->key_id);
-        }
-        catalog->has_hot |= h->until_us > now_us;
     }
 }

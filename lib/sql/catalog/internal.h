@@ -33,11 +33,11 @@ struct catalog_lease {
     _Atomic uint64_t shown_renew_us, shown_version;
 };
 
-/* See hot_keys.c. */
+/* See hot_keys.c. Workers read the home's, and a torn entry costs at most a warning. */
 enum { HOT_INDEXES_MAX = 16 };
 struct hot_index {
-    uint64_t storage_id, key_id;
-    uint64_t until_us; /* a session is to be warned before then */
+    _Atomic uint64_t storage_id, key_id;
+    _Atomic uint64_t until_us; /* a session is to be warned before then */
 };
 
 struct catalog {
@@ -59,7 +59,7 @@ struct catalog {
     struct hot_index   hot[HOT_INDEXES_MAX];
     struct umap        counters;      /* counters.c */
     size_t             counters_kept; /* by the last sweep */
-    bool               has_hot;       /* false: all have been told, or have expired */
+    _Atomic uint64_t   hot_until_us;  /* then all of `hot` have expired */
     struct sequences   sequences;
     struct list        views_free; /* closed views, kept for reuse */
     size_t             views_free_count;

@@ -138,7 +138,7 @@ static void start_enrolling(struct catalog *c)
 {
     struct catalog_lease *l = &c->lease;
 
-    if (kv_rpc(kv_of(c)) == NULL || env_mono_us(c->env) < l->enrol_from_us)
+    if (env_mono_us(c->env) < l->enrol_from_us)
         return;
     if (l->enroller != NULL)
         fiber_join(l->enroller);
@@ -165,6 +165,12 @@ static status read_under_lock(struct catalog *c, struct arena *a, catalog_head *
     return STATUS_OK;
 }
 
+/* A node without peers gives its lease up before each change, so the head need not list it. */
+static bool must_enrol(const struct catalog *c, const catalog_head *h)
+{
+    return kv_rpc(kv_of(c)) != NULL && (!lists_this_node(c, h) || head_may_be_completed(c, h));
+}
+
 static status look(struct catalog *c)
 {
     SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
@@ -183,7 +189,7 @@ static status look(struct catalog *c)
         TRY_RETURN(catalog_refresh(c));
     if (h == NULL)
         return STATUS_OK;
-    if (!watches && (!lists_this_node(c, h) || head_may_be_completed(c, h))) {
+    if (!watches && must_enrol(c, h)) {
         start_enrolling(c);
     } else if (revocations == c->lease.revocations && c->noted == c->refreshed) {
         c->lease.end_us = end_us;

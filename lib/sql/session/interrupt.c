@@ -97,6 +97,7 @@ void interruptible_begin(struct sql_session *s)
 
     s->running = true;
     s->checks = 0;
+    s->has_appealed = false;
     mem_member_begin(&s->account);
     if (server->shares_limits)
         limits_share(s);

@@ -7,7 +7,7 @@
 #include "base/crc32c.h"
 #include "env/home.h"
 #include "sql/access/access.h"
-#include "sql/session/session_internal.h"
+#include "sql/session/workers_internal.h"
 
 enum { SECOND_US = 1000 * 1000 };
 
@@ -29,12 +29,6 @@ static void share_memory(struct mem_account *a, struct shared_memory *own,
     a->limit = own->limit == 0 ? 0 : own->limit - MIN(others, own->limit - 1);
 }
 
-void limits_share_node(struct sql_server *server)
-{
-    share_memory(&server->account, &server->memory,
-                 server->home != NULL ? &server->home->memory : &server->memory);
-}
-
 static void share_role(struct role_usage *u)
 {
     share_memory(&u->account, &u->memory, u->home != NULL ? &u->home->memory : &u->memory);
@@ -42,7 +36,7 @@ static void share_role(struct role_usage *u)
 
 void limits_share(struct sql_session *s)
 {
-    limits_share_node(s->server);
+    node_memory_share(s->server);
     if (s->usage->memory.limit != 0 || s->usage->memory.told != 0)
         share_role(s->usage);
 }

@@ -47,7 +47,7 @@ static void pause_if_due(struct mem_account *pool)
     struct sql_server *s = CONTAINER_OF(pool, struct sql_server, account);
 
     if (s->shares_limits)
-        limits_share_node(s);
+        node_memory_share(s);
     if (env_yield_due(s->env))
         env_yield(s->env);
 }
@@ -106,7 +106,6 @@ static struct sql_server *server_make(struct env *env, struct catalog *c, struct
     s->temp_is_encrypted = options->temp_is_encrypted;
     s->stats = statement_stats_new(s->heap, STATEMENTS_MAX);
     mem_account_init(&s->account, NULL, "node", options->sql_memory);
-    s->memory.limit = options->sql_memory;
     txn_system_set_buffer_size(txns, write_buffer_size(options->sql_memory));
     s->account.on_chosen = session_chosen_to_fail;
     s->account.give_back = spare_give_back;
@@ -317,14 +316,6 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
     return infos;
 }
 
-struct statement_info *sql_server_statements(struct sql_server *s, struct arena *a,
-                                             const struct statement_page *page, size_t *count,
-                                             bool *more, uint64_t *evicted)
-{
-    *evicted = statement_stats_evicted(s->stats);
-    return statement_stats_list(s->stats, a, page, count, more);
-}
-
 struct kv *sql_server_kv(const struct sql_server *s)
 {
     return txn_system_kv(s->txns);
@@ -351,7 +342,7 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out)
                                  .statements = s->statements_total,
                                  .errors = s->errors_total,
                                  .rows = s->rows_total,
-                                 .memory_bytes = s->account.used,
+                                 .memory_bytes = node_memory_own(s),
                                  .replays_attempted = s->replays_attempted,
                                  .replays_succeeded = s->replays_succeeded,
                                  .replays_diverged = s->replays_diverged,

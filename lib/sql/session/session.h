@@ -85,12 +85,6 @@ struct job_runner       *sql_server_jobs(const struct sql_server *s);
 /* The sessions of this node (sql/facts.h) by process id. Strings live in `a`. */
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count);
 
-/* A page of what statements have cost since the node started, and how many kinds of them have made
- * room for others. */
-struct statement_info *sql_server_statements(struct sql_server *s, struct arena *a,
-                                             const struct statement_page *page, size_t *count,
-                                             bool *more, uint64_t *evicted);
-
 /* ---- sessions ---- */
 
 struct session_setting {

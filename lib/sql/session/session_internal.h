@@ -41,7 +41,17 @@ struct retry;
 
 enum { SEARCH_PATH_MAX = 63, ROLE_NAME_SIZE = 64, REPORTED_MAX = 16 };
 
-/* One server's part in memory that all servers of the node count against one limit (workers.h). */
+/* One server's part in --sql-memory (node_memory.c). The atomics are hints, and only the home's count. */
+struct node_memory {
+    size_t           told;    /* what this server has added to `used` */
+    size_t           foreign; /* what its pool counts for the other servers */
+    bool             owes_answer;
+    _Atomic size_t   used; /* by all servers */
+    _Atomic unsigned answers_due;
+    _Atomic uint64_t appeal_end_us;
+};
+
+/* One server's part in the memory of a role (workers.h). */
 struct shared_memory {
     size_t         limit; /* 0: none */
     size_t         told;  /* what this server has added to the home's `used` */
@@ -128,7 +138,7 @@ struct sql_server {
     struct sql_server          *home;    /* NULL: this is the home's */
     struct server_workers      *workers; /* of the home's; NULL: there are none */
     bool                        shares_limits;
-    struct shared_memory        memory;
+    struct node_memory          memory;
 };
 
 enum interrupt {
@@ -293,6 +303,7 @@ struct sql_session {
     struct series      *series; /* series.c; NULL: none has begun */
 
     bool hides_literals; /* as in struct session_start */
+    bool has_appealed;   /* the running statement: node_memory.c */
     bool is_long;        /* the running statement: its notices do not wait for its end */
     bool has_notices;    /* of the running statement, which wait in the sink */
     bool is_forwarded;   /* of a twin: no statement has begun since the last request */
@@ -389,9 +400,7 @@ void             limits_leave(struct sql_session *s);
 void             limits_free(struct sql_server *server);
 /* A transaction has begun: the role may have other limits. */
 void             limits_follow(struct sql_session *s);
-/* With `shares_limits`: tell the other servers what this one uses of the node's memory, and leave the
- * rest of the limit to them. The second function does the same for the session's role too. */
-void             limits_share_node(struct sql_server *server);
+/* With `shares_limits`: exchange with the other servers what is used of the node's and the role's memory. */
 void             limits_share(struct sql_session *s);
 /* TOO_MANY_CONNECTIONS, for the role or the database. */
 status MAY_YIELD limits_admit_connection(struct sql_session         *s,

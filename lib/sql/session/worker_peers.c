@@ -7,6 +7,7 @@
 #include "rpc/message.h"
 #include "sql/session/activity.h"
 #include "sql/session/workers_internal.h"
+#include "txn/workers.h"
 
 enum {
     PATIENCE_US = 500 * 1000, /* half of what another node waits */
@@ -17,9 +18,9 @@ struct question {
     struct server_workers *workers;
     struct worker_place   *place;
     struct sql_server     *server;
-    struct arena          *arena; /* the home's, with the question itself */
-    slice                  request;
-    uint8_t               *answer; /* packed, in the worker's heap; NULL after an error */
+    struct arena          *arena;   /* the home's, with the question itself */
+    slice                  request; /* empty: only report */
+    uint8_t               *answer;  /* packed, in the worker's heap; NULL after an error */
     size_t                 answer_size;
     status                 failure;
     bool                   has_returned, is_given_up;
@@ -54,7 +55,12 @@ static void answer_main(struct env *env, void *arg)
 {
     struct question *q = arg;
 
-    q->failure = answer_question(env, q);
+    if (q->request.size > 0) {
+        q->failure = answer_question(env, q);
+        return;
+    }
+    txn_system_report(q->server->txns);
+    sql_server_report(q->server);
 }
 
 /* ---- at the home ---- */
@@ -86,7 +92,8 @@ static struct question *ask_worker(struct sql_server *home, struct worker_place 
                            .place = p,
                            .server = p->server,
                            .arena = a,
-                           .request = message_pack(&request->base, a)};
+                           .request =
+                               request != NULL ? message_pack(&request->base, a) : SLICE_EMPTY};
     q->failure = p->questions < QUESTIONS_MAX
                      ? env_spawn_service(home->env, "question to a worker", question_main, q, NULL)
                      : is_silent(p);
@@ -208,4 +215,46 @@ status sql_server_node_sessions(struct sql_server *home, struct arena *a, struct
     *out = all.sessions;
     *count = all.session_count;
     return STATUS_OK;
+}
+
+status sql_server_node_statements(struct sql_server *home, struct arena *a,
+                                  const struct statement_page *page, struct statement_list *out)
+{
+    Sessions__Query   m = SESSIONS__QUERY__INIT;
+    Sessions__Request q = SESSIONS__REQUEST__INIT;
+    Sessions__Answer *answer;
+    struct activity   all;
+    size_t            first = 0, rest;
+
+    if (home->workers == NULL) {
+        out->infos = statement_stats_list(home->stats, a, page, &out->count, &out->has_more);
+        out->evicted = statement_stats_evicted(home->stats);
+        return STATUS_OK;
+    }
+    m.statements = true;
+    q.query = &m;
+    TRY_RETURN(workers_serve(home, &q, 0, a, &answer));
+    activity_merge(a, &answer, 1, &all);
+    statement_infos_sort(home->heap, all.statements, all.statement_count, page->order);
+    while (first < all.statement_count && !statement_is_on_page(&all.statements[first], page))
+        first++;
+    rest = all.statement_count - first;
+    *out = (struct statement_list){rest > 0 ? &all.statements[first] : NULL, MIN(rest, page->limit),
+                                   rest > page->limit, all.statements_evicted};
+    return STATUS_OK;
+}
+
+void sql_server_collect_reports(struct sql_server *home)
+{
+    SCOPED(arena) struct arena *a = arena_new(home->heap, NULL);
+    struct question            *questions[WORKERS_MAX];
+    uint64_t                    deadline_us = env_deadline(home->env, PATIENCE_US);
+    size_t                      count = 0;
+    ProtobufCMessage           *empty;
+
+    for (unsigned i = 0; home->workers != NULL && i < home->workers->count; i++)
+        if (home->workers->places[i].server != NULL)
+            questions[count++] = ask_worker(home, &home->workers->places[i], NULL);
+    for (size_t i = 0; i < count; i++)
+        st_clear(take_answer(home->env, questions[i], deadline_us, a, &empty));
 }

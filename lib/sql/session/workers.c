@@ -10,6 +10,12 @@ static struct process_ids ids_of(const struct server_workers *w, unsigned number
     return (struct process_ids){w->all_ids.first + number * count, count};
 }
 
+static void share_limits(struct sql_server *s)
+{
+    s->shares_limits = true;
+    s->account.give_back = node_memory_give_back;
+}
+
 void sql_server_expect_workers(struct sql_server *home, unsigned count)
 {
     struct server_workers *w =
@@ -22,7 +28,7 @@ void sql_server_expect_workers(struct sql_server *home, unsigned count)
     home->workers = w;
     home->process_ids = ids_of(w, 0);
     home->process_id_next %= home->process_ids.count;
-    home->shares_limits = true;
+    share_limits(home);
 }
 
 bool sql_server_has_workers(const struct sql_server *s)
@@ -113,7 +119,7 @@ static void hear_report(void *worker, slice data)
     struct sql_server *s = worker;
 
     memcpy(&place_of(s)->report, data.data, sizeof(struct worker_report));
-    limits_share_node(s->home);
+    node_memory_share(s->home);
 }
 
 void sql_server_report(struct sql_server *s)
@@ -121,7 +127,7 @@ void sql_server_report(struct sql_server *s)
     struct worker_report r = {.oldest_transaction_us = sql_server_oldest_transaction_us(s)};
 
     sql_server_counters(s, &r.counters);
-    limits_share_node(s);
+    node_memory_review(s);
     st_clear(mem_account_check(&s->account)); /* gives plans back if others need the memory */
     env_tell(s->home->env, hear_report, s, slice_make(&r, sizeof r));
 }
@@ -132,6 +138,9 @@ void workers_add_counters(const struct sql_server *home, struct sql_counters *su
         const struct sql_counters *c = &home->workers->places[i].report.counters;
 
         sum->sessions += c->sessions;
+        sum->shipped += c->shipped;
+        sum->shipped_lost += c->shipped_lost;
+        sum->hosted += c->hosted;
         sum->statements += c->statements;
         sum->errors += c->errors;
         sum->rows += c->rows;
@@ -180,7 +189,7 @@ void worker_join_home(struct sql_server *s)
 {
     s->process_ids = ids_of(s->home->workers, worker_number(s->env));
     s->process_id_next %= s->process_ids.count;
-    s->shares_limits = true;
+    share_limits(s);
     take_state(s, take_place_at_home(s));
 }
 

@@ -5,7 +5,7 @@
  *
  * workers.c       the life of a worker's server, and its reports
  * worker_peers.c  requests about sessions, which the home passes to its workers
- * limits.c        the limits that the servers share */
+ * node_memory.c   --sql-memory, which the servers share; limits.c has the limits of roles */
 #ifndef LINERA_SQL_SESSION_WORKERS_H
 #define LINERA_SQL_SESSION_WORKERS_H
 
@@ -20,6 +20,22 @@ bool sql_server_has_workers(const struct sql_server *s);
 /* As sql_server_sessions(), with those of the workers. TIMED_OUT: one of them does not answer. */
 status MAY_YIELD sql_server_node_sessions(struct sql_server *home, struct arena *a,
                                           struct session_info **out, size_t *count) MUST_CHECK;
+
+struct statement_list {
+    struct statement_info *infos;
+    size_t                 count;
+    bool                   has_more;
+    uint64_t               evicted; /* kinds of statements that have made room for others */
+};
+
+/* A page of what statements have cost on this node since it started. TIMED_OUT as above. */
+status MAY_YIELD sql_server_node_statements(struct sql_server *home, struct arena *a,
+                                            const struct statement_page *page,
+                                            struct statement_list       *out) MUST_CHECK;
+
+/* Have all workers report now, so that counters show what clients have seen. A worker that does not
+ * answer soon keeps its last report. */
+void MAY_YIELD sql_server_collect_reports(struct sql_server *home);
 
 /* ---- on a worker ---- */
 

@@ -267,7 +267,7 @@ static struct statement_info describe(const struct statement_entry *e)
 }
 
 /* An entry without calls is of a statement that runs for the first time just now, or for another node. */
-static bool is_on_page(const struct statement_info *x, const struct statement_page *page)
+bool statement_is_on_page(const struct statement_info *x, const struct statement_page *page)
 {
     return (x->calls > 0 || (page->with_plans && x->plan != NULL)) &&
            (page->id == 0 || page->id == x->id) &&
@@ -285,7 +285,7 @@ struct statement_info *statement_stats_list(const struct statement_stats *s, str
 
     LIST_FOR_EACH (it, &s->by_use) {
         infos[n] = describe(CONTAINER_OF(it, struct statement_entry, link));
-        n += is_on_page(&infos[n], page);
+        n += statement_is_on_page(&infos[n], page);
     }
     statement_infos_sort(s->heap, infos, n, page->order);
     *count = MIN(n, page->limit);

@@ -88,8 +88,10 @@ struct statement_page {
 struct statement_info *statement_stats_list(const struct statement_stats *s, struct arena *a,
                                             const struct statement_page *page, size_t *count,
                                             bool *more);
+/* Whether the page or a later one has it. */
+bool     statement_is_on_page(const struct statement_info *x, const struct statement_page *page);
 /* Compute the quantiles and the deviation from the other fields. */
-void                   statement_info_derive(struct statement_info *x);
+void     statement_info_derive(struct statement_info *x);
 /* Set their ranks, and sort them as a list is sorted. */
 void     statement_infos_sort(struct heap *heap, struct statement_info *infos, size_t count,
                               enum statement_order order);

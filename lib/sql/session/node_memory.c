@@ -1,0 +1,182 @@
+/* --sql-memory on a node with workers (docs/design/30-workers.md).
+ *
+ * Each server's pool counts what the other servers use as if it were its own. A statement that finds
+ * no room makes one *appeal*: the others give their caches back, and fail a statement that is larger.
+ * A check cannot wait for that, so the statement overdraws until they have answered. The node has one
+ * appeal at a time, so it never uses more than twice its limit. */
+#include "sql/session/workers_internal.h"
+
+enum {
+    TOLD_FROM = 64 << 10,    /* so that short statements write no memory that workers share */
+    APPEAL_US = 1000 * 1000, /* a blocked worker does not answer */
+};
+
+struct appeal {
+    const struct sql_server *from;
+    size_t                   size;     /* of the statement, with what it asks for */
+    size_t                   used_max; /* of the node, so that there is room for that */
+};
+
+size_t node_memory_own(const struct sql_server *s)
+{
+    return s->account.used - s->memory.foreign;
+}
+
+static void tell_use(struct sql_server *s, size_t change_min)
+{
+    struct node_memory *m = &s->memory;
+    size_t              own = node_memory_own(s);
+
+    if (MAX(own, m->told) - MIN(own, m->told) < change_min && (own != 0 || m->told == 0))
+        return;
+    atomic_fetch_add_explicit(&sql_server_of_node(s)->memory.used, own - m->told,
+                              memory_order_relaxed);
+    m->told = own;
+}
+
+static void count_foreign(struct sql_server *s, size_t foreign)
+{
+    s->account.used = node_memory_own(s) + foreign;
+    s->memory.foreign = foreign;
+}
+
+static size_t used_by_others(struct sql_server *s)
+{
+    return atomic_load_explicit(&sql_server_of_node(s)->memory.used, memory_order_relaxed) -
+           s->memory.told;
+}
+
+/* During an appeal nobody counts more than before, or the overdraft would fail small statements. */
+void node_memory_share(struct sql_server *s)
+{
+    const struct node_memory *node = &sql_server_of_node(s)->memory;
+    size_t                    foreign;
+
+    tell_use(s, TOLD_FROM);
+    foreign = used_by_others(s);
+    if (UNLIKELY(node->answers_due > 0) && env_mono_us(s->env) < node->appeal_end_us)
+        foreign = MIN(foreign, s->memory.foreign);
+    count_foreign(s, foreign);
+}
+
+/* ---- answering an appeal ---- */
+
+static void answer(struct sql_server *s)
+{
+    tell_use(s, 1);
+    sql_server_of_node(s)->memory.answers_due--;
+}
+
+/* NULL: none runs. */
+static struct sql_session *largest_running(const struct sql_server *s)
+{
+    struct sql_session *largest = NULL;
+
+    LIST_FOR_EACH (it, &s->sessions) {
+        struct sql_session *x = CONTAINER_OF(it, struct sql_session, link);
+
+        if (x->account.busy && (largest == NULL || x->account.used > largest->account.used))
+            largest = x;
+    }
+    return largest;
+}
+
+static void hear_appeal(void *server, slice data)
+{
+    struct sql_server  *s = server;
+    struct sql_session *largest = largest_running(s);
+    struct appeal       a;
+    size_t              before = s->memory.foreign;
+    bool                is_short;
+
+    memcpy(&a, data.data, sizeof a);
+    count_foreign(s, used_by_others(s));
+    spare_give_back(&s->account, &s->account, a.used_max);
+    is_short = s->account.used > a.used_max;
+    count_foreign(s, before);
+    if (s->home == NULL || !is_short || largest == NULL || largest->account.used <= a.size) {
+        answer(s);
+        return;
+    }
+    s->memory.owes_answer = true;
+    if (largest->account.failed)
+        return;
+    largest->account.failed = true;
+    s->account.on_chosen(&largest->account);
+}
+
+void node_memory_review(struct sql_server *s)
+{
+    const struct sql_session *largest = s->memory.owes_answer ? largest_running(s) : NULL;
+
+    node_memory_share(s);
+    if (!s->memory.owes_answer || (largest != NULL && largest->account.failed))
+        return;
+    s->memory.owes_answer = false;
+    answer(s);
+}
+
+/* ---- appealing ---- */
+
+static void pass_appeal_on(void *server, slice data)
+{
+    struct sql_server *home = server;
+    struct appeal      a;
+
+    memcpy(&a, data.data, sizeof a);
+    if (a.from != home)
+        hear_appeal(home, data);
+    for (unsigned i = 0; i < home->workers->count; i++) {
+        const struct worker_place *p = &home->workers->places[i];
+
+        if (p->server == NULL)
+            home->memory.answers_due--;
+        else if (p->server != a.from)
+            env_tell(p->env, hear_appeal, p->server, data);
+    }
+}
+
+/* NULL: other work than a statement runs. */
+static struct sql_session *session_at_work(const struct sql_server *s)
+{
+    LIST_FOR_EACH (it, &s->sessions) {
+        struct sql_session *x = CONTAINER_OF(it, struct sql_session, link);
+
+        if (x->running && x->fiber == fiber_self(s->env))
+            return x;
+    }
+    return NULL;
+}
+
+static void appeal(struct sql_server *s, size_t used_max)
+{
+    struct sql_server  *home = sql_server_of_node(s);
+    struct sql_session *asker = session_at_work(s);
+    unsigned            none = 0;
+    struct appeal       a = {s, 0, used_max};
+
+    if (asker == NULL || asker->has_appealed ||
+        !atomic_compare_exchange_strong(&home->memory.answers_due, &none, home->workers->count))
+        return;
+    asker->has_appealed = true;
+    home->memory.appeal_end_us = env_deadline(s->env, APPEAL_US);
+    a.size = asker->account.used + (s->account.limit - used_max);
+    tell_use(s, 1);
+    count_foreign(s, 0);
+    if (s == home)
+        pass_appeal_on(home, slice_make(&a, sizeof a));
+    else
+        env_tell(home->env, pass_appeal_on, home, slice_make(&a, sizeof a));
+}
+
+void node_memory_give_back(struct mem_account *pool, const struct mem_account *full,
+                           size_t used_max)
+{
+    struct sql_server *s = CONTAINER_OF(pool, struct sql_server, account);
+
+    if (full == pool)
+        node_memory_share(s);
+    spare_give_back(pool, full, used_max);
+    if (full == pool && pool->used > used_max && node_memory_own(s) <= used_max)
+        appeal(s, used_max);
+}
