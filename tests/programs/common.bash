@@ -10,14 +10,11 @@ export PGCONNECT_TIMEOUT=10
 free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
 
 # start_node [STORE] [FLAG...]: waits for the ready line; sets NODE_PID, SQL_PORT, HTTP_PORT, READY.
-# With LINERA_WORKERS=N the node has N workers, and a directory in place of mem:.
+# With LINERA_WORKERS=N the node has N workers.
 start_node() {
     local store=${1:-mem:}
     shift || true
-    if [ -n "${LINERA_WORKERS:-}" ]; then
-        [ "$store" != mem: ] || store=$(mktemp -d -p "$BATS_TEST_TMPDIR")/store
-        set -- --workers "$LINERA_WORKERS" "$@"
-    fi
+    [ -z "${LINERA_WORKERS:-}" ] || set -- --workers "$LINERA_WORKERS" "$@"
     local fifo
     fifo=$(mktemp -d -p "$BATS_TEST_TMPDIR")/ready
     mkfifo "$fifo"
