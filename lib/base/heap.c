@@ -276,6 +276,8 @@ static void block_free(struct block *b, bool by_owner)
 
 void heap_give_back(void)
 {
+    if (current_heap != NULL)
+        mi_heap_collect(current_heap->mi, true);
     mi_collect(true);
 }
 

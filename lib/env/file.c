@@ -11,6 +11,7 @@
 #include "base/sort.h"
 #include "env/confined.h"
 #include "env/env_internal.h"
+#include "env/file_share.h"
 #include "env/spans.h"
 
 enum { SYNC_HANGS_US = 1000 * 1000, LIST_SIZE_FIRST = 16 << 10 };
@@ -199,6 +200,21 @@ void env_file_close(struct env_file *f)
         return;
     f->env->ops->file_close(f);
     heap_free(f);
+}
+
+struct env_file *env_file_share(struct env *env, const struct env_file *f)
+{
+    struct env_file *shared = file_new(env, f->path);
+
+    ASSERT(f->flags == ENV_READ);
+    shared->flags = f->flags;
+    shared->handle = f->handle; /* the wider member of the union */
+    return shared;
+}
+
+void env_file_unshare(struct env_file *shared)
+{
+    heap_free(shared);
 }
 
 const char *env_file_path(const struct env_file *f)

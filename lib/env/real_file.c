@@ -340,7 +340,8 @@ static bool is_confined(const struct env_io *io)
 static void io_job(void *arg)
 {
     struct env_io            *io = arg;
-    const struct disk_faults *faults = &real_env(io->env)->disk;
+    struct env               *home = io->env->home != NULL ? io->env->home : io->env;
+    const struct disk_faults *faults = &real_env(home)->disk;
 
     if (LIKELY(!atomic_load_explicit(&faults->any, memory_order_relaxed)) ||
         !disk_fails(faults, io))

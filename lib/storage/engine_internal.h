@@ -3,10 +3,12 @@
 #ifndef LINERA_STORAGE_ENGINE_INTERNAL_H
 #define LINERA_STORAGE_ENGINE_INTERNAL_H
 
+#include "env/worker.h"
 #include "storage/erase.h"
 #include "storage/gaps.h"
 #include "storage/history.h"
 #include "storage/ingest.h"
+#include "storage/reader.h"
 #include "storage/runs.h"
 
 enum engine_applied_as { ENGINE_APPLIED_NOW, ENGINE_APPLIED_DURABLE, ENGINE_APPLIED_FLUSHED };
@@ -59,6 +61,9 @@ struct engine_ops {
     status (*checkpoint)(struct engine *e);
     status (*erase)(struct engine *e, const struct erased_span *spans, size_t count,
                     const char **step);
+    /* The kind's own part of a reader; reader.c fills in the struct engine. */
+    struct engine *(*reader_new)(struct env *worker, struct engine *e);
+    void (*reader_free)(struct engine *reader);
 };
 
 struct engine_history {
@@ -84,6 +89,19 @@ struct engine {
     struct engine_metrics    metrics;
     struct engine_history    history;
     struct raft_log         *raft_log; /* of its log; NULL without a directory */
+    /* reader.h */
+    struct engine_listener   listener;
+    struct list              readers; /* their followers */
+    struct engine           *home;    /* of a reader: the engine; else NULL */
+    struct follower          follower;
+    struct engine_loan      *loan; /* of the last engine_reader_use() */
+};
+
+/* Nothing in it changes. */
+struct engine_loan {
+    struct engine_snapshot *snapshot;
+    struct gaps             gaps;
+    bool                    is_apart, is_skipped;
 };
 
 /* IO_ERROR: the store has stopped. */
@@ -96,6 +114,8 @@ void MAY_YIELD engine_history_stop(struct engine *e);
 void           engine_history_deinit(struct engine *e);
 /* For every operation, when it is applied. */
 void           engine_note_op(struct engine *e, const struct batch_op *op);
+/* Versions have come or gone anywhere in [start, end). */
+void           engine_note_span(struct engine *e, slice start, slice end);
 void           engine_add_seed(struct engine *e, slice key);
 /* Look for gaps around the seeds: at once in memory, else in a fiber. Nothing happens before the
  * engine has set `may_survey`. */

@@ -187,6 +187,15 @@ static bool is_before_end(slice key, slice end)
     return end.size == 0 || slice_cmp(key, end) < 0;
 }
 
+void gaps_copy(struct gaps *copy, const struct gaps *g, slice start, slice end)
+{
+    gaps_init(copy, g->heap);
+    copy->latest = g->latest;
+    copy->run_least = g->run_least;
+    for (size_t at = find(g, start); at < g->count && is_before_end(g->items[at]->start, end); at++)
+        (void)insert(copy, copy->count, g->items[at], g->items[at]->start, g->items[at]->end);
+}
+
 void gaps_note_write(struct gaps *g, slice key, hlc_ts ts)
 {
     g->latest = MAX(g->latest, ts);
@@ -228,6 +237,12 @@ void gap_reader_open(struct gap_reader *r, struct gaps *g, hlc_ts ts, slice star
         list_push_back(&g->learners, &r->link);
         g->learner_count++;
     }
+}
+
+void gap_reader_open_copy(struct gap_reader *r, struct gaps *copy, hlc_ts ts, struct buf *seeds)
+{
+    *r = (struct gap_reader){.gaps = copy, .opened = UINT64_MAX, .ts = ts, .seeds = seeds};
+    buf_init(&r->bound, seeds->heap);
 }
 
 void gap_reader_stop_learning(struct gap_reader *r)
@@ -273,7 +288,7 @@ static void learn(struct gap_reader *r)
 
 void gap_reader_end_run(struct gap_reader *r)
 {
-    if (r->passed >= r->gaps->run_least / (r->is_at_gap ? EXTENSION_SHARE : 1))
+    if (r->learns && r->passed >= r->gaps->run_least / (r->is_at_gap ? EXTENSION_SHARE : 1))
         learn(r);
     r->in_run = false;
 }
@@ -295,8 +310,12 @@ static bool may_use(const struct gap_reader *r, size_t at)
     return gap->ts <= r->ts && gap->born <= r->opened;
 }
 
-static void use(struct gaps *g, size_t at)
+static void use(const struct gap_reader *r, size_t at)
 {
+    struct gaps *g = r->gaps;
+
+    if (r->seeds != NULL)
+        return;
     g->items[at]->used = ++g->uses;
     g->items[at]->splits = 0;
 }
@@ -315,12 +334,12 @@ static size_t find_usable(const struct gap_reader *r, slice key)
 /* To the far end of the chain that begins at position `at`. */
 static slice follow(struct gap_reader *r, size_t at, bool backward)
 {
-    struct gaps *g = r->gaps;
+    const struct gaps *g = r->gaps;
 
-    for (use(g, at); backward && at > 0 && touches_next(g, at - 1) && may_use(r, at - 1);)
-        use(g, --at);
+    for (use(r, at); backward && at > 0 && touches_next(g, at - 1) && may_use(r, at - 1);)
+        use(r, --at);
     while (!backward && touches_next(g, at) && may_use(r, at + 1))
-        use(g, ++at);
+        use(r, ++at);
     buf_set(&r->bound, backward ? g->items[at]->start : g->items[at]->end);
     return buf_slice(&r->bound);
 }
@@ -354,6 +373,14 @@ static void extend_run(struct gap_reader *r, slice key, hlc_ts ts, bool backward
     }
 }
 
+static void count_run(struct gap_reader *r, slice key)
+{
+    r->passed = r->in_run ? r->passed + 1 : 1;
+    r->in_run = true;
+    if (r->passed == r->gaps->run_least)
+        buf_put_sized(r->seeds, key);
+}
+
 bool gap_reader_pass(struct gap_reader *r, slice key, hlc_ts ts, bool backward, slice *bound)
 {
     size_t at = find_usable(r, key);
@@ -361,10 +388,12 @@ bool gap_reader_pass(struct gap_reader *r, slice key, hlc_ts ts, bool backward, 
     if (at == SIZE_MAX) {
         if (r->learns)
             extend_run(r, key, ts, backward);
+        else if (r->seeds != NULL)
+            count_run(r, key);
         return false;
     }
     *bound = follow(r, at, backward);
-    if (r->in_run) { /* it reaches to the gap; between two gaps any run counts */
+    if (r->in_run && r->learns) { /* it reaches to the gap; between two gaps any run counts */
         const struct gap *gap = r->gaps->items[at];
 
         buf_set(backward ? &r->low : &r->high, backward ? gap->end : gap->start);

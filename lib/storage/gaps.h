@@ -30,6 +30,9 @@ struct gaps {
 
 void gaps_init(struct gaps *g, struct heap *heap);
 void gaps_deinit(struct gaps *g);
+/* Initialise *copy with the gaps that overlap [start, end), for readers of the present state on any
+ * thread. Nothing changes it afterwards. */
+void gaps_copy(struct gaps *copy, const struct gaps *g, slice start, slice end);
 
 /* A version of `key` is written or cleared. */
 void gaps_note_write(struct gaps *g, slice key, hlc_ts ts);
@@ -43,6 +46,7 @@ struct gap_reader {
     hlc_ts       ts;     /* tombstones at or below it are of no interest */
     hlc_ts       unseen; /* the iterator may pass tombstones up to here without meeting them */
 
+    struct buf *seeds; /* of the reader of a copy; else NULL */
     bool        learns;
     struct list link;
     slice       start, end; /* borrowed */
@@ -60,6 +64,9 @@ struct gap_reader {
  * iterator that meets the newest version of every key may learn. */
 void gap_reader_open(struct gap_reader *r, struct gaps *g, hlc_ts ts, slice start, slice end,
                      bool learns);
+/* The same for a reader of a copy. It cannot learn, so it appends a sized key of each run that would
+ * make a gap to *seeds, whose heap it uses. */
+void gap_reader_open_copy(struct gap_reader *r, struct gaps *copy, hlc_ts ts, struct buf *seeds);
 void gap_reader_close(struct gap_reader *r);
 void gap_reader_stop_learning(struct gap_reader *r);
 

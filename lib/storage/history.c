@@ -13,6 +13,7 @@ enum {
 
 void engine_history_init(struct engine *e)
 {
+    list_init(&e->readers);
     e->history.is_skipped = true;
     gaps_init(&e->history.gaps, env_heap(e->env));
     buf_init(&e->history.seeds, env_heap(e->env));
@@ -31,6 +32,7 @@ void engine_history_deinit(struct engine *e)
     struct engine_history *h = &e->history;
 
     ASSERT(!h->is_surveying);
+    ASSERT(list_empty(&e->readers));
     env_cond_deinit(&h->surveyed);
     buf_deinit(&h->seeds);
     gaps_deinit(&h->gaps);
@@ -87,7 +89,10 @@ void engine_iter_open_gaps(struct engine *e, const struct engine_iter_options *o
 {
     hlc_ts after = engine_iter_after(e, o);
 
-    if (after == 0 || o->snapshot != NULL)
+    DASSERT(e->home == NULL || o->snapshot == e->loan->snapshot);
+    if (after != 0 && e->home != NULL)
+        gap_reader_open_copy(r, &e->loan->gaps, after, &e->history.seeds);
+    else if (after == 0 || o->snapshot != NULL)
         *r = (struct gap_reader){.gaps = NULL};
     else
         gap_reader_open(r, &e->history.gaps, after, o->start, o->end,
@@ -109,10 +114,21 @@ void engine_add_seed(struct engine *e, slice key)
     h->is_survey_long = h->is_survey_long || ++h->seed_count >= SEEDS_OF_LONG_SURVEY;
 }
 
+void engine_note_span(struct engine *e, slice start, slice end)
+{
+    if (e->listener.span != NULL)
+        e->listener.span(e->listener.ctx, start, end);
+}
+
 void engine_note_op(struct engine *e, const struct batch_op *op)
 {
-    if (op->kind == BATCH_PUT || op->kind == BATCH_DELETE || op->kind == BATCH_CLEAR_VERSION)
+    if (op->kind == BATCH_PUT || op->kind == BATCH_DELETE || op->kind == BATCH_CLEAR_VERSION) {
         gaps_note_write(&e->history.gaps, op->key, op->ts);
+        if (e->listener.key != NULL)
+            e->listener.key(e->listener.ctx, op->key);
+    }
+    if (op->kind == BATCH_CLEAR_RANGE)
+        engine_note_span(e, op->key, op->end);
     if (op->kind == BATCH_DELETE && ++e->history.deletes % DELETES_PER_SEED == 0)
         engine_add_seed(e, op->key);
 }

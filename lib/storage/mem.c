@@ -248,6 +248,19 @@ static const struct log_owner log_owner = {.apply = owner_apply,
                                            .data_size = owner_data_size,
                                            .has_checkpoints = true};
 
+static struct engine *mem_reader_new(struct env *worker, UNUSED struct engine *e)
+{
+    struct mem_engine *m = heap_must_alloc(env_heap(worker), 1, sizeof *m);
+
+    return &m->base;
+}
+
+static void mem_reader_free(struct engine *reader)
+{
+    ASSERT(mem_of(reader)->readers == 0);
+    heap_free(mem_of(reader));
+}
+
 static const struct engine_ops mem_ops = {
     .close = mem_close,
     .commit = mem_commit,
@@ -279,6 +292,8 @@ static const struct engine_ops mem_ops = {
     .stats = mem_stats,
     .checkpoint = mem_checkpoint,
     .erase = mem_erase,
+    .reader_new = mem_reader_new,
+    .reader_free = mem_reader_free,
 };
 
 static bool is_in_memory_only(const struct engine_options *o)

@@ -5,7 +5,7 @@
 struct mem_iter {
     struct engine_iter         base;
     struct mem_engine         *engine;
-    struct versions_root       root; /* pinned */
+    struct versions_root       root; /* pinned, or of a loan */
     struct versions_cursor     at;
     struct engine_iter_options options;
     const struct page         *page;      /* the last one that was compared with the end */
@@ -47,7 +47,7 @@ status mem_iter_open(struct engine *e, const struct engine_iter_options *options
     buf_append_slice(&it->bounds, options->end);
     it->options.start = slice_make(it->bounds.data, options->start.size);
     it->options.end = slice_from(buf_slice(&it->bounds), options->start.size);
-    it->root = versions_pin(root_of(m, options));
+    it->root = e->home == NULL ? versions_pin(root_of(m, options)) : root_of(m, options);
     versions_cursor_init(&it->at, it->root, engine_iter_after(e, options), heap);
     engine_iter_open_gaps(e, &it->options, &it->gaps);
     m->readers++;
@@ -62,7 +62,8 @@ void mem_iter_close(struct engine_iter *base)
     metric_add(&it->engine->base.history.entries_passed, it->passed);
     gap_reader_close(&it->gaps);
     versions_cursor_deinit(&it->at);
-    versions_release(&it->engine->data, it->root);
+    if (it->engine->base.home == NULL)
+        versions_release(&it->engine->data, it->root);
     ASSERT(it->engine->readers > 0);
     it->engine->readers--;
     buf_deinit(&it->bounds);

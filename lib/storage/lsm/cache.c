@@ -6,13 +6,21 @@
 #include "base/hmap.h"
 #include "base/list.h"
 #include "base/planted.h"
+#include "base/try_lock.h"
 
-enum queue { QUEUE_NONE, QUEUE_SMALL, QUEUE_MAIN };
+enum queue { QUEUE_SMALL, QUEUE_MAIN, QUEUES };
+
+/* The parts of cached.refs. */
+enum { IN_CACHE = 1, HOLDER = 2 };
 
 enum {
     USES_MAX = 3,
     SMALL_PART = 10, /* the small queue has a tenth */
     SLOTS_LEAST = 64,
+    SHARD_SIZE_LEAST = 8 << 20,
+    SHARDS_MAX = 64,
+    MATE_LISTS = 256,
+    HELD_PASSED_MAX = 64, /* of each queue, in one attempt to make room */
     EDGE_SIZE = 2 * CACHE_LINE_SIZE,
     PREFETCH_MAX = 8 << 10,
     HUGE_FROM = 64 << 20,
@@ -27,19 +35,29 @@ struct slot {
     const struct block *block;
 };
 
-struct cache {
-    struct heap         *heap;
-    size_t               capacity, size, small_size;
-    size_t               held_size, small_held_size; /* of that, what somebody holds */
+/* Its lock orders all fields that are not atomic, and the cache's fields of its blocks. */
+struct cache_shard {
+    struct try_lock      lock;
+    _Atomic bool         is_over; /* a hint: blocks with holders keep it above its capacity */
     struct slot         *slots;
     size_t               slot_count, count; /* a power of two, at most half of which is used */
-    size_t               size_reached;
-    uintptr_t            huge_region; /* the last one */
-    struct list          small, main; /* the oldest first */
-    struct umap          tables;      /* number -> struct list of its blocks, `mates` */
+    struct cache_metrics metrics;           /* only those that each hit changes */
+    struct cache        *cache;
+    size_t               size, small_size;
+    struct list          queues[QUEUES]; /* the oldest first */
     uint64_t            *ghosts; /* hashes of what has left the small queue, by hash: the newest */
-    size_t               ghost_count;
-    bool                 wipes; /* the blocks that it frees */
+    struct list          mates[MATE_LISTS]; /* by table */
+};
+
+struct cache {
+    size_t               shard_count; /* a power of two */
+    size_t               shard_capacity, ghost_count;
+    struct cache_shard  *shards;
+    _Atomic bool         wipes; /* the blocks that it frees */
+    char                 apart[CACHE_LINE_SIZE];
+    /* These order nothing. */
+    _Atomic size_t       size_reached;
+    _Atomic uintptr_t    huge_region; /* the last one */
     struct cache_metrics metrics;
 };
 
@@ -48,194 +66,188 @@ static uint64_t hash_of(uint64_t table, uint64_t offset)
     return hash_u64(hash_u64(table) ^ offset);
 }
 
-static struct slot *slots_new(struct heap *heap, size_t count)
+static struct cache_shard *shard_of(const struct cache *c, uint64_t hash)
 {
-    return heap_must_alloc(heap, count, sizeof(struct slot));
+    return &c->shards[hash >> 48 & (c->shard_count - 1)];
+}
+
+static void shard_init(struct cache *c, struct cache_shard *s, struct heap *heap)
+{
+    s->cache = c;
+    s->slot_count = SLOTS_LEAST;
+    s->slots = heap_must_alloc(heap, s->slot_count, sizeof *s->slots);
+    s->ghosts = heap_must_alloc(heap, c->ghost_count, sizeof *s->ghosts);
+    for (size_t i = 0; i < QUEUES; i++)
+        list_init(&s->queues[i]);
+    for (size_t i = 0; i < MATE_LISTS; i++)
+        list_init(&s->mates[i]);
 }
 
 struct cache *cache_new(struct heap *heap, size_t capacity)
 {
     struct cache *c = heap_must_alloc(heap, 1, sizeof *c);
 
-    c->heap = heap;
-    c->capacity = capacity;
-    c->slot_count = SLOTS_LEAST;
-    c->slots = slots_new(heap, c->slot_count);
+    c->shard_count = 1;
+    while (c->shard_count < SHARDS_MAX && capacity / (2 * c->shard_count) >= SHARD_SIZE_LEAST)
+        c->shard_count *= 2;
+    c->shard_capacity = capacity / c->shard_count;
     c->ghost_count = SLOTS_LEAST;
-    while (c->ghost_count < capacity / GHOST_BLOCK)
+    while (c->ghost_count < c->shard_capacity / GHOST_BLOCK)
         c->ghost_count *= 2;
-    c->ghosts = heap_must_alloc(heap, c->ghost_count, sizeof *c->ghosts);
-    list_init(&c->small);
-    list_init(&c->main);
-    umap_init(&c->tables, heap);
+    c->shards = heap_must_alloc(heap, c->shard_count, sizeof *c->shards);
+    for (size_t i = 0; i < c->shard_count; i++)
+        shard_init(c, &c->shards[i], heap);
     return c;
 }
 
-static struct slot *slot_at(const struct cache *c, uint64_t position)
+/* ---- slots ---- */
+
+static struct slot *slot_at(const struct cache_shard *s, uint64_t position)
 {
-    return &c->slots[position & (c->slot_count - 1)];
+    return &s->slots[position & (s->slot_count - 1)];
 }
 
 /* The slot of the block, or the empty one where it would be. */
-static struct slot *place_of(const struct cache *c, uint64_t table, uint64_t offset)
+static struct slot *place_of(const struct cache_shard *s, uint64_t hash, uint64_t table,
+                             uint64_t offset)
 {
-    uint64_t hash = hash_of(table, offset);
-
     for (uint64_t at = hash;; at++) {
-        struct slot *s = slot_at(c, at);
+        struct slot *slot = slot_at(s, at);
 
-        if (s->cached == NULL)
-            return s;
-        if (s->hash != hash)
+        if (slot->cached == NULL)
+            return slot;
+        if (slot->hash != hash)
             continue;
-        PREFETCH(s->block);
-        PREFETCH((const char *)s->block + 2 * CACHE_LINE_SIZE);
-        if (s->cached->table == table && s->cached->offset == offset)
-            return s;
+        PREFETCH(slot->block);
+        PREFETCH((const char *)slot->block + 2 * CACHE_LINE_SIZE);
+        if (slot->cached->table == table && slot->cached->offset == offset)
+            return slot;
     }
 }
 
 /* Close the gap, so that no search ends before its block. */
-static void vacate(const struct cache *c, const struct slot *s)
+static void vacate(const struct cache_shard *s, const struct slot *slot)
 {
-    size_t mask = c->slot_count - 1, gap = (size_t)(s - c->slots);
+    size_t mask = s->slot_count - 1, gap = (size_t)(slot - s->slots);
 
-    for (size_t at = gap + 1; slot_at(c, at)->cached != NULL; at++) {
-        if (((at - slot_at(c, at)->hash) & mask) >= ((at - gap) & mask)) {
-            *slot_at(c, gap) = *slot_at(c, at);
+    for (size_t at = gap + 1; slot_at(s, at)->cached != NULL; at++) {
+        if (((at - slot_at(s, at)->hash) & mask) >= ((at - gap) & mask)) {
+            *slot_at(s, gap) = *slot_at(s, at);
             gap = at;
         }
     }
-    *slot_at(c, gap) = (struct slot){0};
+    *slot_at(s, gap) = (struct slot){0};
 }
 
-static void grow(struct cache *c)
+static void grow(struct cache_shard *s)
 {
-    struct slot *old = c->slots;
-    size_t       old_count = c->slot_count;
+    struct slot *old = s->slots;
+    size_t       old_count = s->slot_count;
 
-    if (c->count < c->slot_count / 2)
+    if (s->count < s->slot_count / 2)
         return;
-    c->slot_count *= 2;
-    c->slots = slots_new(c->heap, c->slot_count);
+    s->slot_count *= 2;
+    s->slots = heap_must_alloc(heap_current(), s->slot_count, sizeof *s->slots);
     for (size_t i = 0; i < old_count; i++) {
         uint64_t at = old[i].hash;
 
         if (old[i].cached == NULL)
             continue;
-        while (slot_at(c, at)->cached != NULL)
+        while (slot_at(s, at)->cached != NULL)
             at++;
-        *slot_at(c, at) = old[i];
+        *slot_at(s, at) = old[i];
     }
     heap_free(old);
 }
 
-/* While a large cache grows, the allocator's region around a new block is about to be filled with
- * blocks. On small pages their faults and misses of the TLB would cost as much as the reads. */
-static void ask_for_huge_pages(struct cache *c, const struct block *block)
-{
-    uintptr_t region = (uintptr_t)block / REGION_SIZE * REGION_SIZE;
-
-    if (c->size <= MAX(c->size_reached, (size_t)HUGE_FROM))
-        return;
-    c->size_reached = c->size;
-    if (region != c->huge_region)
-        heap_advise_huge((void *)region, REGION_SIZE);
-    c->huge_region = region;
-}
-
-static void note_size(struct cache *c)
-{
-    metric_set(&c->metrics.bytes, (int64_t)c->size);
-    metric_set(&c->metrics.held, (int64_t)c->held_size);
-}
-
-/* A block of a queue is held from now on, or no longer. */
-static void note_held(struct cached *b, bool held)
-{
-    struct cache *c = b->cache;
-    size_t        change = held ? b->size : 0 - (size_t)b->size;
-
-    c->held_size += change;
-    if (b->queue == QUEUE_SMALL)
-        c->small_held_size += change;
-}
-
-/* Remove the block from queue and table; its holders can still use it. */
-static void detach(struct cached *b)
-{
-    struct cache      *c = b->cache;
-    const struct slot *at = place_of(c, b->table, b->offset);
-
-    ASSERT(at->cached == b);
-    vacate(c, at);
-    list_remove(&b->link);
-    list_remove(&b->mates);
-    c->count--;
-    c->size -= b->size;
-    if (b->refs > 0)
-        note_held(b, false);
-    if (b->queue == QUEUE_SMALL)
-        c->small_size -= b->size;
-    b->queue = QUEUE_NONE;
-}
+/* ---- holders ---- */
 
 static void cached_free(struct cached *b)
 {
-    if (PLANTED(b->cache->wipes))
+    if (PLANTED(b->shard->cache->wipes))
         explicit_bzero(b->block->raw, b->block->raw_size);
     heap_free(b->block);
     heap_free(b);
 }
 
-static void drop(struct cached *b)
+/* Only under the lock can a block without holders get one. */
+static bool is_held(const struct cached *b)
 {
-    detach(b);
-    if (b->refs == 0)
-        cached_free(b);
-}
-
-void cache_free(struct cache *c)
-{
-    size_t   pos = 0;
-    uint64_t table;
-    void    *blocks;
-
-    if (c == NULL)
-        return;
-    while (!list_empty(&c->small) || !list_empty(&c->main)) {
-        struct list   *queue = !list_empty(&c->small) ? &c->small : &c->main;
-        struct cached *b = CONTAINER_OF(queue->next, struct cached, link);
-
-        ASSERT(b->refs == 0);
-        drop(b);
-    }
-    while (umap_next(&c->tables, &pos, &table, &blocks))
-        heap_free(blocks);
-    umap_deinit(&c->tables);
-    heap_free(c->slots);
-    heap_free(c->ghosts);
-    heap_free(c);
+    return atomic_load_explicit(&b->refs, memory_order_relaxed) >= HOLDER;
 }
 
 struct cached *cache_hold(struct cached *b)
 {
-    if (b->refs++ == 0)
-        note_held(b, true);
+    if (atomic_fetch_add_explicit(&b->refs, HOLDER, memory_order_relaxed) == IN_CACHE)
+        metric_gauge_add(&b->shard->metrics.held, b->size);
     return b;
+}
+
+/* Remove the block from its shard; its holders can still use it. */
+static void drop(struct cached *b)
+{
+    struct cache_shard *s = b->shard;
+    const struct slot  *at = place_of(s, hash_of(b->table, b->offset), b->table, b->offset);
+    uint32_t            size = b->size;
+
+    ASSERT(at->cached == b);
+    vacate(s, at);
+    list_remove(&b->link);
+    list_remove(&b->mates);
+    s->count--;
+    s->size -= size;
+    if (b->queue == QUEUE_SMALL)
+        s->small_size -= size;
+    metric_gauge_add(&s->cache->metrics.bytes, -(int64_t)size);
+    if (atomic_fetch_sub_explicit(&b->refs, IN_CACHE, memory_order_acq_rel) == IN_CACHE)
+        cached_free(b);
+    else
+        metric_gauge_add(&s->metrics.held, -(int64_t)size);
+}
+
+static struct cached *oldest_of(const struct list *queue)
+{
+    return CONTAINER_OF(queue->next, struct cached, link);
+}
+
+void cache_free(struct cache *c)
+{
+    if (c == NULL)
+        return;
+    for (struct cache_shard *s = c->shards; s < c->shards + c->shard_count; s++) {
+        for (const struct list *queue = s->queues; queue < s->queues + QUEUES; queue++) {
+            while (!list_empty(queue)) {
+                ASSERT(!is_held(oldest_of(queue)));
+                drop(oldest_of(queue));
+            }
+        }
+        heap_free(s->slots);
+        heap_free(s->ghosts);
+    }
+    heap_free(c->shards);
+    heap_free(c);
 }
 
 struct cached *cache_get(struct cache *c, uint64_t table, uint64_t offset)
 {
-    struct cached *b = place_of(c, table, offset)->cached;
+    uint64_t            hash = hash_of(table, offset);
+    struct cache_shard *s = shard_of(c, hash);
+    struct cached      *b;
 
-    if (b == NULL)
+    if (!try_lock_briefly(&s->lock))
         return NULL;
-    metric_add(&c->metrics.hits, 1);
-    if (b->uses < USES_MAX)
-        b->uses++;
-    return cache_hold(b);
+    b = place_of(s, hash, table, offset)->cached;
+    if (b != NULL) {
+        metric_add(&s->metrics.hits, 1);
+        if (b->uses < USES_MAX)
+            b->uses++;
+        (void)cache_hold(b);
+    }
+    try_lock_release(&s->lock);
+    return b;
 }
+
+/* ---- prefetching ---- */
 
 static void prefetch(const char *from, const char *to)
 {
@@ -244,15 +256,15 @@ static void prefetch(const char *from, const char *to)
 }
 
 /* Without a look at the block, whose address is all that is known so far. */
-static void expect_ends(const struct cache *c, uint64_t hash, size_t size)
+static void expect_ends(const struct cache_shard *s, uint64_t hash, size_t size)
 {
-    for (uint64_t at = hash; slot_at(c, at)->cached != NULL; at++) {
-        const struct slot *s = slot_at(c, at);
-        const char        *start = (const char *)s->block;
+    for (uint64_t at = hash; slot_at(s, at)->cached != NULL; at++) {
+        const struct slot *slot = slot_at(s, at);
+        const char        *start = (const char *)slot->block;
 
-        if (s->hash != hash)
+        if (slot->hash != hash)
             continue;
-        PREFETCH_WRITE(s->cached);
+        PREFETCH_WRITE(slot->cached);
         prefetch(start, start + EDGE_SIZE);
         prefetch(start + size, start + size + EDGE_SIZE);
         return;
@@ -261,10 +273,15 @@ static void expect_ends(const struct cache *c, uint64_t hash, size_t size)
 
 /* The CPU drops requests when it has too many. So of wide entries only the edges are asked for, where
  * their keys and the headers of their values are. */
-static void expect_entries(const struct block *b)
+static void expect_entries(const struct cached *cached)
 {
-    const struct page *p = block_page(b);
+    const struct block *b;
+    const struct page  *p;
 
+    if (cached == NULL)
+        return;
+    b = cached->block;
+    p = block_page(b);
     if (b->raw_size < p->count * 4U * EDGE_SIZE) {
         prefetch(b->raw, b->raw + MIN(b->raw_size, (size_t)PREFETCH_MAX));
         return;
@@ -277,37 +294,43 @@ static void expect_entries(const struct block *b)
 void cache_expect(const struct cache *c, uint64_t table,
                   const struct block_handle next[CACHE_EXPECTED])
 {
-    const struct cached *first = place_of(c, table, next[0].offset)->cached;
+    for (size_t i = CACHE_EXPECTED; i-- > 0;) {
+        uint64_t            hash = hash_of(table, next[i].offset);
+        struct cache_shard *s = shard_of(c, hash);
 
-    PREFETCH(slot_at(c, hash_of(table, next[2].offset)));
-    expect_ends(c, hash_of(table, next[1].offset), next[1].raw_size);
-    if (first != NULL)
-        expect_entries(first->block);
+        if (!try_lock_once(&s->lock))
+            continue;
+        if (i == 2)
+            PREFETCH(slot_at(s, hash));
+        else if (i == 1)
+            expect_ends(s, hash, next[i].raw_size);
+        else
+            expect_entries(place_of(s, hash, table, next[i].offset)->cached);
+        try_lock_release(&s->lock);
+    }
 }
 
 /* ---- who goes ---- */
 
 static void enqueue(struct cached *b, enum queue queue)
 {
-    struct cache *c = b->cache;
-
     b->queue = (uint8_t)queue;
-    list_push_back(queue == QUEUE_SMALL ? &c->small : &c->main, &b->link);
+    list_push_back(&b->shard->queues[queue], &b->link);
     if (queue == QUEUE_SMALL)
-        c->small_size += b->size;
+        b->shard->small_size += b->size;
 }
 
-static void move_to_main(struct cached *b)
+static void requeue(struct cached *b, enum queue queue)
 {
     list_remove(&b->link);
-    b->cache->small_size -= b->size;
-    b->uses = 0;
-    enqueue(b, QUEUE_MAIN);
+    if (b->queue == QUEUE_SMALL)
+        b->shard->small_size -= b->size;
+    enqueue(b, queue);
 }
 
-static uint64_t *ghost_at(struct cache *c, uint64_t hash)
+static uint64_t *ghost_at(const struct cache_shard *s, uint64_t hash)
 {
-    return &c->ghosts[hash >> 1 & (c->ghost_count - 1)];
+    return &s->ghosts[hash >> 1 & (s->cache->ghost_count - 1)];
 }
 
 static void evict(struct cached *b)
@@ -315,141 +338,182 @@ static void evict(struct cached *b)
     uint64_t hash = hash_of(b->table, b->offset);
 
     if (b->queue == QUEUE_SMALL)
-        *ghost_at(b->cache, hash) = hash;
-    metric_add(&b->cache->metrics.evictions, 1);
+        *ghost_at(b->shard, hash) = hash;
+    metric_add(&b->shard->cache->metrics.evictions, 1);
     drop(b);
 }
 
-static void to_the_back(struct list *queue, struct cached *b)
+/* For the oldest block of a queue, which has no holder: evict it, or move it on. */
+static void judge(struct cached *b)
 {
-    list_remove(&b->link);
-    list_push_back(queue, &b->link);
-}
-
-/* Look at the oldest block of a queue that has blocks without holders: evict it, or move it on. */
-static void look_at_oldest(struct cache *c)
-{
-    bool           small_can = c->small_size > c->small_held_size;
-    bool           main_can = c->size - c->small_size > c->held_size - c->small_held_size;
-    bool           small = small_can && (c->small_size > c->capacity / SMALL_PART || !main_can);
-    struct list   *queue = small ? &c->small : &c->main;
-    struct cached *b = CONTAINER_OF(queue->next, struct cached, link);
-
-    if (b->refs > 0) {
-        to_the_back(queue, b);
-    } else if (small && b->uses > 0) {
-        move_to_main(b);
-    } else if (!small && b->uses > 0) {
-        b->uses--;
-        to_the_back(queue, b);
-    } else {
+    if (b->uses == 0) {
         evict(b);
+        return;
     }
+    b->uses = b->queue == QUEUE_SMALL ? 0 : b->uses - 1;
+    requeue(b, QUEUE_MAIN);
 }
 
-/* Blocks with holders stay. All others are evicted after a few rounds. */
-static void make_room(struct cache *c)
+/* Blocks with holders stay. If there are many, their release makes the room. */
+static void make_room(struct cache_shard *s, size_t capacity, size_t held_passed_max)
 {
-    while (c->size > c->capacity && c->size > c->held_size)
-        look_at_oldest(c);
+    size_t passed[QUEUES] = {0};
+
+    while (s->size > capacity) {
+        bool           small_can = s->small_size > 0 && passed[QUEUE_SMALL] < held_passed_max;
+        bool           main_can = s->size > s->small_size && passed[QUEUE_MAIN] < held_passed_max;
+        bool           small = small_can && (s->small_size > capacity / SMALL_PART || !main_can);
+        enum queue     queue = small ? QUEUE_SMALL : QUEUE_MAIN;
+        struct cached *b;
+
+        if (!small_can && !main_can)
+            break;
+        b = oldest_of(&s->queues[queue]);
+        if (is_held(b)) {
+            passed[queue]++;
+            requeue(b, queue);
+        } else {
+            judge(b);
+        }
+    }
+    atomic_store_explicit(&s->is_over, s->size > s->cache->shard_capacity, memory_order_relaxed);
 }
 
+static NOINLINE void evict_if_last(struct cached *b)
+{
+    struct cache_shard *s = b->shard;
+
+    if (!try_lock_briefly(&s->lock))
+        return;
+    if (s->size > s->cache->shard_capacity && atomic_load(&b->refs) == HOLDER + IN_CACHE)
+        evict(b);
+    atomic_store_explicit(&s->is_over, s->size > s->cache->shard_capacity, memory_order_relaxed);
+    try_lock_release(&s->lock);
+}
+
+/* The release and acquire of `refs` put all reads of a block before its end. */
 void cache_release(struct cached *b)
 {
-    struct cache *c;
+    struct cache_shard *s;
+    uint32_t            size, refs;
 
-    if (b == NULL || --b->refs > 0)
+    if (b == NULL)
         return;
-    if (b->queue == QUEUE_NONE) {
+    s = b->shard;
+    size = b->size;
+    if (UNLIKELY(atomic_load_explicit(&s->is_over, memory_order_relaxed)))
+        evict_if_last(b);
+    refs = atomic_fetch_sub_explicit(&b->refs, HOLDER, memory_order_acq_rel);
+    if (refs == HOLDER)
         cached_free(b);
+    else if (refs == HOLDER + IN_CACHE)
+        metric_gauge_add(&s->metrics.held, -(int64_t)size);
+}
+
+/* ---- who comes ---- */
+
+/* While a large cache grows, the allocator's region around a new block is about to be filled with
+ * blocks. On small pages their faults and misses of the TLB would cost as much as the reads. */
+static void ask_for_huge_pages(struct cache *c, const struct block *block)
+{
+    uintptr_t region = (uintptr_t)block / REGION_SIZE * REGION_SIZE;
+    size_t    size = cache_size(c);
+
+    if (size <= HUGE_FROM || size <= c->size_reached)
         return;
-    }
-    c = b->cache;
-    note_held(b, false);
-    if (UNLIKELY(c->size > c->capacity)) {
-        make_room(c);
-        note_size(c);
-    }
+    c->size_reached = size;
+    if (atomic_exchange(&c->huge_region, region) != region)
+        heap_advise_huge((void *)region, REGION_SIZE);
 }
 
 struct cached *cache_pass(struct cache *c, struct block *block)
 {
-    struct cached *b = heap_must_alloc(c->heap, 1, sizeof *b);
+    struct cached *b = heap_must_alloc(heap_current(), 1, sizeof *b);
 
     metric_add(&c->metrics.misses, 1);
-    *b = (struct cached){.block = block, .cache = c, .refs = 1, .size = block->memory_size};
-    list_init(&b->link);
-    list_init(&b->mates);
+    b->block = block;
+    b->shard = c->shards;
+    b->size = block->memory_size + (uint32_t)sizeof *b;
+    atomic_init(&b->refs, HOLDER);
     return b;
 }
 
-static struct list *blocks_of(struct cache *c, uint64_t table)
+static void admit(struct cache_shard *s, struct slot *at, uint64_t hash, struct cached *b)
 {
-    struct list *blocks = umap_get(&c->tables, table);
-
-    if (blocks == NULL) {
-        blocks = heap_must_alloc(c->heap, 1, sizeof *blocks);
-        list_init(blocks);
-        umap_put(&c->tables, table, blocks);
-    }
-    return blocks;
+    b->shard = s;
+    atomic_store_explicit(&b->refs, HOLDER + IN_CACHE, memory_order_relaxed);
+    *at = (struct slot){hash, b, b->block};
+    list_push_back(&s->mates[b->table % MATE_LISTS], &b->mates);
+    s->count++;
+    s->size += b->size;
+    metric_gauge_add(&s->cache->metrics.bytes, b->size);
+    metric_gauge_add(&s->metrics.held, b->size);
+    enqueue(b, *ghost_at(s, hash) == hash ? QUEUE_MAIN : QUEUE_SMALL);
+    make_room(s, s->cache->shard_capacity, MIN(s->count, (size_t)HELD_PASSED_MAX));
+    grow(s);
 }
 
 struct cached *cache_put(struct cache *c, uint64_t table, uint64_t offset, struct block *block)
 {
-    struct slot   *at = place_of(c, table, offset);
-    struct cached *b;
-    uint64_t       hash = hash_of(table, offset);
+    uint64_t            hash = hash_of(table, offset);
+    struct cache_shard *s = shard_of(c, hash);
+    struct cached      *b = cache_pass(c, block), *earlier;
+    struct slot        *at;
 
-    if (at->cached != NULL) {
-        heap_free(block);
-        return cache_hold(at->cached);
-    }
-    b = cache_pass(c, block);
     b->table = table;
     b->offset = offset;
-    b->size += (uint32_t)sizeof *b;
-    *at = (struct slot){hash, b, block};
-    list_push_back(blocks_of(c, table), &b->mates);
-    c->count++;
-    c->size += b->size;
-    enqueue(b, *ghost_at(c, hash) == hash ? QUEUE_MAIN : QUEUE_SMALL);
-    note_held(b, true);
-    make_room(c);
-    grow(c);
+    if (!try_lock_briefly(&s->lock))
+        return b;
+    at = place_of(s, hash, table, offset);
+    earlier = at->cached != NULL ? cache_hold(at->cached) : NULL;
+    if (earlier == NULL)
+        admit(s, at, hash, b);
+    try_lock_release(&s->lock);
+    if (earlier != NULL) {
+        cached_free(b);
+        return earlier;
+    }
     ask_for_huge_pages(c, block);
-    note_size(c);
     return b;
 }
 
+/* The blocks in a shard that is busy are never asked for again, and so they age out. */
 void cache_drop_table(struct cache *c, uint64_t table)
 {
-    struct list *blocks = umap_remove(&c->tables, table);
+    for (struct cache_shard *s = c->shards; s < c->shards + c->shard_count; s++) {
+        if (!try_lock_briefly(&s->lock))
+            continue;
+        LIST_FOR_EACH (it, &s->mates[table % MATE_LISTS]) {
+            struct cached *b = CONTAINER_OF(it, struct cached, mates);
 
-    if (blocks == NULL)
-        return;
-    while (!list_empty(blocks))
-        drop(CONTAINER_OF(blocks->next, struct cached, mates));
-    heap_free(blocks);
-    note_size(c);
+            if (b->table == table)
+                drop(b);
+        }
+        try_lock_release(&s->lock);
+    }
 }
 
 void cache_evict_all(struct cache *c)
 {
     c->wipes = true;
-    while (c->size > c->held_size)
-        look_at_oldest(c);
-    note_size(c);
+    for (struct cache_shard *s = c->shards; s < c->shards + c->shard_count; s++) {
+        if (!try_lock_briefly(&s->lock))
+            continue;
+        make_room(s, 0, (USES_MAX + 2) * s->count);
+        try_lock_release(&s->lock);
+    }
 }
+
+/* ---- figures ---- */
 
 size_t cache_size(const struct cache *c)
 {
-    return c->size;
+    return (size_t)metric_gauge_get(&c->metrics.bytes);
 }
 
-const struct cache_metrics *cache_metrics(const struct cache *c)
+uint64_t cache_misses(const struct cache *c)
 {
-    return &c->metrics;
+    return metric_get(&c->metrics.misses);
 }
 
 #define X(...) METRIC_DESC(struct cache_metrics, __VA_ARGS__)
@@ -459,4 +523,6 @@ static const struct metric_desc metric_descs[] = {CACHE_METRICS(X)};
 void cache_register_metrics(const struct cache *c, struct metrics *m, const char *labels)
 {
     metrics_add(m, metric_descs, ARRAY_LEN(metric_descs), &c->metrics, labels);
+    for (size_t i = 0; i < c->shard_count; i++)
+        metrics_add(m, metric_descs, ARRAY_LEN(metric_descs), &c->shards[i].metrics, labels);
 }

@@ -5,8 +5,10 @@
  * or soon after it has left, gets into the main one. So a scan passes through a tenth of the cache
  * and leaves the rest as it was. A hit changes a counter, nothing else.
  *
- * One worker. Blocks with holders are never evicted, so they may raise the cache above its size
- * until they are released.
+ * Blocks with holders stay, so they may raise the cache above its size until they are released.
+ *
+ * Any thread may use a cache, and none waits for another: a shard that stays busy counts as a miss. A
+ * block must not change once the cache has it. The cache also allocates from heap_current().
  */
 #ifndef LINERA_STORAGE_LSM_CACHE_H
 #define LINERA_STORAGE_LSM_CACHE_H
@@ -19,16 +21,16 @@ struct cache;
 /* A block, in the cache unless the cache has no room for it. The caller holds it until it releases
  * it. */
 struct cached {
-    struct block *block;
+    struct block       *block;
     /* the cache's */
-    struct cache *cache;
-    struct list   link;  /* of its queue */
-    struct list   mates; /* of its table */
-    uint64_t      table, offset;
-    uint32_t      refs;
-    uint32_t      size;
-    uint8_t       uses; /* since it entered its queue, up to 3 */
-    uint8_t       queue;
+    struct cache_shard *shard;
+    struct list         link;  /* of its queue */
+    struct list         mates; /* of its table, and some others */
+    uint64_t            table, offset;
+    _Atomic uint32_t    refs;
+    uint32_t            size;
+    uint8_t             uses; /* since it entered its queue, up to 3 */
+    uint8_t             queue;
 };
 
 /* `capacity` in bytes. Never NULL. */
@@ -57,7 +59,8 @@ void           cache_drop_table(struct cache *c, uint64_t table);
  * so that a late read goes wrong also without a sanitizer. */
 void           cache_evict_all(struct cache *c);
 
-size_t cache_size(const struct cache *c);
+size_t   cache_size(const struct cache *c);
+uint64_t cache_misses(const struct cache *c);
 
 /*  kind       field           name                                help */
 #define CACHE_METRICS(X)                                                                           \
@@ -72,7 +75,6 @@ struct cache_metrics {
     CACHE_METRICS(METRIC_FIELD)
 };
 
-const struct cache_metrics *cache_metrics(const struct cache *c);
 void cache_register_metrics(const struct cache *c, struct metrics *m, const char *labels);
 
 #endif

@@ -289,6 +289,8 @@ static status count_cleared_meta(struct lsm *l, const struct version_table *vt)
  * versions. A table that cannot be read only keeps garbage; its damage is for others to report. */
 bool lsm_clears_versions(struct lsm *l, const struct version_table *t)
 {
+    if (l->base.home != NULL)
+        return lsm_twin_clears_versions(l, t);
     if (t->meta.cleared > 0 && !t->file->is_counted)
         st_clear(count_cleared_meta(l, t));
     return t->meta.cleared > t->file->cleared_meta;

@@ -333,6 +333,7 @@ static status install(struct lsm_joining *j, uint64_t range_id, uint64_t index)
             st_clear(st);
     } while (again);
     l->base.history.gaps.is_frozen = false;
+    engine_note_span(&l->base, SLICE_EMPTY, SLICE_EMPTY);
     engine_survey_tables(&l->base);
     return st;
 }

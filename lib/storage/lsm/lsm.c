@@ -37,22 +37,28 @@ void lsm_state_take(struct lsm *l, struct lsm_state *out)
     LIST_FOR_EACH (it, &l->waiting)
         memtable_view_take(CONTAINER_OF(it, struct memtable, link), &out->views[n++]);
     out->view_count = n;
+    out->is_borrowed = false;
     out->version = version_ref(l->set.current);
     l->readers++;
 }
 
 void lsm_state_copy(struct lsm *l, const struct lsm_state *s, struct lsm_state *out)
 {
+    *out = *s;
+    out->is_borrowed = l->base.home != NULL;
+    l->readers++;
+    if (out->is_borrowed)
+        return;
     out->views = heap_must_alloc(l->heap, s->view_count, sizeof *out->views);
     for (size_t i = 0; i < s->view_count; i++)
         memtable_view_copy(&s->views[i], &out->views[i]);
-    out->view_count = s->view_count;
-    out->version = version_ref(s->version);
-    l->readers++;
+    (void)version_ref(s->version);
 }
 
 void lsm_state_release(struct lsm_state *s)
 {
+    if (s->is_borrowed)
+        return;
     for (size_t i = 0; i < s->view_count; i++)
         memtable_view_release(&s->views[i]);
     heap_free(s->views);
@@ -82,7 +88,7 @@ static void lsm_snapshot_release(struct engine *e, struct engine_snapshot *s)
 
 /* ---- tables ---- */
 
-status lsm_table_of(struct lsm *l, const struct version_table *vt, struct lsm_table **out)
+static NOINLINE status open_table(struct lsm *l, const struct version_table *vt)
 {
     struct version_file     *f = vt->file;
     struct lsm_table_options o = {.number = f->number,
@@ -96,12 +102,8 @@ status lsm_table_of(struct lsm *l, const struct version_table *vt, struct lsm_ta
                                   .metrics = &l->metrics};
     struct lsm_table        *t = NULL;
     char                    *path;
-    status                   st = STATUS_OK;
+    status                   st;
 
-    if (LIKELY(f->handle != NULL)) {
-        *out = f->handle;
-        return STATUS_OK;
-    }
     if (f->seal.key_id == PASSING_KEY_ID)
         o.keyring = l->passing_keys;
     o.path = path = lsm_table_path(l, f->number);
@@ -112,7 +114,16 @@ status lsm_table_of(struct lsm *l, const struct version_table *vt, struct lsm_ta
         f->handle = t;
     else
         lsm_table_close(t);
-    *out = f->handle;
+    return STATUS_OK;
+}
+
+status lsm_table_of(struct lsm *l, const struct version_table *vt, struct lsm_table **out)
+{
+    if (l->base.home != NULL)
+        return lsm_twin_of(l, vt, out);
+    if (UNLIKELY(vt->file->handle == NULL))
+        TRY_RETURN(open_table(l, vt));
+    *out = vt->file->handle;
     return STATUS_OK;
 }
 
@@ -168,6 +179,8 @@ void lsm_delete_table(struct lsm *l, struct version_file *f)
 {
     uint64_t *dead = heap_realloc(l->heap, l->dead, (l->dead_count + 1) * sizeof *dead);
 
+    if (f->handle != NULL)
+        lsm_forget_twins(l, f->number);
     close_table(l, f);
     cache_drop_table(l->cache, f->number);
     if (dead == NULL)
@@ -815,6 +828,8 @@ static const struct engine_ops lsm_ops = {
     .register_metrics = lsm_register_metrics,
     .checkpoint = lsm_checkpoint,
     .erase = lsm_erase,
+    .reader_new = lsm_reader_new,
+    .reader_free = lsm_reader_free,
 };
 
 static struct lsm *lsm_new(struct env *env, const struct engine_options *o)

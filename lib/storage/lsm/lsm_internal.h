@@ -97,6 +97,7 @@ struct lsm {
     struct lsm_trim   trim;
     unsigned          reclaims;    /* calls of lsm_reclaim() under way */
     bool              is_churning; /* churn.c flushes */
+    struct umap       twins;       /* of a reader: by the number of their table */
 };
 
 static inline struct lsm *lsm_of(struct engine *e)
@@ -109,6 +110,7 @@ struct lsm_state {
     struct memtable_view *views; /* the newest first */
     size_t                view_count;
     struct version       *version;
+    bool                  is_borrowed; /* a reader's copy: the loan pins it */
 };
 
 /* lsm_check.c: assert the invariants above. */
@@ -173,6 +175,20 @@ struct lsm_span {
     slice start, end;
 };
 struct lsm_span lsm_span_of(struct buf *room, enum lsm_space space, slice start, slice end);
+
+/* reader.c */
+struct engine   *lsm_reader_new(struct env *worker, struct engine *e);
+void             lsm_reader_free(struct engine *reader);
+/* lsm_table_of() and lsm_clears_versions() of a reader. */
+status MAY_YIELD lsm_twin_of(struct lsm *l, const struct version_table *vt, struct lsm_table **out)
+    MUST_CHECK;
+bool MAY_YIELD lsm_twin_clears_versions(struct lsm *l, const struct version_table *vt);
+/* At the engine: the table is closed. */
+void           lsm_forget_twins(struct lsm *l, uint64_t number);
+/* Have the reader's engine call `fn` soon. Does not yield. */
+typedef void   lsm_scan_note_fn(struct lsm *l, struct lsm_span s, uint64_t first, uint64_t second);
+void lsm_note_at_home(struct lsm *l, lsm_scan_note_fn *fn, struct lsm_span s, uint64_t first,
+                      uint64_t second);
 
 /* span.c */
 status MAY_YIELD lsm_span_size(struct engine *e, slice start, slice end, uint64_t *size) MUST_CHECK;

@@ -149,11 +149,13 @@ static void put(struct memtable *m, enum lsm_space space, const struct batch_op 
     char room[KEY_ROOM];
 
     if (space == LSM_SPACE_DATA) {
-        hlc_ts *ts_max = &m->ts_max[area_of(op->key)];
+        _Atomic hlc_ts *ts_max = &m->ts_max[area_of(op->key)];
 
-        *ts_max = MAX(*ts_max, op->ts);
+        if (op->ts > atomic_load_explicit(ts_max, memory_order_relaxed))
+            atomic_store_explicit(ts_max, op->ts, memory_order_relaxed);
         m->ts_min = MIN(m->ts_min, op->ts);
-        m->has_cleared = m->has_cleared || (flags & PAGE_CLEARED) != 0;
+        if ((flags & PAGE_CLEARED) != 0)
+            m->has_cleared = true;
     }
     versions_put(&m->versions, spaced(room, space, op->key), space == LSM_SPACE_META ? 0 : op->ts,
                  op->value, flags);

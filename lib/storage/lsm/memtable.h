@@ -7,6 +7,8 @@
 #ifndef LINERA_STORAGE_LSM_MEMTABLE_H
 #define LINERA_STORAGE_LSM_MEMTABLE_H
 
+#include <stdatomic.h>
+
 #include "base/hmap.h"
 #include "storage/batch.h"
 #include "storage/lsm/cursor.h"
@@ -30,11 +32,12 @@ struct memtable {
     struct list       link; /* the engine's */
     struct page_pool  pool;
     struct versions   versions;
-    struct clear_set *clears;      /* NULL: none */
-    struct umap       applied;     /* range id -> uint64_t index, on the heap */
-    hlc_ts            ts_min;      /* of entries with versions there ever were; HLC_TS_MAX: none */
-    bool              has_cleared; /* there were CLEARED entries among them */
-    hlc_ts            ts_max[MEMTABLE_AREAS];       /* of the same entries */
+    struct clear_set *clears;  /* NULL: none */
+    struct umap       applied; /* range id -> uint64_t index, on the heap */
+    hlc_ts            ts_min;  /* of entries with versions there ever were; HLC_TS_MAX: none */
+    /* Readers on other threads look at these two, which only rise. They order nothing. */
+    _Atomic bool      has_cleared;                  /* there were CLEARED entries among them */
+    _Atomic hlc_ts    ts_max[MEMTABLE_AREAS];       /* of the same entries */
     uint64_t          sequence_first, sequence_end; /* log records in it: the engine's to set */
 };
 

@@ -145,6 +145,10 @@ void lsm_note_scan(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t pa
 
     if (passed < SCAN_WASTE_LEAST || passed < shown / SCAN_WASTE_SHARE || !l->base.history.is_apart)
         return;
+    if (l->base.home != NULL) {
+        lsm_note_at_home(l, lsm_note_scan, s, shown, passed);
+        return;
+    }
     if (slice_cmp(s.start, buf_slice(&r->end)) <= 0 &&
         slice_cmp(buf_slice(&r->start), s.end) <= 0) {
         if (slice_cmp(s.start, buf_slice(&r->start)) < 0)

@@ -404,10 +404,10 @@ static void read_side_by_side(struct env *env, void *arg)
 
             reopen(&f);
             get_one(env, &(struct reader){.f = &f, .place = place});
-            misses = metric_get(&cache_metrics(f.cache)->misses);
+            misses = cache_misses(f.cache);
             reopen(&f);
             get_together(&f, place);
-            assert_int_equal(metric_get(&cache_metrics(f.cache)->misses), misses);
+            assert_int_equal(cache_misses(f.cache), misses);
         }
         end_round(&f);
     }

@@ -1,0 +1,39 @@
+/* lib/base/try_lock.h: a lock between threads for which nobody waits. The system may stop its holder at
+ * any time, so each user needs another way to do its work, such as a read from the disk. Taking the
+ * lock acquires all that its last holder wrote. */
+#ifndef LINERA_BASE_TRY_LOCK_H
+#define LINERA_BASE_TRY_LOCK_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+/* Zeroes: it is free. */
+struct try_lock {
+    _Atomic bool is_taken;
+};
+
+static inline bool try_lock_once(struct try_lock *l)
+{
+    return !atomic_exchange_explicit(&l->is_taken, true, memory_order_acquire);
+}
+
+/* Try for about two microseconds. */
+static inline bool try_lock_briefly(struct try_lock *l)
+{
+    enum { LOOKS = 4096 };
+
+    if (try_lock_once(l))
+        return true;
+    for (int i = 0; i < LOOKS; i++) {
+        if (!atomic_load_explicit(&l->is_taken, memory_order_relaxed) && try_lock_once(l))
+            return true;
+    }
+    return false;
+}
+
+static inline void try_lock_release(struct try_lock *l)
+{
+    atomic_store_explicit(&l->is_taken, false, memory_order_release);
+}
+
+#endif
