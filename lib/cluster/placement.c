@@ -71,7 +71,9 @@ static void read_settings(struct placement *p)
                         .no_batches = setting(p, "node.batch_requests", 0, 1) == 0,
                         .no_cached_locks = setting(p, "node.cache_table_locks", 0, 1) == 0,
                         .no_loans = setting(p, "node.follower_reads", 0, 1) == 0,
-                        .no_closed_timestamps = setting(p, "node.closed_timestamps", 0, 1) == 0});
+                        .no_closed_timestamps = setting(p, "node.closed_timestamps", 0, 1) == 0,
+                        .no_worker_reads = setting(p, "node.worker_reads", 0, 1) == 0,
+                        .no_worker_locks = setting(p, "node.worker_locks", 0, 1) == 0});
     engine_skip_history(p->o.engine, setting(p, "node.skip_history", 0, 1) != 0);
     store_set_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX) << 20);
 }

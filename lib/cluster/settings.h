@@ -29,6 +29,8 @@
     X("node.follower_reads", "1", 0, 1,                                                            \
       "1: a follower serves frequent reads from its own replica")                                  \
     X("node.skip_history", "1", 0, 1, "1: scans skip old versions and deleted keys in bulk")       \
+    X("node.worker_locks", "1", 0, 1, "1: workers take free locks without the store's thread")     \
+    X("node.worker_reads", "1", 0, 1, "1: workers read without the store's thread")                \
     X("range.balance", "1", 0, 1, "1: even out ranges, leases, space, writes and failure domains") \
     X("range.balance_by_load", "1", 0, 1, "1: overloaded nodes give up leases and replicas")       \
     X("range.busy_cpu_us", "100000", 1, 1000000,                                                   \

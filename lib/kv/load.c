@@ -226,11 +226,11 @@ static bool charge(struct load *l, uint64_t cost_us)
 }
 
 /* The countdown varies, or it might always end at the same step of a transaction. */
-static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cost_us, size_t bytes)
+static void take_sample_of(struct load *l, uint64_t client, uint64_t txn_id, slice key,
+                           uint64_t cost_us, size_t bytes)
 {
     struct entry       *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
     struct load_sample *s = &e->sample;
-    uint64_t            client = env_request(l->env).client;
 
     load_key_set(&s->key, key);
     s->low = s->high = s->key;
@@ -244,6 +244,11 @@ static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cos
     entries_add(l, &l->fresh, e);
     if (l->fresh.count % BURST == 0)
         l->period_us *= 2;
+}
+
+static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cost_us, size_t bytes)
+{
+    take_sample_of(l, env_request(l->env).client, txn_id, key, cost_us, bytes);
 }
 
 /* Every node polls or renews some of the system's keys. If that counted as load, it
@@ -278,6 +283,17 @@ void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan)
         take_sample(l, txn_id, scan->rows[draw_below(l, rows)].key, cost_us, 0);
     widen(l, txn_id, scan->rows[0].key, USE_READ);
     widen(l, txn_id, scan->rows[rows - 1].key, USE_READ);
+}
+
+void load_note_served(struct load *l, const struct load_request *r)
+{
+    uint64_t cost_us = (is_row(r->key) ? READ_US : SYSTEM_READ_US) + r->rows / ROWS_PER_US;
+
+    if (l == NULL || (r->is_upkeep && !is_row(r->key)))
+        return;
+    if (charge(l, cost_us))
+        take_sample_of(l, r->client, r->txn_id, r->key, cost_us, 0);
+    widen(l, r->txn_id, r->key, USE_READ);
 }
 
 static slice written_key(const struct latch *keys, size_t i)

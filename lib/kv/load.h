@@ -69,6 +69,15 @@ void load_note_write(struct load *l, uint64_t txn_id, const struct latch *keys, 
 /* The transaction also writes `key`, whichever store has it. Follows load_note_write(). */
 void load_note_partner(struct load *l, uint64_t txn_id, slice key);
 
+/* A read or a lock that a worker has served, and tells of later. */
+struct load_request {
+    uint64_t txn_id, client;
+    bool     is_upkeep; /* no client waits for it */
+    slice    key;       /* of a scan with rows: one of them */
+    size_t   rows;
+};
+void load_note_served(struct load *l, const struct load_request *r);
+
 /* ---- what they add up to; an empty `end` is no upper end ---- */
 
 /* Take in the samples since the last call, and let the others age. To be called about ten times a

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "kv/fast_path.h"
 #include "range/closer.h"
 #include "range/store.h"
 #include "simulation/backup.h"
@@ -210,6 +211,7 @@ static void node_main(struct env *env, void *arg)
             txn_system_set_buffer_size(node_txns(m->node), 1);
         if ((m->s->o.own_bugs & SIMULATION_BUG_CLOSED_EARLY) != 0)
             closer_plant(store_replicator(node_store(m->node))->closer, CLOSER_BUG_NO_LIMIT);
+        kv_plant_fast_bugs(node_kv(m->node), m->s->o.fast_bugs);
         simulation_spawn(env, "reader of the past", read_past, m);
         window_begin(m, env);
         store_note_start(m);

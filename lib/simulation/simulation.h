@@ -119,6 +119,7 @@ struct simulation_options {
     uint32_t    own_bugs;    /* SIMULATION_BUG_... */
     uint32_t    backup_bugs; /* of backup/backup.h */
     uint32_t    loan_bugs;   /* of kv/options.h */
+    uint32_t    fast_bugs;   /* of kv/fast_path.h */
     bool        disaster;    /* in the end two stores are lost at once, and given up */
     /* A line of some node's log, or of what is done to the cluster; NULL: nobody reads them. */
     void (*trace)(void *ctx, const char *line, size_t size);

@@ -9,6 +9,7 @@
 #include "kv/bulk.h"
 #include "kv/clocks.h"
 #include "kv/closed.h"
+#include "kv/fast_path.h"
 #include "txn/batch.h"
 #include "txn/exempt.h"
 #include "txn/fresh.h"
@@ -130,10 +131,12 @@ void txn_system_free(struct txn_system *s)
     if (s == NULL)
         return;
     ASSERT(list_empty(&s->active));
-    if (s->home != NULL)
+    if (s->home != NULL) {
+        kv_worker_close(s->kv);
         follower_leave(&s->follower);
-    else
+    } else {
         leave_gateway(s);
+    }
     while ((link = list_pop_front(&s->pool)) != NULL)
         txn_destroy(CONTAINER_OF(link, struct txn, link));
     while ((link = list_pop_front(&s->cursors)) != NULL)

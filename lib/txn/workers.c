@@ -1,5 +1,6 @@
 #include "txn/workers.h"
 
+#include "kv/fast_path.h"
 #include "txn/snapshots.h"
 #include "txn/txn_internal.h"
 
@@ -84,6 +85,7 @@ void txn_system_report(struct txn_system *s)
     struct txn_report r = make_report(s);
 
     env_tell(s->home->env, hear_report, s, slice_make(&r, sizeof r));
+    kv_worker_upkeep(s->kv);
 }
 
 struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *home)
@@ -102,5 +104,6 @@ struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *hom
     list_init(&s->workers);
     s->heard = make_report(s);
     follower_join(&s->follower, &home->workers);
+    kv_worker_open(s->kv);
     return s;
 }

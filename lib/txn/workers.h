@@ -10,7 +10,7 @@
 struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *home);
 
 /* Tell the home how far back the worker reads, and its counters. Until the next call, garbage
- * collection does not pass the time of this one. Does not yield. */
+ * collection does not pass the time of this one. Also gives idle snapshots back. Does not yield. */
 void txn_system_report(struct txn_system *s);
 
 #endif

@@ -57,7 +57,8 @@ status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_
     }
     trips = t->kv.trips;
     TRY_RETURN(txn_ask_lock(t, q, out));
-    if (UNLIKELY(t->kv.trips != trips) && t->can_batch && out->granted && q->note)
+    /* A worker would have to ask its home for a lock that it has taken itself. */
+    if ((UNLIKELY(t->kv.trips != trips) || on_worker()) && t->can_batch && out->granted && q->note)
         ahead_keep_lock(t, out);
     return STATUS_OK;
 }

@@ -62,7 +62,9 @@ bool kv_leads_key(struct kv *kv, slice key)
     struct range_lease lease;
     uint64_t           leader;
 
-    return !on_worker() && local_find(kv->store, key, &lease, &leader) == RANGE_HERE;
+    if (on_worker())
+        return relay_leads_key(kv, key);
+    return local_find(kv->store, key, &lease, &leader) == RANGE_HERE;
 }
 
 bool kv_leads_prefix(struct kv *kv, slice prefix)

@@ -10,6 +10,7 @@
 #define LINERA_KV_GATEWAY_GATEWAY_H
 
 #include "base/hmap.h"
+#include "env/worker.h"
 #include "kv/background.h"
 #include "kv/closed.h"
 #include "kv/kv.h"
@@ -47,6 +48,8 @@ struct kv {
     struct background  background;
     struct kv_switches switches;
     _Atomic bool       no_batches; /* of those, for workers too */
+    /* By worker_number(). Each worker sets its own, before its first letter about a transaction. */
+    struct fast_lane  *lanes[WORKERS_MAX + 1];
 
     /* The layers above. */
     kv_system_write_fn  *system_write;

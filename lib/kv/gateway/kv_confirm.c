@@ -11,10 +11,7 @@
 #include "kv/gateway/relay.h"
 #include "rpc/distance.h"
 
-enum {
-    RECENT_US = 100 * 1000, /* less than a new leaseholder waits for a gateway that falls silent */
-    LOOK_US = 50 * 1000,    /* to ask again when there was no fiber for a question */
-};
+enum { LOOK_US = 50 * 1000 }; /* to ask again when there was no fiber for a question */
 
 /* ---- locks in this store's table ---- */
 

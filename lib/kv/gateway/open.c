@@ -5,6 +5,7 @@
 #include "kv/gateway/claims.h"
 #include "kv/load.h"
 #include "kv/loan.h"
+#include "kv/to_fast_path.h"
 
 enum {
     PATIENCE_US = 10 * 1000 * 1000,
@@ -138,6 +139,33 @@ size_t kv_nodes(const struct kv *kv, uint64_t *nodes, size_t max)
     return options_nodes(&kv->options, nodes, max);
 }
 
+/* ---- workers ---- */
+
+void kv_worker_open(struct kv *kv)
+{
+    struct fast_lane **lane = &kv->lanes[worker_number(running_worker)];
+
+    ASSERT(*lane == NULL);
+    *lane = fast_lane_open(kv->store);
+}
+
+void kv_worker_close(struct kv *kv)
+{
+    struct fast_lane **lane = &kv->lanes[worker_number(running_worker)];
+
+    if (*lane != NULL)
+        fast_lane_close(*lane);
+    *lane = NULL;
+}
+
+void kv_worker_upkeep(struct kv *kv)
+{
+    struct fast_lane *lane = kv->lanes[worker_number(running_worker)];
+
+    if (lane != NULL)
+        fast_lane_upkeep(lane);
+}
+
 /* ---- news ---- */
 
 void kv_on_system_write(struct kv *kv, kv_system_write_fn *fn, void *ctx)
@@ -257,6 +285,12 @@ void kv_set_switches(struct kv *kv, struct kv_switches switches)
     kv->switches = switches;
     kv->no_batches = switches.no_batches;
     local_set_closing(kv->store, !switches.no_closed_timestamps);
+    fast_set_switches(kv->store, switches.no_worker_reads, switches.no_worker_locks);
+}
+
+void kv_plant_fast_bugs(struct kv *kv, unsigned bugs)
+{
+    fast_plant(kv->store, bugs);
 }
 
 void kv_set_load(struct kv *kv, struct load *l)

@@ -4,16 +4,31 @@
 #include "env/home.h"
 #include "kv/advisory.h"
 #include "kv/batch.h"
-#include "kv/gateway/gateway.h"
+#include "kv/batch_codec.h"
+#include "kv/catalog_lease.h"
+#include "kv/gateway/claims.h"
+#include "kv/hash.h"
+#include "kv/to_fast_path.h"
 
-enum { RELEASED_AT_ONCE_MAX = 1000 }; /* more locks are released in a fiber, which yields */
+enum {
+    RELEASED_AT_ONCE_MAX = 1000, /* more locks are released in a fiber, which yields */
+    FAST_LOCKS_MAX = 512, /* further ones are cheap in batches, and would mostly meet marks */
+};
 
 /* The worker makes it, and the home frees it. */
 struct kv_proxy {
-    struct kv_txn txn;
-    struct kv    *kv;
-    struct letter end;
+    struct kv_txn     txn;
+    struct kv        *kv;
+    struct letter     end;
+    struct fast_lane *lane; /* may be NULL */
+    _Atomic bool      is_over;
+    bool              needs_letter; /* the worker's: it may have more than fast_end() can end */
 };
+
+static struct fast_lane *own_lane(const struct kv *kv)
+{
+    return kv->lanes[worker_number(running_worker)];
+}
 
 /* ---- trips to the home ---- */
 
@@ -40,6 +55,7 @@ static struct kv_txn *proxy_of(struct kv *kv, struct kv_txn *t)
     if (t->relay.proxy == NULL) {
         t->relay.proxy = heap_must_alloc(env_heap(running_worker), 1, sizeof *t->relay.proxy);
         t->relay.proxy->kv = kv;
+        t->relay.proxy->lane = own_lane(kv);
     }
     return &t->relay.proxy->txn;
 }
@@ -72,6 +88,7 @@ static void arrive(struct env *home, void *arg)
     struct trip   *trip = arg;
     struct kv_txn *t = &trip->proxy->txn;
 
+    fast_gather_lane(trip->proxy->lane);
     t->owner.id = trip->shown.id;
     t->owner.process_id = trip->shown.process_id;
     t->client = trip->shown.client;
@@ -92,6 +109,7 @@ static void travel(struct kv_txn *t, void (*how)(env_fn *fn, void *arg), env_fn 
 {
     struct trip trip = {t->relay.proxy, fn, args, show(t)};
 
+    t->relay.proxy->needs_letter = true;
     t->relay.trips_under_way++;
     how(arrive, &trip);
     t->relay.trips_under_way--;
@@ -113,6 +131,122 @@ static void request(struct kv_txn *t, env_fn *fn, void *args, struct arena **res
     t->trips++;
 }
 
+/* ---- the fast path ---- */
+
+bool relay_leads_key(const struct kv *kv, slice key)
+{
+    return own_lane(kv) != NULL && fast_leads(own_lane(kv), key);
+}
+
+bool relay_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan)
+{
+    return own_lane(kv) != NULL && fast_scan(own_lane(kv), read, scan);
+}
+
+static void fill_read(const struct kv_txn *t, struct kv_read *read)
+{
+    read->txn_id = t->owner.id;
+    read->observed = 0;
+    read->records_limit = t->records_limit;
+}
+
+/* The answer of a trip that is under way would not count this lock. */
+static bool MAY_YIELD locks_here(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
+                                 enum lock_keep keep)
+{
+    bool             is_first = t->relay.proxy == NULL;
+    struct kv_proxy *p;
+    uint64_t         until_us;
+
+    if (own_lane(kv) == NULL || t->owner.lost || t->has_ended || t->relay.trips_under_way > 0 ||
+        t->owner.hold_count >= FAST_LOCKS_MAX)
+        return false;
+    p = CONTAINER_OF(proxy_of(kv, t), struct kv_proxy, txn);
+    p->needs_letter |= !is_leased_descriptor(l->key);
+    t->relay.trips_under_way++; /* the proxy must stay */
+    until_us = fast_lock(p->lane,
+                         &(struct fast_holder){&p->txn.owner, &p->is_over, t->owner.id,
+                                               t->owner.process_id, t->owner.stage},
+                         l, keep);
+    t->relay.trips_under_way--;
+    if (until_us == 0)
+        return false;
+    t->owner.hold_count++;
+    t->relay.sure_until_us = is_first ? until_us : MIN(t->relay.sure_until_us, until_us);
+    return true;
+}
+
+void gateway_note_fast_lock(struct kv *kv, struct lock_owner *owner, const struct kv_lock *l)
+{
+    if (!kv_is_alone(kv))
+        own_lock_note(kv, CONTAINER_OF(owner, struct kv_txn, owner), l);
+}
+
+void gateway_end_proxy(struct kv *kv, struct lock_owner *owner)
+{
+    struct kv_proxy *p = CONTAINER_OF(owner, struct kv_proxy, txn.owner);
+
+    kv_end(kv, &p->txn, false);
+    heap_free(p);
+}
+
+/* As serve_lock() of batch_serve.c. */
+static bool MAY_YIELD locks_item_here(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                                      struct kv_item *item, struct arena *a)
+{
+    struct kv_lock l = {.key = item->key,
+                        .hash = key_hash(item->key),
+                        .strength = item->strength,
+                        .read = true,
+                        .arena = item->with_value ? a : NULL,
+                        .note = item->note,
+                        .read_ts = read->ts,
+                        .was_seen = item->was_seen && read->ts != 0};
+
+    item->stage = ++t->owner.stage;
+    if (!locks_here(kv, t, &l, item->keep))
+        return false;
+    item->version = l.newest;
+    item->noted_ts = l.noted_ts;
+    return true;
+}
+
+static bool MAY_YIELD reads_item_here(struct fast_lane *lane, const struct kv_read *read,
+                                      struct kv_item *item, struct arena *a)
+{
+    if (item->kind == KV_ITEM_GET)
+        return fast_get(lane, read, item->key, key_hash(item->key), a, &item->version);
+    item->scan = batch_item_scan(item, a);
+    return fast_scan(lane, read, item->scan);
+}
+
+/* Put the items that are for the home into `rest`, and return their number. Locks keep their order. */
+static size_t MAY_YIELD serve_items_here(struct kv *kv, struct kv_txn *t, struct kv_read read,
+                                         struct kv_item *const *items, size_t count,
+                                         struct arena *a, struct kv_item **rest)
+{
+    size_t left = 0;
+    bool   may_lock = true;
+
+    fill_read(t, &read);
+    for (size_t i = 0; i < count; i++) {
+        struct kv_item *item = items[i];
+        bool            is_served;
+
+        if (i % 16 == 15 && env_yield_due(running_worker))
+            env_yield(running_worker);
+        if (item->kind == KV_ITEM_LOCK)
+            is_served = may_lock = may_lock && locks_item_here(kv, t, &read, item, a);
+        else
+            is_served = own_lane(kv) != NULL && reads_item_here(own_lane(kv), &read, item, a);
+        item->outcome = is_served ? KV_ITEM_SERVED : KV_ITEM_OPEN;
+        if (!is_served)
+            rest[left++] = item;
+    }
+    t->owner.stage++;
+    return left;
+}
+
 /* ---- reads ---- */
 
 HOME_ARGS(status, kv_get, (struct kv *, kv), (struct kv_txn *, t), (struct kv_read *, read),
@@ -121,8 +255,12 @@ HOME_ARGS(status, kv_get, (struct kv *, kv), (struct kv_txn *, t), (struct kv_re
 status relay_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, uint64_t hash,
                  struct arena *a, struct engine_value *out)
 {
-    struct kv_get_args x = {kv, proxy_of(kv, t), read, key, hash, a, out, STATUS_OK};
+    struct kv_get_args x = {kv, NULL, read, key, hash, a, out, STATUS_OK};
 
+    fill_read(t, read);
+    if (own_lane(kv) != NULL && fast_get(own_lane(kv), read, key, hash, a, out))
+        return STATUS_OK;
+    x.t = proxy_of(kv, t);
     request(t, kv_get_run, &x, &x.a);
     return x.result;
 }
@@ -132,12 +270,13 @@ HOME_ARGS(status, kv_scan, (struct kv *, kv), (struct kv_txn *, t), (struct kv_r
 
 status relay_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan)
 {
-    struct kv_scan_args x = {kv, proxy_of(kv, t), read, scan, STATUS_OK};
-    struct engine_pins *pins = scan->pins;
+    struct kv_scan_args x = {kv, NULL, read, scan, STATUS_OK};
 
-    scan->pins = NULL; /* the cache of blocks is the home's */
+    fill_read(t, read);
+    if (relay_scan_here(kv, read, scan))
+        return STATUS_OK;
+    x.t = proxy_of(kv, t);
     request(t, kv_scan_run, &x, &scan->arena);
-    scan->pins = pins;
     return x.result;
 }
 
@@ -148,9 +287,15 @@ HOME_ARGS(status, kv_try_batch, (struct kv *, kv), (struct kv_txn *, t),
 status relay_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                        struct kv_item *const *items, size_t count, struct arena *a)
 {
-    struct kv_try_batch_args x = {kv, proxy_of(kv, t), read, items, count, a, STATUS_OK};
+    struct kv_item **rest = heap_must_alloc(env_heap(running_worker), count + 1, sizeof(void *));
+    struct kv_try_batch_args x = {kv, NULL, read, rest, 0, a, STATUS_OK};
 
-    request(t, kv_try_batch_run, &x, &x.a);
+    x.count = serve_items_here(kv, t, *read, items, count, a, rest);
+    if (x.count > 0) {
+        x.t = proxy_of(kv, t);
+        request(t, kv_try_batch_run, &x, &x.a);
+    }
+    heap_free(rest);
     for (size_t i = 0; i < count; i++)
         if (items[i]->kind == KV_ITEM_SCAN && items[i]->outcome != KV_ITEM_OPEN)
             items[i]->scan->arena = a;
@@ -233,6 +378,8 @@ status relay_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
 
     if (t->owner.lost)
         return locks_were_lost();
+    if (locks_here(kv, t, l, LOCK_KEEP))
+        return STATUS_OK;
     if (l->only_here) {
         l->waited = false;
         l->is_elsewhere = true;
@@ -257,14 +404,22 @@ status relay_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l,
 HOME_ARGS(status, kv_confirm_locks, (struct kv *, kv), (struct kv_txn *, t),
           (enum kv_certainty, certainty));
 
+static bool is_sure(const struct kv *kv, const struct kv_txn *t, enum kv_certainty certainty)
+{
+    uint64_t until_us = t->relay.sure_until_us;
+
+    if (certainty == KV_LOCKS_RECENT && until_us != 0)
+        until_us += RECENT_US - MIN(kv->options.promise_us, (uint64_t)RECENT_US);
+    return certainty <= KV_LOCKS_CURRENT && env_mono_us(running_worker) < until_us;
+}
+
 status relay_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
 {
     struct kv_confirm_locks_args x = {kv, NULL, certainty, STATUS_OK};
 
     if (t->owner.lost)
         return locks_were_lost();
-    if (t->relay.proxy == NULL ||
-        (certainty <= KV_LOCKS_CURRENT && env_mono_us(running_worker) < t->relay.sure_until_us))
+    if (t->relay.proxy == NULL || is_sure(kv, t, certainty))
         return STATUS_OK;
     x.t = &t->relay.proxy->txn;
     travel(t, env_call_home, kv_confirm_locks_run, &x);
@@ -356,8 +511,8 @@ static void open_end(UNUSED struct env *home, struct letter *l)
 {
     struct kv_proxy *p = CONTAINER_OF(l, struct kv_proxy, end);
 
-    kv_end(p->kv, &p->txn, false);
-    heap_free(p);
+    fast_gather_lane(p->lane);
+    gateway_end_proxy(p->kv, &p->txn.owner);
 }
 
 HOME_ARGS_VOID(kv_end, (struct kv *, kv), (struct kv_txn *, t), (bool, may_yield));
@@ -378,11 +533,22 @@ void relay_end(struct kv *kv, struct kv_txn *t, bool may_yield)
         travel(t, env_call_home, kv_end_run, &(struct kv_end_args){kv, &p->txn, true});
     t->relay = (struct kv_relay){0};
     t->owner.hold_count = t->global.count = 0;
+    atomic_store_explicit(&p->is_over, true, memory_order_release);
+    if (!p->needs_letter && p->lane != NULL && fast_end(p->lane, &p->txn.owner))
+        return;
     p->end.open = open_end;
     env_send(kv->env, &p->end);
 }
 
-HOME_CALL_VOID(kv_end_and_wait, (struct kv *, kv), (struct kv_txn *const *, txns), (size_t, count));
+static void end_and_wait(struct kv *kv, struct fast_lane *lane, struct kv_txn *const *txns,
+                         size_t count)
+{
+    fast_gather_lane(lane);
+    kv_end_and_wait(kv, txns, count);
+}
+
+HOME_CALL_VOID(end_and_wait, (struct kv *, kv), (struct fast_lane *, lane),
+               (struct kv_txn *const *, txns), (size_t, count));
 
 void relay_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count)
 {
@@ -393,7 +559,7 @@ void relay_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count)
         if (txns[i]->relay.proxy != NULL)
             proxies[proxy_count++] = &txns[i]->relay.proxy->txn;
     if (proxy_count > 0)
-        kv_end_and_wait_at_home(kv, proxies, proxy_count);
+        end_and_wait_at_home(kv, own_lane(kv), proxies, proxy_count);
     for (size_t i = 0; i < count; i++)
         relay_end(kv, txns[i], false);
     heap_free(proxies);

@@ -4,6 +4,8 @@
  * So it gets a *proxy*, which only the home touches. Each request carries what the transaction has
  * changed to the proxy, and brings back what the transaction reads.
  *
+ * Reads and locks try the fast path first (../fast_path.h).
+ *
  * Each function is that of kv.h, batch.h, advisory.h or global.h with the prefix kv_. */
 #ifndef LINERA_KV_GATEWAY_RELAY_H
 #define LINERA_KV_GATEWAY_RELAY_H
@@ -28,6 +30,10 @@ status MAY_YIELD relay_commit(struct kv *kv, struct kv_txn *t, struct kv_commit 
 void             relay_end(struct kv *kv, struct kv_txn *t, bool may_yield);
 void MAY_YIELD   relay_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count);
 
+/* A scan that needs no transaction, and no trip. False: the home must serve it. */
+bool MAY_YIELD relay_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan);
+
+bool     relay_leads_key(const struct kv *kv, slice key);
 bool     relay_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
 uint64_t relay_locks_held_at(struct kv *kv, struct kv_txn *t);
 void     relay_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global);
@@ -41,6 +47,9 @@ status MAY_YIELD relay_bulk_commit(struct kv *kv, struct bulk *b, struct kv_txn 
                                    struct kv_commit *c, const struct bulk_writes *w) MUST_CHECK;
 
 /* ---- kv_confirm.c, at the home ---- */
+
+/* What KV_LOCKS_RECENT allows: less than a new leaseholder waits for a gateway that falls silent. */
+enum { RECENT_US = 100 * 1000 };
 
 /* The env_mono_us() until which nobody can get a lock that conflicts with one of `t`; 0: not known. */
 uint64_t locks_sure_until_us(struct kv *kv, const struct kv_txn *t);

@@ -3,6 +3,7 @@
 #define LINERA_KV_LOCK_LOCK_INTERNAL_H
 
 #include "kv/lock/lock_span.h"
+#include "kv/lock/lock_watch.h"
 
 struct lock;
 
@@ -38,19 +39,22 @@ struct lock {
     struct lock_waiter *waiters; /* first come first */
     struct lock_hold    first;
     uint32_t            key_size;
+    bool                is_watched; /* the watcher has entered it */
     char                key[];
 };
 
 struct lock_table {
-    struct env   *env;
-    struct lock **buckets;
-    size_t        bucket_count; /* a power of two */
-    size_t        count, waiter_count;
-    struct list   waiters; /* in order of their beginning */
-    struct list   spans;   /* lock_span.c */
-    struct list   owners;  /* that have holds */
-    uint64_t      wait_last;
-    uint64_t      mark; /* of the latest search for a cycle */
+    struct env                *env;
+    struct lock              **buckets;
+    size_t                     bucket_count; /* a power of two */
+    size_t                     count, waiter_count;
+    struct list                waiters; /* in order of their beginning */
+    struct list                spans;   /* lock_span.c */
+    struct list                owners;  /* that have holds */
+    uint64_t                   wait_last;
+    uint64_t                   mark;           /* of the latest search for a cycle */
+    const struct lock_watcher *watcher;        /* may be NULL */
+    uint64_t                   unwatched_last; /* the last wait before it came */
 };
 
 static inline slice lock_key(const struct lock *l)

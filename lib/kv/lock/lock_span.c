@@ -132,8 +132,15 @@ bool lock_span_next(const struct lock_table *t, const struct lock_owner *o, cons
     return false;
 }
 
+static void tell_watcher(const struct lock_table *t)
+{
+    if (t->watcher != NULL)
+        t->watcher->before_span(t->watcher->ctx);
+}
+
 void lock_span_restore(struct lock_table *t, struct lock_owner *o, const struct span_lock *lock)
 {
+    tell_watcher(t);
     span_add(t, o, &(struct bounds){.start = lock->start, .end = lock->end}, lock->strength,
              lock->stage);
 }
@@ -398,9 +405,11 @@ bool lock_table_condense_some(struct lock_table *t, struct lock_owner *o, slice 
                               slice (*group)(slice key))
 {
     struct condensing c = {.table = t, .owner = o, .start = start, .end = end, .group = group};
-    const struct lock_hold *h = o->holds;
+    const struct lock_hold *h;
     bool                    more;
 
+    tell_watcher(t);
+    h = o->holds;
     cut_spans(t, start);
     cut_spans(t, end);
     for (size_t taken = 0; h != NULL && taken < ROUND_LOCKS; h = h->owner_next) {
@@ -448,6 +457,7 @@ bool lock_table_take_span(struct lock_table *t, struct lock_owner *o, slice firs
     bool              taken;
 
     ASSERT(slice_cmp(first, last) <= 0 && slice_starts_with(last, group(first)));
+    tell_watcher(t);
     if (others_may_hold(t, o, first, last))
         return false;
     cover(&c, first, last, LOCK_UPDATE, o->stage);

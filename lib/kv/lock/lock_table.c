@@ -158,11 +158,74 @@ static struct lock *lock_add(struct lock_table *t, slice key, uint64_t hash)
     return l;
 }
 
+/* ---- the watcher ---- */
+
+static bool concerns_watcher(const struct lock_table *t, slice key, enum lock_strength strength)
+{
+    return t->watcher != NULL && t->watcher->concerns(key, strength);
+}
+
+static void watch(const struct lock_table *t, struct lock *l, enum lock_strength strength)
+{
+    if (l->is_watched || !concerns_watcher(t, lock_key(l), strength))
+        return;
+    l->is_watched = true;
+    t->watcher->enter(t->watcher->ctx, lock_key(l), l->hash);
+}
+
+/* A lock that always has weak holders must not stay watched for a strong one that has gone. */
+static void unwatch_if_weak(const struct lock_table *t, struct lock *l)
+{
+    if (!l->is_watched)
+        return;
+    for (const struct lock_hold *h = l->holders; h != NULL; h = h->lock_next) {
+        if (t->watcher->concerns(lock_key(l), h->strength))
+            return;
+    }
+    l->is_watched = false;
+    t->watcher->leave(t->watcher->ctx, lock_key(l), l->hash);
+}
+
+/* Before the table decides about a request. True: end_request() must follow. */
+static bool begin_request(const struct lock_table *t, slice key, uint64_t hash,
+                          enum lock_strength strength)
+{
+    if (!concerns_watcher(t, key, strength))
+        return false;
+    t->watcher->enter(t->watcher->ctx, key, hash);
+    t->watcher->gather(t->watcher->ctx, key, hash);
+    return true;
+}
+
+static void end_request(const struct lock_table *t, slice key, uint64_t hash)
+{
+    t->watcher->leave(t->watcher->ctx, key, hash);
+}
+
+void lock_table_watch(struct lock_table *t, const struct lock_watcher *w)
+{
+    t->watcher = w;
+    t->unwatched_last = t->wait_last;
+    for (size_t i = 0; i < t->bucket_count; i++)
+        for (struct lock *l = t->buckets[i]; l != NULL; l = l->bucket_next)
+            for (const struct lock_hold *h = l->holders; h != NULL; h = h->lock_next)
+                watch(t, l, h->strength);
+}
+
+bool lock_table_is_watched(const struct lock_table *t)
+{
+    return list_empty(&t->waiters) ||
+           CONTAINER_OF(t->waiters.next, struct lock_waiter, link)->number > t->unwatched_last;
+}
+
+/* ---- holders ---- */
+
 static void lock_remove(struct lock_table *t, struct lock *l)
 {
     struct lock **at = bucket_of(t, l->hash);
 
     ASSERT(l->holders == NULL && l->waiters == NULL);
+    unwatch_if_weak(t, l);
     while (*at != l)
         at = &(*at)->bucket_next;
     *at = l->bucket_next;
@@ -244,6 +307,7 @@ static struct lock_hold *grant(struct lock_table *t, struct lock *l, struct lock
     }
     for (; h->strength < strength; h->strength++)
         h->stages[h->strength] = stage;
+    watch(t, l, strength);
     return h;
 }
 
@@ -259,8 +323,8 @@ status lock_put(struct lock_table *t, struct lock_owner *o, slice key, uint64_t 
     return l != NULL && grant(t, l, o, strength, stage) != NULL ? STATUS_OK : STATUS_OOM;
 }
 
-bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
-                  enum lock_strength strength, uint32_t stage)
+static bool restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
+                    enum lock_strength strength, uint32_t stage)
 {
     struct lock      *l = lock_find(t, key, hash);
     struct lock_hold *h;
@@ -274,6 +338,26 @@ bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_
     for (size_t i = 0; h != NULL && i < (size_t)strength; i++)
         h->stages[i] = MIN(h->stages[i], stage);
     return h != NULL;
+}
+
+bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
+                  enum lock_strength strength, uint32_t stage)
+{
+    bool is_watched = begin_request(t, key, hash, strength);
+    bool is_held = restore(t, o, key, hash, strength, stage);
+
+    if (is_watched)
+        end_request(t, key, hash);
+    return is_held;
+}
+
+bool lock_adopt(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
+                enum lock_strength strength, uint32_t stage)
+{
+    const struct lock *l = t->waiter_count > 0 ? lock_find(t, key, hash) : NULL;
+
+    return (l == NULL || !conflicts_with_waiters(l, strength)) &&
+           restore(t, o, key, hash, strength, stage);
 }
 
 /* ---- waiting ---- */
@@ -380,10 +464,12 @@ static void serve(struct lock_table *t, struct lock *l)
         w->done = true;
         env_signal(t->env, &w->cond);
     }
-    if (l->holders == NULL && l->waiters == NULL)
+    if (l->holders == NULL && l->waiters == NULL) {
         lock_remove(t, l);
-    else
-        DCHECK(lock_check(l));
+        return;
+    }
+    unwatch_if_weak(t, l);
+    DCHECK(lock_check(l));
 }
 
 static status not_available(void)
@@ -448,9 +534,9 @@ static status acquire_waiting(struct lock_table *t, struct lock *l, struct lock_
     return STATUS_OK;
 }
 
-status lock_acquire(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
-                    enum lock_strength strength, enum lock_wait wait, uint64_t timeout_us,
-                    struct lock_result *out)
+static status acquire(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
+                      enum lock_strength strength, enum lock_wait wait, uint64_t timeout_us,
+                      struct lock_result *out)
 {
     struct lock      *l;
     struct lock_hold *mine;
@@ -487,6 +573,18 @@ status lock_acquire(struct lock_table *t, struct lock_owner *o, slice key, uint6
     out->granted = grant(t, l, o, strength, o->stage) != NULL;
     DCHECK(lock_check(l));
     return out->granted ? STATUS_OK : STATUS_OOM;
+}
+
+status lock_acquire(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
+                    enum lock_strength strength, enum lock_wait wait, uint64_t timeout_us,
+                    struct lock_result *out)
+{
+    bool   is_watched = begin_request(t, key, hash, strength);
+    status st = acquire(t, o, key, hash, strength, wait, timeout_us, out);
+
+    if (is_watched)
+        end_request(t, key, hash);
+    return st;
 }
 
 /* ---- deadlocks with other tables ---- */

@@ -304,22 +304,34 @@ static status scan_versions(struct evaluator *e, const struct kv_read *read, str
     return versions_read(e, scan, read->ts);
 }
 
+static status await_span_writes(struct evaluator *e, const struct kv_read *read,
+                                const struct kv_scan *scan, hlc_ts *limit)
+{
+    do {
+        *limit = uncertainty_limit(e, read);
+        TRY_RETURN(latches_wait_span(&e->latches, scan->start, scan->end, *limit));
+    } while (*limit < uncertainty_limit(e, read));
+    return STATUS_OK;
+}
+
+static struct unwritten unwritten_of(const struct evaluator *e, const struct kv_scan *scan,
+                                     hlc_ts limit)
+{
+    if (LIKELY(e->latches.open_count == 0) || stage_has_bug(e, STAGE_BUG_NO_VALUES))
+        return (struct unwritten){0};
+    return unwritten_collect(&e->latches, scan, limit);
+}
+
 static status scan_guarded(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
 {
-    hlc_ts           limit;
-    struct unwritten unwritten = {0};
+    hlc_ts limit;
 
-    do {
-        limit = uncertainty_limit(e, read);
-        TRY_RETURN(latches_wait_span(&e->latches, scan->start, scan->end, limit));
-    } while (limit < uncertainty_limit(e, read));
+    TRY_RETURN(await_span_writes(e, read, scan, &limit));
     if (UNLIKELY(scan->changed_after != 0))
         return scan_versions(e, read, scan);
     if (UNLIKELY(scan->deleted_after != 0))
         return deletions_scan(e, scan, read->ts);
-    if (UNLIKELY(e->latches.open_count > 0) && !stage_has_bug(e, STAGE_BUG_NO_VALUES))
-        unwritten = unwritten_collect(&e->latches, scan, limit);
-    return scan_engine(e, read, scan, limit, unwritten);
+    return scan_engine(e, read, scan, limit, unwritten_of(e, scan, limit));
 }
 
 static status scan_span(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
@@ -355,6 +367,24 @@ status eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan
     TRY_RETURN(scan_span(e, read, scan));
     if (UNLIKELY(scan->changed_after != 0))
         return eval_check_past(e, span, scan->changed_after);
+    return check_threshold(e, read, span);
+}
+
+status eval_prepare_scan(struct evaluator *e, const struct kv_read *read,
+                         const struct kv_scan *scan, struct scan_source *out)
+{
+    struct kv_span span = {scan->start, scan->end};
+
+    *out = (struct scan_source){.engine = e->engine};
+    /* The second check must not wait. */
+    do {
+        TRY_RETURN(check_threshold(e, read, span));
+        TRY_RETURN(eval_await_span(e, span.start, span.end));
+        if (!read->untracked)
+            tscache_add_span(e->tscache, span.start, span.end, recorded_ts(e, read), read->txn_id);
+        TRY_RETURN(await_span_writes(e, read, scan, &out->limit));
+    } while (UNLIKELY(read->as_of) && eval_past_is_in_doubt(e, span));
+    out->unwritten = unwritten_of(e, scan, out->limit);
     return check_threshold(e, read, span);
 }
 

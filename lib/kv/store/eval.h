@@ -76,6 +76,12 @@ void eval_note_read(struct evaluator *e, uint64_t hash, hlc_ts ts, uint64_t txn_
 status MAY_YIELD eval_scan(struct evaluator *e, const struct kv_read *read, struct kv_scan *scan)
     MUST_CHECK;
 
+/* Record a read of the scan's whole span, and wait for its writes. Until the caller yields, the engine
+ * and *out then have all that the scan may see. Errors as eval_scan(). */
+struct scan_source;
+status MAY_YIELD eval_prepare_scan(struct evaluator *e, const struct kv_read *read,
+                                   const struct kv_scan *scan, struct scan_source *out) MUST_CHECK;
+
 /* Whether anything in the spans has changed in (from, to]; records them as read at `to`. What the
  * transaction itself is writing does not count. `from` below the GC threshold counts as a change. */
 status MAY_YIELD eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans,

@@ -110,6 +110,7 @@ struct evaluator {
     struct eval_gc           gc;
     struct eval_past         past;
     struct eval_stats        stats;
+    struct fast_path        *fast; /* the store's */
 };
 
 /* ---- eval_commit.c ---- */

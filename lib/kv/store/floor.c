@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/store/eval_internal.h"
+#include "kv/store/fast_home.h"
 #include "range/closer.h"
 
 static void limit_by_latch(struct closer *c, const struct latch *l)
@@ -62,6 +63,7 @@ static status above_all_reads(struct evaluator *e, hlc_ts *ts)
 
 status eval_above_reads(struct evaluator *e, const struct latch *latch, hlc_ts *ts)
 {
+    fast_gather_reads(e->fast);
     if (latch->span_count > 0)
         return above_all_reads(e, ts);
     for (size_t i = 0; i < latch->point_count; i++)

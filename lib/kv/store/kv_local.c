@@ -125,6 +125,12 @@ static bool find_here_below(struct kv_store *store, slice end, struct arena *a,
     return false;
 }
 
+bool find_scan_here(struct kv_store *store, const struct kv_scan *scan, struct range_lease *lease)
+{
+    return scan->reverse ? find_here_below(store, scan->end, scan->arena, lease)
+                         : find_here(store, scan->start, lease);
+}
+
 status scan_within(struct kv_store *store, const struct kv_read *read, struct kv_scan *scan,
                    struct kv_span range)
 {
@@ -145,10 +151,7 @@ status local_scan(struct kv_store *store, const struct kv_read *read, struct kv_
     struct range_lease lease;
 
     *moved = LIKELY(!read->as_of) || !closed_scan(store, read, scan);
-    if (!*moved)
-        return STATUS_OK;
-    if (scan->reverse ? !find_here_below(store, scan->end, scan->arena, &lease)
-                      : !find_here(store, scan->start, &lease))
+    if (!*moved || !find_scan_here(store, scan, &lease))
         return STATUS_OK;
     return finish(store, &lease,
                   scan_within(store, read, scan, (struct kv_span){lease.start, lease.end}), moved);

@@ -13,6 +13,7 @@
 #include "base/hmap.h"
 #include "kv/background.h"
 #include "kv/store/eval.h"
+#include "kv/store/fast_home.h"
 #include "kv/to_gateway.h"
 #include "kv/to_store.h"
 #include "range/keys.h"
@@ -140,6 +141,9 @@ struct kv_store {
 
     struct closing closing;
 
+    struct fast_path    *fast; /* NULL: the node has no workers */
+    struct fast_settings fast_settings;
+
     /* bulk_serve.c */
     struct list     passes;
     struct env_cond pass_left;
@@ -188,6 +192,9 @@ status MAY_YIELD outcome_in_span(struct kv_store *store, struct kv_span span, ui
 /* local_resolve() for all parts in the first piece of a span. *resume is as above. */
 status MAY_YIELD resolve_in_span(struct kv_store *store, struct kv_span span, uint64_t txn_id,
                                  hlc_ts ts, struct arena *a, slice *resume, bool *moved) MUST_CHECK;
+
+/* Whether this store holds the lease of the key at which the scan begins. */
+bool find_scan_here(struct kv_store *store, const struct kv_scan *scan, struct range_lease *lease);
 
 /* eval_scan() of the part of the span that lies in `range`, which has the key where the scan begins.
  * Its bounds are not used after the first yield. */

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "env/spans.h"
 #include "kv/hash.h"
+#include "kv/store/marks.h"
 
 enum { BUCKETS = 4096 }; /* more points than this in flight are rare: large batches latch spans */
 
@@ -34,6 +35,13 @@ void latches_deinit(struct latches *l)
     env_cond_deinit(&l->dequeued);
     heap_free(l->buckets);
     l->buckets = NULL;
+}
+
+void latches_set_marks(struct latches *l, struct marks *m)
+{
+    l->marks = m;
+    LIST_FOR_EACH (it, &l->held)
+        marks_latch(m, CONTAINER_OF(it, struct latch, link));
 }
 
 static bool span_contains(const struct kv_span *s, slice key)
@@ -298,6 +306,8 @@ void latches_force(struct latches *l, struct latch *latch)
         *bucket = p;
     }
     l->point_count += latch->point_count;
+    if (l->marks != NULL)
+        marks_latch(l->marks, latch);
 }
 
 void latches_release(struct latches *l, struct latch *latch)
@@ -314,6 +324,8 @@ void latches_release(struct latches *l, struct latch *latch)
         *at = latch->points[i].bucket_next;
     }
     l->point_count -= latch->point_count;
+    if (l->marks != NULL)
+        marks_unlatch(l->marks, latch);
     env_broadcast(l->env, &latch->released);
     env_cond_deinit(&latch->released);
 }

@@ -39,7 +39,8 @@ struct latches {
     size_t               bucket_count;
     /* Takes the place of a wait for a committed latch. It may return before the latch is gone. */
     status (*MAY_YIELD hasten)(void *ctx, struct latch *latch);
-    void *hasten_ctx;
+    void         *hasten_ctx;
+    struct marks *marks; /* NULL: the node has no workers */
 };
 
 /* Whether the latch covers a key of the span. */
@@ -48,6 +49,8 @@ bool latch_covers(const struct latch *latch, slice start, slice end);
 void latches_init(struct latches *l, struct env *env);
 /* None may be held. */
 void latches_deinit(struct latches *l);
+/* Show all latches in `m`, which is borrowed, from now on. */
+void latches_set_marks(struct latches *l, struct marks *m);
 
 /* Take the latch, waiting for those in the way. CANCELLED: not taken. */
 status MAY_YIELD latches_acquire(struct latches *l, struct latch *latch) MUST_CHECK;

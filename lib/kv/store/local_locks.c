@@ -142,9 +142,11 @@ void locks_hand_over(struct kv_store *store, const struct lease_event *ended)
 
 struct lock_info *local_list_locks(const struct kv_store *store, struct arena *a, size_t *count)
 {
-    struct lock_info *all = lock_table_list(eval_locks(store->evaluator), a, count);
+    struct lock_info *all;
     size_t            kept = 0;
 
+    fast_gather(store->fast);
+    all = lock_table_list(eval_locks(store->evaluator), a, count);
     for (size_t i = 0; i < *count; i++) {
         const struct visitor *v = umap_get(&store->visitors, all[i].owner_id);
 
@@ -188,6 +190,7 @@ status local_serve_holders(void *ctx, const struct rpc_peer *from, const Protobu
         TRY_RETURN(leases_recall(store, l.key, true));
     if (moved || !replicator_holds(store->replicator, &l.lease))
         return status_new(ST_SERIALIZATION, "the lease has moved");
+    fast_gather(store->fast);
     linera__holders__answer__init(out);
     out->ids = lock_holders(eval_locks(store->evaluator), l.key, l.hash,
                             (enum lock_strength)q->strength, a, &out->n_ids);

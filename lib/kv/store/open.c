@@ -40,6 +40,7 @@ static void on_lease_begins(void *ctx, const struct lease_event *e)
     static const char first[] = {KEY_SPACE_SYSTEM}, behind[] = {KEY_SPACE_SYSTEM + 1};
     struct kv_store  *store = ctx;
 
+    fast_note_lease(store->fast);
     meta_index_lead(store->meta_index, e->start, e->end);
     if (store->options.rpc != NULL) {
         uint64_t era = tenure_begin(store, e);
@@ -67,6 +68,7 @@ static void on_lease_ends(void *ctx, const struct lease_event *e)
 {
     struct kv_store *store = ctx;
 
+    fast_note_lease(store->fast);
     meta_index_leave(store->meta_index, e->start, e->end);
     locks_hand_over(store, e);
     tenure_end(store, e);
@@ -191,6 +193,7 @@ void local_stop(struct kv_store *store)
     if (store->registry != NULL) {
         metrics_remove(store->registry, &store->metrics);
         metrics_remove(store->registry, &store->closing.metrics);
+        metrics_remove(store->registry, &store->fast_settings.metrics);
     }
     background_stop(&store->background);
     fiber_join(store->upkeep);
@@ -206,6 +209,7 @@ void local_close(struct kv_store *store)
     if (store->closing.fiber != NULL)
         fiber_join(store->closing.fiber);
     eval_close(store->evaluator);
+    fast_free(store->fast);
     meta_index_close(store->meta_index);
     bulk_expire_tickets(store, 0);
     loans_free(store);
@@ -265,6 +269,7 @@ struct local_work local_work(const struct kv_store *store)
     struct eval_stats        stats;
     uint64_t                 leases = 0, leased = 0;
 
+    fast_gather(store->fast);
     eval_stats(store->evaluator, &stats);
     LIST_FOR_EACH (it, &store->visitor_list) {
         const struct visitor *v = CONTAINER_OF(it, struct visitor, link);
@@ -298,8 +303,12 @@ void local_register_metrics(struct kv_store *store, struct metrics *m)
 #define X(...) METRIC_DESC(struct closing_metrics, __VA_ARGS__)
     static const struct metric_desc closing[] = {CLOSING_METRICS(X)};
 #undef X
+#define X(...) METRIC_DESC(struct fast_metrics, __VA_ARGS__)
+    static const struct metric_desc fast[] = {FAST_METRICS(X)};
+#undef X
 
     store->registry = m;
     metrics_add(m, loans, ARRAY_LEN(loans), &store->metrics, NULL);
     metrics_add(m, closing, ARRAY_LEN(closing), &store->closing.metrics, NULL);
+    metrics_add(m, fast, ARRAY_LEN(fast), &store->fast_settings.metrics, NULL);
 }

@@ -9,15 +9,19 @@ struct collection {
     bool                      reverse;
 };
 
+static void add_copy(struct collection *c, struct kv_row row, bool is_tombstone)
+{
+    row.key = arena_copy(c->arena, row.key);
+    row.value = slice_make(arena_cstr(c->arena, row.value), row.value.size);
+    ARENA_GROW(c->arena, c->versions, c->count, c->capacity);
+    c->versions[c->count++] = (struct unwritten_version){row, is_tombstone};
+}
+
 /* Does not yield: the latches are being walked. */
 static void add(void *ctx, const struct latch_point *p)
 {
-    struct collection *c = ctx;
-    slice              value = slice_make(arena_cstr(c->arena, p->value), p->value.size);
-    struct kv_row row = {.key = arena_copy(c->arena, p->key), .value = value, .ts = p->latch->ts};
-
-    ARENA_GROW(c->arena, c->versions, c->count, c->capacity);
-    c->versions[c->count++] = (struct unwritten_version){row, p->is_tombstone};
+    add_copy(ctx, (struct kv_row){.key = p->key, .value = p->value, .ts = p->latch->ts},
+             p->is_tombstone);
 }
 
 /* In the order of the scan; of one key the newest first. */
@@ -44,4 +48,17 @@ struct unwritten unwritten_collect(const struct latches *l, const struct kv_scan
             c.versions[kept++] = c.versions[i];
     }
     return (struct unwritten){c.versions, kept, c.reverse};
+}
+
+struct unwritten unwritten_within(const struct unwritten *u, const struct kv_scan *scan)
+{
+    struct collection c = {.arena = scan->arena};
+
+    for (size_t i = 0; i < u->count; i++) {
+        const struct unwritten_version *v = &u->versions[i];
+
+        if (slice_cmp(v->row.key, scan->start) >= 0 && key_is_below(v->row.key, scan->end))
+            add_copy(&c, v->row, v->is_tombstone);
+    }
+    return (struct unwritten){c.versions, c.count, u->reverse};
 }

@@ -19,6 +19,8 @@ struct unwritten {
 
 /* The newest ones at or below `ts`, as copies in the scan's arena. */
 struct unwritten unwritten_collect(const struct latches *l, const struct kv_scan *scan, hlc_ts ts);
+/* Those of `u` that lie in the span of a scan with the same direction, as copies in its arena. */
+struct unwritten unwritten_within(const struct unwritten *u, const struct kv_scan *scan);
 
 /* Below, equal to or above 0 as the scan comes to the first version before, at or after `key`. */
 static inline int unwritten_order(const struct unwritten *u, slice key)

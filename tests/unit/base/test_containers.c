@@ -3,6 +3,7 @@
 #include "base/format.h"
 #include "base/hmap.h"
 #include "base/prng.h"
+#include "base/ring.h"
 #include "base/sort.h"
 #include "base/utf8.h"
 #include "tests/common/test.h"
@@ -227,11 +228,45 @@ static void sizes_and_durations(void **state)
     buf_deinit(&b);
 }
 
+/* Record number n has n % 90 + 1 bytes, which are all n. */
+static void ring_in_order(UNUSED void **state)
+{
+    struct prng p;
+    struct ring r;
+    unsigned    written = 0, read = 0, refused = 0;
+    char        expected[90];
+
+    prng_init(&p, test_seed(1));
+    assert_true(ring_init(&r, NULL, 512));
+    while (read < 5000) {
+        const void *record = ring_peek(&r, ring_end(&r));
+        void       *room = ring_reserve(&r, written % 90 + 1);
+
+        assert_int_equal(record == NULL, read == written);
+        assert_true(room != NULL || ring_is_half_full(&r));
+        refused += room == NULL;
+        if (room != NULL)
+            memset(room, (int)written, written % 90 + 1);
+        if (room != NULL && prng_below(&p, 2) == 0) {
+            ring_publish(&r);
+            written++;
+        } else if (record != NULL) {
+            assert_memory_equal(record, memset(expected, (int)read, sizeof expected),
+                                read % 90 + 1);
+            ring_pop(&r);
+            read++;
+        }
+    }
+    assert_true(refused > 0);
+    ring_deinit(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("maps agree with an array", map_against_array),
         T("maps are walked in order of insertion", order_of_insertion),
+        T("a ring gives the published records in order", ring_in_order),
         T("equal elements keep their order", stable_sort),
         T("the generators give the published numbers", known_numbers),
         T("numbers below a bound are even", bounds_are_even),

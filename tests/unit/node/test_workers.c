@@ -272,6 +272,23 @@ static void old_snapshot(struct world *w)
     ask(w, 0, "select sum(v) from t", "D 0\n");
 }
 
+/* The worker takes the hold and the lock by itself if node 1 leads their ranges, after some reads. */
+static void own_locks(struct world *w)
+{
+    for (int i = 0; i < 3; i++) {
+        ask(w, 0, "select v from t where k = 1; select v from t where k = 2", "D 0\n");
+        ask(w, 0, "begin; select from t where k = 2 for update", "Z T");
+        ask(w, i == 0 ? FAR : i, "select from t where k = 2 for share nowait", "55P03");
+        ask(w, 0, "rollback; begin; select v from t where k = 1", "Z T");
+        ask(w, i == 0 ? FAR : i, "begin; lock table t nowait", "55P03");
+        ask(w, i == 0 ? FAR : i, "rollback", "Z I");
+        say(w, i == 0 ? FAR : i, "Q", "alter table t alter v set default 1");
+        await(w, i == 1 ? 2 : 1, "select count(*) from pg_locks where not granted", "D 1\n");
+        ask(w, 0, "commit", "Z I");
+        hear(w, i == 0 ? FAR : i, "C ALTER");
+    }
+}
+
 static void drain(struct world *w)
 {
     say(w, 1, "Q", "select pg_sleep(0.5), 7");
@@ -297,6 +314,7 @@ SCENE(one_catalog)
 SCENE(signals)
 SCENE(limits)
 SCENE(old_snapshot)
+SCENE(own_locks)
 SCENE(drain)
 
 int main(void)
@@ -309,6 +327,7 @@ int main(void)
         T("activity, cancels, notifications and advisory locks reach all workers", test_signals),
         T("the limits of connections, memory and statements hold for the node", test_limits),
         T("the snapshot of a worker holds garbage collection back", test_old_snapshot),
+        T("locks that a worker has taken by itself keep others out", test_own_locks),
         T("a node that stops lets the statements of all workers end", test_drain),
     };
 

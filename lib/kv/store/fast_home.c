@@ -1,0 +1,511 @@
+/* The home's side of the fast path: it lends views and snapshots, and takes in notices. */
+#include "kv/store/fast_home.h"
+
+#include "base/assert.h"
+#include "base/sort.h"
+#include "kv/catalog_lease.h"
+#include "kv/load.h"
+#include "kv/lock/lock_span.h"
+#include "kv/store/eval_internal.h"
+#include "kv/store/fast_internal.h"
+#include "kv/store/scan_rows.h"
+#include "rpc/version.h"
+
+enum {
+    VIEW_PAUSE_US = 1000, /* between two views */
+    /* Each change may copy a page that the view keeps, and marks a word. */
+    VIEW_CHANGES_MAX = 4096,
+    PROMISES_MAX = 4096,
+    PROMISES_US = 10 * 1000 * 1000, /* then so many make room for others */
+    RENEWED_TOGETHER = 64,
+};
+
+static bool has_bug(const struct fast_path *f, enum fast_bug bug)
+{
+    return PLANTED((f->store->fast_settings.bugs & bug) != 0);
+}
+
+/* ---- notices ---- */
+
+static slice key_at(const struct notice *n, const void *keys, size_t position)
+{
+    const char *at = keys;
+
+    for (size_t i = 0; i < position; i++)
+        at += n->sizes[i];
+    return slice_make(at, n->sizes[position]);
+}
+
+/* For the load of the store, and for the range's count of requests. */
+static void count_request(struct fast_path *f, const struct notice *n, slice key)
+{
+    struct range_lease lease;
+
+    load_note_served(f->store->load, &(struct load_request){.txn_id = n->txn_id,
+                                                            .client = n->client,
+                                                            .is_upkeep = n->is_upkeep,
+                                                            .key = key,
+                                                            .rows = n->rows});
+    if (!f->is_in_lease_event) /* the replicator is in the middle of a change */
+        (void)find_here(f->store, key, &lease);
+}
+
+static void take_read(struct fast_path *f, const struct notice *n)
+{
+    struct tscache *c = f->store->evaluator->tscache;
+    slice           key = key_at(n, n + 1, 0);
+
+    if (n->ts != 0 && n->kind == NOTICE_GET)
+        tscache_add_point(c, n->hash, n->ts, n->txn_id);
+    else if (n->ts != 0)
+        tscache_add_span(c, key, key_at(n, n + 1, 1), n->ts, n->txn_id);
+    count_request(f, n, n->rows > 0 ? key_at(n, n + 1, 2) : key);
+}
+
+/* If the lock cannot be had, its worker has seen that too. */
+static void adopt(struct fast_path *f, const struct notice *n, const struct notice_lock *k,
+                  slice key)
+{
+    struct lock_owner *o = k->holder.owner;
+    struct kv_lock     l;
+
+    if (k->generation != f->honoured || atomic_load(k->holder.is_over))
+        return;
+    o->id = k->holder.id;
+    o->process_id = k->holder.process_id;
+    o->stage = MAX(o->stage, k->holder.stage);
+    l = (struct kv_lock){.key = key,
+                         .strength = (enum lock_strength)n->strength,
+                         .lease = {k->lease.range_id, k->lease.term, k->lease.version}};
+    if (lock_adopt(eval_locks(f->store->evaluator), o, key, n->hash, l.strength, k->holder.stage))
+        gateway_note_fast_lock(f->store->gateway, o, &l);
+}
+
+static void take_lock(struct fast_path *f, const struct fast_lane *lane, const struct notice *n)
+{
+    const struct notice_lock *k = (const struct notice_lock *)(n + 1);
+    slice                     key = key_at(n, k + 1, 0);
+    mark                     *word = marks_lock_word(f->marks, key, n->hash);
+
+    if (is_leased_descriptor(key)) {
+        adopt(f, n, k, key);
+    } else if (lock_word_settle(word, k->word, lane->number)) {
+        adopt(f, n, k, key);
+        lock_word_redeem(word, lane->number);
+    }
+    if (n->ts != 0)
+        eval_note_read(f->store->evaluator, n->hash, n->ts, n->txn_id);
+    count_request(f, n, key);
+}
+
+void fast_gather_lane(struct fast_lane *lane)
+{
+    uint64_t             end = lane != NULL ? ring_end(&lane->notices) : 0;
+    const struct notice *n = lane != NULL ? ring_peek(&lane->notices, end) : NULL;
+    uint64_t             reads = 0, locks = 0;
+    struct fast_path    *f;
+
+    if (n == NULL)
+        return;
+    f = lane->path;
+    ASSERT(!f->is_gathering);
+    f->is_gathering = true;
+    for (; n != NULL; ring_pop(&lane->notices), n = ring_peek(&lane->notices, end)) {
+        if (n->kind == NOTICE_END) {
+            gateway_end_proxy(f->store->gateway,
+                              ((const struct notice_lock *)(n + 1))->holder.owner);
+        } else if (n->kind == NOTICE_LOCK) {
+            take_lock(f, lane, n);
+            locks++;
+        } else {
+            take_read(f, n);
+            reads++;
+        }
+    }
+    f->is_gathering = false;
+    metric_add(&f->store->fast_settings.metrics.reads, reads);
+    metric_add(&f->store->fast_settings.metrics.locks, locks);
+}
+
+void fast_gather(struct fast_path *f)
+{
+    if (f == NULL)
+        return;
+    LIST_FOR_EACH (it, &f->lanes)
+        fast_gather_lane(CONTAINER_OF(it, struct fast_lane, link));
+}
+
+void fast_gather_reads(struct fast_path *f)
+{
+    if (f != NULL && !has_bug(f, FAST_BUG_UNRECORDED))
+        fast_gather(f);
+}
+
+/* Invariant 4. A worker that publishes a notice later sees the new generation. */
+static void end_views(struct fast_path *f)
+{
+    atomic_fetch_add(&f->generation, 1);
+    fast_gather(f);
+    f->honoured = atomic_load(&f->generation);
+    f->lets_lock_rows = false;
+}
+
+void fast_note_lease(struct fast_path *f)
+{
+    if (f == NULL || has_bug(f, FAST_BUG_NO_PROMISE))
+        return;
+    f->is_in_lease_event = true;
+    end_views(f);
+    f->is_in_lease_event = false;
+}
+
+/* ---- the lock table ---- */
+
+static bool lock_concerns(slice key, enum lock_strength strength)
+{
+    return key.size > 0 &&
+           (key.data[0] == KEY_SPACE_TABLE || (strength > LOCK_SHARE && is_leased_descriptor(key)));
+}
+
+static void lock_enter(void *ctx, slice key, uint64_t hash)
+{
+    struct fast_path *f = ctx;
+
+    lock_word_enter(marks_lock_word(f->marks, key, hash));
+    if (UNLIKELY(is_leased_descriptor(key)))
+        atomic_fetch_add(&f->strong_count, 1);
+}
+
+static void lock_leave(void *ctx, slice key, uint64_t hash)
+{
+    struct fast_path *f = ctx;
+
+    lock_word_leave(marks_lock_word(f->marks, key, hash));
+    if (UNLIKELY(is_leased_descriptor(key)))
+        atomic_fetch_sub(&f->strong_count, 1);
+}
+
+static void lock_gather(void *ctx, slice key, uint64_t hash)
+{
+    struct fast_path *f = ctx;
+
+    if ((is_leased_descriptor(key) ||
+         lock_word_worker(atomic_load(marks_lock_word(f->marks, key, hash))) != 0) &&
+        !has_bug(f, FAST_BUG_UNSEEN_LOCK))
+        fast_gather(f);
+}
+
+static void before_span(void *ctx)
+{
+    struct fast_path *f = ctx;
+
+    if (f->lets_lock_rows)
+        end_views(f);
+}
+
+/* ---- promises ---- */
+
+static int compare_end(const void *item, const void *key, void *ctx)
+{
+    const struct promise *const *p = item;
+
+    (void)ctx;
+    return key_is_below(*(const slice *)key, (*p)->span.end) ? 1 : -1;
+}
+
+size_t promises_seek(struct promise *const *promises, size_t count, slice key)
+{
+    return sort_lower_bound(promises, count, sizeof(struct promise *), &key, compare_end, NULL);
+}
+
+static void promise_release(struct promise *p)
+{
+    if (--p->refs == 0)
+        heap_free(p);
+}
+
+static void forget_promises(struct fast_path *f, bool all)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < f->promise_count; i++) {
+        if (!all && local_holds(f->store, f->promises[i]->lease))
+            f->promises[kept++] = f->promises[i];
+        else
+            promise_release(f->promises[i]);
+    }
+    f->promise_count = kept;
+}
+
+/* Leases of release 0.1.0 presume no loan. The records of a former lease get their latches late. */
+static bool may_promise(const struct kv_store *store)
+{
+    const struct rpc *rpc = store->options.rpc;
+
+    return (rpc == NULL || rpc_has_version(rpc, RPC_VERSION_ANY_GATEWAY)) &&
+           list_empty(&store->evaluator->restoring) &&
+           engine_state(store->options.engine) != ENGINE_STOPPED;
+}
+
+/* The position of the key's promise; SIZE_MAX: there can be none. */
+static size_t promise_for(struct fast_path *f, slice key, uint64_t now_us)
+{
+    struct heap       *heap = env_heap(f->store->env);
+    size_t             at = promises_seek(f->promises, f->promise_count, key);
+    struct range_lease lease;
+    struct promise    *p;
+
+    if (at < f->promise_count && slice_cmp(f->promises[at]->span.start, key) <= 0 &&
+        local_holds(f->store, f->promises[at]->lease))
+        return at;
+    if ((f->promise_count == PROMISES_MAX && now_us - f->promises_from_us < PROMISES_US) ||
+        !find_here(f->store, key, &lease))
+        return SIZE_MAX;
+    if (f->promise_count == PROMISES_MAX)
+        f->promises_from_us = now_us;
+    forget_promises(f, f->promise_count == PROMISES_MAX); /* none may overlap the new one */
+    p = heap_must_alloc(heap, 1, sizeof *p + lease.start.size + lease.end.size);
+    p->span = kv_span_copy_to((char *)(p + 1), lease.start, lease.end);
+    p->lease = lease_id_of(&lease);
+    p->refs = 1;
+    at = promises_seek(f->promises, f->promise_count, key);
+    if (f->promise_count == f->promise_capacity)
+        f->promises =
+            heap_double(heap, f->promises, &f->promise_capacity, sizeof(struct promise *));
+    memmove(f->promises + at + 1, f->promises + at,
+            (f->promise_count++ - at) * sizeof(struct promise *));
+    f->promises[at] = p;
+    f->has_new_promises = true;
+    return at;
+}
+
+/* Invariant 3: as loan_lend.c extends a loan. Both clocks are read before the lease is checked. */
+static void renew_around(struct fast_path *f, slice key, uint64_t now_us)
+{
+    const struct kv_options *o = &f->store->options;
+    uint64_t us = has_bug(f, FAST_BUG_NO_PROMISE) ? 1000 * o->promise_us : o->promise_us;
+    hlc_ts   limit = hlc_make(hlc_wall_us(hlc_last(o->clock)) + us, 0);
+    size_t   at = promise_for(f, key, now_us), first = at - at % RENEWED_TOGETHER;
+
+    for (size_t i = first; i < f->promise_count && i - first < RENEWED_TOGETHER; i++) {
+        struct promise *p = f->promises[i];
+
+        if (!local_holds(f->store, p->lease))
+            continue;
+        atomic_store_explicit(&p->limit, limit, memory_order_release);
+        atomic_store_explicit(&p->until_us, now_us + on_any_clock(us), memory_order_release);
+    }
+}
+
+/* ---- views ---- */
+
+/* Without a view no change needs a mark: the next one will have it. */
+static void listen_to_engine(struct fast_path *f)
+{
+    bool listens = f->view_count > 0;
+
+    engine_set_listener(f->store->options.engine,
+                        listens
+                            ? (struct engine_listener){marks_note_key, marks_note_span, f->marks}
+                            : (struct engine_listener){0});
+}
+
+static struct view *view_new(struct fast_path *f, uint64_t now_us)
+{
+    struct kv_store      *store = f->store;
+    struct fast_settings *settings = &store->fast_settings;
+    struct view          *v;
+
+    forget_promises(f, false);
+    v = heap_must_alloc(env_heap(store->env), 1,
+                        sizeof *v + f->promise_count * sizeof(struct promise *));
+    v->number = ++f->marks->view;
+    v->generation = atomic_load(&f->generation);
+    v->made_us = now_us;
+    v->loan = engine_lend(store->options.engine, SLICE_EMPTY, SLICE_EMPTY);
+    v->certain_from = store->evaluator->certain_from;
+    v->threshold = eval_gc_threshold(store->evaluator);
+    v->may_read = !settings->no_reads;
+    v->may_hold = !settings->no_locks && store->collecting == 0 &&
+                  lock_table_is_watched(eval_locks(store->evaluator));
+    v->may_lock_rows = v->may_hold && !lock_table_has_spans(eval_locks(store->evaluator));
+    v->changes = f->marks->changes;
+    for (; v->promise_count < f->promise_count; v->promise_count++) {
+        v->promises[v->promise_count] = f->promises[v->promise_count];
+        v->promises[v->promise_count]->refs++;
+    }
+    f->lets_lock_rows |= v->may_lock_rows;
+    f->has_new_promises = false;
+    f->view_count++;
+    listen_to_engine(f);
+    metric_add(&settings->metrics.snapshots, 1);
+    return v;
+}
+
+void fast_hear_view_end(void *ctx, slice data)
+{
+    struct fast_path *f = ctx;
+    struct view      *v;
+
+    memcpy(&v, data.data, sizeof(struct view *));
+    if (--v->refs > 0)
+        return;
+    if (f->view == v)
+        f->view = NULL;
+    f->view_count--;
+    listen_to_engine(f);
+    engine_take_back(f->store->options.engine, v->loan);
+    for (size_t i = 0; i < v->promise_count; i++)
+        promise_release(v->promises[i]);
+    heap_free(v);
+}
+
+/* A new view makes the next writes copy pages. So marks that are in the way count only when the writes
+ * have paused: a hot row would be marked again at once. */
+static bool needs_view(struct fast_path *f, const struct wish *w, uint64_t now_us)
+{
+    const struct view *v = f->view;
+    uint64_t           changes = f->marks->changes;
+    bool               has_paused = w->has_missed && changes == f->changes_at_miss;
+
+    if (w->has_missed)
+        f->changes_at_miss = changes;
+    if (v == NULL)
+        return f->promise_count > 0;
+    if (now_us - v->made_us < VIEW_PAUSE_US)
+        return false;
+    return now_us - v->made_us >= VIEW_US || v->generation != f->honoured || f->has_new_promises ||
+           changes - v->changes > (has_paused ? 0 : VIEW_CHANGES_MAX);
+}
+
+void fast_hear_wish(void *ctx, slice data)
+{
+    struct fast_lane           *lane = ctx;
+    struct fast_path           *f = lane->path;
+    const struct fast_settings *settings = &f->store->fast_settings;
+    slice                       key = slice_from(data, sizeof(struct wish));
+    uint64_t                    now_us = env_mono_us(f->store->env);
+
+    atomic_store_explicit(&lane->has_wish, false, memory_order_relaxed);
+    fast_gather_lane(lane);
+    if (key.size == 0 || (settings->no_reads && settings->no_locks) || !may_promise(f->store))
+        return;
+    renew_around(f, key, now_us);
+    if (needs_view(f, (const struct wish *)(const void *)data.data, now_us))
+        f->view = view_new(f, now_us);
+    /* A worker gives a view back only when that is too old to be sent again. */
+    if (f->view == NULL || f->view->number == lane->view_given)
+        return;
+    lane->view_given = f->view->number;
+    f->view->refs++;
+    env_tell(lane->env, fast_hear_view, lane, slice_make(&f->view, sizeof(struct view *)));
+}
+
+/* ---- large scans ---- */
+
+static void lent_scan_free(struct fast_path *f, struct lent_scan *s)
+{
+    engine_take_back(f->store->options.engine, s->loan);
+    arena_free(s->arena);
+}
+
+struct lent_scan *fast_lend_scan(struct fast_path *f, const struct kv_read *read,
+                                 const struct kv_scan *scan)
+{
+    struct kv_store   *store = f->store;
+    struct arena      *a = arena_new(env_heap(store->env), NULL);
+    struct lent_scan  *s = ARENA_NEW(a, struct lent_scan);
+    struct kv_scan     rest = {.start = arena_copy(a, scan->start),
+                               .end = arena_copy(a, scan->end),
+                               .reverse = scan->reverse,
+                               .arena = a};
+    struct scan_source from;
+    struct range_lease lease;
+    status             st = STATUS_NO_DATA;
+
+    *s = (struct lent_scan){.arena = a, .read = *read, .reverse = scan->reverse};
+    if (!store->fast_settings.no_reads && find_scan_here(store, &rest, &lease)) {
+        (void)scan_cut_to(&rest, (struct kv_span){lease.start, lease.end});
+        st = eval_prepare_scan(store->evaluator, read, &rest, &from);
+    }
+    if (!st_ok(st) || engine_state(store->options.engine) == ENGINE_STOPPED ||
+        !replicator_holds(store->replicator, &lease)) {
+        st_clear(st);
+        lent_scan_free(f, s);
+        return NULL;
+    }
+    s->span = (struct kv_span){rest.start, rest.end};
+    s->limit = from.limit;
+    s->unwritten = from.unwritten;
+    s->loan = engine_lend(store->options.engine, rest.start, rest.end);
+    metric_add(&store->fast_settings.metrics.snapshots, 1);
+    return s;
+}
+
+void fast_hear_scan_end(void *ctx, slice data)
+{
+    struct lent_scan *s;
+
+    memcpy(&s, data.data, sizeof(struct lent_scan *));
+    lent_scan_free(ctx, s);
+}
+
+/* ---- life ---- */
+
+static struct fast_path *fast_new(struct kv_store *store)
+{
+    struct fast_path *f = heap_must_alloc(env_heap(store->env), 1, sizeof *f);
+
+    f->store = store;
+    f->marks = heap_must_alloc(env_heap(store->env), 1, sizeof *f->marks);
+    f->marks->is_forgetful = has_bug(f, FAST_BUG_OLD_VIEW);
+    f->watcher =
+        (struct lock_watcher){lock_concerns, lock_enter, lock_leave, lock_gather, before_span, f};
+    list_init(&f->lanes);
+    latches_set_marks(&store->evaluator->latches, f->marks);
+    lock_table_watch(eval_locks(store->evaluator), &f->watcher);
+    return f;
+}
+
+void fast_join(struct kv_store *store, struct fast_lane *lane)
+{
+    if (store->fast == NULL)
+        store->fast = store->evaluator->fast = fast_new(store);
+    lane->path = store->fast;
+    list_push_back(&lane->path->lanes, &lane->link);
+}
+
+void fast_leave(struct fast_lane *lane)
+{
+    fast_gather_lane(lane);
+    list_remove(&lane->link);
+}
+
+void fast_free(struct fast_path *f)
+{
+    if (f == NULL)
+        return;
+    ASSERT(list_empty(&f->lanes));
+    ASSERT(f->view_count == 0);
+    forget_promises(f, true);
+    heap_free(f->promises);
+    heap_free(f->marks);
+    heap_free(f);
+}
+
+void fast_set_switches(struct kv_store *store, bool no_reads, bool no_locks)
+{
+    struct fast_settings *s = &store->fast_settings;
+
+    if (store->fast != NULL && (s->no_reads != no_reads || s->no_locks != no_locks))
+        end_views(store->fast);
+    s->no_reads = no_reads;
+    s->no_locks = no_locks;
+}
+
+void fast_plant(struct kv_store *store, unsigned bugs)
+{
+    store->fast_settings.bugs = bugs;
+    if (store->fast != NULL)
+        store->fast->marks->is_forgetful = has_bug(store->fast, FAST_BUG_OLD_VIEW);
+}

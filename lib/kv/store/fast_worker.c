@@ -1,0 +1,596 @@
+/* A worker's side of the fast path. Each request reads first, which may yield. Then it publishes its
+ * notice and looks at the marks, without a yield. */
+#include "base/assert.h"
+#include "env/home.h"
+#include "env/request.h"
+#include "kv/borrowed_value.h"
+#include "kv/catalog_lease.h"
+#include "kv/store/fast_internal.h"
+#include "kv/store/scan_rows.h"
+
+enum {
+    NOTICES_SIZE = 128 << 10,
+    KEY_SIZE_MAX = 1024,   /* in a notice */
+    MISSES_PER_WISH = 8,   /* by marks */
+    LARGE_SCAN_ROWS = 512, /* of a batch: worth a snapshot of its own */
+    SCANS_MAX = 32,        /* such snapshots that a worker keeps */
+    UPKEEP_US = 50 * 1000,
+    GIVE_BACK_SIZE = 16 << 20,
+};
+
+/* The lane is a user, and so is each request that reads. */
+struct view_use {
+    struct view *view;
+    size_t       users;
+};
+
+struct scan_use {
+    struct list       link; /* by itself: the lane has given it up */
+    struct lent_scan *scan;
+    size_t            users;
+    bool              is_idle; /* since the last upkeep */
+};
+
+static void tell_home(const struct fast_lane *lane, env_news_fn *fn, const void *pointer)
+{
+    env_tell(env_home(lane->env), fn, lane->path, slice_make(&pointer, sizeof pointer));
+}
+
+/* ---- wishes ---- */
+
+/* An empty key only has the notices taken in. */
+static void send_wish(struct fast_lane *lane, slice key, bool has_missed)
+{
+    char data[sizeof(struct wish) + KEY_SIZE_MAX];
+
+    key.size = MIN(key.size, (size_t)KEY_SIZE_MAX);
+    memcpy(data, &(struct wish){has_missed}, sizeof(struct wish));
+    if (key.size > 0)
+        memcpy(data + sizeof(struct wish), key.data, key.size);
+    atomic_store_explicit(&lane->has_wish, true, memory_order_relaxed);
+    env_tell(env_home(lane->env), fast_hear_wish, lane,
+             slice_make(data, sizeof(struct wish) + key.size));
+}
+
+static void wish(struct fast_lane *lane, slice key, bool has_missed)
+{
+    if (!atomic_load_explicit(&lane->has_wish, memory_order_relaxed))
+        send_wish(lane, key, has_missed);
+}
+
+static void note_miss(struct fast_lane *lane, slice key)
+{
+    if (++lane->misses % MISSES_PER_WISH == 0)
+        wish(lane, key, true);
+}
+
+/* ---- views ---- */
+
+static void view_release(const struct fast_lane *lane, struct view_use *use)
+{
+    if (use == NULL || --use->users > 0)
+        return;
+    tell_home(lane, fast_hear_view_end, use->view);
+    heap_free(use);
+}
+
+static void drop_view(struct fast_lane *lane)
+{
+    view_release(lane, lane->view);
+    lane->view = NULL;
+}
+
+void fast_hear_view(void *ctx, slice data)
+{
+    struct fast_lane *lane = ctx;
+
+    drop_view(lane);
+    lane->view = heap_must_alloc(env_heap(lane->env), 1, sizeof *lane->view);
+    lane->view->users = 1;
+    memcpy(&lane->view->view, data.data, sizeof(struct view *));
+}
+
+static const struct promise *promise_at(const struct view *v, slice key)
+{
+    size_t at = promises_seek(v->promises, v->promise_count, key);
+
+    return at < v->promise_count && slice_cmp(v->promises[at]->span.start, key) <= 0
+               ? v->promises[at]
+               : NULL;
+}
+
+bool fast_leads(const struct fast_lane *lane, slice key)
+{
+    return lane->view != NULL && promise_at(lane->view->view, key) != NULL;
+}
+
+/* One request on the view. */
+struct attempt {
+    struct fast_lane     *lane;
+    struct view_use      *use; /* NULL: there is no view for the key */
+    const struct view    *view;
+    const struct promise *promise;
+    slice                 key;
+};
+
+static bool is_current(const struct attempt *a)
+{
+    return a->view->generation == atomic_load(&a->lane->path->generation);
+}
+
+static struct attempt attempt_begin(struct fast_lane *lane, slice key)
+{
+    struct attempt a = {.lane = lane, .key = key};
+
+    if (lane->view != NULL) {
+        a.view = lane->view->view;
+        a.promise = is_current(&a) ? promise_at(a.view, key) : NULL;
+    }
+    if (a.promise == NULL) {
+        wish(lane, key, false);
+        return a;
+    }
+    a.use = lane->view;
+    a.use->users++;
+    return a;
+}
+
+static void attempt_scoped_end(struct attempt *a)
+{
+    view_release(a->lane, a->use);
+}
+
+/* Invariant 3, for a read that is recorded at `ts`. Returns the end of the promise; 0: it is over. It is
+ * renewed at half its time, so that a busy worker never finds that. */
+static uint64_t check_promise(const struct attempt *a, hlc_ts ts)
+{
+    uint64_t until_us = atomic_load_explicit(&a->promise->until_us, memory_order_acquire);
+    hlc_ts   limit = atomic_load_explicit(&a->promise->limit, memory_order_acquire);
+    uint64_t now_us = env_mono_us(a->lane->env);
+    uint64_t half_us = a->lane->path->store->options.promise_us / 2;
+
+    if (now_us + half_us >= until_us || ts > limit)
+        wish(a->lane, a->key, false);
+    return now_us < until_us && ts <= limit && is_current(a) ? until_us : 0;
+}
+
+/* ---- notices ---- */
+
+/* `lock` may be NULL. False: there is no room. */
+static bool publish(struct fast_lane *lane, struct notice n, const struct notice_lock *lock,
+                    const slice *keys, size_t key_count)
+{
+    struct request_context request = env_request(lane->env);
+    size_t                 size = sizeof n + (lock != NULL ? sizeof *lock : 0);
+    char                  *at;
+
+    n.client = request.client;
+    n.is_upkeep = request.trace == 0 || request.priority == REQUEST_LOW;
+    for (size_t i = 0; i < key_count; i++) {
+        if (keys[i].size > KEY_SIZE_MAX)
+            return false;
+        n.sizes[i] = (uint16_t)keys[i].size;
+        size += keys[i].size;
+    }
+    at = ring_reserve(&lane->notices, size);
+    if (at == NULL)
+        return false;
+    at = mempcpy(at, &n, sizeof n);
+    if (lock != NULL)
+        at = mempcpy(at, lock, sizeof *lock);
+    for (size_t i = 0; i < key_count; i++)
+        at = keys[i].size > 0 ? mempcpy(at, keys[i].data, keys[i].size) : at;
+    ring_publish(&lane->notices);
+    if (UNLIKELY(ring_is_half_full(&lane->notices)))
+        wish(lane, SLICE_EMPTY, false);
+    return true;
+}
+
+/* ---- point reads ---- */
+
+/* Consumes `st`: the home will meet the error too, and knows what to do about damage. */
+static bool succeeds(status st)
+{
+    bool is_ok = st_ok(st);
+
+    st_clear(st);
+    return is_ok;
+}
+
+static bool may_read(const struct view *v, const struct kv_read *read)
+{
+    return v->may_read && !read->as_of && read->ts >= v->threshold;
+}
+
+/* As the evaluator has them. The view has no version of a clean key from after its `certain_from`. */
+static hlc_ts limit_of(const struct view *v, const struct kv_read *read)
+{
+    return MIN(read->limit, MAX(read->ts, MAX(read->observed, v->certain_from)));
+}
+
+static hlc_ts recorded_ts(const struct attempt *a, const struct kv_read *read)
+{
+    hlc_ts limit = limit_of(a->view, read);
+
+    if (LIKELY(!read->records_limit || limit == read->ts))
+        return read->ts;
+    return MAX(read->ts, MIN(limit, hlc_last(a->lane->path->store->options.clock)));
+}
+
+static bool key_is_clean(const struct attempt *a, uint64_t hash)
+{
+    if (marks_key_is_clean(a->lane->path->marks, a->key, hash, a->view->number))
+        return true;
+    note_miss(a->lane, a->key);
+    return false;
+}
+
+static bool keeps_value(struct engine_value *v, struct arena *a)
+{
+    return a == NULL || !v->found || v->tombstone || succeeds(borrowed_value_keep(a, &v->value));
+}
+
+bool fast_get(struct fast_lane *lane, const struct kv_read *read, slice key, uint64_t hash,
+              struct arena *arena, struct engine_value *out)
+{
+    SCOPED(attempt) struct attempt a = attempt_begin(lane, key);
+    struct notice                  n = {.kind = NOTICE_GET, .txn_id = read->txn_id, .hash = hash};
+    hlc_ts                         ts;
+
+    if (a.use == NULL || !may_read(a.view, read) || !key_is_clean(&a, hash))
+        return false;
+    if (!succeeds(engine_get(lane->reader, engine_reader_use(lane->reader, a.view->loan), key,
+                             limit_of(a.view, read), out)) ||
+        !keeps_value(out, arena))
+        return false;
+    ts = recorded_ts(&a, read);
+    n.ts = read->untracked ? 0 : ts;
+    return check_promise(&a, ts) != 0 && publish(lane, n, NULL, &key, 1) &&
+           key_is_clean(&a, hash) && is_current(&a);
+}
+
+/* ---- scans ---- */
+
+static bool reads_rows(struct fast_lane *lane, struct engine_loan *loan, struct scan_source from,
+                       const struct kv_read *read, struct kv_scan *scan)
+{
+    status st;
+
+    from.engine = lane->reader;
+    from.snapshot = engine_reader_use(lane->reader, loan);
+    scan->rows = NULL;
+    scan->row_count = 0;
+    st = scan_source(&from, read, scan);
+    engine_reader_report(lane->reader);
+    return succeeds(st);
+}
+
+static bool publish_scan(struct fast_lane *lane, const struct kv_read *read,
+                         const struct kv_scan *scan, hlc_ts ts)
+{
+    struct kv_span covered = scan_covered(scan);
+    slice          keys[] = {covered.start, covered.end, SLICE_EMPTY};
+    struct notice  n = {.kind = NOTICE_SCAN,
+                        .txn_id = read->txn_id,
+                        .ts = ts,
+                        .rows = (uint32_t)MIN(scan_rows_read(scan), (size_t)UINT32_MAX)};
+
+    if (scan->row_count > 0)
+        keys[2] = scan->rows[env_rand_below(lane->env, scan->row_count)].key;
+    keys[2].size = MIN(keys[2].size, (size_t)KEY_SIZE_MAX);
+    return publish(lane, n, NULL, keys, ARRAY_LEN(keys));
+}
+
+static bool span_is_clean(const struct attempt *a, const struct kv_scan *scan)
+{
+    if (marks_span_is_clean(a->lane->path->marks, (struct kv_span){scan->start, scan->end},
+                            a->view->number))
+        return true;
+    note_miss(a->lane, a->key);
+    return false;
+}
+
+static bool scan_view(struct fast_lane *lane, const struct kv_read *read, struct kv_scan *scan)
+{
+    SCOPED(attempt) struct attempt a = attempt_begin(lane, scan->start);
+    struct scan_cut                cut;
+    hlc_ts                         ts;
+    bool                           counts;
+
+    if (a.use == NULL || !may_read(a.view, read) ||
+        (scan->reverse && span_ends_before(a.promise->span.end, scan->end)))
+        return false;
+    ts = recorded_ts(&a, read);
+    cut = scan_cut_to(scan, a.promise->span);
+    /* The promise need only hold once after the scan has begun, and a long batch could outlast it. */
+    counts = span_is_clean(&a, scan) && check_promise(&a, ts) != 0 &&
+             reads_rows(lane, a.view->loan, (struct scan_source){.limit = limit_of(a.view, read)},
+                        read, scan) &&
+             publish_scan(lane, read, scan, read->untracked ? 0 : ts) && span_is_clean(&a, scan) &&
+             is_current(&a);
+    scan_uncut(scan, &cut);
+    return counts;
+}
+
+/* ---- large scans ---- */
+
+static void scan_release(const struct fast_lane *lane, struct scan_use *use)
+{
+    if (--use->users > 0)
+        return;
+    tell_home(lane, fast_hear_scan_end, use->scan);
+    heap_free(use);
+}
+
+static void drop_scan(const struct fast_lane *lane, struct scan_use *use)
+{
+    if (list_empty(&use->link))
+        return;
+    list_remove(&use->link);
+    scan_release(lane, use);
+}
+
+static bool is_same_read(const struct kv_read *a, const struct kv_read *b)
+{
+    return a->txn_id == b->txn_id && a->ts == b->ts && a->limit == b->limit &&
+           a->observed == b->observed && a->untracked == b->untracked &&
+           a->records_limit == b->records_limit && a->as_of == b->as_of;
+}
+
+static bool begins_in(const struct kv_scan *scan, struct kv_span span)
+{
+    if (!scan->reverse)
+        return slice_cmp(scan->start, span.start) >= 0 && key_is_below(scan->start, span.end);
+    return key_is_below(span.start, scan->end) && !span_ends_before(span.end, scan->end);
+}
+
+static struct scan_use *find_scan(struct fast_lane *lane, const struct kv_read *read,
+                                  const struct kv_scan *scan)
+{
+    LIST_FOR_EACH (it, &lane->scans) {
+        struct scan_use *use = CONTAINER_OF(it, struct scan_use, link);
+
+        if (is_same_read(&use->scan->read, read) && use->scan->reverse == scan->reverse &&
+            begins_in(scan, use->scan->span))
+            return use;
+    }
+    return NULL;
+}
+
+HOME_CALL(struct lent_scan *, fast_lend_scan, (struct fast_path *, f),
+          (const struct kv_read *, read), (const struct kv_scan *, scan));
+
+static struct scan_use *MAY_YIELD borrow_scan(struct fast_lane *lane, const struct kv_read *read,
+                                              const struct kv_scan *scan)
+{
+    struct lent_scan *lent = fast_lend_scan_at_home(lane->path, read, scan);
+    struct scan_use  *use;
+    size_t            count = 0;
+
+    if (lent == NULL)
+        return NULL;
+    LIST_FOR_EACH (it, &lane->scans) {
+        if (++count >= SCANS_MAX)
+            drop_scan(lane, CONTAINER_OF(it, struct scan_use, link));
+    }
+    use = heap_must_alloc(env_heap(lane->env), 1, sizeof *use);
+    use->scan = lent;
+    use->users = 1;
+    list_push_front(&lane->scans, &use->link);
+    return use;
+}
+
+static bool scan_lent(struct fast_lane *lane, struct scan_use *use, const struct kv_read *read,
+                      struct kv_scan *scan)
+{
+    const struct lent_scan *lent = use->scan;
+    struct scan_cut         cut = scan_cut_to(scan, lent->span);
+    struct scan_source      from = {.limit = lent->limit,
+                                    .unwritten = unwritten_within(&lent->unwritten, scan)};
+    bool                    counts;
+
+    use->users++;
+    use->is_idle = false;
+    list_remove(&use->link);
+    list_push_front(&lane->scans, &use->link);
+    counts = reads_rows(lane, lent->loan, from, read, scan);
+    if (counts)
+        (void)publish_scan(lane, read, scan, 0); /* only for the load */
+    if (!counts || scan->ended != KV_SCAN_LIMIT)
+        drop_scan(lane, use);
+    scan_release(lane, use);
+    scan_uncut(scan, &cut);
+    return counts;
+}
+
+bool fast_scan(struct fast_lane *lane, const struct kv_read *read, struct kv_scan *scan)
+{
+    struct scan_use *use;
+
+    if (scan->deleted_after != 0 || scan->changed_after != 0)
+        return false;
+    use = find_scan(lane, read, scan);
+    if (use == NULL && scan_view(lane, read, scan))
+        return true;
+    if (use == NULL && scan_rows_wanted(scan) >= LARGE_SCAN_ROWS)
+        use = borrow_scan(lane, read, scan);
+    return use != NULL && scan_lent(lane, use, read, scan);
+}
+
+/* ---- locks ---- */
+
+static bool is_hold(const struct kv_lock *l)
+{
+    return l->strength <= LOCK_SHARE && is_leased_descriptor(l->key);
+}
+
+/* As read_locked() of kv_local.c. */
+static bool reads_newest(const struct attempt *a, const struct kv_lock *l, struct engine_value *out)
+{
+    struct engine *reader = a->lane->reader;
+
+    if (!a->view->may_read || (l->read_ts != 0 && l->read_ts < a->view->threshold) ||
+        !key_is_clean(a, l->hash) ||
+        !succeeds(engine_reader_get_since(reader, engine_reader_use(reader, a->view->loan), l->key,
+                                          l->was_seen ? l->read_ts : 0, out)))
+        return false;
+    if (!out->found)
+        *out = (struct engine_value){.found = l->was_seen, .ts = l->was_seen ? l->read_ts - 1 : 0};
+    return keeps_value(out, l->arena);
+}
+
+/* A row that is newer than the snapshot may be another one, which only the home can tell. */
+static bool is_kept(const struct kv_lock *l, const struct engine_value *newest, enum lock_keep keep)
+{
+    bool found = newest->found && !newest->tombstone;
+
+    if (keep == LOCK_KEEP_IF_FOUND)
+        return found && (l->read_ts == 0 || newest->ts <= l->read_ts);
+    return keep == LOCK_KEEP || !found;
+}
+
+/* The time at which the read with the lock is recorded; 0: the clock cannot give one. */
+static hlc_ts MAY_YIELD noted_ts(const struct attempt *a, const struct kv_lock *l, hlc_ts newest)
+{
+    hlc_ts ts = l->read_ts;
+
+    if ((ts == 0 || newest > ts) && !succeeds(hlc_now(a->lane->path->store->options.clock, &ts)))
+        return 0;
+    return ts >= newest ? ts : 0;
+}
+
+/* Nobody else has a lock that conflicts, and none can get one before the home has the notice. Holds
+ * conflict only with locks in the home's table, so they need no reservation. */
+static bool takes_lock(const struct attempt *a, const struct fast_holder *h,
+                       const struct kv_lock *l, hlc_ts ts)
+{
+    mark              *word = marks_lock_word(a->lane->path->marks, l->key, l->hash);
+    struct notice_lock k = {*h, a->promise->lease, a->view->generation, atomic_load(word)};
+    struct notice      n = {.kind = NOTICE_LOCK,
+                            .strength = (uint8_t)l->strength,
+                            .txn_id = h->id,
+                            .hash = l->hash,
+                            .ts = ts};
+
+    if (!lock_word_is_free(k.word) || !publish(a->lane, n, &k, &l->key, 1))
+        return false;
+    return is_hold(l) ? atomic_load(word) == k.word
+                      : lock_word_reserve(word, k.word, a->lane->number);
+}
+
+static uint64_t lock_in_view(struct fast_lane *lane, const struct fast_holder *h, struct kv_lock *l,
+                             enum lock_keep keep)
+{
+    SCOPED(attempt) struct attempt a = attempt_begin(lane, l->key);
+    struct engine_value            newest = {0};
+    hlc_ts                         ts = 0;
+    uint64_t                       until_us;
+
+    if (a.use == NULL || !(is_hold(l) ? a.view->may_hold : a.view->may_lock_rows) ||
+        !lock_word_is_free(atomic_load(marks_lock_word(lane->path->marks, l->key, l->hash))))
+        return 0;
+    if (l->read && (!reads_newest(&a, l, &newest) || !is_kept(l, &newest, keep)))
+        return 0;
+    if (l->note && (ts = noted_ts(&a, l, newest.ts)) == 0)
+        return 0;
+    until_us = check_promise(&a, ts);
+    if (until_us == 0 || !takes_lock(&a, h, l, ts) || (l->read && !key_is_clean(&a, l->hash)) ||
+        !is_current(&a))
+        return 0;
+    l->granted = true;
+    l->waited = false;
+    l->newest = newest;
+    l->noted_ts = ts;
+    l->lease = (struct range_lease){.range_id = a.promise->lease.range_id,
+                                    .term = a.promise->lease.term,
+                                    .version = a.promise->lease.version};
+    return until_us;
+}
+
+uint64_t fast_lock(struct fast_lane *lane, const struct fast_holder *h, struct kv_lock *l,
+                   enum lock_keep keep)
+{
+    ASSERT(l->key.size > 0 && l->strength != LOCK_NONE);
+    if ((l->key.data[0] != KEY_SPACE_TABLE && !is_hold(l)) || (l->note && !l->read))
+        return 0;
+    return lock_in_view(lane, h, l, keep);
+}
+
+/* A strong request counts itself before it takes in the notices. */
+bool fast_end(struct fast_lane *lane, struct lock_owner *owner)
+{
+    if (!publish(lane, (struct notice){.kind = NOTICE_END},
+                 &(struct notice_lock){.holder.owner = owner}, NULL, 0))
+        return false;
+    if (UNLIKELY(atomic_load(&lane->path->strong_count) > 0))
+        send_wish(lane, SLICE_EMPTY, false);
+    return true;
+}
+
+/* ---- life ---- */
+
+HOME_ASK_VOID(fast_join, (struct kv_store *, store), (struct fast_lane *, lane));
+HOME_CALL_VOID(fast_leave, (struct fast_lane *, lane));
+
+struct fast_lane *fast_lane_open(struct kv_store *store)
+{
+    struct fast_lane *lane = heap_must_alloc(env_heap(running_worker), 1, sizeof *lane);
+
+    if (!ring_init(&lane->notices, env_heap(running_worker), NOTICES_SIZE)) {
+        heap_free(lane);
+        return NULL;
+    }
+    lane->env = running_worker;
+    lane->number = worker_number(lane->env);
+    list_init(&lane->scans);
+    lane->reader = engine_reader_open(lane->env, store->options.engine);
+    fast_join_at_home(store, lane);
+    return lane;
+}
+
+/* The answer of the first call comes behind the last view, and the second call behind its return. */
+void fast_lane_close(struct fast_lane *lane)
+{
+    fast_leave_at_home(lane);
+    drop_view(lane);
+    LIST_FOR_EACH (it, &lane->scans)
+        drop_scan(lane, CONTAINER_OF(it, struct scan_use, link));
+    engine_reader_close(lane->reader);
+    ring_deinit(&lane->notices);
+    heap_free(lane);
+}
+
+/* Other threads evict the blocks that this one has read. Only this one can reuse that memory. */
+static void give_memory_back(struct fast_lane *lane)
+{
+    size_t used = heap_used(env_heap(lane->env));
+
+    if (used + GIVE_BACK_SIZE > lane->heap_most) {
+        lane->heap_most = MAX(lane->heap_most, used);
+    } else if (lane->view == NULL && list_empty(&lane->scans)) {
+        heap_give_back();
+        lane->heap_most = used;
+    }
+}
+
+void fast_lane_upkeep(struct fast_lane *lane)
+{
+    uint64_t now_us = env_mono_us(lane->env);
+
+    if (now_us < lane->upkeep_us)
+        return;
+    lane->upkeep_us = now_us + UPKEEP_US;
+    if (lane->view != NULL && now_us >= lane->view->view->made_us + 2 * VIEW_US)
+        drop_view(lane);
+    LIST_FOR_EACH (it, &lane->scans) {
+        struct scan_use *use = CONTAINER_OF(it, struct scan_use, link);
+
+        if (use->is_idle)
+            drop_scan(lane, use);
+        else
+            use->is_idle = true;
+    }
+    if (!ring_is_empty(&lane->notices))
+        wish(lane, SLICE_EMPTY, false);
+    give_memory_back(lane);
+}

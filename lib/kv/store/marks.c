@@ -1,0 +1,186 @@
+#include "kv/store/marks.h"
+
+#include "base/assert.h"
+#include "base/planted.h"
+#include "kv/hash.h"
+#include "range/keys.h"
+
+/* A word of writes: view << 24 | latches. A word of locks: changes << 32 | worker << 24 | count. */
+enum { COUNT_BITS = 24, COUNT_MASK = (1 << COUNT_BITS) - 1, WORKER_MASK = 0xff };
+#define ONE_CHANGE (UINT64_C(1) << 32)
+
+/* ---- groups ---- */
+
+static size_t group_position(slice group)
+{
+    return key_hash(group) % MARK_GROUPS;
+}
+
+/* Whether `end` is the first key behind all that begin with `prefix`. */
+static bool is_prefix_end(slice prefix, slice end)
+{
+    size_t last = end.size - 1;
+
+    if (end.size > prefix.size || memcmp(prefix.data, end.data, last) != 0 ||
+        (uint8_t)prefix.data[last] + 1 != (uint8_t)end.data[last])
+        return false;
+    for (size_t i = end.size; i < prefix.size; i++) {
+        if ((uint8_t)prefix.data[i] != 0xff)
+            return false;
+    }
+    return true;
+}
+
+/* The group of all keys of the span; empty: they may have several. */
+static slice group_of_span(struct kv_span span)
+{
+    slice group = key_group(span.start);
+
+    if (group.size == 0 || span.end.size == 0 ||
+        (group.size == 1 && group.data[0] == KEY_SPACE_TABLE))
+        return SLICE_EMPTY;
+    return slice_starts_with(span.end, group) || is_prefix_end(group, span.end) ? group
+                                                                                : SLICE_EMPTY;
+}
+
+/* ---- writes ---- */
+
+/* `latches` is 1, -1 or 0. Only a new latch must be seen before the notices are read. */
+static void change(const struct marks *m, mark *word, int latches)
+{
+    uint64_t was = atomic_load_explicit(word, memory_order_relaxed);
+    uint64_t view = PLANTED(m->is_forgetful) ? 0 : m->view;
+    uint64_t now = view << COUNT_BITS | ((was & COUNT_MASK) + (uint64_t)latches);
+
+    DASSERT(latches >= 0 || (was & COUNT_MASK) > 0);
+    if (latches > 0)
+        atomic_store(word, now);
+    else if (now != was)
+        atomic_store_explicit(word, now, memory_order_release);
+}
+
+static void change_span(struct marks *m, struct kv_span span, int latches)
+{
+    slice group = group_of_span(span);
+
+    change(m, group.size > 0 ? &m->whole[group_position(group)] : &m->all, latches);
+}
+
+static void change_latch(struct marks *m, const struct latch *latch, int latches)
+{
+    slice group = SLICE_EMPTY;
+
+    for (size_t i = 0; i < latch->point_count; i++)
+        PREFETCH_WRITE(&m->keys[latch->points[i].hash % MARK_KEYS]);
+    for (size_t i = 0; i < latch->point_count; i++) {
+        const struct latch_point *p = &latch->points[i];
+        slice                     own = key_group(p->key);
+
+        change(m, &m->keys[p->hash % MARK_KEYS].written, latches);
+        if (!slice_eq(own, group))
+            change(m, &m->some[group_position(own)], latches);
+        group = own;
+    }
+    for (size_t i = 0; i < latch->span_count; i++)
+        change_span(m, latch->spans[i], latches);
+}
+
+void marks_latch(struct marks *m, const struct latch *latch)
+{
+    change_latch(m, latch, 1);
+}
+
+void marks_unlatch(struct marks *m, const struct latch *latch)
+{
+    change_latch(m, latch, -1);
+    m->changes++;
+}
+
+void marks_note_key(void *marks, slice key)
+{
+    struct marks *m = marks;
+
+    change(m, &m->keys[key_hash(key) % MARK_KEYS].written, 0);
+    change(m, &m->some[group_position(key_group(key))], 0);
+    m->changes++;
+}
+
+void marks_note_span(void *marks, slice start, slice end)
+{
+    struct marks *m = marks;
+
+    change_span(m, (struct kv_span){start, end}, 0);
+    m->changes++;
+}
+
+static bool is_clean(const mark *word, uint64_t view)
+{
+    uint64_t value = atomic_load(word);
+
+    return (value & COUNT_MASK) == 0 && value >> COUNT_BITS < view;
+}
+
+bool marks_key_is_clean(const struct marks *m, slice key, uint64_t hash, uint64_t view)
+{
+    return is_clean(&m->keys[hash % MARK_KEYS].written, view) && is_clean(&m->all, view) &&
+           is_clean(&m->whole[group_position(key_group(key))], view);
+}
+
+bool marks_span_is_clean(const struct marks *m, struct kv_span span, uint64_t view)
+{
+    slice  group = group_of_span(span);
+    size_t at = group_position(group);
+
+    return group.size > 0 && is_clean(&m->some[at], view) && is_clean(&m->whole[at], view) &&
+           is_clean(&m->all, view);
+}
+
+/* ---- locks ---- */
+
+mark *marks_lock_word(struct marks *m, slice key, uint64_t hash)
+{
+    return key.data[0] == KEY_SPACE_TABLE ? &m->keys[hash % MARK_KEYS].locked
+                                          : &m->descriptors[hash % MARK_DESCRIPTORS];
+}
+
+void lock_word_enter(mark *word)
+{
+    atomic_fetch_add(word, 1);
+}
+
+void lock_word_leave(mark *word)
+{
+    uint64_t was = atomic_fetch_add(word, ONE_CHANGE - 1);
+
+    ASSERT((was & COUNT_MASK) > 0);
+}
+
+unsigned lock_word_worker(uint64_t value)
+{
+    return value >> COUNT_BITS & WORKER_MASK;
+}
+
+bool lock_word_is_free(uint64_t value)
+{
+    return value % ONE_CHANGE == 0;
+}
+
+bool lock_word_reserve(mark *word, uint64_t seen, unsigned worker)
+{
+    return atomic_compare_exchange_strong(word, &seen, seen | (uint64_t)worker << COUNT_BITS);
+}
+
+/* A word gets its old value back only after 2^32 changes, and a notice is settled long before. */
+bool lock_word_settle(mark *word, uint64_t seen, unsigned worker)
+{
+    uint64_t now = seen;
+
+    if (atomic_compare_exchange_strong(word, &now, seen + ONE_CHANGE))
+        return false;
+    return now / ONE_CHANGE == seen / ONE_CHANGE && lock_word_worker(now) == worker;
+}
+
+void lock_word_redeem(mark *word, unsigned worker)
+{
+    atomic_fetch_add(word, ONE_CHANGE - ((uint64_t)worker << COUNT_BITS));
+}
