@@ -1,537 +1,666 @@
-/* Hash join: the right rows in a table by their keys, the left ones look theirs up. When the table
- * is too large both sides go to temporary files, parted by the keys' hash, and the parts are joined
- * one after the other.
+/* Hash join: reading its sides, and making its table. hash_probe.c has the rest.
  *
- * A right row that fails ends the table. As in a nested loop, its error comes when a left row has
- * met all its partners before it, and wants more. */
+ * When the table is too large both sides go to temporary files, parted by the keys' hash, and the parts
+ * are joined one after the other. A row that fails ends the table, and its error waits. */
+#include "sql/exec/hash_join.h"
+
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/exec/join_internal.h"
+#include "sql/eval/vector/loops.h"
+#include "sql/exec/hash_join_internal.h"
 
-static void put_entry(struct join_op *o, struct row_entry *e, size_t at)
+enum {
+    FILTER_COST_MIN = 2000,    /* of a probe side that is worth a filter */
+    FILTER_SIZE_MAX = 1 << 20, /* of a bitmap that is larger than a Bloom filter would be */
+    SWAP_ROWS_MIN = 8192,      /* a smaller table is never the wrong one */
+    SWAP_RATIO = 4, /* by which the right rows exceed their estimate, and the left rows */
+    TAKE_OVER_READ_RATIO =
+        8, /* by which a scan may exceed its estimate when it replaces look-ups */
+    TAKE_OVER_READ_MIN = 100000 /* rows that it may read in any case */
+};
+
+/* ---- sides ---- */
+
+static int column_of_key(const struct expr *e)
 {
-    size_t keys = o->op.node->join.key_count;
-
-    for (size_t i = 0; i < o->right_count; i++) {
-        o->raw.columns[o->left_count + i].values[at] = e->row.values[keys + i];
-        o->raw.columns[o->left_count + i].nulls[at] = e->row.nulls[keys + i];
-    }
-    o->entries[at] = e;
+    while (e->kind == EXPR_CAST && e->cast.method == CAST_RELABEL && e->cast.element_cast == NULL)
+        e = e->cast.arg;
+    return e->kind == EXPR_SLOT ? e->slot.position : -1;
 }
 
-/* Rows as they go to parts: a right one behind its keys, a left one as it came. */
-static void shapes(struct join_op *o)
+static status side_open(struct hash_op *o, struct join_side *s)
 {
     const struct plan_node *n = o->op.node;
     struct execution       *x = o->op.x;
-    size_t                  keys = n->join.key_count, width = keys + o->right_count;
-    uint32_t               *types = ARENA_ARRAY(x->arena, uint32_t, MAX(width, o->left_count));
+    size_t                  count = n->join.key_count;
 
-    for (size_t i = 0; i < keys; i++)
-        types[i] = n->join.right_keys[i]->type;
-    for (size_t i = 0; i < o->right_count; i++)
-        types[keys + i] = n->right->outputs[i]->type;
-    row_shape_from_types(x, types, width, &o->entry_shape);
-    row_shape_of(x, n->left, &o->left_shape);
-    for (size_t i = 0; i < o->left_count; i++)
-        types[i] = n->left->outputs[i]->type;
-    batch_init(x, &o->left_batch, types, o->left_count);
-    o->row_values = ARENA_ARRAY(x->arena, datum, MAX(width, o->left_count));
-    o->row_nulls = ARENA_ARRAY(x->arena, bool, MAX(width, o->left_count));
+    s->arena = arena_new(arena_heap(x->arena), &x->account);
+    s->key_evals = ARENA_ARRAY(x->arena, struct eval *, count);
+    s->key_kernels = ARENA_ARRAY(x->arena, struct vector_expr *, count);
+    s->keys = ARENA_ARRAY(x->arena, struct join_key, count);
+    s->stored_types = ARENA_ARRAY(x->arena, uint32_t, s->column_count + count);
+    for (s->stored_count = 0; s->stored_count < s->column_count; s->stored_count++)
+        s->stored_types[s->stored_count] = n->raw_types[s->offset + s->stored_count];
+    for (size_t i = 0; i < count; i++) {
+        int column = column_of_key(s->key_exprs[i]);
+
+        s->keys[i] = (struct join_key){.type = n->join.key_types[i],
+                                       .is_int = join_key_is_int(n->join.key_types[i]),
+                                       .column = column >= 0 ? (size_t)column : s->stored_count};
+        if (column >= 0)
+            continue;
+        s->stored_types[s->stored_count++] = s->key_exprs[i]->type;
+        TRY_RETURN(eval_compile(&x->eval, s->key_exprs[i], &s->key_evals[i]));
+    }
+    return STATUS_OK;
 }
+
+static void side_forget(struct join_side *s)
+{
+    st_clear(s->failure);
+    s->failure = STATUS_OK;
+    spill_read_close(s->reader);
+    s->reader = NULL;
+    s->held = NULL;
+    s->first = NULL;
+    s->has_ended = false;
+}
+
+static status compute_key(struct hash_op *o, struct join_side *s, size_t key, struct vector *out)
+{
+    const struct column *column;
+    struct batch         b;
+
+    if (s->key_evals[key] == NULL) {
+        TRY_RETURN(vector_load(&s->batch.columns[s->keys[key].column], s->batch.live));
+        *out = s->batch.columns[s->keys[key].column];
+        return STATUS_OK;
+    }
+    if (execution_uses_vectors(o->op.x, s->batch.live.size)) {
+        if (s->key_kernels[key] == NULL)
+            s->key_kernels[key] = vector_expr_new(o->op.x->arena, s->key_evals[key]);
+        return vector_eval(s->key_kernels[key], &s->batch, s->arena, out);
+    }
+    TRY_RETURN(batch_of_vectors(&s->batch, s->arena, &b));
+    TRY_RETURN(eval_batch(s->key_evals[key], b.columns, b.selected, batch_live_count(&b), s->arena,
+                          &column));
+    *out = vector_of_column(column, s->batch.live.size);
+    return STATUS_OK;
+}
+
+static status compute_keys(struct hash_op *o, struct join_side *s)
+{
+    size_t         count = o->op.node->join.key_count;
+    struct vector *columns = arena_alloc(s->arena, count * sizeof *columns);
+
+    s->key_vectors = (struct key_vectors){s->keys, columns, count, s->arena};
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(compute_key(o, s, i, &columns[i]));
+        if (s->keys[i].is_int)
+            (void)vector_to_ints(&columns[i], s->batch.live, s->arena);
+        else
+            vector_to_datums(&columns[i], s->batch.live, s->arena);
+    }
+    return STATUS_OK;
+}
+
+/* Cut the batch at the first row whose keys fail, and keep its error. */
+static status find_failing_row(struct hash_op *o, struct join_side *s)
+{
+    struct batch b;
+
+    TRY_RETURN(batch_of_vectors(&s->batch, s->arena, &b));
+    for (size_t i = 0; i < s->batch.live.count; i++) {
+        struct eval_row row = {.columns = b.columns, .row = live_row(s->batch.live, i)};
+
+        for (size_t k = 0; k < o->op.node->join.key_count && st_ok(s->failure); k++) {
+            datum value;
+            bool  null;
+
+            if (s->key_evals[k] != NULL)
+                s->failure = eval_one(s->key_evals[k], &row, s->arena, &value, &null);
+        }
+        if (!st_ok(s->failure))
+            s->batch.live.count = i;
+    }
+    return s->batch.live.count > 0 ? compute_keys(o, s) : status_copy(s->failure);
+}
+
+static bool has_held_rows(const struct join_side *s)
+{
+    return s->held != NULL && s->held_at < s->held->rows;
+}
+
+static status fetch(struct hash_op *o, struct join_side *s)
+{
+    struct vector_batch *b;
+    status               st;
+
+    if (has_held_rows(s)) {
+        size_t count = MIN(s->held->rows - s->held_at, o->op.x->eval.batch_rows);
+
+        column_store_read(s->held, s->held_at, count, s->column_count, s->arena, &s->batch);
+        s->held_at += count;
+        return STATUS_OK;
+    }
+    if (s->first != NULL) {
+        vectors_of_batch(s->first, s->arena, &s->batch);
+        s->first = NULL;
+        return STATUS_OK;
+    }
+    if (!st_ok(s->failure) || s->has_ended)
+        return st_ok(s->failure) ? STATUS_NO_DATA : status_copy(s->failure);
+    if (s->reader != NULL && st_ok(st = spill_read_batch(s->reader, s->arena, &s->read)))
+        vectors_of_batch(&s->read, s->arena, &s->batch);
+    else if (s->reader == NULL && st_ok(st = op_next_vectors(s->input, &b)))
+        s->batch = *b;
+    s->has_ended = st == STATUS_NO_DATA;
+    return st;
+}
+
+status join_side_next(struct hash_op *o, struct join_side *s)
+{
+    status st;
+
+    arena_reset(s->arena);
+    TRY_RETURN(fetch(o, s));
+    for (size_t i = 0; i < s->column_count; i++)
+        s->batch.columns[i].type = s->stored_types[i];
+    st = compute_keys(o, s);
+    if (!is_row_error(st))
+        return st;
+    st_clear(st);
+    return find_failing_row(o, s);
+}
+
+/* The rows of the batch that can matter, with all their columns. */
+static status load_rows(struct join_side *s, struct live_rows *out)
+{
+    *out = s->keeps_unmatched ? s->batch.live : rows_with_keys(&s->key_vectors, s->batch.live);
+    for (size_t i = 0; i < s->column_count && out->count > 0; i++)
+        TRY_RETURN(vector_load(&s->batch.columns[i], *out));
+    return STATUS_OK;
+}
+
+/* ---- the operator ---- */
+
+static status hash_next(struct op *op, const struct vector_batch **vectors,
+                        const struct batch **datums);
 
 static status hash_open(struct op *op)
 {
-    struct join_op   *o = (struct join_op *)op;
-    struct execution *x = op->x;
-    size_t            n = op->node->join.key_count;
+    struct hash_op         *o = (struct hash_op *)op;
+    const struct plan_node *n = op->node;
+    enum join_kind          kind = n->join.kind;
+    size_t                  effects = op->x->eval.effects;
 
-    TRY_RETURN(join_open(op));
-    shapes(o);
-    o->keys = arena_new(arena_heap(op->arena), &x->account);
-    o->left_rows = arena_new(arena_heap(op->arena), &x->account);
-    o->key_columns = ARENA_ARRAY(x->arena, const struct column *, n);
-    o->key_values = ARENA_ARRAY(x->arena, datum, n);
-    o->key_nulls = ARENA_ARRAY(x->arena, bool, n);
-    TRY_RETURN(join_compile_list(x, op->node->join.left_keys, n, &o->left_keys));
-    return join_compile_list(x, op->node->join.right_keys, n, &o->right_keys);
+    op->next_vectors = hash_next;
+    o->left = (struct join_side){.column_count = n->left->output_count,
+                                 .keeps_unmatched =
+                                     kind == JOIN_LEFT || kind == JOIN_FULL || kind == JOIN_ANTI,
+                                 .key_exprs = n->join.left_keys};
+    o->right = (struct join_side){.offset = o->left.column_count,
+                                  .column_count = n->raw_count - o->left.column_count,
+                                  .keeps_unmatched = kind == JOIN_FULL,
+                                  .key_exprs = n->join.right_keys};
+    if (n->join.condition != NULL)
+        TRY_RETURN(eval_compile(&op->x->eval, n->join.condition, &o->condition));
+    o->may_repeat = op->x->eval.effects == effects;
+    probe_open(o);
+    TRY_RETURN(side_open(o, &o->left));
+    return side_open(o, &o->right);
 }
 
-static void forget_parts(struct join_op *o)
+static void forget(struct op *op)
 {
-    spill_read_close(o->left_reader);
-    o->left_reader = NULL;
+    struct hash_op *o = (struct hash_op *)op;
+
+    join_filters_withdraw(&o->filters);
+    side_forget(&o->left);
+    side_forget(&o->right);
     hash_parts_free(o->parts);
     o->parts = NULL;
     o->part = (struct hash_part){0};
+    arena_free(o->ahead);
+    o->ahead = NULL;
+    st_clear(o->left_failure);
+    st_clear(o->right_failure);
+    st_clear(o->pair_failure);
+    o->left_failure = o->right_failure = o->pair_failure = STATUS_OK;
 }
 
 static void hash_close(struct op *op)
 {
-    struct join_op *o = (struct join_op *)op;
+    struct hash_op *o = (struct hash_op *)op;
 
-    join_close(op);
-    st_clear(o->right_failure);
-    forget_parts(o);
-    arena_free(o->keys);
-    arena_free(o->left_rows);
+    forget(op);
+    arena_free(o->left.arena);
+    arena_free(o->right.arena);
+}
+
+static void choose_sides(struct hash_op *o, bool builds_left)
+{
+    o->build = builds_left ? &o->left : &o->right;
+    o->probe = builds_left ? &o->right : &o->left;
 }
 
 static status hash_rewind(struct op *op)
 {
-    struct join_op *o = (struct join_op *)op;
+    struct hash_op *o = (struct hash_op *)op;
 
-    join_reset(o);
-    st_clear(o->right_failure);
-    o->right_failure = STATUS_OK;
-    forget_parts(o);
+    o->table = NULL;
+    o->is_built = o->has_read_left = o->takes_over = false;
+    o->left.input = op->left;
+    o->right.input = op->right;
+    choose_sides(o, op->node->join.builds_left);
     TRY_RETURN(op_rewind(op->left));
-    return op_rewind(op->right);
+    return o->shared != NULL ? STATUS_OK : op_rewind(op->right);
 }
 
-static status compute_keys(struct join_op *o, struct eval **keys, const struct batch *b)
+/* ---- filters ---- */
+
+static bool wants_filters(const struct hash_op *o)
 {
-    arena_reset(o->keys);
+    return !o->probe->keeps_unmatched && !o->takes_over && o->parts == NULL &&
+           st_ok(o->right_failure) && o->op.x->eval.effects == 0 &&
+           o->probe->input->node->total >= FILTER_COST_MIN && !o->op.x->c->settings.no_join_filters;
+}
+
+static void push_filters(struct hash_op *o, const struct join_key *keys, struct arena *a)
+{
     for (size_t i = 0; i < o->op.node->join.key_count; i++)
-        TRY_RETURN(eval_batch(keys[i], b->columns, b->selected, batch_live_count(b), o->keys,
-                              &o->key_columns[i]));
-    return STATUS_OK;
+        if (keys[i].filter != NULL)
+            join_filters_push(o->probe->input, o->probe->key_exprs[i], keys[i].filter, a,
+                              &o->filters);
 }
 
-/* The key of one row; false when a part is null: nothing equals it. */
-static bool load_key(struct join_op *o, size_t row)
-{
-    bool whole = true;
+/* ---- filling a table ---- */
 
-    for (size_t i = 0; i < o->op.node->join.key_count; i++) {
-        o->key_nulls[i] = o->key_columns[i]->nulls[row];
-        o->key_values[i] = o->key_columns[i]->values[row];
-        whole &= !o->key_nulls[i];
-    }
-    return whole;
+static struct join_table *new_table(const struct hash_op *o, const struct join_side *s,
+                                    struct arena *a)
+{
+    return join_table_new(a, s->stored_types, s->stored_count, s->keys, o->op.node->join.key_count);
 }
 
-static struct kept_row keep_entry(struct join_op *o, const struct batch *b, size_t row)
+/* Add the next batch of the side. */
+static status keep_batch(struct hash_op *o, struct join_side *s, struct join_table *t)
 {
-    size_t          keys = o->op.node->join.key_count, n = keys + o->right_count;
-    struct arena   *a = o->op.arena;
-    struct kept_row r;
+    struct vector   *columns;
+    struct live_rows live;
 
-    r.values = arena_alloc(a, n * (sizeof(datum) + sizeof(bool)) + 1);
-    r.nulls = (bool *)(r.values + n);
-    for (size_t i = 0; i < keys; i++) {
-        r.nulls[i] = o->key_nulls[i];
-        r.values[i] = o->key_values[i];
-        if (!r.nulls[i] && o->op.node->join.key_types[i]->datum_kind == DATUM_SLICE)
-            r.values[i].s = arena_copy(a, o->key_values[i].s);
-    }
-    for (size_t i = 0; i < o->right_count; i++) {
-        r.nulls[keys + i] = b->columns[i].nulls[row];
-        r.values[keys + i] = b->columns[i].values[row];
-        if (!r.nulls[keys + i] && o->right_shape.is_slice[i])
-            r.values[keys + i].s = arena_copy(a, b->columns[i].values[row].s);
-    }
-    return r;
-}
-
-/* ---- building ---- */
-
-static void note_memory(struct join_op *o)
-{
-    struct op_stats *s = &o->op.stats;
-
-    s->memory_bytes = MAX(s->memory_bytes, arena_size(o->op.arena));
-    s->buckets = MAX(s->buckets, row_table_buckets(o->table));
-}
-
-static void new_table(struct join_op *o)
-{
-    o->table = row_table_new(o->op.arena, o->op.node->join.key_types, o->op.node->join.key_count);
-}
-
-/* What the table holds goes to the parts; so will all that follows. */
-static status table_to_parts(struct join_op *o, int level)
-{
-    note_memory(o);
-    if (o->parts == NULL)
-        TRY_RETURN(hash_parts_new(&o->op, &o->entry_shape, &o->left_shape, &o->parts));
-    hash_parts_begin(o->parts, level);
-    for (size_t i = 0; i < row_table_count(o->table); i++) {
-        const struct row_entry *e = row_table_at(o->table, i);
-
-        TRY_RETURN(hash_parts_put(o->parts, 0, e->hash, e->row.values, e->row.nulls));
-    }
-    arena_reset(o->op.arena);
-    new_table(o);
-    return STATUS_OK;
-}
-
-static status right_to_part(struct join_op *o, const struct batch *b, size_t row, uint64_t hash)
-{
-    size_t keys = o->op.node->join.key_count;
-
-    for (size_t i = 0; i < keys; i++) {
-        o->row_values[i] = o->key_values[i];
-        o->row_nulls[i] = o->key_nulls[i];
-    }
-    for (size_t i = 0; i < o->right_count; i++) {
-        o->row_values[keys + i] = b->columns[i].values[row];
-        o->row_nulls[keys + i] = b->columns[i].nulls[row];
-    }
-    return hash_parts_put(o->parts, 0, hash, o->row_values, o->row_nulls);
-}
-
-static status keep_right(struct join_op *o, const struct batch *b)
-{
-    for (size_t i = 0; i < batch_live_count(b); i++) {
-        size_t   row = batch_live_row(b, i);
-        uint64_t hash;
-
-        if (!load_key(o, row) && !joins_kind(o, JOIN_FULL))
-            continue;
-        hash = row_table_hash(o->table, o->key_values, o->key_nulls);
-        if (o->parts != NULL)
-            TRY_RETURN(right_to_part(o, b, row, hash));
-        else
-            row_table_add(o->table, hash, keep_entry(o, b, row));
-    }
-    if (o->parts == NULL && spill_wanted(&o->op, arena_size(o->op.arena)))
-        TRY_RETURN(table_to_parts(o, 0));
+    TRY_RETURN(join_side_next(o, s));
+    TRY_RETURN(load_rows(s, &live));
+    if (t->rows.rows + live.count > STORE_ROWS_MAX)
+        return STATUS_OOM;
+    columns = arena_alloc(s->arena, s->stored_count * sizeof *columns);
+    for (size_t i = 0; i < s->column_count; i++)
+        columns[i] = s->batch.columns[i];
+    for (size_t i = 0; i < t->key_count; i++)
+        columns[s->keys[i].column] = s->key_vectors.columns[i];
+    column_store_append(&t->rows, columns, live, s->arena);
     TRY_RETURN(mem_account_check(&o->op.x->account));
     return sql_check_interrupts(o->op.x->c);
 }
 
-static status compute_right_keys(void *join, const struct batch *b)
+static void hold(struct join_side *s, const struct join_table *t)
 {
-    struct join_op *o = join;
-
-    return compute_keys(o, o->right_keys, b);
+    s->held = &t->rows;
+    s->held_at = 0;
 }
 
-/* Keep the rows before one that fails. */
-static status take_right(struct join_op *o, struct batch b)
+static void note_memory(struct hash_op *o, const struct join_table *t)
 {
-    status failure = compute_until_failure(&b, compute_right_keys, o), st = keep_right(o, &b);
+    struct op_stats *s = &o->op.stats;
+    size_t           size = arena_size(o->op.arena) + (o->ahead != NULL ? arena_size(o->ahead) : 0);
 
-    if (st_ok(st))
-        return failure;
-    st_clear(failure);
-    return st;
+    s->memory_bytes = MAX(s->memory_bytes, size);
+    s->buckets = MAX(s->buckets, t->size);
 }
 
-/* A left row that cannot matter is left out: no key, or nothing on the other side. */
-static status left_to_part(struct join_op *o, size_t row)
+static status finish_table(struct hash_op *o, struct join_table *t)
 {
-    bool     whole = load_key(o, row);
-    uint64_t hash = row_table_hash(o->table, o->key_values, o->key_nulls);
+    const struct plan_node *probed = o->probe->input->node;
 
-    if (!wants_unmatched(o) && (!whole || hash_parts_rows(o->parts, 0, hash) == 0))
-        return STATUS_OK;
-    for (size_t i = 0; i < o->left_count; i++) {
-        o->row_values[i] = o->left->columns[i].values[row];
-        o->row_nulls[i] = o->left->columns[i].nulls[row];
-    }
-    return hash_parts_put(o->parts, 1, hash, o->row_values, o->row_nulls);
-}
-
-static status all_left_to_parts(struct join_op *o)
-{
-    for (;;) {
-        TRY_RETURN(join_fetch_left(o));
-        if (o->left == NULL)
-            return hash_parts_end(o->parts);
-        TRY_RETURN(compute_keys(o, o->left_keys, o->left));
-        for (size_t i = 0; i < batch_live_count(o->left); i++)
-            TRY_RETURN(left_to_part(o, batch_live_row(o->left, i)));
-        TRY_RETURN(mem_account_check(&o->op.x->account));
-        TRY_RETURN(sql_check_interrupts(o->op.x->c));
-    }
-}
-
-static status hash_build(struct join_op *o)
-{
-    const struct batch *b;
-    status              st;
-
-    o->built = true;
-    new_table(o);
-    while (st_ok(st = op_next(o->op.right, &b)) && st_ok(st = take_right(o, *b)))
-        continue;
-    if (is_row_error(st) && o->parts == NULL && !joins_kind(o, JOIN_FULL))
-        o->right_failure = st;
-    else if (st != STATUS_NO_DATA)
-        return st;
-    note_memory(o);
-    if (o->parts != NULL)
-        return all_left_to_parts(o);
-    o->op.stats.batches = 1;
+    if (wants_filters(o))
+        join_table_add_filters(t, (size_t)MIN(probed->total, (double)FILTER_SIZE_MAX));
+    TRY_RETURN(join_table_finish(t, o->op.x->c, o->build->arena));
+    /* A whole range of keys, in a join that is expected to keep most rows, is a foreign key. */
+    for (size_t i = 0; i < t->key_count && 2 * o->op.node->rows > probed->rows; i++)
+        if (t->keys[i].filter != NULL && key_filter_is_full(t->keys[i].filter))
+            t->keys[i].filter = NULL;
+    note_memory(o, t);
+    o->table = t;
     return STATUS_OK;
 }
 
-/* ---- one part after the other ---- */
-
-static status move_rows(struct join_op *o, struct spill_reader *r, size_t side)
+static struct arena *ahead_arena(struct hash_op *o)
 {
-    for (uint64_t n = 1;; n++) {
-        struct kept_row row;
-        uint64_t        hash;
-        status          st;
-
-        arena_reset(o->left_rows);
-        st = spill_read(r, o->left_rows, &row, &hash);
-        if (st == STATUS_NO_DATA)
-            return STATUS_OK;
-        TRY_RETURN(st);
-        TRY_RETURN(hash_parts_put(o->parts, side, hash, row.values, row.nulls));
-        if (n % BATCH_ROWS_MAX == 0)
-            TRY_RETURN(sql_check_interrupts(o->op.x->c));
-    }
+    if (o->ahead == NULL)
+        o->ahead = arena_new(arena_heap(o->op.arena), &o->op.x->account);
+    return o->ahead;
 }
 
-/* The part is too large as well; `r` has the rest of its right rows. */
-static status part_again(struct join_op *o, struct spill_reader *r)
-{
-    struct spill_reader *left = NULL;
-    status               st;
+/* ---- changing sides ---- */
 
-    TRY_RETURN(table_to_parts(o, o->part.level));
-    TRY_RETURN(move_rows(o, r, 0));
-    TRY_RETURN(spill_read_open(o->part.sides[1], true, &left));
-    st = move_rows(o, left, 1);
-    spill_read_close(left);
-    TRY_RETURN(st);
-    return hash_parts_end(o->parts);
+struct swap {
+    size_t             at; /* with more right rows than these, the left ones are looked at */
+    struct join_table *left;
+};
+
+static size_t first_swap_point(const struct hash_op *o)
+{
+    const struct plan_node *n = o->op.node;
+    double                  rows;
+
+    if (!n->join.may_swap || is_swapped(o) || o->takes_over || o->op.x->eval.effects > 0 ||
+        o->op.x->c->settings.no_adaptive_joins)
+        return SIZE_MAX;
+    rows = MAX(SWAP_RATIO * n->right->rows, n->left->rows);
+    return (size_t)MIN(MAX(rows, (double)SWAP_ROWS_MIN), (double)STORE_ROWS_MAX);
 }
 
-/* Read the part's right rows into a table. *again: they were parted once more instead. Rows that
- * all have one hash stay together however often one parts them. */
-static status fill_table(struct join_op *o, struct spill_reader *r, bool *again)
+/* Read left rows ahead. If they end within `rows_max`, they become the table, and the right rows so far
+ * wait in `right` to probe it. If not, they wait themselves. */
+static status try_swap(struct hash_op *o, struct swap *w, const struct join_table *right,
+                       size_t rows_max)
 {
-    uint64_t first = 0;
-    bool     differ = false;
+    status st = STATUS_OK;
 
-    *again = false;
-    for (uint64_t n = 1;; n++) {
-        struct kept_row row;
-        uint64_t        hash;
-        status          st = spill_read(r, o->op.arena, &row, &hash);
-
-        if (st == STATUS_NO_DATA)
-            return STATUS_OK;
-        TRY_RETURN(st);
-        first = n == 1 ? hash : first;
-        differ |= hash != first;
-        row_table_add(o->table, hash, row);
-        if (n % 256 != 0)
-            continue;
-        if (differ && o->part.level < PART_LEVELS_MAX &&
-            spill_wanted(&o->op, arena_size(o->op.arena))) {
-            *again = true;
-            return part_again(o, r);
-        }
-        TRY_RETURN(mem_account_check(&o->op.x->account));
-        TRY_RETURN(sql_check_interrupts(o->op.x->c));
-    }
-}
-
-static void end_part(struct join_op *o)
-{
-    spill_read_close(o->left_reader);
-    o->left_reader = NULL;
-    for (size_t side = 0; side < 2; side++) {
-        if (o->part.sides[side] != NULL)
-            spill_tape_drop(o->part.sides[side]);
-        o->part.sides[side] = NULL;
-    }
-}
-
-/* *more: there is a part to join, its right rows are in the table. */
-static status next_part(struct join_op *o, bool *more)
-{
-    for (;;) {
-        struct spill_reader *r = NULL;
-        bool                 again = false;
-        status               st;
-
-        end_part(o);
-        *more = o->parts != NULL && hash_parts_next(o->parts, &o->part);
-        if (!*more)
-            return STATUS_OK;
-        arena_reset(o->op.arena);
-        new_table(o);
-        TRY_RETURN(spill_read_open(o->part.sides[0], true, &r));
-        st = fill_table(o, r, &again);
-        spill_read_close(r);
-        TRY_RETURN(st);
-        if (again)
-            continue;
-        note_memory(o);
-        o->rest_at = 0;
-        o->left_done = false;
-        return spill_read_open(o->part.sides[1], true, &o->left_reader);
-    }
-}
-
-static status fetch_part_left(struct join_op *o)
-{
-    status st;
-
-    TRY_RETURN(join_take_failure(o));
-    arena_reset(o->left_rows);
-    st = spill_read_batch(o->left_reader, o->left_rows, &o->left_batch);
-    o->left_done = st == STATUS_NO_DATA;
-    o->left = NULL;
-    if (o->left_done)
+    if (w->left == NULL)
+        w->left = new_table(o, &o->left, ahead_arena(o));
+    o->has_read_left = true;
+    o->left.held = NULL;
+    while (st_ok(st) && w->left->rows.rows <= rows_max &&
+           !spill_wanted(&o->op, 2 * join_table_size(w->left)))
+        st = keep_batch(o, &o->left, w->left);
+    if (st == STATUS_NO_DATA) {
+        choose_sides(o, true);
+        hold(&o->right, right);
+        o->op.stats.swapped = true;
         return STATUS_OK;
-    TRY_RETURN(st);
-    o->left = &o->left_batch;
-    join_start_left(o);
+    }
+    hold(&o->left, w->left);
+    if (!is_row_error(st))
+        return st;
+    st_clear(st); /* it comes again in its turn */
+    return STATUS_OK;
+}
+
+/* ---- spilling ---- */
+
+/* Send the next batch of the side to the parts, and add its keys to `filters`, which may be NULL. A row
+ * of the probe side is left out if nothing can come of it. */
+static status send_batch(struct hash_op *o, struct join_side *s, const struct join_key *filters)
+{
+    struct live_rows live;
+    const uint64_t  *hashes;
+    struct batch     b;
+    datum           *values;
+    bool            *nulls;
+
+    TRY_RETURN(join_side_next(o, s));
+    TRY_RETURN(load_rows(s, &live));
+    if (live.count == 0)
+        return sql_check_interrupts(o->op.x->c);
+    hashes = hash_keys(&s->key_vectors, rows_with_keys(&s->key_vectors, live));
+    for (size_t i = 0; filters != NULL && i < s->key_vectors.count; i++)
+        if (filters[i].filter != NULL)
+            key_filter_add(filters[i].filter, &s->key_vectors.columns[i], live);
+    s->batch.live = live;
+    TRY_RETURN(batch_of_vectors(&s->batch, s->arena, &b));
+    values = ARENA_ARRAY(s->arena, datum, s->column_count);
+    nulls = ARENA_ARRAY(s->arena, bool, s->column_count);
+    for (size_t i = 0; i < live.count; i++) {
+        size_t row = live_row(live, i);
+
+        if (s == o->probe && !s->keeps_unmatched && hash_parts_rows(o->parts, 0, hashes[row]) == 0)
+            continue;
+        for (size_t k = 0; k < s->column_count; k++) {
+            nulls[k] = b.columns[k].nulls[row];
+            values[k] = b.columns[k].values[row];
+        }
+        TRY_RETURN(hash_parts_put(o->parts, s == o->probe, hashes[row], values, nulls));
+    }
     return sql_check_interrupts(o->op.x->c);
 }
 
-/* ---- joining ---- */
-
-enum { FIRST_CANDIDATES = 16 };
-
-/* Pairs of the current left batch, as many as fit. A semi- or anti-join with a condition judges the
- * first few pairs of a row before it collects more: one match settles the row. */
-static size_t hash_candidates(struct join_op *o)
+static status send_rest(struct hash_op *o, struct join_side *s, const struct join_key *filters)
 {
-    bool   wants_one = joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI);
-    bool   one_is_enough = wants_one && o->condition == NULL;
-    size_t n = 0, end = o->candidates_max;
+    status st;
 
-    while (n < end && o->left_at < batch_live_count(o->left)) {
-        size_t row = batch_live_row(o->left, o->left_at);
-
-        if (wants_one && o->matched[row])
-            o->entry = NULL;
-        if (wants_one && !o->in_row)
-            end = MIN(n + FIRST_CANDIDATES, o->candidates_max);
-        if (!o->in_row) {
-            o->in_row = true;
-            o->entry = NULL;
-            if (load_key(o, row))
-                o->entry =
-                    row_table_find(o->table, row_table_hash(o->table, o->key_values, o->key_nulls),
-                                   o->key_values, o->key_nulls);
-        }
-        if (o->entry != NULL) {
-            join_put_left(o, row, n);
-            put_entry(o, o->entry, n++);
-            load_key(o, row);
-            o->entry = one_is_enough
-                           ? NULL
-                           : row_table_next_equal(o->table, o->entry, o->key_values, o->key_nulls);
-        }
-        if (o->entry != NULL)
-            continue;
-        if (!st_ok(o->right_failure) && !is_settled(o, row))
-            break;
-        o->in_row = false;
-        o->left_at++;
-    }
-    return n;
+    while (st_ok(st = send_batch(o, s, filters)))
+        TRY_RETURN(mem_account_check(&o->op.x->account));
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-/* FULL: right rows that no left row wanted. */
-static status hash_rest(struct join_op *o, const struct batch **out)
+/* Filters for keys that are still to come, so many that they overflow the table `t`. */
+static struct join_key *open_filters(struct hash_op *o, const struct join_table *t)
 {
-    size_t n = 0;
+    struct join_key *keys = ARENA_ARRAY(ahead_arena(o), struct join_key, t->key_count);
 
-    while (joins_kind(o, JOIN_FULL) && n < o->op.x->eval.batch_rows &&
-           o->rest_at < row_table_count(o->table)) {
-        struct row_entry *e = row_table_at(o->table, o->rest_at++);
+    for (size_t i = 0; i < t->key_count; i++)
+        if (t->keys[i].is_int)
+            keys[i].filter = key_filter_new(o->ahead, INT64_MIN, INT64_MAX, 2 * t->rows.rows, 0);
+    return keys;
+}
 
-        if (e->matched)
-            continue;
-        join_put_nulls(o, 0, o->left_count, n);
-        put_entry(o, e, n++);
+/* The table's rows and all others of both sides go to parts. */
+static status spill(struct hash_op *o, const struct join_table *t)
+{
+    const struct join_key *filters = wants_filters(o) ? open_filters(o, t) : NULL;
+
+    note_memory(o, t);
+    if (o->left.shape.types == NULL) {
+        row_shape_from_types(o->op.x, o->left.stored_types, o->left.column_count, &o->left.shape);
+        row_shape_from_types(o->op.x, o->right.stored_types, o->right.column_count,
+                             &o->right.shape);
     }
-    if (n == 0)
-        return STATUS_NO_DATA;
-    o->raw.rows = n;
-    o->raw.selected = NULL;
-    *out = &o->raw;
+    if (o->parts == NULL)
+        TRY_RETURN(hash_parts_new(&o->op, &o->build->shape, &o->probe->shape, &o->parts));
+    hash_parts_begin(o->parts, o->part.level);
+    for (hold(o->build, t); has_held_rows(o->build);)
+        TRY_RETURN(send_batch(o, o->build, filters));
+    o->build->held = NULL;
+    arena_reset(o->op.arena);
+    TRY_RETURN(send_rest(o, o->build, filters));
+    if (filters != NULL)
+        push_filters(o, filters, o->ahead);
+    TRY_RETURN(send_rest(o, o->probe, NULL));
+    join_filters_withdraw(&o->filters);
+    o->probe->held = NULL;
+    arena_free(o->ahead);
+    o->ahead = NULL;
+    return hash_parts_end(o->parts);
+}
+
+/* Whether a row of the batch has another hash than *first, which the first row of all sets. */
+static bool hashes_differ(struct join_side *s, uint64_t *first, bool is_first)
+{
+    struct live_rows live = s->batch.live;
+    const uint64_t  *hashes = hash_keys(&s->key_vectors, rows_with_keys(&s->key_vectors, live));
+
+    *first = is_first ? hashes[live_row(live, 0)] : *first;
+    FOR_LIVE(live, row, if (hashes[row] != *first) return true);
+    return false;
+}
+
+static status read_part(struct hash_op *o, struct join_side *s)
+{
+    if (s->read.columns == NULL)
+        batch_init(o->op.x, &s->read, s->stored_types, s->column_count);
+    return spill_read_open(o->part.sides[s == o->probe], true, &s->reader);
+}
+
+/* Make the table of the part, or part it again. Rows that all have one hash stay together however often
+ * one parts them. */
+static status build_part(struct hash_op *o)
+{
+    enum { ROWS_MIN = 256 }; /* fewer are not worth parts */
+    struct join_table *t = new_table(o, o->build, o->op.arena);
+    uint64_t           first = 0;
+    bool               differ = false;
+    status             st;
+
+    TRY_RETURN(read_part(o, o->build));
+    TRY_RETURN(read_part(o, o->probe));
+    for (bool is_first = true; st_ok(st = keep_batch(o, o->build, t)); is_first = false) {
+        differ = differ || hashes_differ(o->build, &first, is_first);
+        if (differ && t->rows.rows >= ROWS_MIN && o->part.level < PART_LEVELS_MAX &&
+            spill_wanted(&o->op, join_table_size(t)))
+            return spill(o, t);
+    }
+    return st == STATUS_NO_DATA ? finish_table(o, t) : st;
+}
+
+/* Sets o->table. NO_DATA: no part is left. */
+static status next_part(struct hash_op *o)
+{
+    for (o->table = NULL; o->table == NULL;) {
+        side_forget(&o->left);
+        side_forget(&o->right);
+        for (size_t side = 0; side < 2; side++)
+            if (o->part.sides[side] != NULL)
+                spill_tape_drop(o->part.sides[side]);
+        arena_reset(o->op.arena);
+        if (!hash_parts_next(o->parts, &o->part)) {
+            o->part = (struct hash_part){0};
+            return STATUS_NO_DATA;
+        }
+        TRY_RETURN(build_part(o));
+    }
+    probe_start(o);
     return STATUS_OK;
 }
 
-static status compute_left_keys(void *join, const struct batch *b)
-{
-    struct join_op *o = join;
+/* ---- building ---- */
 
-    return compute_keys(o, o->left_keys, b);
+/* Fill *t until the build side ends (NO_DATA) or it is too large (OK). A swap replaces it. */
+static status fill(struct hash_op *o, struct join_table **t)
+{
+    struct swap w = {.at = first_swap_point(o)};
+    bool        is_full = false;
+
+    while (!is_full) {
+        bool was_swapped = is_swapped(o);
+
+        TRY_RETURN(keep_batch(o, o->build, *t));
+        is_full = spill_wanted(&o->op, join_table_size(*t));
+        /* By fixed counts of rows, so that the outcome does not depend on the borders of batches. */
+        for (; (*t)->rows.rows > w.at && !is_swapped(o); w.at *= 2)
+            TRY_RETURN(try_swap(o, &w, *t, w.at / SWAP_RATIO));
+        if (is_full && w.at != SIZE_MAX && !is_swapped(o) &&
+            (*t)->rows.rows > o->op.node->right->rows)
+            TRY_RETURN(try_swap(o, &w, *t, (*t)->rows.rows / 2));
+        if (is_swapped(o) != was_swapped) {
+            *t = w.left;
+            return STATUS_NO_DATA;
+        }
+        if (o->takes_over)
+            is_full |= (double)o->op.right->raw_rows >
+                       TAKE_OVER_READ_RATIO * o->op.node->right->total + TAKE_OVER_READ_MIN;
+    }
+    return STATUS_OK;
 }
 
-static status start_left(struct join_op *o)
+/* Sets o->table, unless the join spills or gives up taking over. */
+static status make_table(struct hash_op *o)
 {
-    struct batch b = *o->left;
-    status       st = compute_until_failure(&b, compute_left_keys, o);
+    struct join_table *t = new_table(o, o->build, o->op.arena);
+    status             st = fill(o, &t);
 
-    return st_ok(st) ? STATUS_OK : join_fail_at(o, batch_live_count(&b), st);
-}
-
-/* Rows of what is in the table: all, or one part; NO_DATA behind the last. */
-static status next_of_table(struct join_op *o, const struct batch **out)
-{
-    while (!o->left_done) {
-        size_t n;
-
-        if (o->left == NULL) {
-            TRY_RETURN(o->left_reader != NULL ? fetch_part_left(o) : join_fetch_left(o));
-            if (o->left == NULL)
-                break;
-            TRY_RETURN(start_left(o));
-        }
-        n = o->unmatched_phase ? 0 : hash_candidates(o);
-        if (n > 0) {
-            TRY_RETURN(join_judge(o, n, &o->judged));
-            *out = &o->judged;
-            if (batch_live_count(*out) > 0)
-                return STATUS_OK;
-            arena_reset(o->op.rows);
-            TRY_RETURN(sql_check_interrupts(o->op.x->c));
-            continue;
-        }
-        if (o->left_at < batch_live_count(o->left)) /* this row has come to the failure */
-            TRY_RETURN(join_fail_at(o, o->left_at, status_copy(o->right_failure)));
-        o->unmatched_phase = true;
-        n = wants_unmatched(o) ? join_collect_unmatched(o) : 0;
-        if (n == 0) {
-            o->left = NULL;
-            continue;
-        }
-        o->raw.rows = n;
-        o->raw.selected = NULL;
-        *out = &o->raw;
+    if (o->takes_over && (st_ok(st) || is_row_error(st))) {
+        st_clear(st);
         return STATUS_OK;
     }
-    return hash_rest(o, out);
+    if (st_ok(st))
+        return spill(o, t);
+    if (is_row_error(st) && o->op.node->join.kind != JOIN_FULL)
+        *(is_swapped(o) ? &o->left_failure : &o->right_failure) = st;
+    else if (st != STATUS_NO_DATA)
+        return st;
+    o->op.stats.batches = 1;
+    return finish_table(o, t);
 }
 
-static status hash_next(struct op *op, const struct batch **out)
+static status build(struct hash_op *o)
 {
-    struct join_op *o = (struct join_op *)op;
-    bool            more = true;
-
-    if (!o->built) {
-        TRY_RETURN(hash_build(o));
-        if (o->parts != NULL)
-            TRY_RETURN(next_part(o, &more));
-    }
-    while (more) {
-        status st = next_of_table(o, out);
-
-        if (st != STATUS_NO_DATA)
-            return st;
-        TRY_RETURN(next_part(o, &more));
-    }
-    return STATUS_NO_DATA;
+    o->is_built = true;
+    o->table = o->shared;
+    if (o->table == NULL)
+        TRY_RETURN(make_table(o));
+    if (o->table == NULL)
+        return STATUS_OK;
+    if (o->op.x->eval.effects == 0)
+        push_filters(o, o->table->keys, o->op.arena);
+    probe_start(o);
+    return STATUS_OK;
 }
 
-const struct op_class op_hash_join = {.size = sizeof(struct join_op),
+status hash_join_build(struct op *op, const struct join_table **out)
+{
+    struct hash_op *o = (struct hash_op *)op;
+    status          st = o->is_built ? STATUS_OK : build(o);
+
+    *out = NULL;
+    if (!st_ok(st))
+        return op_hold(op, st, 1);
+    if (o->parts == NULL && !o->has_read_left && o->p.marks == NULL && st_ok(o->right_failure) &&
+        !is_swapped(o))
+        *out = o->table;
+    return STATUS_OK;
+}
+
+void hash_join_use(struct op *op, const struct join_table *t)
+{
+    ((struct hash_op *)op)->shared = t;
+}
+
+status hash_join_take_over(struct op *op, struct op *left, const struct batch *first,
+                           bool *is_ready)
+{
+    struct hash_op *o = (struct hash_op *)op;
+
+    o->takes_over = true;
+    o->left.input = left;
+    o->left.first = first;
+    TRY_RETURN(build(o));
+    *is_ready = o->table != NULL;
+    return STATUS_OK;
+}
+
+/* ---- rows ---- */
+
+static status next_rows(struct hash_op *o)
+{
+    status st;
+
+    if (!o->is_built)
+        TRY_RETURN(build(o));
+    st = o->table != NULL ? probe_next(o) : STATUS_NO_DATA;
+    while (st == STATUS_NO_DATA && o->parts != NULL) {
+        TRY_RETURN(next_part(o));
+        st = probe_next(o);
+    }
+    return st == STATUS_NO_DATA && !st_ok(o->left_failure) ? status_copy(o->left_failure) : st;
+}
+
+static status hash_next(struct op *op, const struct vector_batch **vectors,
+                        const struct batch **datums)
+{
+    struct hash_op *o = (struct hash_op *)op;
+
+    TRY_RETURN(next_rows(o));
+    if (execution_uses_vectors(op->x, o->raw.live.size)) {
+        *vectors = &o->raw;
+        return STATUS_OK;
+    }
+    *datums = &o->raw_datums;
+    return batch_of_vectors(&o->raw, op->rows, &o->raw_datums);
+}
+
+const struct op_class op_hash_join = {.size = sizeof(struct hash_op),
                                       .open = hash_open,
+                                      .leave_arena = forget,
                                       .rewind = hash_rewind,
-                                      .next = hash_next,
                                       .close = hash_close};

@@ -1,245 +1,149 @@
-/* Joins. Both kinds collect candidate pairs of one left batch in a batch of their own, ask the
- * condition about all of them at once, and then do what the kind of join wants:
+/* Nested loops. They collect *candidates* in a batch of their own: the pairs of a left row, and then its
+ * *end*, a candidate whose right side is null. They ask the condition about all pairs at once, and then
+ * do what the kind of join wants:
  *
  *     INNER  pairs that hold
- *     LEFT   these, then the left rows without one, their right side null
- *     FULL   as LEFT, at the end also the right rows without one
- *     SEMI   left rows with a pair
- *     ANTI   left rows without one
+ *     LEFT   these, and the end of a row without one
+ *     SEMI   the first pair of a row that holds
+ *     ANTI   the end of a row without one
  *
- * Left rows without a pair come behind the pairs of their batch, unless there is no condition: a
- * nested loop then keeps the order of its left side. */
+ * So the rows keep the order of the left side. A loop that looks up many more rows than planned hands the
+ * rest of its work to a hash join. */
 #include <string.h>
 
 #include "base/assert.h"
 #include "sql/exec/ahead.h"
-#include "sql/exec/join_internal.h"
+#include "sql/exec/hash_join.h"
+#include "sql/exec/op_vectors.h"
+
+struct loop_op {
+    struct op           op;
+    struct batch        raw;    /* candidates: left columns, then right columns */
+    struct batch        judged; /* those of them that the join hands on */
+    size_t              left_count, right_count;
+    struct row_shape    right_shape;
+    struct eval        *condition;
+    struct eval       **params;
+    bool                may_repeat;             /* the condition has no effects */
+    size_t              candidates_max;         /* at a time: one, if anything has effects */
+    uint16_t           *origin;                 /* left row of each candidate */
+    bool               *is_end;                 /* by candidate */
+    uint16_t           *pairs, *holding, *kept; /* selections of candidates */
+    const struct batch *left;                   /* being joined; NULL: the next is to be fetched */
+    size_t              left_at;                /* position among its live rows */
+    bool               *matched;                /* by row of the left batch */
+    const struct batch *right;
+    size_t              right_at;
+    bool                in_row, row_has_pair, right_is_kept;
+    bool                left_done;
+    double              left_rows; /* since the rewind */
+    struct op          *hashed;    /* of plan_node.join.hashed; NULL: not made, or given up */
+    bool                stays_loop;
+};
+
+static bool joins_kind(const struct loop_op *o, enum join_kind kind)
+{
+    return o->op.node->join.kind == kind;
+}
+
+/* Whether one partner settles a left row. */
+static bool wants_one(const struct loop_op *o)
+{
+    return joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI);
+}
 
 /* ---- opening ---- */
 
-status join_open(struct op *op)
-{
-    struct join_op   *o = (struct join_op *)op;
-    struct execution *x = op->x;
-    size_t            rows = x->eval.batch_rows, effects = x->eval.effects;
-
-    o->left_count = op->node->left->output_count;
-    o->right_count = op->node->right->output_count;
-    batch_init(x, &o->raw, op->node->raw_types, op->node->raw_count);
-    row_shape_of(x, op->node->right, &o->right_shape);
-    o->selection = ARENA_ARRAY(x->arena, uint16_t, rows);
-    o->origin = ARENA_ARRAY(x->arena, uint16_t, rows);
-    o->entries = ARENA_ARRAY(x->arena, struct row_entry *, rows);
-    o->matched = ARENA_ARRAY(x->arena, bool, rows);
-    if (op->node->join.condition != NULL)
-        TRY_RETURN(eval_compile(&x->eval, op->node->join.condition, &o->condition));
-    o->may_repeat = x->eval.effects == effects;
-    o->candidates_max = o->may_repeat ? rows : 1;
-    return STATUS_OK;
-}
-
-void join_close(struct op *op)
-{
-    st_clear(join_take_failure((struct join_op *)op));
-}
-
-status join_compile_list(struct execution *x, struct expr *const *list, size_t count,
-                         struct eval ***out)
-{
-    *out = ARENA_ARRAY(x->arena, struct eval *, count);
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(eval_compile(&x->eval, list[i], &(*out)[i]));
-    return STATUS_OK;
-}
-
-void join_reset(struct join_op *o)
-{
-    st_clear(join_take_failure(o));
-    o->left = NULL;
-    o->left_done = o->unmatched_phase = o->in_row = o->built = false;
-    o->entry = NULL;
-    o->right = NULL;
-    o->rest_at = 0;
-}
-
-/* ---- rows that fail ---- */
-
-status join_fail_at(struct join_op *o, size_t position, status st)
-{
-    if (!is_row_error(st))
-        return st;
-    st_clear(o->failure); /* of a later row */
-    o->failure = st;
-    o->cut = *o->left;
-    batch_cut(&o->cut, position);
-    o->left = &o->cut;
-    if (o->left_at >= position) {
-        o->left_at = position;
-        o->in_row = false;
-        o->right = NULL;
-    }
-    return STATUS_OK;
-}
-
-status join_take_failure(struct join_op *o)
-{
-    status st = o->failure;
-
-    o->failure = STATUS_OK;
-    return st;
-}
-
-/* Ask the candidates in turn, as far as they count. */
-static status filter_singly(struct join_op *o, struct batch *b)
-{
-    size_t settled = SIZE_MAX; /* the left row of the last pair that holds */
-
-    b->selected = o->selection;
-    b->selected_count = 0;
-    for (size_t at = 0, position = 0; at < b->rows; at++) {
-        struct eval_row pair = {.columns = b->columns, .row = at};
-        bool            holds = false;
-        status          st;
-
-        if (is_settled(o, o->origin[at]) || o->origin[at] == settled)
-            continue;
-        st = eval_condition(o->condition, &pair, o->op.rows, &holds);
-        if (!st_ok(st)) {
-            while (batch_live_row(o->left, position) != o->origin[at])
-                position++;
-            return join_fail_at(o, position, st);
-        }
-        if (holds)
-            o->selection[b->selected_count++] = (uint16_t)at;
-        if (holds && (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI)))
-            settled = o->origin[at];
-    }
-    return STATUS_OK;
-}
-
-static status filter_candidates(struct join_op *o, struct batch *b)
-{
-    if (o->may_repeat) {
-        status st = eval_filter(o->condition, b, o->selection, o->op.rows);
-
-        if (!is_row_error(st))
-            return st;
-        st_clear(st);
-    }
-    return filter_singly(o, b);
-}
-
-/* ---- candidates ---- */
-
-void join_put_left(struct join_op *o, size_t left_row, size_t at)
-{
-    for (size_t i = 0; i < o->left_count; i++) {
-        o->raw.columns[i].values[at] = o->left->columns[i].values[left_row];
-        o->raw.columns[i].nulls[at] = o->left->columns[i].nulls[left_row];
-    }
-    o->origin[at] = (uint16_t)left_row;
-}
-
-void join_put_nulls(struct join_op *o, size_t from, size_t count, size_t at)
-{
-    for (size_t i = from; i < from + count; i++)
-        o->raw.columns[i].nulls[at] = true;
-}
-
-/* Of the candidates [0, count), those that the join hands on. */
-status join_judge(struct join_op *o, size_t count, struct batch *out)
-{
-    size_t kept = 0;
-
-    o->raw.rows = count;
-    o->raw.selected = NULL;
-    *out = o->raw;
-    if (o->condition != NULL)
-        TRY_RETURN(filter_candidates(o, out));
-    if (joins_kind(o, JOIN_INNER) || joins_kind(o, JOIN_CROSS))
-        return STATUS_OK;
-    for (size_t i = 0, n = batch_live_count(out); i < n; i++) {
-        size_t at = batch_live_row(out, i);
-        bool   first = !o->matched[o->origin[at]];
-
-        o->matched[o->origin[at]] = true;
-        if (o->entries[at] != NULL)
-            o->entries[at]->matched = true;
-        if (joins_kind(o, JOIN_ANTI) || (joins_kind(o, JOIN_SEMI) && !first))
-            continue;
-        o->selection[kept++] = (uint16_t)at;
-    }
-    out->selected = o->selection;
-    out->selected_count = kept;
-    return STATUS_OK;
-}
-
-/* The left rows of this batch that found nothing. */
-size_t join_collect_unmatched(struct join_op *o)
-{
-    size_t n = 0;
-
-    while (o->unmatched_at < batch_live_count(o->left) && n < o->op.x->eval.batch_rows) {
-        size_t row = batch_live_row(o->left, o->unmatched_at++);
-
-        if (o->matched[row])
-            continue;
-        join_put_left(o, row, n);
-        join_put_nulls(o, o->left_count, o->right_count, n++);
-    }
-    return n;
-}
-
-void join_start_left(struct join_op *o)
-{
-    o->left_at = 0;
-    o->unmatched_at = 0;
-    o->unmatched_phase = false;
-    memset(o->matched, 0, o->op.x->eval.batch_rows);
-}
-
-status join_fetch_left(struct join_op *o)
-{
-    status st;
-
-    TRY_RETURN(join_take_failure(o));
-    st = op_next(o->op.left, &o->left);
-    if (st == STATUS_NO_DATA) {
-        o->left_done = true;
-        o->left = NULL;
-        return STATUS_OK;
-    }
-    TRY_RETURN(st);
-    join_start_left(o);
-    return STATUS_OK;
-}
-
-/* ---- nested loop ---- */
-
 static status loop_open(struct op *op)
 {
-    struct join_op *o = (struct join_op *)op;
+    struct loop_op         *o = (struct loop_op *)op;
+    const struct plan_node *n = op->node;
+    struct execution       *x = op->x;
+    size_t                  rows = x->eval.batch_rows, effects = x->eval.effects;
 
-    TRY_RETURN(join_open(op));
-    if (op->right->has_effects) /* the condition may have become the inner side's filter */
-        o->candidates_max = 1;
-    return join_compile_list(op->x, op->node->join.param_values, op->node->join.param_count,
-                             &o->params);
+    o->left_count = n->left->output_count;
+    o->right_count = n->right->output_count;
+    batch_init(x, &o->raw, n->raw_types, n->raw_count);
+    row_shape_of(x, n->right, &o->right_shape);
+    o->origin = ARENA_ARRAY(x->arena, uint16_t, 4 * rows);
+    o->pairs = o->origin + rows;
+    o->holding = o->pairs + rows;
+    o->kept = o->holding + rows;
+    o->matched = ARENA_ARRAY(x->arena, bool, 2 * rows);
+    o->is_end = o->matched + rows;
+    if (n->join.condition != NULL)
+        TRY_RETURN(eval_compile(&x->eval, n->join.condition, &o->condition));
+    o->may_repeat = x->eval.effects == effects;
+    /* The condition may have become the inner side's filter. */
+    o->candidates_max = o->may_repeat && !op->right->has_effects ? rows : 1;
+    o->params = ARENA_ARRAY(x->arena, struct eval *, n->join.param_count);
+    for (size_t i = 0; i < n->join.param_count; i++)
+        TRY_RETURN(eval_compile(&x->eval, n->join.param_values[i], &o->params[i]));
+    return STATUS_OK;
+}
+
+static void loop_close(struct op *op)
+{
+    op_close(((struct loop_op *)op)->hashed);
 }
 
 static status loop_rewind(struct op *op)
 {
-    struct join_op *o = (struct join_op *)op;
+    struct loop_op *o = (struct loop_op *)op;
 
-    join_reset(o);
+    op->next_vectors = NULL;
+    o->left = o->right = NULL;
+    o->left_done = o->in_row = false;
+    o->left_rows = 0;
     if (op->node->right->kind == PLAN_MATERIALIZE)
         materialize_forget(op->right);
     return op_rewind(op->left);
 }
 
+/* ---- becoming a hash join ---- */
+
+static status next_hashed(struct op *op, const struct vector_batch **vectors,
+                          UNUSED const struct batch **datums)
+{
+    struct vector_batch *b;
+
+    TRY_RETURN(op_next_vectors(((struct loop_op *)op)->hashed, &b));
+    *vectors = b;
+    return STATUS_OK;
+}
+
+static bool has_looked_up_enough(const struct loop_op *o)
+{
+    const struct plan_node *n = o->op.node;
+
+    return n->join.hashed != NULL && o->left_rows > n->join.loops_max && !o->stays_loop &&
+           !o->op.x->c->settings.no_adaptive_joins;
+}
+
+/* Sets op.next_vectors, unless the hash join gives up. */
+static status try_hashing(struct loop_op *o)
+{
+    bool is_ready = false;
+
+    if (o->hashed == NULL)
+        TRY_RETURN(op_new(o->op.x, o->op.node->join.hashed, &o->hashed));
+    TRY_RETURN(op_rewind(o->hashed));
+    TRY_RETURN(hash_join_take_over(o->hashed, o->op.left, o->left, &is_ready));
+    if (is_ready) {
+        o->op.next_vectors = next_hashed;
+        return STATUS_OK;
+    }
+    op_close(o->hashed);
+    o->hashed = NULL;
+    o->stays_loop = true;
+    return STATUS_OK;
+}
+
+/* ---- the left side ---- */
+
 /* Hand the left row's values to the inner side. Done before each of its batches: the places may be
  * shared with a subquery that ran in between. */
-static status set_params(struct join_op *o, size_t row)
+static status set_params(struct loop_op *o, size_t row)
 {
     const struct plan_node *n = o->op.node;
     struct eval_context    *ec = &o->op.x->eval;
@@ -256,24 +160,46 @@ static status set_params(struct join_op *o, size_t row)
 
 static status set_params_at(void *join, size_t position)
 {
-    struct join_op *o = join;
+    struct loop_op *o = join;
 
     return set_params(o, batch_live_row(o->left, position));
 }
 
-static status loop_fetch_left(struct join_op *o)
+static status fetch_left(struct loop_op *o)
 {
     const struct plan_node *n = o->op.node;
+    status                  st = op_next(o->op.left, &o->left);
 
-    TRY_RETURN(join_fetch_left(o));
-    if (o->left == NULL)
+    if (!st_ok(st)) {
+        o->left = NULL;
+        o->left_done = st == STATUS_NO_DATA;
+        return st;
+    }
+    o->left_at = 0;
+    memset(o->matched, 0, o->left->rows);
+    o->left_rows += (double)batch_live_count(o->left);
+    if (UNLIKELY(has_looked_up_enough(o)))
+        TRY_RETURN(try_hashing(o));
+    if (o->op.next_vectors != NULL)
         return STATUS_OK;
     return op_expect_runs(o->op.right,
                           &(struct outer_rows){n->join.param_values, n->join.param_count,
                                                batch_live_count(o->left), set_params_at, o});
 }
 
-static void put_right(struct join_op *o, size_t right_row, size_t at)
+/* ---- candidates ---- */
+
+static void put_left(struct loop_op *o, size_t left_row, size_t at, bool is_end)
+{
+    for (size_t i = 0; i < o->left_count; i++) {
+        o->raw.columns[i].values[at] = o->left->columns[i].values[left_row];
+        o->raw.columns[i].nulls[at] = o->left->columns[i].nulls[left_row];
+    }
+    o->origin[at] = (uint16_t)left_row;
+    o->is_end[at] = is_end;
+}
+
+static void put_right(struct loop_op *o, size_t right_row, size_t at)
 {
     for (size_t i = 0; i < o->right_count; i++) {
         const struct column *from = &o->right->columns[i];
@@ -287,28 +213,26 @@ static void put_right(struct join_op *o, size_t right_row, size_t at)
 }
 
 /* Start the inner side for the current left row, or fetch its next batch; right NULL: no more. */
-static status advance_right(struct join_op *o, size_t row)
+static status advance_right(struct loop_op *o, size_t row)
 {
     status st;
 
     TRY_RETURN(set_params(o, row));
     if (!o->in_row) {
         o->in_row = true;
-        o->row_matched = false;
+        o->row_has_pair = false;
         TRY_RETURN(op_rewind(o->op.right));
     }
     st = op_next(o->op.right, &o->right);
     o->right_is_kept = o->op.node->right->kind == PLAN_MATERIALIZE && o->op.node->right->identity &&
                        materialize_in_memory(o->op.right);
     o->right_at = 0;
-    if (st == STATUS_NO_DATA)
+    if (!st_ok(st))
         o->right = NULL;
-    else
-        TRY_RETURN(st);
-    return STATUS_OK;
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-static void end_row(struct join_op *o)
+static void end_row(struct loop_op *o)
 {
     o->in_row = false;
     o->right = NULL;
@@ -316,56 +240,55 @@ static void end_row(struct join_op *o)
 }
 
 /* One step: candidates from the inner batch at hand. With `one` the first settles the row. */
-static void take_candidates(struct join_op *o, size_t row, bool one, size_t *n)
+static void take_pairs(struct loop_op *o, size_t row, bool one, size_t *n)
 {
     while (*n < o->candidates_max && o->right_at < batch_live_count(o->right)) {
-        join_put_left(o, row, *n);
-        put_right(o, batch_live_row(o->right, o->right_at++), *n);
-        (*n)++;
-        o->row_matched = true;
+        put_left(o, row, *n, false);
+        put_right(o, batch_live_row(o->right, o->right_at++), (*n)++);
+        o->row_has_pair = true;
         if (one)
             break;
     }
 }
 
-/* The candidates so far may settle the row. If they do not, the inner side fails again. */
-static status fail_in_row(struct join_op *o, status st, size_t candidates)
+/* The end is left out where it is plain that the row has a partner. */
+static void take_end(struct loop_op *o, size_t row, size_t *n)
 {
-    o->right = NULL;
-    if (candidates == 0 || !is_row_error(st))
-        return join_fail_at(o, o->left_at, st);
-    st_clear(st);
-    return STATUS_OK;
+    if ((!joins_kind(o, JOIN_LEFT) && !joins_kind(o, JOIN_ANTI)) ||
+        (o->condition == NULL && o->row_has_pair))
+        return;
+    put_left(o, row, *n, true);
+    for (size_t i = 0; i < o->right_count; i++)
+        o->raw.columns[o->left_count + i].nulls[*n] = true;
+    ++*n;
 }
 
-static status loop_candidates(struct join_op *o, size_t *n)
+static status collect(struct loop_op *o, size_t *n)
 {
-    bool one = o->condition == NULL && (joins_kind(o, JOIN_SEMI) || joins_kind(o, JOIN_ANTI));
-    bool extend = o->condition == NULL && joins_kind(o, JOIN_LEFT);
+    bool one = o->condition == NULL && wants_one(o);
 
     while (*n < o->candidates_max && o->left_at < batch_live_count(o->left)) {
         size_t row = batch_live_row(o->left, o->left_at);
+        status st;
 
-        if (is_settled(o, row)) {
+        if (wants_one(o) && o->matched[row]) {
             end_row(o);
             continue;
         }
-        if (o->right == NULL) {
-            status st = advance_right(o, row);
-
-            if (!st_ok(st))
-                return fail_in_row(o, st, *n);
+        st = o->right == NULL ? advance_right(o, row) : STATUS_OK;
+        if (!st_ok(st) && (*n == 0 || !is_row_error(st)))
+            return st;
+        if (!st_ok(st)) { /* the candidates so far may settle the row; if not, it fails again */
+            st_clear(st);
+            break;
         }
         if (o->right == NULL) {
-            if (extend && !o->row_matched) {
-                join_put_left(o, row, *n);
-                join_put_nulls(o, o->left_count, o->right_count, (*n)++);
-            }
+            take_end(o, row, n);
             end_row(o);
             continue;
         }
-        take_candidates(o, row, one, n);
-        if (one && o->row_matched)
+        take_pairs(o, row, one, n);
+        if (one && o->row_has_pair)
             end_row(o);
         else if (o->right_at >= batch_live_count(o->right))
             o->right = NULL; /* and in_row: the next batch of the same left row */
@@ -373,47 +296,96 @@ static status loop_candidates(struct join_op *o, size_t *n)
     return STATUS_OK;
 }
 
+/* ---- judging ---- */
+
+static struct batch pairs_among_candidates(struct loop_op *o)
+{
+    struct batch b = o->raw;
+
+    if (!joins_kind(o, JOIN_LEFT) && !joins_kind(o, JOIN_ANTI))
+        return b;
+    b.selected = o->pairs;
+    b.selected_count = 0;
+    for (size_t at = 0; at < b.rows; at++)
+        if (!o->is_end[at])
+            o->pairs[b.selected_count++] = (uint16_t)at;
+    return b;
+}
+
+/* Go through the candidates in their order, and keep those that the join hands on. `holding` are the pairs
+ * that hold. With `singly` these are still to be asked, as far as they count. */
+static status settle(struct loop_op *o, const struct batch *holding, bool singly)
+{
+    size_t count = 0, next = 0;
+    status st = STATUS_OK;
+
+    for (size_t at = 0; at < o->raw.rows && st_ok(st); at++) {
+        bool *matched = &o->matched[o->origin[at]];
+        bool  holds = next < batch_live_count(holding) && batch_live_row(holding, next) == at;
+
+        next += holds;
+        if (*matched && wants_one(o))
+            continue;
+        if (holds && singly)
+            st = eval_condition(o->condition,
+                                &(struct eval_row){.columns = o->raw.columns, .row = at},
+                                o->op.rows, &holds);
+        if (st_ok(st) && (o->is_end[at] ? !*matched : holds && !joins_kind(o, JOIN_ANTI)))
+            o->kept[count++] = (uint16_t)at;
+        *matched |= holds;
+    }
+    o->judged = o->raw;
+    o->judged.selected = o->kept;
+    o->judged.selected_count = count;
+    return op_hold(&o->op, st, count);
+}
+
+static status judge(struct loop_op *o, size_t count)
+{
+    struct batch pairs;
+    status       st = STATUS_OK;
+
+    o->raw.rows = count;
+    o->judged = pairs = pairs_among_candidates(o);
+    if (o->condition != NULL && o->may_repeat && batch_live_count(&pairs) > 0)
+        st = eval_filter(o->condition, &o->judged, o->holding, o->op.rows);
+    if (is_row_error(st) || !o->may_repeat) {
+        st_clear(st);
+        return settle(o, &pairs, true);
+    }
+    TRY_RETURN(st);
+    pairs = o->judged;
+    return joins_kind(o, JOIN_INNER) ? STATUS_OK : settle(o, &pairs, false);
+}
+
 static status loop_next(struct op *op, const struct batch **out)
 {
-    struct join_op *o = (struct join_op *)op;
+    struct loop_op *o = (struct loop_op *)op;
 
     while (!o->left_done) {
-        size_t n = 0;
+        size_t count = 0;
 
-        if (o->left == NULL) {
-            TRY_RETURN(loop_fetch_left(o));
-            if (o->left == NULL)
-                break;
-        }
-        if (!o->unmatched_phase)
-            TRY_RETURN(loop_candidates(o, &n));
-        if (n > 0) {
-            TRY_RETURN(join_judge(o, n, &o->judged));
-            *out = &o->judged;
-            if (batch_live_count(*out) > 0)
-                return STATUS_OK;
-            arena_reset(op->rows); /* of pairs that did not hold */
-            TRY_RETURN(sql_check_interrupts(op->x->c));
-            continue;
-        }
-        o->unmatched_phase = true;
-        /* Without a condition LEFT has its rows already, each in its place. */
-        if (wants_unmatched(o) && !(o->condition == NULL && joins_kind(o, JOIN_LEFT)))
-            n = join_collect_unmatched(o);
-        if (n == 0) {
+        if (o->left == NULL)
+            TRY_RETURN(fetch_left(o));
+        if (UNLIKELY(op->next_vectors != NULL))
+            return op_next(o->hashed, out);
+        TRY_RETURN(collect(o, &count));
+        if (count == 0) {
             o->left = NULL;
             continue;
         }
-        o->raw.rows = n;
-        o->raw.selected = NULL;
-        *out = &o->raw;
-        return STATUS_OK;
+        TRY_RETURN(judge(o, count));
+        *out = &o->judged;
+        if (batch_live_count(*out) > 0)
+            return STATUS_OK;
+        arena_reset(op->rows); /* of pairs that did not hold */
+        TRY_RETURN(sql_check_interrupts(op->x->c));
     }
     return STATUS_NO_DATA;
 }
 
-const struct op_class op_nested_loop = {.size = sizeof(struct join_op),
+const struct op_class op_nested_loop = {.size = sizeof(struct loop_op),
                                         .open = loop_open,
                                         .rewind = loop_rewind,
                                         .next = loop_next,
-                                        .close = join_close};
+                                        .close = loop_close};

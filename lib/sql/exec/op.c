@@ -7,6 +7,7 @@
 #include "env/env.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/family.h"
+#include "sql/exec/join_filter.h"
 #include "sql/exec/lock_rows.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/pieces/distribute.h"
@@ -512,6 +513,21 @@ static status compute_either(struct op *op, struct either_batch *b, bool *any)
     return compute_by_rows(op, raw.datums, any);
 }
 
+/* The next raw rows that the filters of joins leave. */
+static status next_joinable(struct op *op, struct either_batch *out)
+{
+    for (;;) {
+        arena_reset(op->rows);
+        TRY_RETURN(next_raw(op, out));
+        if (op->join_filters == NULL || op->gets_outputs)
+            return STATUS_OK;
+        TRY_RETURN(join_filters_apply(op, &out->datums, &out->vectors));
+        if (either_count(*out) > 0)
+            return STATUS_OK;
+        TRY_RETURN(sql_check_interrupts(op->x->c));
+    }
+}
+
 static status next_rows(struct op *op, struct either_batch *out)
 {
     for (;;) {
@@ -521,8 +537,7 @@ static status next_rows(struct op *op, struct either_batch *out)
             *out = (struct either_batch){.datums = &op->result};
             TRY_RETURN(compute_next_row(op, &any));
         } else {
-            arena_reset(op->rows);
-            TRY_RETURN(next_raw(op, out));
+            TRY_RETURN(next_joinable(op, out));
             if ((op->filter == NULL && op->outputs == NULL) || op->gets_outputs)
                 break;
             TRY_RETURN(compute_either(op, out, &any));

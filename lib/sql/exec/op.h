@@ -13,6 +13,7 @@
 #include "sql/plan/node.h"
 
 struct distributed;
+struct join_filter;
 struct op;
 struct op_vectors;
 struct piece_report;
@@ -44,12 +45,14 @@ enum usage_kind {
 /* What EXPLAIN ANALYZE shows. */
 struct op_stats {
     uint64_t loops, rows, filtered;
+    uint64_t joined_away; /* raw rows that the filters of joins have removed */
     uint64_t first_us, total_us, started_us;
     uint64_t memory_bytes, disk_bytes; /* most that sorts and hash tables held; temporary files */
     uint64_t buckets;
     uint64_t usage[USAGE_KINDS];
     uint64_t batches; /* hashing: parts that were worked on one after the other */
     bool     top;     /* a sort that kept the first rows only */
+    bool     swapped; /* a hash join that made its table of the left rows, against the plan */
     bool     in_loop;
     bool     in_pieces;                /* it ran in the pieces of an operator above */
     const struct piece_report *pieces; /* pieces/report.h; NULL: it has sent none */
@@ -84,11 +87,12 @@ struct op {
     uint64_t                full_passes; /* how often the raw rows were read to their end */
     struct scan_cache      *cache;       /* NULL: none */
     bool                    cache_tried, from_cache;
-    bool                    is_loose;    /* a scan for SKIP LOCKED: txn/exempt.h */
-    bool                   *takes_value; /* by output: expr_takes_value(); NULL: none does */
-    struct row_shape        gathered;    /* op_gather() */
-    struct counted          counted;     /* what a scan reads; zeroes for other operators */
-    uint64_t                raw_rows;    /* of all loops, before the filter */
+    bool                    is_loose;     /* a scan for SKIP LOCKED: txn/exempt.h */
+    bool                   *takes_value;  /* by output: expr_takes_value(); NULL: none does */
+    struct row_shape        gathered;     /* op_gather() */
+    struct counted          counted;      /* what a scan reads; zeroes for other operators */
+    uint64_t                raw_rows;     /* of all loops, before the filter */
+    struct join_filter     *join_filters; /* join_filter.h */
     /* op_vectors.h. While it is set, it is called in place of op_class.next. It gives either vectors
      * or, in *datums, an ordinary batch; both are NULL at the call. An operator may set and clear it at
      * any time. */

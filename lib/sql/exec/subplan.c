@@ -8,6 +8,7 @@
 #include "sql/exec/ahead.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/spill.h"
+#include "sql/exec/subquery_cache.h"
 #include "sql/types/array.h"
 
 enum {
@@ -16,24 +17,25 @@ enum {
 };
 
 struct subplan_state {
-    const struct subplan *plan;
-    struct op            *root;
-    struct arena         *kept;
-    struct row_shape      shape;
-    bool                  computed; /* the answer or the rows below are there */
-    bool                  started;  /* CTEs: some of the rows are */
-    datum                 value;
-    bool                  null;
-    struct kept_row      *rows;
-    size_t                count, capacity;
-    struct row_table     *table;   /* hashed: the distinct rows without nulls */
-    status                failure; /* hashed: of the row behind those in the table */
-    bool                  has_null_row;
-    bool                  is_not_kept; /* its rows are made for each outer row */
-    struct spill_file    *file;        /* WITH: rows behind those in memory */
-    struct spill_tape    *tape;
-    struct arena         *memo;   /* holds `inputs` and their `value` */
-    struct kept_row       inputs; /* of the last run; see struct subplan */
+    const struct subplan  *plan;
+    struct op             *root;
+    struct arena          *kept;
+    struct row_shape       shape;
+    bool                   computed; /* the answer or the rows below are there */
+    bool                   started;  /* CTEs: some of the rows are */
+    datum                  value;
+    bool                   null;
+    struct kept_row       *rows;
+    size_t                 count, capacity;
+    struct row_table      *table;   /* hashed: the distinct rows without nulls */
+    status                 failure; /* hashed: of the row behind those in the table */
+    bool                   has_null_row;
+    bool                   is_not_kept; /* its rows are made for each outer row */
+    struct spill_file     *file;        /* WITH: rows behind those in memory */
+    struct spill_tape     *tape;
+    struct arena          *memo;   /* holds `inputs` and their `value` */
+    struct kept_row        inputs; /* of the last run; see struct subplan */
+    struct subquery_cache *cache;  /* NULL: none */
 };
 
 struct subplan_site {
@@ -57,6 +59,7 @@ static status state_of(struct execution *x, int id, struct subplan_state **out)
         x->subplans[id] = s;
         row_shape_of(x, s->plan->node, &s->shape);
         TRY_RETURN(op_new(x, s->plan->node, &s->root));
+        s->cache = subquery_cache_new(s->root, s->plan);
     }
     *out = s;
     return STATUS_OK;
@@ -74,6 +77,7 @@ void subplans_close(struct execution *x)
             continue;
         st_clear(x->subplans[i]->failure);
         spill_close(x->subplans[i]->file);
+        subquery_cache_free(x->subplans[i]->cache);
         arena_free(x->subplans[i]->memo);
         arena_free(x->subplans[i]->kept);
     }
@@ -600,6 +604,8 @@ static status subplan_expect(struct subplan_site *site, const struct column *col
     if (count < 2 || e->subquery.arg_count == 0)
         return STATUS_OK;
     TRY_RETURN(state_of(site->context->execution, e->subquery.plan_id, &site->state));
+    if (subquery_cache_is_complete(site->state->cache))
+        return STATUS_OK;
     return op_expect_runs(
         site->state->root,
         &(struct outer_rows){e->subquery.args, e->subquery.arg_count, count, set_args_at, &b});
@@ -642,6 +648,36 @@ static status row_value(struct subplan_site *site, const struct eval_row *row, s
     return compare_row(site, left, left_nulls, columns, 0, a, out, null);
 }
 
+/* Of a subquery that compares nothing. Its outer values are set. */
+static status plain_value(struct subplan_site *site, struct arena *a, datum *out, bool *null)
+{
+    *null = false;
+    if (site->expr->subquery.kind == SUBQUERY_ARRAY)
+        return array_value(site, a, out);
+    TRY_RETURN(op_rewind(site->state->root));
+    TRY_RETURN(eval_breathe(site->context, ROWS_PER_LOOK));
+    if (site->expr->subquery.kind == SUBQUERY_EXISTS)
+        return exists_value(site, out);
+    ASSERT(site->expr->subquery.kind == SUBQUERY_SCALAR);
+    return scalar_value(site, a, out, null);
+}
+
+static status cached_value(struct subplan_site *site, struct arena *a, datum *out, bool *null)
+{
+    struct subquery_cache *c = site->state->cache;
+    struct subquery_result r = {.type = site->expr->type};
+    bool                   is_found = false;
+
+    TRY_RETURN(subquery_cache_find(c, a, &r, &is_found));
+    if (!is_found) {
+        TRY_RETURN(plain_value(site, a, &r.value, &r.null));
+        subquery_cache_keep(c, &r);
+    }
+    *out = r.value;
+    *null = r.null;
+    return eval_breathe(site->context, ROW_COST);
+}
+
 static status run(struct subplan_site *site, const struct eval_row *row, struct arena *a,
                   datum *out, bool *null)
 {
@@ -655,23 +691,9 @@ static status run(struct subplan_site *site, const struct eval_row *row, struct 
     if (s->plan->hashed)
         return hashed_any(site, left, left_nulls, a, out, null);
     TRY_RETURN(set_args(site, row, a));
-    if (site->expr->subquery.kind == SUBQUERY_ARRAY) {
-        *null = false;
-        return array_value(site, a, out);
-    }
     if (site->expr->subquery.kind == SUBQUERY_ANY || site->expr->subquery.kind == SUBQUERY_ALL)
         return quantified(site, left, left_nulls, a, out, null);
-    TRY_RETURN(op_rewind(s->root));
-    TRY_RETURN(eval_breathe(site->context, ROWS_PER_LOOK));
-    switch (site->expr->subquery.kind) {
-    case SUBQUERY_EXISTS:
-        *null = false;
-        return exists_value(site, out);
-    case SUBQUERY_SCALAR:
-        return scalar_value(site, a, out, null);
-    default:
-        UNREACHABLE();
-    }
+    return s->cache != NULL ? cached_value(site, a, out, null) : plain_value(site, a, out, null);
 }
 
 /* ---- results that hold for many rows ---- */

@@ -144,20 +144,11 @@ static void put_keys(struct explain *x, const struct plan_node *n, int indent, c
 
 /* ---- names ---- */
 
-static const char *join_word(const struct plan_node *n)
+static const char *join_word(struct explain *x, const struct plan_node *n)
 {
-    switch (n->join.kind) {
-    case JOIN_LEFT:
-        return " Left";
-    case JOIN_FULL:
-        return " Full";
-    case JOIN_SEMI:
-        return " Semi";
-    case JOIN_ANTI:
-        return " Anti";
-    default:
-        return "";
-    }
+    const char *type = explain_join_type(n);
+
+    return strcmp(type, "Inner") == 0 ? "" : arena_printf(x->a, " %s", type);
 }
 
 static void put_relation(struct explain *x, const char *name, const char *alias)
@@ -318,13 +309,13 @@ static void put_name(struct explain *x, const struct plan_node *n)
         put_relation(x, n->subquery.alias, NULL);
         break;
     case PLAN_NESTED_LOOP:
-        buf_printf(x->out, "Nested Loop%s%s", join_word(n), *join_word(n) ? " Join" : "");
+        buf_printf(x->out, "Nested Loop%s%s", join_word(x, n), *join_word(x, n) ? " Join" : "");
         break;
     case PLAN_HASH_JOIN:
-        buf_printf(x->out, "Hash%s Join", join_word(n));
+        buf_printf(x->out, "Hash%s Join", join_word(x, n));
         break;
     case PLAN_MERGE_JOIN:
-        buf_printf(x->out, "Merge%s Join", join_word(n));
+        buf_printf(x->out, "Merge%s Join", join_word(x, n));
         break;
     case PLAN_SET_OP:
         put_set_op(x, n);
@@ -596,6 +587,7 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
     }
     put_property(x, n, indent, "Filter", n->shown_filter);
     put_removed(x, n, indent);
+    explain_joins(x, n, indent);
     explain_pieces(x, n, indent);
     put_usage(x, n, indent);
 }
@@ -612,7 +604,7 @@ static void put_child(struct explain *x, const struct plan_node *n, int indent)
 /* The build side of a hash join stands below a node of its own. */
 static void put_hash(struct explain *x, const struct plan_node *join, int indent)
 {
-    const struct plan_node *n = join->right;
+    const struct plan_node *n = join->join.builds_left ? join->left : join->right;
     const struct op_stats  *s = explain_stats(x, join);
 
     put_indent(x, indent);
@@ -657,16 +649,20 @@ static void put_node(struct explain *x, const struct plan_node *n, int indent)
             put_indent(x, indent + 2);
             buf_printf(x->out, "%s\n", x->plan->subplans[i]->name);
             put_child(x, x->plan->subplans[i]->node, indent + 4);
+            if (explain_grouped_plan(x, x->plan->subplans[i]) != NULL)
+                put_child(x, x->plan->subplans[i]->grouped, indent + 4);
         }
     }
     if (n->kind == PLAN_FAMILY_SCAN)
         put_members(x, n, indent + 2);
     if (n->left != NULL)
-        put_child(x, n->left, indent + 2);
+        put_child(x, explain_outer(n), indent + 2);
     if (n->right != NULL && n->kind == PLAN_HASH_JOIN)
         put_hash(x, n, indent + 2);
     else if (n->right != NULL)
         put_child(x, n->right, indent + 2);
+    if (explain_hashed_side(x, n) != NULL)
+        put_hash(x, n->join.hashed, indent + 2);
     for (size_t i = 0; i < n->child_count; i++)
         put_child(x, n->children[i], indent + 2);
 }

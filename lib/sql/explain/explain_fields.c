@@ -117,22 +117,6 @@ static void put_scan(struct fields *f, const struct plan_node *n)
     }
 }
 
-static const char *join_type(const struct plan_node *n)
-{
-    switch (n->join.kind) {
-    case JOIN_LEFT:
-        return "Left";
-    case JOIN_FULL:
-        return "Full";
-    case JOIN_SEMI:
-        return "Semi";
-    case JOIN_ANTI:
-        return "Anti";
-    default:
-        return "Inner";
-    }
-}
-
 static void put_source(struct fields *f, const struct plan_node *n)
 {
     switch (n->kind) {
@@ -162,7 +146,7 @@ static void put_source(struct fields *f, const struct plan_node *n)
     case PLAN_NESTED_LOOP:
     case PLAN_HASH_JOIN:
     case PLAN_MERGE_JOIN:
-        document_string(&f->d, "Join Type", join_type(n));
+        document_string(&f->d, "Join Type", explain_join_type(n));
         break;
     case PLAN_SET_OP:
         document_string(&f->d, "Command",
@@ -278,6 +262,7 @@ static void put_details(struct fields *f, const struct plan_node *n)
     if (f->x->o->analyze && n->filter != NULL && s != NULL && !n->hides_rows)
         document_number(&f->d, "Rows Removed by Filter",
                         s->loops > 0 ? (double)s->filtered / (double)s->loops : 0, 0);
+    explain_joins_fields(f->x, n, &f->d);
     explain_pieces_fields(f->x, n, &f->d);
 }
 
@@ -324,7 +309,7 @@ static void put_node(struct fields *f, const struct plan_node *n, const char *re
 /* The build side of a hash join stands below a node of its own. */
 static void put_hash(struct fields *f, const struct plan_node *join)
 {
-    const struct plan_node *n = join->right;
+    const struct plan_node *n = join->join.builds_left ? join->left : join->right;
     const struct op_stats  *s = explain_stats(f->x, join);
     struct group            node = document_open(&f->d, NULL, "Plan", '{'), plans;
 
@@ -357,21 +342,26 @@ static void put_children(struct fields *f, const struct plan_node *n)
         return;
     struct group plans = document_open(&f->d, "Plans", NULL, '[');
 
-    for (size_t i = 0; is_root && i < p->subplan_count; i++)
+    for (size_t i = 0; is_root && i < p->subplan_count; i++) {
         put_node(f, p->subplans[i]->node,
                  strncmp(p->subplans[i]->name, "SubPlan", 7) == 0 ? "SubPlan" : "InitPlan",
                  p->subplans[i]->name);
+        if (explain_grouped_plan(f->x, p->subplans[i]) != NULL)
+            put_node(f, p->subplans[i]->grouped, "InitPlan", p->subplans[i]->name);
+    }
     for (const struct member *m = shown.first; m != NULL; m = m->next) {
         f->x->family_query = n->query;
         put_node(f, m->node, "Member", NULL);
         f->x->family_query = NULL;
     }
     if (n->left != NULL)
-        put_node(f, n->left, n->kind == PLAN_SUBQUERY_SCAN ? "Subquery" : "Outer", NULL);
+        put_node(f, explain_outer(n), n->kind == PLAN_SUBQUERY_SCAN ? "Subquery" : "Outer", NULL);
     if (n->right != NULL && n->kind == PLAN_HASH_JOIN)
         put_hash(f, n);
     else if (n->right != NULL)
         put_node(f, n->right, "Inner", NULL);
+    if (explain_hashed_side(f->x, n) != NULL)
+        put_hash(f, n->join.hashed);
     for (size_t i = 0; i < n->child_count; i++)
         put_node(f, n->children[i],
                  n->kind == PLAN_APPEND ? "Member"

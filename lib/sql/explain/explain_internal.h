@@ -49,6 +49,22 @@ struct document;
 void explain_pieces(struct explain *x, const struct plan_node *n, int indent);
 void explain_pieces_fields(struct explain *x, const struct plan_node *n, struct document *d);
 
+/* explain_joins.c. "Inner", "Left", "Right Semi" and so on. */
+const char *explain_join_type(const struct plan_node *n);
+/* What filters of joins have removed at the node, and how it has adapted. */
+void        explain_joins(struct explain *x, const struct plan_node *n, int indent);
+void        explain_joins_fields(struct explain *x, const struct plan_node *n, struct document *d);
+/* The scan that has replaced the look-ups of a loop, and the plan that has run for all keys of a subquery.
+ * NULL: none has. */
+const struct plan_node *explain_hashed_side(const struct explain *x, const struct plan_node *n);
+const struct plan_node *explain_grouped_plan(const struct explain *x, const struct subplan *s);
+
+/* As in PostgreSQL, the side that a hash join streams comes first. */
+static inline const struct plan_node *explain_outer(const struct plan_node *n)
+{
+    return n->kind == PLAN_HASH_JOIN && n->join.builds_left ? n->right : n->left;
+}
+
 /* "quicksort", "top-N heapsort", "external merge". */
 const char *explain_sort_method(const struct op_stats *s);
 

@@ -1,5 +1,6 @@
-/* In which order the items of an inner-join group are joined. Items are relations, or outer, semi-
- * and anti-joins, which stay where the query has them.
+/* In which order the items of an inner-join group are joined. Items are relations, or outer
+ * joins, which stay where the query has them. In a small group the right side of a semi- or anti-join
+ * is an item too: it joins any set that has the relations of its conditions.
  *
  * All orders are looked at, by dynamic programming over the splits that a condition ties together,
  * while these are STEPS_MAX at most. A larger group is done in parts: the pair that gives the
@@ -24,14 +25,18 @@ struct clause {
 };
 
 struct search {
-    struct level  *lv;
-    size_t         count;
-    struct clause *clauses;
+    struct level            *lv;
+    size_t                   count;
+    struct clause           *clauses;
+    const struct join_group *group;
 };
 
-static void search_init(struct search *s, struct level *lv, const struct exprs *quals)
+static void search_init(struct search *s, struct level *lv, const struct join_group *g)
 {
+    const struct exprs *quals = g->quals;
+
     s->lv = lv;
+    s->group = g;
     s->clauses = ARENA_ARRAY(lv->p->a, struct clause, quals->count);
     for (size_t i = 0; i < quals->count; i++) {
         uint64_t rels = expr_rels(lv, quals->items[i]);
@@ -74,8 +79,21 @@ static struct exprs clauses_between(const struct search *s, uint64_t l, uint64_t
     return out;
 }
 
+/* The semi- or anti-join whose right side these relations are; NULL: none. */
+static const struct semi_join *semi_of(const struct search *s, uint64_t rels)
+{
+    for (size_t i = 0; i < s->group->semi_count; i++)
+        if (s->group->semis[i].node->right->rels == rels)
+            return &s->group->semis[i];
+    return NULL;
+}
+
 static bool is_connected(const struct search *s, uint64_t l, uint64_t r)
 {
+    const struct semi_join *of_l = semi_of(s, l), *of_r = semi_of(s, r);
+
+    if (of_l != NULL || of_r != NULL)
+        return of_r != NULL ? (of_r->needs & ~l) == 0 : (of_l->needs & ~r) == 0;
     for (size_t i = 0; i < s->count; i++) {
         if (ties(&s->clauses[i], l, r))
             return true;
@@ -90,6 +108,12 @@ static status join_both_ways(const struct search *s, const struct path_set *l,
 
     TRY_RETURN(plan_breathe(s->lv->p));
     out->rels = l->rels | r->rels;
+    if (semi_of(s, l->rels) != NULL)
+        return join_both_ways(s, r, l, out);
+    if (semi_of(s, r->rels) != NULL) {
+        add_outer_joins(s->lv, semi_of(s, r->rels)->node, l, r, out);
+        return STATUS_OK;
+    }
     j.clauses = clauses_between(s, l->rels, r->rels);
     add_joins(s->lv, &j, out);
     j.left = r;
@@ -381,20 +405,36 @@ static status join_in_parts(const struct search *s, struct path_set *items, size
     return STATUS_OK;
 }
 
-status join_items(struct level *lv, const struct exprs *quals, const struct path_set *items,
-                  size_t count, struct path_set *out)
+static bool has_few_splits(const struct search *s, struct sets *t)
 {
-    struct path_set *left = ARENA_ARRAY(lv->p->a, struct path_set, count);
-    struct search    s = {0};
-    struct sets      t;
+    if (s->group->count > SEARCH_ITEMS_MAX)
+        return false;
+    sets_init(t, s, s->group->items, s->group->count);
+    return count_splits(t, s, STEPS_MAX) <= STEPS_MAX && t->whole[t->full];
+}
 
-    search_init(&s, lv, quals);
+bool is_searchable(struct level *lv, const struct join_group *g)
+{
+    struct search s = {0};
+    struct sets   t;
+
+    search_init(&s, lv, g);
+    return has_few_splits(&s, &t);
+}
+
+status join_items(struct level *lv, const struct join_group *g, struct path_set *out)
+{
+    const struct path_set *items = g->items;
+    size_t                 count = g->count;
+    struct path_set       *left = ARENA_ARRAY(lv->p->a, struct path_set, count);
+    struct search          s = {0};
+    struct sets            t;
+
+    search_init(&s, lv, g);
     memcpy(left, items, count * sizeof *left);
-    if (count <= SEARCH_ITEMS_MAX) {
-        sets_init(&t, &s, items, count);
-        if (count_splits(&t, &s, STEPS_MAX) <= STEPS_MAX && t.whole[t.full])
-            TRY_RETURN(search_all(&s, &t, items, count, out));
-    }
+    if (has_few_splits(&s, &t))
+        TRY_RETURN(search_all(&s, &t, items, count, out));
+    ASSERT(out->count > 0 || g->semi_count == 0);
     if (out->count == 0)
         TRY_RETURN(join_in_parts(&s, left, count, out));
     if (out->count > 0)

@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "sql/plan/joins_internal.h"
+#include "sql/plan/adaptive.h"
+#include "sql/plan/bulk.h"
 
 struct plan_node *node_new(struct planner *p, enum plan_kind kind)
 {
@@ -139,10 +140,8 @@ struct plan_node *path_cheapest(const struct path_set *s)
 
 double join_rows(struct level *lv, const struct join_args *j)
 {
-    double rows = j->left->rows * j->right->rows;
+    double rows = j->left->rows * j->right->rows * pair_selectivity(lv, j);
 
-    for (size_t i = 0; i < j->clauses.count; i++)
-        rows *= clause_selectivity(lv, j->clauses.items[i]);
     switch (j->kind) {
     case JOIN_LEFT:
         rows = MAX(rows, j->left->rows);
@@ -153,8 +152,8 @@ double join_rows(struct level *lv, const struct join_args *j)
     case JOIN_SEMI:
         rows = j->left->rows * match_fraction(lv, j);
         break;
-    case JOIN_ANTI:
-        rows = j->left->rows * (1 - match_fraction(lv, j));
+    case JOIN_ANTI: /* a query asks for rows without a partner because there are some */
+        rows = j->left->rows * MAX(1 - match_fraction(lv, j), 0.1);
         break;
     default:
         break;
@@ -243,6 +242,23 @@ static struct plan_node *loop_node(struct level *lv, const struct join_args *j,
     return n;
 }
 
+static bool wants_one(const struct join_args *j)
+{
+    return j->kind == JOIN_SEMI || j->kind == JOIN_ANTI;
+}
+
+/* A look-up by several columns is estimated as if they were independent, so it may be expected to find
+ * fewer rows than the join gives. */
+static double cost_of_look_ups(const struct level *lv, const struct join_args *j, double runs,
+                               const struct plan_node *inner)
+{
+    double cost = cost_of_runs(lv, inner, runs, wants_one(j));
+
+    if (j->kind == JOIN_INNER && inner->kind == PLAN_SCAN && !inner->scan.covering)
+        cost += in_bulk(lv, j->rows - runs * inner->rows) * BULK_LOOKUP;
+    return cost;
+}
+
 /* *inner is the look-up for one outer row, the same for all outer paths: NULL at first, and again
  * once a join has taken it, since each join has slots of its own in it. */
 static void add_param_loop(struct level *lv, const struct join_args *j, struct plan_node *outer,
@@ -259,12 +275,14 @@ static void add_param_loop(struct level *lv, const struct join_args *j, struct p
     probe.order = outer->order;
     probe.order_count = outer->order_count;
     probe.startup = outer->startup + (*inner)->startup + off;
-    probe.total = outer->total + outer->rows * (*inner)->total + j->rows * COST_OPERATOR + off;
+    probe.total =
+        outer->total + cost_of_look_ups(lv, j, outer->rows, *inner) + j->rows * COST_OPERATOR + off;
     if (!path_is_wanted(lv, out, &probe))
         return;
     n = loop_node(lv, j, outer, *inner);
     n->total = probe.total;
     parameterise(&(struct to_outer){.lv = lv, .rels = j->left->rels, .join = n}, *inner);
+    note_look_up(lv, j, n);
     path_add(lv, out, n);
     *inner = NULL;
 }
@@ -314,8 +332,6 @@ static void add_lateral_loop(struct level *lv, const struct join_args *j, struct
     n->join.condition = exprs_and(lv->p->a, &j->clauses);
     if (n->join.condition != NULL)
         n->join.condition = plan_copy_expr(lv->p->a, n->join.condition);
-    if (j->kind == JOIN_LEFT && n->join.condition != NULL)
-        n->order_count = 0; /* rows without a match come behind the others of their batch */
     for (uint64_t rest = j->right->rels; rest != 0; rest &= rest - 1)
         count += lv->rels[__builtin_ctzll(rest)].lateral_count;
     n->join.param_slots = ARENA_ARRAY(lv->p->a, int, count);
@@ -337,6 +353,8 @@ static void add_plain_loop(struct level *lv, const struct join_args *j, struct p
     probe.startup = outer->startup + inner->startup + avoided(lv->p->c->settings.no_nestloop);
     probe.total = outer->total + inner->total + avoided(lv->p->c->settings.no_nestloop) +
                   outer->rows * inner->rows * COST_OPERATOR * (double)(1 + j->clauses.count);
+    probe.total += in_bulk(lv, outer->rows) * BULK_LOOP + in_bulk(lv, inner->rows) * BULK_BUILD +
+                   in_bulk(lv, outer->rows * inner->rows) * BULK_PAIR;
     if (!path_is_wanted(lv, out, &probe))
         return;
     kept = node_over(lv->p, PLAN_MATERIALIZE, inner);
@@ -345,8 +363,6 @@ static void add_plain_loop(struct level *lv, const struct join_args *j, struct p
     n->join.condition = exprs_and(lv->p->a, &j->clauses);
     if (n->join.condition != NULL)
         n->join.condition = plan_copy_expr(lv->p->a, n->join.condition);
-    if (j->kind == JOIN_LEFT && n->join.condition != NULL)
-        n->order_count = 0;
     path_add(lv, out, n);
 }
 
@@ -413,25 +429,14 @@ static bool is_full_on_constant(const struct join_args *j)
     return j->kind == JOIN_FULL;
 }
 
-static void add_hash_join(struct level *lv, const struct join_args *j, struct path_set *out)
+struct plan_node *hash_join_node(struct level *lv, const struct join_args *j,
+                                 struct plan_node *outer, struct plan_node *inner)
 {
     struct arena     *a = lv->p->a;
-    struct plan_node *outer = path_cheapest(j->left), *inner = path_cheapest(j->right), *n;
-    struct plan_node  probe = {0};
+    struct plan_node *n = node_new(lv->p, PLAN_HASH_JOIN);
     struct exprs      left = {0}, right = {0}, rest = {0}, used = {0};
     struct expr      *x, *y;
-    size_t            keys = 0;
-    double            off = avoided(lv->p->c->settings.no_hashjoin);
 
-    for (size_t i = 0; i < j->clauses.count; i++)
-        keys += hash_clause(lv, j, j->clauses.items[i], &x, &y);
-    if (keys == 0 && !is_full_on_constant(j))
-        return;
-    probe.startup = outer->startup + inner->total + inner->rows * COST_HASH + off;
-    probe.total = off + outer->total + inner->total + (outer->rows + inner->rows) * COST_HASH +
-                  j->rows * COST_OPERATOR * (double)(1 + j->clauses.count - keys);
-    if (!path_is_wanted(lv, out, &probe))
-        return;
     for (size_t i = 0; i < j->clauses.count; i++) {
         if (hash_clause(lv, j, j->clauses.items[i], &x, &y)) {
             exprs_add(a, &left, plan_copy_expr(a, x));
@@ -441,7 +446,6 @@ static void add_hash_join(struct level *lv, const struct join_args *j, struct pa
             exprs_add(a, &rest, plan_copy_expr(a, j->clauses.items[i]));
         }
     }
-    n = node_new(lv->p, PLAN_HASH_JOIN);
     n->left = outer;
     n->right = inner;
     n->rels = j->left->rels | j->right->rels;
@@ -455,9 +459,65 @@ static void add_hash_join(struct level *lv, const struct join_args *j, struct pa
         n->join.key_types[i] = type_by_oid(left.items[i]->type);
     n->join.condition = exprs_and(a, &rest);
     n->join.key_condition = exprs_and(a, &used);
+    return n;
+}
+
+/* With the left rows in the table, pairs are judged in another order. So no clause may fail. */
+static bool may_swap(const struct join_args *j)
+{
+    for (size_t i = 0; i < j->clauses.count; i++)
+        if (!expr_is_leakproof(j->clauses.items[i]))
+            return false;
+    return j->kind != JOIN_FULL;
+}
+
+/* A WITH query may be endless, and so cannot be planned to be read whole. */
+static bool may_build_left(const struct level *lv, const struct join_args *j)
+{
+    for (uint64_t rest = j->left->rels; rest != 0; rest &= rest - 1)
+        if (lv->rels[__builtin_ctzll(rest)].ref->kind == TABLE_REF_CTE)
+            return false;
+    return j->kind != JOIN_INNER && j->left->rows < j->right->rows &&
+           in_bulk(lv, j->right->rows) > 0 && !lv->p->c->settings.no_right_joins && may_swap(j);
+}
+
+static void add_hash_join(struct level *lv, const struct join_args *j, size_t keys,
+                          bool builds_left, struct path_set *out)
+{
+    struct plan_node *outer = path_cheapest(j->left), *inner = path_cheapest(j->right), *n;
+    struct plan_node *built = builds_left ? outer : inner, *probed = builds_left ? inner : outer;
+    struct plan_node  probe = {0};
+    double            more = avoided(lv->p->c->settings.no_hashjoin) +
+                  hash_surcharge(lv, built->rows,
+                                 j->kind == JOIN_INNER ? MIN(probed->rows, j->rows) : probed->rows);
+
+    probe.total = more + outer->total + inner->total + (outer->rows + inner->rows) * COST_HASH +
+                  j->rows * COST_OPERATOR * (double)(1 + j->clauses.count - keys);
+    probe.startup = builds_left && wants_one(j)
+                        ? probe.total
+                        : more + probed->startup + built->total + built->rows * COST_HASH;
+    if (!path_is_wanted(lv, out, &probe))
+        return;
+    n = hash_join_node(lv, j, outer, inner);
+    n->join.builds_left = builds_left;
+    n->join.may_swap = !builds_left && may_swap(j);
     n->startup = probe.startup;
     n->total = probe.total;
     path_add(lv, out, n);
+}
+
+static void add_hash_joins(struct level *lv, const struct join_args *j, struct path_set *out)
+{
+    struct expr *x, *y;
+    size_t       keys = 0;
+
+    for (size_t i = 0; i < j->clauses.count; i++)
+        keys += hash_clause(lv, j, j->clauses.items[i], &x, &y);
+    if (keys == 0 && !is_full_on_constant(j))
+        return;
+    add_hash_join(lv, j, keys, false, out);
+    if (may_build_left(lv, j))
+        add_hash_join(lv, j, keys, true, out);
 }
 
 /* ---- all ways ---- */
@@ -494,7 +554,7 @@ void add_joins(struct level *lv, struct join_args *j, struct path_set *out)
         add_plain_loop(lv, j, j->left->paths[i], out);
     }
     if ((needs & j->left->rels) == 0) {
-        add_hash_join(lv, j, out);
+        add_hash_joins(lv, j, out);
         add_merge_joins(lv, j, out);
     }
 }

@@ -179,6 +179,31 @@ struct expr *equality_in_one_type(struct level *lv, struct expr *e)
     return make_comparison(lv, sides[0], '=', sides[1]);
 }
 
+struct expr *comparison_of_dates(struct level *lv, struct expr *e)
+{
+    struct expr *sides[2], *result;
+    const char  *name = e->call.op->name;
+    size_t       at;
+    int64_t      us, day;
+
+    if (!compares_across_types(e->call.op))
+        return e;
+    memcpy(sides, e->call.args, sizeof sides);
+    at = sides[0]->type == OID_DATE;
+    if (sides[!at]->type != OID_DATE || sides[at]->type != OID_TIMESTAMP ||
+        sides[at]->kind != EXPR_CONST || sides[at]->constant.is_null)
+        return e;
+    us = sides[at]->constant.value.i;
+    if (!TIMESTAMP_IS_FINITE(us) || us % US_PER_DAY != 0)
+        return e;
+    day = us / US_PER_DAY;
+    sides[at] = expr_const(lv->p->a, OID_DATE, (datum){.i = day}, sides[at]->location);
+    result = make_comparison(
+        lv, sides[0], name[1] != '=' ? name[0] : (char)(name[0] == '<' ? 'l' : 'g'), sides[1]);
+    result->guard = e->guard;
+    return result;
+}
+
 /* ---- all ---- */
 
 struct expr *loose_range_key(const struct expr *e, int key)

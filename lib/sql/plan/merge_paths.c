@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/plan/bulk.h"
 #include "sql/plan/joins_internal.h"
 
 enum { MERGE_KEYS_MAX = 8 };
@@ -210,6 +211,7 @@ static void add_join(struct merge *m, struct plan_node *outer, struct plan_node 
         outer->total + inner->total + avoided(off) +
         (outer->rows + inner->rows) * COST_OPERATOR * (1 + 0.1 * (double)(key_count - 1)) +
         pairs * COST_OPERATOR * (double)(1 + rest);
+    probe.total += (in_bulk(m->lv, outer->rows) + in_bulk(m->lv, inner->rows)) * BULK_MERGE;
     if (m->j->kind != JOIN_FULL) {
         probe.order = outer->order;
         probe.order_count = outer->order_count;

@@ -7,6 +7,7 @@
 #include "sql/extension/ltree.h"
 #include "sql/table/table_divisions.h"
 #include "sql/table/terms.h"
+#include "sql/plan/bulk.h"
 #include "sql/plan/family.h"
 #include "sql/plan/joins_internal.h"
 #include "sql/plan/searches.h"
@@ -740,6 +741,9 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
                (n->filter != NULL ? matched * COST_OPERATOR : 0);
     n->total += m->entries * r->raw_rows * predicate_selectivity(lv, r, ix) * COST_OPERATOR;
     n->total += avoided(is_switched_off(&lv->p->c->settings, s));
+    n->total += cost_of_subqueries(lv, r, n->filter, matched);
+    if (!index_is_inverted(ix->desc)) /* a scan in its place would compute costly conditions */
+        charge_scan(lv, n, m->seeks, s->covering ? 0 : matched, matched);
     cost_shards(n, m->seeks, matched);
     scan_order(lv, r, ix, m, reverse, n);
     return n;
@@ -766,6 +770,7 @@ static struct plan_node *ctid_path(struct level *lv, struct rel *r, struct expr 
     n->scan.by_ctid = true;
     /* Cheaper than a scan even of a small table: that would conflict with all writers. */
     n->total = MIN(n->total, COST_SEEK + n->rows * COST_ROW);
+    n->lookups = 0;
     return n;
 }
 
@@ -786,6 +791,14 @@ static struct plan_node *finder_node(struct level *lv, const struct rel *r,
     return scan_node(lv, &keys_only, ix, m, &none, false);
 }
 
+static bool has_search(struct plan_node *const *finders, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (finders[i]->kind == PLAN_SCAN && index_is_inverted(finders[i]->scan.index->desc))
+            return true;
+    return false;
+}
+
 /* Read the rows that any of `finders` finds, each once, and filter them by all conditions. */
 static struct plan_node *union_node(struct level *lv, struct rel *r, const struct exprs *conds,
                                     struct plan_node **finders, size_t count)
@@ -803,6 +816,8 @@ static struct plan_node *union_node(struct level *lv, struct rel *r, const struc
     }
     n->rows = MIN(n->rows, found);
     n->total = n->startup + found * (COST_LOOKUP + COST_OPERATOR);
+    if (!has_search(finders, count))
+        charge_scan(lv, n, (double)count, found, 0);
     return n;
 }
 
@@ -922,6 +937,8 @@ static void add_intersection_path(struct level *lv, struct rel *r, struct path_s
     for (size_t i = 0; i < count; i++)
         n->startup += finders[i]->rows * COST_OPERATOR;
     n->total = n->startup + MAX(found, n->rows) * (COST_LOOKUP + COST_OPERATOR);
+    if (!has_search(finders, count))
+        charge_scan(lv, n, (double)count, MAX(found, n->rows), 0);
     path_add(lv, out, n);
 }
 

@@ -348,6 +348,7 @@ static void set_columns(struct planner *p, const struct query *q)
 
 static double rows_max(const struct plan_node *n)
 {
+    enum { LONG_SCAN_COST = 2000 };
     double rows, below;
 
     if (n == NULL)
@@ -355,6 +356,10 @@ static double rows_max(const struct plan_node *n)
     /* Each row of an inverted index costs a look-up, so large batches gain nothing there. */
     if (n->kind == PLAN_SCAN && index_is_inverted(n->scan.index->desc))
         return MIN(n->rows, 64.0);
+    /* A filter may leave few of many rows. */
+    if ((n->kind == PLAN_SCAN || n->kind == PLAN_FAMILY_SCAN) && n->total > LONG_SCAN_COST &&
+        n->total < COST_AVOIDED)
+        return BATCH_ROWS_MAX;
     /* MAX() computes the larger side twice, so no call stands inside of it. */
     below = rows_max(n->left);
     rows = MAX(n->rows, below);
@@ -415,9 +420,11 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
     TRY_RETURN(plan_level(lv, &p->plan->root));
     TRY_RETURN(resolve_plan(p, p->plan->root, p->plan->root->want, p->plan->root->want_count));
     for (size_t i = 0; i < p->plan->subplan_count; i++) {
-        struct plan_node *n = p->plan->subplans[i]->node;
+        struct plan_node *n = p->plan->subplans[i]->node, *grouped = p->plan->subplans[i]->grouped;
 
         TRY_RETURN(resolve_plan(p, n, n->want, n->want_count));
+        if (grouped != NULL)
+            TRY_RETURN(resolve_plan(p, grouped, grouped->want, grouped->want_count));
     }
     p->plan->outer_count = p->outer_count;
     p->plan->outer_exprs = ARENA_ARRAY(a, struct expr *, p->outer_count);

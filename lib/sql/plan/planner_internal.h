@@ -102,6 +102,7 @@ struct level {
     struct eq_classes *equals;  /* what is equal in every row of the level; NULL: nothing */
     size_t             implied_count, implied_capacity;
     struct implied    *implied;
+    struct trial      *trials;      /* trial.c */
     struct path_keys   wanted;      /* the order the top would like */
     double             wanted_rows; /* how many rows the top will take; 0: all */
     int                oid_slot;    /* plan_modify.oid_slot */
@@ -266,6 +267,9 @@ void push_into_subquery(struct level *lv, struct rel *r);
 struct expr *loose_range_key(const struct expr *e, int key);
 /* The low and the high end of that range, both inclusive; NULL: open. */
 void loose_range_ends(struct level *lv, const struct expr *e, int key, struct expr *ends[2]);
+/* A date compared with a constant timestamp, as a comparison of two dates if that says the same. Any other
+ * `e` as it is. */
+struct expr *comparison_of_dates(struct level *lv, struct expr *e);
 /* date = timestamp and its kin in a form that can be hashed; any other `e` as it is. */
 struct expr *equality_in_one_type(struct level *lv, struct expr *e);
 
@@ -283,8 +287,10 @@ double selectivity(struct level *lv, struct expr *e);
 double list_selectivity(struct level *lv, struct expr *const *list, size_t count);
 /* As selectivity(), where statistics say something about the condition; else `fallback`. */
 double condition_selectivity(struct level *lv, struct expr *e, double fallback);
+/* NULL: the expression is no column, or ANALYZE has not seen it. */
+const struct column_statistics *statistics_of_column(const struct level *lv, struct expr *e);
 /* Different values of an expression in its table; 0: not known. */
-double distinct_values(struct level *lv, struct expr *e);
+double                          distinct_values(struct level *lv, struct expr *e);
 /* Groups among `rows` rows; where values are not counted, this part of the rows. */
 double group_estimate(struct level *lv, struct expr *const *groups, size_t count, double rows,
                       double fallback);
@@ -347,6 +353,10 @@ status resolve_plan(struct planner *p, struct plan_node *root, struct expr **wan
     MUST_CHECK;
 status resolve_expr(struct planner *p, struct expr **e, struct expr **provides, size_t count)
     MUST_CHECK;
+
+/* A hash join whose left input is resolved already and gives `left`. Its outputs are these and `right`. */
+status resolve_beside_loop(struct planner *p, struct plan_node *n, const struct exprs *left,
+                           const struct exprs *right) MUST_CHECK;
 
 struct expr **column_exprs(struct planner *p, int table, const uint32_t *types, struct expr **like,
                            size_t count);

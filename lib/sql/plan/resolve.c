@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/plan/adaptive.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/family.h"
 #include "sql/plan/planner_internal.h"
@@ -383,11 +384,11 @@ static void split_leaves(struct planner *p, const struct plan_node *n, const str
     }
 }
 
-static status resolve_join(struct planner *p, struct plan_node *n, struct expr **want, size_t count)
+static struct split split_inputs(struct planner *p, const struct plan_node *n, struct expr **want,
+                                 size_t count)
 {
     struct leaves w = {.p = p};
     struct split  s = {0};
-    struct exprs  both = {0};
 
     add_leaves_of(&w, want, count);
     add_leaves(&w, n->filter);
@@ -396,18 +397,49 @@ static status resolve_join(struct planner *p, struct plan_node *n, struct expr *
     add_leaves_of(&w, n->join.right_keys, n->join.key_count);
     add_leaves_of(&w, n->join.param_values, n->join.param_count);
     split_leaves(p, n, &w, &s);
-    TRY_RETURN(resolve_plan(p, n->left, s.left.items, s.left.count));
-    TRY_RETURN(resolve_plan(p, n->right, s.right.items, s.right.count));
-    TRY_RETURN(resolve_list(p, n->join.left_keys, n->join.key_count, s.left.items, s.left.count));
+    return s;
+}
+
+/* All but the left input. */
+static status resolve_joining(struct planner *p, struct plan_node *n, const struct split *s,
+                              struct expr **want, size_t count)
+{
+    const struct exprs *left = &s->left, *right = &s->right;
+    struct exprs        both = {0};
+
+    TRY_RETURN(resolve_plan(p, n->right, right->items, right->count));
+    TRY_RETURN(resolve_list(p, n->join.left_keys, n->join.key_count, left->items, left->count));
+    TRY_RETURN(resolve_list(p, n->join.right_keys, n->join.key_count, right->items, right->count));
     TRY_RETURN(
-        resolve_list(p, n->join.right_keys, n->join.key_count, s.right.items, s.right.count));
-    TRY_RETURN(
-        resolve_list(p, n->join.param_values, n->join.param_count, s.left.items, s.left.count));
-    exprs_add_all(p->a, &both, &s.left);
-    exprs_add_all(p->a, &both, &s.right);
+        resolve_list(p, n->join.param_values, n->join.param_count, left->items, left->count));
+    exprs_add_all(p->a, &both, left);
+    exprs_add_all(p->a, &both, right);
     n->shown_condition = n->join.condition = conditions_in_order(p, n->join.condition);
     TRY_RETURN(resolve_expr(p, &n->join.condition, both.items, both.count));
     return finish(p, n, want, count, both.items, both.count);
+}
+
+status resolve_beside_loop(struct planner *p, struct plan_node *n, const struct exprs *left,
+                           const struct exprs *right)
+{
+    struct split all = split_inputs(p, n, right->items, right->count), s = {.left = *left};
+    struct exprs want = {0};
+
+    for (size_t i = 0; i < all.right.count; i++)
+        if (node_gives(n->right, all.right.items[i]))
+            exprs_add(p->a, &s.right, all.right.items[i]);
+    exprs_add_all(p->a, &want, left);
+    exprs_add_all(p->a, &want, right);
+    return resolve_joining(p, n, &s, want.items, want.count);
+}
+
+static status resolve_join(struct planner *p, struct plan_node *n, struct expr **want, size_t count)
+{
+    struct split s = split_inputs(p, n, want, count);
+
+    TRY_RETURN(resolve_plan(p, n->left, s.left.items, s.left.count));
+    TRY_RETURN(resolve_joining(p, n, &s, want, count));
+    return plan_hashed_loop(p, n, &s.left, &s.right);
 }
 
 /* ---- grouping and the rest ---- */

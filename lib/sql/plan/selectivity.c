@@ -4,9 +4,11 @@
  * are looked up, the histogram speaks for the rest, conditions count as independent, but for the
  * two sides of one range. */
 #include "base/assert.h"
+#include "sql/plan/bulk.h"
 #include "sql/plan/dependence.h"
 #include "sql/plan/joins_internal.h"
 #include "sql/plan/searches.h"
+#include "sql/plan/trial.h"
 #include "sql/types/array.h"
 
 #define EQUAL_DEFAULT 0.005
@@ -38,7 +40,7 @@ static const struct rel *rel_of_column(const struct level *lv, const struct expr
     return at >= 0 ? &lv->rels[at] : NULL;
 }
 
-static const struct column_statistics *stats_of(const struct level *lv, struct expr *e)
+const struct column_statistics *statistics_of_column(const struct level *lv, struct expr *e)
 {
     const struct rel *r;
 
@@ -66,7 +68,7 @@ static double distinct_of(const struct column_statistics *s, double rows)
 
 double distinct_values(struct level *lv, struct expr *e)
 {
-    const struct column_statistics *s = stats_of(lv, e);
+    const struct column_statistics *s = statistics_of_column(lv, e);
     const struct rel               *r = rel_of_column(lv, expr_strip(e));
 
     return s != NULL && s->distinct != 0 ? distinct_of(s, r->raw_rows) : 0;
@@ -127,7 +129,7 @@ static bool as_comparison(struct level *lv, struct expr *e, struct comparison *o
     rel = rel_of_column(lv, out->column);
     if (rel == NULL || expr_rels(lv, value) != 0)
         return false;
-    out->stats = stats_of(lv, out->column);
+    out->stats = statistics_of_column(lv, out->column);
     out->rows = rel->raw_rows;
     out->type = type_by_oid(out->column->type);
     out->value = NULL;
@@ -364,12 +366,15 @@ static double array_selectivity(struct level *lv, struct expr *e)
 {
     struct expr      *list = e->binary.right, *column = expr_strip(e->binary.left);
     const struct rel *r = rel_of_column(lv, column);
-    struct comparison c = {.stats = stats_of(lv, column),
+    struct comparison c = {.stats = statistics_of_column(lv, column),
                            .rows = r != NULL ? r->raw_rows : 0,
                            .type = type_by_oid(column->type),
                            .column = column,
                            .order = '='};
+    double            tried;
 
+    if (c.stats == NULL && tried_selectivity(lv, e, &tried))
+        return tried;
     if (e->binary.op->order != '=' || e->binary.all)
         return 0.5;
     if (list->kind != EXPR_ARRAY)
@@ -381,7 +386,7 @@ static double array_selectivity(struct level *lv, struct expr *e)
 
 static double null_selectivity(struct level *lv, struct expr *e)
 {
-    const struct column_statistics *s = stats_of(lv, e->unary.arg);
+    const struct column_statistics *s = statistics_of_column(lv, e->unary.arg);
     double                          part = s != NULL ? s->null_fraction : EQUAL_DEFAULT;
 
     return e->unary.negated ? 1 - part : part;
@@ -389,7 +394,7 @@ static double null_selectivity(struct level *lv, struct expr *e)
 
 static double bool_selectivity(struct level *lv, struct expr *e)
 {
-    struct comparison c = {.stats = stats_of(lv, e), .order = '='};
+    struct comparison c = {.stats = statistics_of_column(lv, e), .order = '='};
     const datum       yes = {.b = true};
 
     if (c.stats == NULL || e->type != OID_BOOL)
@@ -398,6 +403,22 @@ static double bool_selectivity(struct level *lv, struct expr *e)
     c.type = type_by_oid(OID_BOOL);
     c.value = &yes;
     return equal_fraction(&c);
+}
+
+/* x <> y keeps the rows that x = y does not, but for the nulls. */
+static bool unequal_selectivity(struct level *lv, const struct expr *e, double *out)
+{
+    const struct column_statistics *s;
+    struct expr                     equality = *e;
+
+    if (e->call.op == NULL || e->call.op->negator == 0 || e->call.arg_count != 2)
+        return false;
+    equality.call.op = operator_by_oid(e->call.op->negator);
+    s = statistics_of_column(lv, e->call.args[expr_rels(lv, e->call.args[0]) == 0]);
+    if (s == NULL || equality.call.op == NULL || equality.call.op->order != '=')
+        return false;
+    *out = MAX(1 - s->null_fraction - condition_selectivity(lv, &equality, EQUAL_DEFAULT), 0.0001);
+    return true;
 }
 
 double selectivity(struct level *lv, struct expr *e)
@@ -418,7 +439,8 @@ double selectivity(struct level *lv, struct expr *e)
     case EXPR_CALL:
         if (as_comparison(lv, e, &c))
             return comparison_fraction(&c);
-        if (search_selectivity(lv, e, &s))
+        if (search_selectivity(lv, e, &s) || unequal_selectivity(lv, e, &s) ||
+            tried_selectivity(lv, e, &s))
             return s;
         return e->call.op != NULL && e->call.op->order == '=' ? EQUAL_DEFAULT : RANGE_DEFAULT;
     case EXPR_ARRAY_OP:
@@ -440,8 +462,9 @@ double condition_selectivity(struct level *lv, struct expr *e, double fallback)
     struct expr      *x, *y;
     double            distinct;
 
-    if (as_comparison(lv, e, &c) || (e->kind == EXPR_ARRAY_OP && stats_of(lv, e->binary.left)) ||
-        (e->kind == EXPR_NULL_TEST && stats_of(lv, e->unary.arg) != NULL))
+    if (as_comparison(lv, e, &c) ||
+        (e->kind == EXPR_ARRAY_OP && statistics_of_column(lv, e->binary.left)) ||
+        (e->kind == EXPR_NULL_TEST && statistics_of_column(lv, e->unary.arg) != NULL))
         return selectivity(lv, e);
     if (e->kind == EXPR_OR) { /* of equalities on one column, which exclude each other */
         double sum = 0;
@@ -466,13 +489,15 @@ double condition_selectivity(struct level *lv, struct expr *e, double fallback)
 /* Without statistics of the column: as many values as the table has rows. */
 static double distinct_or_rows(struct level *lv, struct expr *e, double *not_null)
 {
-    const struct column_statistics *s = stats_of(lv, e);
+    const struct column_statistics *s = statistics_of_column(lv, e);
     const struct rel               *r = rel_of_column(lv, expr_strip(e));
 
     if (s != NULL && s->distinct != 0) {
         *not_null *= 1 - s->null_fraction;
         return distinct_of(s, r->raw_rows);
     }
+    if (r != NULL && r->subquery != NULL && in_bulk(lv, r->subquery->rows) > 0)
+        return r->subquery->rows;
     return r != NULL && r->layout != NULL ? r->raw_rows : 0;
 }
 
@@ -507,8 +532,58 @@ double match_fraction(struct level *lv, const struct join_args *j)
         right = distinct_values(lv, y);
         if (left > 0 && right > 0)
             return MIN(1, MIN(right, MAX(1, j->right->rows)) / left);
+        if (left > 0 && j->right->rows < left / 2)
+            return j->right->rows / left;
     }
     return 0.5;
+}
+
+/* The part of all pairs that the clauses on the whole primary key of `r` keep, by their product; 1: they
+ * do not name all of it. */
+static double key_selectivity(struct level *lv, const struct join_args *j, const struct rel *r,
+                              bool is_left)
+{
+    const struct index_layout *key = &r->layout->indexes[0];
+    double                     product = 1;
+
+    for (size_t part = 0; part < key->part_count; part++) {
+        struct expr *column, *sides[2];
+        size_t       i = 0;
+
+        if (key->parts[part].column <= 0)
+            return 1;
+        column = expr_column(lv->p->a, r->ref, r->table, key->parts[part].column);
+        while (i < j->clauses.count &&
+               !(join_key_sides(lv, j, j->clauses.items[i], &sides[1], &sides[0]) &&
+                 exprs_equal_in(lv, sides[is_left], column)))
+            i++;
+        if (i == j->clauses.count)
+            return 1;
+        product *= clause_selectivity(lv, j->clauses.items[i]);
+    }
+    return product;
+}
+
+/* The columns of a key are not independent: it has no more combinations than its table has rows. */
+double pair_selectivity(struct level *lv, const struct join_args *j)
+{
+    double product = 1, factor = 0;
+
+    for (size_t i = 0; i < j->clauses.count; i++)
+        product *= clause_selectivity(lv, j->clauses.items[i]);
+    for (uint64_t rest = j->left->rels | j->right->rels; rest != 0 && j->clauses.count > 1;
+         rest &= rest - 1) {
+        const struct rel *r = &lv->rels[__builtin_ctzll(rest)];
+        double            of_key;
+
+        if (r->stats == NULL || r->layout == NULL || r->layout->indexes[0].part_count < 2 ||
+            r->layout->indexes[0].part_count > j->clauses.count)
+            continue;
+        of_key = key_selectivity(lv, j, r, (j->left->rels & rest & -rest) != 0);
+        if (of_key > 0)
+            factor = MAX(factor, 1 / (of_key * r->raw_rows));
+    }
+    return product * MAX(factor, 1);
 }
 
 double group_estimate(struct level *lv, struct expr *const *groups, size_t count, double rows,

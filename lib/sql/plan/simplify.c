@@ -105,6 +105,8 @@ static void simplify_call(struct level *lv, struct expr **e)
     if (all_const && x->call.fn->volatility == VOLATILITY_IMMUTABLE && x->call.fn->scalar != NULL &&
         x->call.fn->user == NULL)
         fold(lv, e);
+    else if (x->call.op != NULL)
+        *e = comparison_of_dates(lv, x);
 }
 
 /* Drop what does not matter, stop at what decides, flatten what nests. */

@@ -221,6 +221,8 @@ static status in_to_join(struct level *lv, struct expr *e, bool *done)
             !expr_is_stable(sub->targets[i].expr))
             return STATUS_OK;
     }
+    if (query_is_simple(sub) && sub->where != NULL && expr_has_kind(sub->where, EXPR_SUBQUERY))
+        TRY_RETURN(join_own_sublinks(lv, sub));
     table = add_subquery_table(lv, sub);
     for (size_t i = 0; i < e->subquery.left_count; i++)
         exprs_add(

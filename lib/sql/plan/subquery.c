@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "sql/plan/adaptive.h"
 #include "sql/plan/check.h"
 #include "sql/plan/planner_internal.h"
 
@@ -179,11 +180,14 @@ static void compare_by_columns(struct arena *a, struct expr *e)
 
 static status plan_expr_subquery(struct level *lv, struct expr *e)
 {
-    struct level     *inner;
-    struct plan_node *node;
-    struct subplan   *s;
-    struct query     *q = e->subquery.query;
+    struct level        *inner;
+    struct plan_node    *node;
+    struct subplan      *s;
+    struct query        *q = e->subquery.query;
+    struct grouped_query grouped = {0};
 
+    if (e->subquery.kind == SUBQUERY_SCALAR && e->subquery.set_list == NULL)
+        grouped = group_subquery(lv, q);
     if (e->subquery.kind == SUBQUERY_EXISTS) {
         struct tree_check check;
 
@@ -209,6 +213,9 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
         s->input_count = inner->used_count;
         s->inputs = inner->used;
     }
+    if (e->subquery.arg_count > 0 && e->subquery.left_count == 0 && e->subquery.set_list == NULL &&
+        !s->changes_by_round && !s->is_volatile && q->lock_count == 0)
+        TRY_RETURN(plan_subquery_cache(lv, inner, &grouped, s));
     if (e->subquery.kind == SUBQUERY_ROW && (!s->uses_outer || s->input_count > 0))
         compare_by_columns(lv->p->a, e);
     return STATUS_OK;

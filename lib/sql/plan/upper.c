@@ -470,6 +470,8 @@ static status plan_grouping(struct level *lv, const struct path_set *paths, stru
     n->rows = q->group_count == 0
                   ? 1
                   : group_estimate(lv, n->aggregate.groups, q->group_count, input->rows, 0.1);
+    if (n->filter != NULL && q->group_count > 0)
+        n->rows = MAX(1, n->rows * selectivity(lv, n->filter));
     n->total += input->rows * (COST_OPERATOR * (double)(1 + w.aggregates.list.count) +
                                (strategy == AGG_HASHED ? COST_HASH : 0));
     if (strategy != AGG_SORTED) {

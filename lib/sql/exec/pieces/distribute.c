@@ -89,7 +89,8 @@ static bool join_may_leave(const struct op *op, enum fragment_top top)
 
     return (n->join.kind == JOIN_SEMI || n->join.kind == JOIN_ANTI ||
             (n->join.kind == JOIN_INNER && top != TOP_ROWS)) &&
-           n->right->rows <= INPUT_ROWS_MAX && op->x->eval.effects == 0 && is_repeatable(n->right);
+           !n->join.builds_left && n->right->rows <= INPUT_ROWS_MAX && op->x->eval.effects == 0 &&
+           is_repeatable(n->right);
 }
 
 static void find_top(const struct op *op, struct fragment_source *f)

@@ -136,7 +136,7 @@ SQL_TEST(estimates)
     assert_near(s, "SELECT * FROM t WHERE s = 'v1'", 2000, 0.01);
     assert_near(s, "SELECT * FROM t WHERE s = 'nobody'", 1, 0);
     assert_near(s, "SELECT * FROM t WHERE s IN ('v1', 'v2', null)", 4000, 0.01);
-    assert_near(s, "SELECT * FROM t WHERE s <> 'v1' AND half IS NULL", 1333, 0.1);
+    assert_near(s, "SELECT * FROM t WHERE s <> 'v1' AND half IS NULL", 3000, 0.1);
     assert_near(s, "SELECT * FROM t WHERE half IS NOT NULL", 4000, 0.01);
     assert_near(s, "SELECT * FROM t WHERE f < 1000", 2000, 0.05);
     assert_near(s, "SELECT * FROM t WHERE f > 1000 AND f <= 1400", 800, 0.1);

@@ -1,0 +1,36 @@
+/* lib/sql/plan/bulk.h: what work costs when there is much of it. For lib/sql/plan only.
+ *
+ * The weights of planner_internal.h are right for a few rows, where everything goes row by row. Scans and
+ * hash joins of many rows work on vectors, and a look-up then costs as much as a hundred rows of a scan. So
+ * what stays row by row pays a surcharge from its thousandth row on. Small plans pay none. */
+#ifndef LINERA_SQL_PLAN_BULK_H
+#define LINERA_SQL_PLAN_BULK_H
+
+#include "sql/plan/planner_internal.h"
+
+#define BULK_FROM   1000.0
+#define BULK_LOOKUP 100.0 /* a point read */
+#define BULK_LOOP   8.0   /* a left row of a loop over kept rows */
+#define BULK_PAIR   1.0   /* a pair that such a loop compares */
+#define BULK_MERGE  3.0   /* a row of either side of a merge join */
+#define BULK_BUILD  1.2   /* a row of a hash join's table */
+#define BULK_SPILL  5.0   /* a row that a hash join writes to a file and reads again */
+
+/* Of `count` steps, those that pay a surcharge. */
+double in_bulk(const struct level *lv, double count);
+/* Add the surcharge to a scan that makes so many seeks and fetches, and reads so many entries. */
+void   charge_scan(const struct level *lv, struct plan_node *scan, double seeks, double fetches,
+                   double entries);
+/* The cost of running a scan once for each of `runs` rows. With `wants_one` each run ends at its first
+ * row. */
+double cost_of_runs(const struct level *lv, const struct plan_node *scan, double runs,
+                    bool wants_one);
+/* The cost of one run of a plan among many runs. */
+double cost_when_repeated(const struct plan_node *n);
+/* The surcharge of a hash join. `probed`: the rows of the other side that no filter drops. */
+double hash_surcharge(const struct level *lv, double built, double probed);
+/* What the correlated subqueries among the relation's own conditions cost in a scan that reads `rows`
+ * and has this filter, which may be NULL. */
+double cost_of_subqueries(struct level *lv, const struct rel *r, struct expr *filter, double rows);
+
+#endif
