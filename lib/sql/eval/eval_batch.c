@@ -53,7 +53,8 @@ static status batch_by_rows(struct eval *e, const struct column *columns, const 
     return STATUS_OK;
 }
 
-static status scalar_loop(struct eval *e, const uint16_t *selected, size_t count, struct column *r)
+static status scalar_loop(struct eval *e, const struct column **args, const uint16_t *selected,
+                          size_t count, struct column *r)
 {
     fn_scalar fn = e->call.fn->scalar;
     bool      strict = e->call.fn->strict;
@@ -64,8 +65,8 @@ static status scalar_loop(struct eval *e, const uint16_t *selected, size_t count
         if (strict && r->nulls[at])
             continue;
         for (size_t k = 0; k < e->arg_count; k++) {
-            e->arg_values[k] = e->arg_columns[k]->values[at];
-            e->arg_nulls[k] = e->arg_columns[k]->nulls[at];
+            e->arg_values[k] = args[k]->values[at];
+            e->arg_nulls[k] = args[k]->nulls[at];
         }
         r->nulls[at] = false;
         TRY_RETURN(fn(&e->call, e->arg_values, e->arg_nulls, &r->values[at], &r->nulls[at]));
@@ -74,12 +75,13 @@ static status scalar_loop(struct eval *e, const uint16_t *selected, size_t count
     return STATUS_OK;
 }
 
-static void spread_nulls(struct eval *e, const uint16_t *selected, size_t count, struct column *r)
+static void spread_nulls(struct eval *e, const struct column **args, const uint16_t *selected,
+                         size_t count, struct column *r)
 {
     for (size_t i = 0; i < count; i++)
         r->nulls[row_at(selected, i)] = false;
     for (size_t k = 0; k < e->arg_count; k++) {
-        const struct column *c = e->arg_columns[k];
+        const struct column *c = args[k];
 
         if (!c->may_be_null)
             continue;
@@ -91,21 +93,27 @@ static void spread_nulls(struct eval *e, const uint16_t *selected, size_t count,
     }
 }
 
-static status batch_call(struct eval *e, const struct column *columns, const uint16_t *selected,
-                         size_t count, struct arena *a, const struct column **out)
+status eval_batch_call(struct eval *e, const struct column **args, const uint16_t *selected,
+                       size_t count, struct arena *a, const struct column **out)
 {
     struct column *r = result_column(e);
 
+    spread_nulls(e, args, selected, count, r);
+    e->call.arena = a;
+    *out = r;
+    if (e->call.fn->batch != NULL)
+        return e->call.fn->batch(&e->call, args, selected, count, r);
+    return scalar_loop(e, args, selected, count, r);
+}
+
+static status batch_call(struct eval *e, const struct column *columns, const uint16_t *selected,
+                         size_t count, struct arena *a, const struct column **out)
+{
     if (e->arg_columns == NULL)
         e->arg_columns = ARENA_ARRAY(e->context->arena, const struct column *, e->arg_count);
     for (size_t k = 0; k < e->arg_count; k++)
         TRY_RETURN(eval_batch(e->args[k], columns, selected, count, a, &e->arg_columns[k]));
-    spread_nulls(e, selected, count, r);
-    e->call.arena = a;
-    *out = r;
-    if (e->call.fn->batch != NULL)
-        return e->call.fn->batch(&e->call, e->arg_columns, selected, count, r);
-    return scalar_loop(e, selected, count, r);
+    return eval_batch_call(e, e->arg_columns, selected, count, a, out);
 }
 
 /* AND and OR see each operand only on the rows that the ones before left undecided, so that

@@ -43,6 +43,9 @@ struct eval {
 
 /* eval.c */
 eval_row_fn eval_and_or_one;
+/* eval_batch.c: eval_batch() of an EXPR_CALL whose arguments are computed. */
+status      eval_batch_call(struct eval *e, const struct column **args, const uint16_t *selected,
+                            size_t count, struct arena *a, const struct column **out) MUST_CHECK;
 /* eval_cast.c */
 eval_row_fn eval_cast_one;
 /* eval_array.c */

@@ -2,15 +2,25 @@
  * which is grouping without aggregates.
  *
  * Grouping sets share one hash table. Each input row is added once for each set, with nulls for the
- * keys that the set lacks, and the number of the set as one more key. */
+ * keys that the set lacks, and the number of the set as one more key.
+ *
+ * The input is read as typed vectors. A batch finds all its groups first. Then each aggregate that has a
+ * kernel takes the whole batch, and the others take it row by row. */
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/eval/vector/loops.h"
+#include "sql/exec/aggregate_kernels.h"
+#include "sql/exec/group_table.h"
 #include "sql/exec/hash_parts.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/exec/sort_runs.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
 #include "sql/types/order.h"
+
+/* With so few groups, a batch is parted by group once, and each aggregate adds up each part. */
+enum { FEW_GROUPS = 16, ROWS_PER_PART_MIN = 16 };
 
 /* Rows of one group for an aggregate with DISTINCT or ORDER BY: kept until the group is finished.
  */
@@ -20,6 +30,12 @@ struct held_rows {
     struct sort_runs *runs; /* what did not fit in memory, sorted; NULL: all did */
 };
 
+/* An expression over the input. */
+struct input_expr {
+    struct eval        *eval;
+    struct vector_expr *typed; /* NULL until it is needed */
+};
+
 struct agg_call {
     struct hypothetical_order    hypothetical; /* first: its function finds the call by it */
     struct op                   *op;
@@ -27,58 +43,68 @@ struct agg_call {
     struct fn_call               call;
     size_t                       arg_count, all_count; /* all: with those only sorted by */
     size_t                       direct_count; /* the first ones, computed on the group's keys */
-    struct eval                **args;
-    struct eval                 *filter;
-    bool                        *passes; /* by row of the input batch: FILTER lets it through */
-    const struct column        **columns;
-    struct column               *side_by_side; /* copies of them, for row_keep() */
+    struct input_expr           *args;
+    struct input_expr            filter;
+    struct aggregate_input       input;
+    size_t                       held_offset; /* among the states of a group */
+    /* Of the input batch. */
+    struct live_rows             rows;   /* that it adds */
+    bool                        *passes; /* by row: FILTER lets it through */
+    struct vector               *vectors;
+    struct column               *columns; /* the same, if it has no kernel */
     datum                       *values;
     bool                        *nulls;
     struct row_shape             shape;
     struct plan_key             *order; /* by what held rows are sorted: ORDER BY, then all */
     size_t                       order_count;
     bool                         holds;
-};
-
-struct group {
-    struct kept_row   key;
-    void            **states;
-    struct held_rows *held;
+    /* DISTINCT with a kernel: the pairs of a group and a value that were added. */
+    struct row_shape             seen_shape;
+    struct group_table          *seen;
 };
 
 struct agg_op {
-    struct op             op;
-    struct batch          raw;
-    size_t                group_count, call_count;
-    size_t                set_count; /* 0: no grouping sets */
-    struct eval         **groups;
-    const struct column **group_columns;
-    struct row_shape      key_shape;
-    datum                *key_values;
-    bool                 *key_nulls;
-    struct agg_call      *calls;
-    struct row_table     *table;
-    struct group         *current; /* plain and sorted */
-    size_t                emit_at;
-    bool                  built, done;
-    bool                  has_effects; /* its arguments or FILTERs do */
-    const struct batch   *input;       /* sorted: being read */
-    size_t                input_at;
-    struct arena         *keys;   /* of the input batch */
-    struct arena         *sorted; /* groups of the batch being handed out */
-    struct arena         *held;   /* rows that the current group holds */
-    struct batch          cut;    /* sorted: `input` up to a row that fails */
-    size_t                failing_row;
-    status                failure; /* of that row */
+    struct op            op;
+    struct batch         raw;
+    size_t               group_count, call_count;
+    size_t               set_count; /* 0: no grouping sets */
+    struct input_expr   *groups;
+    struct row_shape     key_shape;
+    bool                *carried; /* as in the plan, for each key of key_shape */
+    struct agg_call     *calls;
+    size_t               state_size;   /* of all calls, for one group */
+    size_t               kernel_count; /* calls that have one */
+    bool                 adds_by_rows; /* some call has none */
+    bool                 is_typed;     /* kernels may be used */
+    bool                 has_effects;  /* its arguments or FILTERs do */
+    struct group_table  *table;
+    char                *current; /* plain and sorted: the states of the open group */
+    size_t               emit_at;
+    bool                 built, done;
+    struct arena        *held; /* rows that the current group holds */
+    /* The input batch. */
+    struct vector_batch  input;
+    const struct column *input_columns; /* NULL: its expressions are computed on vectors */
+    struct vector       *keys;
+    char               **row_states; /* by row: those of its group */
+    struct arena        *scratch;
+    /* Sorted. */
+    size_t               input_at;
+    bool                *starts; /* by position among the live rows: a group begins there */
+    struct arena        *sorted; /* groups of the batch being handed out */
+    struct batch         cut;    /* the input up to a row that fails */
+    size_t               failing_row;
+    status               failure; /* of that row */
     /* Hashed: rows of groups for which the table has no room go to parts, each a smaller input. */
-    struct row_shape      input_shape;
-    struct hash_parts    *parts; /* NULL: all groups fit */
-    struct hash_part      part;  /* being grouped */
-    struct spill_reader  *reader;
-    struct batch          part_batch;
-    bool                  full; /* no new groups; their rows go to parts */
-    datum                *row_values;
-    bool                 *row_nulls;
+    struct row_shape     input_shape;
+    struct hash_parts   *parts; /* NULL: all groups fit */
+    struct hash_part     part;  /* being grouped */
+    struct spill_reader *reader;
+    struct batch         part_batch;
+    /* No new groups; their rows go to parts. Plain: no new values for `seen`; they are held. */
+    bool                 full;
+    datum               *row_values;
+    bool                *row_nulls;
 };
 
 /* ---- opening ---- */
@@ -107,18 +133,18 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     g->direct_count = aggregate_direct_count(e);
     g->arg_count = e->aggregate.arg_count;
     g->all_count = e->aggregate.arg_count + e->aggregate.sort_arg_count;
-    g->args = ARENA_ARRAY(x->arena, struct eval *, g->all_count);
-    g->columns = ARENA_ARRAY(x->arena, const struct column *, g->all_count);
-    g->side_by_side = ARENA_ARRAY(x->arena, struct column, g->all_count + 1);
+    g->args = ARENA_ARRAY(x->arena, struct input_expr, g->all_count);
+    g->vectors = ARENA_ARRAY(x->arena, struct vector, g->all_count);
+    g->columns = ARENA_ARRAY(x->arena, struct column, g->all_count);
     g->values = ARENA_ARRAY(x->arena, datum, g->all_count);
     g->nulls = ARENA_ARRAY(x->arena, bool, g->all_count);
     types = ARENA_ARRAY(x->arena, uint32_t, g->all_count);
     for (size_t i = 0; i < g->all_count; i++) {
         types[i] = e->aggregate.args[i]->type;
-        TRY_RETURN(eval_compile(&x->eval, e->aggregate.args[i], &g->args[i]));
+        TRY_RETURN(eval_compile(&x->eval, e->aggregate.args[i], &g->args[i].eval));
     }
     if (e->aggregate.filter != NULL) {
-        TRY_RETURN(eval_compile(&x->eval, e->aggregate.filter, &g->filter));
+        TRY_RETURN(eval_compile(&x->eval, e->aggregate.filter, &g->filter.eval));
         g->passes = ARENA_ARRAY(x->arena, bool, x->eval.batch_rows);
     }
     row_shape_from_types(x, types, g->all_count, &g->shape);
@@ -134,11 +160,8 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     if (function_is_hypothetical(e->aggregate.fn))
         g->call.state = &g->hypothetical;
     for (size_t i = 0; i < g->direct_count; i++) { /* held rows have nulls in their place */
-        struct column *c = ARENA_NEW(x->arena, struct column);
-
-        column_init(c, x->arena, types[i], x->eval.batch_rows);
-        memset(c->nulls, true, x->eval.batch_rows);
-        g->columns[i] = c;
+        column_init(&g->columns[i], x->arena, types[i], x->eval.batch_rows);
+        memset(g->columns[i].nulls, true, x->eval.batch_rows);
     }
     return STATUS_OK;
 }
@@ -155,6 +178,64 @@ static void plan_held_order(struct agg_op *o, struct agg_call *g)
     for (size_t i = 0; e->aggregate.distinct && i < g->arg_count; i++)
         g->order[n++] = (struct plan_key){.position = (int)i, .type = g->shape.types[i]};
     g->order_count = n;
+}
+
+/* A sorted grouping gives the groups before a row that fails, so it takes no kernel that can fail. */
+static enum aggregate_kernel choose_kernel(const struct agg_op *o, const struct agg_call *g)
+{
+    bool                  is_sorted = o->op.node->aggregate.strategy == AGG_SORTED;
+    enum aggregate_kernel kernel;
+
+    if (!o->is_typed || g->plan->expr->aggregate.order_count > 0)
+        return KERNEL_NONE;
+    kernel = aggregate_kernel_of(g->call.fn, g->arg_count);
+    if ((is_sorted || g->holds) && !kernel_is_orderless(kernel))
+        return KERNEL_NONE;
+    if (g->holds && (is_sorted || g->shape.types[0] == NULL || g->shape.types[0]->hash == NULL ||
+                     g->shape.types[0]->compare == NULL || g->shape.types[0]->element_oid != 0 ||
+                     type_is_record(g->shape.types[0]->oid)))
+        return KERNEL_NONE;
+    return kernel;
+}
+
+/* A state of 16 bytes or more may need that alignment. */
+static size_t place_state(size_t *total, size_t size, bool *is_wide)
+{
+    size_t offset = size >= 16 ? (*total + 15) / 16 * 16 : *total;
+
+    *is_wide |= size >= 16;
+    *total = offset + (size + 7) / 8 * 8;
+    return offset;
+}
+
+static void plan_states(struct agg_op *o)
+{
+    bool is_wide = false;
+
+    for (size_t i = 0; i < o->call_count; i++) {
+        struct agg_call *g = &o->calls[i];
+
+        if (g->plan->grouping != NULL)
+            continue;
+        g->input = (struct aggregate_input){
+            .kernel = choose_kernel(o, g),
+            .call = &g->call,
+            .offset = place_state(&o->state_size, g->call.fn->aggregate->state_size, &is_wide),
+            .values = g->arg_count > 0 ? g->vectors : NULL};
+        o->kernel_count += g->input.kernel != KERNEL_NONE;
+        o->adds_by_rows |= g->input.kernel == KERNEL_NONE;
+        if (g->holds && g->input.kernel != KERNEL_NONE) {
+            row_shape_from_types(o->op.x, (uint32_t[]){OID_INT8, g->call.arg_types[0]}, 2,
+                                 &g->seen_shape);
+            g->holds = o->op.node->aggregate.strategy == AGG_PLAIN;
+        }
+        if (g->holds) {
+            plan_held_order(o, g);
+            g->held_offset = place_state(&o->state_size, sizeof(struct held_rows), &is_wide);
+        }
+    }
+    if (is_wide)
+        o->state_size = (o->state_size + 15) / 16 * 16;
 }
 
 /* What it takes to write input rows out and to read them again. With grouping sets, a row goes out
@@ -182,8 +263,10 @@ static void open_keys(struct agg_op *o)
 
     for (size_t i = 0; i < count; i++)
         types[i] = i < o->group_count ? o->op.node->raw_types[i] : OID_INT4;
-    o->key_values = ARENA_ARRAY(x->arena, datum, count);
-    o->key_nulls = ARENA_ARRAY(x->arena, bool, count);
+    o->keys = ARENA_ARRAY(x->arena, struct vector, count);
+    o->carried = ARENA_ARRAY(x->arena, bool, count);
+    if (o->op.node->aggregate.carried != NULL)
+        memcpy(o->carried, o->op.node->aggregate.carried, o->group_count);
     row_shape_from_types(x, types, count, &o->key_shape);
     memcpy(o->key_shape.types, o->op.node->aggregate.group_types,
            o->group_count * sizeof *o->key_shape.types);
@@ -198,22 +281,22 @@ static status agg_open(struct op *op)
     batch_init(x, &o->raw, op->node->raw_types, op->node->raw_count);
     o->group_count = op->node->aggregate.group_count;
     o->call_count = op->node->aggregate.aggregate_count;
-    o->groups = ARENA_ARRAY(x->arena, struct eval *, o->group_count);
-    o->group_columns = ARENA_ARRAY(x->arena, const struct column *, o->group_count);
+    o->groups = ARENA_ARRAY(x->arena, struct input_expr, o->group_count);
     o->set_count = op->node->aggregate.set_count;
     open_keys(o);
     for (size_t i = 0; i < o->group_count; i++)
-        TRY_RETURN(eval_compile(&x->eval, op->node->aggregate.groups[i], &o->groups[i]));
+        TRY_RETURN(eval_compile(&x->eval, op->node->aggregate.groups[i], &o->groups[i].eval));
     o->calls = ARENA_ARRAY(x->arena, struct agg_call, o->call_count);
-    for (size_t i = 0; i < o->call_count; i++) {
+    for (size_t i = 0; i < o->call_count; i++)
         TRY_RETURN(open_call(o, &o->calls[i], &op->node->aggregate.aggregates[i]));
-        if (o->calls[i].holds)
-            plan_held_order(o, &o->calls[i]);
-    }
     o->has_effects = x->eval.effects > effects;
+    o->is_typed = !o->has_effects && execution_uses_vectors(x, x->eval.batch_rows);
+    plan_states(o);
+    if (op->node->aggregate.strategy != AGG_PLAIN)
+        o->row_states = arena_alloc(x->arena, x->eval.batch_rows * sizeof *o->row_states);
     if (op->node->aggregate.may_spill)
         open_parts(o);
-    o->keys = arena_new(arena_heap(op->arena), &x->account);
+    o->scratch = arena_new(arena_heap(op->arena), &x->account);
     o->sorted = arena_new(arena_heap(op->arena), &x->account);
     o->held = arena_new(arena_heap(op->arena), &x->account);
     return STATUS_OK;
@@ -229,13 +312,24 @@ static void forget_parts(struct agg_op *o)
     o->full = false;
 }
 
+static struct held_rows *held_of(const struct agg_call *g, char *states)
+{
+    return (void *)(states + g->held_offset);
+}
+
 static void forget_held(struct agg_op *o)
 {
+    bool any = false;
+
     for (size_t i = 0; o->current != NULL && i < o->call_count; i++) {
-        sort_runs_free(o->current->held[i].runs);
-        o->current->held[i] = (struct held_rows){0};
+        if (!o->calls[i].holds)
+            continue;
+        sort_runs_free(held_of(&o->calls[i], o->current)->runs);
+        *held_of(&o->calls[i], o->current) = (struct held_rows){0};
+        any = true;
     }
-    arena_reset(o->held);
+    if (any)
+        arena_reset(o->held);
 }
 
 static void agg_close(struct op *op)
@@ -247,7 +341,7 @@ static void agg_close(struct op *op)
     if (o->held != NULL)
         forget_held(o);
     arena_free(o->held);
-    arena_free(o->keys);
+    arena_free(o->scratch);
     arena_free(o->sorted);
 }
 
@@ -266,7 +360,7 @@ static status agg_rewind(struct op *op)
     st_clear(o->failure);
     o->failure = STATUS_OK;
     o->built = o->done = false;
-    o->input = NULL;
+    o->input.live.count = o->input_at = 0;
     o->emit_at = 0;
     forget_parts(o);
     arena_reset(o->sorted);
@@ -274,23 +368,6 @@ static status agg_rewind(struct op *op)
 }
 
 /* ---- groups ---- */
-
-static struct group *group_new(struct agg_op *o, struct arena *a)
-{
-    struct group *g = ARENA_NEW(a, struct group);
-
-    g->states = ARENA_ARRAY(a, void *, o->call_count);
-    g->held = ARENA_ARRAY(a, struct held_rows, o->call_count);
-    for (size_t i = 0; i < o->call_count; i++)
-        if (o->calls[i].plan->grouping == NULL)
-            g->states[i] = arena_zalloc(a, 1, MAX(1, o->calls[i].call.fn->aggregate->state_size));
-    return g;
-}
-
-static struct kept_row keep_key(struct agg_op *o, struct arena *a)
-{
-    return row_copy(a, &o->key_shape, &(struct kept_row){o->key_values, o->key_nulls});
-}
 
 static void held_add(struct arena *a, struct held_rows *h, struct kept_row r)
 {
@@ -325,29 +402,31 @@ static status update(struct agg_call *g, struct arena *a, void *state, const dat
     return g->call.fn->aggregate->update(&g->call, state, values, nulls);
 }
 
-/* One input row goes to its group; args are computed for the whole batch already. */
-static status add_row(struct agg_op *o, struct arena *state_arena, struct group *group, size_t row)
+static void hold_row(struct agg_op *o, struct agg_call *g, char *states, size_t row)
 {
-    struct arena *a = state_arena;
+    struct arena *a = states == o->current ? o->held : o->op.arena;
 
+    held_add(a, held_of(g, states), row_keep(a, &g->shape, g->columns, row));
+}
+
+/* One input row goes to the aggregates that have no kernel. */
+static status add_row(struct agg_op *o, struct arena *state_arena, char *states, size_t row)
+{
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
 
-        if (g->plan->grouping != NULL || (g->filter != NULL && !g->passes[row]))
+        if (g->plan->grouping != NULL || g->input.kernel != KERNEL_NONE ||
+            (g->passes != NULL && !g->passes[row]))
             continue;
         if (g->holds) {
-            for (size_t k = 0; k < g->all_count; k++)
-                g->side_by_side[k] = *g->columns[k];
-            if (group == o->current)
-                a = o->held;
-            held_add(a, &group->held[i], row_keep(a, &g->shape, g->side_by_side, row));
+            hold_row(o, g, states, row);
             continue;
         }
         for (size_t k = 0; k < g->arg_count; k++) {
-            g->values[k] = g->columns[k]->values[row];
-            g->nulls[k] = g->columns[k]->nulls[row];
+            g->values[k] = g->columns[k].values[row];
+            g->nulls[k] = g->columns[k].nulls[row];
         }
-        TRY_RETURN(update(g, state_arena, group->states[i], g->values, g->nulls));
+        TRY_RETURN(update(g, state_arena, states + g->input.offset, g->values, g->nulls));
     }
     return STATUS_OK;
 }
@@ -375,9 +454,9 @@ static status spill_held(struct agg_op *o)
         return STATUS_OK;
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call  *g = &o->calls[i];
-        struct held_rows *h = &o->current->held[i];
+        struct held_rows *h = g->holds ? held_of(g, o->current) : NULL;
 
-        if (h->count == 0)
+        if (h == NULL || h->count == 0)
             continue;
         if (h->runs == NULL)
             TRY_RETURN(sort_runs_new(&o->op, &g->shape, g->order, g->order_count, &h->runs));
@@ -445,194 +524,346 @@ static status feed_held(struct agg_op *o, struct agg_call *g, struct arena *a, v
     return STATUS_OK;
 }
 
-static status finish_group(struct agg_op *o, struct arena *a, struct group *group, size_t at)
+/* Its keys are in row `at` of the raw columns. */
+static status finish_group(struct agg_op *o, struct arena *a, char *states, size_t set, size_t at)
 {
-    row_put(&group->key, o->group_count, o->raw.columns, at);
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
         struct column   *c = &o->raw.columns[o->group_count + i];
 
         c->nulls[at] = false;
         if (g->plan->grouping != NULL) {
-            c->values[at].i =
-                g->plan->grouping[o->set_count > 0 ? group->key.values[o->group_count].i : 0];
+            c->values[at].i = g->plan->grouping[set];
             continue;
         }
         for (size_t k = 0; k < g->direct_count; k++)
-            TRY_RETURN(eval_one(g->args[k],
+            TRY_RETURN(eval_one(g->args[k].eval,
                                 &(struct eval_row){.columns = o->raw.columns, .row = at}, a,
                                 &g->values[k], &g->nulls[k]));
         if (g->holds)
-            TRY_RETURN(feed_held(o, g, a, group->states[i], &group->held[i]));
+            TRY_RETURN(feed_held(o, g, a, states + g->input.offset, held_of(g, states)));
         g->call.arena = a;
-        TRY_RETURN(g->call.fn->aggregate->finish(&g->call, group->states[i], &c->values[at],
+        TRY_RETURN(g->call.fn->aggregate->finish(&g->call, states + g->input.offset, &c->values[at],
                                                  &c->nulls[at]));
     }
-    if (group == o->current)
+    if (states == o->current)
         forget_held(o);
     return STATUS_OK;
 }
 
 /* ---- input ---- */
 
-static status compute_args(struct agg_op *o, struct agg_call *g, const struct batch *b)
+static struct vector_expr *typed_of(struct agg_op *o, struct input_expr *e)
 {
-    for (size_t k = g->direct_count; k < g->all_count; k++)
-        TRY_RETURN(eval_batch(g->args[k], b->columns, b->selected, batch_live_count(b), o->keys,
-                              &g->columns[k]));
+    if (e->typed == NULL)
+        e->typed = vector_expr_new(o->op.x->arena, e->eval);
+    return e->typed;
+}
+
+static status compute_values(struct agg_op *o, struct input_expr *e, struct vector_batch *b,
+                             uint32_t type, struct vector *out)
+{
+    const struct column *c;
+
+    if (o->input_columns == NULL)
+        return vector_eval(typed_of(o, e), b, o->scratch, out);
+    TRY_RETURN(
+        eval_batch(e->eval, o->input_columns, b->live.selected, b->live.count, o->scratch, &c));
+    *out = vector_of_column(c, b->live.size);
+    out->type = type;
     return STATUS_OK;
 }
 
-/* Arguments behind a FILTER are computed for the rows that pass only, one by one: what fails on the
- * others must not be seen. */
-static status compute_filtered(struct agg_op *o, struct agg_call *g, const struct batch *b)
+/* Narrow a copy of the input to the rows that pass. Its columns are loaded first, for all calls. */
+static status apply_filter(struct agg_op *o, struct agg_call *g, struct vector_batch *b)
 {
-    struct batch narrowed = *b;
-    uint16_t    *rows = arena_alloc(o->keys, o->op.x->eval.batch_rows * sizeof *rows);
+    struct live_rows all = b->live;
 
-    TRY_RETURN(eval_filter(g->filter, &narrowed, rows, o->keys));
-    for (size_t i = 0; i < batch_live_count(b); i++)
-        g->passes[batch_live_row(b, i)] = false;
-    for (size_t i = 0; i < narrowed.selected_count; i++)
-        g->passes[rows[i]] = true;
-    for (size_t k = g->direct_count; k < g->all_count; k++)
-        TRY_RETURN(eval_batch(g->args[k], b->columns, narrowed.selected, narrowed.selected_count,
-                              o->keys, &g->columns[k]));
+    if (o->input_columns == NULL) {
+        b->columns = ARENA_ARRAY(o->scratch, struct vector, b->column_count);
+        for (size_t i = 0; i < b->column_count; i++) {
+            TRY_RETURN(vector_load(&o->input.columns[i], all));
+            b->columns[i] = o->input.columns[i];
+        }
+        TRY_RETURN(vector_filter(typed_of(o, &g->filter), b, o->scratch));
+    } else {
+        struct vector v;
+
+        TRY_RETURN(compute_values(o, &g->filter, b, OID_BOOL, &v));
+        SELECT_LIVE(b->live, all, o->scratch, row, !vector_is_null(&v, row) && v.datums[row].b);
+    }
+    if (g->input.kernel == KERNEL_NONE) {
+        FOR_LIVE(all, row, g->passes[row] = false);
+        FOR_LIVE(b->live, row, g->passes[row] = true);
+    }
     return STATUS_OK;
 }
 
-static status compute_keys(void *aggregate, const struct batch *b)
+/* Arguments behind a FILTER are computed only for the rows that pass: what fails on the others must not
+ * be seen. */
+static status compute_call(struct agg_op *o, struct agg_call *g, struct live_rows live)
 {
-    struct agg_op *o = aggregate;
+    struct vector_batch b = {live, o->input.column_count, o->input.columns};
 
-    arena_reset(o->keys);
+    if (g->filter.eval != NULL)
+        TRY_RETURN(apply_filter(o, g, &b));
+    for (size_t k = g->direct_count; k < g->all_count; k++) {
+        TRY_RETURN(compute_values(o, &g->args[k], &b, g->call.arg_types[k], &g->vectors[k]));
+        if (g->input.kernel == KERNEL_NONE)
+            g->columns[k] = vector_column(&g->vectors[k], b.live, o->scratch);
+    }
+    if (g->input.kernel != KERNEL_NONE)
+        g->rows = aggregate_prepare(&g->input, b.live, o->scratch);
+    return STATUS_OK;
+}
+
+static status compute_calls(struct agg_op *o, struct live_rows live)
+{
+    for (size_t i = 0; i < o->call_count; i++)
+        TRY_RETURN(compute_call(o, &o->calls[i], live));
+    return STATUS_OK;
+}
+
+static status compute_keys(struct agg_op *o)
+{
     for (size_t i = 0; i < o->group_count; i++)
-        TRY_RETURN(eval_batch(o->groups[i], b->columns, b->selected, batch_live_count(b), o->keys,
-                              &o->group_columns[i]));
+        TRY_RETURN(
+            compute_values(o, &o->groups[i], &o->input, o->op.node->raw_types[i], &o->keys[i]));
     return STATUS_OK;
 }
 
-static status compute_calls(struct agg_op *o, const struct batch *b)
+static status compute_input(struct agg_op *o, const struct vector_batch *b)
+{
+    struct batch datums;
+
+    arena_reset(o->scratch);
+    o->input = *b;
+    o->input_columns = NULL;
+    if (!o->is_typed || !execution_uses_vectors(o->op.x, b->live.count)) {
+        TRY_RETURN(batch_of_vectors(b, o->scratch, &datums));
+        o->input_columns = datums.columns;
+    }
+    TRY_RETURN(compute_keys(o));
+    return compute_calls(o, b->live);
+}
+
+/* ---- adding a batch ---- */
+
+/* Narrow the rows to those whose value is new to its group. `groups` NULL: there is only one. */
+static status keep_distinct(struct agg_op *o, struct agg_call *g, const uint32_t *groups,
+                            struct live_rows *rows)
+{
+    struct arena    *a = o->scratch;
+    int64_t         *owners = VECTOR_ARRAY(a, int64_t, *rows);
+    uint32_t        *pairs = VECTOR_ARRAY(a, uint32_t, *rows);
+    uint32_t         next = (uint32_t)group_table_count(g->seen);
+    struct vector    keys[2] = {{.type = OID_INT8, .form = VECTOR_INTS, .ints = owners},
+                                g->vectors[0]};
+    struct live_rows all = *rows;
+
+    FOR_LIVE(all, row, owners[row] = groups != NULL ? groups[row] : 0);
+    if (groups != NULL || !o->full) {
+        TRY_RETURN(group_table_add(g->seen, keys, all, a, pairs));
+        SELECT_LIVE(*rows, all, a, row, pairs[row] == next && ++next > 0);
+        return STATUS_OK;
+    }
+    group_table_find(g->seen, keys, all, a, pairs);
+    g->columns[0] = vector_column(&g->vectors[0], all, a);
+    FOR_LIVE(all, row, {
+        if (pairs[row] == GROUP_NONE)
+            hold_row(o, g, o->current, row);
+    });
+    *rows = no_rows(all);
+    return STATUS_OK;
+}
+
+static status add_to_current(struct agg_op *o)
 {
     for (size_t i = 0; i < o->call_count; i++) {
-        if (o->calls[i].filter != NULL)
-            TRY_RETURN(compute_filtered(o, &o->calls[i], b));
-        else
-            TRY_RETURN(compute_args(o, &o->calls[i], b));
+        struct agg_call *g = &o->calls[i];
+        struct live_rows rows = g->rows;
+
+        if (g->input.kernel == KERNEL_NONE || rows.count == 0)
+            continue;
+        if (g->seen != NULL)
+            TRY_RETURN(keep_distinct(o, g, NULL, &rows));
+        g->call.arena = o->op.arena;
+        TRY_RETURN(aggregate_add_to_one(&g->input, o->current, rows, o->scratch));
     }
+    if (o->adds_by_rows)
+        FOR_LIVE(o->input.live, row, TRY_RETURN(add_row(o, o->op.arena, o->current, row)));
     return STATUS_OK;
 }
 
-static status compute_batch(void *aggregate, const struct batch *b)
+/* The rows of each group; NULL: the groups are too many for that to pay. */
+static struct live_rows *part_by_group(struct agg_op *o, const uint32_t *groups,
+                                       struct live_rows live)
 {
-    TRY_RETURN(compute_keys(aggregate, b));
-    return compute_calls(aggregate, b);
+    size_t            count = group_table_count(o->table);
+    uint16_t         *rows, *ends[FEW_GROUPS];
+    struct live_rows *parts;
+
+    if (count > FEW_GROUPS || o->kernel_count < 2 || live.count < count * ROWS_PER_PART_MIN)
+        return NULL;
+    rows = arena_alloc(o->scratch, count * live.count * sizeof *rows);
+    for (size_t i = 0; i < FEW_GROUPS; i++)
+        ends[i] = rows + MIN(i, count) * live.count;
+    FOR_LIVE(live, row, *ends[groups[row]]++ = (uint16_t)row);
+    parts = arena_alloc(o->scratch, count * sizeof *parts);
+    for (size_t i = 0; i < count; i++, rows += live.count)
+        parts[i] = rows_among(live, rows, (size_t)(ends[i] - rows));
+    return parts;
 }
 
-static void load_key(struct agg_op *o, size_t row)
+/* `live`: the rows of the input that have a group in the table. */
+static status add_to_groups(struct agg_op *o, const uint32_t *groups, struct live_rows live)
 {
-    for (size_t i = 0; i < o->group_count; i++) {
-        o->key_values[i] = o->group_columns[i]->values[row];
-        o->key_nulls[i] = o->group_columns[i]->nulls[row];
+    bool              is_whole = live.count == o->input.live.count;
+    struct live_rows *parts = is_whole ? part_by_group(o, groups, live) : NULL;
+    bool              has_states = parts == NULL || o->adds_by_rows;
+
+    if (has_states)
+        group_table_states(o->table, groups, live, o->row_states);
+    for (size_t i = 0; i < o->call_count; i++) {
+        struct agg_call *g = &o->calls[i];
+        struct live_rows rows = g->rows;
+
+        if (g->input.kernel == KERNEL_NONE || rows.count == 0)
+            continue;
+        g->call.arena = o->op.arena;
+        if (parts != NULL && rows.count == live.count && g->seen == NULL) {
+            for (uint32_t k = 0; k < group_table_count(o->table); k++)
+                TRY_RETURN(aggregate_add_to_one(&g->input, group_table_state(o->table, k), parts[k],
+                                                o->scratch));
+            continue;
+        }
+        if (!has_states)
+            group_table_states(o->table, groups, live, o->row_states);
+        has_states = true;
+        if (!is_whole)
+            SELECT_LIVE(rows, g->rows, o->scratch, row, groups[row] != GROUP_NONE);
+        if (g->seen != NULL)
+            TRY_RETURN(keep_distinct(o, g, groups, &rows));
+        TRY_RETURN(aggregate_add_to_each(&g->input, o->row_states, rows, o->scratch));
     }
+    if (o->adds_by_rows)
+        FOR_LIVE(live, row, TRY_RETURN(add_row(o, o->op.arena, o->row_states[row], row)));
+    return STATUS_OK;
 }
 
 /* ---- hashed and plain ---- */
 
-/* Make the key at hand that of a grouping set. Does the set have any keys? */
-static bool narrow_key(struct agg_op *o, size_t set)
+/* The keys at hand for a grouping set. `numbers` has the set of each row; NULL: it is `set` for all. */
+static struct vector *keys_of_set(struct agg_op *o, size_t set, const struct vector *numbers)
 {
-    const bool *has = o->op.node->aggregate.sets + set * o->group_count;
-    bool        any = false;
+    const bool      *sets = o->op.node->aggregate.sets;
+    struct live_rows live = o->input.live;
+    struct vector   *keys = ARENA_ARRAY(o->scratch, struct vector, o->group_count + 1);
 
     for (size_t i = 0; i < o->group_count; i++) {
-        o->key_nulls[i] |= !has[i];
-        any |= has[i];
+        bool *nulls;
+
+        keys[i] = o->keys[i];
+        if (o->carried[i] || (numbers == NULL && sets[set * o->group_count + i]))
+            continue;
+        nulls = memset(VECTOR_ARRAY(o->scratch, bool, live), true, live.size);
+        if (numbers != NULL)
+            FOR_LIVE(live, row,
+                     nulls[row] = vector_is_null(&keys[i], row) ||
+                                  !sets[(size_t)numbers->datums[row].i * o->group_count + i]);
+        keys[i].nulls = nulls;
     }
-    o->key_values[o->group_count].i = (int64_t)set;
-    return any;
-}
-
-static struct group *add_group(struct agg_op *o, uint64_t hash)
-{
-    struct group *g = group_new(o, o->op.arena);
-
-    g->key = keep_key(o, o->op.arena);
-    row_table_add(o->table, hash, g->key)->extra = g;
-    return g;
+    keys[o->group_count] = numbers != NULL
+                               ? *numbers
+                               : vector_of_constant(OID_INT4, (datum){.i = (int64_t)set}, false,
+                                                    live.size, o->scratch);
+    return keys;
 }
 
 /* A set without keys has its group even if there are no rows. */
-static void add_empty_sets(struct agg_op *o)
+static status add_empty_sets(struct agg_op *o)
 {
-    for (size_t set = 0; set < o->set_count; set++)
-        if (!narrow_key(o, set))
-            add_group(o, row_table_hash(o->table, o->key_values, o->key_nulls));
-}
-
-static status row_to_part(struct agg_op *o, const struct batch *b, size_t row, uint64_t hash)
-{
-    size_t count = o->op.node->left->output_count;
-
-    for (size_t i = 0; i < count; i++) {
-        o->row_values[i] = b->columns[i].values[row];
-        o->row_nulls[i] = b->columns[i].nulls[row];
-    }
-    if (o->set_count > 0)
-        o->row_values[count] = o->key_values[o->group_count];
-    return hash_parts_put(o->parts, 0, hash, o->row_values, o->row_nulls);
-}
-
-/* Make the carried keys of the key at hand null, or give them the values of the row again. */
-static void carry(struct agg_op *o, size_t row, bool hides)
-{
+    o->input.live = all_rows(1);
     for (size_t i = 0; i < o->group_count; i++)
-        if (o->op.node->aggregate.carried[i])
-            o->key_nulls[i] = hides || o->group_columns[i]->nulls[row];
-}
+        o->keys[i] = vector_of_constant(o->op.node->raw_types[i], (datum){0}, true, 1, o->scratch);
+    for (size_t set = 0; set < o->set_count; set++) {
+        uint32_t group;
 
-/* The row's group; NULL: it is not in the table, which is full, and the row went to its part. */
-static status hashed_group(struct agg_op *o, const struct batch *b, size_t row, size_t set,
-                           struct group **out)
-{
-    struct row_entry *e;
-    uint64_t          hash;
-
-    load_key(o, row);
-    if (o->set_count > 0)
-        narrow_key(o, b == &o->part_batch ? (size_t)b->columns[b->column_count - 1].values[row].i
-                                          : set);
-    if (UNLIKELY(o->op.node->aggregate.carried != NULL))
-        carry(o, row, true);
-    hash = row_table_hash(o->table, o->key_values, o->key_nulls);
-    e = row_table_find(o->table, hash, o->key_values, o->key_nulls);
-    *out = e != NULL ? e->extra : NULL;
-    if (e == NULL && o->full)
-        return row_to_part(o, b, row, hash);
-    if (e == NULL)
-        *out = add_group(o, hash);
-    if (e == NULL && o->op.node->aggregate.carried != NULL) {
-        carry(o, row, false);
-        (*out)->key = keep_key(o, o->op.arena);
+        if (o->group_count == 0 ||
+            memchr(o->op.node->aggregate.sets + set * o->group_count, true, o->group_count) == NULL)
+            TRY_RETURN(group_table_add(o->table, keys_of_set(o, set, NULL), o->input.live,
+                                       o->scratch, &group));
     }
     return STATUS_OK;
+}
+
+static status rows_to_parts(struct agg_op *o, const struct vector *keys, struct live_rows rows,
+                            const uint64_t *hashes)
+{
+    size_t              count = o->op.node->left->output_count;
+    struct vector_batch some = {rows, count, o->input.columns};
+    struct batch        b;
+
+    TRY_RETURN(batch_of_vectors(&some, o->scratch, &b));
+    FOR_LIVE(rows, row, {
+        for (size_t i = 0; i < count; i++) {
+            o->row_values[i] = b.columns[i].values[row];
+            o->row_nulls[i] = b.columns[i].nulls[row];
+        }
+        if (o->set_count > 0)
+            o->row_values[count] = vector_value(&keys[o->group_count], row, o->scratch);
+        TRY_RETURN(hash_parts_put(o->parts, 0, hashes[row], o->row_values, o->row_nulls));
+    });
+    return STATUS_OK;
+}
+
+/* Rows whose group is not in a table that is full go to their parts. */
+static status add_hashed(struct agg_op *o, struct vector *keys)
+{
+    struct live_rows live = o->input.live, missing;
+    uint32_t        *groups = VECTOR_ARRAY(o->scratch, uint32_t, live);
+    const uint64_t  *hashes;
+
+    if (!o->full) {
+        TRY_RETURN(group_table_add(o->table, keys, live, o->scratch, groups));
+        return add_to_groups(o, groups, live);
+    }
+    hashes = group_table_find(o->table, keys, live, o->scratch, groups);
+    SELECT_LIVE(missing, live, o->scratch, row, groups[row] == GROUP_NONE);
+    if (missing.count > 0) {
+        TRY_RETURN(rows_to_parts(o, keys, missing, hashes));
+        SELECT_LIVE(live, live, o->scratch, row, groups[row] != GROUP_NONE);
+    }
+    return add_to_groups(o, groups, live);
+}
+
+static size_t table_size(const struct agg_op *o)
+{
+    size_t size =
+        arena_size(o->op.arena) + (o->table != NULL ? group_table_extra_size(o->table) : 0);
+
+    for (size_t i = 0; i < o->call_count; i++)
+        size += o->calls[i].seen != NULL ? group_table_extra_size(o->calls[i].seen) : 0;
+    return size;
 }
 
 static void note_memory(struct agg_op *o)
 {
     struct op_stats *s = &o->op.stats;
 
-    s->memory_bytes = MAX(s->memory_bytes, arena_size(o->op.arena) + arena_size(o->held));
+    s->memory_bytes = MAX(s->memory_bytes, table_size(o) + arena_size(o->held));
     if (o->table != NULL)
-        s->buckets = MAX(s->buckets, row_table_buckets(o->table));
+        s->buckets = MAX(s->buckets, group_table_buckets(o->table));
 }
 
 /* From now on the table takes no new groups. A part of a part of a part ... that is still too large
  * has rows with one hash; it is grouped in memory, as far as that goes. */
 static status stop_growing(struct agg_op *o)
 {
-    if (o->full || o->current != NULL || !o->op.node->aggregate.may_spill ||
-        o->part.level >= PART_LEVELS_MAX || !spill_wanted(&o->op, arena_size(o->op.arena)))
+    if (o->full || !spill_wanted(&o->op, table_size(o)))
+        return STATUS_OK;
+    o->full = o->table == NULL;
+    if (o->table == NULL || !o->op.node->aggregate.may_spill || o->part.level >= PART_LEVELS_MAX)
         return STATUS_OK;
     if (o->parts == NULL)
         TRY_RETURN(hash_parts_new(&o->op, &o->input_shape, NULL, &o->parts));
@@ -641,52 +872,88 @@ static status stop_growing(struct agg_op *o)
     return STATUS_OK;
 }
 
-static status take_rows(struct agg_op *o, const struct batch *b, size_t set)
+static status end_pass(struct agg_op *o)
 {
-    for (size_t i = 0; i < batch_live_count(b); i++) {
-        size_t        row = batch_live_row(b, i);
-        struct group *g = o->current;
-
-        if (g == NULL)
-            TRY_RETURN(hashed_group(o, b, row, set, &g));
-        if (g == NULL)
-            continue;
-        TRY_RETURN(add_row(o, o->op.arena, g, row));
-    }
     TRY_RETURN(stop_growing(o));
     TRY_RETURN(spill_held(o));
     TRY_RETURN(mem_account_check(&o->op.x->account));
     return sql_check_interrupts(o->op.x->c);
 }
 
-static status take_batch(struct agg_op *o, const struct batch *b)
+/* One pass for each set. What a pass allocates is freed before the next. */
+static status add_for_each_set(struct agg_op *o)
 {
-    size_t passes = o->set_count > 0 && b != &o->part_batch ? o->set_count : 1;
+    struct arena *of_batch = o->scratch;
+    status        st = STATUS_OK;
 
-    TRY_RETURN(compute_batch(o, b));
-    for (size_t set = 0; set < passes; set++)
-        TRY_RETURN(take_rows(o, b, set));
-    return STATUS_OK;
+    o->scratch = arena_new(arena_heap(of_batch), &o->op.x->account);
+    for (size_t set = 0; set < o->set_count && st_ok(st); set++) {
+        arena_reset(o->scratch);
+        st = add_hashed(o, keys_of_set(o, set, NULL));
+        st = st_ok(st) ? end_pass(o) : st;
+    }
+    arena_free(o->scratch);
+    o->scratch = of_batch;
+    return st;
+}
+
+/* With grouping sets, a row from a part has its set in the last column. */
+static status take_batch(struct agg_op *o, const struct vector_batch *b, bool is_from_part)
+{
+    TRY_RETURN(compute_input(o, b));
+    if (o->table == NULL)
+        TRY_RETURN(add_to_current(o));
+    else if (o->set_count == 0)
+        TRY_RETURN(add_hashed(o, o->keys));
+    else if (is_from_part)
+        TRY_RETURN(add_hashed(o, keys_of_set(o, 0, &b->columns[b->column_count - 1])));
+    else
+        return add_for_each_set(o);
+    return end_pass(o);
+}
+
+static void make_tables(struct agg_op *o)
+{
+    const struct plan_node *n = o->op.node;
+    struct group_options    options = {.keys = &o->key_shape,
+                                       .carried = o->carried,
+                                       .state_size = o->state_size,
+                                       .uses_arrays = o->is_typed && o->set_count == 0};
+
+    if (n->aggregate.strategy == AGG_PLAIN)
+        o->current = arena_zalloc(o->op.arena, 1, MAX(1, o->state_size));
+    else
+        o->table = group_table_new(o->op.arena, options);
+    for (size_t i = 0; i < o->call_count; i++) {
+        struct agg_call *g = &o->calls[i];
+
+        if (g->seen_shape.count > 0)
+            g->seen = group_table_new(
+                o->op.arena, (struct group_options){.keys = &g->seen_shape, .uses_arrays = true});
+    }
+}
+
+static status end_input(struct agg_op *o)
+{
+    note_memory(o);
+    return o->full && o->table != NULL ? hash_parts_end(o->parts) : STATUS_OK;
 }
 
 static status build_groups(struct agg_op *o)
 {
-    const struct batch *b;
-    status              st;
+    struct vector_batch *b;
+    status               st;
 
     o->built = true;
-    if (o->op.node->aggregate.strategy == AGG_PLAIN)
-        o->current = group_new(o, o->op.arena);
-    else
-        o->table = row_table_new(o->op.arena, o->key_shape.types, o->key_shape.count);
-    add_empty_sets(o);
-    while (st_ok(st = op_next(o->op.left, &b)))
-        TRY_RETURN(take_batch(o, b));
+    make_tables(o);
+    if (o->set_count > 0)
+        TRY_RETURN(add_empty_sets(o));
+    while (st_ok(st = op_next_vectors(o->op.left, &b)))
+        TRY_RETURN(take_batch(o, b, false));
     if (st != STATUS_NO_DATA)
         return st;
-    note_memory(o);
     o->op.stats.batches++;
-    return o->full ? hash_parts_end(o->parts) : STATUS_OK;
+    return end_input(o);
 }
 
 static status group_part(struct agg_op *o)
@@ -696,18 +963,20 @@ static status group_part(struct agg_op *o)
     TRY_RETURN(spill_read_open(o->part.sides[0], true, &o->reader));
     do {
         SCOPED(arena) struct arena *a = arena_new(arena_heap(o->op.arena), &o->op.x->account);
+        struct vector_batch         b;
 
         st = spill_read_batch(o->reader, a, &o->part_batch);
-        if (st_ok(st))
-            st = take_batch(o, &o->part_batch);
+        if (st_ok(st)) {
+            vectors_of_batch(&o->part_batch, a, &b);
+            st = take_batch(o, &b, true);
+        }
     } while (st_ok(st));
     spill_read_close(o->reader);
     o->reader = NULL;
     if (st != STATUS_NO_DATA)
         return st;
     spill_tape_drop(o->part.sides[0]);
-    note_memory(o);
-    return o->full ? hash_parts_end(o->parts) : STATUS_OK;
+    return end_input(o);
 }
 
 /* All groups of the table are out: on to the next part. *more: the table has groups again. */
@@ -717,7 +986,7 @@ static status next_part(struct agg_op *o, bool *more)
     if (!*more)
         return STATUS_OK;
     arena_reset(o->op.arena);
-    o->table = row_table_new(o->op.arena, o->key_shape.types, o->key_shape.count);
+    make_tables(o);
     o->emit_at = 0;
     o->full = false;
     return group_part(o);
@@ -726,18 +995,29 @@ static status next_part(struct agg_op *o, bool *more)
 /* A batch holds groups of one table only: the next part takes its memory. */
 static status next_hashed(struct agg_op *o, size_t *n)
 {
-    while (o->emit_at == row_table_count(o->table)) {
+    size_t count;
+
+    while (o->emit_at == group_table_count(o->table)) {
         bool more;
 
         TRY_RETURN(next_part(o, &more));
         if (!more)
             return STATUS_OK;
     }
-    while (*n < o->op.x->eval.batch_rows && o->emit_at < row_table_count(o->table)) {
-        struct group *g = row_table_at(o->table, o->emit_at++)->extra;
+    count = MIN(o->op.x->eval.batch_rows, group_table_count(o->table) - o->emit_at);
+    for (; *n < count; ++*n) {
+        char *states = group_table_state(o->table, (uint32_t)o->emit_at++);
+        datum set = {0};
+        bool  null;
 
-        TRY_RETURN(finish_group(o, o->op.arena, g, *n));
-        ++*n;
+        for (size_t i = 0; i < o->group_count; i++) {
+            struct column *c = &o->raw.columns[i];
+
+            c->values[*n] = group_table_key(o->table, states, i, &c->nulls[*n]);
+        }
+        if (o->set_count > 0)
+            set = group_table_key(o->table, states, o->group_count, &null);
+        TRY_RETURN(finish_group(o, o->op.rows, states, (size_t)set.i, *n));
     }
     return STATUS_OK;
 }
@@ -747,78 +1027,203 @@ static status next_plain(struct agg_op *o, size_t *n)
     if (o->done)
         return STATUS_OK;
     o->done = true;
-    TRY_RETURN(finish_group(o, o->op.arena, o->current, 0));
+    TRY_RETURN(finish_group(o, o->op.arena, o->current, 0, 0));
     *n = 1;
     return STATUS_OK;
 }
 
 /* ---- sorted ---- */
 
-static bool same_group(struct agg_op *o)
+/* The keys of the open group stand in the next row of the raw columns: `n` below. */
+
+static bool is_open_key(struct agg_op *o, size_t n, size_t key, datum value, bool null)
+{
+    const struct column *c = &o->raw.columns[key];
+
+    if (null || c->nulls[n])
+        return null == c->nulls[n];
+    return value_compare(&o->op.x->account, o->key_shape.types[key], c->values[n], value) == 0;
+}
+
+static void open_sorted_group(struct agg_op *o, size_t n, char *states, size_t row)
 {
     for (size_t i = 0; i < o->group_count; i++) {
-        const struct kept_row *k = &o->current->key;
+        struct column *c = &o->raw.columns[i];
 
-        if (k->nulls[i] != o->key_nulls[i])
-            return false;
-        if (!k->nulls[i] && value_compare(&o->op.x->account, o->key_shape.types[i], k->values[i],
-                                          o->key_values[i]) != 0)
-            return false;
+        c->nulls[n] = vector_is_null(&o->keys[i], row);
+        c->values[n] = c->nulls[n] ? (datum){0} : vector_value(&o->keys[i], row, o->scratch);
+        if (o->key_shape.is_slice[i] && !c->nulls[n])
+            c->values[n].s = arena_copy(o->sorted, c->values[n].s);
     }
-    return true;
+    o->current = states;
 }
 
 static status end_sorted_group(struct agg_op *o, size_t *n)
 {
-    TRY_RETURN(finish_group(o, o->sorted, o->current, *n));
+    TRY_RETURN(finish_group(o, o->sorted, o->current, 0, *n));
     o->current = NULL;
     ++*n;
     return STATUS_OK;
+}
+
+static void mark_changes(struct agg_op *o, size_t key)
+{
+    struct live_rows   live = o->input.live;
+    const struct type *type = o->key_shape.types[key];
+    struct vector     *v = &o->keys[key];
+    bool               is_int = v->form == VECTOR_INTS ||
+                  (type->datum_kind == DATUM_INT && vector_to_ints(v, live, o->scratch));
+
+    if (!is_int)
+        vector_to_datums(v, live, o->scratch);
+    for (size_t i = 1; i < live.count; i++) {
+        size_t row = live_row(live, i), before = live_row(live, i - 1);
+
+        if (v->nulls != NULL && (v->nulls[row] || v->nulls[before]))
+            o->starts[i] |= v->nulls[row] != v->nulls[before];
+        else if (is_int)
+            o->starts[i] |= v->ints[row] != v->ints[before];
+        else if (!o->starts[i])
+            o->starts[i] =
+                value_compare(&o->op.x->account, type, v->datums[before], v->datums[row]) != 0;
+    }
+}
+
+static void find_starts(struct agg_op *o, size_t n)
+{
+    size_t first = live_row(o->input.live, 0);
+
+    o->starts = ARENA_ARRAY(o->scratch, bool, o->input.live.count);
+    o->starts[0] = o->current == NULL;
+    for (size_t i = 0; i < o->group_count; i++) {
+        bool null = vector_is_null(&o->keys[i], first);
+
+        if (!o->starts[0])
+            o->starts[0] = !is_open_key(
+                o, n, i, null ? (datum){0} : vector_value(&o->keys[i], first, o->scratch), null);
+        mark_changes(o, i);
+    }
 }
 
 /* The row that fails may begin a group: then the group before it is whole. */
 static status fail_sorted(struct agg_op *o, size_t *n)
 {
     struct eval_row row = {.columns = o->cut.columns, .row = o->failing_row};
+    bool            is_same = true;
 
-    if (o->current != NULL && is_row_error(o->failure)) {
-        for (size_t i = 0; i < o->group_count; i++)
-            TRY_RETURN(eval_one(o->groups[i], &row, o->keys, &o->key_values[i], &o->key_nulls[i]));
-        if (!same_group(o))
-            TRY_RETURN(end_sorted_group(o, n));
+    for (size_t i = 0; o->current != NULL && is_row_error(o->failure) && i < o->group_count; i++) {
+        datum value;
+        bool  null;
+
+        TRY_RETURN(eval_one(o->groups[i].eval, &row, o->scratch, &value, &null));
+        is_same = is_same && is_open_key(o, *n, i, value, null);
     }
+    if (!is_same)
+        TRY_RETURN(end_sorted_group(o, n));
     return status_copy(o->failure);
+}
+
+static status compute_cut(void *aggregate, const struct batch *b)
+{
+    struct agg_op *o = aggregate;
+
+    o->input.live = (struct live_rows){b->rows, batch_live_count(b), b->selected};
+    TRY_RETURN(compute_keys(o));
+    return o->has_effects ? STATUS_OK : compute_calls(o, o->input.live);
+}
+
+/* Compute the input on datums, up to a row that fails. */
+static status compute_before_failure(struct agg_op *o, const struct vector_batch *b)
+{
+    arena_reset(o->scratch);
+    TRY_RETURN(batch_of_vectors(b, o->scratch, &o->cut));
+    o->input = *b;
+    o->input_columns = o->cut.columns;
+    o->failure = compute_until_failure(&o->cut, compute_cut, o);
+    o->input.live.count = batch_live_count(&o->cut);
+    o->failing_row = live_row(b->live, st_ok(o->failure) ? 0 : o->input.live.count);
+    return STATUS_OK;
 }
 
 static status fetch_sorted(struct agg_op *o, size_t *n)
 {
-    status st;
+    struct vector_batch *b;
+    status               st;
 
     if (!st_ok(o->failure))
         return fail_sorted(o, n);
     TRY_RETURN(spill_held(o));
-    st = op_next(o->op.left, &o->input);
-    o->input_at = 0;
-    if (st == STATUS_NO_DATA) {
-        o->input = NULL;
-        o->done = true;
-        return STATUS_OK;
+    o->input.live.count = o->input_at = 0;
+    st = op_next_vectors(o->op.left, &b);
+    o->done = st == STATUS_NO_DATA;
+    if (!st_ok(st))
+        return o->done ? STATUS_OK : st;
+    if (o->is_typed)
+        st = compute_input(o, b);
+    if (!o->is_typed || is_row_error(st)) {
+        st_clear(st);
+        st = compute_before_failure(o, b);
     }
     TRY_RETURN(st);
-    o->cut = *o->input;
-    o->failure = compute_until_failure(&o->cut, o->has_effects ? compute_keys : compute_batch, o);
-    o->failing_row = batch_live_row(o->input, st_ok(o->failure) ? 0 : batch_live_count(&o->cut));
-    o->input = &o->cut;
-    return batch_live_count(&o->cut) > 0 ? STATUS_OK : fail_sorted(o, n);
+    if (o->input.live.count == 0)
+        return fail_sorted(o, n);
+    find_starts(o, *n);
+    return sql_turn(o->op.x->c);
 }
 
-static status compute_calls_of_row(struct agg_op *o, uint16_t row)
+/* Give the next rows the states of their groups, for at most `room` groups. Returns the position behind
+ * them. */
+static size_t assign_states(struct agg_op *o, size_t room, char **states)
 {
-    struct batch one = *o->input;
+    struct live_rows live = o->input.live;
+    size_t           end = o->input_at, count = 0, size = MAX(o->state_size, 8);
+    char            *next, *group = o->current;
 
-    one.selected = &row;
-    one.selected_count = 1;
-    return compute_calls(o, &one);
+    for (room -= o->current != NULL; end < live.count && count + o->starts[end] <= room; end++)
+        count += o->starts[end];
+    next = arena_zalloc(o->sorted, count, size);
+    for (size_t i = o->input_at; i < end; i++) {
+        group = o->starts[i] ? next : group;
+        next += o->starts[i] ? size : 0;
+        states[live_row(live, i)] = group;
+    }
+    return end;
+}
+
+/* Add the next rows of the input, and finish all their groups but the last. */
+static status add_sorted(struct agg_op *o, size_t *n)
+{
+    struct live_rows live = o->input.live;
+    size_t           end =
+        assign_states(o, o->has_effects ? 1 : o->op.x->eval.batch_rows - *n, o->row_states);
+    size_t first = live_row(live, o->input_at), last = live_row(live, end - 1);
+
+    for (size_t i = 0; i < o->call_count; i++) {
+        struct agg_call *g = &o->calls[i];
+        struct live_rows rows = g->rows;
+
+        if (g->input.kernel == KERNEL_NONE)
+            continue;
+        if (end - o->input_at < live.count)
+            SELECT_LIVE(rows, g->rows, o->scratch, row, row >= first && row <= last);
+        g->call.arena = o->sorted;
+        TRY_RETURN(o->row_states[first] == o->row_states[last]
+                       ? aggregate_add_to_one(&g->input, o->row_states[first], rows, o->scratch)
+                       : aggregate_add_to_each(&g->input, o->row_states, rows, o->scratch));
+    }
+    for (; o->input_at < end; o->input_at++) {
+        uint16_t row = (uint16_t)live_row(live, o->input_at);
+
+        if (o->starts[o->input_at] && o->current != NULL)
+            TRY_RETURN(end_sorted_group(o, n));
+        if (o->current == NULL)
+            open_sorted_group(o, *n, o->row_states[row], row);
+        if (o->has_effects)
+            TRY_RETURN(compute_calls(o, (struct live_rows){live.size, 1, &row}));
+        if (o->adds_by_rows)
+            TRY_RETURN(add_row(o, o->sorted, o->current, row));
+    }
+    return STATUS_OK;
 }
 
 /* Read groups until a batch of them is finished; with effects, until one is. No group is open
@@ -826,29 +1231,16 @@ static status compute_calls_of_row(struct agg_op *o, uint16_t row)
 static status next_sorted(struct agg_op *o, size_t *n)
 {
     for (;;) {
-        if (o->input == NULL || o->input_at == batch_live_count(o->input)) {
-            if (!o->done)
-                TRY_RETURN(fetch_sorted(o, n));
-            if (o->done) {
-                return o->current != NULL ? end_sorted_group(o, n) : STATUS_OK;
-            }
-        }
-        size_t row = batch_live_row(o->input, o->input_at);
-
-        load_key(o, row);
-        if (o->current != NULL && !same_group(o)) {
+        if (o->input_at == o->input.live.count && !o->done)
+            TRY_RETURN(fetch_sorted(o, n));
+        if (o->done)
+            return o->current != NULL ? end_sorted_group(o, n) : STATUS_OK;
+        if (o->current != NULL && o->starts[o->input_at]) {
             TRY_RETURN(end_sorted_group(o, n));
             if (*n == o->op.x->eval.batch_rows || o->has_effects)
                 return STATUS_OK;
         }
-        if (o->current == NULL) {
-            o->current = group_new(o, o->sorted);
-            o->current->key = keep_key(o, o->sorted);
-        }
-        if (o->has_effects)
-            TRY_RETURN(compute_calls_of_row(o, (uint16_t)row));
-        TRY_RETURN(add_row(o, o->sorted, o->current, row));
-        o->input_at++;
+        TRY_RETURN(add_sorted(o, n));
     }
 }
 

@@ -388,25 +388,11 @@ static status compute_batch(struct op *op, const struct batch *raw, bool *any)
 
 /* ---- typed vectors ---- */
 
-static enum vector_use read_vector_use(struct execution *x)
-{
-    const char *value = NULL;
-
-    if (x->c->setting_get != NULL)
-        st_clear(x->c->setting_get(x->c, slice_cstr("linera.vectors"), x->arena, &value));
-    if (value == NULL || strcmp(value, "auto") == 0)
-        return VECTORS_AUTO;
-    return strcmp(value, "off") == 0 ? VECTORS_OFF : VECTORS_FORCED;
-}
-
 bool execution_uses_vectors(struct execution *x, size_t rows)
 {
-    if (rows <= 1)
-        return false;
-    if (x->vector_use == VECTORS_UNKNOWN)
-        x->vector_use = read_vector_use(x);
-    return x->vector_use == VECTORS_AUTO ? rows >= VECTOR_ROWS_MIN
-                                         : x->vector_use == VECTORS_FORCED;
+    enum use_mode mode = x->c->settings.vectors;
+
+    return mode == USE_AUTO ? rows >= VECTOR_ROWS_MIN : mode == USE_FORCED && rows > 1;
 }
 
 static struct op_vectors *vectors_of(struct op *op)

@@ -107,9 +107,6 @@ struct op {
 
 struct subplan_state;
 
-/* The setting linera.vectors. */
-enum vector_use { VECTORS_UNKNOWN, VECTORS_AUTO, VECTORS_OFF, VECTORS_FORCED };
-
 struct execution {
     struct execution      *around; /* while it computes: running.h */
     struct sql_context    *c;
@@ -136,7 +133,6 @@ struct execution {
     bool                   is_taken_in_parts;   /* the client may never ask for the last row */
     bool                   has_expected_values; /* of sequences */
     struct row_feed       *feed;                /* NULL: an ordinary run */
-    enum vector_use        vector_use;          /* read when it is first needed */
 };
 
 /* Run the WITH queries that write to their end, then check what the whole statement has written. */

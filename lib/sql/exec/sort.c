@@ -3,9 +3,14 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/eval/vector/kernels.h"
+#include "sql/eval/vector/loops.h"
 #include "sql/exec/ahead.h"
 #include "sql/exec/family.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/exec/sort_runs.h"
+
+enum { TOP_SLACK = 64 }; /* rows that a small top gathers before it is sorted again */
 
 struct sort_op {
     struct op         op;
@@ -15,7 +20,8 @@ struct sort_op {
     size_t            count, capacity, at;
     size_t            top; /* 0: all; else only so many of the first are wanted */
     bool              sorted;
-    struct sort_runs *runs; /* what did not fit; NULL: all did */
+    bool              has_bound; /* rows[top - 1] is the last of the top so far */
+    struct sort_runs *runs;      /* what did not fit; NULL: all did */
 };
 
 static status sort_open(struct op *op)
@@ -43,7 +49,7 @@ static status sort_rewind(struct op *op)
     o->runs = NULL;
     o->rows = NULL;
     o->count = o->capacity = o->at = 0;
-    o->sorted = false;
+    o->sorted = o->has_bound = false;
     return op_rewind(op->left);
 }
 
@@ -79,6 +85,7 @@ static status cut_top(struct sort_op *o)
     arena_free(o->op.arena);
     o->op.arena = a;
     o->rows = rows;
+    o->has_bound = o->op.node->sort.presorted == 0;
     return STATUS_OK;
 }
 
@@ -105,8 +112,71 @@ static status spill_run(struct sort_op *o)
     TRY_RETURN(sort_rows(o));
     TRY_RETURN(sort_runs_add(o->runs, o->rows, o->count));
     arena_reset(o->op.arena);
+    o->has_bound = false;
     o->rows = NULL;
     o->count = o->capacity = 0;
+    return STATUS_OK;
+}
+
+/* Drop rows that the first key alone puts behind the bound. Only that column is read for them. */
+static status drop_by_first_key(struct sort_op *o, struct vector_batch *b)
+{
+    const struct plan_key *k = &o->op.node->sort.keys[0];
+    const struct kept_row *bound = &o->rows[o->top - 1];
+    struct arena          *a = o->op.rows;
+    struct comparison      how = {.kind = compare_kind_of(k->type),
+                                  .holds = (k->descending ? HOLDS_IF_GREATER : HOLDS_IF_LESS) |
+                                           (o->op.node->sort.key_count > 1 ? HOLDS_IF_EQUAL : 0),
+                                  .right_type = type_base_oid(k->type->oid)};
+    struct vector          key, last;
+    struct live_rows       known, kept;
+
+    if (how.kind == COMPARE_NONE || bound->nulls[k->position])
+        return STATUS_OK;
+    TRY_RETURN(vector_load(&b->columns[k->position], b->live));
+    key = b->columns[k->position];
+    last = vector_of_constant(key.type, bound->values[k->position], false, b->live.size, a);
+    known = rows_by_null(b->live, key.nulls, false, a);
+    if (known.count == 0 || (k->nulls_first && known.count < b->live.count))
+        return STATUS_OK;
+    if (select_compared(how, o->op.x->c, &key, &last, known, a, &kept))
+        b->live = kept;
+    return STATUS_OK;
+}
+
+/* Of equal rows the earlier ones stay in the top. */
+static bool precedes_bound(struct sort_op *o, const struct batch *b, size_t row)
+{
+    const struct kept_row *bound = &o->rows[o->top - 1];
+    int                    order = 0;
+
+    for (size_t i = 0; i < o->op.node->sort.key_count && order == 0; i++) {
+        const struct plan_key *k = &o->op.node->sort.keys[i];
+        const struct column   *c = &b->columns[k->position];
+
+        order = key_compare(&o->op, k, c->values[row], c->nulls[row], bound->values[k->position],
+                            bound->nulls[k->position]);
+    }
+    return order < 0;
+}
+
+/* Add those rows of the next batch that belong to the top so far. */
+static status read_within_bound(struct sort_op *o)
+{
+    struct vector_batch *vectors;
+    struct batch         b;
+
+    arena_reset(o->op.rows);
+    TRY_RETURN(op_next_vectors(o->op.left, &vectors));
+    if (o->op.node->sort.key_count > 0 && execution_uses_vectors(o->op.x, vectors->live.count))
+        TRY_RETURN(drop_by_first_key(o, vectors));
+    if (vectors->live.count == 0)
+        return STATUS_OK;
+    TRY_RETURN(batch_of_vectors(vectors, o->op.rows, &b));
+    FOR_LIVE(vectors->live, row, {
+        if (precedes_bound(o, &b, row))
+            sort_add(o, row_keep(o->op.arena, &o->shape, b.columns, row));
+    });
     return STATUS_OK;
 }
 
@@ -133,8 +203,8 @@ static status sort_fill(struct sort_op *o)
 {
     status st;
 
-    while (st_ok(st = sort_read(o))) {
-        if (o->top > 0 && o->runs == NULL && o->count > 4 * o->top + BATCH_ROWS_MAX)
+    while (st_ok(st = o->has_bound ? read_within_bound(o) : sort_read(o))) {
+        if (o->top > 0 && o->runs == NULL && o->count > 3 * o->top + TOP_SLACK)
             TRY_RETURN(cut_top(o));
         if (spill_wanted(&o->op, arena_size(o->op.arena)))
             TRY_RETURN(spill_run(o));

@@ -1,5 +1,6 @@
 /* Sorting rows in memory: a radix sort by the prefixes of the first key, then the same by the next key
- * wherever these are equal. Comparisons do the rest. Every step is stable. */
+ * wherever these are equal. A text goes on with its next eight bytes.
+ * Comparisons do the rest. Every step is stable. */
 #include "sql/exec/sort_prefix.h"
 
 #include <math.h>
@@ -8,10 +9,13 @@
 #include "base/sort.h"
 #include "sql/exec/sort_runs.h"
 #include "sql/types/numeric.h"
+#include "sql/types/order.h"
+#include "sql/types/string.h"
 
 enum {
     RADIX_ROWS_MIN = 48, /* fewer are compared */
     RADIX_KEYS_MAX = 4,
+    RADIX_BYTES_MAX = 64, /* of a text */
     STEPS_PER_CHECK = 1 << 14,
     COMPARISONS_PER_CHECK = 512, /* values of a kilobyte take microseconds, and do not pause */
 };
@@ -30,6 +34,7 @@ enum prefix_kind prefix_kind_of(const struct plan_key *k)
     return compares_like(k, OID_INT8)      ? PREFIX_INTEGER
            : compares_like(k, OID_FLOAT8)  ? PREFIX_FLOAT
            : compares_like(k, OID_BYTEA)   ? PREFIX_BYTES
+           : compares_like(k, OID_BPCHAR)  ? PREFIX_PADDED
            : compares_like(k, OID_NUMERIC) ? PREFIX_NUMERIC
                                            : PREFIX_NONE;
 }
@@ -62,17 +67,20 @@ static uint64_t numeric_bits(slice v)
     return float_bits(f);
 }
 
-static uint64_t leading_bytes(slice s)
+static uint64_t bytes_at(slice s, size_t start)
 {
     uint64_t bits = 0;
 
-    for (size_t i = 0; i < sizeof bits; i++)
+    if (s.size >= start + sizeof bits)
+        return get_u64be(s.data + start);
+    for (size_t i = start; i < start + sizeof bits; i++)
         bits = bits << 8 | (i < s.size ? (uint8_t)s.data[i] : 0);
     return bits;
 }
 
-struct sort_prefix prefix_of(const struct plan_key *k, enum prefix_kind kind,
-                             const struct kept_row *row)
+/* Of a text, the bytes from `start` on. */
+static struct sort_prefix prefix_at(const struct plan_key *k, enum prefix_kind kind,
+                                    const struct kept_row *row, size_t start)
 {
     datum    v = row->values[k->position];
     uint64_t bits = 0;
@@ -84,10 +92,18 @@ struct sort_prefix prefix_of(const struct plan_key *k, enum prefix_kind kind,
     else if (kind == PREFIX_FLOAT)
         bits = float_bits(v.f);
     else if (kind == PREFIX_BYTES)
-        bits = leading_bytes(v.s);
+        bits = bytes_at(v.s, start);
+    else if (kind == PREFIX_PADDED)
+        bits = bytes_at(bpchar_trim(v.s), start);
     else if (kind == PREFIX_NUMERIC)
         bits = numeric_bits(v.s);
     return (struct sort_prefix){.bits = k->descending ? ~bits : bits, .rank = 1};
+}
+
+struct sort_prefix prefix_of(const struct plan_key *k, enum prefix_kind kind,
+                             const struct kept_row *row)
+{
+    return prefix_at(k, kind, row, 0);
 }
 
 /* ---- sorting ---- */
@@ -149,13 +165,13 @@ static void sort_by_digit(struct sorting *s, const struct sort_prefix *from, str
 
 /* Put the rows, and their prefixes, in the order of the prefixes of one key. */
 static void sort_by_prefix(struct sorting *s, struct kept_row *rows, struct sort_prefix *prefixes,
-                           size_t count, size_t key)
+                           size_t count, size_t key, size_t start)
 {
     struct sort_prefix *from = prefixes, *to = s->spare, varies = {0};
     struct kept_row    *unsorted = s->spare;
 
     for (size_t i = 0; i < count; i++) {
-        prefixes[i] = prefix_of(&s->keys[key], s->kinds[key], &rows[i]);
+        prefixes[i] = prefix_at(&s->keys[key], s->kinds[key], &rows[i], start);
         prefixes[i].row = (uint32_t)i;
         varies.bits |= prefixes[i].bits ^ prefixes[0].bits;
         varies.rank |= prefixes[i].rank ^ prefixes[0].rank;
@@ -180,27 +196,44 @@ static void sort_by_prefix(struct sorting *s, struct kept_row *rows, struct sort
     }
 }
 
+/* Do the rows, whose key is a slice, all have the same short one? */
+static bool are_identical(struct sorting *s, const struct kept_row *rows, size_t count, size_t key)
+{
+    int   position = s->keys[key].position;
+    slice first = rows[0].values[position].s;
+
+    for (size_t i = 1; i < count; i++) {
+        if (first.size >= VALUE_PAUSES_FROM || !slice_eq(rows[i].values[position].s, first))
+            return false;
+        take_step(s);
+    }
+    return true;
+}
+
+/* The rows are equal in the keys before `key`, and in `known` bytes of that one. */
 static void sort_from_key(struct sorting *s, struct kept_row *rows, struct sort_prefix *prefixes,
-                          size_t count, size_t key)
+                          size_t count, size_t key, size_t known)
 {
     if (count < 2 || key == s->key_count)
         return;
-    if (count < RADIX_ROWS_MIN || key >= RADIX_KEYS_MAX || s->kinds[key] == PREFIX_NONE) {
+    if (count < RADIX_ROWS_MIN || key >= RADIX_KEYS_MAX || s->kinds[key] == PREFIX_NONE ||
+        known >= (s->kinds[key] == PREFIX_NUMERIC ? 1 : RADIX_BYTES_MAX)) {
         s->first_key = key;
         sort_stable(s->heap, rows, count, sizeof *rows, compare_in_turns, s);
         return;
     }
-    sort_by_prefix(s, rows, prefixes, count, key);
+    sort_by_prefix(s, rows, prefixes, count, key, known);
     for (size_t start = 0, end = 0; start < count && st_ok(s->st); start = end) {
         while (end < count && prefix_compare(prefixes[start], prefixes[end]) == 0)
             end++;
         take_step(s);
-        if (prefix_is_exact(s->kinds[key]) || prefixes[start].rank != 1) {
-            sort_from_key(s, rows + start, prefixes + start, end - start, key + 1);
-        } else if (end - start > 1) {
-            s->first_key = key;
-            sort_stable(s->heap, rows + start, end - start, sizeof *rows, compare_in_turns, s);
-        }
+        if (end - start < 2)
+            continue;
+        if (prefix_is_exact(s->kinds[key]) || prefixes[start].rank != 1 ||
+            are_identical(s, rows + start, end - start, key))
+            sort_from_key(s, rows + start, prefixes + start, end - start, key + 1, 0);
+        else
+            sort_from_key(s, rows + start, prefixes + start, end - start, key, known + 8);
     }
 }
 
@@ -217,7 +250,7 @@ status rows_sort(struct op *op, const struct plan_key *keys, size_t key_count,
     for (size_t i = 0; prefixes != NULL && i < MIN(key_count, (size_t)RADIX_KEYS_MAX); i++)
         s.kinds[i] = prefix_kind_of(&keys[i]);
     s.spare = prefixes != NULL ? prefixes + count : NULL;
-    sort_from_key(&s, rows, prefixes, count, 0);
+    sort_from_key(&s, rows, prefixes, count, 0, 0);
     heap_free(prefixes);
     return s.st;
 }

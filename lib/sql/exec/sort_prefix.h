@@ -10,6 +10,7 @@ enum prefix_kind {
     PREFIX_INTEGER,
     PREFIX_FLOAT,
     PREFIX_BYTES,   /* the first eight */
+    PREFIX_PADDED,  /* the same without blanks at the end */
     PREFIX_NUMERIC, /* rounded */
 };
 

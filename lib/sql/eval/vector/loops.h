@@ -26,4 +26,39 @@
         }                                                                                          \
     } while (0)
 
+/* Set `result` to the live rows at which a test holds, without a branch. */
+#define SELECT_LIVE(result, live, a, row, ...)                                                     \
+    do {                                                                                           \
+        uint16_t *const row##_kept = arena_alloc((a), (live).count * sizeof(uint16_t));            \
+        size_t          row##_found = 0;                                                           \
+                                                                                                   \
+        FOR_LIVE(live, row, {                                                                      \
+            row##_kept[row##_found] = (uint16_t)row;                                               \
+            row##_found += (__VA_ARGS__) ? 1 : 0;                                                  \
+        });                                                                                        \
+        (result) = rows_among((live), row##_kept, row##_found);                                    \
+    } while (0)
+
+/* `count` of the live rows. If these are all, a batch without a selection stays so. */
+static inline struct live_rows rows_among(struct live_rows live, const uint16_t *rows, size_t count)
+{
+    return count == live.count ? live : (struct live_rows){live.size, count, rows};
+}
+
+static inline struct live_rows no_rows(struct live_rows live)
+{
+    return (struct live_rows){.size = live.size};
+}
+
+/* The live rows that are null, or those that are not. `nulls` may be NULL. */
+struct live_rows rows_by_null(struct live_rows live, const bool *nulls, bool null, struct arena *a);
+
+/* How many first rows a loop without the selection should compute; 0: too few of them are live. */
+static inline size_t dense_count(struct live_rows live)
+{
+    if (live.selected == NULL)
+        return live.count;
+    return live.count * 4 >= live.size ? live.size : 0;
+}
+
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sql/eval/vector/loops.h"
+#include "sql/eval/vector/simd.h"
 #include "sql/types/numeric_small.h"
 
 static const bool no_nulls[BATCH_ROWS_MAX];
@@ -167,7 +168,10 @@ static bool constant_to_ints(struct vector *v, struct live_rows live, struct are
              (!numeric_get_small(v->constant.s, &value, &scale) || scale > VECTOR_SCALE_MAX))
         return false;
     ints = VECTOR_ARRAY(a, int64_t, live);
-    FOR_LIVE(live, row, ints[row] = value);
+    if (dense_count(live) > 0)
+        simd()->fill(value, dense_count(live), ints);
+    else
+        FOR_LIVE(live, row, ints[row] = value);
     *v = (struct vector){.type = v->type,
                          .form = VECTOR_INTS,
                          .nulls = v->nulls,
@@ -176,6 +180,26 @@ static bool constant_to_ints(struct vector *v, struct live_rows live, struct are
                          .high = value,
                          .has_bounds = true,
                          .scale = (uint8_t)scale};
+    return true;
+}
+
+/* Convert the dictionary, not each row. */
+static bool codes_to_ints(struct vector *v, struct live_rows live, struct arena *a)
+{
+    struct live_rows all = all_rows(v->dictionary->count);
+    struct vector    entries = {.type = v->type, .datums = v->dictionary->values};
+    const uint32_t  *codes = v->codes;
+    int64_t         *ints;
+
+    if (all.count > live.count || !vector_to_ints(&entries, all, a))
+        return false;
+    vector_find_bounds(&entries, all);
+    ints = VECTOR_ARRAY(a, int64_t, live);
+    FOR_LIVE(live, row, ints[row] = vector_is_null(v, row) ? 0 : entries.ints[codes[row]]);
+    entries.nulls = v->nulls;
+    entries.datums = v->datums;
+    entries.ints = ints;
+    *v = entries;
     return true;
 }
 
@@ -192,6 +216,8 @@ bool vector_to_ints(struct vector *v, struct live_rows live, struct arena *a)
         return false;
     if (v->form == VECTOR_CONSTANT)
         return constant_to_ints(v, live, a);
+    if (v->form == VECTOR_CODES && codes_to_ints(v, live, a))
+        return true;
     vector_to_datums(&from, live, a);
     ints = VECTOR_ARRAY(a, int64_t, live);
     type = base_of(v->type);
@@ -235,18 +261,31 @@ void vector_find_bounds(struct vector *v, struct live_rows live)
     ASSERT(v->form == VECTOR_INTS);
     if (v->has_bounds)
         return;
-    FOR_LIVE(live, row, {
-        if (nulls != NULL && nulls[row])
-            continue;
-        low = MIN(low, ints[row]);
-        high = MAX(high, ints[row]);
-    });
+    if (live.selected == NULL && nulls == NULL)
+        simd()->bounds(ints, live.count, &low, &high);
+    else
+        FOR_LIVE(live, row, {
+            if (nulls != NULL && nulls[row])
+                continue;
+            low = MIN(low, ints[row]);
+            high = MAX(high, ints[row]);
+        });
     v->low = low <= high ? low : 0;
     v->high = low <= high ? high : 0;
     v->has_bounds = true;
 }
 
 /* ---- rows and batches ---- */
+
+struct live_rows rows_by_null(struct live_rows live, const bool *nulls, bool null, struct arena *a)
+{
+    struct live_rows out;
+
+    if (nulls == NULL)
+        return null ? no_rows(live) : live;
+    SELECT_LIVE(out, live, a, row, nulls[row] == null);
+    return out;
+}
 
 #define GATHER(type, field)                                                                        \
     do {                                                                                           \

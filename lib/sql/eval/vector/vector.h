@@ -16,7 +16,7 @@
 
 /* The rows of a batch that count. */
 struct live_rows {
-    size_t          size;     /* rows of the batch, live or not; at most BATCH_ROWS_MAX */
+    size_t          size;     /* rows of the batch, live or not; at most eval_context.batch_rows */
     size_t          count;    /* live ones */
     const uint16_t *selected; /* their positions, ascending; NULL: 0 to count - 1 */
 };

@@ -1,5 +1,6 @@
 /* Aggregates that need no arithmetic of their own type: count, min and max by the type's order,
  * sums of small integers, truth values and bits. */
+#include "sql/func/aggregate/aggregate_states.h"
 #include "sql/func/implement.h"
 #include "sql/types/order.h"
 #include "sql/types/type.h"
@@ -27,21 +28,15 @@ static status count_finish(struct fn_call *call, void *state, datum *out, bool *
     return STATUS_OK;
 }
 
-extern const struct aggregate agg_count;
-const struct aggregate        agg_count = {
-           .state_size = sizeof(int64_t),
-           .update = count_update,
-           .combine = int_sum_combine,
-           .is_compact = true,
-           .finish = count_finish,
+const struct aggregate agg_count = {
+    .state_size = sizeof(int64_t),
+    .update = count_update,
+    .combine = int_sum_combine,
+    .is_compact = true,
+    .finish = count_finish,
 };
 
 /* ---- sum(int2), sum(int4) ---- */
-
-struct int_sum {
-    int64_t sum;
-    bool    any;
-};
 
 static status sum_int_add(struct int_sum *s, int64_t v)
 {
@@ -76,25 +71,15 @@ static status sum_int_finish(struct fn_call *call, void *state, datum *out, bool
     return STATUS_OK;
 }
 
-extern const struct aggregate agg_sum_int;
-const struct aggregate        agg_sum_int = {
-           .state_size = sizeof(struct int_sum),
-           .update = sum_int_update,
-           .combine = sum_int_combine,
-           .is_compact = true,
-           .finish = sum_int_finish,
+const struct aggregate agg_sum_int = {
+    .state_size = sizeof(struct int_sum),
+    .update = sum_int_update,
+    .combine = sum_int_combine,
+    .is_compact = true,
+    .finish = sum_int_finish,
 };
 
 /* ---- min and max ---- */
-
-/* The best value so far. Slices are copied into a buffer of the state's own, which is used again
- * for the next winner that fits it, so a long ascending column does not fill the arena. */
-struct extreme {
-    bool   any;
-    datum  value;
-    char  *room;
-    size_t room_size;
-};
 
 static const struct type *extreme_type(struct fn_call *call)
 {
@@ -170,13 +155,12 @@ static status extreme_finish(struct fn_call *call, void *state, datum *out, bool
     return STATUS_OK;
 }
 
-extern const struct aggregate agg_max, agg_min;
-const struct aggregate        agg_max = {
-           .state_size = sizeof(struct extreme),
-           .update = max_update,
-           .combine = max_combine,
-           .is_compact = true,
-           .finish = extreme_finish,
+const struct aggregate agg_max = {
+    .state_size = sizeof(struct extreme),
+    .update = max_update,
+    .combine = max_combine,
+    .is_compact = true,
+    .finish = extreme_finish,
 };
 const struct aggregate agg_min = {
     .state_size = sizeof(struct extreme),

@@ -1,9 +1,9 @@
 #include "sql/func/aggregate/aggregate_halves.h"
 
+#include "sql/func/aggregate/aggregate_states.h"
 #include "sql/types/type.h"
 
-extern const struct aggregate agg_count, agg_sum_int, agg_min, agg_max, agg_bool_and, agg_bool_or,
-    agg_bit_and, agg_bit_or, agg_bit_xor;
+extern const struct aggregate agg_bool_and, agg_bool_or, agg_bit_and, agg_bit_or, agg_bit_xor;
 
 /* The maximum of the maxima is the maximum. */
 static bool is_its_own_half(const struct aggregate *g)

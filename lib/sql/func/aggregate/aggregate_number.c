@@ -5,19 +5,22 @@
 #include <math.h>
 
 #include "sql/func/aggregate/aggregate_halves.h"
+#include "sql/func/aggregate/aggregate_states.h"
 #include "sql/func/implement.h"
-#include "sql/types/numeric.h"
+#include "sql/types/numeric_small.h"
 
 /* ---- exact totals ---- */
 
-/* A sum as 128 bits times 10^-scale; what outgrows that moves into `big`, a numeric in the arena.
- * `big` may exceed the type's limits: only the aggregate's result must fit. */
-struct total {
-    int128_t sum;
-    unsigned scale;
-    bool     has_big;
-    slice    big;
-};
+static slice big_of(const struct total *t)
+{
+    return t->big != NULL ? slice_make(t->big, t->big_size) : SLICE_EMPTY;
+}
+
+static void set_big(struct total *t, slice v)
+{
+    t->big = v.size > 0 ? v.data : NULL;
+    t->big_size = (uint32_t)v.size;
+}
 
 static status add_exactly(struct arena *a, slice x, slice y, slice *out)
 {
@@ -28,10 +31,11 @@ static status add_exactly(struct arena *a, slice x, slice y, slice *out)
 
 static status total_add_big(struct arena *a, struct total *t, slice v)
 {
-    if (t->has_big)
-        return add_exactly(a, t->big, v, &t->big);
-    t->has_big = true;
-    t->big = arena_copy(a, v);
+    if (t->big != NULL)
+        TRY_RETURN(add_exactly(a, big_of(t), v, &v));
+    else
+        v = arena_copy(a, v);
+    set_big(t, v);
     return STATUS_OK;
 }
 
@@ -48,7 +52,7 @@ static bool scale_up(int128_t *v, unsigned by)
 {
     int128_t scaled = *v;
 
-    for (; by > 0; by--) {
+    for (; by > 0 && scaled != 0; by--) {
         if (__builtin_mul_overflow(scaled, 10, &scaled))
             return false;
     }
@@ -80,10 +84,10 @@ static status total_add_scaled(struct arena *a, struct total *t, int128_t v, uns
 
 static status total_add(struct arena *a, struct total *t, slice v)
 {
-    int128_t coefficient;
+    int64_t  coefficient;
     unsigned scale;
 
-    if (numeric_is_small(v, &coefficient, &scale) && scale <= t->scale + 18 &&
+    if (numeric_get_small(v, &coefficient, &scale) && scale <= t->scale + 18 &&
         t->scale <= scale + 18)
         return total_add_scaled(a, t, coefficient, scale);
     return total_add_big(a, t, v);
@@ -97,15 +101,17 @@ static status total_add_square(struct arena *a, struct total *t, slice v)
     if (numeric_is_small(v, &coefficient, &scale) && scale <= 18 &&
         !__builtin_mul_overflow(coefficient, coefficient, &square))
         return total_add_scaled(a, t, square, 2 * scale);
-    if (!t->has_big)
+    if (t->big == NULL)
         TRY_RETURN(total_spill(a, t));
-    return numeric_add_product(a, t->big, v, v, &t->big);
+    TRY_RETURN(numeric_add_product(a, big_of(t), v, v, &v));
+    set_big(t, v);
+    return STATUS_OK;
 }
 
 static status total_merge(struct arena *a, struct total *t, const struct total *other)
 {
-    if (other->has_big)
-        TRY_RETURN(total_add_big(a, t, other->big));
+    if (other->big != NULL)
+        TRY_RETURN(total_add_big(a, t, big_of(other)));
     if (t->scale > other->scale + 18 || other->scale > t->scale + 18)
         return total_add_big(a, t, numeric_from_scaled(a, other->sum, other->scale));
     return total_add_scaled(a, t, other->sum, other->scale);
@@ -114,20 +120,26 @@ static status total_merge(struct arena *a, struct total *t, const struct total *
 static status total_value(struct arena *a, const struct total *t, slice *out)
 {
     *out = numeric_from_scaled(a, t->sum, t->scale);
-    return t->has_big ? add_exactly(a, t->big, *out, out) : STATUS_OK;
+    return t->big != NULL ? add_exactly(a, big_of(t), *out, out) : STATUS_OK;
 }
 
 /* ---- sum, avg, variance of integers and numeric ---- */
 
+/* The state of a variance. A sum or an average has only the first part. */
 struct moments {
-    int64_t      count;
-    struct total x, xx; /* xx: for variances only */
+    struct exact_sum sum;
+    struct total     xx;
 };
+
+static bool has_squares(const struct fn_call *call)
+{
+    return call->fn->aggregate->state_size == sizeof(struct moments);
+}
 
 static status int_moments_update(struct fn_call *call, void *state, const datum *args,
                                  const bool *nulls)
 {
-    struct moments *m = state;
+    struct exact_sum *m = state;
 
     (void)nulls;
     m->count++;
@@ -146,7 +158,7 @@ static status int_square_update(struct fn_call *call, void *state, const datum *
 static status numeric_moments_update(struct fn_call *call, void *state, const datum *args,
                                      const bool *nulls)
 {
-    struct moments *m = state;
+    struct exact_sum *m = state;
 
     (void)nulls;
     m->count++;
@@ -164,12 +176,15 @@ static status numeric_square_update(struct fn_call *call, void *state, const dat
 
 static status moments_combine(struct fn_call *call, void *state, const void *other)
 {
-    struct moments       *m = state;
-    const struct moments *o = other;
+    struct exact_sum       *m = state;
+    const struct exact_sum *o = other;
 
     m->count += o->count;
     TRY_RETURN(total_merge(call->arena, &m->x, &o->x));
-    return total_merge(call->arena, &m->xx, &o->xx);
+    if (!has_squares(call))
+        return STATUS_OK;
+    return total_merge(call->arena, &((struct moments *)state)->xx,
+                       &((const struct moments *)other)->xx);
 }
 
 bool aggregate_has_moments(const struct aggregate *g)
@@ -177,37 +192,46 @@ bool aggregate_has_moments(const struct aggregate *g)
     return g->combine == moments_combine;
 }
 
-static void total_pack(const struct total *t, struct buf *out)
+static char *total_pack(const struct total *t, char *out)
 {
-    buf_put_varint(out, (uint64_t)t->sum);
-    buf_put_varint(out, zigzag((int64_t)(t->sum >> 64)));
-    buf_put_varint(out, t->scale);
-    buf_put_sized(out, t->has_big ? t->big : SLICE_EMPTY);
+    out += put_varint(out, (uint64_t)t->sum);
+    out += put_varint(out, zigzag((int64_t)(t->sum >> 64)));
+    out += put_varint(out, t->scale);
+    out += put_varint(out, t->big_size);
+    if (t->big != NULL)
+        memcpy(out, t->big, t->big_size);
+    return out + t->big_size;
 }
 
 static bool total_take(slice *in, struct total *t)
 {
     uint64_t low, high, scale;
+    slice    big;
 
     if (!take_varint(in, &low) || !take_varint(in, &high) || !take_varint(in, &scale) ||
-        !take_sized(in, &t->big) || scale > 2 * NUMERIC_SCALE_MAX)
+        !take_sized(in, &big) || scale > 2 * NUMERIC_SCALE_MAX)
         return false;
     t->sum = (int128_t)unzigzag(high) * ((int128_t)1 << 64) + low;
     t->scale = (unsigned)scale;
-    t->has_big = t->big.size > 0;
+    set_big(t, big);
     return true;
 }
 
 status moments_pack(struct fn_call *call, void *state, datum *out, bool *null)
 {
-    const struct moments  *m = state;
-    SCOPED(buf) struct buf packed = {.heap = arena_heap(call->arena)};
+    enum { NUMBERS_SIZE_MAX = 80 }; /* of the varints */
+    const struct exact_sum *m = state;
+    const struct total     *xx = has_squares(call) ? &((const struct moments *)state)->xx : NULL;
+    char                   *start, *end;
 
+    start = arena_alloc(call->arena,
+                        NUMBERS_SIZE_MAX + m->x.big_size + (xx != NULL ? xx->big_size : 0));
+    end = total_pack(&m->x, start + put_varint(start, (uint64_t)m->count));
+    if (xx != NULL)
+        end = total_pack(xx, end);
     *null = m->count == 0;
-    buf_put_varint(&packed, (uint64_t)m->count);
-    total_pack(&m->x, &packed);
-    total_pack(&m->xx, &packed);
-    return arena_try_copy(call->arena, buf_slice(&packed), &out->s);
+    out->s = slice_make(start, (size_t)(end - start));
+    return STATUS_OK;
 }
 
 status moments_merge(struct fn_call *call, void *state, const datum *args, const bool *nulls)
@@ -217,26 +241,31 @@ status moments_merge(struct fn_call *call, void *state, const datum *args, const
     uint64_t       count;
 
     (void)nulls;
-    if (!take_varint(&in, &count) || !total_take(&in, &other.x) || !total_take(&in, &other.xx))
+    if (!take_varint(&in, &count) || !total_take(&in, &other.sum.x) ||
+        (has_squares(call) && !total_take(&in, &other.xx)))
         return status_new(ST_PROTOCOL_VIOLATION, "a partial sum is malformed");
-    other.count = (int64_t)count;
+    other.sum.count = (int64_t)count;
     return moments_combine(call, state, &other);
 }
 
 static status sum_finish(struct fn_call *call, void *state, datum *out, bool *null)
 {
-    struct moments *m = state;
+    const struct exact_sum *m = state;
 
     *null = m->count == 0;
     if (*null)
         return STATUS_OK;
-    out->s = numeric_from_scaled(call->arena, m->x.sum, m->x.scale);
-    return m->x.has_big ? numeric_add(call->arena, m->x.big, out->s, &out->s) : STATUS_OK;
+    if (m->x.sum == (int64_t)m->x.sum)
+        out->s = numeric_put_small(arena_alloc(call->arena, NUMERIC_SMALL_ROOM), (int64_t)m->x.sum,
+                                   m->x.scale);
+    else
+        out->s = numeric_from_scaled(call->arena, m->x.sum, m->x.scale);
+    return m->x.big != NULL ? numeric_add(call->arena, big_of(&m->x), out->s, &out->s) : STATUS_OK;
 }
 
 static status avg_finish(struct fn_call *call, void *state, datum *out, bool *null)
 {
-    struct moments *m = state;
+    const struct exact_sum *m = state;
 
     TRY_RETURN(sum_finish(call, state, out, null));
     if (*null)
@@ -247,9 +276,9 @@ static status avg_finish(struct fn_call *call, void *state, datum *out, bool *nu
 /* (n * sum(x^2) - sum(x)^2) / (n * (n - 1)), or / n^2 for the whole population. */
 static status variance(struct arena *a, const struct moments *m, bool sample, bool root, slice *out)
 {
-    slice x, xx, n = numeric_from_int64(a, m->count);
+    slice x, xx, n = numeric_from_int64(a, m->sum.count);
 
-    TRY_RETURN(total_value(a, &m->x, &x));
+    TRY_RETURN(total_value(a, &m->sum.x, &x));
     TRY_RETURN(total_value(a, &m->xx, &xx));
     TRY_RETURN(numeric_add_product(a, numeric_from_int64(a, 0), xx, n, &xx));
     TRY_RETURN(numeric_add_product(a, xx, numeric_negate(a, x), x, &x));
@@ -261,7 +290,7 @@ static status variance(struct arena *a, const struct moments *m, bool sample, bo
         *out = numeric_from_int64(a, 0);
         return STATUS_OK;
     }
-    TRY_RETURN(numeric_mul(a, n, numeric_from_int64(a, m->count - sample), &n));
+    TRY_RETURN(numeric_mul(a, n, numeric_from_int64(a, m->sum.count - sample), &n));
     TRY_RETURN(numeric_div(a, x, n, out));
     return root ? numeric_sqrt_to_scale(a, *out, (int)numeric_scale(*out), out) : STATUS_OK;
 }
@@ -270,7 +299,7 @@ static status variance(struct arena *a, const struct moments *m, bool sample, bo
     static status name##_finish(struct fn_call *call, void *state, datum *out, bool *null)         \
     {                                                                                              \
         struct moments *m = state;                                                                 \
-        *null = m->count <= (sample ? 1 : 0);                                                      \
+        *null = m->sum.count <= (sample ? 1 : 0);                                                  \
         return *null ? STATUS_OK : variance(call->arena, m, sample, root, &out->s);                \
     }
 
@@ -279,34 +308,29 @@ VARIANCE(var_pop, false, false)
 VARIANCE(stddev_samp, true, true)
 VARIANCE(stddev_pop, false, true)
 
-#define MOMENTS(name, update_fn, finish_fn)                                                        \
+#define MOMENTS(name, state, update_fn, finish_fn)                                                 \
     AGGREGATE(name) = {                                                                            \
-        .state_size = sizeof(struct moments),                                                      \
+        .state_size = sizeof(struct state),                                                        \
         .update = update_fn,                                                                       \
         .combine = moments_combine,                                                                \
         .is_compact = true,                                                                        \
         .finish = finish_fn,                                                                       \
     };
 
-MOMENTS(sum_int8, int_moments_update, sum_finish)
-MOMENTS(avg_int, int_moments_update, avg_finish)
-MOMENTS(var_samp_int, int_square_update, var_samp_finish)
-MOMENTS(var_pop_int, int_square_update, var_pop_finish)
-MOMENTS(stddev_samp_int, int_square_update, stddev_samp_finish)
-MOMENTS(stddev_pop_int, int_square_update, stddev_pop_finish)
-MOMENTS(sum_numeric, numeric_moments_update, sum_finish)
-MOMENTS(avg_numeric, numeric_moments_update, avg_finish)
-MOMENTS(var_samp_numeric, numeric_square_update, var_samp_finish)
-MOMENTS(var_pop_numeric, numeric_square_update, var_pop_finish)
-MOMENTS(stddev_samp_numeric, numeric_square_update, stddev_samp_finish)
-MOMENTS(stddev_pop_numeric, numeric_square_update, stddev_pop_finish)
+MOMENTS(sum_int8, exact_sum, int_moments_update, sum_finish)
+MOMENTS(avg_int, exact_sum, int_moments_update, avg_finish)
+MOMENTS(var_samp_int, moments, int_square_update, var_samp_finish)
+MOMENTS(var_pop_int, moments, int_square_update, var_pop_finish)
+MOMENTS(stddev_samp_int, moments, int_square_update, stddev_samp_finish)
+MOMENTS(stddev_pop_int, moments, int_square_update, stddev_pop_finish)
+MOMENTS(sum_numeric, exact_sum, numeric_moments_update, sum_finish)
+MOMENTS(avg_numeric, exact_sum, numeric_moments_update, avg_finish)
+MOMENTS(var_samp_numeric, moments, numeric_square_update, var_samp_finish)
+MOMENTS(var_pop_numeric, moments, numeric_square_update, var_pop_finish)
+MOMENTS(stddev_samp_numeric, moments, numeric_square_update, stddev_samp_finish)
+MOMENTS(stddev_pop_numeric, moments, numeric_square_update, stddev_pop_finish)
 
 /* ---- floats ---- */
-
-/* n, the sums of x and y, and the sums of the products of their deviations from the mean. */
-struct float_moments {
-    double n, x, xx, y, yy, xy;
-};
 
 static status float_overflow(void)
 {

@@ -105,6 +105,12 @@ SQL_TEST(three_rows)
     run_cases(s, 3);
 }
 
+SQL_TEST(vectors)
+{
+    s->context.settings.vectors = USE_FORCED;
+    run_cases(s, 3);
+}
+
 /* Whatever could go to temporary files does. */
 SQL_TEST(spilling)
 {
@@ -119,6 +125,7 @@ int main(void)
         T("statements answer as PostgreSQL does", as_planned),
         T("statements answer alike with batches of one row", one_row),
         T("statements answer alike with batches of three rows", three_rows),
+        T("statements answer alike on typed vectors", vectors),
         T("statements answer alike when all rows are spilled", spilling),
     };
 

@@ -1,0 +1,47 @@
+/* lib/sql/exec/aggregate_kernels.h: adding the rows of a batch to the states of one aggregate. Each state
+ * gets its rows in their order, and ends as update() would have left it. */
+#ifndef LINERA_SQL_EXEC_AGGREGATE_KERNELS_H
+#define LINERA_SQL_EXEC_AGGREGATE_KERNELS_H
+
+#include "sql/eval/vector/vector.h"
+#include "sql/func/function.h"
+
+enum aggregate_kernel {
+    KERNEL_NONE,   /* the caller adds row by row */
+    KERNEL_UPDATE, /* a loop over update() */
+    KERNEL_FLOAT_SUM,
+    /* In these the order of different values does not matter, and no single row fails. */
+    KERNEL_COUNT,
+    KERNEL_INT_SUM,
+    KERNEL_EXACT_SUM,
+    KERNEL_MIN,
+    KERNEL_MAX,
+};
+
+enum aggregate_kernel aggregate_kernel_of(const struct function *fn, size_t arg_count);
+
+static inline bool kernel_is_orderless(enum aggregate_kernel kernel)
+{
+    return kernel >= KERNEL_COUNT;
+}
+
+/* One aggregate's share of a batch. */
+struct aggregate_input {
+    enum aggregate_kernel kernel;
+    struct fn_call       *call;   /* whose arena is that of the states */
+    size_t                offset; /* of the aggregate's state among those of a group */
+    struct vector        *values; /* NULL: count(*) */
+};
+
+/* Give the values the form that the kernel wants. Returns the rows that are not null, of which the
+ * functions below take any part. */
+struct live_rows aggregate_prepare(const struct aggregate_input *in, struct live_rows live,
+                                   struct arena *a);
+
+/* All rows belong to the group with these states, or each to the one with states[row]. */
+status MAY_YIELD aggregate_add_to_one(const struct aggregate_input *in, char *states,
+                                      struct live_rows rows, struct arena *a) MUST_CHECK;
+status MAY_YIELD aggregate_add_to_each(const struct aggregate_input *in, char *const *states,
+                                       struct live_rows rows, struct arena *a) MUST_CHECK;
+
+#endif
