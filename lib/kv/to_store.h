@@ -15,6 +15,7 @@
 #include "kv/retention.h"
 #include "range/meta_index.h"
 
+struct cuts;
 struct kv;
 struct kv_store;
 struct load;
@@ -65,6 +66,9 @@ bool             local_holds(struct kv_store *store, struct lease_id lease);
 bool             local_copy(struct kv_store *store, slice key, struct range_copy *out);
 bool             local_may_ingest(struct kv_store *store);
 enum peer_health local_health(struct kv_store *store, uint64_t node_id);
+/* As engine_span_cuts(), whoever has the leases. */
+status MAY_YIELD local_span_cuts(struct kv_store *store, struct kv_span span, size_t parts,
+                                 struct arena *a, struct cuts *out) MUST_CHECK;
 /* As meta_index_find(). */
 size_t MAY_YIELD local_find_routes(struct kv_store *store, slice key, struct arena *a,
                                    struct route out[META_INDEX_ANSWER_MAX]);

@@ -675,7 +675,8 @@ static void start_pieces(struct node *n)
 {
     const struct background *b = sql_server_background(n->sql);
 
-    n->pieces = piece_server_start(n->env, n->kv, b->time_zones, b->account);
+    n->pieces = piece_server_start(&(struct workplace){b->env, b->txns, b->account, b->time_zones},
+                                   b->crew, n->kv);
 }
 
 static status start_sql(struct node *n)
@@ -975,6 +976,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     replicator_free(n->local);
     close_replication(n, grace_us > 0);
     rpc_stop(n->rpc);
+    workers_stop(n);
+    tls_free(n->tls);
     if (n->upkeep != NULL) {
         fiber_cancel(n->upkeep);
         fiber_join(n->upkeep);
@@ -982,8 +985,6 @@ void node_stop(struct node *n, uint64_t grace_us)
     if (n->engine != NULL)
         metrics_remove(n->metrics, engine_metrics(n->engine));
     engine_close(n->engine);
-    workers_stop(n); /* the block cache had memory of theirs */
-    tls_free(n->tls);
     if (n->clock != NULL)
         metrics_remove(n->metrics, hlc_metrics(n->clock));
     hlc_free(n->clock);

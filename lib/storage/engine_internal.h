@@ -4,6 +4,7 @@
 #define LINERA_STORAGE_ENGINE_INTERNAL_H
 
 #include "env/worker.h"
+#include "storage/cuts.h"
 #include "storage/erase.h"
 #include "storage/gaps.h"
 #include "storage/history.h"
@@ -49,6 +50,7 @@ struct engine_ops {
     status (*span_bytes)(struct engine *e, slice start, slice end, hlc_ts threshold,
                          struct engine_span_bytes *out);
     status (*span_middle)(struct engine *e, slice start, slice end, struct buf *key);
+    status (*span_cuts)(struct engine *e, slice start, slice end, struct cutter *c);
     status (*drop_span)(struct engine *e, slice start, slice end);
     status (*tables)(struct engine *e, engine_table_fn *visit, void *ctx);
     status (*copy)(struct engine *e, const char *dir); /* which is there, and empty */

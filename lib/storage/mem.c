@@ -172,6 +172,11 @@ static status mem_span_middle(struct engine *e, slice start, slice end, struct b
     return span_middle(&s, start, end, key);
 }
 
+static status mem_span_cuts(struct engine *e, slice start, slice end, struct cutter *c)
+{
+    return cutter_add_versions(c, versions_borrow(&mem_of(e)->data), start, end);
+}
+
 static status mem_tables(struct engine *e, engine_table_fn *visit, void *ctx)
 {
     (void)e;
@@ -285,6 +290,7 @@ static const struct engine_ops mem_ops = {
     .span_size = mem_span_size,
     .span_bytes = mem_span_bytes,
     .span_middle = mem_span_middle,
+    .span_cuts = mem_span_cuts,
     .drop_span = engine_commit_clear,
     .tables = mem_tables,
     .copy = mem_copy,

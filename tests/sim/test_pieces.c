@@ -100,12 +100,13 @@ static void force(struct world *w, size_t machine)
          "set enable_nestloop = off");
 }
 
-static int open_world(void **state)
+static int open_world_with(void **state, unsigned workers)
 {
     struct world *w = *state = calloc(1, sizeof *w);
 
     w->lab = lab_open(&(struct simulation_options){.seed = 1,
                                                    .nodes = MACHINES,
+                                                   .workers = workers,
                                                    .trace = getenv("LINERA_TRACE") ? trace : NULL},
                       &w->report);
     for (size_t i = 1; i <= MACHINES; i++) {
@@ -133,6 +134,16 @@ static int open_world(void **state)
         change(w, (int64_t)i * ROWS / RANGES, 0, i);
     lab_pass(w->lab, SECOND_US);
     return 0;
+}
+
+static int open_world(void **state)
+{
+    return open_world_with(state, 1);
+}
+
+static int open_world_with_workers(void **state)
+{
+    return open_world_with(state, 2);
 }
 
 static int close_world(void **state)
@@ -391,11 +402,18 @@ int main(int argc, char **argv)
         T("leases that move and ranges that split change no sum", moving_leases),
         T("a node that is killed changes no sum", lost_nodes),
     };
+    const struct CMUnitTest with_workers[] = {
+        T("with workers, pieces give the same answers", same_answers),
+        T("with workers, pieces see a commit of a node whose clock is ahead",
+          sees_what_was_acknowledged),
+        T("with workers, a statement that waits for pieces can be cancelled", cancel),
+    };
     const struct CMUnitTest by_seed[] = {T("a bank adds up under all faults", workload)};
 
     setvbuf(stdout, NULL, _IOLBF, 0);
     if (argc > 1) /* a pattern of titles */
         cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(by_hand, open_world, close_world) +
+           cmocka_run_group_tests(with_workers, open_world_with_workers, close_world) +
            cmocka_run_group_tests(by_seed, NULL, NULL);
 }

@@ -1,7 +1,14 @@
 #include "kv/delegate.h"
 
+#include "env/home.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/gateway/relay.h"
 #include "kv/outside.h"
+
+HOME_CALL(struct kv_place, kv_locate, (struct kv *, kv), (slice, key), (struct arena *, a));
+HOME_ASK_VOID(route_forget, (struct kv *, kv), (slice, key));
+HOME_CALL(status, kv_scan_here, (struct kv *, kv), (const struct kv_read *, read),
+          (struct kv_scan *, scan), (bool *, moved));
 
 struct kv_place kv_locate(struct kv *kv, slice key, struct arena *a)
 {
@@ -9,6 +16,8 @@ struct kv_place kv_locate(struct kv *kv, slice key, struct arena *a)
     uint64_t            node;
     const struct route *r;
 
+    if (on_worker())
+        return kv_locate_at_home(kv, key, a);
     if (local_find(kv->store, key, &lease, &node) == RANGE_HERE)
         return (struct kv_place){kv_node_id(kv), arena_copy(a, lease.end)};
     node = attempt_guess(kv, key, &(struct attempts){0});
@@ -22,13 +31,16 @@ struct kv_place kv_locate(struct kv *kv, slice key, struct arena *a)
 
 void kv_forget_place(struct kv *kv, slice key)
 {
-    route_forget(kv, key);
+    HERE_OR_HOME(route_forget)(kv, key);
 }
 
 hlc_ts kv_observed_at(const struct kv_txn *t, uint64_t node)
 {
-    const struct kv_contact *c = contact_get(t, node);
+    const struct kv_contact *c;
 
+    if (on_worker())
+        return relay_observed_at(t, node);
+    c = contact_get(t, node);
     return c != NULL && c->snapshot == t->snapshot ? c->observed : 0;
 }
 
@@ -36,6 +48,10 @@ void kv_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key,
 {
     struct kv_contact *c;
 
+    if (on_worker()) {
+        relay_note_observed(kv, t, node, key, observed);
+        return;
+    }
     if (kv_observed_at(t, node) != 0)
         return;
     c = contact_add(kv, t, node, key);
@@ -58,5 +74,10 @@ status kv_admit_read(struct kv *kv, struct kv_read *read)
 
 status kv_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan, bool *moved)
 {
-    return local_scan(kv->store, read, scan, moved);
+    if (!on_worker())
+        return local_scan(kv->store, read, scan, moved);
+
+    SCOPED(home_loan) struct home_loan loan = home_lend(&scan->arena);
+
+    return kv_scan_here_at_home(kv, read, scan, moved);
 }

@@ -6,6 +6,7 @@
 #include "kv/batch.h"
 #include "kv/batch_codec.h"
 #include "kv/catalog_lease.h"
+#include "kv/delegate.h"
 #include "kv/gateway/claims.h"
 #include "kv/hash.h"
 #include "kv/to_fast_path.h"
@@ -341,6 +342,29 @@ void relay_restore_observed(struct kv_txn *t, slice saved)
                &(struct kv_restore_observed_args){&t->relay.proxy->txn, saved});
     else
         t->snapshot++;
+}
+
+HOME_ARGS(hlc_ts, kv_observed_at, (const struct kv_txn *, t), (uint64_t, node));
+
+hlc_ts relay_observed_at(const struct kv_txn *t, uint64_t node)
+{
+    struct kv_observed_at_args x = {.node = node};
+
+    if (!t->relay.has_contacts)
+        return 0;
+    x.t = &t->relay.proxy->txn;
+    env_ask_home(arrive, &(struct trip){t->relay.proxy, kv_observed_at_run, &x, show(t)});
+    return x.result;
+}
+
+HOME_ARGS_VOID(kv_note_observed, (struct kv *, kv), (struct kv_txn *, t), (uint64_t, node),
+               (slice, key), (hlc_ts, observed));
+
+void relay_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key, hlc_ts observed)
+{
+    struct kv_note_observed_args x = {kv, proxy_of(kv, t), node, key, observed};
+
+    travel(t, env_ask_home, kv_note_observed_run, &x);
 }
 
 HOME_ARGS_VOID(kv_mark_global, (struct kv *, kv), (struct kv_txn *, t), (uint64_t, storage_id),

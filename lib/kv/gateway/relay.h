@@ -6,7 +6,7 @@
  *
  * Reads and locks try the fast path first (../fast_path.h).
  *
- * Each function is that of kv.h, batch.h, advisory.h or global.h with the prefix kv_. */
+ * Each function is that of kv.h, batch.h, advisory.h, delegate.h or global.h with the prefix kv_. */
 #ifndef LINERA_KV_GATEWAY_RELAY_H
 #define LINERA_KV_GATEWAY_RELAY_H
 
@@ -39,6 +39,9 @@ uint64_t relay_locks_held_at(struct kv *kv, struct kv_txn *t);
 void     relay_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global);
 void     relay_save_observed(const struct kv_txn *t, struct buf *out);
 void     relay_restore_observed(struct kv_txn *t, slice saved);
+hlc_ts   relay_observed_at(const struct kv_txn *t, uint64_t node);
+void     relay_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key,
+                             hlc_ts observed);
 
 bool             relay_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last);
 /* As bulk_condense_locks() and bulk_commit(); the home calls w->next. */

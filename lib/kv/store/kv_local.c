@@ -14,6 +14,7 @@
 #include "kv/store/scan_rows.h"
 #include "kv/store/stage.h"
 #include "storage/history.h"
+#include "storage/cuts.h"
 
 enum {
     SUCCESSOR_US = 2 * 1000 * 1000, /* a lease that is given up: support_us and an election */
@@ -561,4 +562,10 @@ status local_counter_get(struct kv_store *store, slice key, int64_t *value, bool
     if (!find_here(store, key, &lease))
         return STATUS_OK;
     return finish(store, &lease, eval_counter_get(store->evaluator, key, value, found), moved);
+}
+
+status local_span_cuts(struct kv_store *store, struct kv_span span, size_t parts, struct arena *a,
+                       struct cuts *out)
+{
+    return engine_span_cuts(store->options.engine, span.start, span.end, parts, a, out);
 }

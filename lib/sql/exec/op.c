@@ -10,6 +10,7 @@
 #include "sql/exec/join_filter.h"
 #include "sql/exec/lock_rows.h"
 #include "sql/exec/op_vectors.h"
+#include "sql/exec/parallel/parallel.h"
 #include "sql/exec/pieces/distribute.h"
 #include "sql/exec/pieces/given.h"
 #include "sql/exec/scan_cache.h"
@@ -121,10 +122,10 @@ static void find_value_takers(struct op *op)
         op->takes_value[i] = expr_takes_value(op->node->outputs[i]);
 }
 
-/* A scan with children only combines theirs. */
+/* A scan with children only combines theirs. The copy on another worker has no catalog. */
 static struct counted counted_by(const struct execution *x, const struct plan_node *n)
 {
-    if (n->kind != PLAN_SCAN || n->child_count > 0)
+    if (n->kind != PLAN_SCAN || n->child_count > 0 || x->c->catalog == NULL)
         return (struct counted){0};
     bool is_sequential = n->scan.index == &n->scan.layout->indexes[0] && n->scan.bound_count == 0 &&
                          !n->scan.reverse && !n->scan.merges_shards;
@@ -147,7 +148,7 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
     TRY_RETURN(sql_check_stack(x->eval.c));
     if (x->stats != NULL)
         x->stats[n->id] = &op->stats;
-    op->may_distribute = plan_may_distribute(n);
+    op->may_distribute = plan_may_distribute(n) || plan_may_be_parallel(n);
     if (n->left != NULL) {
         TRY_RETURN(op_new(x, n->left, &op->left));
         op->left->parent = op;
@@ -167,6 +168,14 @@ status op_new(struct execution *x, const struct plan_node *n, struct op **out)
     return class->open != NULL ? class->open(op) : STATUS_OK;
 }
 
+static void end_shared_work(struct op *op)
+{
+    if (UNLIKELY(op->distributed != NULL))
+        distributed_end(op);
+    if (UNLIKELY(op->parallel != NULL))
+        parallel_end(op);
+}
+
 void op_close(struct op *op)
 {
     if (op == NULL)
@@ -177,8 +186,7 @@ void op_close(struct op *op)
         n[COUNT_SCANS] += (int64_t)op->stats.loops;
         n[COUNT_ROWS_READ] += (int64_t)op->raw_rows;
     }
-    if (UNLIKELY(op->distributed != NULL))
-        distributed_end(op);
+    end_shared_work(op);
     if (op->class->close != NULL)
         op->class->close(op);
     op_close(op->left);
@@ -263,8 +271,7 @@ status op_rewind(struct op *op)
     op->input_left = 0;
     op->stats.loops++;
     op->stats.in_loop = false;
-    if (UNLIKELY(op->distributed != NULL))
-        distributed_end(op);
+    end_shared_work(op);
     if (op->class->leave_arena != NULL)
         op->class->leave_arena(op);
     arena_reset(op->arena);
@@ -289,8 +296,13 @@ static status next_raw(struct op *op, struct either_batch *out)
     *out = (struct either_batch){0};
     if (UNLIKELY(!st_ok(op->failure)))
         return status_copy(op->failure);
-    if (op->may_distribute)
+    if (op->may_distribute) {
         TRY_RETURN(distribute(op));
+        if (op->distributed == NULL)
+            TRY_RETURN(parallel_start(op));
+    }
+    if (UNLIKELY(op->parallel != NULL))
+        return parallel_next(op, &out->vectors);
     if (UNLIKELY(op->distributed != NULL))
         return distributed_next(op, &out->datums);
     if (op->from_cache)

@@ -16,6 +16,8 @@ struct distributed;
 struct join_filter;
 struct op;
 struct op_vectors;
+struct parallel;
+struct parallel_report;
 struct piece_report;
 struct scan_cache;
 struct vector_batch;
@@ -54,8 +56,10 @@ struct op_stats {
     bool     top;     /* a sort that kept the first rows only */
     bool     swapped; /* a hash join that made its table of the left rows, against the plan */
     bool     in_loop;
-    bool     in_pieces;                /* it ran in the pieces of an operator above */
-    const struct piece_report *pieces; /* pieces/report.h; NULL: it has sent none */
+    bool     in_pieces;                        /* it ran in the pieces of an operator above */
+    const struct piece_report    *pieces;      /* pieces/report.h; NULL: it has sent none */
+    bool                          in_pipeline; /* it ran on the workers of an operator above */
+    const struct parallel_report *workers;     /* parallel/report.h; NULL: it ran on one */
 };
 
 /* What must be copied to keep a row. */
@@ -70,7 +74,7 @@ struct op {
     const struct plan_node *node;
     struct execution       *x;
     struct op              *left, *right;
-    struct op              *parent; /* whose `left` or `right` it is; else NULL */
+    struct op              *parent; /* whose input or member it is; else NULL */
     struct eval            *filter;
     struct eval           **outputs;   /* NULL: the raw columns */
     struct batch            result;    /* handed upwards */
@@ -103,6 +107,7 @@ struct op {
     bool               may_distribute; /* that is decided at its first row */
     bool gets_outputs; /* the pieces have applied its filter and computed its outputs */
     struct distributed *distributed; /* gives its rows in this loop; NULL: its class does */
+    struct parallel    *parallel;    /* the same, from other workers: parallel/parallel.h */
 };
 
 struct subplan_state;

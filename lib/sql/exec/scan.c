@@ -480,6 +480,23 @@ status scan_spans(struct op *op, struct arena *a, size_t count_max, struct kv_sp
     return STATUS_OK;
 }
 
+void scan_restrict(struct op *op, struct kv_span span)
+{
+    static const slice no_label = {.data = ""};
+    struct scan_op    *o = (struct scan_op *)op;
+    slice              prefix = op->node->scan.index->prefix;
+
+    ASSERT(!o->has_spans && slice_starts_with(span.start, prefix));
+    o->has_spans = true;
+    o->by_points = false;
+    o->index = op->node->scan.index;
+    o->lanes = (struct lanes){.divisions = {&no_label, 1}};
+    o->limit_hint = o->batch_rows = BATCH_ROWS_MAX;
+    add_span(o, slice_from(span.start, prefix.size),
+             slice_starts_with(span.end, prefix) ? slice_from(span.end, prefix.size) : SLICE_EMPTY,
+             0);
+}
+
 /* ---- reading ahead ---- */
 
 static bool fetches_rows(const struct scan_op *o)

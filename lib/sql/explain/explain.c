@@ -589,6 +589,7 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
     put_removed(x, n, indent);
     explain_joins(x, n, indent);
     explain_pieces(x, n, indent);
+    explain_workers(x, n, indent);
     put_usage(x, n, indent);
 }
 

@@ -264,6 +264,7 @@ static void put_details(struct fields *f, const struct plan_node *n)
                         s->loops > 0 ? (double)s->filtered / (double)s->loops : 0, 0);
     explain_joins_fields(f->x, n, &f->d);
     explain_pieces_fields(f->x, n, &f->d);
+    explain_workers_fields(f->x, n, &f->d);
 }
 
 static void put_buffers(struct fields *f, const struct op_stats *s)

@@ -48,6 +48,9 @@ struct shown_members MAY_YIELD explain_members(struct explain *x, const struct p
 struct document;
 void explain_pieces(struct explain *x, const struct plan_node *n, int indent);
 void explain_pieces_fields(struct explain *x, const struct plan_node *n, struct document *d);
+/* explain_workers.c: the same for the workers of this node. */
+void explain_workers(struct explain *x, const struct plan_node *n, int indent);
+void explain_workers_fields(struct explain *x, const struct plan_node *n, struct document *d);
 
 /* explain_joins.c. "Inner", "Left", "Right Semi" and so on. */
 const char *explain_join_type(const struct plan_node *n);

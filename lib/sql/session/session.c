@@ -17,9 +17,11 @@
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
 #include "sql/eval/services.h"
+#include "sql/exec/parallel/crew.h"
 #include "sql/parse/identifiers.h"
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/ddl.h"
+#include "sql/session/parallel.h"
 #include "sql/session/routines.h"
 #include "sql/session/timing.h"
 #include "sql/session/workers_internal.h"
@@ -168,6 +170,7 @@ status sql_server_for_worker(struct env *env, struct catalog *c, struct txn_syst
     s->timing = home->timing; /* its numbers are atomic */
     s->feed = feed_new(env, txns, &s->account, home->feed);
     worker_join_home(s);
+    server_join_crew(s);
     st = session_watch_start(s);
     if (st_ok(st))
         st = auto_analyze_start(s);
@@ -198,6 +201,7 @@ void sql_server_free(struct sql_server *s)
     temp_sweeper_stop(s->temp_sweeper);
     if (s->home == NULL)
         job_runner_stop(s->jobs);
+    crew_leave(s->background.crew);
     session_watch_stop(s);
     sql_server_stop_timing(s);
     statement_stats_free(s->stats);
@@ -668,6 +672,7 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         *avoided = strcmp(value, "off") == 0;
         s->context.settings.generation++;
     }
+    parallel_settings_apply(s, id, value);
     switch (id) {
     case SETTING_DATE_STYLE:
         s->context.settings.generation++;
@@ -974,6 +979,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->context.temp.is_encrypted = server->temp_is_encrypted;
     s->context.settings.standard_conforming_strings = true;
     s->context.settings.row_security = true;
+    parallel_settings_init(s);
     for (size_t i = 0; i < ARRAY_LEN(s->context.random_state); i++)
         s->context.random_state[i] = env_rand64(server->env);
     list_push_back(&server->sessions, &s->link);

@@ -1,5 +1,6 @@
 #include "env/home.h"
 #include "sql/catalog/temporary.h"
+#include "sql/session/parallel.h"
 #include "sql/session/timing.h"
 #include "sql/session/workers_internal.h"
 
@@ -26,6 +27,7 @@ void sql_server_expect_workers(struct sql_server *home, unsigned count)
     w->count = count;
     env_cond_init(&w->answered);
     home->workers = w;
+    server_start_crew(home, count);
     home->process_ids = ids_of(w, 0);
     home->process_id_next %= home->process_ids.count;
     share_limits(home);

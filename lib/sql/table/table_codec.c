@@ -5,6 +5,7 @@
 #include "range/keys.h"
 #include "range/shard.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/table_key_head.h"
 #include "sql/types/tid.h"
 
 enum { MARK_NULL_FIRST = 1, MARK_VALUE = 2, MARK_NULL_LAST = 3 };
@@ -368,6 +369,21 @@ status entry_of_key(const struct table_layout *l, const struct index_layout *ix,
         out->has_null |= out->nulls[i];
     }
     return STATUS_OK;
+}
+
+slice table_key_head(const struct table_layout *l, const struct index_layout *ix, slice key,
+                     size_t parts, struct arena *a)
+{
+    slice  rest = slice_from(key, ix->prefix.size), label;
+    status st = decode_head(l, ix, &rest, &label);
+    datum  v;
+    bool   null;
+
+    for (size_t i = 0; i < parts && st_ok(st); i++)
+        st = decode_part(l, ix, i, a, &rest, &v, &null);
+    key.size = st_ok(st) ? key.size - rest.size : 0;
+    st_clear(st);
+    return key;
 }
 
 /* Step over a value that nobody wants. */

@@ -819,6 +819,7 @@ static const struct engine_ops lsm_ops = {
     .span_size = lsm_span_size,
     .span_bytes = lsm_span_bytes,
     .span_middle = lsm_span_middle,
+    .span_cuts = lsm_span_cuts,
     .drop_span = lsm_drop_span,
     .tables = lsm_tables,
     .copy = lsm_copy,

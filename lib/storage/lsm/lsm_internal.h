@@ -192,6 +192,8 @@ void lsm_note_at_home(struct lsm *l, lsm_scan_note_fn *fn, struct lsm_span s, ui
 
 /* span.c */
 status MAY_YIELD lsm_span_size(struct engine *e, slice start, slice end, uint64_t *size) MUST_CHECK;
+status MAY_YIELD lsm_span_cuts(struct engine *e, slice start, slice end, struct cutter *c)
+    MUST_CHECK;
 status MAY_YIELD lsm_span_middle(struct engine *e, slice start, slice end, struct buf *key)
     MUST_CHECK;
 status MAY_YIELD lsm_drop_span(struct engine *e, slice start, slice end) MUST_CHECK;

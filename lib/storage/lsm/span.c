@@ -166,6 +166,65 @@ status lsm_span_middle(struct engine *e, slice start, slice end, struct buf *key
     return st;
 }
 
+/* ---- cuts ---- */
+
+struct table_source {
+    struct lsm            *lsm;
+    struct version_table  *table;
+    const struct lsm_span *span;
+};
+
+static status sample_table(void *source, uint32_t where, struct buf *key)
+{
+    const struct table_source *s = source;
+    struct lsm_table          *t;
+
+    TRY_RETURN(lsm_table_of(s->lsm, s->table, &t));
+    return lsm_table_sample(t, s->span->start, s->span->end, where, key);
+}
+
+static status cut_state(struct lsm *l, const struct lsm_state *state, const struct lsm_span *s,
+                        struct cutter *c)
+{
+    const struct version *v = state->version;
+
+    for (size_t i = 0; i < state->view_count; i++)
+        TRY_RETURN(cutter_add_versions(c, state->views[i].root, s->start, s->end));
+    for (unsigned level = 0; level < LSM_LEVELS; level++) {
+        size_t first = 0, count = level == 0 ? v->levels[0].count
+                                             : version_overlaps(v, level, s->start, s->end, &first);
+
+        for (size_t i = first; i < first + count; i++) {
+            struct table_source source = {l, v->levels[level].tables[i], s};
+            uint64_t            size = 0;
+
+            TRY_RETURN(table_size(l, source.table, s, &size));
+            TRY_RETURN(cutter_add(c, size, sample_table, &source));
+        }
+    }
+    return STATUS_OK;
+}
+
+status lsm_span_cuts(struct engine *e, slice start, slice end, struct cutter *c)
+{
+    struct lsm            *l = lsm_of(e);
+    SCOPED(buf) struct buf room = {.heap = l->heap};
+    struct lsm_span        s = lsm_span_of(&room, LSM_SPACE_DATA, start, end);
+    struct lsm_state       state;
+    status                 st;
+
+    lsm_state_take(l, &state);
+    st = cut_state(l, &state, &s, c);
+    lsm_state_release(&state);
+    l->readers--;
+    for (size_t i = 0; i < c->found.count; i++) {
+        slice *key = &c->found.keys[i];
+
+        *key = key->size > 0 && key->data[0] == LSM_SPACE_DATA ? slice_from(*key, 1) : SLICE_EMPTY;
+    }
+    return st;
+}
+
 /* ---- dropping ---- */
 
 void lsm_remove_inside(const struct version *before, const struct version *now,

@@ -1,9 +1,11 @@
 #include "sql/exec/pieces/call.h"
 
+#include "env/home.h"
 #include "env/request.h"
 #include "kv/outside.h"
 #include "range/pb.h"
 #include "rpc/rpc.h"
+#include "sql/exec/parallel/crew.h"
 
 /* A piece may still sort, wait for a latch and send its rows after it has stopped reading. */
 enum { CALL_US = 2 * PIECE_TIME_MAX_US };
@@ -12,6 +14,7 @@ struct piece_call {
     struct arena          *arena;   /* of the call and its request */
     struct arena          *results; /* of the answer */
     struct kv             *kv;
+    struct crew_member    *crew; /* held, because nobody joins the fiber */
     uint64_t               node;
     struct request_context context;
     Pieces__Request        request;
@@ -36,22 +39,32 @@ static bool is_silent(void *call)
     return kv_health(c->kv, c->node) == PEER_SILENT;
 }
 
+static status call_node(struct piece_call *c, uint64_t deadline_us, struct arena *a)
+{
+    return rpc_call_watched(kv_rpc(c->kv), c->node, RPC_PIECE, &c->request.base, deadline_us,
+                            &(struct rpc_watch){is_silent, c}, a, &pieces__answer__descriptor,
+                            &c->answer);
+}
+
+HOME_CALL(status, call_node, (struct piece_call *, c), (uint64_t, deadline_us),
+          (struct arena *, a));
+
 static void call_main(struct env *env, void *arg)
 {
-    struct piece_call *c = arg;
+    struct piece_call  *c = arg;
+    struct crew_member *crew = c->crew;
 
     c->fiber = fiber_self(env);
     fiber_set_priority(c->fiber, ENV_PRIORITY_IO);
     env_set_request(env, c->context);
     if (c->ended != NULL)
-        c->st = rpc_call_watched(kv_rpc(c->kv), c->node, RPC_PIECE, &c->request.base,
-                                 env_deadline(env, CALL_US), &(struct rpc_watch){is_silent, c},
-                                 c->results, &pieces__answer__descriptor, &c->answer);
+        c->st = HERE_OR_HOME(call_node)(c, env_deadline(env, CALL_US), c->results);
     c->has_ended = true;
     if (c->ended != NULL)
         env_signal(env, c->ended);
     else
         call_free(c);
+    crew_release(crew);
 }
 
 static ProtobufCBinaryData copy_bytes(struct arena *a, slice s)
@@ -80,25 +93,29 @@ static void fill_request(struct arena *a, const Pieces__Request *q, const struct
     out->records_limit = w->read.records_limit;
 }
 
-struct piece_call *piece_call_start(struct env *env, struct kv *kv, uint64_t node,
+struct piece_call *piece_call_start(const struct sql_context *host, struct kv *kv, uint64_t node,
                                     const Pieces__Request *q, const struct warrant *w,
                                     struct env_cond *ended)
 {
+    struct env        *env = host->env;
     struct arena      *a = arena_new(env_heap(env), NULL);
     struct piece_call *c = ARENA_NEW(a, struct piece_call);
 
     *c = (struct piece_call){.arena = a,
                              .results = arena_new(env_heap(env), NULL),
                              .kv = kv,
+                             .crew = host->crew,
                              .node = node,
                              .context = env_request(env),
                              .ended = ended};
     fill_request(a, q, w, &c->request);
     c->st = env_spawn_service(env, "piece", call_main, c, NULL);
-    if (st_ok(c->st))
-        return c;
-    call_free(c);
-    return NULL;
+    if (!st_ok(c->st)) {
+        call_free(c);
+        return NULL;
+    }
+    crew_hold(c->crew);
+    return c;
 }
 
 bool piece_call_has_ended(const struct piece_call *c)

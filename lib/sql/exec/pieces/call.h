@@ -11,7 +11,7 @@ struct piece_call;
 
 /* Send the work of `q` with the warrant; both are copied. `ended` is signalled when the call has ended.
  * NULL: there is no room for a fiber. */
-struct piece_call *piece_call_start(struct env *env, struct kv *kv, uint64_t node,
+struct piece_call *piece_call_start(const struct sql_context *host, struct kv *kv, uint64_t node,
                                     const Pieces__Request *q, const struct warrant *w,
                                     struct env_cond *ended);
 bool               piece_call_has_ended(const struct piece_call *c);

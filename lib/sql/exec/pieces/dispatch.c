@@ -145,7 +145,7 @@ static void send_piece(struct dispatch *d, struct piece *p)
     p->is_detour = report_of(d, p->node)->has_failed;
     if (!p->is_detour && txn_delegate(d->view, p->node, p->span, &writes, &p->warrant)) {
         q = next_request(d, p);
-        p->call = piece_call_start(d->x->c->env, d->kv, p->node, &q, &p->warrant, &d->call_ended);
+        p->call = piece_call_start(d->x->c, d->kv, p->node, &q, &p->warrant, &d->call_ended);
         p->warrant.writes = SLICE_EMPTY;
     }
     if (p->call == NULL) {

@@ -1,15 +1,12 @@
 #include "sql/exec/pieces/distribute.h"
 
-#include <string.h>
-
 #include "cluster/version.h"
-#include "env/worker.h"
 #include "kv/delegate.h"
 #include "range/pb.h"
 #include "range/span.h"
 #include "sql/exec/pieces/dispatch.h"
+#include "sql/exec/pieces/stand_in.h"
 #include "sql/exec/scan_spans.h"
-#include "sql/func/aggregate/aggregate_halves.h"
 #include "txn/delegate.h"
 #include "txn/past.h"
 
@@ -22,8 +19,6 @@ enum {
     MEMORY_ROOM_MIN = 4 * PIECE_MEMORY, /* a statement with less must be able to spill */
 };
 
-enum mode { MODE_OFF, MODE_AUTO, MODE_FORCED };
-
 struct distributed {
     struct arena          *arena; /* of all this */
     struct fragment_source source;
@@ -33,22 +28,6 @@ struct distributed {
 };
 
 /* ---- which steps ---- */
-
-/* Whether all rows of the operator will be taken, unless the statement fails. */
-static bool is_read_whole(const struct op *op)
-{
-    for (const struct op *above; (above = op->parent) != NULL; op = above) {
-        const struct plan_node *n = above->node;
-
-        if ((n->kind == PLAN_SORT && n->sort.presorted == 0) ||
-            (n->kind == PLAN_AGGREGATE && n->aggregate.strategy != AGG_SORTED) ||
-            (n->kind == PLAN_HASH_JOIN && op == above->right))
-            return true;
-        if (n->kind == PLAN_LIMIT || n->kind == PLAN_MERGE_JOIN || op == above->right)
-            return false;
-    }
-    return op == op->x->root && !op->x->is_taken_in_parts;
-}
 
 static bool scan_may_leave(const struct op *op)
 {
@@ -123,7 +102,7 @@ static bool find_steps(struct op *op, struct fragment_source *f)
         f->steps[i] = last;
     /* A sorted group that precedes a failing row may be all that a LIMIT wants. */
     return f->top != TOP_PARTIALS || op->node->aggregate.strategy != AGG_SORTED ||
-           is_read_whole(op);
+           op_is_read_whole(op);
 }
 
 /* ---- whether ---- */
@@ -132,22 +111,9 @@ static bool statement_may_distribute(const struct execution *x)
 {
     const struct sql_context *c = x->c;
 
-    /* Pieces are sent by RPC and read at the store, and a worker has a door to neither. */
-    return !on_worker() && c->setting_get != NULL && c->txn != NULL && x->present == NULL &&
+    return c->setting_get != NULL && c->txn != NULL && x->present == NULL &&
            !kv_is_alone(txn_system_kv(txn_system_of(c->txn))) && txn_may_delegate(c->txn) &&
            !x->eval.changes_settings && gate_is_open(txn_system_of(c->txn), GATE_DISTRIBUTION);
-}
-
-static status find_mode(const struct op *op, enum mode *out)
-{
-    const char *value;
-
-    TRY_RETURN(
-        op->x->c->setting_get(op->x->c, slice_cstr("linera.distribution"), op->rows, &value));
-    *out = strcmp(value, "auto") == 0  ? MODE_AUTO
-           : strcmp(value, "off") == 0 ? MODE_OFF
-                                       : MODE_FORCED;
-    return STATUS_OK;
 }
 
 static bool has_memory_to_spare(const struct mem_account *a)
@@ -167,7 +133,7 @@ static bool is_worth_it(const struct op *op, const struct fragment_source *f)
     if (scan->total < SCAN_COST_MIN || 2 * sent > scan->total ||
         scan->scan.layout->desc->locality == LOCALITY_GLOBAL)
         return false;
-    if (f->top == TOP_ROWS && (!is_read_whole(op) || (op->node == scan && scan->filter == NULL)))
+    if (f->top == TOP_ROWS && (!op_is_read_whole(op) || (op->node == scan && scan->filter == NULL)))
         return false;
     return has_memory_to_spare(&op->x->account);
 }
@@ -245,70 +211,14 @@ static status read_inputs(struct distributed *d, bool *are_read)
 
 /* ---- the operators at the gateway ---- */
 
-static struct plan_node *outputs_of(struct distributed *d, const struct plan_node *n)
-{
-    uint32_t *types = ARENA_ARRAY(d->arena, uint32_t, n->output_count);
-
-    for (size_t i = 0; i < n->output_count; i++)
-        types[i] = n->outputs[i]->type;
-    return given_node(d->arena, dispatch_giver(d->dispatch), types, n->output_count);
-}
-
-static struct expr *second_half(struct arena *a, const struct expr *whole, struct expr **partial)
-{
-    struct expr *e = expr_new(a, EXPR_AGGREGATE, whole->type, whole->typmod, whole->location);
-
-    e->collation = whole->collation;
-    e->aggregate.fn = aggregate_second_half(a, whole->aggregate.fn);
-    e->aggregate.args = partial;
-    e->aggregate.arg_count = 1;
-    return e;
-}
-
-/* An ordinary aggregate over the partials, so it spills as any other. It gives the raw rows of `n`. */
-static struct plan_node *merge_of(struct distributed *d, const struct plan_node *n)
-{
-    size_t            groups = n->aggregate.group_count, calls = n->aggregate.aggregate_count;
-    uint32_t         *types = ARENA_ARRAY(d->arena, uint32_t, groups + calls);
-    struct plan_node *m = ARENA_NEW(d->arena, struct plan_node);
-
-    for (size_t i = 0; i < groups; i++)
-        types[i] = n->aggregate.groups[i]->type;
-    for (size_t i = 0; i < calls; i++) {
-        const struct expr *e = n->aggregate.aggregates[i].expr;
-
-        types[groups + i] = aggregate_partial_type(e->aggregate.fn, e->type);
-    }
-    *m = (struct plan_node){
-        .kind = PLAN_AGGREGATE,
-        .left = given_node(d->arena, dispatch_giver(d->dispatch), types, groups + calls),
-        .raw_count = n->raw_count,
-        .raw_types = n->raw_types,
-        .identity = true,
-        .aggregate = n->aggregate};
-    m->aggregate.groups = m->left->outputs;
-    m->aggregate.aggregates = ARENA_ARRAY(d->arena, struct plan_aggregate, calls);
-    for (size_t i = 0; i < calls; i++)
-        m->aggregate.aggregates[i].expr =
-            second_half(d->arena, n->aggregate.aggregates[i].expr, &m->left->outputs[groups + i]);
-    return m;
-}
-
-/* Its nodes are not the plan's, so EXPLAIN must not find them by their ids. */
 static status open_stand_in(struct op *op, struct distributed *d)
 {
-    struct execution *x = op->x;
-    struct op_stats **stats = x->stats;
-    struct arena     *whole = x->arena;
-    status            st;
+    struct row_giver *g = dispatch_giver(d->dispatch);
 
-    x->stats = NULL;
-    x->arena = x->eval.arena = d->arena;
-    st = op_new(x, d->source.top == TOP_PARTIALS ? merge_of(d, op->node) : outputs_of(d, op->node),
-                &d->stand_in);
-    x->arena = x->eval.arena = whole;
-    x->stats = stats;
-    return st_ok(st) ? op_rewind(d->stand_in) : st;
+    return stand_in_open(op->x, d->arena,
+                         d->source.top == TOP_PARTIALS ? node_of_partials(d->arena, g, op->node)
+                                                       : node_of_outputs(d->arena, g, op->node),
+                         &d->stand_in);
 }
 
 static status start(struct op *op, struct distributed *d, struct dispatch_options *o)
@@ -337,15 +247,15 @@ static status encode(struct distributed *d, bool *is_sendable)
 }
 
 /* Leaves d->stand_in NULL if the operator is to run as usual. */
-static status try_to_start(struct op *op, struct distributed *d, enum mode mode)
+static status try_to_start(struct op *op, struct distributed *d, enum use_mode mode)
 {
     struct dispatch_options o = {
-        .source = &d->source, .work = &d->work, .begins_tiny = mode == MODE_FORCED};
+        .source = &d->source, .work = &d->work, .begins_tiny = mode == USE_FORCED};
     struct kv_span *spans;
     bool            is_possible;
 
     TRY_RETURN(scan_spans(d->source.steps[0], d->arena, SPANS_MAX, &spans, &o.span_count));
-    if (spans == NULL || (mode == MODE_AUTO && is_all_here(op->x, spans, o.span_count, d->arena)))
+    if (spans == NULL || (mode == USE_AUTO && is_all_here(op->x, spans, o.span_count, d->arena)))
         return STATUS_OK;
     o.spans = spans;
     TRY_RETURN(encode(d, &is_possible));
@@ -357,15 +267,13 @@ static status try_to_start(struct op *op, struct distributed *d, enum mode mode)
 status distribute(struct op *op)
 {
     struct fragment_source source = {0};
-    enum mode              mode;
+    enum use_mode          mode = op->x->c->settings.distribution;
     struct arena          *a;
     status                 st;
 
     op->may_distribute = false;
-    if (!statement_may_distribute(op->x) || !find_steps(op, &source))
-        return STATUS_OK;
-    TRY_RETURN(find_mode(op, &mode));
-    if (mode == MODE_OFF || (mode == MODE_AUTO && !is_worth_it(op, &source)))
+    if (mode == USE_OFF || !statement_may_distribute(op->x) || !find_steps(op, &source) ||
+        (mode == USE_AUTO && !is_worth_it(op, &source)))
         return STATUS_OK;
     a = arena_new(arena_heap(op->arena), &op->x->account);
     op->distributed = ARENA_NEW(a, struct distributed);
@@ -381,9 +289,7 @@ status distributed_next(struct op *op, const struct batch **out)
     struct op *stand_in = op->distributed->stand_in;
     status     st = op_next(stand_in, out);
 
-    op->stats.memory_bytes = stand_in->stats.memory_bytes;
-    op->stats.disk_bytes = stand_in->stats.disk_bytes;
-    op->stats.batches = stand_in->stats.batches;
+    stand_in_report(stand_in, op);
     return st;
 }
 

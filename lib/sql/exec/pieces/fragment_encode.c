@@ -22,8 +22,7 @@ static void put_settings(struct writer *w, const struct sql_context *c)
 
 /* ---- the table ---- */
 
-/* A column that is only stepped over may have any type. */
-static uint32_t type_stored_alike(const struct type *t)
+uint32_t type_stored_alike(const struct type *t)
 {
     static const uint32_t by_kind[] = {
         [DATUM_BOOL] = OID_BOOL,   [DATUM_INT] = OID_INT8,          [DATUM_FLOAT] = OID_FLOAT8,

@@ -46,7 +46,7 @@ static bool is_of_core(const struct function *fn)
 }
 
 /* Between plain types only text @@ text needs the catalog: for its configuration. */
-static bool operator_may_leave(const struct operator_def *op)
+bool operator_may_leave(const struct operator_def *op)
 {
     return op->user == NULL && operator_by_oid(op->oid) == op && is_of_core(op->fn) &&
            strcmp(op->name, "@@") != 0;
@@ -89,7 +89,7 @@ static bool is_self_contained(const struct function *fn)
     return false;
 }
 
-static bool call_may_leave(const struct expr *e)
+bool call_may_leave(const struct expr *e)
 {
     if (!is_of_core(e->call.fn) || e->call.shape != NULL)
         return false;
@@ -128,6 +128,14 @@ static bool is_foldable(struct expr **place, void *depth)
         return false;
     }
     return below < DEPTH_MAX && expr_walk_children(e, is_foldable, &below);
+}
+
+/* The elements of an IN list are compared one by one, and may not have the array's type. */
+bool expr_is_folded(struct expr *e)
+{
+    int depth = 0;
+
+    return e->kind != EXPR_CONST && e->kind != EXPR_ARRAY && is_foldable(&e, &depth);
 }
 
 /* ---- writing ---- */
@@ -171,8 +179,7 @@ static void put_head(struct writer *w, enum expr_kind kind, const struct expr *e
     put_number(w, e->is_ascii);
 }
 
-/* Errors of the transaction, the session and the node, as opposed to those of the expression. */
-static bool ends_statement(status st)
+bool error_ends_statement(status st)
 {
     static const char classes[][3] = {"08", "25", "40", "53", "57", "58", "XX"};
 
@@ -196,7 +203,7 @@ static void put_folded(struct writer *w, const struct expr *e)
     st = eval_for_values(ec->c, w->scratch, e, ec->params, ec->param_nulls, ec->param_count, &v,
                          &null);
     w->is_refused = !st_ok(st);
-    if (!st_ok(st) && ends_statement(st))
+    if (!st_ok(st) && error_ends_statement(st))
         w->failure = st;
     else
         st_clear(st);
@@ -213,7 +220,7 @@ static void put_call(struct writer *w, const struct expr *e)
     put_exprs(w, e->call.args, e->call.arg_count);
 }
 
-static bool is_simple_cast(uint64_t method)
+bool cast_may_leave(uint64_t method)
 {
     return method == CAST_RELABEL || method == CAST_BY_IO || method == CAST_WRAPPED;
 }
@@ -253,7 +260,7 @@ static void put_body(struct writer *w, const struct expr *e)
         put_call(w, e);
         break;
     case EXPR_CAST:
-        w->is_refused |= e->cast.element_cast != NULL || !is_simple_cast(e->cast.method);
+        w->is_refused |= e->cast.element_cast != NULL || !cast_may_leave(e->cast.method);
         put_number(w, e->cast.method);
         put_expr(w, e->cast.arg);
         break;
@@ -292,8 +299,7 @@ void put_expr(struct writer *w, struct expr *e)
         put_number(w, 0);
         return;
     }
-    /* The elements of an IN list are compared one by one, and may not have the array's type. */
-    if (e->kind != EXPR_CONST && e->kind != EXPR_ARRAY && is_foldable(&e, &w->depth)) {
+    if (expr_is_folded(e)) {
         put_folded(w, e);
         return;
     }
@@ -419,7 +425,7 @@ static void take_body(struct reader *r, size_t width, struct expr *e)
     case EXPR_CAST:
         e->cast.method = (enum cast_method)take_number(r, INT8_MAX);
         e->cast.arg = take_expr(r, width);
-        r->is_bad |= !is_simple_cast(e->cast.method);
+        r->is_bad |= !cast_may_leave(e->cast.method);
         break;
     case EXPR_AND:
     case EXPR_OR:

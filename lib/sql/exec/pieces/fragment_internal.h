@@ -4,9 +4,7 @@
 #define LINERA_SQL_EXEC_PIECES_FRAGMENT_INTERNAL_H
 
 #include "sql/exec/pieces/fragment.h"
-
-/* Whether every node knows the type, and can read, write and compare its values without a catalog. */
-bool type_is_plain(uint32_t oid);
+#include "sql/exec/pieces/portable.h"
 
 struct writer {
     const struct eval_context *eval; /* of the statement */

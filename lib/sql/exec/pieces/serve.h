@@ -2,16 +2,15 @@
 #ifndef LINERA_SQL_EXEC_PIECES_SERVE_H
 #define LINERA_SQL_EXEC_PIECES_SERVE_H
 
-#include "base/account.h"
+#include "sql/exec/parallel/crew.h"
 
-struct env;
 struct kv;
 struct piece_server;
-struct time_zones;
 
-/* Serve RPC_PIECE. The node must have peers. All is borrowed; `account` pays for the pieces. */
-struct piece_server *piece_server_start(struct env *env, struct kv *kv, struct time_zones *zones,
-                                        struct mem_account *account);
+/* Serve RPC_PIECE. The node must have peers. The pieces run on the workers of the crew; if that is NULL,
+ * at the home. The pool of the thread that runs a piece pays for it. All is borrowed. */
+struct piece_server *piece_server_start(const struct workplace *home, struct crew_member *crew,
+                                        struct kv *kv);
 /* Running pieces fail, and their gateways read the rows themselves. Accepts NULL. */
 void MAY_YIELD       piece_server_stop(struct piece_server *s);
 

@@ -1,0 +1,419 @@
+#include "sql/exec/parallel/gather.h"
+
+#include "sql/exec/parallel/hand.h"
+
+enum {
+    WINDOW_PER_THREAD = 4,   /* morsels of rows that may wait for the first */
+    PATIENCE_US = 10 * 1000, /* for a helper, beyond what its morsels should take */
+    FAILURES_MAX = 8,        /* of helpers; then no further one is invited */
+    FORCED_OWN_SHARE = 4,    /* a forced job leaves all morsels to helpers but each fourth */
+};
+
+enum morsel_state {
+    MORSEL_OPEN,    /* any thread may take it, or has */
+    MORSEL_HERE,    /* it has failed or overflowed, so it runs here when it is the first */
+    MORSEL_SETTLED, /* it belongs to a portion that will be used */
+};
+
+struct gather {
+    struct gather_options o;
+    struct hand           hand;
+    uint8_t              *states;   /* enum morsel_state, by morsel */
+    struct portion      **portions; /* by their first morsel */
+    uint32_t              head;     /* the first morsel whose rows are still to come */
+    struct portion       *running;  /* of the hand; NULL: it has none */
+    bool                  streams;  /* `running` begins at the head, and its rows are not kept */
+    size_t                charged;  /* for job.held */
+    unsigned              failures;
+    uint64_t              own_us, own_morsels; /* how long morsels take */
+    uint64_t              waits_since_us;      /* for the head; 0: it does not */
+};
+
+/* ---- memory ---- */
+
+bool account_has_room_for_job(const struct mem_account *a, size_t portion_size_max)
+{
+    for (; a != NULL; a = a->parent)
+        if (a->limit != 0 && a->used + 4 * portion_size_max > a->limit - a->limit / 4)
+            return false;
+    return true;
+}
+
+static void charge(struct gather *g, size_t size)
+{
+    if (size > g->charged)
+        mem_account_charge(&g->o.x->account, size - g->charged);
+    else
+        mem_account_release(&g->o.x->account, g->charged - size);
+    g->charged = size;
+}
+
+/* Nobody works ahead while memory is short, so the statement needs hardly more than without helpers. */
+static uint32_t find_window_end(struct gather *g)
+{
+    const struct parallel_job *j = g->o.job;
+    size_t                     threads = g->o.helpers_max + 1;
+
+    charge(g, atomic_load_explicit(&j->held, memory_order_relaxed));
+    if (g->charged > 4 * threads * j->portion_size_max ||
+        !account_has_room_for_job(&g->o.x->account, j->portion_size_max))
+        return 0;
+    if (j->pipeline.top != PIPELINE_ROWS)
+        return j->morsel_count;
+    return (uint32_t)MIN(j->morsel_count, g->head + WINDOW_PER_THREAD * threads);
+}
+
+/* ---- helpers ---- */
+
+static unsigned count_free(const struct parallel_job *j, uint32_t from, uint32_t end)
+{
+    unsigned count = 0;
+
+    for (uint32_t at = from; at < end; at++)
+        count += !atomic_load_explicit(&j->is_taken[at], memory_order_relaxed);
+    return count;
+}
+
+/* A helper that has met the end of the window comes back only for several morsels. */
+static bool has_work_for_another(const struct gather *g, uint32_t window_end, unsigned invited)
+{
+    const struct parallel_job *j = g->o.job;
+
+    return count_free(j, g->head, window_end) >
+           invited + (window_end < j->morsel_count ? WINDOW_PER_THREAD / 2 : 0);
+}
+
+/* Bring the hints up to date, and invite workers that are idle. Does not yield. */
+static uint32_t steer(struct gather *g)
+{
+    const struct sql_context *c = g->o.x->c;
+    struct parallel_job      *j = g->o.job;
+    struct shadow_time        time = txn_shadow_time(c->txn);
+    uint32_t                  window_end = find_window_end(g);
+    unsigned                  invited = (unsigned)__builtin_popcountll(j->invited), worker;
+
+    if (atomic_load_explicit(&j->window_end, memory_order_relaxed) != window_end)
+        atomic_store_explicit(&j->window_end, window_end, memory_order_relaxed);
+    if (atomic_load_explicit(&j->ts, memory_order_relaxed) != time.ts)
+        atomic_store_explicit(&j->ts, time.ts, memory_order_relaxed);
+    while (invited < g->o.helpers_max && g->failures < FAILURES_MAX && time.ts != 0 &&
+           (worker = crew_find(c->crew, j->invited, g->o.is_forced)) != 0 &&
+           env_mono_us(c->env) >= j->invite_after_us &&
+           has_work_for_another(g, window_end, invited++))
+        helper_invite(j, c->crew, worker, &time);
+    return window_end;
+}
+
+/* ---- which portions count ---- */
+
+static void set_taken(const struct gather *g, uint32_t morsel, bool is_taken)
+{
+    atomic_store_explicit(&g->o.job->is_taken[morsel], is_taken, memory_order_relaxed);
+}
+
+static void settle(const struct gather *g, uint32_t morsel)
+{
+    g->states[morsel] = MORSEL_SETTLED;
+    set_taken(g, morsel, true);
+}
+
+/* If it has failed, then probably in its last morsel. */
+static void drop_portion(struct gather *g, struct portion *p, bool has_failed)
+{
+    if (has_failed && g->states[p->end - 1] == MORSEL_OPEN)
+        g->states[p->end - 1] = MORSEL_HERE;
+    for (uint32_t at = p->first; at < p->end; at++)
+        set_taken(g, at, g->states[at] != MORSEL_OPEN);
+    g->o.report->repeats += p->end - p->first;
+    portion_free(p);
+}
+
+static bool is_needed(const struct gather *g, const struct portion *p)
+{
+    for (uint32_t at = p->first; at < p->end; at++)
+        if (g->states[at] == MORSEL_SETTLED)
+            return false;
+    return true;
+}
+
+/* Reads are adopted even if the portion is not needed: its helper may keep rows of an inner side for
+ * the next one. A move of the transaction proves adopted reads, so the portion stays good. */
+static status receive(struct gather *g, struct portion *p)
+{
+    bool   has_failed = !st_ok(p->failure) || p->reads.ts == 0, counts = false;
+    status st = has_failed ? STATUS_OK : txn_adopt_reads(g->o.x->c->txn, &p->reads, &counts);
+
+    g->failures += has_failed;
+    if (!st_ok(st) || !counts || !is_needed(g, p)) {
+        drop_portion(g, p, has_failed);
+        return st;
+    }
+    for (uint32_t at = p->first; at < p->end; at++)
+        settle(g, at);
+    g->portions[p->first] = p;
+    return STATUS_OK;
+}
+
+static status receive_all(struct gather *g)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(&g->o.job->delivered)) != NULL)
+        TRY_RETURN(receive(g, CONTAINER_OF(link, struct portion, link)));
+    return STATUS_OK;
+}
+
+static bool is_step(const struct gather *g, const struct op *op)
+{
+    while (op != g->o.origins[0] && op == op->parent->left)
+        op = op->parent;
+    return op == g->o.origins[0];
+}
+
+/* A step has one loop for all morsels. The last one counts its rows as it hands them on, unless they
+ * are grouped. */
+static void count_portion(const struct gather *g, const struct portion *p)
+{
+    const struct pipeline *pipeline = &g->o.job->pipeline;
+    struct worker_share   *share = &g->o.report->shares[p->worker];
+
+    share->morsels += p->end - p->first;
+    share->rows_read += p->counts[pipeline->scan_id].raw_rows;
+    share->rows_given += p->row_count;
+    for (size_t id = 0; id < pipeline->node_count; id++) {
+        const struct node_counts *n = &p->counts[id];
+        struct op                *op = g->o.origins[id];
+
+        op->raw_rows += n->raw_rows;
+        op->stats.filtered += n->filtered;
+        op->stats.joined_away += n->joined_away;
+        if (id == 0 && pipeline->top != PIPELINE_PARTIALS)
+            continue;
+        op->stats.rows += n->rows;
+        op->stats.total_us += n->total_us;
+        if (!is_step(g, op)) {
+            op->stats.loops += n->loops;
+            op->stats.first_us += n->first_us;
+        }
+    }
+}
+
+/* ---- the owner's own work ---- */
+
+static struct gather *gather_of(struct sql_context *c)
+{
+    return CONTAINER_OF(c, struct gather, hand.context);
+}
+
+static status check_interrupts(struct sql_context *c)
+{
+    struct gather *g = gather_of(c);
+
+    TRY_RETURN(sql_check_interrupts(g->o.x->c));
+    (void)steer(g);
+    return STATUS_OK;
+}
+
+static bool leaves_to_helpers(const struct gather *g, uint32_t morsel)
+{
+    return g->o.is_forced && g->o.job->invited != 0 &&
+           morsel % FORCED_OWN_SHARE != FORCED_OWN_SHARE - 1;
+}
+
+static status take_next(struct hand *h, uint32_t morsel, bool *is_taken)
+{
+    struct gather *g = gather_of(&h->context);
+
+    TRY_RETURN(receive_all(g));
+    *is_taken = morsel < h->job->morsel_count && (g->streams || morsel < steer(g)) &&
+                g->states[morsel] == MORSEL_OPEN && !leaves_to_helpers(g, morsel) &&
+                parallel_job_take(h->job, morsel, h->job->morsel_count);
+    if (*is_taken)
+        settle(g, morsel);
+    return STATUS_OK;
+}
+
+static void begin_portion(struct gather *g, uint32_t first)
+{
+    settle(g, first);
+    g->running = portion_new(g->o.job, g->o.x->c->env, first);
+    g->streams = first == g->head;
+    (void)steer(g);
+}
+
+/* The error of a row waits for its turn, because an earlier row may fail too. */
+static status work_ahead(struct gather *g, uint32_t first)
+{
+    struct env     *env = g->o.x->c->env;
+    uint64_t        start_us = env_mono_us(env);
+    struct portion *p;
+
+    begin_portion(g, first);
+    p = g->running;
+    hand_fill(&g->hand, p);
+    g->own_us += env_mono_us(env) - start_us;
+    g->own_morsels += p->end - p->first;
+    g->running = NULL;
+    if (status_code(p->failure) == ST_LIMIT_EXCEEDED) {
+        memset(&g->states[first], MORSEL_OPEN, p->end - first);
+        drop_portion(g, p, true);
+        return STATUS_OK;
+    }
+    portion_seal(p);
+    g->portions[first] = p;
+    return st_ok(p->failure) || is_row_error(p->failure) ? STATUS_OK : status_copy(p->failure);
+}
+
+static status stream_rows(struct gather *g, struct vector_batch **out)
+{
+    struct env     *env = g->o.x->c->env;
+    struct portion *p = g->running;
+    uint64_t        start_us = env_mono_us(env);
+    status          st = hand_next(&g->hand, out);
+
+    g->own_us += env_mono_us(env) - start_us;
+    p->row_count += st_ok(st) ? (*out)->live.count : 0;
+    if (st != STATUS_NO_DATA)
+        return st;
+    hand_finish(&g->hand);
+    g->own_morsels += p->end - p->first;
+    g->portions[p->first] = p;
+    g->running = NULL;
+    return STATUS_NO_DATA;
+}
+
+/* ---- waiting ---- */
+
+/* Behind the morsels from the head on that helpers have taken and not delivered. */
+static uint32_t awaited_end(const struct gather *g)
+{
+    const struct parallel_job *j = g->o.job;
+    uint32_t                   end = g->head + 1;
+
+    while (j->pipeline.top != PIPELINE_ROWS && end < j->morsel_count &&
+           g->states[end] == MORSEL_OPEN &&
+           atomic_load_explicit(&j->is_taken[end], memory_order_relaxed))
+        end++;
+    return end;
+}
+
+/* The helper may be blocked. The owner waits about as long as it would take to repeat the work, so it
+ * loses at most that much whatever happens. */
+static status await_head(struct gather *g)
+{
+    struct env *env = g->o.x->c->env;
+    uint32_t    end = awaited_end(g);
+    uint64_t    work_us = (end - g->head) * g->own_us / MAX(g->own_morsels, 1U);
+    status      st;
+
+    if (g->waits_since_us == 0)
+        g->waits_since_us = env_mono_us(env);
+    st = env_wait(env, &g->o.job->changed, g->waits_since_us + PATIENCE_US + 2 * work_us);
+    if (status_code(st) != ST_TIMED_OUT)
+        return st;
+    st_clear(st);
+    g->states[g->head] = MORSEL_HERE;
+    for (uint32_t at = g->head + 1; at < end; at++)
+        set_taken(g, at, false);
+    return STATUS_OK;
+}
+
+/* One step towards the rows of the head. */
+static status advance(struct gather *g)
+{
+    struct parallel_job *j = g->o.job;
+    uint32_t             window_end, other = NO_MORSEL;
+
+    TRY_RETURN(sql_check_interrupts(g->o.x->c));
+    TRY_RETURN(receive_all(g));
+    if (g->portions[g->head] != NULL)
+        return STATUS_OK;
+    if (g->o.is_forced)
+        (void)steer(g);
+    if (g->states[g->head] == MORSEL_HERE ||
+        (!leaves_to_helpers(g, g->head) && parallel_job_take(j, g->head, j->morsel_count))) {
+        begin_portion(g, g->head);
+        return hand_begin(&g->hand, g->running);
+    }
+    window_end = steer(g);
+    if (!g->o.is_forced || g->head % 2 != 0)
+        other = parallel_job_take_any(j, g->head + 1, window_end);
+    if (other != NO_MORSEL)
+        return g->states[other] == MORSEL_OPEN ? work_ahead(g, other) : STATUS_OK;
+    return await_head(g);
+}
+
+/* ---- rows ---- */
+
+static void pass_head(struct gather *g)
+{
+    struct portion *p = g->portions[g->head];
+
+    count_portion(g, p);
+    g->portions[g->head] = NULL;
+    g->head = p->end;
+    g->waits_since_us = 0;
+    portion_free(p);
+    (void)steer(g);
+}
+
+status gather_next(struct gather *g, struct vector_batch **out)
+{
+    while (g->head < g->o.job->morsel_count) {
+        struct portion *p = g->portions[g->head];
+
+        if (g->running != NULL) {
+            status st = stream_rows(g, out);
+
+            if (st != STATUS_NO_DATA)
+                return st;
+        } else if (p == NULL) {
+            TRY_RETURN(advance(g));
+        } else if (p->batches != NULL) {
+            *out = &p->batches->rows;
+            p->batches = p->batches->next;
+            return STATUS_OK;
+        } else if (!st_ok(p->failure)) {
+            return status_copy(p->failure);
+        } else {
+            pass_head(g);
+        }
+    }
+    hand_close(&g->hand);
+    charge(g, 0);
+    return STATUS_NO_DATA;
+}
+
+status gather_open(struct arena *a, const struct gather_options *options, struct gather **out)
+{
+    struct execution *x = options->x;
+    struct gather    *g = *out = ARENA_NEW(a, struct gather);
+
+    g->o = *options;
+    g->states = ARENA_ARRAY(a, uint8_t, options->job->morsel_count);
+    g->portions = ARENA_ARRAY(a, struct portion *, options->job->morsel_count);
+    g->hand.take_next = take_next;
+    g->hand.context = (struct sql_context){.env = x->c->env,
+                                           .account = &x->account,
+                                           .txn = x->c->txn,
+                                           .time_zones = x->c->time_zones,
+                                           .check_interrupts = check_interrupts};
+    TRY_RETURN(hand_open(&g->hand, options->job, x->c->settings.time_zone));
+    /* A single morsel may be too much for memory. Then it fails at a helper, and spills here. */
+    g->hand.context.temp = x->c->temp;
+    g->hand.context.settings.work_mem = 2 * options->job->portion_size_max;
+    /* Its batches go on to the statement's operators, so their numbers must differ. */
+    g->hand.x->eval.batches = ++x->eval.batches << 32;
+    return STATUS_OK;
+}
+
+void gather_close(struct gather *g)
+{
+    if (g == NULL)
+        return;
+    hand_close(&g->hand);
+    portion_free(g->running);
+    for (uint32_t at = g->head; at < g->o.job->morsel_count; at++)
+        portion_free(g->portions[at]);
+    charge(g, 0);
+}

@@ -1,0 +1,163 @@
+#include "sql/exec/parallel/hand.h"
+
+#include "sql/exec/hash_join.h"
+#include "sql/exec/join_filter.h"
+#include "sql/exec/op_vectors.h"
+#include "sql/exec/scan_spans.h"
+
+static struct op *op_of(const struct hand *h, size_t id)
+{
+    return CONTAINER_OF(h->x->stats[id], struct op, stats);
+}
+
+static status start_morsel(const struct hand *h, uint32_t morsel)
+{
+    struct op *scan = op_of(h, (size_t)h->job->pipeline.scan_id);
+
+    scan->full_passes = 0; /* each has other keys, so its rows are not for a cache */
+    TRY_RETURN(op_rewind(h->last));
+    scan_restrict(scan, h->job->morsels[morsel]);
+    return STATUS_OK;
+}
+
+static bool has_room(const struct hand *h)
+{
+    return h->x->account.used + arena_size(h->portion->arena) <
+           h->used_at_start + h->job->portion_size_max;
+}
+
+/* The input of the top: the rows of the last step, morsel after morsel. */
+static status feed_top(struct op *op, const struct vector_batch **vectors,
+                       UNUSED const struct batch **datums)
+{
+    struct hand *h = CONTAINER_OF(op->x->c, struct hand, context);
+
+    while (!h->has_read_all) {
+        struct vector_batch *b = NULL;
+        status               st = op_next_vectors(h->last, &b);
+        bool                 is_taken = false;
+
+        *vectors = b;
+        if (st != STATUS_NO_DATA)
+            return st;
+        if (has_room(h))
+            TRY_RETURN(h->take_next(h, h->portion->end, &is_taken));
+        h->has_read_all = !is_taken;
+        if (is_taken)
+            TRY_RETURN(start_morsel(h, h->portion->end++));
+    }
+    return STATUS_NO_DATA;
+}
+
+static void attach_filters(struct op *op, const struct join_filter *filters)
+{
+    struct join_filter **last = &op->join_filters;
+
+    for (const struct join_filter *f = filters; f != NULL; f = f->next) {
+        *last = ARENA_NEW(op->x->arena, struct join_filter);
+        **last = (struct join_filter){.op = op, .column = f->column, .keys = f->keys};
+        last = &(*last)->next;
+    }
+}
+
+static void prepare_steps(const struct hand *h)
+{
+    const struct pipeline *p = &h->job->pipeline;
+
+    for (size_t id = 0; id < p->node_count; id++) {
+        struct op *op = op_of(h, id);
+
+        op->may_distribute = false;
+        op->stats.loops = 0;
+        attach_filters(op, p->filters[id]);
+        if (p->tables[id] != NULL)
+            hash_join_use(op, p->tables[id]);
+    }
+}
+
+/* An instrumented execution lists its operators. */
+status hand_open(struct hand *h, struct parallel_job *j, const struct time_zone *zone)
+{
+    const struct pipeline *p = &j->pipeline;
+
+    h->job = j;
+    h->context.settings = j->settings;
+    h->context.settings.time_zone = zone;
+    h->context.txn_start_us = j->txn_start_us;
+    h->context.statement_start_us = j->statement_start_us;
+    TRY_RETURN(
+        execution_open(&h->context, &p->plan, NULL, NULL, 0, h->context.account, true, &h->x));
+    h->x->instrument = j->is_instrumented;
+    h->x->root->may_distribute = false;
+    if (p->top == PIPELINE_ROWS) {
+        h->last = h->x->root;
+    } else {
+        h->x->root->left->next_vectors = feed_top;
+        TRY_RETURN(op_new(h->x, p->last, &h->last));
+    }
+    if (p->top == PIPELINE_SORTED)
+        sort_set_top(h->x->root, p->kept);
+    prepare_steps(h);
+    return STATUS_OK;
+}
+
+void hand_close(struct hand *h)
+{
+    if (h->x == NULL)
+        return;
+    if (h->last != h->x->root)
+        op_close(h->last);
+    execution_close(h->x);
+    h->x = NULL;
+}
+
+status hand_begin(struct hand *h, struct portion *p)
+{
+    h->portion = p;
+    h->has_read_all = false;
+    if (h->last != h->x->root)
+        TRY_RETURN(op_rewind(h->x->root));
+    TRY_RETURN(start_morsel(h, p->first));
+    h->used_at_start = h->x->account.used;
+    return STATUS_OK;
+}
+
+status hand_next(struct hand *h, struct vector_batch **out)
+{
+    TRY_RETURN(op_next_vectors(h->x->root, out));
+    return sql_check_interrupts(&h->context);
+}
+
+void hand_finish(struct hand *h)
+{
+    for (size_t id = 0; id < h->job->pipeline.node_count; id++) {
+        struct op       *op = op_of(h, id);
+        struct op_stats *s = &op->stats;
+
+        h->portion->counts[id] = (struct node_counts){
+            s->loops, s->rows, op->raw_rows, s->filtered, s->joined_away, s->first_us, s->total_us};
+        s->loops = s->rows = op->raw_rows = s->filtered = s->joined_away = s->first_us =
+            s->total_us = 0;
+    }
+}
+
+/* A top holds about as much as it gives, and may have taken one morsel too many. */
+static status keep_rows(struct hand *h, struct portion *p)
+{
+    TRY_RETURN(hand_begin(h, p));
+    while (arena_size(p->arena) <= 2 * h->job->portion_size_max) {
+        struct vector_batch *b;
+
+        TRY_RETURN(hand_next(h, &b));
+        TRY_RETURN(portion_add(p, b));
+    }
+    return status_new(ST_LIMIT_EXCEEDED, "a part of a parallel query has too many rows to keep");
+}
+
+void hand_fill(struct hand *h, struct portion *p)
+{
+    status st = keep_rows(h, p);
+
+    p->failure = st == STATUS_NO_DATA ? STATUS_OK : st;
+    hand_finish(h);
+}

@@ -1,0 +1,215 @@
+/* A worker that helps with the pipeline of another thread. It never waits for the owner: if it finds no
+ * morsel, it leaves, and may be invited again. */
+#include "env/request.h"
+#include "sql/exec/parallel/hand.h"
+#include "sql/types/timezone.h"
+
+enum {
+    CROWDED_US = 1000,   /* others have kept the worker for so long at once: they are not short */
+    AWAY_US = 10 * 1000, /* after a busy or failed helper, no invitation for so long */
+};
+
+/* In the owner's heap. */
+struct invitation {
+    struct errand          errand;
+    struct parallel_job   *job;
+    unsigned               worker;
+    struct shadow_time     time;
+    struct request_context request;
+    bool                   needs_pause; /* set by the helper */
+};
+
+struct helper {
+    struct hand         hand;
+    struct invitation  *invitation;
+    struct crew_member *member;
+    /* It has no parent: the statement pays, through job.held. */
+    struct mem_account  account;
+    size_t              told;                        /* its part of job.held */
+    uint64_t            morsel_start_us, yielded_us; /* since then */
+    bool                is_crowded;
+};
+
+static struct helper *helper_of(struct sql_context *c)
+{
+    return CONTAINER_OF(c, struct helper, hand.context);
+}
+
+static bool is_wanted(const struct helper *h)
+{
+    const struct invitation *i = h->invitation;
+
+    return atomic_load_explicit(&i->job->ts, memory_order_relaxed) == i->time.ts &&
+           !crew_is_leaving(h->member);
+}
+
+static void tell_memory(struct helper *h)
+{
+    if (h->account.used == h->told)
+        return;
+    atomic_fetch_add_explicit(&h->invitation->job->held, h->account.used - h->told,
+                              memory_order_relaxed);
+    h->told = h->account.used;
+}
+
+/* Short statements run after each batch. Beside a long one it takes whole slices, so that the owner does
+ * not wait for the rest of the morsel. */
+static void let_others_run(struct helper *h)
+{
+    struct env *env = h->hand.context.env;
+    uint64_t    before_us, us;
+
+    if (h->is_crowded && !env_yield_due(env))
+        return;
+    before_us = env_mono_us(env);
+    env_yield(env);
+    us = env_mono_us(env) - before_us;
+    h->yielded_us += us;
+    h->is_crowded |= us >= CROWDED_US;
+}
+
+static status check_interrupts(struct sql_context *c)
+{
+    struct helper *h = helper_of(c);
+
+    tell_memory(h);
+    let_others_run(h);
+    return is_wanted(h) ? STATUS_OK : status_new(ST_CANCELLED, "the statement needs no help");
+}
+
+static void pause_if_due(struct mem_account *account)
+{
+    struct env *env = CONTAINER_OF(account, struct helper, account)->hand.context.env;
+
+    if (env_yield_due(env))
+        env_yield(env);
+}
+
+/* Between two morsels. The worker is busy if its own sessions have taken most of its time. */
+static bool may_go_on(struct helper *h)
+{
+    uint64_t now_us = env_mono_us(h->hand.context.env);
+
+    if (h->is_crowded && 2 * h->yielded_us > now_us - h->morsel_start_us)
+        h->invitation->needs_pause = true;
+    h->morsel_start_us = now_us;
+    h->yielded_us = 0;
+    h->is_crowded = false;
+    return !h->invitation->needs_pause && is_wanted(h);
+}
+
+static uint32_t window_end(const struct parallel_job *j)
+{
+    return atomic_load_explicit(&j->window_end, memory_order_relaxed);
+}
+
+static status take_next(struct hand *hand, uint32_t morsel, bool *is_taken)
+{
+    struct parallel_job *j = hand->job;
+
+    *is_taken = may_go_on(helper_of(&hand->context)) && parallel_job_take(j, morsel, window_end(j));
+    return STATUS_OK;
+}
+
+/* No error of a helper is shown: the owner repeats the morsel. */
+static uint32_t run_portion(struct helper *h, uint32_t first)
+{
+    struct portion *p = portion_new(h->hand.job, h->hand.context.env, first);
+    uint32_t        end;
+
+    hand_fill(&h->hand, p);
+    p->reads = shadow_take_reads(h->hand.context.txn, h->invitation->time.ts, p->arena);
+    h->invitation->needs_pause |= !st_ok(p->failure) || p->reads.ts == 0;
+    end = p->end;
+    portion_seal(p);
+    portion_deliver(p);
+    return end;
+}
+
+static void run_portions(struct helper *h)
+{
+    struct parallel_job *j = h->hand.job;
+
+    for (uint32_t next = NO_MORSEL; may_go_on(h); next = run_portion(h, next)) {
+        if (j->pipeline.top == PIPELINE_ROWS || !parallel_job_take(j, next, window_end(j)))
+            next = parallel_job_take_any(j, 0, window_end(j));
+        if (next == NO_MORSEL)
+            return;
+    }
+}
+
+static status find_time_zone(const struct parallel_job *j, struct time_zones *zones,
+                             const struct time_zone **out)
+{
+    *out = NULL;
+    if (j->time_zone == NULL)
+        return STATUS_OK;
+    TRY_RETURN(time_zone_find(zones, slice_cstr(j->time_zone), out));
+    if (time_zone_fingerprint(*out) != j->time_zone_fingerprint)
+        return status_new(ST_WRONG_STATE, "the rules of time zone \"%s\" have changed",
+                          j->time_zone);
+    return STATUS_OK;
+}
+
+static status open_helper(struct helper *h)
+{
+    const struct workplace *place = crew_workplace(h->member);
+    struct parallel_job    *j = h->invitation->job;
+    const struct time_zone *zone;
+
+    h->account.pause = pause_if_due;
+    h->hand.take_next = take_next;
+    h->hand.context = (struct sql_context){.env = place->env,
+                                           .account = &h->account,
+                                           .time_zones = place->time_zones,
+                                           .check_interrupts = check_interrupts};
+    env_set_request(place->env, h->invitation->request);
+    TRY_RETURN(find_time_zone(j, place->time_zones, &zone));
+    TRY_RETURN(
+        shadow_begin(place->txns, &h->invitation->time, &j->pipeline.writes, &h->hand.context.txn));
+    return hand_open(&h->hand, j, zone);
+}
+
+static void run(struct errand *e, struct crew_member *member)
+{
+    struct invitation *i = CONTAINER_OF(e, struct invitation, errand);
+    struct helper      h = {.invitation = i, .member = member};
+    status             st;
+
+    if (!is_wanted(&h))
+        return;
+    mem_account_init(&h.account, NULL, "parallel worker", 4 * i->job->portion_size_max);
+    st = open_helper(&h);
+    i->needs_pause = !st_ok(st);
+    st_clear(st);
+    run_portions(&h);
+    hand_close(&h.hand);
+    shadow_free(h.hand.context.txn);
+    tell_memory(&h);
+}
+
+static void on_return(struct errand *e)
+{
+    struct invitation   *i = CONTAINER_OF(e, struct invitation, errand);
+    struct parallel_job *j = i->job;
+
+    j->invited &= ~(UINT64_C(1) << (i->worker - 1));
+    if (i->needs_pause)
+        j->invite_after_us = env_deadline(j->owner, AWAY_US);
+    heap_free(i);
+    parallel_job_note_return(j);
+}
+
+void helper_invite(struct parallel_job *j, struct crew_member *owner, unsigned worker,
+                   const struct shadow_time *time)
+{
+    struct invitation *i = heap_must_alloc(env_heap(j->owner), 1, sizeof *i);
+
+    *i = (struct invitation){.errand = {.run = run, .on_return = on_return},
+                             .job = j,
+                             .worker = worker,
+                             .time = *time,
+                             .request = env_request(j->owner)};
+    j->invited |= UINT64_C(1) << (worker - 1);
+    crew_send(owner, worker, &i->errand);
+}

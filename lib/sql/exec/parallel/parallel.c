@@ -1,0 +1,334 @@
+/* Which operators form a pipeline, and whether it pays. */
+#include "sql/exec/parallel/parallel.h"
+
+#include "sql/exec/hash_join.h"
+#include "sql/exec/op_vectors.h"
+#include "sql/exec/parallel/gather.h"
+#include "sql/exec/parallel/morsels.h"
+#include "sql/exec/pieces/stand_in.h"
+#include "sql/types/timezone.h"
+
+/* Costs are the planner's: about 1 for a row that is scanned. */
+enum {
+    COST_MIN = 30000, /* less is done before a second thread has begun */
+    MORSEL_COST = 32768,
+    MORSELS_PER_THREAD_MIN = 8,
+    MORSELS_MAX = 1024,
+    FORCED_MORSELS = 8,
+    REPEATED_COST_MAX = 1000, /* of an inner side that is materialized again for each morsel */
+    ROWS_PER_GROUP_MIN = 8,   /* with fewer, the merge of partials costs what they save */
+    PORTION_SIZE = 16 << 20,  /* unless work_mem is more, or a limit of memory is near */
+    PORTION_SIZE_MIN = 1 << 20,
+    PORTIONS_PER_LIMIT = 16,
+};
+
+struct parallel {
+    struct arena          *arena; /* of all this */
+    struct op             *op;
+    struct pipeline_source source;
+    size_t                 key_parts; /* morsel_request */
+    double                 cost;      /* of the steps */
+    unsigned               helpers_max;
+    bool                   is_forced;
+    struct op             *origins[PIPELINE_NODES_MAX];
+    struct parallel_job   *job;
+    struct gather         *gather;
+    struct row_giver       giver;
+    struct op             *merge; /* of partials; NULL: the rows need none */
+};
+
+/* ---- which steps ---- */
+
+/* A loop that may become a hash join expects few left rows. If it meets many, it must be free to
+ * change. */
+static bool is_streaming_join(const struct plan_node *n)
+{
+    if (n->join.kind != JOIN_INNER && n->join.kind != JOIN_LEFT && n->join.kind != JOIN_SEMI &&
+        n->join.kind != JOIN_ANTI)
+        return false;
+    if (n->kind == PLAN_HASH_JOIN)
+        return !n->join.builds_left;
+    return n->join.hashed == NULL &&
+           (n->right->kind != PLAN_MATERIALIZE || n->right->left->total <= REPEATED_COST_MAX);
+}
+
+/* NULL: something on the way down cannot be a step. Adds up the cost of hash tables. */
+static struct op *find_scan(struct op *op, double *built_cost)
+{
+    for (size_t count = 0; count < PIPELINE_NODES_MAX; op = op->left, count++) {
+        const struct plan_node *n = op->node;
+
+        if (n->kind == PLAN_SCAN)
+            return n->child_count == 0 && !n->scan.unique_point && !n->scan.reverse ? op : NULL;
+        if (n->kind == PLAN_HASH_JOIN || n->kind == PLAN_NESTED_LOOP
+                ? !is_streaming_join(n)
+                : n->kind != PLAN_SUBQUERY_SCAN && n->kind != PLAN_AGGREGATE)
+            return NULL;
+        *built_cost += n->kind == PLAN_HASH_JOIN ? n->right->total : 0;
+    }
+    return NULL;
+}
+
+/* An aggregate is a step only if morsels can keep its groups whole. False: one below `op` is not. */
+static bool keep_groups_whole(struct parallel *p, const struct op *op)
+{
+    for (; op != p->source.scan; op = op->left) {
+        size_t parts;
+
+        if (op->node->kind != PLAN_AGGREGATE)
+            continue;
+        parts = parts_that_groups_share(op, p->source.scan);
+        if (parts == 0)
+            return false;
+        p->key_parts = p->key_parts == 0 ? parts : MIN(p->key_parts, parts);
+    }
+    return true;
+}
+
+static bool has_few_groups(const struct op *aggregate)
+{
+    return aggregate->node->rows * ROWS_PER_GROUP_MIN <= aggregate->node->left->rows;
+}
+
+/* Few groups would make few morsels. */
+static bool is_aggregate_step(const struct parallel *p, const struct op *op)
+{
+    return parts_that_groups_share(op, p->source.scan) > 0 &&
+           (p->is_forced || op->node->rows >= MORSELS_MAX);
+}
+
+/* False: the operator does not end a pipeline. */
+static bool find_top(struct parallel *p)
+{
+    struct op       *op = p->op;
+    const struct op *above = op->parent;
+
+    p->source.last = op;
+    if (op->node->kind == PLAN_AGGREGATE && !is_aggregate_step(p, op)) {
+        p->source.top = PIPELINE_PARTIALS;
+        p->source.top_op = op;
+        p->source.last = op->left;
+        /* A sorted group that precedes a failing row may be all that a LIMIT wants. */
+        return (op->node->aggregate.strategy != AGG_SORTED || op_is_read_whole(op)) &&
+               (p->is_forced || op->node->aggregate.group_count == 0 || has_few_groups(op));
+    }
+    if (above != NULL && above->node->kind == PLAN_SORT && above->node->sort.presorted == 0) {
+        p->source.top = PIPELINE_SORTED;
+        p->source.top_op = above;
+    }
+    /* Helpers read ahead, and what is read can conflict. */
+    return op_is_read_whole(op);
+}
+
+static bool find_pipeline(struct parallel *p)
+{
+    double built_cost = 0;
+
+    p->source.scan = find_scan(p->op, &built_cost);
+    /* A join that has changed its method has a left input that has begun. */
+    if (p->source.scan == NULL || (p->source.scan != p->op && !p->source.scan->may_distribute))
+        return false;
+    if (!find_top(p) || !keep_groups_whole(p, p->source.last))
+        return false;
+    p->cost = MAX(p->source.last->node->total - built_cost, p->source.scan->node->total);
+    return p->is_forced || p->cost >= COST_MIN;
+}
+
+/* ---- the job ---- */
+
+static size_t portion_size_max(const struct execution *x)
+{
+    size_t size = MAX(x->c->settings.work_mem, (size_t)PORTION_SIZE);
+
+    for (const struct mem_account *a = &x->account; a != NULL; a = a->parent)
+        if (a->limit != 0)
+            size = MIN(size, a->limit / PORTIONS_PER_LIMIT);
+    return size;
+}
+
+static status cut_scan(struct parallel *p, bool *is_possible)
+{
+    struct parallel_job *j = p->job;
+    double               wanted =
+        MAX(p->cost / MORSEL_COST, (double)MORSELS_PER_THREAD_MIN * (p->helpers_max + 1));
+    struct morsel_request r = {.scan = p->source.scan,
+                               .count = p->is_forced ? FORCED_MORSELS
+                                                     : (size_t)MIN(wanted, (double)MORSELS_MAX),
+                               .key_parts = p->key_parts};
+    struct morsels        m;
+
+    TRY_RETURN(morsels_cut(&r, j->arena, &m));
+    j->morsels = m.spans;
+    j->morsel_count = (uint32_t)m.count;
+    j->is_taken = arena_zalloc(j->arena, m.count, sizeof *j->is_taken);
+    /* Rows of other nodes are left to an operator below, which may send its work there. */
+    *is_possible = p->is_forced ? m.count > 0 : m.count > 1 && m.are_led_here;
+    return STATUS_OK;
+}
+
+/* From the last join downwards, as the joins themselves would. */
+static status build_tables(struct parallel *p, bool *is_possible)
+{
+    struct pipeline *pipeline = &p->job->pipeline;
+
+    for (size_t id = 0; id < pipeline->node_count && *is_possible; id++) {
+        if (p->origins[id]->node->kind != PLAN_HASH_JOIN)
+            continue;
+        TRY_RETURN(hash_join_build(p->origins[id], &pipeline->tables[id]));
+        *is_possible = pipeline->tables[id] != NULL;
+    }
+    return STATUS_OK;
+}
+
+static void copy_context(struct parallel_job *j, const struct execution *x)
+{
+    const struct time_zone *zone = x->c->settings.time_zone;
+
+    j->settings = x->c->settings;
+    j->settings.time_zone = NULL;
+    j->time_zone = zone != NULL ? arena_strdup(j->arena, time_zone_name(zone)) : NULL;
+    j->time_zone_fingerprint = zone != NULL ? time_zone_fingerprint(zone) : 0;
+    j->txn_start_us = x->c->txn_start_us;
+    j->statement_start_us = x->c->statement_start_us;
+    j->portion_size_max = portion_size_max(x);
+    j->is_instrumented = x->instrument;
+}
+
+static status make_job(struct parallel *p, bool *is_possible)
+{
+    struct execution    *x = p->op->x;
+    struct parallel_job *j = p->job = parallel_job_new(x->c->env);
+
+    TRY_RETURN(pipeline_copy(&p->source, j->arena, &j->pipeline, p->origins, is_possible));
+    if (!*is_possible && p->source.top == PIPELINE_SORTED) { /* the order may need the catalog */
+        p->source.top = PIPELINE_ROWS;
+        TRY_RETURN(pipeline_copy(&p->source, j->arena, &j->pipeline, p->origins, is_possible));
+    }
+    if (*is_possible)
+        TRY_RETURN(cut_scan(p, is_possible));
+    TRY_RETURN(build_tables(p, is_possible));
+    copy_context(j, x);
+    return *is_possible ? txn_prepare_shadows(x->c->txn) : STATUS_OK;
+}
+
+/* ---- running ---- */
+
+static status give_partials(struct row_giver *g, struct op *op,
+                            UNUSED const struct row_shape *shape, struct batch *b)
+{
+    struct vector_batch *rows;
+
+    TRY_RETURN(gather_next(CONTAINER_OF(g, struct parallel, giver)->gather, &rows));
+    return batch_of_vectors(rows, op->rows, b);
+}
+
+static struct parallel_report *new_report(const struct parallel *p)
+{
+    struct execution       *x = p->op->x;
+    struct parallel_report *r = ARENA_NEW(x->arena, struct parallel_report);
+
+    r->top = p->source.top;
+    r->owner = worker_number(x->c->env);
+    r->share_count = crew_other_count(x->c->crew) + 2;
+    r->shares = ARENA_ARRAY(x->arena, struct worker_share, r->share_count);
+    return r;
+}
+
+static status start(struct parallel *p)
+{
+    struct op                  *op = p->op;
+    const struct gather_options o = {.x = op->x,
+                                     .job = p->job,
+                                     .origins = p->origins,
+                                     .report = new_report(p),
+                                     .helpers_max = p->helpers_max,
+                                     .is_forced = p->is_forced};
+
+    TRY_RETURN(gather_open(p->arena, &o, &p->gather));
+    for (size_t id = 0; id < p->job->pipeline.node_count; id++)
+        p->origins[id]->stats.in_pipeline = true;
+    op->stats.workers = o.report;
+    op->gets_outputs = p->source.top != PIPELINE_PARTIALS;
+    if (op->gets_outputs)
+        return STATUS_OK;
+    p->giver.next = give_partials;
+    return stand_in_open(op->x, p->arena, node_of_partials(p->arena, &p->giver, op->node),
+                         &p->merge);
+}
+
+static bool statement_may_be_parallel(const struct execution *x)
+{
+    return x->c->txn != NULL && x->present == NULL && !x->eval.changes_settings &&
+           !x->eval.params_vary && portion_size_max(x) >= PORTION_SIZE_MIN &&
+           account_has_room_for_job(&x->account, portion_size_max(x));
+}
+
+status parallel_start(struct op *op)
+{
+    const struct sql_context *c = op->x->c;
+    struct parallel          *p;
+    bool                      is_possible = false;
+    status                    st;
+
+    if (c->settings.helpers_max == 0 ||
+        (!c->settings.forces_parallel && (c->crew == NULL || op->node->total < COST_MIN)))
+        return STATUS_OK;
+
+    struct parallel found = {.op = op,
+                             .helpers_max =
+                                 MIN(crew_other_count(c->crew), (unsigned)c->settings.helpers_max),
+                             .is_forced = c->settings.forces_parallel};
+
+    if (!statement_may_be_parallel(op->x) || !find_pipeline(&found))
+        return STATUS_OK;
+    found.arena = arena_new(arena_heap(op->arena), &op->x->account);
+    p = op->parallel = ARENA_NEW(found.arena, struct parallel);
+    *p = found;
+    st = make_job(p, &is_possible);
+    if (st_ok(st) && is_possible)
+        st = start(p);
+    if (!st_ok(st) || !is_possible)
+        parallel_end(op);
+    /* A join keeps the error that its table has met. */
+    return st_ok(st) && !st_ok(op->failure) ? status_copy(op->failure) : st;
+}
+
+status parallel_next(struct op *op, const struct vector_batch **out)
+{
+    struct parallel     *p = op->parallel;
+    struct vector_batch *b = NULL;
+    status st = p->merge != NULL ? op_next_vectors(p->merge, &b) : gather_next(p->gather, &b);
+
+    if (p->merge != NULL)
+        stand_in_report(p->merge, op);
+    *out = b;
+    return st;
+}
+
+/* A helper may still probe them. */
+static void keep_tables(const struct parallel *p)
+{
+    for (size_t id = 0; id < p->job->pipeline.node_count; id++) {
+        struct op *join = p->origins[id];
+
+        if (p->job->pipeline.tables[id] == NULL)
+            continue;
+        join->class->leave_arena(join);
+        arena_adopt(p->job->arena, join->arena);
+        join->arena = arena_new(arena_heap(p->arena), &join->x->account);
+    }
+}
+
+void parallel_end(struct op *op)
+{
+    struct parallel *p = op->parallel;
+
+    op->parallel = NULL;
+    op->gets_outputs = false;
+    op_close(p->merge);
+    gather_close(p->gather);
+    if (p->job->invited != 0)
+        keep_tables(p);
+    parallel_job_end(p->job);
+    arena_free(p->arena);
+}

@@ -1,0 +1,48 @@
+/* lib/sql/exec/parallel/pipeline.h: a part of a running plan, copied so that any worker can run it.
+ *
+ * A *pipeline* is a scan, and the steps above it that each give the rows for one left row after the
+ * other: joins, subquery scans, and aggregates whose groups no morsel divides. It may have a top.
+ *
+ * The copy is immutable. It points to nothing of the plan, the catalog or the session, so it may outlive
+ * them. What needs no row was computed, and is a constant. */
+#ifndef LINERA_SQL_EXEC_PARALLEL_PIPELINE_H
+#define LINERA_SQL_EXEC_PARALLEL_PIPELINE_H
+
+#include "sql/exec/parallel/report.h"
+#include "sql/exec/op.h"
+#include "txn/shadow.h"
+
+enum { PIPELINE_NODES_MAX = 48 };
+
+struct join_filter;
+struct join_table;
+
+/* Operators of a running statement. */
+struct pipeline_source {
+    struct op        *scan, *last; /* the first step and the last */
+    enum pipeline_top top;
+    const struct op  *top_op; /* the aggregate or the sort; NULL for PIPELINE_ROWS */
+};
+
+struct pipeline {
+    /* Its root is the top, over a PLAN_GIVEN that stands for the last step; or that step itself. The ids
+     * of the steps and their inner sides count from 0, which is the last step. */
+    struct plan              plan;
+    const struct plan_node  *last;
+    size_t                   node_count; /* with such an id */
+    int                      scan_id;
+    enum pipeline_top        top;
+    size_t                   kept; /* PIPELINE_SORTED: only so many first rows are wanted; 0: all */
+    const struct join_table *tables[PIPELINE_NODES_MAX]; /* by the id of a hash join */
+    /* By id: what joins above the pipeline have handed down. Each lacks its `op`. */
+    const struct join_filter *filters[PIPELINE_NODES_MAX];
+    struct shadow_writes      writes; /* of the transaction, in all that it reads */
+};
+
+/* Copy into `a`, without the tables. origins[id] becomes the operator that a node was copied from.
+ * *is_possible is false if some part needs the session. */
+status MAY_YIELD pipeline_copy(const struct pipeline_source *source, struct arena *a,
+                               struct pipeline *out, struct op **origins, bool *is_possible)
+    MUST_CHECK;
+
+#endif

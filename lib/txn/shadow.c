@@ -1,0 +1,139 @@
+#include "txn/shadow.h"
+
+#include "range/span.h"
+#include "txn/txn_internal.h"
+
+enum { WRITES_SIZE_MAX = 1 << 20, WRITES_MAX = 4096 }; /* each shadow copies them */
+
+struct shadow_write {
+    struct shadow_write *next;
+    slice                key, value;
+    bool                 is_deletion;
+};
+
+/* ---- the original ---- */
+
+static bool owns_keys_of(const struct txn *t, struct kv_span span)
+{
+    for (const struct private_span *p = t->privates; p != NULL; p = p->next)
+        if (key_is_below(p->start, span.end) && key_is_below(span.start, p->end))
+            return true;
+    return false;
+}
+
+bool txn_share_writes(const struct txn *t, struct kv_span span, struct arena *a,
+                      struct shadow_writes *writes)
+{
+    const struct keymap *map = &t->buffer.map;
+
+    if (t->is_loose || t->spilled != NULL || t->buffer.range_deletes != NULL ||
+        owns_keys_of(t, span))
+        return false;
+    for (struct keymap_node *n = map->count > 0 ? keymap_seek(map, span.start) : NULL;
+         n != NULL && key_is_below(keymap_key(n), span.end); n = keymap_next(n)) {
+        const struct revision *r = buffer_visible(n, txn_read_seq(t));
+        struct shadow_write   *w;
+
+        writes->size += r != NULL ? keymap_key(n).size + r->size : 0;
+        if (++writes->count > WRITES_MAX || writes->size > WRITES_SIZE_MAX)
+            return false;
+        if (r == NULL)
+            continue;
+        w = ARENA_NEW(a, struct shadow_write);
+        *w = (struct shadow_write){writes->first, arena_copy(a, keymap_key(n)),
+                                   arena_copy(a, revision_value(r)), r->tombstone};
+        writes->first = w;
+    }
+    return true;
+}
+
+status txn_prepare_shadows(struct txn *t)
+{
+    TRY_RETURN(txn_enter(t));
+    return txn_ensure_read_ts(t, 0);
+}
+
+struct shadow_time txn_shadow_time(const struct txn *t)
+{
+    return (struct shadow_time){.ts = t->read_ts,
+                                .limit = t->limit_ts,
+                                .is_past = t->as_of,
+                                .tracks_reads = txn_tracks_reads(t),
+                                .records_limit = t->kv.records_limit};
+}
+
+status txn_adopt_reads(struct txn *t, const struct shadow_reads *reads, bool *counts)
+{
+    TRY_RETURN(txn_enter(t));
+    /* The shadow has no locks, and may have found no rows in a part of its spans. */
+    TRY_RETURN(txn_confirm_absence(t));
+    *counts = reads->ts != 0 && reads->ts == t->read_ts;
+    if (!*counts)
+        return STATUS_OK;
+    t->has_read = t->snapshot_used = true;
+    t->usage.read_bytes += reads->size;
+    for (size_t i = 0; i < reads->count && txn_tracks_reads(t); i++) {
+        if (kv_span_is_point(&reads->spans[i]))
+            readset_add_point(txn_plain_reads(t), reads->spans[i].start);
+        else
+            readset_add_span(txn_plain_reads(t), reads->spans[i].start, reads->spans[i].end);
+    }
+    return STATUS_OK;
+}
+
+/* ---- the shadow ---- */
+
+/* It has an id of its own: the end of a transaction releases the locks of its id at other nodes. */
+status shadow_begin(struct txn_system *s, const struct shadow_time *time,
+                    const struct shadow_writes *writes, struct txn **out)
+{
+    const struct txn_options options = {
+        .isolation = TXN_SERIALIZABLE, .read_only = true, .as_of = time->is_past ? time->ts : 0};
+    struct txn *t;
+
+    TRY_RETURN(txn_begin(s, &options, &t));
+    s->stats.begun--; /* no user has begun it */
+    if (!time->is_past)
+        txn_begin_snapshot(t, time->ts);
+    t->limit_ts = time->limit;
+    t->kv.records_limit = time->records_limit;
+    t->was_writer = time->tracks_reads;
+    for (const struct shadow_write *w = writes->first; w != NULL; w = w->next)
+        buffer_write(&t->buffer, keymap_add(&t->buffer.map, w->key), t->seq, UINT32_MAX,
+                     w->is_deletion, w->value);
+    t->seq++;
+    *out = t;
+    return STATUS_OK;
+}
+
+void shadow_free(struct txn *shadow)
+{
+    if (shadow == NULL)
+        return;
+    txn_rollback(shadow);
+    shadow->system->stats.rolled_back--;
+    txn_free(shadow);
+}
+
+static struct kv_span copy_span(struct arena *a, const struct kv_span *span)
+{
+    slice start = arena_copy(a, span->start);
+
+    if (kv_span_is_point(span))
+        return (struct kv_span){start, slice_make(start.data, start.size + 1)};
+    return (struct kv_span){start, span->end.size > 0 ? arena_copy(a, span->end) : SLICE_EMPTY};
+}
+
+struct shadow_reads shadow_take_reads(struct txn *shadow, hlc_ts ts, struct arena *a)
+{
+    struct shadow_reads reads = {.ts = shadow->read_ts == ts ? ts : 0,
+                                 .spans = ARENA_ARRAY(a, struct kv_span, shadow->reads.count),
+                                 .count = shadow->reads.count,
+                                 .size = shadow->usage.read_bytes};
+
+    for (size_t i = 0; i < reads.count; i++)
+        reads.spans[i] = copy_span(a, &shadow->reads.spans[i]);
+    readset_reset(&shadow->reads);
+    shadow->usage.read_bytes = 0;
+    return reads;
+}

@@ -1,0 +1,305 @@
+/* Parallel queries on a node with several workers (docs/design/32-parallel-queries.md). */
+#include "tests/sim/cluster_seeds.h"
+
+#include "env/sim_worker.h"
+#include "simulation/lab.h"
+
+enum { MS = 1000, SECOND_US = 1000 * MS, WORKERS = 3 };
+
+#define SUM       "select count(*) || ' ' || sum(k) from t"
+#define WHOLE_SUM "600 179700"
+#define FORCE     "set force_parallel_mode = on; set enable_mergejoin = off;"
+
+struct world {
+    struct buf          report;
+    struct lab         *lab;
+    struct lab_session *session, *other;
+};
+
+static const char *must(struct lab_session *s, const char *sql)
+{
+    struct lab_answer a = lab_sql(s, sql);
+
+    if (strcmp(a.sqlstate, "00000") != 0)
+        fail_msg("%s: %s %s", sql, a.sqlstate, a.message);
+    return a.value;
+}
+
+static int open_world(void **state)
+{
+    struct world *w = *state = calloc(1, sizeof *w);
+
+    w->lab = lab_open(&(struct simulation_options){.seed = 1, .nodes = 1, .workers = WORKERS},
+                      &w->report);
+    w->session = lab_session(w->lab, 1);
+    w->other = lab_session(w->lab, 1);
+    must(w->session, FORCE
+         "create type mood as enum ('a', 'b');"
+         "create table small (g int primary key, weight numeric);"
+         "insert into small select i, i / 3.0 from generate_series(0, 5) i;"
+         "create table t (k int primary key, m mood, g int, n numeric, f float8, s text,"
+         " at timestamptz);"
+         "insert into t select i, 'a', i % 7, nullif(i % 11, 0) * 10.0 ^ (i % 5 * 12 - 20),"
+         " 1.0 / (i + 1), md5((i % 50)::text), timestamptz '2020-01-01 00:00Z' + i * interval '1 "
+         "hour'"
+         " from generate_series(0, 599) i;"
+         "create table lines (head text, line int, f float8, pad text, primary key (head, line));"
+         "insert into lines select s, k, f, repeat(s, 4) from t;"
+         "create table parted (k int primary key, g int) partition by range (k);"
+         "create table low partition of parted for values from (0) to (300);"
+         "create table high partition of parted default; insert into parted select k, g from t");
+    must(w->session, "alter table t add late int default 3; analyze");
+    return 0;
+}
+
+static int close_world(void **state)
+{
+    struct world *w = *state;
+
+    if (!lab_close(w->lab))
+        fail_msg("%s", buf_cstr(&w->report));
+    buf_deinit(&w->report);
+    free(w);
+    return 0;
+}
+
+/* ---- answers ---- */
+
+static const char *explain(struct world *w, const char *query)
+{
+    SCOPED(buf) struct buf sql = {0};
+
+    buf_printf(&sql, "explain (analyze, format json) %s", query);
+    return must(w->session, buf_cstr(&sql));
+}
+
+#define PARTIALS "\"Parallel\": \"partial aggregates\""
+#define SORTED   "\"Parallel\": \"sorted runs\""
+#define AS_ROWS  "\"Parallel\": \"rows\""
+#define STEPS    "\"Parallel\": \"in the pipeline above\""
+
+/* The query gives the same rows in the same order as on one worker. `work` is what EXPLAIN must say of
+ * it; NULL: it stays on one. */
+static void expect_same(struct world *w, const char *query, const char *work)
+{
+    SCOPED(buf) struct buf sql = {0}, plain = {0};
+    const char            *plan = explain(w, query);
+
+    if (work != NULL ? strstr(plan, work) == NULL || strstr(plan, "\"Session\": false") == NULL
+                     : strstr(plan, "\"Parallel\":") != NULL)
+        fail_msg("%s: %s", query, plan);
+    buf_printf(&sql, "select string_agg(q::text, ' ') from (%s offset 0) q", query);
+    must(w->session, "set max_parallel_workers_per_gather = 0");
+    assert_null(strstr(explain(w, query), "\"Parallel\":"));
+    buf_append_cstr(&plain, must(w->session, buf_cstr(&sql)));
+    must(w->session, "reset max_parallel_workers_per_gather");
+    assert_true(plain.size > 0);
+    assert_string_equal(must(w->session, buf_cstr(&sql)), buf_cstr(&plain));
+}
+
+static void same_answers(void **state)
+{
+    static const struct {
+        const char *query, *work;
+    } all[] = {
+        {"select count(*), count(n), sum(n), avg(n), stddev(n), min(s), max(at), sum(late) from t",
+         PARTIALS},
+        {"select s, sum(-n), count(*) filter (where g > 2) from t group by s having sum(k) > 3500",
+         PARTIALS},
+        {"select count(*), sum(k), max(s) from t where g > 7", PARTIALS},
+        {"select distinct g from t", PARTIALS},
+        {"select head, sum(f), count(distinct line % 3) from lines group by head", STEPS},
+        {"select k, s from t order by s desc limit 30", SORTED},
+        {"select k, s from t order by s, g", SORTED},
+        {"select k, upper(s), case g when 1 then n else -1 end from t where s like 'c%'", AS_ROWS},
+        {"select k from t where k > 50 and g > (select avg(g) from small)", AS_ROWS},
+        {"select sum(f), stddev(f) from t", AS_ROWS},
+        {"select count(*) from t where random() >= 0", NULL},
+        {"select max(m) from t", NULL},
+        {"select k from t limit 3", NULL},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        expect_same(*state, all[i].query, all[i].work);
+}
+
+static void joins(void **state)
+{
+    static const char *const queries[] = {
+        "select k, weight from t join small using (g)",
+        "select k, weight from t left join small on small.g = t.g and weight < k % 3",
+        "select k from t where not exists (select from small where g = t.g)",
+        "select t.g, sum(k * weight) from t join small using (g) group by 1",
+    };
+    static const char *const ways[] = {"set enable_hashjoin = off",
+                                       "reset enable_hashjoin; set enable_nestloop = off"};
+    struct world            *w = *state;
+
+    for (size_t way = 0; way < ARRAY_LEN(ways); way++) {
+        must(w->session, ways[way]);
+        for (size_t i = 0; i < ARRAY_LEN(queries); i++)
+            expect_same(w, queries[i], STEPS);
+    }
+    must(w->session, "reset enable_nestloop");
+}
+
+static void own_writes(void **state)
+{
+    struct world *w = *state;
+
+    must(w->session,
+         "begin; delete from t where k % 100 < 2; insert into t (k) values (-5), (1000);"
+         "update t set g = 100 where k % 90 = 5; savepoint a; delete from t where k > 300");
+    expect_same(w, "select g, count(*), sum(k) from t group by g", PARTIALS);
+    must(w->session,
+         "rollback to a; declare c cursor for select count(*) from t; delete from t where k > 3");
+    assert_string_equal(must(w->session, "fetch c"), "590");
+    assert_string_equal(must(w->session, "select count(*) from t"), "3");
+    must(w->session, "insert into t (k) select k + 2000 from t");
+    assert_string_equal(must(w->session, "select count(*) from t"), "6");
+    must(w->session, "rollback");
+}
+
+static void role_and_settings(void **state)
+{
+    struct world *w = *state;
+
+    must(w->session,
+         "create role ann; grant select on t to ann; alter table t enable row level security;"
+         "create policy p on t using (g = current_setting('app.g')::int and current_user = 'ann');"
+         "set role ann; set app.g = 3; set timezone = 'Asia/Tokyo'; set datestyle = german");
+    assert_string_equal(must(w->session, "select count(*) from t where 1 / (g - 4) < 0"), "86");
+    assert_null(strstr(explain(w, "select count(*) from t"), "Rows Read"));
+    must(w->session, "reset role");
+    expect_same(w, "select date_trunc('day', at)::text, count(*) from t group by 1", PARTIALS);
+    must(w->session, "reset timezone; reset datestyle; alter table t disable row level security");
+}
+
+static void failing_rows(void **state)
+{
+    struct world *w = *state;
+
+    /* Of two rows that fail, the first is named. */
+    assert_string_equal(
+        lab_sql(w->session, "select sum(case when k in (130, 580) then ('x' || k)::int end) from t")
+            .message,
+        "invalid input syntax for type integer: \"x130\"");
+    assert_string_equal(
+        must(w->session, "select count(*) from t where k < 0 and g = 1 / (pg_backend_pid() * 0)"),
+        "0");
+}
+
+/* ---- transactions ---- */
+
+static void counts_as_read(void **state)
+{
+    struct world *w = *state;
+
+    for (int row = 30; row < 600; row += 75) {
+        char sql[120];
+
+        must(w->session, "begin; select sum(late) from t");
+        snprintf(sql, sizeof sql,
+                 "begin; select sum(weight) from small; update t set late = 4 where k = %d; commit",
+                 row);
+        must(w->other, sql);
+        assert_string_equal(
+            lab_sql(w->session, "update small set weight = 1 where g = 0; commit").sqlstate,
+            "40001");
+        must(w->session, "rollback");
+    }
+}
+
+/* ---- faults ---- */
+
+static unsigned worker_of_session(struct world *w)
+{
+    const char *plan = explain(w, SUM), *at = strstr(plan, "\"Session\": true");
+
+    assert_non_null(at);
+    while (strncmp(at, "Number\": ", 9) != 0)
+        at--;
+    return (unsigned)atoi(at + 9);
+}
+
+static void block_helpers(struct world *w, unsigned own, uint64_t us)
+{
+    for (unsigned number = 1; number <= WORKERS; number++)
+        if (number != own)
+            sim_block_worker(lab_machine(w->lab, 1), number, us);
+}
+
+/* The helpers stop at any moment. They go on after the statement has ended, and its table is gone. */
+static void blocked_helpers(void **state)
+{
+    struct world *w = *state;
+    unsigned      own = worker_of_session(w), delayed = 0;
+
+    for (uint64_t delay_us = 0; delay_us < 3 * MS; delay_us += 150) {
+        const struct lab_answer *a;
+
+        must(w->session, "create table brief (g int); insert into brief select g from small");
+        lab_send(w->session, "select count(*) || ' ' || sum(k) from t left join brief using (g)");
+        lab_pass(w->lab, delay_us);
+        block_helpers(w, own, 5 * SECOND_US);
+        while ((a = lab_receive(w->session)) == NULL)
+            lab_pass(w->lab, MS);
+        assert_string_equal(a->value, WHOLE_SUM);
+        assert_true(a->us < SECOND_US / 2);
+        delayed += a->us >= 10 * MS;
+        must(w->session, "drop table brief");
+        block_helpers(w, own, 0);
+        lab_pass(w->lab, 20 * MS);
+    }
+    assert_true(delayed > 0);
+}
+
+static void cancel(void **state)
+{
+    struct world *w = *state;
+    unsigned      own = worker_of_session(w);
+
+    must(w->session, "set statement_timeout = 5");
+    block_helpers(w, own, SECOND_US);
+    assert_string_equal(lab_sql(w->session, SUM).sqlstate, "57014");
+    block_helpers(w, own, 0);
+    must(w->session, "reset statement_timeout");
+    assert_string_equal(must(w->session, SUM), WHOLE_SUM);
+}
+
+static void workload(UNUSED void **state)
+{
+    SCOPED(buf) struct buf   report = {0};
+    struct simulation_result result;
+
+    simulation_run(&(struct simulation_options){.seed = 1,
+                                                .workload = "sums",
+                                                .workers = WORKERS,
+                                                .load_us = 2 * SECOND_US,
+                                                .faults = ALL_FAULTS},
+                   &report, NULL, &result);
+    if (result.failed)
+        fail_msg("%s", buf_cstr(&report));
+    assert_true(result.ok > 0);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest by_hand[] = {
+        T("several workers give the rows, the order and the sums that one gives", same_answers),
+        T("joins run on several workers, and keep the order of their rows", joins),
+        T("helpers see the transaction's earlier writes, and no later ones", own_writes),
+        T("helpers obey the role's policies and the session's settings", role_and_settings),
+        T("the first row that fails ends the statement", failing_rows),
+        T("what helpers read counts as read by the transaction", counts_as_read),
+        T("blocked helpers hardly delay the statement, and may outlive it", blocked_helpers),
+        T("a statement that waits for a helper can be cancelled", cancel),
+    };
+    const struct CMUnitTest by_seed[] = {T("a bank adds up on several workers", workload)};
+
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (argc > 1) /* a pattern of titles */
+        cmocka_set_test_filter(argv[1]);
+    return cmocka_run_group_tests(by_hand, open_world, close_world) +
+           cmocka_run_group_tests(by_seed, NULL, NULL);
+}
