@@ -23,7 +23,12 @@ enum { PASSES_BEFORE_CACHE = 3 };
 
 enum { WIDE_OUTPUTS = 64 }; /* a chain of such operators takes long to make */
 
-enum { VECTOR_ROWS_MIN = 32 }; /* fewer do not repay the preparation of kernels */
+/* Fewer rows do not repay the preparation of kernels. The tables of tests are tiny. */
+#ifdef LINERA_DEBUG
+enum { VECTOR_ROWS_MIN = 4 };
+#else
+enum { VECTOR_ROWS_MIN = 32 };
+#endif
 
 /* Rows in one of the two kinds of batches. */
 struct either_batch {
@@ -611,6 +616,17 @@ status op_next_vectors(struct op *op, struct vector_batch **out)
     TRY_RETURN(next_either(op, &b));
     *out = &vectors_of(op)->handed;
     copy_as_vectors(op, b, *out);
+    return STATUS_OK;
+}
+
+status op_next_either(struct op *op, const struct vector_batch **vectors,
+                      const struct batch **datums)
+{
+    struct either_batch b;
+
+    TRY_RETURN(next_either(op, &b));
+    *datums = b.datums;
+    *vectors = b.datums == NULL ? b.vectors : NULL;
     return STATUS_OK;
 }
 

@@ -16,4 +16,8 @@ bool execution_uses_vectors(struct execution *x, size_t rows);
  * until the next call, and the caller may narrow it, load its columns and change their forms. */
 status op_next_vectors(struct op *op, struct vector_batch **out) MUST_CHECK;
 
+/* For an operator that only hands rows on: as op.next_vectors gives them, without a conversion. */
+status op_next_either(struct op *op, const struct vector_batch **vectors,
+                      const struct batch **datums) MUST_CHECK;
+
 #endif

@@ -3,13 +3,15 @@
 
 #include "base/assert.h"
 #include "sql/exec/hash_parts.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/types/record.h"
 
 struct append_op {
-    struct op    op;
-    struct op  **children;
-    size_t       at;
-    struct batch cut;
+    struct op           op;
+    struct op         **children;
+    size_t              at;
+    struct batch        cut;
+    struct vector_batch cut_vectors;
 };
 
 static status append_open(struct op *op)
@@ -40,31 +42,41 @@ static status append_rewind(struct op *op)
     return STATUS_OK;
 }
 
-static status append_next(struct op *op, const struct batch **out)
+/* An operand's hidden columns stay behind. */
+static status append_next(struct op *op, const struct vector_batch **vectors,
+                          const struct batch **datums)
 {
     struct append_op *o = (struct append_op *)op;
 
-    while (o->at < op->node->child_count) {
-        const struct batch *b;
-        status              st = op_next(o->children[o->at], &b);
+    for (; o->at < op->node->child_count; o->at++) {
+        status st = op_next_either(o->children[o->at], vectors, datums);
 
-        if (st == STATUS_NO_DATA) {
-            o->at++;
+        if (st == STATUS_NO_DATA)
             continue;
-        }
         TRY_RETURN(st);
-        o->cut = *b;
-        o->cut.column_count = op->node->raw_count; /* an operand's hidden columns stay behind */
-        *out = &o->cut;
+        if (*datums != NULL) {
+            o->cut = **datums;
+            o->cut.column_count = op->node->raw_count;
+            *datums = &o->cut;
+        } else {
+            o->cut_vectors = **vectors;
+            o->cut_vectors.column_count = op->node->raw_count;
+            *vectors = &o->cut_vectors;
+        }
         return STATUS_OK;
     }
     return STATUS_NO_DATA;
 }
 
+static status union_all_open(struct op *op)
+{
+    op->next_vectors = append_next;
+    return append_open(op);
+}
+
 const struct op_class op_append = {.size = sizeof(struct append_op),
-                                   .open = append_open,
+                                   .open = union_all_open,
                                    .rewind = append_rewind,
-                                   .next = append_next,
                                    .close = append_close};
 
 /* ---- INTERSECT, EXCEPT ---- */

@@ -686,6 +686,11 @@ static status apply(void *ctx, enum setting_id id, const char *value, const char
         return apply_time_zone(s, value, canonical);
     case SETTING_CLIENT_ENCODING:
         return apply_client_encoding(s, value, canonical);
+    case SETTING_VECTORS:
+        s->context.settings.vectors = strcmp(value, "auto") == 0  ? USE_AUTO
+                                      : strcmp(value, "off") == 0 ? USE_OFF
+                                                                  : USE_FORCED;
+        break;
     case SETTING_EXTRA_FLOAT_DIGITS:
         s->context.settings.extra_float_digits = atoi(value);
         break;

@@ -8,10 +8,31 @@
 #include "base/ascii.h"
 #include "base/keyenc.h"
 #include "sql/types/numeric_internal.h"
+#include "sql/types/numeric_small.h"
 #include "sql/types/ops.h"
 #include "sql/types/string.h"
 
-enum { HEADER_SIZE = 3, SMALL_SIZE = 8 };
+enum { HEADER_SIZE = NUMERIC_HEADER_SIZE, SMALL_SIZE = 8 };
+
+const int64_t powers_of_ten[] = {1,
+                                 10,
+                                 100,
+                                 1000,
+                                 10000,
+                                 100000,
+                                 1000000,
+                                 10000000,
+                                 100000000,
+                                 1000000000,
+                                 10000000000,
+                                 100000000000,
+                                 1000000000000,
+                                 10000000000000,
+                                 100000000000000,
+                                 1000000000000000,
+                                 10000000000000000,
+                                 100000000000000000,
+                                 1000000000000000000};
 
 /* ---- packed ---- */
 
@@ -55,15 +76,7 @@ static uint64_t small_coefficient(slice v)
 
 bool numeric_is_small(slice v, int128_t *coefficient, unsigned *scale)
 {
-    enum numeric_class class = numeric_class(v);
-
-    if (class > NUMERIC_NEGATIVE || v.size > HEADER_SIZE + SMALL_SIZE)
-        return false;
-    *coefficient = (int128_t)small_coefficient(v);
-    if (class == NUMERIC_NEGATIVE)
-        *coefficient = -*coefficient;
-    *scale = numeric_scale(v);
-    return true;
+    return v.size <= HEADER_SIZE + SMALL_SIZE && numeric_get_wide(v, coefficient, scale);
 }
 
 static char *pack_header(char *p, enum numeric_class class, unsigned scale)
@@ -75,13 +88,18 @@ static char *pack_header(char *p, enum numeric_class class, unsigned scale)
 
 slice numeric_from_scaled(struct arena *a, int128_t v, unsigned scale)
 {
-    uint128_t rest = v < 0 ? -(uint128_t)v : (uint128_t)v;
-    char     *p = arena_alloc(a, HEADER_SIZE + sizeof rest);
-    char     *end = pack_header(p, v < 0 ? NUMERIC_NEGATIVE : NUMERIC_POSITIVE, scale);
+    uint128_t m = v < 0 ? -(uint128_t)v : (uint128_t)v;
+    uint64_t  high = (uint64_t)(m >> 64);
+    char     *p, *digits;
 
-    for (; rest != 0; rest >>= 8)
-        *end++ = (char)(rest & 0xff);
-    return slice_make(p, (size_t)(end - p));
+    if (v == (int64_t)v)
+        return numeric_put_small(arena_alloc(a, NUMERIC_SMALL_ROOM), (int64_t)v, scale);
+    p = arena_alloc(a, HEADER_SIZE + sizeof m);
+    digits = pack_header(p, v < 0 ? NUMERIC_NEGATIVE : NUMERIC_POSITIVE, scale);
+    put_u64le(digits, (uint64_t)m);
+    put_u64le(digits + 8, high);
+    return slice_make(p,
+                      HEADER_SIZE + 8 + (high == 0 ? 0 : (size_t)(71 - __builtin_clzll(high)) / 8));
 }
 
 slice numeric_from_int64(struct arena *a, int64_t v)
@@ -684,32 +702,22 @@ static int compare_big(slice x, slice y)
     return mpz_cmp(nx.m, ny.m);
 }
 
-static int128_t scale_up(int128_t v, unsigned by)
-{
-    while (by-- > 0)
-        v *= 10;
-    return v;
-}
-
 int numeric_compare(datum a, datum b)
 {
-    enum numeric_class ca = numeric_class(a.s), cb = numeric_class(b.s);
+    enum numeric_class ca, cb;
     int128_t           x, y;
-    unsigned           sx, sy;
+    unsigned           scale;
 
+    if (numeric_get_pair(a.s, b.s, &x, &y, &scale))
+        return (x > y) - (x < y);
+    ca = numeric_class(a.s);
+    cb = numeric_class(b.s);
     if (class_rank(ca) != class_rank(cb))
         return class_rank(ca) < class_rank(cb) ? -1 : 1;
     if (ca > NUMERIC_NEGATIVE)
         return 0;
     if (ca != cb)
         return ca == NUMERIC_NEGATIVE ? -1 : 1;
-    /* 64 bits and 18 more digits fit 128 bits. */
-    if (numeric_is_small(a.s, &x, &sx) && numeric_is_small(b.s, &y, &sy) && sx <= sy + 18 &&
-        sy <= sx + 18) {
-        x = scale_up(x, sx < sy ? sy - sx : 0);
-        y = scale_up(y, sy < sx ? sx - sy : 0);
-        return (x > y) - (x < y);
-    }
     return compare_big(a.s, b.s);
 }
 

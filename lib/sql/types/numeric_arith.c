@@ -3,6 +3,7 @@
  * significant digits. */
 #include "base/assert.h"
 #include "sql/types/numeric_internal.h"
+#include "sql/types/numeric_small.h"
 
 /* ---- pieces ---- */
 
@@ -159,26 +160,6 @@ slice numeric_negate(struct arena *a, slice x)
 
 /* ---- + and - ---- */
 
-static int128_t scale_up(int128_t v, unsigned by)
-{
-    while (by-- > 0)
-        v *= 10;
-    return v;
-}
-
-static bool small_pair(slice x, slice y, int128_t *vx, int128_t *vy, unsigned *scale)
-{
-    unsigned sx, sy;
-
-    if (!numeric_is_small(x, vx, &sx) || !numeric_is_small(y, vy, &sy) || sx > sy + 18 ||
-        sy > sx + 18)
-        return false;
-    *scale = MAX(sx, sy);
-    *vx = scale_up(*vx, *scale - sx);
-    *vy = scale_up(*vy, *scale - sy);
-    return true;
-}
-
 static status add_special(struct arena *a, slice x, slice y, int sign_y, slice *out)
 {
     if (is_nan(x) || is_nan(y))
@@ -210,8 +191,9 @@ static status add_signed(struct arena *a, slice x, slice y, int sign_y, slice *o
     int128_t vx, vy;
     unsigned scale;
 
-    if (small_pair(x, y, &vx, &vy, &scale)) {
-        *out = numeric_from_scaled(a, sign_y > 0 ? vx + vy : vx - vy, scale);
+    if (numeric_get_pair(x, y, &vx, &vy, &scale) &&
+        !(sign_y > 0 ? __builtin_add_overflow(vx, vy, &vx) : __builtin_sub_overflow(vx, vy, &vx))) {
+        *out = numeric_from_scaled(a, vx, scale);
         return STATUS_OK;
     }
     if (numeric_class(x) > NUMERIC_NEGATIVE || numeric_class(y) > NUMERIC_NEGATIVE)
@@ -239,7 +221,7 @@ status numeric_mul(struct arena *a, slice x, slice y, slice *out)
 
     num_init(&nx);
     num_init(&ny);
-    if (numeric_is_small(x, &vx, &sx) && numeric_is_small(y, &vy, &sy) &&
+    if (numeric_get_wide(x, &vx, &sx) && numeric_get_wide(y, &vy, &sy) &&
         sx + sy <= NUMERIC_SCALE_MAX && !__builtin_mul_overflow(vx, vy, &product)) {
         *out = numeric_from_scaled(a, product, sx + sy);
         return STATUS_OK;
@@ -341,8 +323,8 @@ static bool divide_small(struct arena *a, slice x, slice y, slice *out)
     small_first_group(my, sy, &wy, &fy);
     scale = scale_for_groups(wx, fx, wy, fy, (int)MAX(sx, sy));
     shift = scale + (int)sy - (int)sx;
-    if (shift < 0 || shift > 36 ||
-        __builtin_mul_overflow(scale_up(2, (unsigned)shift), (int128_t)mx, &quotient))
+    quotient = 2 * (int128_t)mx;
+    if (shift < 0 || !numeric_scale_up(&quotient, (unsigned)shift))
         return false;
     quotient = (quotient / my + 1) / 2; /* twice the quotient, so that halves round up */
     *out = numeric_from_scaled(a, (vx < 0) != (vy < 0) ? -quotient : quotient, (unsigned)scale);

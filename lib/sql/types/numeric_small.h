@@ -1,4 +1,4 @@
-/* lib/sql/types/numeric_small.h: packed numerics (numeric.h) to and from 64-bit coefficients, for loops
+/* lib/sql/types/numeric_small.h: packed numerics (numeric.h) to and from machine words, for loops
  * over many values. */
 #ifndef LINERA_SQL_TYPES_NUMERIC_SMALL_H
 #define LINERA_SQL_TYPES_NUMERIC_SMALL_H
@@ -25,6 +25,54 @@ static inline bool numeric_get_small(slice v, int64_t *coefficient, unsigned *sc
     *coefficient = v.data[0] == NUMERIC_NEGATIVE ? -(int64_t)m : (int64_t)m;
     *scale = get_u16le(v.data + 1);
     return true;
+}
+
+/* The same for up to 120 bits, which quotients and averages need. */
+static inline bool numeric_get_wide(slice v, int128_t *coefficient, unsigned *scale)
+{
+    size_t    size = v.size - NUMERIC_HEADER_SIZE;
+    int64_t   small;
+    uint128_t m;
+
+    if (numeric_get_small(v, &small, scale)) {
+        *coefficient = small;
+        return true;
+    }
+    if (size < 8 || size > 15)
+        return false;
+    m = size > 8 ? get_u64le(v.data + v.size - 8) >> (128 - 8 * size) : 0;
+    m = m << 64 | get_u64le(v.data + NUMERIC_HEADER_SIZE);
+    *coefficient = v.data[0] == NUMERIC_NEGATIVE ? -(int128_t)m : (int128_t)m;
+    *scale = get_u16le(v.data + 1);
+    return true;
+}
+
+enum { POWER_OF_TEN_MAX = 18 };
+extern const int64_t powers_of_ten[POWER_OF_TEN_MAX + 1];
+
+/* Multiply by 10^by; false, and *v is unchanged, when it does not fit. */
+static inline bool numeric_scale_up(int128_t *v, unsigned by)
+{
+    int128_t scaled = *v;
+
+    for (unsigned step; by > 0 && scaled != 0; by -= step) {
+        step = MIN(by, (unsigned)POWER_OF_TEN_MAX);
+        if (__builtin_mul_overflow(scaled, powers_of_ten[step], &scaled))
+            return false;
+    }
+    *v = scaled;
+    return true;
+}
+
+/* The coefficients of two values on the larger of their scales; false: they do not fit. */
+static inline bool numeric_get_pair(slice x, slice y, int128_t *vx, int128_t *vy, unsigned *scale)
+{
+    unsigned sx, sy;
+
+    if (!numeric_get_wide(x, vx, &sx) || !numeric_get_wide(y, vy, &sy))
+        return false;
+    *scale = MAX(sx, sy);
+    return numeric_scale_up(vx, *scale - sx) && numeric_scale_up(vy, *scale - sy);
 }
 
 /* coefficient * 10^-scale, written to NUMERIC_SMALL_ROOM bytes. */

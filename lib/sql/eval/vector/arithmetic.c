@@ -9,26 +9,7 @@
 #include "sql/eval/vector/loops.h"
 #include "sql/eval/vector/simd.h"
 #include "sql/types/calendar.h"
-
-const int64_t powers_of_ten[] = {1,
-                                 10,
-                                 100,
-                                 1000,
-                                 10000,
-                                 100000,
-                                 1000000,
-                                 10000000,
-                                 100000000,
-                                 1000000000,
-                                 10000000000,
-                                 100000000000,
-                                 1000000000000,
-                                 10000000000000,
-                                 100000000000000,
-                                 1000000000000000,
-                                 10000000000000000,
-                                 100000000000000000,
-                                 1000000000000000000};
+#include "sql/types/numeric_small.h"
 
 /* ---- integers, dates and numerics ---- */
 

@@ -25,9 +25,6 @@ static inline bool is_integer_type(uint32_t type)
 
 /* ---- arithmetic.c ---- */
 
-enum { POWER_OF_TEN_MAX = 18 };
-extern const int64_t powers_of_ten[POWER_OF_TEN_MAX + 1];
-
 /* Sets the form and the values of *out, whose type is given. */
 typedef bool value_kernel(struct vector *args, struct live_rows rows, struct arena *a,
                           struct vector *out);
@@ -78,9 +75,14 @@ struct live_rows MAY_YIELD select_members(const struct member_list *list, struct
 
 /* ---- like.c ---- */
 
-bool is_like(const struct function *fn, bool *negated);
-/* The rows at which LIKE gives `wanted`. It takes constant patterns whose only wildcard is %. */
-bool select_like(struct vector *text, const struct vector *pattern, bool wanted,
-                 struct live_rows rows, struct arena *a, struct live_rows *out);
+struct like_kind {
+    bool is_negated, ignores_case;
+};
+
+bool is_like(const struct function *fn, struct like_kind *out);
+/* The rows at which the call gives `wanted`. It takes constant patterns whose only wildcard is %, and for
+ * ILIKE only ASCII. */
+bool select_like(struct like_kind kind, struct vector *text, const struct vector *pattern,
+                 bool wanted, struct live_rows rows, struct arena *a, struct live_rows *out);
 
 #endif

@@ -17,17 +17,40 @@ struct pattern {
     const char *(*find)(slice text, slice part);
 };
 
-bool is_like(const struct function *fn, bool *negated)
+bool is_like(const struct function *fn, struct like_kind *out)
 {
-    static const char *const names[] = {"textlike",    "textnlike", "bpcharlike",
-                                        "bpcharnlike", "namelike",  "namenlike"};
+    static const char *const names[] = {
+        "textlike",   "textnlike",   "texticlike", "texticnlike", "namelike",     "namenlike",
+        "nameiclike", "nameicnlike", "bpcharlike", "bpcharnlike", "bpchariclike", "bpcharicnlike"};
 
     for (size_t i = 0; fn->user == NULL && i < ARRAY_LEN(names); i++) {
-        *negated = i % 2 == 1;
+        *out = (struct like_kind){.is_negated = (i & 1) != 0, .ignores_case = (i & 2) != 0};
         if (strcmp(fn->name, names[i]) == 0)
             return true;
     }
     return false;
+}
+
+/* Eight bytes at a time: adding to a byte below 0x80 carries into its top bit only. */
+static inline slice ascii_lower(slice s, char *room, bool *is_ascii)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101), tops = ones << 7;
+    uint64_t       seen = 0;
+
+    for (size_t i = 0; s.size >= 8 && i < s.size; i += 8) {
+        size_t   at = MIN(i, s.size - 8);
+        uint64_t w = get_u64le(s.data + at);
+
+        seen |= w;
+        put_u64le(room + at,
+                  w | ((w + (0x80 - 'A') * ones) & ~(w + (0x7f - 'Z') * ones) & tops) >> 2);
+    }
+    for (size_t i = 0; s.size < 8 && i < s.size; i++) {
+        seen |= (uint8_t)s.data[i];
+        room[i] = (char)(s.data[i] >= 'A' && s.data[i] <= 'Z' ? s.data[i] + 32 : s.data[i]);
+    }
+    *is_ascii &= (seen & tops) == 0;
+    return slice_make(room, s.size);
 }
 
 static bool cut_pattern(slice s, struct pattern *out)
@@ -35,8 +58,6 @@ static bool cut_pattern(slice s, struct pattern *out)
     size_t start = 0;
 
     *out = (struct pattern){.find = simd()->find};
-    if (s.size >= VALUE_PAUSES_FROM)
-        return false;
     for (size_t i = 0; i < s.size; i++) {
         if (s.data[i] == '_' || s.data[i] == '\\' || out->part_count == PARTS_MAX)
             return false;
@@ -74,21 +95,39 @@ static inline bool matches(const struct pattern *p, slice s)
     return true;
 }
 
-bool select_like(struct vector *text, const struct vector *pattern, bool wanted,
-                 struct live_rows rows, struct arena *a, struct live_rows *out)
+bool select_like(struct like_kind kind, struct vector *text, const struct vector *pattern,
+                 bool wanted, struct live_rows rows, struct arena *a, struct live_rows *out)
 {
     enum { BYTES_MAX = 1 << 20 }; /* more need the pauses that the function makes */
     struct pattern p;
+    slice          s;
     const datum   *datums;
-    size_t         bytes = 0;
+    size_t         bytes = 0, longest = 0;
+    bool           is_ascii = true;
+    char          *room;
 
-    if (pattern->form != VECTOR_CONSTANT || !cut_pattern(pattern->constant.s, &p))
+    if (pattern->form != VECTOR_CONSTANT || pattern->constant.s.size >= VALUE_PAUSES_FROM)
+        return false;
+    s = pattern->constant.s;
+    if (kind.ignores_case)
+        s = ascii_lower(s, arena_alloc(a, s.size), &is_ascii);
+    if (!is_ascii || !cut_pattern(s, &p))
         return false;
     vector_to_datums(text, rows, a);
     datums = text->datums;
-    FOR_LIVE(rows, row, bytes += datums[row].s.size);
+    FOR_LIVE(rows, row, {
+        bytes += datums[row].s.size;
+        longest = MAX(longest, datums[row].s.size);
+    });
     if (bytes > BYTES_MAX)
         return false;
-    SELECT_LIVE(*out, rows, a, row, matches(&p, datums[row].s) == wanted);
-    return true;
+    wanted ^= kind.is_negated;
+    if (!kind.ignores_case) {
+        SELECT_LIVE(*out, rows, a, row, matches(&p, datums[row].s) == wanted);
+        return true;
+    }
+    room = arena_alloc(a, longest);
+    SELECT_LIVE(*out, rows, a, row,
+                matches(&p, ascii_lower(datums[row].s, room, &is_ascii)) == wanted);
+    return is_ascii;
 }

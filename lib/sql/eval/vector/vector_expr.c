@@ -43,7 +43,7 @@ struct vector_expr {
     union {
         value_kernel     *kernel;
         struct comparison comparison;
-        bool              is_negated; /* NOT LIKE */
+        struct like_kind  like;
         struct {
             struct member_list *members;
             bool                has_null;
@@ -310,8 +310,8 @@ static status select_by_like(struct vector_expr *x, struct run *r, struct live_r
     bool            is_done;
 
     TRY_RETURN(compute_operands(x, r, live, &o));
-    is_done = o.rows.count > 0 && select_like(&o.copies[0], &o.copies[1], wanted != x->is_negated,
-                                              o.rows, r->a, &out->yes);
+    is_done = o.rows.count > 0 &&
+              select_like(x->like, &o.copies[0], &o.copies[1], wanted, o.rows, r->a, &out->yes);
     return end_select(x, &o, is_done, live, wanted, r->a, out);
 }
 
@@ -649,7 +649,7 @@ static void compile_call(struct compiler c, struct vector_expr *x)
         x->comparison = how;
         x->select = select_comparison;
         x->is_slow = how.kind == COMPARE_TIMES && how.right_type == OID_TIMESTAMPTZ;
-    } else if (is_like(e->call.fn, &x->is_negated)) {
+    } else if (is_like(e->call.fn, &x->like)) {
         x->select = select_by_like;
     } else {
         x->kernel = value_kernel_of(e);

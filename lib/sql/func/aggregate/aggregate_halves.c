@@ -52,12 +52,7 @@ const struct function *aggregate_first_half(struct arena *a, const struct functi
     return &h->fn;
 }
 
-static status add_count(struct fn_call *call, void *state, const datum *args, const bool *nulls)
-{
-    (void)nulls;
-    return agg_count.combine(call, state, &args[0].i);
-}
-
+/* Counts are added up as by sum(), whose state begins like theirs. */
 const struct function *aggregate_second_half(struct arena *a, const struct function *whole)
 {
     struct half *h;
@@ -66,6 +61,11 @@ const struct function *aggregate_second_half(struct arena *a, const struct funct
         return whole;
     h = half_of(a, whole);
     h->fn.strict = true;
-    h->aggregate.update = whole->aggregate == &agg_count ? add_count : moments_merge;
+    if (whole->aggregate == &agg_count) {
+        h->aggregate = agg_sum_int;
+        h->aggregate.finish = agg_count.finish;
+    } else {
+        h->aggregate.update = moments_merge;
+    }
     return &h->fn;
 }

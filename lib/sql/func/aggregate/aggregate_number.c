@@ -11,6 +11,8 @@
 
 /* ---- exact totals ---- */
 
+enum { SCALE_GAP_MAX = 24 }; /* a value further from the total's scale would soon overflow it */
+
 static slice big_of(const struct total *t)
 {
     return t->big != NULL ? slice_make(t->big, t->big_size) : SLICE_EMPTY;
@@ -47,31 +49,18 @@ static status total_spill(struct arena *a, struct total *t)
     return total_add_big(a, t, v);
 }
 
-/* Multiply by 10^by; false, and *v is unchanged, when it does not fit. */
-static bool scale_up(int128_t *v, unsigned by)
-{
-    int128_t scaled = *v;
-
-    for (; by > 0 && scaled != 0; by--) {
-        if (__builtin_mul_overflow(scaled, 10, &scaled))
-            return false;
-    }
-    *v = scaled;
-    return true;
-}
-
 static status total_add_scaled(struct arena *a, struct total *t, int128_t v, unsigned scale)
 {
     int128_t sum = t->sum;
 
     if (scale > t->scale) {
-        if (!scale_up(&sum, scale - t->scale)) {
+        if (!numeric_scale_up(&sum, scale - t->scale)) {
             TRY_RETURN(total_spill(a, t));
             sum = 0;
         }
         t->scale = scale;
         t->sum = sum;
-    } else if (!scale_up(&v, t->scale - scale)) {
+    } else if (!numeric_scale_up(&v, t->scale - scale)) {
         return total_add_big(a, t, numeric_from_scaled(a, v, scale));
     }
     if (__builtin_add_overflow(t->sum, v, &sum)) {
@@ -84,11 +73,11 @@ static status total_add_scaled(struct arena *a, struct total *t, int128_t v, uns
 
 static status total_add(struct arena *a, struct total *t, slice v)
 {
-    int64_t  coefficient;
+    int128_t coefficient;
     unsigned scale;
 
-    if (numeric_get_small(v, &coefficient, &scale) && scale <= t->scale + 18 &&
-        t->scale <= scale + 18)
+    if (numeric_get_wide(v, &coefficient, &scale) && scale <= t->scale + SCALE_GAP_MAX &&
+        t->scale <= scale + SCALE_GAP_MAX)
         return total_add_scaled(a, t, coefficient, scale);
     return total_add_big(a, t, v);
 }
@@ -112,7 +101,7 @@ static status total_merge(struct arena *a, struct total *t, const struct total *
 {
     if (other->big != NULL)
         TRY_RETURN(total_add_big(a, t, big_of(other)));
-    if (t->scale > other->scale + 18 || other->scale > t->scale + 18)
+    if (t->scale > other->scale + SCALE_GAP_MAX || other->scale > t->scale + SCALE_GAP_MAX)
         return total_add_big(a, t, numeric_from_scaled(a, other->sum, other->scale));
     return total_add_scaled(a, t, other->sum, other->scale);
 }
@@ -255,11 +244,7 @@ static status sum_finish(struct fn_call *call, void *state, datum *out, bool *nu
     *null = m->count == 0;
     if (*null)
         return STATUS_OK;
-    if (m->x.sum == (int64_t)m->x.sum)
-        out->s = numeric_put_small(arena_alloc(call->arena, NUMERIC_SMALL_ROOM), (int64_t)m->x.sum,
-                                   m->x.scale);
-    else
-        out->s = numeric_from_scaled(call->arena, m->x.sum, m->x.scale);
+    out->s = numeric_from_scaled(call->arena, m->x.sum, m->x.scale);
     return m->x.big != NULL ? numeric_add(call->arena, big_of(&m->x), out->s, &out->s) : STATUS_OK;
 }
 

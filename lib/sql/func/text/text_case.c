@@ -6,6 +6,8 @@
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
 
+enum { ASCII_RUN_MAX = 4096 }; /* bytes at the start that are mapped without decoding or a pause */
+
 enum text_case { CASE_LOWER, CASE_UPPER, CASE_INITCAP };
 
 static uint32_t map_case(uint32_t c, enum text_case how, bool in_word)
@@ -31,6 +33,11 @@ static status change_case(struct fn_call *call, slice s, enum text_case how, sli
         return text_too_long();
     /* Two bytes may become three (and back): no mapping grows by more. */
     TRY_RETURN(text_alloc(call, 2 * s.size + UTF8_SIZE_MAX, &p));
+    for (;
+         how != CASE_INITCAP && n < MIN(s.size, (size_t)ASCII_RUN_MAX) && (uint8_t)s.data[n] < 0x80;
+         n++)
+        p[n] = (char)map_case((uint8_t)s.data[n], how, false);
+    s = slice_from(s, n);
     while (utf8_take(&s, &c)) {
         bool is_known = c < 0x80 || !call->is_ascii;
 

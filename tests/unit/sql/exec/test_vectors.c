@@ -111,8 +111,8 @@ static const struct kind {
     {'t',
      OID_TEXT,
      "text",
-     {"a", "ab", "", "b", "a ", "éa", "aba", "a long text with ab in it, and b at its end: b",
-      "a long text with ab in it", "12"}},
+     {"a", "ab", "@AZ[ and B", "`aZ{ long", "", "b", "a ", "éa", "aba",
+      "a long text with ab in it, and b at its end: b", "a long text with ab in it", "12"}},
     {'c', OID_BPCHAR, "bpchar", {"a", "a  ", "ab ", " ", "", "b", "a\t"}},
     {'b', OID_BOOL, "bool", {"t", "f", "t", "f"}},
 };
@@ -185,6 +185,8 @@ static const struct {
     {"b", "$t LIKE 'a%%a'"},
     {"b", "$t LIKE '_a%'"},
     {"b", "$c LIKE '% '"},
+    {"b", "$t ILIKE '%B%'"},
+    {"b", "$t NOT ILIKE '@az[%'"},
 };
 
 static const struct kind *kind_of(char letter, uint32_t type)
