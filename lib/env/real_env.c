@@ -2,6 +2,7 @@
  * and signals. */
 #include <errno.h>
 #include <signal.h>
+#include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/timex.h>
 #include <time.h>
@@ -157,12 +158,42 @@ static const struct env_ops real_ops = {
     .conn_adopt = real_conn_adopt,
 };
 
-/* ---- life ---- */
+/* ---- the bell ---- */
 
-static void on_wake(uv_async_t *handle)
+/* Not uv_async_send(). Its receiver spins until the sender has returned from the system call, and the
+ * system often stops the sender there, to run the receiver. */
+void real_ring(struct env *env)
 {
-    real_take_handed_over(handle->data);
+    int rc = eventfd_write(real_env(env)->bell, 1);
+
+    ASSERT(rc == 0);
 }
+
+static void on_wake(uv_poll_t *handle, UNUSED int error, UNUSED int events)
+{
+    struct real_env *r = CONTAINER_OF(handle, struct real_env, wake);
+    eventfd_t        rings;
+
+    (void)eventfd_read(r->bell, &rings);
+    real_take_handed_over(r);
+}
+
+/* close_handle() closes it. */
+static int bell_init(struct real_env *r)
+{
+    int rc;
+
+    r->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (r->bell < 0)
+        return -errno;
+    rc = uv_poll_init(&r->loop, &r->wake, r->bell);
+    if (rc == 0)
+        return uv_poll_start(&r->wake, UV_READABLE, on_wake);
+    (void)close(r->bell);
+    return rc;
+}
+
+/* ---- life ---- */
 
 static struct env_options options_filled(const struct env_options *given)
 {
@@ -183,12 +214,11 @@ static int loop_init(struct real_env *r)
 
     if (rc != 0)
         return rc;
-    rc = uv_async_init(&r->loop, &r->wake, on_wake);
+    rc = bell_init(r);
     if (rc != 0) {
         uv_loop_close(&r->loop);
         return rc;
     }
-    r->wake.data = r;
     return uv_timer_init(&r->loop, &r->timer);
 }
 

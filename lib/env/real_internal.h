@@ -87,7 +87,8 @@ struct real_env {
     struct worker_thread *thread; /* the home's to touch; NULL: it is a home */
     struct stack_pool     stacks;
     uv_loop_t             loop;
-    uv_async_t            wake;
+    int                   bell; /* an eventfd, which `wake` watches */
+    uv_poll_t             wake;
     uv_timer_t            timer;
     uint64_t              timer_armed_us; /* deadline the libuv timer is set for; 0 none */
     struct list           signals;
@@ -109,12 +110,13 @@ static inline struct real_env *real_env(struct env *env)
 /* real_env.c: env_new(), for a worker of `home` unless that is NULL. */
 status real_env_new(const struct env_options *options, struct env *home, struct env **out)
     MUST_CHECK;
+/* End its wait for events. Any thread may call this. */
+void real_ring(struct env *env);
 
 /* real_worker.c */
 status real_start_worker(struct env *home, const char *name, struct env **out) MUST_CHECK;
 void   real_stop_worker(struct env *env);
 void   real_ask_home(struct env *env, env_fn *fn, void *arg);
-void   real_ring(struct env *env);
 
 /* real_offload.c */
 /* A thread that gets no signals but those of its own faults. 0 or a negated errno. */

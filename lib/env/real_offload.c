@@ -6,7 +6,7 @@
  * - the thread's unlock of r->mutex releases, and the worker's lock acquires, everything the job
  *   wrote, so the fiber sees its output whole;
  * - env_post() likewise, from the poster's unlock of r->mutex to the worker's lock.
- * uv_async_send() is only the bell: it may coalesce, so the worker takes all there is each time. */
+ * real_ring() is only the bell: it may coalesce, so the worker takes all there is each time. */
 #include <signal.h>
 
 #include "base/assert.h"
@@ -39,7 +39,7 @@ static void hand_back(struct real_env *r, struct offload_job *job)
     pthread_mutex_unlock(&r->mutex);
     /* The job may be gone from here on. */
     if (first)
-        uv_async_send(&r->wake);
+        real_ring(&r->base);
 }
 
 static _Thread_local const struct fiber *offloading;
@@ -193,7 +193,7 @@ status real_post(struct env *env, enum post_queue queue, env_fn *fn, void *arg)
     if (full)
         return status_new(ST_LIMIT_EXCEEDED, "the message queue of worker \"%s\" is full",
                           env->name);
-    uv_async_send(&r->wake);
+    real_ring(&r->base);
     return STATUS_OK;
 }
 
@@ -237,7 +237,7 @@ static void take_messages(struct real_env *r, struct post_ring *ring)
 
         if (!st_ok(st)) {
             st_clear(st);
-            uv_async_send(&r->wake);
+            real_ring(&r->base);
             return;
         }
         ring->spawned++;

@@ -23,11 +23,6 @@ static void await(sem_t *s)
         ASSERT(errno == EINTR);
 }
 
-void real_ring(struct env *env)
-{
-    uv_async_send(&real_env(env)->wake);
-}
-
 /* ---- questions for which the thread waits ---- */
 
 struct question {
