@@ -2,6 +2,7 @@
  * have directed tests: test_shipping.c, and tests/unit/raft for a second vote in a term. */
 #include "tests/sim/cluster_seeds.h"
 
+#include "kv/fast_path.h"
 #include "kv/options.h"
 #include "ship/twin.h"
 #include "range/store.h"
@@ -93,11 +94,42 @@ static void planted_in_regions(void **state)
                       "a GLOBAL write that is acknowledged too early", PLANTED_SEEDS);
 }
 
+/* ---- with workers; tests/unit/txn/test_fast_path.c has the bugs that need no other node ---- */
+
+static bool fails_with_workers(uint64_t seed, uint32_t bug)
+{
+    SCOPED(buf) struct buf          report = {0};
+    const struct simulation_options o = {.seed = seed,
+                                         .nodes = 3,
+                                         .workers = 2,
+                                         .load_us = 6 * 1000 * 1000,
+                                         .faults = FAULT(LEASE),
+                                         .workload = "register",
+                                         .fast_bugs = bug};
+    struct simulation_result        result;
+
+    simulation_run(&o, &report, NULL, &result);
+    return result.failed;
+}
+
+static bool notices_with_workers(uint64_t seed, uint32_t bug)
+{
+    return test_fails_apart(fails_with_workers, seed, bug) &&
+           !test_fails_apart(fails_with_workers, seed, 0);
+}
+
+static void planted_with_workers(UNUSED void **state)
+{
+    test_notices(notices_with_workers, FAST_BUG_NO_PROMISE,
+                 "a worker that reads on after its lease has moved", PLANTED_SEEDS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("planted bugs are noticed", planted),
         T("a planted bug of GLOBAL tables is noticed in regions", planted_in_regions),
+        T("a planted bug of workers is noticed", planted_with_workers),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);
