@@ -76,6 +76,9 @@ status kv_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *s
 {
     if (!on_worker())
         return local_scan(kv->store, read, scan, moved);
+    *moved = false;
+    if (relay_scan_here(kv, read, scan))
+        return STATUS_OK;
 
     SCOPED(home_loan) struct home_loan loan = home_lend(&scan->arena);
 
