@@ -8,6 +8,7 @@
 #include "kv/switches.h"
 #include "rpc/version.h"
 #include "storage/history.h"
+#include "storage/stretch.h"
 
 enum {
     RATE_MIB_MAX = 1 << 20,
@@ -74,6 +75,7 @@ static void read_settings(struct placement *p)
                         .no_closed_timestamps = setting(p, "node.closed_timestamps", 0, 1) == 0,
                         .no_worker_reads = setting(p, "node.worker_reads", 0, 1) == 0,
                         .no_worker_locks = setting(p, "node.worker_locks", 0, 1) == 0});
+    engine_write_columns(p->o.engine, setting(p, "node.column_blocks", 0, 1) != 0);
     engine_skip_history(p->o.engine, setting(p, "node.skip_history", 0, 1) != 0);
     store_set_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX) << 20);
 }

@@ -24,6 +24,8 @@
     X("node.cache_table_locks", "1", 0, 1,                                                         \
       "1: the statements of a node share its locks on tables")                                     \
     X("node.closed_timestamps", "1", 0, 1, "1: every replica answers reads of the past")           \
+    X("node.column_blocks", "1", 0, 1,                                                             \
+      "1: compactions and large loads store rows column by column")                                \
     X("node.dead_after_ms", "300000", 1000, 1000000000,                                            \
       "silence after which a node's replicas are made anew on others")                             \
     X("node.follower_reads", "1", 0, 1,                                                            \

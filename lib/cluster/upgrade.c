@@ -13,6 +13,7 @@
 #include "cluster/version.h"
 #include "rpc/version.h"
 #include "storage/history.h"
+#include "storage/stretch.h"
 #include "storage/store_format.h"
 
 #define STEP(name) CLUSTER__UPGRADE_REQUEST__STEP__##name
@@ -38,8 +39,10 @@ void upgrade_apply(struct cluster *c)
                      (struct rpc_versions){.oldest = version_of(c->upgrade.fence),
                                            .newest = c->options.program_version,
                                            .active = version_of(c->upgrade.active)});
-    if (c->upgrade.active >= gate_versions[GATE_TABLE_FORMAT_3])
+    if (c->upgrade.active >= gate_versions[GATE_TABLE_FORMAT_3]) {
         engine_keep_history_apart(c->options.engine);
+        engine_allow_columns(c->options.engine);
+    }
 }
 
 static status save_step(struct cluster *c, upgrade_step step, uint32_t version)

@@ -12,6 +12,9 @@
 #include "storage/reader.h"
 #include "storage/runs.h"
 
+struct stretch; /* stretch.h */
+struct stretch_limits;
+
 enum engine_applied_as { ENGINE_APPLIED_NOW, ENGINE_APPLIED_DURABLE, ENGINE_APPLIED_FLUSHED };
 
 /* The contracts are those of engine.h. */
@@ -40,6 +43,8 @@ struct engine_ops {
                         struct engine_iter **out);
     void (*iter_close)(struct engine_iter *it);
     bool (*iter_pin)(struct engine_iter *it, struct engine_pins *pins); /* may be NULL */
+    status (*iter_take)(struct engine_iter *it, const struct stretch_limits *limits,
+                        struct engine_pins *pins, struct stretch *out); /* may be NULL */
     status (*iter_first)(struct engine_iter *it);
     status (*iter_last)(struct engine_iter *it);
     status (*iter_seek)(struct engine_iter *it, slice key);
@@ -82,6 +87,11 @@ struct engine_history {
     struct metric_counter entries_passed;
 };
 
+/* Of tables that are written. */
+struct engine_columns {
+    bool is_allowed, is_off;
+};
+
 struct engine {
     const struct engine_ops *ops;
     struct env              *env;
@@ -90,6 +100,7 @@ struct engine {
     struct engine_identity   identity;
     struct engine_metrics    metrics;
     struct engine_history    history;
+    struct engine_columns    columns;
     struct raft_log         *raft_log; /* of its log; NULL without a directory */
     /* reader.h */
     struct engine_listener   listener;

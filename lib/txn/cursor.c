@@ -1,7 +1,7 @@
 /* Cursors: batches of stored rows merged with the transaction's own writes.
  *
- * No iterator is held between two calls: the batch at hand is a copy, except for wide values, which
- * are pinned. The next one starts where it ended, at the same timestamp. A plain cursor notes each
+ * No iterator is held between two calls: the batch at hand is a copy, except for wide values, and
+ * stretches, which are pinned. The next one starts where it ended, at the same timestamp. A plain cursor notes each
  * batch as read when it fetches it. A locking cursor locks a row before it relies on it, and notes
  * reads row by row: when a row turns out to be newer than the snapshot, everything before it is
  * refreshed, which the locks make succeed unless somebody has inserted there, and the scan goes on
@@ -10,11 +10,13 @@
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "txn/batch_internal.h"
+#include "txn/stretches.h"
 
 enum {
     BATCH_ROWS_FIRST = 32,
     BATCH_ROWS_MAX = 1024,
     BATCH_BYTES_MAX = 256 << 10,
+    STRETCH_ROWS_MAX = 16384,
     FAR_FACTOR = 4, /* another store gives so many batches at once */
     POOL_MAX = 256,
     POOL_ARENA_MAX = 512 << 10,
@@ -352,6 +354,7 @@ static status ask_store(struct txn_cursor *c)
         .rows_max = c->batch_rows * factor,
         .bytes_max = BATCH_BYTES_MAX * factor,
         .pins = c->pins,
+        .stretch_rows_max = c->txn->buffer.range_deletes == NULL ? c->stretch_rows : 0,
         .arena = c->rows,
     };
     TRY_RETURN(c->is_current ? scan_current(c) : scan_at_read_ts(c));
@@ -377,6 +380,7 @@ static status fetch(struct txn_cursor *c)
     if (!c->done)
         set_buf(&c->from, c->scan.resume);
     c->batch_rows = MIN(2 * c->batch_rows, (size_t)BATCH_ROWS_MAX);
+    c->stretch_rows = MIN(2 * c->stretch_rows, (size_t)STRETCH_ROWS_MAX);
     return STATUS_OK;
 }
 
@@ -395,6 +399,8 @@ static status peek_stored(struct txn_cursor *c, const struct kv_row **row)
         *row = NULL;
         if (c->done)
             return STATUS_OK;
+        if (c->keeps_batch)
+            return STATUS_NO_DATA;
         TRY_RETURN(fetch(c));
     }
 }
@@ -503,9 +509,31 @@ void txn_cursor_leave_buffer(struct txn_cursor *c)
 /* ---- the merge ---- */
 
 struct merged_row {
-    slice key, value;
-    bool  own;
+    slice          key, value;
+    bool           own;
+    struct stretch stretch; /* in place of the row, unless it is empty */
 };
+
+/* Give what is stored before the next own write, if anything is; `own_key` is NULL if there is no such
+ * write. A stored row with that key is dropped. */
+static ALWAYS_INLINE bool give_stored(struct txn_cursor *c, const struct kv_row *stored,
+                                      const slice *own_key, struct merged_row *out)
+{
+    struct stretch *rest = stored->stretch;
+    int             order;
+
+    if (rest != NULL) {
+        *out = (struct merged_row){.stretch = *rest};
+        if (own_key != NULL)
+            out->stretch = stretch_take_below(rest, *own_key);
+        c->at += own_key == NULL || stretch_count(rest) == 0;
+        return stretch_count(&out->stretch) > 0;
+    }
+    order = own_key != NULL ? in_order(c, stored->key, *own_key) : -1;
+    c->at += order <= 0;
+    *out = (struct merged_row){.key = stored->key, .value = stored->value};
+    return order < 0;
+}
 
 /* The caller may write more, and the buffer be emptied, before it is done with the row. */
 static void give_copy(struct txn_cursor *c, struct merged_row *row)
@@ -524,7 +552,6 @@ static status next_with_spilled(struct txn_cursor *c, struct merged_row *out)
         const struct spill_scan *s;
         const struct kv_row     *stored;
         slice                    key;
-        int                      order;
 
         TRY_RETURN(settle_spill(c, own));
         TRY_RETURN(peek_stored(c, &stored));
@@ -536,14 +563,10 @@ static status next_with_spilled(struct txn_cursor *c, struct merged_row *out)
         if (stored == NULL && own == NULL && s == NULL)
             return STATUS_NO_DATA;
         key = own != NULL ? keymap_key(c->own) : s != NULL ? s->key : SLICE_EMPTY;
-        order = own == NULL && s == NULL ? -1 : stored == NULL ? 1 : in_order(c, stored->key, key);
-        if (order <= 0)
-            c->at++;
-        if (order < 0) {
-            *out = (struct merged_row){stored->key, stored->value, false};
+        if (stored != NULL && give_stored(c, stored, own != NULL || s != NULL ? &key : NULL, out))
             return STATUS_OK;
-        }
-        *out = (struct merged_row){key, own != NULL ? revision_value(own) : s->value, true};
+        *out = (struct merged_row){
+            .key = key, .value = own != NULL ? revision_value(own) : s->value, .own = true};
         if (own != NULL)
             own_advance(c);
         else
@@ -564,23 +587,16 @@ static status next_merged(struct txn_cursor *c, struct merged_row *out)
     for (;;) {
         const struct kv_row   *stored;
         const struct revision *own;
-        int                    order;
+        slice                  key;
 
         TRY_RETURN(peek_stored(c, &stored));
         own = peek_own(c);
         if (stored == NULL && own == NULL)
             return STATUS_NO_DATA;
-        if (own == NULL || stored == NULL)
-            order = own == NULL ? -1 : 1;
-        else
-            order = slice_cmp(stored->key, keymap_key(c->own)) * (c->reverse ? -1 : 1);
-        if (order <= 0)
-            c->at++;
-        if (order < 0) {
-            *out = (struct merged_row){stored->key, stored->value, false};
+        key = own != NULL ? keymap_key(c->own) : SLICE_EMPTY;
+        if (stored != NULL && give_stored(c, stored, own != NULL ? &key : NULL, out))
             return STATUS_OK;
-        }
-        *out = (struct merged_row){keymap_key(c->own), revision_value(own), true};
+        *out = (struct merged_row){.key = key, .value = revision_value(own), .own = true};
         own_advance(c);
         if (!own->tombstone)
             return STATUS_OK;
@@ -703,6 +719,7 @@ status txn_cursor_next(struct txn_cursor *c, slice *key, slice *value)
 {
     struct merged_row row;
 
+    ASSERT(c->stretch_rows == 0);
     TRY_RETURN(txn_enter(c->txn));
     c->row_changed = false;
     if (c->lock == LOCK_NONE) {
@@ -715,6 +732,23 @@ status txn_cursor_next(struct txn_cursor *c, slice *key, slice *value)
     c->txn->usage.read_bytes += row.key.size + row.value.size;
     *key = row.key;
     *value = row.value;
+    return STATUS_OK;
+}
+
+/* A short scan ends within its first batch, and is better off with single rows. */
+status txn_cursor_next_stretch(struct txn_cursor *c, bool keeps, struct txn_found *out)
+{
+    struct merged_row row;
+
+    ASSERT(c->lock == LOCK_NONE && !c->reverse && !c->is_current);
+    TRY_RETURN(txn_enter(c->txn));
+    if (c->stretch_rows == 0 && c->batch_rows > BATCH_ROWS_FIRST)
+        c->stretch_rows = c->batch_rows;
+    c->keeps_batch = keeps;
+    TRY_RETURN(next_merged(c, &row));
+    c->gave_own = row.own;
+    c->txn->usage.read_bytes += row.key.size + row.value.size + stretch_size(&row.stretch);
+    *out = (struct txn_found){row.key, row.value, row.stretch};
     return STATUS_OK;
 }
 

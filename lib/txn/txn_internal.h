@@ -193,6 +193,8 @@ struct txn_cursor {
     hlc_ts              ts;    /* READ COMMITTED: its own snapshot; else 0: the transaction's */
     hlc_ts              limit; /* ... with its uncertainty */
     size_t              batch_rows;
+    size_t              stretch_rows; /* that the next batch may have in stretches */
+    bool                keeps_batch;  /* txn_cursor_next_stretch() must not fetch */
     struct kv_scan      scan;
     struct engine_pins *pins;    /* of that batch */
     size_t              at;      /* next row of the batch */

@@ -4,6 +4,7 @@
 
 #include "env/file.h"
 #include "storage/mem.h"
+#include "storage/stretch.h"
 #include "tests/unit/env/sim_fixture.h"
 
 /* ---- the kinds ---- */
@@ -56,6 +57,7 @@ static void open_engine(struct engine_world *w)
     assert_st_ok(engine_open(w->env, &w->options, &w->e));
     if (w->kind->place != PLACE_FILES) /* which keep to the older tables */
         engine_keep_history_apart(w->e);
+    engine_allow_columns(w->e);
     w->e->history.gaps.run_least = 2;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/hmap.h"
 #include "storage/engine_internal.h"
+#include "storage/stretch.h"
 #include "tests/common/test.h"
 
 void model_init(struct model *m)
@@ -285,6 +286,22 @@ void model_random_key(struct prng *p, const struct model_shape *shape, struct bu
             buf_put_u8(key, (uint8_t)(prng_below(&filler, 4) == 0 ? prng_next(&filler) : 'k'));
 }
 
+/* Give random bytes a form that a column block takes: a head, a number, and a string. */
+static void shape_as_row(char *value, size_t size)
+{
+    enum { STRING_AT = 5, SHORT_STRING_MAX = 127 };
+    static const char heads[][STRING_AT] = {
+        {0}, {3}, {(char)0x83, 0}, {3, 1, 7}, {3, 1, (char)0x87, 1}};
+
+    if (size < STRING_AT) {
+        memcpy(value, heads[size], size);
+    } else if (size - STRING_AT <= SHORT_STRING_MAX) {
+        const char start[] = {3, 1, (char)(value[2] & 0x7f), 2, (char)(size - STRING_AT)};
+
+        memcpy(value, start, sizeof start);
+    }
+}
+
 static void random_value(struct prng *p, const struct model_shape *shape, struct buf *value)
 {
     size_t size = prng_below(p, 20);
@@ -294,6 +311,8 @@ static void random_value(struct prng *p, const struct model_shape *shape, struct
     buf_reset(value);
     prng_bytes(p, buf_reserve(value, size + 1), size);
     buf_advance(value, size);
+    if (size > 0 && value->data[0] % 32 != 0)
+        shape_as_row(value->data, size);
 }
 
 static status random_op(struct prng *p, const struct model_shape *shape, struct buf *key,
@@ -434,6 +453,64 @@ static status walk_forward(const struct walk *w)
     return stands_at(w, w->count);
 }
 
+static status compare_stretch(const struct walk *w, size_t at, const struct stretch *s,
+                              hlc_ts ts_max)
+{
+    const struct column_block *b = s->block;
+    slice                      prefix = stretch_prefix(b);
+    char                       room[4096];
+
+    if (stretch_count(s) > w->count - at || b->value_room > sizeof room)
+        return differs("a stretch is too long");
+    for (size_t pos = s->from; pos < s->to; pos++) {
+        const struct model_entry *e = &w->space->entries[w->want[at++]];
+
+        if (e->tombstone || e->ts > ts_max || !slice_starts_with(key_of(e), prefix) ||
+            !slice_eq(slice_from(key_of(e), prefix.size), column_string(b, &b->keys, pos)) ||
+            !slice_eq(value_of(e), column_block_value(b, pos, room)))
+            return differs("a stretch has another row");
+    }
+    return slice_eq(w->it->key, key_of(&w->space->entries[w->want[at - 1]]))
+               ? STATUS_OK
+               : differs("an iterator does not stand at the end of its stretch");
+}
+
+/* Take what the iterator has at the at-th entry, with limits that vary. *at moves behind that. */
+static status take_next(const struct walk *w, size_t *at)
+{
+    size_t                ahead = MIN(*at + 1 + w->count % 7, w->count - 1);
+    struct stretch_limits limits = {.ts = HLC_TS_MAX, .count = 1 + *at % 50};
+    struct engine_pins    pins = {0};
+    struct stretch        s = {0};
+    status                st = STATUS_OK;
+
+    if (*at % 5 == 0)
+        limits.ts = w->space->entries[w->want[ahead]].ts;
+    if (*at % 3 == 0 && ahead > *at)
+        limits.end = key_of(&w->space->entries[w->want[ahead]]);
+    if (w->it->valid && !w->it->tombstone)
+        st = engine_iter_take(w->it, &limits, &pins, &s);
+    if (st_ok(st))
+        st = s.block != NULL ? compare_stretch(w, *at, &s, limits.ts) : stands_at(w, *at);
+    if (st_ok(st) && (stretch_count(&s) > limits.count ||
+                      (limits.end.size > 0 && *at + stretch_count(&s) > ahead)))
+        st = differs("a stretch passes its limits");
+    engine_unpin(&pins);
+    *at += MAX(stretch_count(&s), (size_t)1);
+    return st;
+}
+
+/* It comes last: the iterator can only go forward afterwards. */
+static status walk_in_stretches(const struct walk *w)
+{
+    TRY_RETURN(engine_iter_first(w->it));
+    for (size_t at = 0; at < w->count;) {
+        TRY_RETURN(take_next(w, &at));
+        TRY_RETURN(engine_iter_next(w->it));
+    }
+    return stands_at(w, w->count);
+}
+
 static status walk_backward(const struct walk *w)
 {
     TRY_RETURN(engine_iter_last(w->it));
@@ -496,6 +573,8 @@ static status compare_iter(const struct model *m, struct engine *e,
     st = engine_iter_open(e, o, &w.it);
     if (st_ok(st)) {
         st = walk(&w, env_heap(e->env), p, shape);
+        if (st_ok(st) && (o->mode == ENGINE_ITER_VISIBLE || o->mode == ENGINE_ITER_TOMBSTONES))
+            st = walk_in_stretches(&w);
         engine_iter_close(w.it);
     }
     heap_free(want);

@@ -3,6 +3,7 @@
 #include "env/file.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/table_walk.h"
+#include "storage/stretch.h"
 #include "tests/common/store_raft.h"
 #include "tests/unit/env/sim_fixture.h"
 
@@ -627,6 +628,8 @@ static void open_store(struct store_world *w)
     }
     if (w->opened++ % 3 != 1) /* so that tables of all versions meet */
         engine_keep_history_apart(w->e);
+    if (w->opened % 4 != 3)
+        engine_allow_columns(w->e);
     check_opened(w);
     w->raft.is_known = false;
     if (!w->is_over && w->is_known)

@@ -123,10 +123,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(b->raw, raw.data, raw.size);
     (void)block_raw_level(raw);
     st = block_load(b, level);
-    if (st_ok(st))
+    if (st_ok(st) && !b->has_columns) /* fuzz_columns.c has those */
         check_loaded(b, level, raw);
-    else
-        ASSERT(status_code(st) == ST_CORRUPT);
+    ASSERT(st_ok(st) || status_code(st) == ST_CORRUPT);
     st_clear(st);
     heap_free(b);
     return 0;

@@ -2,12 +2,14 @@
 
 #include "kv/borrowed_value.h"
 #include "range/keys.h"
+#include "storage/stretch.h"
 
 /* ---- rows ---- */
 
 struct scan_state {
     struct kv_scan *scan;
     size_t          capacity, bytes;
+    size_t          stretched; /* rows in stretches */
 };
 
 /* The row's slices are in the scan's arena, or pinned. */
@@ -39,9 +41,42 @@ static status add_stored(struct scan_state *s, struct engine_iter *it)
     return STATUS_OK;
 }
 
+static bool takes_stretches(const struct kv_scan *scan)
+{
+    return scan->stretch_rows_max > 0 && scan->pins != NULL && !scan->reverse;
+}
+
+/* A stretch ends before an uncertain version and before an unwritten one, so the scan meets these as
+ * single rows. */
+static status add_stretch_or_stored(struct scan_state *s, struct engine_iter *it,
+                                    const struct kv_read *read, const struct unwritten *u)
+{
+    const struct kv_scan *scan = s->scan;
+    struct stretch_limits limits = {.ts = read->ts,
+                                    .end = u->count > 0 ? u->versions->row.key : SLICE_EMPTY,
+                                    .count = scan->stretch_rows_max - s->stretched};
+    struct stretch        stretch, *kept;
+
+    TRY_RETURN(engine_iter_take(it, &limits, scan->pins, &stretch));
+    if (stretch.block == NULL)
+        return add_stored(s, it);
+    kept = arena_alloc(scan->arena, sizeof *kept + it->key.size);
+    *kept = stretch;
+    scan_add(s, (struct kv_row){
+                    .key = slice_make(memcpy(kept + 1, it->key.data, it->key.size), it->key.size),
+                    .stretch = kept});
+    s->stretched += stretch_count(&stretch);
+    return STATUS_OK;
+}
+
 static bool scan_is_full(const struct scan_state *s)
 {
-    return s->scan->row_count >= s->scan->rows_max || s->bytes >= s->scan->bytes_max;
+    const struct kv_scan *scan = s->scan;
+
+    if (s->stretched > 0 && (s->stretched >= scan->stretch_rows_max ||
+                             scan->pins->count == ARRAY_LEN(scan->pins->blocks)))
+        return true;
+    return scan->row_count >= scan->rows_max || s->bytes >= scan->bytes_max;
 }
 
 /* Where a scan that stops after `key` continues. */
@@ -114,7 +149,8 @@ static status scan_rows(struct engine_iter *it, const struct kv_read *read, stru
             return STATUS_OK;
         if (it->tombstone)
             continue;
-        TRY_RETURN(add_stored(&s, it));
+        TRY_RETURN(takes_stretches(scan) ? add_stretch_or_stored(&s, it, read, &u)
+                                         : add_stored(&s, it));
         if (is_at_limit(&s))
             return STATUS_OK;
     }
@@ -140,12 +176,16 @@ status scan_source(const struct scan_source *from, const struct kv_read *read, s
 
 size_t scan_rows_wanted(const struct kv_scan *scan)
 {
-    return scan->rows_max;
+    return scan->rows_max + scan->stretch_rows_max;
 }
 
 size_t scan_rows_read(const struct kv_scan *scan)
 {
-    return scan->row_count;
+    size_t count = scan->row_count;
+
+    for (size_t i = 0; scan->stretch_rows_max > 0 && i < scan->row_count; i++)
+        count += scan->rows[i].stretch != NULL ? stretch_count(scan->rows[i].stretch) - 1 : 0;
+    return count;
 }
 
 struct kv_span scan_covered(const struct kv_scan *scan)

@@ -5,8 +5,10 @@
 #include "base/sort.h"
 #include "range/shard.h"
 #include "sql/exec/ahead.h"
+#include "sql/exec/block_batch.h"
 #include "sql/exec/guard.h"
 #include "sql/exec/key_spans.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/exec/scan_spans.h"
 #include "sql/table/table_shards.h"
 #include "sql/exec/spill.h"
@@ -14,6 +16,7 @@
 #include "sql/types/array.h"
 #include "sql/types/tid.h"
 #include "txn/exempt.h"
+#include "txn/stretches.h"
 
 enum {
     FIRST_BATCH_ROWS = 16,
@@ -67,7 +70,13 @@ struct scan_op {
     /* How many of the next spans, and rows of entries, were expected or need not be. */
     size_t                     spans_expected, rows_expected;
     struct txn_expected_lock   lock; /* scan_expect_locks(); LOCK_NONE: none */
+    bool                       has_given, takes_stretches; /* since the rewind */
+    struct stretch             stretch; /* what is left of the cursor's last one */
+    struct block_batch        *blocks;  /* NULL until the first stretch */
 };
+
+static status scan_next_vectors(struct op *op, const struct vector_batch **vectors,
+                                const struct batch **datums);
 
 static status scan_open(struct op *op)
 {
@@ -88,6 +97,8 @@ static status scan_open(struct op *op)
         o->copies |= t == NULL || t->datum_kind == DATUM_SLICE;
     }
     o->copies |= s->reads_row || !s->covering;
+    if (!s->unique_point && !s->reverse)
+        op->next_vectors = scan_next_vectors;
     if (op->node->child_count > 0)
         o->finders = ARENA_ARRAY(x->arena, struct op *, op->node->child_count);
     for (size_t i = 0; i < op->node->child_count; i++)
@@ -109,6 +120,7 @@ static void close_readers(struct op *op)
 
     txn_cursor_close(o->cursor);
     o->cursor = NULL;
+    o->stretch = (struct stretch){0};
     shard_merge_close(o->merge);
     o->merge = NULL;
     term_search_close(o->search);
@@ -209,7 +221,7 @@ static status scan_rewind(struct op *op)
     o->span_count = o->span_capacity = o->span_at = 0;
     o->batch_rows = FIRST_BATCH_ROWS;
     o->limit_hint = 0;
-    o->has_spans = false;
+    o->has_spans = o->has_given = o->takes_stretches = false;
     o->spans_expected = o->rows_expected = 0;
     o->lock.strength = LOCK_NONE;
     return STATUS_OK;
@@ -904,6 +916,24 @@ static status next_merged(struct scan_op *o, size_t *count)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+/* Have a cursor for the next rows of a batch that has `count`. NO_DATA: the batch ends. */
+static status reach_cursor(struct scan_op *o, size_t count)
+{
+    if (o->cursor != NULL)
+        return STATUS_OK;
+    if (o->span_at == o->span_count)
+        return STATUS_NO_DATA;
+    if (count > 0 && o->lane * o->span_count + o->span_at == first_read_count(o))
+        return STATUS_NO_DATA; /* the rows of home may be enough */
+    return open_cursor(o);
+}
+
+static bool is_worth_keeping(const struct scan_op *o, slice value, size_t *more)
+{
+    return value.size >= WIDE_ROW && !o->index->may_be_stale &&
+           txn_cursor_keeps_rows(o->cursor, more) && *more >= FIRST_BATCH_ROWS;
+}
+
 /* Wide rows are not copied: the batch ends where the cursor would give up their memory. */
 static status next_scanned(struct scan_op *o, size_t *count)
 {
@@ -912,15 +942,10 @@ static status next_scanned(struct scan_op *o, size_t *count)
 
     while (*count < rows_max) {
         slice  key, value;
-        status st;
+        status st = reach_cursor(o, *count);
 
-        if (o->cursor == NULL) {
-            if (o->span_at == o->span_count)
-                return STATUS_OK;
-            if (*count > 0 && o->lane * o->span_count + o->span_at == first_read_count(o))
-                return STATUS_OK; /* the rows of home may be enough */
-            TRY_RETURN(open_cursor(o));
-        }
+        if (!st_ok(st))
+            return st == STATUS_NO_DATA ? STATUS_OK : st;
         st = txn_cursor_next(o->cursor, &key, &value);
         if (st == STATUS_NO_DATA) {
             close_cursor(o);
@@ -935,8 +960,7 @@ static status next_scanned(struct scan_op *o, size_t *count)
             TRY_RETURN(sql_turn(o->op.x->c));
             if (!is_inside)
                 continue;
-        } else if (!is_kept && value.size >= WIDE_ROW && !o->index->may_be_stale &&
-                   txn_cursor_keeps_rows(o->cursor, &more) && more >= FIRST_BATCH_ROWS) {
+        } else if (!is_kept && is_worth_keeping(o, value, &more)) {
             is_kept = true;
             rows_max = MIN(rows_max, *count + 1 + more);
         }
@@ -1018,8 +1042,110 @@ static status scan_next(struct op *op, const struct batch **out)
     if (count == 0)
         return STATUS_NO_DATA;
     o->batch_rows *= 4;
+    o->has_given = true;
     o->raw.rows = count;
     *out = &o->raw;
+    return STATUS_OK;
+}
+
+/* ---- column blocks ---- */
+
+static struct column_request request_of(const struct scan_op *o)
+{
+    const struct plan_scan *s = &o->op.node->scan;
+
+    return (struct column_request){s->layout, o->index, s->columns, s->column_count};
+}
+
+/* Most scans end with their first batch, and need none of this. */
+static bool should_take_stretches(const struct scan_op *o)
+{
+    struct column_request request = request_of(o);
+
+    if ((!o->has_given && o->batch_rows <= FIRST_BATCH_ROWS) || o->by_points || o->walk != NULL ||
+        o->search != NULL || o->op.is_loose || (o->cursor == NULL && o->span_at == o->span_count))
+        return false;
+    return !(o->op.node->scan.merges_shards && lanes_count(o->lanes) > 1) && !fetches_rows(o) &&
+           !o->index->may_be_stale && block_columns_serve(&request) &&
+           execution_uses_vectors(o->op.x, BATCH_ROWS_MAX);
+}
+
+/* Move rows from o->stretch into the batch. */
+static status read_stretch(struct scan_op *o, size_t *count)
+{
+    slice key, value;
+
+    if (o->blocks == NULL)
+        TRY_RETURN(block_batch_new(&o->op, request_of(o), &o->raw, &o->blocks));
+    if (block_batch_add(o->blocks, &o->stretch, o->batch_rows, count))
+        return STATUS_OK;
+    block_entry(o->stretch.block, o->stretch.from++, o->op.rows, &key, &value);
+    return read_entry(o, key, value, true, count);
+}
+
+/* As next_scanned(). A batch that has met blocks ends where the cursor would give them up. NO_DATA:
+ * it has ended so, or the scan has. */
+static status next_stretched(struct scan_op *o, size_t *count)
+{
+    bool keeps = false;
+
+    while (*count < o->batch_rows) {
+        struct txn_found found;
+        size_t           more;
+        bool             is_kept;
+        status           st;
+
+        if (stretch_count(&o->stretch) > 0) {
+            TRY_RETURN(read_stretch(o, count));
+            keeps = *count > 0;
+            if (keeps)
+                continue;
+            block_batch_begin(o->blocks);     /* it must forget a block that may go now */
+            TRY_RETURN(sql_turn(o->op.x->c)); /* filters may drop all rows for long */
+            continue;
+        }
+        TRY_RETURN(reach_cursor(o, *count));
+        st = txn_cursor_next_stretch(o->cursor, keeps, &found);
+        if (st == STATUS_NO_DATA && !keeps) {
+            close_cursor(o);
+            TRY_RETURN(sql_turn(o->op.x->c));
+            continue;
+        }
+        TRY_RETURN(st);
+        o->stretch = found.stretch;
+        if (stretch_count(&o->stretch) > 0)
+            continue;
+        is_kept = is_worth_keeping(o, found.value, &more);
+        keeps = keeps || is_kept;
+        TRY_RETURN(read_entry(o, found.key, found.value, is_kept, count));
+    }
+    return STATUS_OK;
+}
+
+static status scan_next_vectors(struct op *op, const struct vector_batch **vectors,
+                                const struct batch **datums)
+{
+    struct scan_op *o = (struct scan_op *)op;
+    size_t          count = 0;
+    status          st;
+
+    if (!o->has_spans)
+        TRY_RETURN(find_spans(o));
+    o->takes_stretches = o->takes_stretches || should_take_stretches(o);
+    if (!o->takes_stretches)
+        return scan_next(op, datums);
+    o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
+    if (o->blocks != NULL)
+        block_batch_begin(o->blocks);
+    st = next_stretched(o, &count);
+    if (count == 0 || (!st_ok(st) && st != STATUS_NO_DATA))
+        return st;
+    o->batch_rows *= 4;
+    o->raw.rows = count;
+    if (o->blocks != NULL && block_batch_has_blocks(o->blocks))
+        *vectors = block_batch_finish(o->blocks, count);
+    else
+        *datums = &o->raw;
     return STATUS_OK;
 }
 

@@ -8,8 +8,6 @@
 #include "sql/table/table_key_head.h"
 #include "sql/types/tid.h"
 
-enum { MARK_NULL_FIRST = 1, MARK_VALUE = 2, MARK_NULL_LAST = 3 };
-
 static void invert(char *p, size_t size)
 {
     for (size_t i = 0; i < size; i++)

@@ -8,6 +8,9 @@
 #include "sql/table/terms.h"
 #include "txn/batch.h"
 
+/* What a part of a secondary key begins with. */
+enum { MARK_NULL_FIRST = 1, MARK_VALUE = 2, MARK_NULL_LAST = 3 };
+
 /* Evaluators of one index's expressions, over a whole row as slots. */
 struct index_evals {
     struct eval **parts; /* NULL where the part is a column */

@@ -20,6 +20,10 @@ _Static_assert(BLOCK_HEADER_SIZE +
                    BLOCK_SIZE_MAX,
                "an index block holds its least number of the longest separators");
 
+_Static_assert((int)COLUMN_BLOCK_SIZE_MAX == (int)BLOCK_SIZE_MAX &&
+                   (int)COLUMN_BLOCK_KEY_SIZE_MAX == (int)BLOCK_KEY_SIZE_MAX,
+               "both layouts have the same limits");
+
 struct block_builder_item {
     hlc_ts   ts;
     size_t   at; /* of the key in `bytes`; the payload follows */
@@ -121,6 +125,7 @@ struct block *block_new(struct heap *heap, uint32_t raw_size)
     b->memory_size = (uint32_t)size;
     b->raw_size = raw_size;
     b->content_size = raw_size;
+    b->has_columns = false;
     b->raw = (char *)(b + 1) + PAGE_LEAD + (BLOCK_ALIGN - at % BLOCK_ALIGN) % BLOCK_ALIGN;
     return b;
 }
@@ -133,6 +138,8 @@ unsigned block_raw_level(slice raw)
 uint32_t block_image_size(slice content)
 {
     ASSERT(content.size >= BLOCK_HEADER_SIZE);
+    if (content.data[0] == BLOCK_LAYOUT_COLUMNS)
+        return (uint32_t)content.size;
     return (uint32_t)(content.size + get_u16le(content.data + 2) * (size_t)SLOT_EXTRA);
 }
 
@@ -286,12 +293,26 @@ static void write_page_header(const struct block *b, const struct loader *l)
     p->level = (uint8_t)l->level;
 }
 
+static status load_columns(struct block *b)
+{
+    if (b->content_size != b->raw_size)
+        return status_new(ST_CORRUPT, "block has %u bytes, expected %u", b->content_size,
+                          b->raw_size);
+    TRY_RETURN(column_block_check(block_raw(b)));
+    if (column_block_prefix(block_columns(b)).data[0] != LSM_SPACE_DATA)
+        return status_new(ST_CORRUPT, "the block has columns, but no versioned keys");
+    b->has_columns = true;
+    return STATUS_OK;
+}
+
 status block_load(struct block *b, unsigned level)
 {
     struct loader      l = {.raw = b->raw};
     const struct page *p = block_page(b);
 
     ASSERT(level <= BLOCK_LEVEL_MAX);
+    if (level == 0 && b->content_size > 0 && b->raw[0] == BLOCK_LAYOUT_COLUMNS)
+        return load_columns(b);
     TRY_RETURN(load_header(&l, b, level));
     make_slots(&l, b);
     write_page_header(b, &l);
@@ -322,17 +343,57 @@ bool block_value(const struct block *b, unsigned pos, slice *value, struct block
     return false;
 }
 
+/* ---- either layout ---- */
+
+unsigned block_lower_bound(const struct block *b, const struct page_target *t)
+{
+    bool   is_equal;
+    size_t pos;
+
+    if (!b->has_columns)
+        return page_lower_bound(block_page(b), t);
+    pos = column_block_find(block_columns(b), t->key, &is_equal);
+    return (unsigned)pos + (is_equal && column_block_ts(block_columns(b), pos) > t->ts);
+}
+
+bool block_key_is(const struct block *b, unsigned pos, slice key)
+{
+    const struct column_block *c = block_columns(b);
+
+    if (!b->has_columns)
+        return page_key_is(block_page(b), pos, key);
+    return slice_eq(slice_make(key.data, MIN(key.size, (size_t)c->prefix_size)),
+                    column_block_prefix(c)) &&
+           slice_eq(slice_from(key, c->prefix_size), column_string(c, &c->keys, pos));
+}
+
+hlc_ts block_ts(const struct block *b, unsigned pos)
+{
+    return b->has_columns ? column_block_ts(block_columns(b), pos) : page_ts(block_page(b), pos);
+}
+
+slice block_rebuild_value(const struct block *b, unsigned pos, struct buf *room)
+{
+    const struct column_block *c = block_columns(b);
+
+    ASSERT(b->has_columns && pos < c->count);
+    buf_reset(room);
+    return column_block_value(c, pos, buf_reserve(room, c->value_room));
+}
+
 /* ---- cursor ---- */
 
 void block_cursor_init(struct block_cursor *c, struct heap *heap)
 {
     *c = (struct block_cursor){.block = NULL};
     buf_init(&c->key, heap);
+    buf_init(&c->value, heap);
 }
 
 void block_cursor_deinit(struct block_cursor *c)
 {
     buf_deinit(&c->key);
+    buf_deinit(&c->value);
     c->block = NULL;
     c->valid = false;
 }
@@ -343,7 +404,8 @@ void block_cursor_set(struct block_cursor *c, const struct block *block)
     c->valid = false;
     buf_reset(&c->key);
     if (block != NULL)
-        buf_append_slice(&c->key, page_prefix(block_page(block)));
+        buf_append_slice(&c->key, block->has_columns ? column_block_prefix(block_columns(block))
+                                                     : page_prefix(block_page(block)));
 }
 
 static ALWAYS_INLINE void show_value(struct block_cursor *c, const struct page *p, uint32_t info,
@@ -359,20 +421,44 @@ static ALWAYS_INLINE void show_value(struct block_cursor *c, const struct page *
     }
 }
 
-static ALWAYS_INLINE void show(struct block_cursor *c, unsigned pos)
+static ALWAYS_INLINE void show_key(struct block_cursor *c, size_t prefix_size, slice suffix)
+{
+    c->key.size = prefix_size;
+    if (UNLIKELY(c->key.capacity - prefix_size < suffix.size || c->key.data == NULL))
+        buf_reserve(&c->key, MAX(suffix.size, (size_t)1));
+    memcpy(c->key.data + prefix_size, suffix.data, suffix.size);
+    c->key.size += suffix.size;
+    c->entry.key = buf_slice(&c->key);
+}
+
+static ALWAYS_INLINE void show_in_page(struct block_cursor *c, unsigned pos)
 {
     const struct page *p = block_page(c->block);
     const char        *body = page_body(p, pos);
-    size_t             prefix_size = p->prefix_size, suffix_size = p->slots[pos].key_size;
+    slice              suffix = page_suffix(p, pos);
 
-    c->key.size = prefix_size;
-    if (UNLIKELY(c->key.capacity - prefix_size < suffix_size || c->key.data == NULL))
-        buf_reserve(&c->key, MAX(suffix_size, (size_t)1));
-    memcpy(c->key.data + prefix_size, body + PAGE_BODY_HEADER, suffix_size);
-    c->key.size += suffix_size;
-    c->entry.key = buf_slice(&c->key);
+    show_key(c, p->prefix_size, suffix);
     c->entry.ts = get_u64le(body);
-    show_value(c, p, get_u32le(body + 8), body + PAGE_BODY_HEADER + suffix_size);
+    show_value(c, p, get_u32le(body + 8), suffix.data + suffix.size);
+}
+
+static void show_in_columns(struct block_cursor *c, unsigned pos)
+{
+    const struct column_block *b = block_columns(c->block);
+
+    show_key(c, b->prefix_size, column_string(b, &b->keys, pos));
+    c->entry.ts = column_block_ts(b, pos);
+    c->entry.kind = LSM_VALUE;
+    c->entry.value = SLICE_EMPTY;
+    c->is_elsewhere = false;
+}
+
+static ALWAYS_INLINE void show(struct block_cursor *c, unsigned pos)
+{
+    if (c->block->has_columns)
+        show_in_columns(c, pos);
+    else
+        show_in_page(c, pos);
     c->pos = pos;
     c->valid = true;
 }
@@ -389,7 +475,7 @@ static void show_or_end(struct block_cursor *c, unsigned pos)
 void block_cursor_seek(struct block_cursor *c, slice key, hlc_ts ts)
 {
     ASSERT(c->block != NULL);
-    show_or_end(c, page_lower_bound(block_page(c->block), &(struct page_target){key, ts}));
+    show_or_end(c, block_lower_bound(c->block, &(struct page_target){key, ts}));
 }
 
 void block_cursor_seek_before(struct block_cursor *c, slice key, hlc_ts ts)
@@ -397,7 +483,7 @@ void block_cursor_seek_before(struct block_cursor *c, slice key, hlc_ts ts)
     unsigned pos;
 
     ASSERT(c->block != NULL);
-    pos = page_lower_bound(block_page(c->block), &(struct page_target){key, ts});
+    pos = block_lower_bound(c->block, &(struct page_target){key, ts});
     if (pos > 0)
         show(c, pos - 1);
     else
@@ -429,6 +515,12 @@ void block_cursor_prev(struct block_cursor *c)
         show(c, c->pos - 1);
     else
         c->valid = false;
+}
+
+void block_cursor_move(struct block_cursor *c, unsigned pos)
+{
+    ASSERT(pos < block_count(c->block));
+    show(c, pos);
 }
 
 /* ---- builder ---- */

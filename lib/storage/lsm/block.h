@@ -20,12 +20,16 @@
  * when that child has none, the answer is the first entry of the next child. The last entry before
  * (key, ts) is in the same child, or, when all its entries are at or after, the last entry of
  * the child before. The filter of that child (level 2) knows the key if any version at or below
- * ts exists in the table: a separator falls between versions only when both sides have some. */
+ * ts exists in the table: a separator falls between versions only when both sides have some.
+ *
+ * A data block may instead store its entries column by column (storage/columns.h). It is no page then,
+ * and only the functions that say so take it. */
 #ifndef LINERA_STORAGE_LSM_BLOCK_H
 #define LINERA_STORAGE_LSM_BLOCK_H
 
 #include "base/buf.h"
 #include "base/status.h"
+#include "storage/columns.h"
 #include "storage/lsm/entry.h"
 #include "storage/page.h"
 
@@ -47,6 +51,7 @@ enum {
 enum block_layout {
     BLOCK_LAYOUT_ROWS = 1,
     BLOCK_LAYOUT_SUMMARIES = 2, /* of an index: as rows, with a summary behind each child */
+    BLOCK_LAYOUT_COLUMNS = COLUMN_BLOCK_LAYOUT,
 };
 
 /* Where a sealed block of any kind is in its file. */
@@ -85,6 +90,7 @@ struct block {
     uint32_t memory_size; /* all that was allocated for it */
     uint32_t raw_size;
     uint32_t content_size; /* at most raw_size; what is in `raw` before block_load() */
+    bool     has_columns;  /* set by block_load() */
     char    *raw;          /* at a multiple of 64 */
 };
 
@@ -97,10 +103,10 @@ static inline slice block_raw(const struct block *b)
 {
     return slice_make(b->raw, b->raw_size);
 }
-/* Bytes of the image of a data or index block with that content. */
+/* Bytes of the image of a data or index block with that content, of any layout. */
 uint32_t block_image_size(slice content);
 
-/* Check the content, of whatever bytes, as a data (level 0) or index block (of `level`), and make
+/* Check the content, of whatever bytes and layout, as a data (level 0) or index block (of `level`), and make
  * it ready for search. After success no function here or in page.h that searches reads outside it:
  * entries are in strict order, their parts inside the block, kinds and sizes fit each other.
  * CORRUPT says what is wrong, an unknown layout too; the block is then only to be freed. Once per
@@ -118,10 +124,24 @@ static inline const struct page *block_page(const struct block *b)
                                                offsetof(struct page, slots));
 }
 
+static inline const struct column_block *block_columns(const struct block *b)
+{
+    return (const void *)b->raw;
+}
+
+/* Of any layout, as the next three. */
 static inline unsigned block_count(const struct block *b)
 {
-    return block_page(b)->count;
+    return b->has_columns ? block_columns(b)->count : block_page(b)->count;
 }
+
+/* The position of the first entry at or after the target; the count if there is none. */
+unsigned block_lower_bound(const struct block *b, const struct page_target *t);
+bool     block_key_is(const struct block *b, unsigned pos, slice key);
+hlc_ts   block_ts(const struct block *b, unsigned pos);
+
+/* The value of an entry of a column block, put together in *room. */
+slice block_rebuild_value(const struct block *b, unsigned pos, struct buf *room);
 
 static inline enum lsm_kind block_kind(uint32_t info)
 {
@@ -140,17 +160,19 @@ struct block_child block_child(const struct block *b, unsigned pos);
 /* The same. False: the block's layout has no summaries. */
 bool block_summary(const struct block *b, unsigned pos, struct block_summary *out);
 
-/* A place in a loaded block, with its key put together. Nothing here can fail. */
+/* A place in a loaded block of any layout, with its key put together. Nothing here can fail. */
 struct block_cursor {
     const struct block *block; /* borrowed */
     unsigned            pos;   /* when valid */
     bool                valid;
-    /* When valid, of a data block: the value is empty when it is elsewhere. Borrowed until the
-     * cursor moves. Of an index block: key and ts of the separator. */
+    /* When valid, of a data block: the value is empty when it is elsewhere, and counts only after
+     * block_cursor_load(). Borrowed until the cursor moves. Of an index block: key and ts of the
+     * separator. */
     struct lsm_entry    entry;
     bool                is_elsewhere;
     struct block_handle elsewhere;
-    struct buf          key; /* what entry.key points at: the prefix once, then a suffix */
+    struct buf          key;   /* what entry.key points at: the prefix once, then a suffix */
+    struct buf          value; /* of an entry of a column block */
 };
 
 /* On no block. */
@@ -168,6 +190,15 @@ void block_cursor_last(struct block_cursor *c);
 /* From a valid cursor. */
 void block_cursor_next(struct block_cursor *c);
 void block_cursor_prev(struct block_cursor *c);
+/* To a position that the block has. */
+void block_cursor_move(struct block_cursor *c, unsigned pos);
+
+/* Put the value together, if the block stores it in columns. */
+static inline void block_cursor_load(struct block_cursor *c)
+{
+    if (c->block->has_columns && c->entry.value.size == 0)
+        c->entry.value = block_rebuild_value(c->block, c->pos, &c->value);
+}
 
 /* Collects entries of one block. */
 struct block_builder {

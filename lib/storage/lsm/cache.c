@@ -278,7 +278,7 @@ static void expect_entries(const struct cached *cached)
     const struct block *b;
     const struct page  *p;
 
-    if (cached == NULL)
+    if (cached == NULL || cached->block->has_columns)
         return;
     b = cached->block;
     p = block_page(b);

@@ -102,6 +102,16 @@ out:
     return st;
 }
 
+/* A compaction may begin before the node has told the engine which formats are allowed. A table with
+ * column blocks proves that they are, and must not lose them at each restart. */
+static void learn_format(struct lsm *l, const struct lsm_table *t)
+{
+    if (!lsm_table_footer(t)->has_columns)
+        return;
+    engine_keep_history_apart(&l->base);
+    engine_allow_columns(&l->base);
+}
+
 static status next_piece(struct compaction *c, struct input *in, struct lsm_table_piece *out)
 {
     for (;;) {
@@ -112,6 +122,7 @@ static status next_piece(struct compaction *c, struct input *in, struct lsm_tabl
             if (in->next == in->count)
                 return STATUS_OK;
             TRY_RETURN(lsm_table_of(c->lsm, in->tables[in->next++], &t));
+            learn_format(c->lsm, t);
             in->seal = lsm_table_seal(t);
             in->scan = lsm_table_scan_open(t, in->part);
         }

@@ -8,13 +8,31 @@
 #include "base/status.h"
 #include "env/env.h"
 #include "storage/lsm/entry.h"
+#include "storage/stretch.h"
 
+struct cached;
 struct lsm_cursor;
+
+/* For a stretch that begins at a cursor's entry. A cursor over others lowers `end` to the next key
+ * that matters in the rest of them, and passes the request on. */
+struct stretch_request {
+    slice          end; /* of the keys; not empty */
+    hlc_ts         ts_min, ts_max;
+    size_t         count_max;
+    /* Results, zeroes at first. */
+    struct stretch stretch;
+    struct cached *held;      /* its block, until the cursor moves */
+    bool           must_stay; /* the entry is one that a writer of column blocks has left in rows */
+};
+
+static inline void stretch_request_end_at(struct stretch_request *r, slice key)
+{
+    if (slice_cmp(key, r->end) < 0)
+        r->end = key;
+}
 
 /* Each leaves the cursor on an entry, or not valid when there is none. An error (CORRUPT, IO_ERROR)
  * leaves it not valid. */
-struct cached;
-
 struct lsm_cursor_ops {
     /* The first entry at or after (key, ts) in the order of entries. */
     status MAY_YIELD (*seek)(struct lsm_cursor *c, slice key, hlc_ts ts);
@@ -25,11 +43,14 @@ struct lsm_cursor_ops {
     /* From a valid cursor. */
     status MAY_YIELD (*next)(struct lsm_cursor *c);
     status MAY_YIELD (*prev)(struct lsm_cursor *c);
-    /* Load a large value, which is stored apart so that skipping the entry need not read it. NULL:
+    /* Load a value that is large or in columns, so that skipping the entry need not read it. NULL:
      * values are always loaded. See lsm_cursor_load(). */
     status MAY_YIELD (*load)(struct lsm_cursor *c);
     /* The block of the cache in which the loaded value lies. NULL, or no function: there is none. */
     struct cached *(*block)(struct lsm_cursor *c);
+    /* From a valid cursor that has moved forward. If there is a stretch, go to its last row. NULL:
+     * there never is one. */
+    void (*take)(struct lsm_cursor *c, struct stretch_request *r);
     /* Frees the cursor and its hold on the source. */
     void (*close)(struct lsm_cursor *c);
 };
@@ -44,6 +65,12 @@ struct lsm_cursor {
 static inline status MAY_YIELD lsm_cursor_load(struct lsm_cursor *c)
 {
     return c->ops->load != NULL ? c->ops->load(c) : STATUS_OK;
+}
+
+static inline void lsm_cursor_take(struct lsm_cursor *c, struct stretch_request *r)
+{
+    if (c->ops->take != NULL)
+        c->ops->take(c, r);
 }
 
 static inline struct cached *lsm_cursor_block(struct lsm_cursor *c)

@@ -44,12 +44,12 @@ struct lsm_clear {
     slice start, end;
 };
 
-/* Whether one of the sorted clears has the key. */
-static inline bool lsm_clears_cover(const struct lsm_clear *clears, size_t count, slice key)
+/* The position of the first of the sorted clears that ends behind the key. */
+static inline size_t lsm_clears_find(const struct lsm_clear *clears, size_t count, slice key)
 {
     size_t low = 0, high = count;
 
-    while (low < high) { /* the first that ends behind the key */
+    while (low < high) {
         size_t middle = (low + high) / 2;
 
         if (slice_cmp(clears[middle].end, key) <= 0)
@@ -57,7 +57,15 @@ static inline bool lsm_clears_cover(const struct lsm_clear *clears, size_t count
         else
             high = middle;
     }
-    return low < count && slice_cmp(clears[low].start, key) <= 0;
+    return low;
+}
+
+/* Whether one of them has the key. */
+static inline bool lsm_clears_cover(const struct lsm_clear *clears, size_t count, slice key)
+{
+    size_t at = lsm_clears_find(clears, count, key);
+
+    return at < count && slice_cmp(clears[at].start, key) <= 0;
 }
 
 #endif

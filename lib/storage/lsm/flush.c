@@ -8,6 +8,8 @@
 #include "storage/lsm/table_writer.h"
 
 enum {
+    COLUMN_ROWS_LEAST = 32,
+    SMALL_TABLE_SIZE = 1 << 20, /* a store of such tables has few rows, as in a simulation */
     OUTPUT_SIZE = 1 << 20,
     RETRY_US = 1000 * 1000,
     FAILURES_MAX = 30,
@@ -45,6 +47,15 @@ status table_file_open(struct lsm *l, enum table_use use, struct table_file *f)
     return st;
 }
 
+uint32_t lsm_column_rows_least(const struct lsm *l)
+{
+    const struct engine_columns *c = &l->base.columns;
+
+    if (!c->is_allowed || c->is_off || !l->base.history.is_apart)
+        return 0;
+    return l->picker.options.table_size < SMALL_TABLE_SIZE ? 2 : COLUMN_ROWS_LEAST;
+}
+
 struct table_options table_file_options(const struct table_file *f)
 {
     uint64_t stripe_size = f->lsm->picker.options.table_size / STRIPES_PER_TABLE + 1;
@@ -54,6 +65,7 @@ struct table_options table_file_options(const struct table_file *f)
                                       f->lsm->base.history.is_apart
                                           ? (uint32_t)MIN(stripe_size, (uint64_t)STRIPE_SIZE_MAX)
                                           : 0,
+                                  .column_rows_least = lsm_column_rows_least(f->lsm),
                                   .created_us = env_wall_us(f->lsm->base.env),
                                   .compression = COMPRESSION_LZ4,
                                   .cipher = f->cipher,
@@ -304,6 +316,7 @@ static status write_table(struct lsm *l, struct memtable *m)
     TRY(st, table_file_open(l, frees ? TABLE_FREES_LOG : TABLE_MOVES_DATA, &f), out);
     j->cursor = memtable_cursor_open(&j->view, 0, NULL);
     options = table_file_options(&f);
+    options.column_rows_least = 0; /* its rows are the hottest, and are soon rewritten */
     j->writer = table_writer_new(&options);
     TRY(st, run_job(l, j, &f), out);
     if (!j->is_empty)

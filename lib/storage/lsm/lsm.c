@@ -334,10 +334,15 @@ struct lookup {
     bool             is_copied;
 };
 
-/* An entry of a source older than all before: it counts if it is a newer version. */
+/* An entry of a source older than all before counts if it is a newer version. */
+static bool counts(const struct lookup *k, const struct lsm_entry *e)
+{
+    return !k->found || e->ts > k->best.ts;
+}
+
 static void consider(struct lookup *k, const struct lsm_entry *e, struct cached *held)
 {
-    if (k->found && e->ts <= k->best.ts) {
+    if (!counts(k, e)) {
         cache_release(held);
         return;
     }
@@ -384,6 +389,8 @@ static status look_in_table(struct lookup *k, struct version_table *vt)
     leave_memtable(k);
     TRY_RETURN(lsm_table_of(k->lsm, vt, &t));
     TRY_RETURN(lsm_table_get(t, k->key, k->hash, k->ts, &v));
+    if (v.found && counts(k, &v.entry))
+        lsm_table_value_load(&v, &k->copy);
     if (v.found)
         consider(k, &v.entry, v.held);
     if (vt->meta.clears > 0 && !k->is_over) {
@@ -771,6 +778,7 @@ static void lsm_close(struct engine *e)
     buf_deinit(&l->review.end);
     buf_deinit(&l->review.blocked_start);
     buf_deinit(&l->review.blocked_end);
+    lsm_forget_loose_rows(l);
     version_set_deinit(&l->set, close_table);
     applied_deinit(&l->applied);
     while (!list_empty(&l->waiting))
@@ -810,6 +818,7 @@ static const struct engine_ops lsm_ops = {
     .iter_open = lsm_iter_open,
     .iter_close = lsm_iter_close,
     .iter_pin = lsm_iter_pin,
+    .iter_take = lsm_iter_take,
     .iter_first = lsm_iter_first,
     .iter_last = lsm_iter_last,
     .iter_seek = lsm_iter_seek,

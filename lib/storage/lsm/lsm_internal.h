@@ -21,15 +21,24 @@
 #include "storage/lsm/table_writer.h"
 
 /* review.c */
-struct lsm_review {
-    bool       is_running, is_wanted;
-    uint64_t   next_us; /* not before */
-    /* The span in which scans lately stepped over most entries, and how many those were. */
+/* Where scans that want stretches have got single rows, and how many. No rows: the place is free. */
+struct loose_span {
     struct buf start, end;
-    uint64_t   waste;
+    uint64_t   rows;
+};
+
+enum { LOOSE_SPANS_MAX = 8 };
+
+struct lsm_review {
+    bool              is_running, is_wanted;
+    uint64_t          next_us; /* not before */
+    /* The span in which scans lately stepped over most entries, and how many those were. */
+    struct buf        start, end;
+    uint64_t          waste;
     /* A span whose garbage stays because of newer sources, and its threshold; 0: there is none. */
-    struct buf blocked_start, blocked_end;
-    hlc_ts     blocked_ts;
+    struct buf        blocked_start, blocked_end;
+    hlc_ts            blocked_ts;
+    struct loose_span loose[LOOSE_SPANS_MAX];
 };
 
 /* trim.c */
@@ -145,6 +154,8 @@ status           lsm_iter_open(struct engine *e, const struct engine_iter_option
                                struct engine_iter **out) MUST_CHECK;
 void             lsm_iter_close(struct engine_iter *it);
 bool             lsm_iter_pin(struct engine_iter *it, struct engine_pins *pins);
+status MAY_YIELD lsm_iter_take(struct engine_iter *it, const struct stretch_limits *limits,
+                               struct engine_pins *pins, struct stretch *out) MUST_CHECK;
 status MAY_YIELD lsm_iter_first(struct engine_iter *it) MUST_CHECK;
 status MAY_YIELD lsm_iter_last(struct engine_iter *it) MUST_CHECK;
 status MAY_YIELD lsm_iter_seek(struct engine_iter *it, slice key) MUST_CHECK;
@@ -284,9 +295,12 @@ void MAY_YIELD   lsm_pause(struct lsm *l, uint64_t us);
 
 /* review.c */
 /* Have the history of the tables looked at, and what is due compacted. */
-void           lsm_review_soon(struct lsm *l);
+void lsm_review_soon(struct lsm *l);
 /* A read of the present has shown so many entries of the span, and stepped over so many. */
-void           lsm_note_scan(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t passed);
+void lsm_note_scan(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t passed);
+/* The same for a scan that has wanted stretches, and has got so many single rows. */
+void lsm_note_loose_rows(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t loose);
+void lsm_forget_loose_rows(struct lsm *l);
 void MAY_YIELD lsm_seed(struct engine *e);
 
 /* reclaim.c */
@@ -295,6 +309,8 @@ bool             lsm_is_freeing(const struct lsm *l);
 status MAY_YIELD lsm_reclaim(struct engine *e, slice start, slice end) MUST_CHECK;
 /* Bring the sources of the span that have entries at or below `ts` down to its deepest level. */
 status MAY_YIELD lsm_settle(struct lsm *l, struct lsm_span s, hlc_ts ts) MUST_CHECK;
+/* Rewrite the open tables of the span that were written without column blocks, below level 0. */
+status MAY_YIELD lsm_transpose(struct lsm *l, struct lsm_span s) MUST_CHECK;
 
 /* rekey.c */
 /* At the opening: continue to replace files that have an old key. */
@@ -345,6 +361,8 @@ status MAY_YIELD table_file_open(struct lsm *l, enum table_use use, struct table
     MUST_CHECK;
 /* Before anything is written: encrypt with the passing keys instead. */
 status               table_file_conceal(struct table_file *f) MUST_CHECK;
+/* As in struct table_options, for a table that is begun now. */
+uint32_t             lsm_column_rows_least(const struct lsm *l);
 /* How the table in it is to be written; good until the file is finished or abandoned. */
 struct table_options table_file_options(const struct table_file *f);
 /* Write what is in *bytes, and empty it. */

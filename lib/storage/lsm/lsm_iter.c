@@ -20,6 +20,8 @@ struct lsm_iter {
     struct gap_reader          gaps;
     struct buf                 jump;         /* where a gap ends, with the space */
     uint64_t                   moves, shown; /* of the cursor, and entries that were shown */
+    uint64_t                   loose;        /* of these: single rows where a stretch was wanted */
+    uint64_t                   stretched;    /* ... and rows of stretches */
     unsigned                   rounds;       /* since the last yield */
 };
 
@@ -85,11 +87,17 @@ static bool reads_present(const struct lsm_iter *it)
 void lsm_iter_close(struct engine_iter *base)
 {
     struct lsm_iter *it = iter_of(base);
+    struct engine   *home = it->lsm->base.home;
 
     metric_add(&it->lsm->base.history.entries_passed, it->moves - MIN(it->moves, it->shown));
     if (it->moves > it->shown && reads_present(it))
         lsm_note_scan(it->lsm, (struct lsm_span){it->start, it->end}, it->shown,
                       it->moves - it->shown);
+    if (it->stretched > 0)
+        metric_add(&lsm_of(home != NULL ? home : &it->lsm->base)->metrics.stretch_rows,
+                   it->stretched);
+    if (it->loose > 0 && reads_present(it))
+        lsm_note_loose_rows(it->lsm, (struct lsm_span){it->start, it->end}, it->shown, it->loose);
     gap_reader_close(&it->gaps);
     buf_deinit(&it->jump);
     if (it->at != NULL)
@@ -107,11 +115,8 @@ static void unpin(void *block)
     cache_release(block);
 }
 
-bool lsm_iter_pin(struct engine_iter *base, struct engine_pins *pins)
+static bool pin(struct engine_pins *pins, struct cached *block)
 {
-    const struct lsm_iter *it = iter_of(base);
-    struct cached         *block = it->is_before ? NULL : lsm_cursor_block(it->at);
-
     if (block != NULL && pins->count > 0 && pins->blocks[pins->count - 1] == block)
         return true;
     if (block == NULL || pins->count == ARRAY_LEN(pins->blocks))
@@ -119,6 +124,13 @@ bool lsm_iter_pin(struct engine_iter *base, struct engine_pins *pins)
     pins->release = unpin;
     pins->blocks[pins->count++] = cache_hold(block);
     return true;
+}
+
+bool lsm_iter_pin(struct engine_iter *base, struct engine_pins *pins)
+{
+    const struct lsm_iter *it = iter_of(base);
+
+    return pin(pins, it->is_before ? NULL : lsm_cursor_block(it->at));
 }
 
 /* ---- the first move ---- */
@@ -404,6 +416,69 @@ status lsm_iter_next(struct engine_iter *base)
         TRY_RETURN(step(it, false));
     }
     return settle_forward(it);
+}
+
+/* ---- stretches ---- */
+
+/* Keep the stretch to rows that is_under_buried() would pass without a look-up. Of each deeper level
+ * only one table counts: the one that has the first key, if any. */
+static status MAY_YIELD avoid_buried(struct lsm_iter *it, struct stretch_request *r)
+{
+    const struct version *v = it->state.version;
+    slice                 key = it->at->entry.key;
+
+    for (unsigned level = merge_cursor_level(it->at) + 1; level < LSM_LEVELS; level++) {
+        size_t                      at = version_seek(v, level, key);
+        const struct version_table *vt =
+            at < v->levels[level].count ? v->levels[level].tables[at] : NULL;
+        struct lsm_table *t;
+
+        if (vt == NULL)
+            continue;
+        if (slice_cmp(key, vt->meta.least) < 0) {
+            stretch_request_end_at(r, vt->meta.least);
+            continue;
+        }
+        stretch_request_end_at(r, vt->meta.greatest);
+        if (vt->meta.tombstones == 0)
+            continue;
+        TRY_RETURN(lsm_table_of(it->lsm, vt, &t));
+        r->ts_min = MAX(r->ts_min, lsm_table_properties(t)->buried_max);
+    }
+    return STATUS_OK;
+}
+
+status lsm_iter_take(struct engine_iter *base, const struct stretch_limits *limits,
+                     struct engine_pins *pins, struct stretch *out)
+{
+    struct lsm_iter       *it = iter_of(base);
+    struct stretch_request r = {.end = it->end,
+                                .ts_max = MIN(limits->ts, it->options.ts),
+                                .count_max = MIN(limits->count, (size_t)COLUMN_BLOCK_ROWS_MAX)};
+
+    ASSERT(one_per_key(it) && !it->is_before);
+    merge_cursor_defer_values(it->at);
+    if (limits->end.size > 0)
+        stretch_request_end_at(&r, with_space(it, &it->jump, limits->end));
+    if (it->doubt[merge_cursor_level(it->at)] > 0)
+        TRY_RETURN(avoid_buried(it, &r));
+    if (pins->count < ARRAY_LEN(pins->blocks))
+        lsm_cursor_take(it->at, &r);
+    if (r.held != NULL && pin(pins, r.held)) {
+        *out = r.stretch;
+        it->stretched += stretch_count(out);
+        it->moves += stretch_count(out) - 1;
+        it->shown += stretch_count(out) - 1;
+    } else {
+        it->loose += !r.must_stay;
+        base->valid = false;
+        TRY_RETURN(lsm_cursor_load(it->at));
+        base->valid = true;
+    }
+    base->key = slice_from(it->at->entry.key, 1);
+    base->ts = it->at->entry.ts;
+    base->value = it->at->entry.value;
+    return STATUS_OK;
 }
 
 /* ---- backward ---- */

@@ -19,6 +19,7 @@
     X(COUNTER, filter_checks, "storage_filter_checks_total", "Tables asked for a key.")            \
     X(COUNTER, filter_negatives, "storage_filter_negatives_total",                                 \
       "Tables that a filter kept from being read.")                                                \
+    X(COUNTER, stretch_rows, "storage_column_rows_total", "Rows that scans took by columns.")      \
     X(COUNTER, scrubbed_bytes, "storage_scrubbed_bytes_total",                                     \
       "Bytes of tables read to look for damage.")                                                  \
     X(COUNTER, scrub_rounds, "storage_scrub_rounds_total", "Times all tables were read so.")       \

@@ -257,6 +257,7 @@ static status show(struct merge *m, struct source *s)
 {
     const struct chunk *c = CONTAINER_OF(s->chunks.next, struct chunk, link);
 
+    block_cursor_load(&s->at);
     s->entry = s->at.entry;
     if (c->seal.stamp != 0)
         s->entry.ts = c->seal.stamp;

@@ -12,7 +12,7 @@ struct merge_cursor {
      * newest source's first. What stands at order[0] is what the cursor shows. */
     size_t              *order;
     size_t               order_count;
-    bool                 is_backward;
+    bool                 is_backward, defers_values;
     slice                start, end; /* merge_cursor_limit() */
     struct buf           key;        /* where all sources are sent when the direction turns */
 };
@@ -108,7 +108,8 @@ static status settle(struct merge_cursor *m)
     m->base.valid = m->order_count > 0;
     if (!m->base.valid)
         return STATUS_OK;
-    TRY_RETURN(lsm_cursor_load(m->sources[m->order[0]].cursor));
+    if (!m->defers_values)
+        TRY_RETURN(lsm_cursor_load(m->sources[m->order[0]].cursor));
     m->base.entry = *entry_of(m, m->order[0]);
     return STATUS_OK;
 }
@@ -212,6 +213,37 @@ static status cursor_prev(struct lsm_cursor *base)
     return check(cursor_of(base), move(cursor_of(base), true));
 }
 
+static status cursor_load(struct lsm_cursor *base)
+{
+    struct merge_cursor *m = cursor_of(base);
+    status               st = lsm_cursor_load(m->sources[m->order[0]].cursor);
+
+    base->entry = *entry_of(m, m->order[0]);
+    return check(m, st);
+}
+
+/* The stretch ends before the next entry of any other source, so the order of sources stays. */
+static void cursor_take(struct lsm_cursor *base, struct stretch_request *r)
+{
+    struct merge_cursor *m = cursor_of(base);
+    size_t               source = m->order[0];
+
+    ASSERT(!m->is_backward);
+    if (m->sources[source].cursor->ops->take == NULL)
+        return;
+    if (m->order_count > 1)
+        stretch_request_end_at(r, entry_of(m, m->order[1])->key);
+    for (size_t i = m->clears_before; i < source; i++) {
+        const struct merge_source *newer = &m->sources[i];
+        size_t at = lsm_clears_find(newer->clears, newer->clear_count, base->entry.key);
+
+        if (at < newer->clear_count)
+            stretch_request_end_at(r, newer->clears[at].start);
+    }
+    lsm_cursor_take(m->sources[source].cursor, r);
+    base->entry = *entry_of(m, source);
+}
+
 static struct cached *cursor_block(struct lsm_cursor *base)
 {
     const struct merge_cursor *m = cursor_of(base);
@@ -237,7 +269,9 @@ static const struct lsm_cursor_ops cursor_ops = {.seek = cursor_seek,
                                                  .last = cursor_last,
                                                  .next = cursor_next,
                                                  .prev = cursor_prev,
+                                                 .load = cursor_load,
                                                  .block = cursor_block,
+                                                 .take = cursor_take,
                                                  .close = cursor_close};
 
 struct lsm_cursor *merge_cursor_open(struct heap *heap, const struct merge_source *sources,
@@ -261,6 +295,11 @@ void merge_cursor_limit(struct lsm_cursor *c, slice start, slice end)
 {
     cursor_of(c)->start = start;
     cursor_of(c)->end = end;
+}
+
+void merge_cursor_defer_values(struct lsm_cursor *c)
+{
+    cursor_of(c)->defers_values = true;
 }
 
 unsigned merge_cursor_level(struct lsm_cursor *c)

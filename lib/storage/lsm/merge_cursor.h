@@ -21,6 +21,8 @@ struct lsm_cursor *merge_cursor_open(struct heap *heap, const struct merge_sourc
 /* Nothing outside [start, end) is wanted (empty `end`: no upper end): the cursor ends there rather
  * than step over hidden entries, which may be a whole dropped index. The slices are borrowed. */
 void               merge_cursor_limit(struct lsm_cursor *c, slice start, slice end);
+/* From now on a value counts only after lsm_cursor_load(). At first all are loaded. */
+void               merge_cursor_defer_values(struct lsm_cursor *c);
 /* The level of the source whose entry a valid cursor shows. */
 unsigned           merge_cursor_level(struct lsm_cursor *c);
 

@@ -1,7 +1,14 @@
-/* Compacting one span now: to get the room of its expired history, or to have it in one level. */
+/* Compacting one span now: to get the room of its expired history, or to have it in one level and in
+ * column blocks. */
 #include "storage/lsm/lsm_internal.h"
 
 enum { LOOK_US = 100 * 1000 };
+
+enum pass_kind {
+    PASS_DOWN,
+    PASS_EXPIRED, /* this one and the next rewrite tables in their place */
+    PASS_TRANSPOSE,
+};
 
 /* One pass over the tables that a level has when the pass begins. */
 struct pass {
@@ -9,8 +16,8 @@ struct pass {
     struct lsm_span span;
     hlc_ts          ts; /* a table whose entries are all above it stays */
     unsigned        level;
-    bool            goes_down; /* else tables are rewritten in their place */
-    uint64_t        bound;     /* tables from this number on came later */
+    enum pass_kind  kind;
+    uint64_t        bound; /* tables from this number on came later */
 };
 
 static bool may_have_expired(const struct pass *p, const struct version_table *vt)
@@ -33,7 +40,9 @@ static bool is_due(const struct pass *p, const struct version_table *vt)
 
     if (t->number >= p->bound || !table_meta_overlaps(t, p->span.start, p->span.end))
         return false;
-    if (!p->goes_down)
+    if (p->kind == PASS_TRANSPOSE)
+        return vt->file->handle != NULL && !lsm_table_footer(vt->file->handle)->has_columns;
+    if (p->kind == PASS_EXPIRED)
         return may_have_expired(p, vt);
     return (t->ts_min <= p->ts || t->clears > 0) &&
            (p->level == 0 ||
@@ -58,7 +67,7 @@ static struct pick *pick_table(const struct pass *p, struct version_table *t)
 
     if (l->is_held || l->trim.is_running || l->pick_count >= l->compactions_max)
         return NULL;
-    if (p->goes_down)
+    if (p->kind == PASS_DOWN)
         return picker_pick_table(&l->picker, l->set.current, p->level, t, l->picks, l->pick_count);
     return picker_pick_in_place(&l->picker, l->set.current, t, l->picks, l->pick_count);
 }
@@ -91,7 +100,8 @@ static status run_pass(struct pass *p)
 static status rewrite_in_place(struct lsm *l, struct lsm_span s, hlc_ts ts)
 {
     for (unsigned level = LSM_LEVELS - 1; level > 0; level--)
-        TRY_RETURN(run_pass(&(struct pass){l, s, ts, level, false, l->set.next_file_number}));
+        TRY_RETURN(
+            run_pass(&(struct pass){l, s, ts, level, PASS_EXPIRED, l->set.next_file_number}));
     return STATUS_OK;
 }
 
@@ -118,7 +128,15 @@ status lsm_settle(struct lsm *l, struct lsm_span s, hlc_ts ts)
     if (l->waiting_count > 0 || memtable_is_due(l->memtable, s, ts))
         TRY_RETURN(lsm_flush(l));
     for (unsigned level = 0; level < LSM_LEVELS - 1; level++)
-        TRY_RETURN(run_pass(&(struct pass){l, s, ts, level, true, l->set.next_file_number}));
+        TRY_RETURN(run_pass(&(struct pass){l, s, ts, level, PASS_DOWN, l->set.next_file_number}));
+    return STATUS_OK;
+}
+
+status lsm_transpose(struct lsm *l, struct lsm_span s)
+{
+    for (unsigned level = LSM_LEVELS - 1; level > 0; level--)
+        TRY_RETURN(run_pass(
+            &(struct pass){l, s, HLC_TS_MAX, level, PASS_TRANSPOSE, l->set.next_file_number}));
     return STATUS_OK;
 }
 

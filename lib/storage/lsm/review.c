@@ -18,6 +18,8 @@ enum {
     WASTE_DIVISOR = 1024, /* of the size of a memtable: fewer entries do not count */
     SCAN_WASTE_LEAST = 32,
     SCAN_WASTE_SHARE = 5,
+    LOOSE_DIVISOR = 8192, /* of the size of a memtable, likewise */
+    LONG_SCAN_ROWS = 512, /* of a batch; the scans of short transactions do not count */
     TOMBSTONES_PER_SEED = 1024,
     SEEDS_MAX = 64, /* of a table */
 };
@@ -187,40 +189,128 @@ static uint64_t entries_to_settle(const struct lsm *l, struct lsm_span s)
 }
 
 static void MAY_YIELD settle(struct lsm *l, const struct buf *start, const struct buf *end,
-                             hlc_ts ts)
+                             hlc_ts ts, bool transposes)
 {
     SCOPED(buf) struct buf room = {0};
+    struct lsm_span        s;
     status                 st;
 
     buf_init(&room, l->heap);
     buf_append_slice(&room, buf_slice(start));
     buf_append_slice(&room, buf_slice(end));
-    st = lsm_settle(l,
-                    (struct lsm_span){slice_make(room.data, start->size),
-                                      slice_from(buf_slice(&room), start->size)},
-                    ts);
+    s = (struct lsm_span){slice_make(room.data, start->size),
+                          slice_from(buf_slice(&room), start->size)};
+    st = lsm_settle(l, s, ts);
+    if (st_ok(st) && transposes)
+        st = lsm_transpose(l, s);
     if (!st_ok(st) && status_code(st) != ST_CANCELLED)
         log_warn(env_log(l->base.env), "could not compact a span", kv_status(st));
     st_clear(st);
+}
+
+static bool is_worth_settling(struct lsm *l, const struct buf *start, const struct buf *end,
+                              uint64_t waste)
+{
+    uint64_t cost = entries_to_settle(l, (struct lsm_span){buf_slice(start), buf_slice(end)});
+
+    if (lsm_has_written(l))
+        lsm_note_writes(l);
+    return waste * (lsm_is_at_rest(l) ? REWRITES_AT_REST : REWRITES_UNDER_LOAD) >= cost;
 }
 
 /* Waste that is not worth a compaction fades; meanwhile the store may come to rest. */
 static void MAY_YIELD review_waste(struct lsm *l)
 {
     struct lsm_review *r = &l->review;
-    uint64_t           cost;
 
     if (!is_wasteful(l) || l->base.state != ENGINE_RUNNING)
         return;
-    cost = entries_to_settle(l, (struct lsm_span){buf_slice(&r->start), buf_slice(&r->end)});
-    if (lsm_has_written(l))
-        lsm_note_writes(l);
-    if (r->waste * (lsm_is_at_rest(l) ? REWRITES_AT_REST : REWRITES_UNDER_LOAD) >= cost) {
-        settle(l, &r->start, &r->end, HLC_TS_MAX);
+    if (is_worth_settling(l, &r->start, &r->end, r->waste)) {
+        settle(l, &r->start, &r->end, HLC_TS_MAX, false);
         r->waste = 0;
     }
     r->waste -= r->waste / 16;
     r->is_wanted = r->is_wanted || is_wasteful(l);
+}
+
+/* ---- rows that scans get one by one ----
+ * They lie in a memtable or in a table without column blocks, or they cover a row of another source.
+ * A query reads several tables, so several spans are watched. */
+
+static bool is_loose(const struct lsm *l, const struct loose_span *s)
+{
+    return s->rows > l->memtable_size / LOOSE_DIVISOR;
+}
+
+static void forget_loose(struct loose_span *s)
+{
+    buf_deinit(&s->start);
+    buf_deinit(&s->end);
+    s->rows = 0;
+}
+
+void lsm_forget_loose_rows(struct lsm *l)
+{
+    for (size_t i = 0; i < LOOSE_SPANS_MAX; i++)
+        forget_loose(&l->review.loose[i]);
+}
+
+/* The place whose span touches `s`. If there is none, the least important one is given up for it. */
+static struct loose_span *loose_place(struct lsm *l, struct lsm_span s)
+{
+    struct loose_span *least = &l->review.loose[0];
+
+    for (size_t i = 0; i < LOOSE_SPANS_MAX; i++) {
+        struct loose_span *place = &l->review.loose[i];
+
+        if (place->rows > 0 && slice_cmp(s.start, buf_slice(&place->end)) <= 0 &&
+            slice_cmp(buf_slice(&place->start), s.end) <= 0)
+            return place;
+        least = place->rows < least->rows ? place : least;
+    }
+    forget_loose(least);
+    buf_init(&least->start, l->heap);
+    buf_init(&least->end, l->heap);
+    buf_set(&least->start, s.start);
+    return least;
+}
+
+void lsm_note_loose_rows(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t loose)
+{
+    struct loose_span *place;
+
+    if (shown < LONG_SCAN_ROWS)
+        return;
+    if (l->base.home != NULL) {
+        lsm_note_at_home(l, lsm_note_loose_rows, s, shown, loose);
+        return;
+    }
+    if (lsm_column_rows_least(l) == 0 || l->is_closing)
+        return;
+    place = loose_place(l, s);
+    if (slice_cmp(s.start, buf_slice(&place->start)) < 0)
+        buf_set(&place->start, s.start);
+    if (slice_cmp(s.end, buf_slice(&place->end)) > 0)
+        buf_set(&place->end, s.end);
+    place->rows += loose;
+    if (is_loose(l, place))
+        lsm_review_soon(l);
+}
+
+static void MAY_YIELD review_loose_rows(struct lsm *l)
+{
+    for (size_t i = 0; i < LOOSE_SPANS_MAX && l->base.state == ENGINE_RUNNING; i++) {
+        struct loose_span *s = &l->review.loose[i];
+
+        if (!is_loose(l, s) || l->is_closing)
+            continue;
+        if (lsm_column_rows_least(l) > 0 && is_worth_settling(l, &s->start, &s->end, s->rows)) {
+            settle(l, &s->start, &s->end, HLC_TS_MAX, true);
+            s->rows = 0;
+        }
+        s->rows -= (s->rows + 15) / 16;
+        l->review.is_wanted = l->review.is_wanted || is_loose(l, s);
+    }
 }
 
 /* ---- the fiber ---- */
@@ -241,9 +331,10 @@ static void MAY_YIELD review(struct lsm *l)
     r->next_us = from_us + MIN(MAX(pause_us, (uint64_t)PAUSE_LEAST_US), (uint64_t)PAUSE_MOST_US);
     lsm_start_compaction(l);
     if (r->blocked_ts != 0 && l->base.state == ENGINE_RUNNING)
-        settle(l, &r->blocked_start, &r->blocked_end, r->blocked_ts);
+        settle(l, &r->blocked_start, &r->blocked_end, r->blocked_ts, false);
     r->blocked_ts = 0;
     review_waste(l);
+    review_loose_rows(l);
 }
 
 static void review_fiber(struct env *env, void *arg)

@@ -27,7 +27,8 @@ struct engine_runs {
     struct buf         gap_start,
         gap_end;                 /* no table has a key of [start, end); an empty end: none behind */
     struct lsm_table_value held; /* what the last get returned lies in it */
-    struct buf             key;  /* being looked for, with its space */
+    struct buf             value; /* ... or here */
+    struct buf             key;   /* being looked for, with its space */
     struct lsm_joining     joining;
     bool                   is_settled, is_ingested, is_concealed;
 };
@@ -60,6 +61,7 @@ status lsm_runs_open(struct engine *e, struct engine_runs **out)
     r->lsm = r->joining.lsm = l;
     version_set_init(&r->set, l->heap, file_gone, r);
     buf_init(&r->key, l->heap);
+    buf_init(&r->value, l->heap);
     buf_init(&r->gap_start, l->heap);
     buf_init(&r->gap_end, l->heap);
     *out = r;
@@ -74,6 +76,7 @@ void engine_runs_close(struct engine_runs *r)
     version_set_deinit(&r->set, file_gone);
     lsm_joining_deinit(&r->joining);
     buf_deinit(&r->key);
+    buf_deinit(&r->value);
     buf_deinit(&r->gap_start);
     buf_deinit(&r->gap_end);
     heap_free(r);
@@ -334,6 +337,7 @@ status engine_runs_get(struct engine_runs *r, slice key, uint64_t revision, bool
     TRY_RETURN(look(r, revision));
     *found = r->held.found;
     if (*found) {
+        lsm_table_value_load(&r->held, &r->value);
         *out = entry_of(&r->held.entry);
         out->key = key;
     }

@@ -168,6 +168,12 @@ static struct cached *level_block(struct lsm_cursor *base)
     return lsm_cursor_block(level_of(base)->table);
 }
 
+static void level_take(struct lsm_cursor *base, struct stretch_request *r)
+{
+    lsm_cursor_take(level_of(base)->table, r);
+    base->entry = level_of(base)->table->entry;
+}
+
 static void level_close(struct lsm_cursor *base)
 {
     struct level_cursor *c = level_of(base);
@@ -185,6 +191,7 @@ static const struct lsm_cursor_ops level_ops = {.seek = level_seek,
                                                 .prev = level_prev,
                                                 .load = level_load,
                                                 .block = level_block,
+                                                .take = level_take,
                                                 .close = level_close};
 
 /* The clears of all tables that have some. */

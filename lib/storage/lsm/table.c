@@ -471,7 +471,7 @@ static status find_entry(struct lsm_table *t, enum table_part part,
 {
     if (t->last_repeats && part == TABLE_NEWEST) {
         *out = cache_get(t->cache, t->seal.number, t->last_block);
-        *pos = *out != NULL ? page_lower_bound(block_page((*out)->block), target) : 0;
+        *pos = *out != NULL ? block_lower_bound((*out)->block, target) : 0;
         if (*pos > 0 && *pos < block_count((*out)->block))
             return STATUS_OK;
         cache_release(*out);
@@ -479,7 +479,7 @@ static status find_entry(struct lsm_table *t, enum table_part part,
     }
     TRY_RETURN(find_data_block(t, part, target, hash, out));
     if (*out != NULL)
-        *pos = page_lower_bound(block_page((*out)->block), target);
+        *pos = block_lower_bound((*out)->block, target);
     return STATUS_OK;
 }
 
@@ -487,15 +487,19 @@ static status find_entry(struct lsm_table *t, enum table_part part,
 static status take_entry(struct lsm_table *t, struct cached *data, unsigned pos, slice key,
                          struct lsm_table_value *out)
 {
-    const struct page  *p = block_page(data->block);
     struct block_handle elsewhere;
     struct cached      *value;
 
-    out->entry = (struct lsm_entry){.key = key,
-                                    .ts = t->seal.stamp != 0 ? t->seal.stamp : page_ts(p, pos),
-                                    .kind = block_kind(page_info(p, pos))};
+    out->entry =
+        (struct lsm_entry){.key = key,
+                           .ts = t->seal.stamp != 0 ? t->seal.stamp : block_ts(data->block, pos),
+                           .kind = LSM_VALUE};
     out->found = true;
     out->held = data;
+    out->pos = pos;
+    if (data->block->has_columns)
+        return STATUS_OK;
+    out->entry.kind = block_kind(page_info(block_page(data->block), pos));
     if (!block_value(data->block, pos, &out->entry.value, &elsewhere))
         return STATUS_OK;
     TRY_RETURN(table_get_block(t, &elsewhere, LSM_TABLE_VALUE, true, NULL, &value));
@@ -510,8 +514,8 @@ static status find_version(struct lsm_table *t, enum table_part part, slice key,
                            hlc_ts ts, struct cached **out, unsigned *pos)
 {
     TRY_RETURN(find_entry(t, part, &(struct page_target){key, ts}, hash, out, pos));
-    if (*out != NULL && (*pos == block_count((*out)->block) ||
-                         !page_key_is(block_page((*out)->block), *pos, key))) {
+    if (*out != NULL &&
+        (*pos == block_count((*out)->block) || !block_key_is((*out)->block, *pos, key))) {
         cache_release(*out);
         *out = NULL;
     }
@@ -525,7 +529,7 @@ static status find_in_parts(struct lsm_table *t, slice key, uint64_t hash, hlc_t
     if (t->parts[TABLE_HISTORY].root == NULL)
         return find_version(t, TABLE_NEWEST, key, hash, ts, out, pos);
     TRY_RETURN(find_version(t, TABLE_NEWEST, key, hash, HLC_TS_MAX, out, pos));
-    if (*out != NULL ? page_ts(block_page((*out)->block), *pos) <= ts : t->properties.buried == 0)
+    if (*out != NULL ? block_ts((*out)->block, *pos) <= ts : t->properties.buried == 0)
         return STATUS_OK;
     cache_release(*out);
     return find_version(t, TABLE_HISTORY, key, hash, ts, out, pos);
@@ -550,6 +554,16 @@ status lsm_table_get(struct lsm_table *t, slice key, uint64_t hash, hlc_ts ts,
         out->held = NULL;
     }
     return st;
+}
+
+void lsm_table_value_load(struct lsm_table_value *v, struct buf *room)
+{
+    const struct block *b = v->held->block;
+
+    if (!b->has_columns)
+        return;
+    column_block_expect(block_columns(b), v->pos);
+    v->entry.value = block_rebuild_value(b, v->pos, room);
 }
 
 void lsm_table_value_release(struct lsm_table_value *v)

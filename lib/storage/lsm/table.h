@@ -50,12 +50,15 @@ struct lsm_table_value {
     bool             found;
     struct lsm_entry entry; /* the key is the one asked for; the rest lies in `held` */
     struct cached   *held;
+    unsigned         pos; /* in that block */
 };
 
 /* The newest entry of `key` (with its space) at or below `ts`, of any kind. `hash` is
- * bloom_hash(key). */
+ * bloom_hash(key). Its value counts after lsm_table_value_load(). */
 status MAY_YIELD lsm_table_get(struct lsm_table *t, slice key, uint64_t hash, hlc_ts ts,
                                struct lsm_table_value *out) MUST_CHECK;
+/* Of an entry that was found. A column block's value is put together in *room. */
+void             lsm_table_value_load(struct lsm_table_value *v, struct buf *room);
 void             lsm_table_value_release(struct lsm_table_value *v);
 
 /* ---- from the index alone: table_sizes.c; spans have an end ---- */

@@ -115,7 +115,7 @@ static status path_step(struct path *p, unsigned level, bool back)
     move(p, up, back);
     while (!p->levels[up].at.valid && up < p->top)
         move(p, ++up, back);
-    if (up == 1 && level == 0 && !back)
+    if (up == 1 && level == 0 && !back && !p->levels[0].at.block->has_columns)
         expect_next_blocks(p);
     return path_descend(p, up, level, back);
 }
@@ -156,7 +156,8 @@ static status path_seek(struct path *p, slice key, hlc_ts ts)
 struct table_cursor {
     struct lsm_cursor base;
     struct path       path;
-    struct cached    *value; /* the entry's, when it is elsewhere and was asked for */
+    struct cached    *value;      /* the entry's, when it is elsewhere and was asked for */
+    bool              has_jumped; /* since it has loaded a value */
 };
 
 static struct table_cursor *cursor_of(struct lsm_cursor *c)
@@ -184,9 +185,17 @@ static status show(struct table_cursor *c, status moved)
 
 static status cursor_load(struct lsm_cursor *base)
 {
-    struct table_cursor       *c = cursor_of(base);
-    const struct block_cursor *at = &c->path.levels[0].at;
+    struct table_cursor *c = cursor_of(base);
+    struct block_cursor *at = &c->path.levels[0].at;
 
+    if (at->block->has_columns) {
+        if (c->has_jumped)
+            column_block_expect(block_columns(at->block), at->pos);
+        c->has_jumped = false;
+        block_cursor_load(at);
+        base->entry.value = at->entry.value;
+        return STATUS_OK;
+    }
     if (!at->is_elsewhere || c->value != NULL)
         return STATUS_OK;
     base->valid = false;
@@ -201,13 +210,52 @@ static struct cached *cursor_block(struct lsm_cursor *base)
 {
     const struct table_cursor *c = cursor_of(base);
 
+    if (c->path.levels[0].at.block->has_columns)
+        return NULL;
     return c->value != NULL ? c->value : c->path.levels[0].held;
+}
+
+/* The first row in [from, to) whose time the request excludes; `to` if there is none. */
+static size_t end_in_time(const struct lsm_table *t, const struct column_block *b, size_t from,
+                          size_t to, const struct stretch_request *r)
+{
+    if (t->seal.stamp != 0)
+        return t->seal.stamp >= r->ts_min && t->seal.stamp <= r->ts_max ? to : from;
+    if ((hlc_ts)b->times.least >= r->ts_min && (hlc_ts)b->times.greatest <= r->ts_max)
+        return to;
+    while (from < to && column_block_ts(b, from) >= r->ts_min &&
+           column_block_ts(b, from) <= r->ts_max)
+        from++;
+    return from;
+}
+
+static void cursor_take(struct lsm_cursor *base, struct stretch_request *r)
+{
+    struct table_cursor       *c = cursor_of(base);
+    struct block_cursor       *at = &c->path.levels[0].at;
+    const struct column_block *b = block_columns(at->block);
+    size_t                     from = at->pos, to;
+    bool                       is_equal;
+
+    if (!at->block->has_columns) {
+        r->must_stay = c->path.t->footer.has_columns;
+        return;
+    }
+    to = MIN(column_block_find_near(b, r->end, 0, from, &is_equal), from + r->count_max);
+    to = end_in_time(c->path.t, b, from, MAX(to, from), r);
+    if (to == from)
+        return;
+    r->stretch = (struct stretch){b, (uint16_t)from, (uint16_t)to};
+    r->held = c->path.levels[0].held;
+    block_cursor_move(at, (unsigned)to - 1);
+    st_clear(show(c, STATUS_OK));
 }
 
 static status cursor_seek(struct lsm_cursor *base, slice key, hlc_ts ts)
 {
     struct table_cursor *c = cursor_of(base);
 
+    c->has_jumped = true;
     return show(c, path_seek(&c->path, key, table_stored_ts(c->path.t, ts)));
 }
 
@@ -269,6 +317,7 @@ static const struct lsm_cursor_ops cursor_ops = {.seek = cursor_seek,
                                                  .prev = cursor_prev,
                                                  .load = cursor_load,
                                                  .block = cursor_block,
+                                                 .take = cursor_take,
                                                  .close = cursor_close};
 
 static struct lsm_cursor *part_cursor(struct lsm_table *t, enum table_part part, bool fill,

@@ -285,7 +285,7 @@ static void put_footer(struct buf *b, const struct table_footer *f)
 
     buf_append(b, footer_magic, sizeof footer_magic);
     if (f->has_parts) {
-        buf_put_u32le(b, TABLE_VERSION_PARTS);
+        buf_put_u32le(b, f->has_columns ? TABLE_VERSION_COLUMNS : TABLE_VERSION_PARTS);
         buf_put_u8(b, (uint8_t)f->index_level);
         buf_put_u8(b, (uint8_t)f->history_level);
         buf_put_u16le(b, f->seal.key_id != 0);
@@ -383,16 +383,17 @@ status table_footer_take(slice bytes, uint64_t number, uint64_t file_size, struc
         return status_new(ST_CORRUPT, "the file does not end like a table");
     if (get_u64le(p + FOOTER_CHECKSUM_AT) != XXH3_64bits(p, FOOTER_CHECKSUM_AT))
         return status_new(ST_CORRUPT, "checksum mismatch in the footer");
-    if (get_u32le(p + 8) == 0 || get_u32le(p + 8) > TABLE_VERSION_PARTS)
+    if (get_u32le(p + 8) == 0 || get_u32le(p + 8) > TABLE_VERSION_COLUMNS)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "the table is of version %u, this program knows version %d",
-                          get_u32le(p + 8), TABLE_VERSION_PARTS);
+                          get_u32le(p + 8), TABLE_VERSION_COLUMNS);
     *out = (struct table_footer){.index_level = get_u32le(p + 12),
                                  .number = get_u64le(p + 16),
                                  .index = block_handle_get(p + 24),
                                  .clears = block_handle_get(p + 40),
                                  .properties = block_handle_get(p + 56),
-                                 .has_parts = get_u32le(p + 8) == TABLE_VERSION_PARTS,
+                                 .has_parts = get_u32le(p + 8) >= TABLE_VERSION_PARTS,
+                                 .has_columns = get_u32le(p + 8) == TABLE_VERSION_COLUMNS,
                                  .history = block_handle_get(p + FOOTER_HISTORY_AT)};
     is_sealed = get_u32le(p + 8) == TABLE_VERSION_SEALED;
     if (out->has_parts) {

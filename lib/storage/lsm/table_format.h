@@ -16,7 +16,10 @@
  * and *buried* tombstones: newest entries that had nothing to hide in older sources. The summaries
  * in the index say of history when a newer entry covered it, or when it was buried by its own
  * timestamp. A block that begins with a version under a buried tombstone has no other key. A data
- * block lies right behind its value blocks. */
+ * block lies right behind its value blocks.
+ *
+ * In a table of version 4 the data blocks of the newest part are column blocks where their entries
+ * allow it. */
 #ifndef LINERA_STORAGE_LSM_TABLE_FORMAT_H
 #define LINERA_STORAGE_LSM_TABLE_FORMAT_H
 
@@ -26,8 +29,9 @@
 
 enum {
     TABLE_VERSION = 1,
-    TABLE_VERSION_SEALED = 2, /* the same, encrypted */
-    TABLE_VERSION_PARTS = 3,  /* with history apart, encrypted or not */
+    TABLE_VERSION_SEALED = 2,  /* the same, encrypted */
+    TABLE_VERSION_PARTS = 3,   /* with history apart, encrypted or not */
+    TABLE_VERSION_COLUMNS = 4, /* the same, with column blocks */
     TABLE_FOOTER_SIZE = 96,
     TABLE_SEAL_SIZE = FILE_SEAL_SIZE + CIPHER_TAG_SIZE, /* before the footer of a sealed table */
     TABLE_FOOTER_SIZE_MAX = TABLE_FOOTER_SIZE + TABLE_SEAL_SIZE,
@@ -91,13 +95,14 @@ status block_handle_check(const struct block_handle *h, uint64_t file_size, uint
 
 /* The last bytes of a table. */
 struct table_footer {
-    uint64_t            number;        /* of the table */
-    uint32_t            index_level;   /* of the root of the index; 0: no entries, no index */
-    struct block_handle index;         /* the root; zeros when there is none */
-    bool                has_parts;     /* version 3; the two above are of the newest part, ... */
-    uint32_t            history_level; /* ... and these of the history */
+    uint64_t            number;      /* of the table */
+    uint32_t            index_level; /* of the root of the index; 0: no entries, no index */
+    struct block_handle index;       /* the root; zeros when there is none */
+    bool     has_parts;     /* from version 3 on; the two above are of the newest part, ... */
+    uint32_t history_level; /* ... and these of the history */
     struct block_handle history;
-    struct block_handle clears; /* zeros when there are none */
+    bool                has_columns; /* version 4 */
+    struct block_handle clears;      /* zeros when there are none */
     struct block_handle properties;
     struct file_seal    seal; /* which key the table has; key_id 0: it is not encrypted */
 };

@@ -104,6 +104,16 @@ static struct cached *pair_block(struct lsm_cursor *c)
     return lsm_cursor_block(pair_of(c)->shown);
 }
 
+static void pair_take(struct lsm_cursor *c, struct stretch_request *r)
+{
+    struct pair *p = pair_of(c);
+
+    if (p->other->valid)
+        stretch_request_end_at(r, p->other->entry.key);
+    lsm_cursor_take(p->shown, r);
+    c->entry = p->shown->entry;
+}
+
 static void pair_close(struct lsm_cursor *c)
 {
     struct pair *p = pair_of(c);
@@ -121,6 +131,7 @@ static const struct lsm_cursor_ops pair_ops = {.seek = pair_seek,
                                                .prev = pair_prev,
                                                .load = pair_load,
                                                .block = pair_block,
+                                               .take = pair_take,
                                                .close = pair_close};
 
 struct lsm_cursor *table_pair_cursor(struct heap *heap, struct lsm_cursor *a, struct lsm_cursor *b)

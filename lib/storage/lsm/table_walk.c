@@ -248,8 +248,13 @@ static status walk_data(struct walk *w, const struct block_handle *h, const stru
     block_cursor_init(&c, w->heap);
     block_cursor_set(&c, b);
     st = show_block(w, TABLE_BLOCK_DATA, 0, h, block_count(b), s);
-    for (block_cursor_first(&c); st_ok(st) && c.valid; block_cursor_next(&c))
+    if (st_ok(st) && b->has_columns &&
+        (!lsm_table_footer(w->t)->has_columns || w->part != TABLE_NEWEST))
+        st = tell_block(w, h->offset, s, "this part of the table cannot have column blocks");
+    for (block_cursor_first(&c); st_ok(st) && c.valid; block_cursor_next(&c)) {
+        block_cursor_load(&c);
         st = walk_entry(w, &c, h->offset, s);
+    }
     block_cursor_deinit(&c);
     heap_free(b);
     return st;

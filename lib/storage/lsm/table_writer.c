@@ -1,8 +1,12 @@
 #include "storage/lsm/table_writer.h"
 
+#include "storage/lsm/column_builder.h"
+
 enum {
     BLOCK_SIZE_LEAST = 1024,
     PROPERTIES_SIZE_USUAL = 256,
+    COLUMN_BLOCK_FACTOR = 4,
+    SPLITS_MAX = 3, /* of gathered entries, one within the other */
 };
 
 /* A finished index block of level 1, waiting for the end of the table: its content is in
@@ -38,22 +42,24 @@ struct striped {
 };
 
 struct table_writer {
-    struct table_options options;
-    struct table_seal    seal;
-    struct block_codec  *codec;
-    struct buf           out;
-    uint64_t             offset; /* in the file, of what comes next */
-    struct part          parts[TABLE_PARTS];
-    struct buf           stripe;           /* history that is in no block yet */
-    bool                 is_key_in_stripe; /* the last key has an entry there */
-    bool                 is_key_buried;
-    bool                 has_orphans; /* the history's data block begins under a buried tombstone */
-    struct buf           raw;         /* content of the block being sealed */
-    struct buf           key, child;
-    struct buf           first_key, last_key; /* of all entries */
-    hlc_ts               first_ts, last_ts;
-    struct buf           clears;
-    struct buf           first_start, last_end; /* of the clears */
+    struct table_options   options;
+    struct table_seal      seal;
+    struct block_codec    *codec;
+    struct buf             out;
+    uint64_t               offset; /* in the file, of what comes next */
+    struct part            parts[TABLE_PARTS];
+    struct column_builder *gathered; /* the last entries of the newest part; NULL: no columns */
+    struct buf             stripe;   /* history that is in no block yet */
+    bool                   is_key_in_stripe; /* the last key has an entry there */
+    bool                   is_key_buried;
+    bool       has_orphans; /* the history's data block begins under a buried tombstone */
+    struct buf raw;         /* content of the block being sealed */
+    struct buf columns;     /* the same for a column block */
+    struct buf key, child;
+    struct buf first_key, last_key; /* of all entries */
+    hlc_ts     first_ts, last_ts;
+    struct buf clears;
+    struct buf first_start, last_end; /* of the clears */
     struct table_properties properties;
     bool                    finished;
 };
@@ -99,6 +105,7 @@ static void part_deinit(struct part *p)
 /* All buffers of a writer, for those who begin and end them. */
 #define WRITER_BUFS(X)                                                                             \
     X(out)                                                                                         \
+    X(columns)                                                                                     \
     X(stripe) X(raw) X(key) X(child) X(first_key) X(last_key) X(clears) X(first_start) X(last_end)
 
 struct table_writer *table_writer_new(const struct table_options *options)
@@ -115,6 +122,10 @@ struct table_writer *table_writer_new(const struct table_options *options)
     ASSERT(w->options.bits_per_key <= BLOOM_BITS_MAX);
     w->seal = (struct table_seal){.number = options->number, .cipher = options->cipher};
     w->codec = block_codec_new(NULL);
+    ASSERT(options->column_rows_least == 0 || has_parts(w));
+    if (options->column_rows_least > 0)
+        w->gathered = column_builder_new(
+            MIN(COLUMN_BLOCK_FACTOR * w->options.block_size, (uint32_t)BLOCK_SIZE_TARGET_MAX));
     w->properties =
         (struct table_properties){.ts_min = UINT64_MAX, .created_us = options->created_us};
 #define INIT(name) buf_init(&w->name, NULL);
@@ -134,6 +145,7 @@ void table_writer_free(struct table_writer *w)
 #define DEINIT(name) buf_deinit(&w->name);
     WRITER_BUFS(DEINIT)
 #undef DEINIT
+    column_builder_free(w->gathered);
     block_codec_free(w->codec);
     heap_free(w);
 }
@@ -217,13 +229,10 @@ static void finish_partition(struct table_writer *w, struct part *p)
     p->hashes_finished = 0;
 }
 
-/* Put the separator between the data block and `next` into w->key; its timestamp. Without `next`,
- * and between versions of one key, it is the last entry itself. */
-static hlc_ts separate(struct table_writer *w, const struct part *p, const slice *next)
+/* Put the separator between a data block's last entry and `next` into w->key; its timestamp. Without
+ * `next`, and between versions of one key, it is that entry itself. */
+static hlc_ts separate(struct table_writer *w, slice last, hlc_ts ts, const slice *next)
 {
-    hlc_ts ts;
-    slice  last = block_builder_last_key(&p->blocks[0], &ts);
-
     if (next == NULL || slice_eq(last, *next)) {
         buf_set(&w->key, last);
         return ts;
@@ -232,15 +241,13 @@ static hlc_ts separate(struct table_writer *w, const struct part *p, const slice
     return 0;
 }
 
-/* Write the data block at work, and put it into the index. `next`: the key of the entry behind it;
- * NULL: that is not known. */
-static void finish_data_block(struct table_writer *w, struct part *p, const slice *next)
+/* Write the next data block, and put it into the index with the separator of w->key and `ts`. */
+static void write_data_block(struct table_writer *w, struct part *p, slice content, hlc_ts ts)
 {
     struct block_child   child = {.filter = {.offset = 0}};
     struct block_summary summary = take_summary(p, 0);
-    hlc_ts               ts = separate(w, p, next);
 
-    seal_level(w, p, 0, &child.block);
+    seal_entries(w, content, &child.block);
     summary.size += child.block.size;
     w->properties.data_blocks++;
     if (!child_fits(w, p, 1, buf_slice(&w->key)) ||
@@ -248,6 +255,18 @@ static void finish_data_block(struct table_writer *w, struct part *p, const slic
         finish_partition(w, p);
     add_child(w, p, 1, buf_slice(&w->key), ts, &child, &summary);
     p->hashes_finished = p->hashes_count;
+}
+
+/* Write the data block at work. `next`: the key of the entry behind it; NULL: that is not known. */
+static void finish_data_block(struct table_writer *w, struct part *p, const slice *next)
+{
+    hlc_ts ts;
+    slice  last = block_builder_last_key(&p->blocks[0], &ts);
+
+    ts = separate(w, last, ts, next);
+    buf_reset(&w->raw);
+    block_builder_finish(&p->blocks[0], &w->raw);
+    write_data_block(w, p, buf_slice(&w->raw), ts);
 }
 
 static uint32_t info_of(const struct lsm_entry *e)
@@ -276,27 +295,100 @@ static slice write_value(struct table_writer *w, struct part *p, slice value)
     return buf_slice(&w->child);
 }
 
+static void note_entry(struct part *p, const struct lsm_entry *e, bool needs_hash, hlc_ts time)
+{
+    struct block_summary *summary = &p->summaries[0];
+
+    if (needs_hash) {
+        HEAP_GROW(NULL, p->hashes, p->hashes_count, p->hashes_capacity);
+        p->hashes[p->hashes_count++] = bloom_hash(e->key);
+    }
+    summary->values += e->kind == LSM_VALUE;
+    summary->tombstones += e->kind == LSM_TOMBSTONE;
+    summary->earliest = MIN(summary->earliest, time);
+    summary->latest = MAX(summary->latest, time);
+}
+
 /* `is_new`: the part's last entry has another key. The filter gets each key once for every data
  * block that has it, as the block's partition is not known before its end. */
 static void part_add(struct table_writer *w, struct part *p, const struct lsm_entry *e, bool is_new,
                      hlc_ts time)
 {
-    uint32_t              info = info_of(e);
-    bool                  is_large = (info & PAGE_ELSEWHERE) != 0;
-    struct block_summary *summary = &p->summaries[0];
+    uint32_t info = info_of(e);
+    bool     is_large = (info & PAGE_ELSEWHERE) != 0;
 
     if (!block_builder_fits(&p->blocks[0], e->key, is_large ? BLOCK_HANDLE_SIZE : e->value.size))
         finish_data_block(w, p, &e->key);
-    if (is_new || p->blocks[0].count == 0) {
-        HEAP_GROW(NULL, p->hashes, p->hashes_count, p->hashes_capacity);
-        p->hashes[p->hashes_count++] = bloom_hash(e->key);
-    }
+    note_entry(p, e, is_new || p->blocks[0].count == 0, time);
     block_builder_add(&p->blocks[0], e->key, e->ts, info,
                       is_large ? write_value(w, p, e->value) : e->value);
-    summary->values += e->kind == LSM_VALUE;
-    summary->tombstones += e->kind == LSM_TOMBSTONE;
-    summary->earliest = MIN(summary->earliest, time);
-    summary->latest = MAX(summary->latest, time);
+}
+
+/* ---- column blocks ---- */
+
+/* The gathered entries [from, to), before the key `next`; NULL: that is not known. */
+static enum column_outcome write_columns(struct table_writer *w, size_t from, size_t to,
+                                         const slice *next)
+{
+    struct part        *p = &w->parts[TABLE_NEWEST];
+    struct lsm_entry    e = column_builder_entry(w->gathered, from);
+    enum column_outcome outcome;
+
+    buf_reset(&w->columns);
+    outcome = column_builder_write(w->gathered, from, to, &w->columns);
+    if (outcome != COLUMNS_WRITTEN)
+        return outcome;
+    if (p->blocks[0].count > 0)
+        finish_data_block(w, p, &e.key);
+    for (size_t pos = from; pos < to; pos++) {
+        e = column_builder_entry(w->gathered, pos);
+        note_entry(p, &e, true, e.ts);
+    }
+    write_data_block(w, p, buf_slice(&w->columns), separate(w, e.key, e.ts, next));
+    return outcome;
+}
+
+/* Entries that fit no column block together may be those of two tables. The rest stays in rows. */
+static void write_gathered(struct table_writer *w, size_t from, size_t to, const slice *next,
+                           unsigned splits)
+{
+    bool                is_few = to - from < w->options.column_rows_least;
+    enum column_outcome outcome = is_few ? COLUMNS_MIXED : write_columns(w, from, to, next);
+
+    if (outcome == COLUMNS_WRITTEN)
+        return;
+    if (outcome == COLUMNS_MIXED && !is_few && to - from > 1 && splits < SPLITS_MAX) {
+        size_t seam = column_builder_seam(w->gathered, from, to);
+        slice  key = column_builder_entry(w->gathered, seam).key;
+
+        write_gathered(w, from, seam, &key, splits + 1);
+        write_gathered(w, seam, to, next, splits + 1);
+        return;
+    }
+    for (size_t pos = from; pos < to; pos++) {
+        struct lsm_entry e = column_builder_entry(w->gathered, pos);
+
+        part_add(w, &w->parts[TABLE_NEWEST], &e, true, e.ts);
+    }
+}
+
+static void finish_gathered(struct table_writer *w, const slice *next)
+{
+    write_gathered(w, 0, column_builder_count(w->gathered), next, 0);
+    column_builder_reset(w->gathered);
+}
+
+/* The first entry of its key, in a table of version 4. */
+static void gather(struct table_writer *w, const struct lsm_entry *e)
+{
+    bool is_taken = column_builder_takes(e);
+
+    if (!is_taken || column_builder_is_full(w->gathered))
+        finish_gathered(w, &e->key);
+    if (is_taken)
+        column_builder_add(w->gathered, e);
+    else
+        part_add(w, &w->parts[TABLE_NEWEST], e, true, e->ts);
 }
 
 /* ---- history ---- */
@@ -419,7 +511,9 @@ static void add(struct table_writer *w, const struct lsm_entry *e, bool may_bury
     is_new = note_key(w, e);
     if (is_new)
         w->is_key_buried = may_bury;
-    if (!has_parts(w) || (is_new && !may_bury)) {
+    if (w->gathered != NULL && is_new && !may_bury) {
+        gather(w, e);
+    } else if (!has_parts(w) || (is_new && !may_bury)) {
         part_add(w, &w->parts[TABLE_NEWEST], e, is_new, e->ts);
     } else if (is_new) {
         add_history(w, e, e->ts);
@@ -479,7 +573,8 @@ uint64_t table_writer_size(const struct table_writer *w)
         return w->offset;
     return w->offset + part_pending(w, &w->parts[TABLE_NEWEST]) +
            (has_parts(w) ? part_pending(w, &w->parts[TABLE_HISTORY]) + w->stripe.size / 8 : 0) +
-           w->clears.size + PROPERTIES_SIZE_USUAL + TABLE_FOOTER_SIZE_MAX;
+           (w->gathered != NULL ? column_builder_size(w->gathered) : 0) + w->clears.size +
+           PROPERTIES_SIZE_USUAL + TABLE_FOOTER_SIZE_MAX;
 }
 
 struct buf *table_writer_output(struct table_writer *w)
@@ -565,6 +660,8 @@ static uint32_t write_index(struct table_writer *w, struct part *p, struct block
 
 static void finish_data(struct table_writer *w)
 {
+    if (w->gathered != NULL)
+        finish_gathered(w, NULL);
     write_stripe(w);
     for (unsigned i = 0; i < TABLE_PARTS; i++) {
         if (w->parts[i].blocks[0].count > 0)
@@ -607,8 +704,10 @@ static void write_properties(struct table_writer *w, struct block_handle *out)
 
 void table_writer_finish(struct table_writer *w, struct table_properties *out)
 {
-    struct table_footer footer = {
-        .number = w->options.number, .has_parts = has_parts(w), .seal = w->options.key};
+    struct table_footer footer = {.number = w->options.number,
+                                  .has_parts = has_parts(w),
+                                  .has_columns = w->gathered != NULL,
+                                  .seal = w->options.key};
 
     ASSERT(!w->finished);
     ASSERT(!table_writer_is_empty(w));

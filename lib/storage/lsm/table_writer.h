@@ -23,6 +23,9 @@ struct table_options {
     /* Not 0: version 3, with history apart. So many bytes of it are gathered and then written
      * together, so that either part can be read in long runs. */
     uint32_t stripe_size;
+    /* Not 0: version 4, which needs a stripe size. So many neighbours at least make a column block.
+     * Such a block has about four times the block size. */
+    uint32_t column_rows_least;
 };
 
 /* A writer of an empty table. Never NULL. */

@@ -1,0 +1,56 @@
+#include "sql/exec/code_book.h"
+
+#include "base/hmap.h"
+
+enum { CODES_MAX = 512, SLOTS = 4 * CODES_MAX, BYTES_MAX = 64 << 10 };
+
+struct code_book {
+    struct arena     *arena;
+    struct dictionary shown; /* last */
+    size_t            count, bytes;
+    bool              is_full;
+    uint16_t          slots[SLOTS]; /* the code and 1 */
+    datum             values[CODES_MAX];
+};
+
+struct code_book *code_book_new(struct arena *a)
+{
+    struct code_book *b = ARENA_NEW(a, struct code_book);
+
+    b->arena = a;
+    return b;
+}
+
+bool code_book_find(struct code_book *b, slice string, uint32_t *code)
+{
+    size_t slot = hash_bytes(string.data, string.size, 0) % SLOTS;
+
+    while (b->slots[slot] != 0 && !slice_eq(b->values[b->slots[slot] - 1].s, string))
+        slot = (slot + 1) % SLOTS;
+    if (b->slots[slot] == 0) {
+        b->is_full = b->count == CODES_MAX || string.size >= BYTES_MAX - b->bytes;
+        if (b->is_full)
+            return false;
+        b->bytes += string.size;
+        b->values[b->count++].s = arena_copy(b->arena, string);
+        b->slots[slot] = (uint16_t)b->count;
+    }
+    *code = b->slots[slot] - 1u;
+    return true;
+}
+
+bool code_book_is_full(const struct code_book *b)
+{
+    return b->is_full;
+}
+
+const struct dictionary *code_book_dictionary(struct code_book *b, struct eval_context *ec,
+                                              struct arena *a)
+{
+    struct dictionary *copy = ARENA_NEW(a, struct dictionary);
+
+    if (b->shown.id == 0 || b->shown.count != b->count)
+        b->shown = (struct dictionary){.id = ++ec->batches, .count = b->count, .values = b->values};
+    *copy = b->shown;
+    return copy;
+}

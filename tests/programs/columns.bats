@@ -1,0 +1,39 @@
+#!/usr/bin/env bats
+# Column blocks as an operator meets them. tests/sim/test_columns.c has the answers of scans.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+
+SMALL=--sql-memory=32MiB
+
+setup() { STORE=$BATS_TEST_TMPDIR/store; }
+
+column_rows() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 == "storage_column_rows_total" { print $2 }'; }
+# With $SMALL the transaction is larger than memory, and writes its own tables.
+load_table() { q "create table $1 (k int primary key, v numeric(9, 2), w text);
+    insert into $1 select i, i % 1000 / 4.0, repeat('w', 200) || i % 3 from generate_series(1, 100000) i"; }
+sums() { [ "$(q "select count(*), sum(v), sum(k), count(distinct w) from $1 where v < 100")" = '40000|1995000.00|1988080000|3' ]; }
+
+@test "a large load is scanned by columns at once, also encrypted, by workers and after a restart" {
+    openssl rand -hex 32 >"$BATS_TEST_TMPDIR/key"
+    start_node "$STORE" --store-key "$BATS_TEST_TMPDIR/key" "$SMALL"
+    load_table t
+    sums t
+    [ "$(column_rows)" -gt 90000 ]
+    stop_node
+    linera-dump store "$STORE" --verify --store-key "$BATS_TEST_TMPDIR/key"
+    start_node "$STORE" --store-key "$BATS_TEST_TMPDIR/key" --workers 2
+    sums t
+    [ "$(column_rows)" -gt 90000 ]
+    [ "$(q 'select v, right(w, 2) from t where k = 77777')" = '194.25|w2' ]
+}
+
+@test "node.column_blocks = 0 keeps new tables in rows, and scans convert them when it is 1 again" {
+    stays_in_rows() { q 'drop table if exists t' && load_table t && before=$(column_rows) && sums t && [ "$(column_rows)" = "$before" ]; }
+    is_converted() { sums t && [ "$(column_rows)" -gt $((before + 90000)) ]; }
+    start_node "$STORE" "$SMALL"
+    linera-admin settings set node.column_blocks 0 --http "http://127.0.0.1:$HTTP_PORT"
+    until_true 60 stays_in_rows
+    linera-admin settings set node.column_blocks 1 --http "http://127.0.0.1:$HTTP_PORT"
+    until_true 60 is_converted
+}

@@ -1,0 +1,298 @@
+/* Scans of column blocks on whole nodes (docs/design/03-storage.md, "Columns"). Each query runs twice:
+ * with stretches, and with linera.vectors = off, which reads row by row. */
+#include "tests/sim/cluster_seeds.h"
+
+#include "base/prng.h"
+#include "simulation/lab.h"
+#include "storage/lsm/lsm_internal.h"
+
+enum { MS = 1000, SECOND_US = 1000 * MS, ROWS = 900, ROUNDS = 14, QUERIES = 5 };
+
+struct world {
+    struct buf          report, sql, expected;
+    struct lab         *lab;
+    struct lab_session *reader, *writer;
+    struct prng         prng;
+    unsigned            added; /* columns */
+};
+
+#define ONE_OF(w, list) ((list)[prng_below(&(w)->prng, ARRAY_LEN(list))])
+
+static const char *must(struct lab_session *s, const char *sql)
+{
+    struct lab_answer a = lab_sql(s, sql);
+
+    if (strcmp(a.sqlstate, "00000") != 0)
+        fail_msg("%s: %s %s", sql, a.sqlstate, a.message);
+    return a.value;
+}
+
+/* The pattern with each # replaced by a number near the keys. */
+static const char *fill_in(struct world *w, const char *pattern)
+{
+    buf_reset(&w->sql);
+    for (; *pattern != '\0'; pattern++) {
+        if (*pattern == '#')
+            buf_printf(&w->sql, "(%d)", (int)prng_below(&w->prng, ROWS) - ROWS / 9);
+        else
+            buf_put_u8(&w->sql, (uint8_t)*pattern);
+    }
+    return buf_cstr(&w->sql);
+}
+
+static uint64_t stretch_rows(const struct world *w)
+{
+    return metric_get(&lsm_of(node_engine(lab_node(w->lab, 1)))->metrics.stretch_rows);
+}
+
+static void transpose_main(UNUSED struct env *env, void *engine)
+{
+    static const char bounds[] = {LSM_SPACE_DATA, LSM_SPACE_END};
+    struct lsm_span   all = {slice_make(bounds, 1), slice_make(bounds + 1, 1)};
+
+    assert_st_ok(lsm_settle(lsm_of(engine), all, HLC_TS_MAX));
+    assert_st_ok(lsm_transpose(lsm_of(engine), all));
+}
+
+static void transpose(const struct world *w)
+{
+    lab_run(w->lab, 1, transpose_main, node_engine(lab_node(w->lab, 1)));
+}
+
+static void compare(struct world *w, const char *sql)
+{
+    must(w->reader, "set linera.vectors = off");
+    buf_set(&w->expected, slice_cstr(must(w->reader, sql)));
+    must(w->reader, "set linera.vectors = auto");
+    if (strcmp(must(w->reader, sql), buf_cstr(&w->expected)) != 0)
+        fail_msg("%s: another answer than %s", sql, buf_cstr(&w->expected));
+}
+
+static void open_world(struct world *w, uint64_t seed)
+{
+    *w = (struct world){.lab = NULL};
+    w->lab = lab_open(&(struct simulation_options){.seed = seed, .nodes = 1}, &w->report);
+    w->reader = lab_session(w->lab, 1);
+    w->writer = lab_session(w->lab, 1);
+    prng_init(&w->prng, seed);
+}
+
+static void close_world(struct world *w)
+{
+    if (!lab_close(w->lab))
+        fail_msg("%s", buf_cstr(&w->report));
+    buf_deinit(&w->report);
+    buf_deinit(&w->sql);
+    buf_deinit(&w->expected);
+}
+
+/* ---- random changes ---- */
+
+#define ROW_VALUES                                                                                 \
+    "i / 3, i, i % 7, nullif(i % 5, 0) * 1000000007::int8 * (i - 50), (i - 400) * 0.25,"           \
+    " case when i % 97 = 0 then 'NaN' else i / 8.0 end, i % 3 = 0, i * 0.5, date '2020-01-01' + "  \
+    "i, (array['a', 'bb', '', null])[1 + abs(i) % 4], left(md5(i::text), abs(i) % 9), '',"         \
+    " md5((i % 5)::text)::uuid, i * interval '1 day 1 s', 'c' || abs(i) % 3"
+#define ROW_COLUMNS "(a, k, g, big, price, mixed, flag, f, day, word, note, empty, u, span, code)"
+
+static void make_table(struct world *w)
+{
+    static const char *const keys[] = {", primary key (a, k)", ", primary key (k)",
+                                       ", primary key (code, k)", ""};
+
+    buf_reset(&w->sql);
+    buf_printf(
+        &w->sql,
+        "create table t (a int2, k int, g int, big int8, price numeric(12, 2), mixed numeric,"
+        " flag bool, f float8, day date, word text, note text, empty text, u uuid,"
+        " span interval, code text%s); create index on t (big, g) include (price)",
+        ONE_OF(w, keys));
+    must(w->writer, buf_cstr(&w->sql));
+    must(w->writer, "insert into t " ROW_COLUMNS " select " ROW_VALUES
+                    " from generate_series(-100, 800) i where i % 10 <> 9");
+    must(w->reader, "set enable_seqscan = off");
+    transpose(w);
+}
+
+static const char *random_write(struct world *w)
+{
+    static const char *const writes[] = {
+        "update t set price = price + 1, word = 'new' where (k + #) % 10 = 0",
+        "update t set g = null, mixed = 1e30, note = repeat('x', 300) where k = #",
+        "update t set note = repeat(md5(k::text), 80), price = null where k = #",
+        "update t set big = -big where k between # and #",
+        "delete from t where (k + #) % 37 = 0",
+        "delete from t where k - # between 0 and 40",
+        "insert into t " ROW_COLUMNS " select " ROW_VALUES " from generate_series(#, #, 10) i"
+        " where i not in (select k from t)",
+    };
+
+    return fill_in(w, ONE_OF(w, writes));
+}
+
+static void change_schema(struct world *w)
+{
+    static const char *const types[] = {"int", "int default 7", "text default 'x'"};
+
+    buf_reset(&w->sql);
+    if (w->added > 0 && prng_below(&w->prng, 3) == 0)
+        buf_printf(&w->sql, "alter table t drop if exists c%u", w->added - 1);
+    else
+        buf_printf(&w->sql, "alter table t add c%u %s", w->added++, ONE_OF(w, types));
+    must(w->writer, buf_cstr(&w->sql));
+}
+
+#define DIGEST(query)                                                                              \
+    "select count(*) || md5(coalesce(string_agg(q::text, ''), '')) from (" query ") q"
+
+static void compare_some(struct world *w)
+{
+    static const char *const queries[] = {
+        DIGEST("select * from t"),
+        DIGEST("select ctid, k from t where g = 3"),
+        DIGEST("select * from t where k between # and #"),
+        DIGEST("select k, word from t where a in (#, #, #) or price < #"),
+        DIGEST("select a, note from t where price >= # / 4.0 and price < # * 0.333 and g <> 1"),
+        DIGEST("select k, f from t where price = # * 0.25 or mixed > 90"),
+        DIGEST("select k, u from t where # > price and g in (2, 4) and flag"),
+        DIGEST(
+            "select span from t where day > date '2020-01-01' + # and big <= # * 1000000007::int8"),
+        DIGEST("select word, code, count(*), sum(price), sum(mixed), sum(f), max(big) from t"
+               " group by 1, 2 order by 1, 2"),
+        DIGEST("select big, g, k, price from t where big > # * 1000000007::int8 order by big, g"),
+        DIGEST("select g, a from t where big is null"),
+        DIGEST("select k from t where word like 'b%' and empty = '' limit 70"),
+        DIGEST("select x.k, y.note from t x join t y on x.a = y.k where x.price < # order by 1"),
+        "select count(*) from t",
+    };
+
+    for (size_t i = 0; i < QUERIES; i++)
+        compare(w, fill_in(w, ONE_OF(w, queries)));
+}
+
+/* The reader has an old snapshot, or writes of its own. */
+static void play_transaction(struct world *w)
+{
+    bool is_old = prng_below(&w->prng, 2) == 0;
+
+    must(w->reader, "begin isolation level repeatable read; select count(*) from t");
+    for (size_t i = 0; i < 2; i++)
+        must(is_old ? w->writer : w->reader, random_write(w));
+    if (prng_below(&w->prng, 2) == 0)
+        transpose(w);
+    compare_some(w);
+    must(w->reader, prng_below(&w->prng, 2) == 0 ? "commit" : "rollback");
+}
+
+static void random_changes(UNUSED void **state)
+{
+    unsigned long long seed, to;
+
+    for (test_seed_range(&seed, &to, 4); test_at_seed(seed, to); seed++) {
+        struct world w;
+
+        open_world(&w, seed);
+        make_table(&w);
+        for (size_t round = 0; round < ROUNDS; round++) {
+            uint64_t dice = prng_below(&w.prng, 10);
+
+            if (dice < 3) {
+                play_transaction(&w);
+                continue;
+            }
+            if (dice < 5)
+                change_schema(&w);
+            must(w.writer, random_write(&w));
+            if (dice % 2 == 0)
+                transpose(&w);
+            compare_some(&w);
+        }
+        assert_true(stretch_rows(&w) > ROWS);
+        close_world(&w);
+    }
+}
+
+/* ---- by hand ---- */
+
+static void make_numbers(struct world *w)
+{
+    open_world(w, 1);
+    must(w->writer, "create table n (k int primary key, v int);"
+                    "insert into n select i, i % 100 from generate_series(1, 5000) i");
+}
+
+/* Only the old version of each changed row passes the filter, or only the new one. */
+static void hidden_versions(UNUSED void **state)
+{
+    struct world w;
+
+    make_numbers(&w);
+    transpose(&w);
+    must(w.writer, "update n set v = 1000 where v = 7; delete from n where v = 8");
+    assert_string_equal(must(w.reader, "select count(*) from n where v between 7 and 8"), "0");
+    assert_string_equal(must(w.reader, "select count(*) from n where v > 99"), "50");
+    assert_true(stretch_rows(&w) > 9000);
+    close_world(&w);
+}
+
+static void dropped_rows_count_as_read(UNUSED void **state)
+{
+    struct world w;
+
+    make_numbers(&w);
+    transpose(&w);
+    must(w.reader, "begin isolation level serializable");
+    must(w.writer, "begin isolation level serializable");
+    assert_string_equal(must(w.reader, "select count(*) from n where v = 200"), "0");
+    assert_string_equal(must(w.writer, "select count(*) from n where v = 300"), "0");
+    must(w.writer, "update n set v = 200 where k = 3000; commit");
+    assert_string_equal(lab_sql(w.reader, "update n set v = 300 where k = 4000; commit").sqlstate,
+                        "40001");
+    close_world(&w);
+}
+
+static void open_cursor(UNUSED void **state)
+{
+    struct world w;
+
+    make_numbers(&w);
+    transpose(&w);
+    must(w.reader, "begin; declare c cursor for select k + v from n; move 1500 in c");
+    must(w.writer, "update n set v = -1 where k % 2 = 1");
+    must(w.reader, "delete from n where k = 1502");
+    transpose(&w);
+    assert_string_equal(must(w.reader, "fetch c"), "1502");
+    assert_string_equal(must(w.reader, "fetch c"), "1504");
+    must(w.reader, "move 3000 in c");
+    assert_string_equal(must(w.reader, "fetch c"), "4506");
+    close_world(&w);
+}
+
+static void scans_bring_columns(UNUSED void **state)
+{
+    struct world w;
+    uint64_t     before;
+
+    make_numbers(&w);
+    for (size_t i = 0; i < 2; i++) {
+        must(w.reader, "select sum(v) from n");
+        lab_pass(w.lab, 5 * SECOND_US);
+    }
+    before = stretch_rows(&w);
+    assert_string_equal(must(w.reader, "select sum(v) from n"), "247500");
+    assert_true(stretch_rows(&w) - before > 4900);
+    close_world(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T("stretches give what single rows give, whatever was changed", random_changes),
+        T("the bounds of a block bring back no old version, and hide no new one", hidden_versions),
+        T("rows that a block's filter drops count as read", dropped_rows_count_as_read),
+        T("an open cursor keeps its rows through writes and compactions", open_cursor),
+        T("rows that are scanned get into column blocks by themselves", scans_bring_columns),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
