@@ -15,8 +15,7 @@ static const struct arguments defaults = {.store = STORE_DEFAULT,
                                           .log_format = "text",
                                           .ready_fd = UINT64_MAX,
                                           .stores = 1,
-                                          .connections = 20000,
-                                          .workers = 1};
+                                          .connections = 20000};
 
 /* In `arena`; their values are those of *a. */
 static const struct cli_option *list_options(struct arena *arena, struct arguments *a)
@@ -36,7 +35,7 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
          &a->sql_memory},
         {"connections", 0, CLI_NUMBER, "N", "clients at once (default 20000)", NULL,
          &a->connections},
-        {"workers", 0, CLI_NUMBER, "N", "threads that run SQL (default 1); more are experimental",
+        {"workers", 0, CLI_NUMBER, "N", "threads that run SQL (default, or 0: one for each core)",
          NULL, &a->workers},
         {"max-offset", 0, CLI_DURATION, "TIME",
          "largest clock difference between nodes (default 250ms)", NULL, &a->max_offset_us},
@@ -106,8 +105,9 @@ static status check(struct arguments *a)
 {
     if (a->admin_only && a->insecure)
         return status_new(ST_CONFIG_ERROR, "--admin-only and --insecure exclude each other");
-    if (a->workers < 1 || a->workers > WORKERS_MAX)
-        return status_new(ST_CONFIG_ERROR, "--workers must be from 1 to %d", WORKERS_MAX);
+    if (a->workers > WORKERS_MAX)
+        return status_new(ST_CONFIG_ERROR, "--workers is %llu, maximum is %d",
+                          (unsigned long long)a->workers, WORKERS_MAX);
     if (a->key_timeout_us == 0)
         return status_new(ST_CONFIG_ERROR, "--key-timeout must be above 0");
     if (a->otlp_endpoint != NULL)

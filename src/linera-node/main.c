@@ -23,7 +23,9 @@
 #include "client/credentials.h"
 #include "client/store_key.h"
 #include "control/refusals.h"
+#include "env/cpu.h"
 #include "env/env.h"
+#include "env/worker.h"
 #include "env/file.h"
 #include "key_wait.h"
 #include "log_output.h"
@@ -350,6 +352,7 @@ static status start_with_password(struct server *s, struct node_options *o)
 static status start(struct server *s)
 {
     const struct arguments *a = &s->args;
+    uint64_t                cores = MIN(env_core_count(s->env), (unsigned)WORKERS_MAX);
     const char             *temp_dir = getenv("TMPDIR");
     struct node_options     o = {.store = a->store,
                                  .user = a->user != NULL ? a->user : system_user(),
@@ -368,7 +371,7 @@ static status start(struct server *s)
                                  .sql_memory = a->sql_memory,
                                  .max_clock_offset_us = a->max_offset_us,
                                  .connections_max = a->connections,
-                                 .workers = (unsigned)a->workers,
+                                 .workers = (unsigned)(a->workers != 0 ? a->workers : cores),
                                  .traces = true,
                                  .otlp_endpoint = a->otlp_endpoint,
                                  .chaos = a->chaos,

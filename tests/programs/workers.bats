@@ -3,11 +3,40 @@
 bats_require_minimum_version 1.5.0
 load common
 
-@test "workers need a store on disk, and their number has bounds" {
-    run -1 linera-node --store mem: --sql 127.0.0.1:0 --http 127.0.0.1:0 --workers 2
-    [[ $output == *'a store in memory cannot have several workers'* ]]
-    run -2 linera-node --store mem: --sql 127.0.0.1:0 --http 127.0.0.1:0 --workers 0
-    [[ $output == *'--workers must be from 1 to 64'* ]]
+@test "a node has a worker for each core that it may use, up to a maximum" {
+    workers() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -o 'worker="[0-9]*"' | sort -u | wc -l; }
+    unset LINERA_WORKERS
+    start_node mem: --workers 3
+    [ "$(workers)" = 3 ]
+    end_node
+    taskset -cp "$(taskset -cp $BASHPID | sed 's/.*[ ,-]//')" $BASHPID
+    start_node mem:
+    [ "$(workers)" = 0 ] # the one thread does it all
+    run -2 linera-node --store mem: --sql 127.0.0.1:0 --http 127.0.0.1:0 --workers 65
+    [[ $output == *'--workers is 65, maximum is 64'* ]]
+}
+
+@test "a statement takes the memory of a larger one on another worker" {
+    start_node mem: --workers 2 --sql-memory 48MB
+    PYTHONPATH=$BATS_TEST_DIRNAME/../diff python3 - "$SQL_PORT" <<'END'
+import sys, threading, wire
+
+def connect():
+    return wire.Client("127.0.0.1", int(sys.argv[1]), "defaultdb")
+
+with connect() as large, connect() as small:
+    states = []
+    holds = "select num_nulls(repeat(random()::int::text, 30000000), pg_advisory_lock(7), pg_sleep(60))"
+    thread = threading.Thread(target=lambda: states.append(large.query(holds)[-1].state))
+    thread.start()
+    while small.query("select 1 from pg_locks where locktype = 'advisory'")[0].rows == [] and not states:
+        pass
+    assert not states, states
+    parts = ", ".join(["repeat(random()::int::text, 1000000)"] * 20)
+    assert small.query(f"select num_nulls({parts})")[-1].state is None
+    thread.join()
+    assert states == ["53200"], states
+END
 }
 
 @test "the sessions of all workers write one database, which one worker reads after a restart" {
