@@ -54,7 +54,7 @@ struct placement_settings {
 /*  kind       field                name                            help */
 #define PLACEMENT_METRICS(X)                                                                       \
     X(GAUGE, cpu, "linera_node_load_permille",                                                     \
-      "Smoothed share of a core that the worker uses; the allocator evens it out.")                \
+      "Smoothed cores that the store and the workers use; the allocator evens it out.")            \
     X(COUNTER, work, "linera_node_work_total",                                                     \
       "Estimated work as leaseholder and follower; one unit is about a microsecond.")              \
     X(COUNTER, splits, "linera_placement_splits_total", "Ranges that this node split by itself.")  \

@@ -7,7 +7,11 @@
 
 uint64_t env_cpu_us(const struct env *env)
 {
-    return env->slices.cpu_us;
+    uint64_t us = env->slices.cpu_us;
+
+    for (unsigned i = 0; env->home == NULL && i < env->mail.peer_count; i++)
+        us += __atomic_load_n(&env->mail.peers[i]->slices.cpu_us, __ATOMIC_RELAXED);
+    return us;
 }
 
 unsigned env_core_count(const struct env *env)

@@ -4,8 +4,8 @@
 
 #include "env/env.h"
 
-/* Microseconds of CPU that the worker's thread has used, up to a few milliseconds ago. Always 0 in
- * a simulation, where computing takes no time. */
+/* Microseconds of CPU that the thread has used, up to a few milliseconds ago; for a home, with its
+ * workers. Always 0 in a simulation, where computing takes no time. */
 uint64_t env_cpu_us(const struct env *env);
 /* The cores that this process may use, within the quota of its control groups; 1 if that is not
  * known. In a simulation: also 1. */

@@ -62,7 +62,7 @@ void slices_note(struct env *env, const char *fiber, const struct fiber *f, uint
     struct env_slice ran = {fiber, now_us - s->from_us, cpu_us - s->cpu_us};
 
     s->from_us = now_us;
-    s->cpu_us = cpu_us;
+    __atomic_store_n(&s->cpu_us, cpu_us, __ATOMIC_RELAXED); /* the home reads it */
     turn_minute(s, now_us);
     if (ran.us > s->longest[0].us)
         s->longest[0] = ran;
