@@ -7,6 +7,7 @@
 #include "kv/kv.h"
 #include "rpc/version.h"
 #include "txn/txn.h"
+#include "sql/session/workers.h"
 
 enum {
     PATIENCE_US = 750 * 1000,
@@ -80,7 +81,8 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
                                 const Survey__Request *q)
 {
     Survey__Answer  *m = ARENA_NEW(a, Survey__Answer);
-    struct env_slice longest = env_longest_slice(p->env);
+    struct env_slice longest =
+        p->sql != NULL ? sql_server_longest_slice(p->sql) : env_longest_slice(p->env);
 
     survey__answer__init(m);
     m->slice_us = longest.us;

@@ -95,5 +95,6 @@ size_t sql_server_heaviest(const struct sql_server *s, slice *text)
             *text = slice_cstr(x->query_text);
         }
     }
+    workers_heaviest(s, &most, text);
     return most;
 }

@@ -127,8 +127,13 @@ static void hear_report(void *worker, slice data)
 void sql_server_report(struct sql_server *s)
 {
     struct worker_report r = {.oldest_transaction_us = sql_server_oldest_transaction_us(s)};
+    slice                text = SLICE_EMPTY;
 
     sql_server_counters(s, &r.counters);
+    r.longest_slice = env_longest_slice(s->env);
+    r.heaviest_bytes = sql_server_heaviest(s, &text);
+    if (text.size > 0)
+        memcpy(r.heaviest, text.data, text.size);
     node_memory_review(s);
     st_clear(mem_account_check(&s->account)); /* gives plans back if others need the memory */
     env_tell(s->home->env, hear_report, s, slice_make(&r, sizeof r));
@@ -160,6 +165,28 @@ uint64_t workers_oldest_transaction_us(const struct sql_server *home)
     for (unsigned i = 0; home->workers != NULL && i < home->workers->count; i++)
         us = MAX(us, home->workers->places[i].report.oldest_transaction_us);
     return us;
+}
+
+void workers_heaviest(const struct sql_server *home, size_t *bytes, slice *text)
+{
+    for (unsigned i = 0; home->workers != NULL && i < home->workers->count; i++) {
+        const struct worker_report *r = &home->workers->places[i].report;
+
+        if (r->heaviest_bytes > *bytes) {
+            *bytes = r->heaviest_bytes;
+            *text = slice_cstr(r->heaviest);
+        }
+    }
+}
+
+struct env_slice sql_server_longest_slice(const struct sql_server *home)
+{
+    struct env_slice longest = env_longest_slice(home->env);
+
+    for (unsigned i = 0; home->workers != NULL && i < home->workers->count; i++)
+        if (home->workers->places[i].report.longest_slice.us > longest.us)
+            longest = home->workers->places[i].report.longest_slice;
+    return longest;
 }
 
 static void wake_sweeper(void *sweeper, UNUSED slice data)

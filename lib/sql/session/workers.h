@@ -9,6 +9,7 @@
 #ifndef LINERA_SQL_SESSION_WORKERS_H
 #define LINERA_SQL_SESSION_WORKERS_H
 
+#include "env/slices.h"
 #include "sql/session/session.h"
 
 /* ---- at the home ---- */
@@ -20,6 +21,9 @@ bool sql_server_has_workers(const struct sql_server *s);
 /* As sql_server_sessions(), with those of the workers. TIMED_OUT: one of them does not answer. */
 status MAY_YIELD sql_server_node_sessions(struct sql_server *home, struct arena *a,
                                           struct session_info **out, size_t *count) MUST_CHECK;
+
+/* As env_longest_slice(), of the home and all workers. */
+struct env_slice sql_server_longest_slice(const struct sql_server *home);
 
 struct statement_list {
     struct statement_info *infos;

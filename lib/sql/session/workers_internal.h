@@ -10,6 +10,9 @@
 struct worker_report {
     struct sql_counters counters;
     uint64_t            oldest_transaction_us; /* its age */
+    struct env_slice    longest_slice;
+    size_t              heaviest_bytes; /* as sql_server_heaviest() */
+    char                heaviest[sizeof((struct sql_session *)NULL)->query_text];
 };
 
 /* What the home knows of a worker's server. Only the home touches it. */
@@ -36,6 +39,8 @@ void MAY_YIELD worker_leave_home(struct sql_server *s);
 void           workers_tell_state(const struct sql_server *home);
 void           workers_add_counters(const struct sql_server *home, struct sql_counters *sum);
 uint64_t       workers_oldest_transaction_us(const struct sql_server *home);
+/* Replace the two results if a worker has reported a heavier statement. */
+void           workers_heaviest(const struct sql_server *home, size_t *bytes, slice *text);
 /* The session ends: have its temporary schema dropped. */
 void           server_take_temp(struct sql_server *s, struct temp_space *space);
 
