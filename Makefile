@@ -43,7 +43,8 @@ PROFILE_training := -fprofile-generate
 # gcc then copies code for likely values, and warns of sizes in copies that cannot be reached.
 PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-coverage-mismatch \
                     -Wno-stringop-overread -Wno-stringop-overflow
-LDOPT   := -O2 -flto=auto -fno-plt $(PROFILE_$(BUILD))
+# Without the name of this folder, two builds of one commit have the same bytes.
+LDOPT   := -O2 -flto=auto -fno-plt '-ffile-prefix-map=$(CURDIR)=.' $(PROFILE_$(BUILD))
 OPT     := $(LDOPT) -D_FORTIFY_SOURCE=2
 PKG_LIBS += -lmimalloc
 AR      := gcc-ar
@@ -323,7 +324,7 @@ DOCDIR  ?= $(PREFIX)/share/doc/linera
 UNITDIR ?= $(PREFIX)/lib/systemd/system
 ZSHDIR  ?= $(PREFIX)/share/zsh/site-functions
 INSTALL_ENV = $(foreach v,DESTDIR PREFIX BINDIR DOCDIR UNITDIR ZSHDIR VERSION OUT PROGRAMS,$(v)='$($(v))')
-.PHONY: install uninstall dist deb
+.PHONY: install uninstall dist deb release
 
 install: $(PROG_BIN) ## install programs, man pages, completions, documents, examples and the systemd unit under PREFIX (/usr/local)
 	@$(INSTALL_ENV) scripts/install-files
@@ -336,6 +337,9 @@ dist:           ## pack the sources into linera-VERSION.tar.gz
 
 deb:            ## build the Debian package linera_VERSION_ARCH.deb (installs the tools for it)
 	@scripts/make-deb $(VERSION) $(BUILD)
+
+release:        ## sources, package, debug symbols, list of parts and checksums in build/dist, reproducibly
+	@scripts/make-release $(VERSION) build/dist
 
 clean:          ## remove everything that was built
 	rm -rf build $(PROGRAMS:%=bin/%) linera_*.deb linera-*.tar.gz
