@@ -45,7 +45,8 @@ end_node() {
     bash -c 'read -rt 30 <> <(:) || kill -KILL "$0"' "$pid" >/dev/null 2>&1 3>&- &
     local watchdog=$!
     stop_node TERM
-    kill "$watchdog" 2>/dev/null || true
+    # Not TERM: a child that has not yet begun its program would run bats's traps, and report the test again.
+    { kill -KILL "$watchdog" && wait "$watchdog"; } 2>/dev/null || true
     [ "$NODE_EXIT" -eq 0 ] || { echo "the node ended with $NODE_EXIT"; cat "$BATS_TEST_TMPDIR/node.err"; return 1; } >&2
 }
 
