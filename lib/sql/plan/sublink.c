@@ -1,5 +1,5 @@
-/* EXISTS and IN among the conditions of WHERE become semi-joins, NOT EXISTS an anti-join. NOT IN
- * stays what it is: a null on either side makes it unknown, which no join says. */
+/* EXISTS and IN among the conditions of WHERE become semi-joins, NOT EXISTS an anti-join. So does NOT IN
+ * between columns that cannot be null: a null on either side makes it unknown, which no join says. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -207,7 +207,42 @@ static int add_subquery_table(struct level *lv, struct query *sub)
     return (int)q->table_count++;
 }
 
-static status in_to_join(struct level *lv, struct expr *e, bool *done)
+/* Whether the table is in `f`, and no outer join puts nulls in its place. */
+static bool is_always_present(const struct from_node *f, int table)
+{
+    if (f == NULL || f->kind == FROM_TABLE)
+        return f != NULL && f->table == table;
+    return (f->join != JOIN_RIGHT && f->join != JOIN_FULL && is_always_present(f->left, table)) ||
+           (f->join != JOIN_LEFT && f->join != JOIN_FULL && is_always_present(f->right, table));
+}
+
+/* The children of a table may allow nulls where it does not. */
+static bool is_never_null(const struct query *q, struct expr *e)
+{
+    const struct table_ref *t;
+
+    e = expr_strip(e);
+    if (e->kind != EXPR_COLUMN || e->column.levels_up != 0 || e->column.column <= 0)
+        return false;
+    t = q->tables[e->column.table];
+    return t->kind == TABLE_REF_RELATION && t->table->kind == RELATION_TABLE &&
+           t->table->virtual_table == NULL && !t->has_members &&
+           t->table->columns[e->column.column - 1].not_null &&
+           is_always_present(q->from, e->column.table);
+}
+
+static bool compares_no_null(const struct level *lv, const struct expr *e)
+{
+    const struct query *sub = e->subquery.query;
+
+    for (size_t i = 0; i < e->subquery.left_count; i++)
+        if (e->subquery.ops[i]->user != NULL || !is_never_null(lv->q, e->subquery.left[i]) ||
+            !is_never_null(sub, sub->targets[i].expr))
+            return false;
+    return sub->grouping_set_count == 0;
+}
+
+static status in_to_join(struct level *lv, struct expr *e, enum join_kind kind, bool *done)
 {
     struct query *sub = e->subquery.query;
     struct exprs  on = {0};
@@ -233,7 +268,7 @@ static status in_to_join(struct level *lv, struct expr *e, bool *done)
 
     right->kind = FROM_TABLE;
     right->table = table;
-    lv->q->from = join_below(lv, JOIN_SEMI, right, exprs_and(lv->p->a, &on));
+    lv->q->from = join_below(lv, kind, right, exprs_and(lv->p->a, &on));
     *done = true;
     return STATUS_OK;
 }
@@ -276,7 +311,9 @@ static status condition_to_join(struct level *lv, struct expr *e, struct exprs *
     if (e->subquery.kind == SUBQUERY_EXISTS)
         return exists_to_join(lv, e, negated, more, done);
     if (e->subquery.kind == SUBQUERY_ANY && !negated && !ctid_batch_to_array(lv, e))
-        return in_to_join(lv, e, done);
+        return in_to_join(lv, e, JOIN_SEMI, done);
+    if (e->subquery.kind == SUBQUERY_ANY && negated && compares_no_null(lv, e))
+        return in_to_join(lv, e, JOIN_ANTI, done);
     return STATUS_OK;
 }
 

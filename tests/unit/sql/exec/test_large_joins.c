@@ -321,6 +321,24 @@ SQL_TEST(correlated_subqueries)
                 "1\n1.0\n1.00\n1.000\n1.0000\n");
 }
 
+SQL_TEST(not_in)
+{
+    make_table(s, "a", 20, 20);
+    make_table(s, "b", 15, 15);
+    assert_plan(s, "SELECT FROM a WHERE id NOT IN (SELECT id FROM b)", "Anti Join", true);
+    assert_rows(s, "SELECT count(*) FROM a WHERE id NOT IN (SELECT id FROM b WHERE j > 0)", "8\n");
+    assert_rows(s, "SELECT count(*) FROM a WHERE id NOT IN (SELECT k FROM b)", "0\n");
+    assert_rows(s, "SELECT count(*) FROM a WHERE k NOT IN (SELECT id FROM b)", "17\n");
+    assert_rows(
+        s, "SELECT count(*) FROM a LEFT JOIN b USING (id) WHERE b.id NOT IN (SELECT id FROM a)",
+        "0\n");
+    assert_rows(
+        s, "SELECT count(*) FROM a WHERE id NOT IN (SELECT b.id FROM a LEFT JOIN b USING (id))",
+        "0\n");
+    assert_rows(s, "SELECT count(*) FROM a WHERE id NOT IN (SELECT id FROM b GROUP BY ROLLUP (id))",
+                "0\n");
+}
+
 /* ---- plans ---- */
 
 SQL_TEST(plans)
@@ -337,8 +355,8 @@ SQL_TEST(plans)
     /* The semi-join leaves four rows, for which look-ups are best. */
     check(s, "SELECT b.s FROM a JOIN b ON b.id = a.k WHERE a.id IN (SELECT id FROM c)",
           "Index Scan using b_pkey");
-    assert_plan(s, "SELECT FROM c, a WHERE a.s LIKE 's1%' AND a.id = c.id + a.j", "rows=500 ",
-                false);
+    assert_plan(s, "SELECT FROM (SELECT id FROM b WHERE abs(j) = 2 OFFSET 0) x", "rows=2400 width",
+                true);
     assert_plan(s, "SELECT FROM a WHERE j <> 1", "rows=1200 width", true);
     s->context.settings.no_bulk_costs = true;
     assert_plan(s, many, "Nested Loop", true);
@@ -370,6 +388,7 @@ int main(void)
           loop_becomes_hash_join),
         T("a join's keys filter the scans below joins, sorts and aggregates", filters),
         T("correlated subqueries keep their results, or run for all keys", correlated_subqueries),
+        T("NOT IN is an anti-join only where no null can come", not_in),
         T("many look-ups cost more than a scan, and few less", plans),
         T("a date is compared with midnight as with a date", dates_and_timestamps),
     };
