@@ -11,8 +11,9 @@
 #include "sql/plan/trial.h"
 #include "sql/types/array.h"
 
-#define EQUAL_DEFAULT 0.005
-#define RANGE_DEFAULT (1.0 / 3)
+#define EQUAL_DEFAULT   0.005
+#define RANGE_DEFAULT   (1.0 / 3)
+#define BETWEEN_DEFAULT 0.005 /* both ends of a range are given, and not known yet */
 
 enum { LIST_SAMPLE = 1000, ROWS_MATTER = 200, ELEMENTS_UNKNOWN = 10 };
 
@@ -270,8 +271,8 @@ static bool are_one_range(const struct comparison *x, const struct comparison *y
 {
     bool x_below = x->order == '<' || x->order == 'l', y_below = y->order == '<' || y->order == 'l';
 
-    return x->order != '=' && y->order != '=' && x_below != y_below && x->value != NULL &&
-           y->value != NULL && expr_equal(x->column, y->column);
+    return x->order != '=' && y->order != '=' && x_below != y_below &&
+           (x->value != NULL) == (y->value != NULL) && expr_equal(x->column, y->column);
 }
 
 double list_selectivity(struct level *lv, struct expr *const *list, size_t count)
@@ -291,7 +292,8 @@ double list_selectivity(struct level *lv, struct expr *const *list, size_t count
             if (k < i) {
                 double other = comparison_fraction(&y);
 
-                s = MAX(s + other - (1 - x.stats->null_fraction), 0.0001) / MAX(other, 0.0001);
+                s = x.value != NULL ? s + other - (1 - x.stats->null_fraction) : BETWEEN_DEFAULT;
+                s = MAX(s, 0.0001) / MAX(other, 0.0001);
             }
         }
         all *= MIN(s, 1);
