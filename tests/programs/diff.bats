@@ -19,6 +19,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "random queries on random tables have the rows that PostgreSQL 15 finds" { agrees queries --seed 1 --rounds 12; }
 
+@test "random joins of many rows, with wrong statistics, have the rows that PostgreSQL 15 finds" { agrees joins --seed 1 --rounds 2; }
+
 @test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" { agrees schema --seed 1 --rounds 20; }
 
 @test "tables with sharded keys answer as plain ones do, also while their shards change" { agrees shards --seed 1; }
