@@ -355,7 +355,7 @@ SQL_TEST(plans)
     /* The semi-join leaves four rows, for which look-ups are best. */
     check(s, "SELECT b.s FROM a JOIN b ON b.id = a.k WHERE a.id IN (SELECT id FROM c)",
           "Index Scan using b_pkey");
-    assert_plan(s, "SELECT FROM (SELECT id FROM b WHERE abs(j) = 2 OFFSET 0) x", "rows=2400 width",
+    assert_plan(s, "SELECT FROM (SELECT id FROM a WHERE abs(j) = 2 OFFSET 0) x", "rows=300 width",
                 true);
     assert_plan(s, "SELECT FROM a WHERE j <> 1", "rows=1200 width", true);
     s->context.settings.no_bulk_costs = true;
