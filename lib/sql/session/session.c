@@ -628,6 +628,16 @@ static bool *avoided_by(struct sql_settings *o, enum setting_id id)
         return &o->no_indexscan;
     case SETTING_ENABLE_BITMAPSCAN:
         return &o->no_bitmapscan;
+    case SETTING_ENABLE_ADAPTIVE_JOINS:
+        return &o->no_adaptive_joins;
+    case SETTING_ENABLE_BULK_COSTS:
+        return &o->no_bulk_costs;
+    case SETTING_ENABLE_JOIN_FILTERS:
+        return &o->no_join_filters;
+    case SETTING_ENABLE_RIGHT_JOINS:
+        return &o->no_right_joins;
+    case SETTING_ENABLE_SUBQUERY_CACHE:
+        return &o->no_subquery_cache;
     case SETTING_ENABLE_BULK_DELETES:
         return &o->no_bulk_deletes;
     case SETTING_ENABLE_LARGE_PIECES:
