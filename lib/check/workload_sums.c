@@ -1,5 +1,6 @@
 /* A bank (workload_bank.c) whose clients read by distributed queries, in tiny pieces. A piece that is
- * lost or counted twice changes a total. One that is not counted as read loses a transfer. */
+ * lost or counted twice changes a total. One that is not counted as read loses a transfer. Joins
+ * reach the accounts from a list that never changes, so only their probes read the balances. */
 #include "check/workload.h"
 
 enum { BALANCE = 100, AMOUNT_MAX = 10 };
@@ -8,6 +9,9 @@ static const char *const tables[] = {
     "drop table if exists chaos_sums",
     "create table chaos_sums (id int8 primary key, balance int8 not null)",
     "insert into chaos_sums select n, 100 from generate_series(0, %d - 1) n",
+    "drop table if exists chaos_sums_list",
+    "create table chaos_sums_list (id int8)",
+    "insert into chaos_sums_list select generate_series(0, %d - 1)",
     NULL,
 };
 
@@ -20,7 +24,14 @@ static void describe(const struct work *w, struct buf *out)
 static bool start(struct client *c)
 {
     return client_run(c, "set linera.distribution = forced; set enable_mergejoin = off;"
-                         "set enable_nestloop = off");
+                         "set enable_material = off");
+}
+
+static bool choose_joins(struct client *c)
+{
+    bool looks_up = client_below(c, 2) == 0;
+
+    return client_run(c, "set enable_nestloop = %d; set enable_hashjoin = %d", looks_up, !looks_up);
 }
 
 static void read_all_accounts(struct client *c)
@@ -30,13 +41,20 @@ static void read_all_accounts(struct client *c)
         "select id + 0, sum(balance) from chaos_sums group by 1",
         "select id, balance from chaos_sums order by balance desc, id limit 9999",
         "select a.id + 0, sum(2 * a.balance - b.balance) from chaos_sums a join chaos_sums b "
-        "using (id) group by 1"};
+        "using (id) group by 1",
+        "select l.id, sum(balance) from chaos_sums_list l left join chaos_sums using (id) group by "
+        "1",
+        /* Twice the rows are too many to go with each piece. */
+        "select l.id, sum(balance)::int8 / 2 from chaos_sums_list l left join (select a.* from "
+        "chaos_sums a, "
+        "(values (1), (2)) v offset 0) q using (id) group by 1"};
     size_t way = (size_t)client_below(c, ARRAY_LEN(ways));
 
     c->reads = true;
     buf_append_cstr(&c->value, "null");
     client_invoke(c, "read");
-    if (!client_run(c, "%s", ways[way == 2 && c->work->options.keys > 9999 ? 0 : way]))
+    if (!choose_joins(c) ||
+        !client_run(c, "%s", ways[way == 2 && c->work->options.keys > 9999 ? 0 : way]))
         return;
     for (size_t i = 0; i < client_rows(c); i++)
         buf_printf(&c->answer, "%s\"%lld\":%lld", i == 0 ? "{" : ",", client_cell(c, i, 0),
@@ -47,7 +65,10 @@ static void read_all_accounts(struct client *c)
 
 static bool read_sum(struct client *c, uint64_t first, uint64_t last, long long *out)
 {
-    if (!client_run(c, "select sum(balance) from chaos_sums where id >= %llu and id < %llu",
+    const char *from =
+        client_below(c, 2) == 0 ? "chaos_sums" : "chaos_sums_list left join chaos_sums using (id)";
+
+    if (!client_run(c, "select sum(balance) from %s where id >= %llu and id < %llu", from,
                     (unsigned long long)first, (unsigned long long)last + 1))
         return false;
     *out = client_cell(c, 0, 0);

@@ -14,6 +14,11 @@ struct kv_place {
 
 /* Where the range of the key is. A hint. Never waits for an election. The end is in `a`. */
 struct kv_place MAY_YIELD kv_locate(struct kv *kv, slice key, struct arena *a);
+/* The same, but for a read of the past it is the nearest replica that will probably answer. */
+struct kv_place MAY_YIELD kv_locate_read(struct kv *kv, const struct kv_read *read, slice key,
+                                         struct arena *a);
+/* Whether some node of the cluster is far (rpc/distance.h). */
+bool                      kv_has_far_nodes(const struct kv *kv);
 /* The hint for the key was wrong. */
 void                      kv_forget_place(struct kv *kv, slice key);
 
@@ -30,5 +35,8 @@ status MAY_YIELD kv_admit_read(struct kv *kv, struct kv_read *read) MUST_CHECK;
 /* As kv_scan(), but never asks another node. *moved: the lease is not here, and nothing was read. */
 status MAY_YIELD kv_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan,
                               bool *moved) MUST_CHECK;
+/* The same as kv_get(). Only at the home. */
+status MAY_YIELD kv_get_here(struct kv *kv, const struct kv_read *read, slice key, struct arena *a,
+                             struct engine_value *out, bool *moved) MUST_CHECK;
 
 #endif

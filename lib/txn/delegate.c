@@ -21,7 +21,7 @@ static bool view_moves(const struct txn_cursor *view)
 
 bool txn_may_delegate(const struct txn *t)
 {
-    return !t->as_of && !t->is_loose;
+    return !t->is_loose;
 }
 
 static bool meets_private_keys(const struct txn *t, struct kv_span span)
@@ -30,6 +30,20 @@ static bool meets_private_keys(const struct txn *t, struct kv_span span)
         if (key_is_below(p->start, span.end) && key_is_below(span.start, p->end))
             return true;
     return false;
+}
+
+/* Whether the buffer alone has the transaction's writes in the span. */
+static bool buffer_decides(const struct txn *t, struct kv_span span)
+{
+    return t->spilled == NULL && t->buffer.range_deletes == NULL && !meets_private_keys(t, span);
+}
+
+bool txn_may_delegate_further(const struct txn *t, struct kv_span span)
+{
+    const struct keymap *map = &t->buffer.map;
+    struct keymap_node  *n = map->count > 0 ? keymap_seek(map, span.start) : NULL;
+
+    return buffer_decides(t, span) && (n == NULL || !key_is_below(keymap_key(n), span.end));
 }
 
 /* False: they are too many. */
@@ -60,18 +74,41 @@ bool txn_delegate(struct txn_cursor *view, uint64_t node, struct kv_span span, s
     bool              moves = view_moves(view);
 
     ASSERT(span.end.size > 0 && writes->account == NULL);
-    if (t->spilled != NULL || t->buffer.range_deletes != NULL || meets_private_keys(t, span) ||
-        !pack_writes(view, span, writes))
+    if (!buffer_decides(t, span) || !pack_writes(view, span, writes))
         return false;
     *out = (struct warrant){.span = span,
                             .read = {.ts = view_ts(view),
                                      .limit = MAX(view_ts(view), moves ? t->limit_ts : view->limit),
                                      .txn_id = t->id,
                                      .observed = moves ? kv_observed_at(&t->kv, node) : 0,
-                                     .records_limit = t->kv.records_limit},
+                                     .records_limit = t->kv.records_limit,
+                                     .as_of = t->as_of},
                             .writes = buf_slice(writes),
                             .snapshot = t->kv.snapshot};
     return true;
+}
+
+/* The time came from this node's clock, so it serves as the observation of this node. */
+void txn_list_observations(const struct txn_cursor *view, struct buf *out)
+{
+    buf_reset(out);
+    if (!view_moves(view))
+        return;
+    kv_save_observed(&view->txn->kv, out);
+    buf_put_varint(out, kv_node_id(view->txn->system->kv));
+    buf_put_varint(out, view_ts(view));
+}
+
+void txn_hear_observations(struct txn_cursor *view, const struct warrant *w, slice observations)
+{
+    struct txn *t = view->txn;
+    uint64_t    node, observed;
+
+    if (!view_moves(view) || w->snapshot != t->kv.snapshot)
+        return;
+    while (take_varint(&observations, &node) && take_varint(&observations, &observed))
+        if (node != kv_node_id(t->system->kv) && observed != 0)
+            kv_note_observed(t->system->kv, &t->kv, node, w->span.start, observed);
 }
 
 status txn_hear_deputy(struct txn_cursor *view, uint64_t node, const struct warrant *w,
@@ -89,26 +126,54 @@ status txn_hear_deputy(struct txn_cursor *view, uint64_t node, const struct warr
                             : txn_fail(t, txn_concurrent_update(false));
 }
 
-status txn_accept_delegated(struct txn_cursor *view, struct kv_span span, hlc_ts ts, uint64_t size,
-                            bool *counts)
+/* 0: the list is malformed. */
+static size_t list_spans(const struct delegated_reads *r, struct arena *a, struct kv_span **out)
 {
-    struct txn *t = view->txn;
-    bool        has_changed = false;
+    size_t count = 0, capacity = 0;
+
+    ARENA_GROW(a, *out, count, capacity);
+    (*out)[count++] = r->span;
+    for (slice in = r->further; in.size > 0;) {
+        struct kv_span s;
+
+        if (!take_sized(&in, &s.start) || !take_sized(&in, &s.end))
+            return 0;
+        if (s.end.size == 0) {
+            s.start = arena_copy(a, s.start);
+            s.end = slice_make(s.start.data, s.start.size + 1); /* the copy's zero byte */
+        }
+        ARENA_GROW(a, *out, count, capacity);
+        (*out)[count++] = s;
+    }
+    return count;
+}
+
+status txn_accept_delegated(struct txn_cursor *view, const struct delegated_reads *r, bool *counts)
+{
+    struct txn                 *t = view->txn;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(t->system->env), NULL);
+    struct kv_span             *spans = NULL;
+    size_t                      count = list_spans(r, a, &spans);
+    bool                        has_changed = count == 0;
 
     TRY_RETURN(txn_enter(t));
-    ASSERT(ts <= view_ts(view));
-    if (ts < view_ts(view))
+    ASSERT(r->ts <= view_ts(view));
+    if (!has_changed && r->ts < view_ts(view))
         TRY_RETURN(txn_fail(
-            t, kv_refresh(t->system->kv, t->id, &span, 1, ts, view_ts(view), &has_changed)));
+            t, kv_refresh(t->system->kv, t->id, spans, count, r->ts, view_ts(view), &has_changed)));
     *counts = !has_changed;
     if (has_changed)
         return STATUS_OK;
     /* The deputy may have found no rows in a part of the span. */
     TRY_RETURN(txn_confirm_absence(t));
     t->has_read = t->snapshot_used = true;
-    t->usage.read_bytes += size;
-    if (txn_tracks_reads(t))
-        readset_add_span(txn_plain_reads(t), span.start, span.end);
+    t->usage.read_bytes += r->size;
+    for (size_t i = 0; i < count && txn_tracks_reads(t); i++) {
+        if (kv_span_is_point(&spans[i]))
+            readset_add_point(txn_plain_reads(t), spans[i].start);
+        else
+            readset_add_span(txn_plain_reads(t), spans[i].start, spans[i].end);
+    }
     return STATUS_OK;
 }
 

@@ -8,7 +8,13 @@
  * Invariants:
  * 1. A deputy never moves the time. It stops at an uncertain version, and its rows are void.
  * 2. A deputy's rows are used only after txn_accept_delegated() has said that they count.
- * 3. A warrant that is lost, or used twice, does no harm. */
+ * 3. A warrant that is lost, or used twice, does no harm.
+ *
+ * The holder of a warrant may pass its time on to deputies for other keys, in which the transaction has
+ * written nothing. Its answer then lists these *further reads*, and counts only together with them.
+ *
+ *     further reads = sized start | sized end ...        an empty end: only that key
+ *     observations  = node | kv_read.observed ...        varints */
 #ifndef LINERA_TXN_DELEGATE_H
 #define LINERA_TXN_DELEGATE_H
 
@@ -25,23 +31,38 @@ struct warrant {
 
 /* ---- at the transaction's node ---- */
 
-/* Whether warrants can be given at all: reads of the past and loose reads have none. */
+/* Whether warrants can be given at all: loose reads have none. */
 bool txn_may_delegate(const struct txn *t);
+/* Whether further reads may lie in the span. */
+bool txn_may_delegate_further(const struct txn *t, struct kv_span span);
 
 /* A warrant for `node`. It borrows the span; its writes are in `writes`, which is empty. False: the
  * transaction must read the span itself, because it has written too much, or owns the keys. */
 bool txn_delegate(struct txn_cursor *view, uint64_t node, struct kv_span span, struct buf *writes,
                   struct warrant *out);
 
+/* Replace *out by the observations for further reads. */
+void txn_list_observations(const struct txn_cursor *view, struct buf *out);
+/* The holder of the warrant has made these. */
+void txn_hear_observations(struct txn_cursor *view, const struct warrant *w, slice observations);
+
 /* The deputy has answered with the results of deputy_observed() and deputy_uncertain_ts(). For an
  * uncertain version the transaction moves, or fails with SERIALIZATION. */
 status MAY_YIELD txn_hear_deputy(struct txn_cursor *view, uint64_t node, const struct warrant *w,
                                  hlc_ts observed, hlc_ts uncertain_ts) MUST_CHECK;
 
-/* Count the span as read, which a deputy has read at `ts` and which had `size` bytes. *counts is false
- * if the transaction has moved since and the span has changed: it must be read again. */
-status MAY_YIELD txn_accept_delegated(struct txn_cursor *view, struct kv_span span, hlc_ts ts,
-                                      uint64_t size, bool *counts) MUST_CHECK;
+/* What was read under one warrant. */
+struct delegated_reads {
+    struct kv_span span;
+    slice          further;
+    hlc_ts         ts;
+    uint64_t       size; /* of the entries in the span */
+};
+
+/* Count all of it as read, or nothing. *counts is false if the transaction has moved since and something
+ * has changed, or the list is malformed: it must be read again. */
+status MAY_YIELD txn_accept_delegated(struct txn_cursor *view, const struct delegated_reads *r,
+                                      bool *counts) MUST_CHECK;
 
 /* As txn_scan_open(), for a part that the transaction reads itself. */
 status MAY_YIELD txn_scan_in_view(const struct txn_cursor *view, struct kv_span span,
@@ -55,6 +76,10 @@ struct deputy;
 status MAY_YIELD deputy_open(struct env *env, struct kv *kv, const struct warrant *w,
                              struct deputy **out) MUST_CHECK;
 void             deputy_close(struct deputy *d); /* Accepts NULL. */
+
+/* For further reads, at the home: begin another span, which is borrowed and may be a point. The caller
+ * wants at most so many entries. */
+void deputy_seek(struct deputy *d, struct kv_span span, size_t rows_max);
 
 /* As txn_cursor_next(). NO_DATA also where the leases of this node end, and at an uncertain version. */
 status MAY_YIELD deputy_next(struct deputy *d, slice *key, slice *value) MUST_CHECK;

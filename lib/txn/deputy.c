@@ -2,6 +2,7 @@
  * warrant. */
 #include "env/env.h"
 #include "kv/delegate.h"
+#include "range/span.h"
 #include "txn/delegate.h"
 
 enum { BATCH_ROWS_MAX = 1024, BATCH_BYTES_MAX = 256 << 10 };
@@ -11,7 +12,8 @@ struct deputy {
     struct warrant warrant; /* its writes are those that have not been looked at */
     struct arena  *rows;    /* of `scan` */
     struct kv_scan scan;
-    size_t         at;
+    struct kv_row  point; /* its only row, if the span is a point */
+    size_t         at, rows_max;
     struct buf     covered; /* `scan` and the batches before it have all keys below this one */
     bool           has_moved;
     hlc_ts         uncertain_ts;
@@ -51,8 +53,11 @@ status deputy_open(struct env *env, struct kv *kv, const struct warrant *w, stru
         return status_new(ST_PROTOCOL_VIOLATION, "a read of another node is malformed");
     TRY_RETURN(kv_admit_read(kv, &admitted.read));
     *out = heap_must_alloc(heap, 1, sizeof **out);
-    **out = (struct deputy){
-        .kv = kv, .warrant = admitted, .rows = arena_new(heap, NULL), .covered = {.heap = heap}};
+    **out = (struct deputy){.kv = kv,
+                            .warrant = admitted,
+                            .rows_max = BATCH_ROWS_MAX,
+                            .rows = arena_new(heap, NULL),
+                            .covered = {.heap = heap}};
     buf_set(&(*out)->covered, w->span.start);
     return STATUS_OK;
 }
@@ -66,11 +71,35 @@ void deputy_close(struct deputy *d)
     heap_free(d);
 }
 
+void deputy_seek(struct deputy *d, struct kv_span span, size_t rows_max)
+{
+    ASSERT(d->warrant.writes.size == 0);
+    d->warrant.span = span;
+    d->rows_max = MIN(rows_max, (size_t)BATCH_ROWS_MAX);
+    d->at = d->scan.row_count = 0;
+    d->has_moved = false;
+    buf_set(&d->covered, span.start);
+}
+
 /* The transaction moves above all that may be uncertain here, so that the piece is repeated once and
  * not for each such version. This node's clock has passed that time. */
 static hlc_ts certain_ts(const struct kv_read *read, hlc_ts version)
 {
     return MAX(version, MIN(read->limit, read->observed));
+}
+
+/* As a scan of the point, but cheaper. */
+static status get_point(struct deputy *d)
+{
+    struct engine_value v = {0};
+
+    TRY_RETURN(kv_get_here(d->kv, &d->warrant.read, d->scan.start, d->rows, &v, &d->has_moved));
+    d->scan.ended = v.found && v.ts > d->warrant.read.ts ? KV_SCAN_UNCERTAIN : KV_SCAN_DONE;
+    d->scan.uncertain_ts = v.ts;
+    d->scan.rows = &d->point;
+    d->scan.row_count = v.found && !v.tombstone;
+    d->point = (struct kv_row){.key = d->scan.start, .value = v.value};
+    return STATUS_OK;
 }
 
 static status fetch(struct deputy *d)
@@ -82,10 +111,12 @@ static status fetch(struct deputy *d)
     d->at = 0;
     d->scan = (struct kv_scan){.start = arena_copy(d->rows, buf_slice(&d->covered)),
                                .end = d->warrant.span.end,
-                               .rows_max = BATCH_ROWS_MAX,
+                               .rows_max = d->rows_max,
                                .bytes_max = BATCH_BYTES_MAX,
                                .arena = d->rows};
-    TRY_RETURN(kv_scan_here(d->kv, &d->warrant.read, &d->scan, &d->has_moved));
+    TRY_RETURN(kv_span_is_point(&d->warrant.span)
+                   ? get_point(d)
+                   : kv_scan_here(d->kv, &d->warrant.read, &d->scan, &d->has_moved));
     if (!d->has_moved && d->scan.ended == KV_SCAN_UNCERTAIN)
         d->uncertain_ts = certain_ts(&d->warrant.read, d->scan.uncertain_ts);
     if (d->has_moved || d->uncertain_ts != 0) {

@@ -6,14 +6,19 @@
 #include "range/store.h"
 #include "simulation/lab.h"
 #include "sql/catalog/catalog.h"
+#include "sql/exec/pieces/buckets.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "sql/types/type.h"
 
 enum { MS = 1000, SECOND_US = 1000 * MS, MACHINES = 5, ROWS = 600, RANGES = 6, FIRST_RANGE = 1000 };
 
-#define SUM       "select count(*) || ' ' || sum(k) from t"
-#define WHOLE_SUM "600 179700"
+#define SUM        "select count(*) || ' ' || sum(k) from t"
+#define WHOLE_SUM  "600 179700"
+#define JOINED_SUM "select count(*) || ' ' || sum(b.k) from t a join t b on b.k = a.k * 7 % 600"
+
+#define BY_HASH    "set enable_hashjoin = on; set enable_nestloop = off"
+#define BY_LOOKUPS "set enable_hashjoin = off; set enable_nestloop = on; set enable_material = off"
 
 struct world {
     struct buf          report;
@@ -95,9 +100,16 @@ static void change(const struct world *w, int64_t row, uint64_t new_range, size_
 
 static void force(struct world *w, size_t machine)
 {
+    must(w, machine, "set linera.enable_right_joins = off");
     must(w, machine,
-         "set linera.shipping = off; set linera.distribution = forced; set enable_mergejoin = off;"
-         "set enable_nestloop = off");
+         "set linera.shipping = off; set linera.distribution = forced; set enable_mergejoin = "
+         "off;" BY_HASH);
+}
+
+static void run_everywhere(struct world *w, const char *sql)
+{
+    for (size_t i = 1; i <= MACHINES; i++)
+        must(w, i, sql);
 }
 
 static int open_world_with(void **state, unsigned workers)
@@ -167,22 +179,59 @@ static const char *explain(struct world *w, size_t machine, const char *query)
     return must(w, machine, buf_cstr(&sql));
 }
 
-/* The query gives the same rows in the same order as without pieces. `work` is what EXPLAIN must say
- * of it; NULL: it stays at the gateway. */
-static void expect_same(struct world *w, size_t machine, const char *query, const char *work)
+/* The sum of the numbers that follow `label`. */
+static long total_of(const char *plan, const char *label)
+{
+    long total = 0;
+
+    for (const char *at = plan; (at = strstr(at, label)) != NULL; at++)
+        total += atol(at + strlen(label));
+    return total;
+}
+
+#define AWAY     "\"Gateway\": false"
+#define PROBED   "\"Keys Probed\":"
+#define RECEIVED "\"Rows Received\":"
+#define REPEATED "\"Pieces Repeated\":"
+
+/* The query gives the same rows in the same order as without pieces. */
+static void expect_same_rows(struct world *w, size_t machine, const char *query)
 {
     SCOPED(buf) struct buf sql = {0}, plain = {0};
-    const char            *plan = explain(w, machine, query);
 
-    if (work != NULL ? strstr(plan, work) == NULL || strstr(plan, "\"Gateway\": false") == NULL
-                     : strstr(plan, "Distributed") != NULL)
-        fail_msg("%s: %s", query, plan);
     buf_printf(&sql, "select string_agg(q::text, ' ') from (%s offset 0) q", query);
     must(w, machine, "set linera.distribution = off");
     buf_append_cstr(&plain, must(w, machine, buf_cstr(&sql)));
     must(w, machine, "set linera.distribution = forced");
     assert_true(plain.size > 0);
     assert_string_equal(must(w, machine, buf_cstr(&sql)), buf_cstr(&plain));
+}
+
+/* `work` is what EXPLAIN must say of the query; NULL: it stays at the gateway. */
+static void expect_same(struct world *w, size_t machine, const char *query, const char *work)
+{
+    const char *plan = explain(w, machine, query);
+
+    if (work != NULL ? strstr(plan, work) == NULL || strstr(plan, AWAY) == NULL
+                     : strstr(plan, "Distributed") != NULL)
+        fail_msg("%s: %s", query, plan);
+    expect_same_rows(w, machine, query);
+}
+
+/* The same for each query, through a gateway whose pieces probe other nodes. Rows of one range give the
+ * gateway that leads them nothing to send, so the next one is tried too. */
+static void expect_same_by_probes(struct world *w, const char *const *queries, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char *plan = "";
+        size_t      tries = 0, machine = 0;
+
+        while (tries < MACHINES && total_of(plan, PROBED) == 0)
+            plan = explain(w, machine = 1 + (i + tries++) % MACHINES, queries[i]);
+        if (total_of(plan, PROBED) == 0)
+            fail_msg("%s: %s", queries[i], plan);
+        expect_same_rows(w, machine, queries[i]);
+    }
 }
 
 #define PARTIALS "\"partial aggregates\""
@@ -206,6 +255,9 @@ static void same_answers(void **state)
         {"select k, s from t order by s desc limit 30", FIRST},
         {"select t.g, sum(k * weight) from t join small using (g) group by 1", PARTIALS},
         {"select k from t where not exists (select from small where g = t.g)", AS_ROWS},
+        {"select weight, count(*), min(k) from t left join small on small.g = t.g and k % 3 > 0 "
+         "group by 1",
+         PARTIALS},
         {"select k, upper(s), case g when 1 then n else -1 end from t where s like 'c%' and g in "
          "(1, 2)",
          AS_ROWS},
@@ -217,6 +269,142 @@ static void same_answers(void **state)
 
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         expect_same(*state, 1 + i % MACHINES, all[i].query, all[i].work);
+}
+
+/* Some keys have no partner, some are null, and in `late` one has more partners than an answer. In the
+ * last query only a pair fails that nobody needs. */
+static const char *const joins[] = {
+    "select a.g, sum(b.n), min(b.s) from t a join t b on b.k = a.k * 7 % 700 group by 1",
+    "select b.s, count(*), sum(b.k) from t a left join t b on b.k = nullif(a.k, 9) * 3 and b.g > "
+    "a.g "
+    "and b.s < 'c' group by 1",
+    "select a.k, b.k from t a join t b on b.s = a.s where a.k % 20 = 0 order by b.g, a.g limit 50",
+    "select k from t a where exists (select from t b where b.k = a.k + 250 and b.g <> a.g + 1)",
+    "select k, g from t a where not exists (select from t b where b.s = md5(a.k::text))",
+    "select a.k, count(*), sum(b.n) from t a join t b on b.late = a.g where a.k % 100 < 7 group by "
+    "1",
+    "select c.g, count(*) from t a join t b on b.k = 599 - a.k join t c on c.k = b.g * 90 group by "
+    "1",
+    "select k from t a where a.k % 7 = 0 and exists (select from t b where b.s = a.s and "
+    "1 / (b.k - 550 + a.g) < 5)",
+};
+
+static void lookups(void **state)
+{
+    static const char *const others[] = {
+        "select a.k, b.s from t a left join t b on b.k = a.k * 2",
+        "select g, sum(n), max(at) from t where s between '1' and '9' group by g",
+        "select k, n from t where s > 'a' and g = 2",
+    };
+    struct world *w = *state;
+
+    must(w, 1, "create index t_s on t (s desc); create index t_late on t (late); analyze t");
+    run_everywhere(w, BY_LOOKUPS "; set enable_seqscan = off");
+    expect_same_by_probes(w, joins, ARRAY_LEN(joins));
+    expect_same_by_probes(w, others, ARRAY_LEN(others));
+    assert_string_equal(
+        state_of(w, 2, "select sum(1 / (b.k - 450)) from t a join t b on b.k = 599 - a.k"),
+        "22012");
+    must(w, 2, "begin; update t set n = 1, s = '2' where k % 9 = 0");
+    expect_same_rows(w, 2, joins[0]);
+    expect_same_rows(w, 2, others[1]);
+    must(w, 2, "rollback; drop index t_s, t_late");
+    run_everywhere(w, BY_HASH "; reset enable_seqscan");
+}
+
+static struct mem_account *pool_of(const struct world *w, size_t machine)
+{
+    return sql_server_background(node_sql(lab_node(w->lab, machine)))->account;
+}
+
+static size_t memory_in_use(const struct world *w)
+{
+    size_t used = 0;
+
+    for (size_t i = 1; i <= MACHINES; i++)
+        used += pool_of(w, i)->used;
+    return used;
+}
+
+static void large_joins(void **state)
+{
+    static const char *const others[] = {
+        "select a.g, count(*) from t a join t b on b.n = a.n * 1.0 and b.g = a.g::int8 group by 1",
+        "select count(*), sum(x) from t join (select k / 2 h, sum(g) x from t group by 1) q on h = "
+        "k",
+    };
+    static const char few[] = "select s, sum(b.k) from t join (select k from t where k < 20) b "
+                              "on b.k = t.k % 30 group by 1";
+    struct world     *w = *state;
+    size_t            before;
+
+    expect_same_by_probes(w, joins, 2);
+    expect_same_by_probes(w, others, 1);
+    expect_same(w, 4, others[1], PARTIALS);
+    for (size_t i = 2; i < ARRAY_LEN(joins); i++)
+        expect_same_rows(w, 1 + i % MACHINES, joins[i]);
+    expect_same(w, 3, few, PARTIALS);
+    assert_int_equal(total_of(explain(w, 3, few), PROBED), 0); /* each node has a copy */
+    assert_int_equal(total_of(explain(w, 3, JOINED_SUM), RECEIVED), ROWS);
+    must(w, 2, "begin; update t set n = 1, g = 2 where k % 9 = 0");
+    expect_same(w, 2, joins[0], PARTIALS);
+    must(w, 2, "rollback");
+    assert_string_equal(must(w, 2, JOINED_SUM), WHOLE_SUM);
+    lab_pass(w->lab, 100 * MS);
+    before = memory_in_use(w);
+    assert_string_equal(must(w, 2, JOINED_SUM), WHOLE_SUM);
+    lab_pass(w->lab, 100 * MS);
+    assert_int_equal(memory_in_use(w), before);
+}
+
+static void partitions(void **state)
+{
+    static const char *const all[] = {
+        "select g, count(*), sum(k), min(s) from p group by g",
+        "select k, s from p where k > 150 and g < 4 order by s desc limit 20",
+        "select weight, sum(k) from p join small using (g) where k < 400 group by 1",
+        "select k from p where s like 'c%' order by k",
+    };
+    struct world *w = *state;
+
+    must(w, 1,
+         "create table p (k int primary key, g int, s text) partition by range (k);"
+         "create table p1 partition of p for values from (0) to (200);"
+         "create table p2 (s text, g int, k int not null);"
+         "alter table p attach partition p2 for values from (200) to (500);"
+         "create table p3 partition of p default; insert into p select k, g, s from t; analyze p");
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        size_t machine = strstr(explain(w, 1, all[i]), AWAY) != NULL ? 1 : 2;
+
+        expect_same(w, machine, all[i], i == 1 ? FIRST : i == 3 ? AS_ROWS : PARTIALS);
+    }
+    assert_int_equal(total_of(explain(w, 3, all[2]), "\"Rows Read\":"), 400 + 6);
+    must(w, 3, "begin; delete from p where k % 3 = 0; update p set k = k + 1000 where k < 9");
+    expect_same_rows(w, 3, all[0]);
+    must(w, 3, "rollback; drop table p");
+}
+
+static void the_past(void **state)
+{
+    struct world *w = *state;
+    char          sql[200];
+    size_t        away[2] = {0};
+
+    snprintf(sql, sizeof sql, "%s as of system time '%s'", JOINED_SUM,
+             must(w, 1, "select linera_hlc()"));
+    must(w, 1, "insert into t (k) values (-1), (1000)");
+    for (int round = 0; round < 2; round++) { /* before the time is closed, and after */
+        for (size_t i = 1; i <= MACHINES; i++) {
+            must(w, i, i % 2 == 0 ? BY_LOOKUPS : BY_HASH);
+            assert_string_equal(must(w, i, sql), WHOLE_SUM);
+            for (const char *at = explain(w, i, sql); (at = strstr(at, AWAY)) != NULL; at++)
+                away[round]++;
+        }
+        lab_pass(w->lab, 2 * SECOND_US);
+    }
+    must(w, 1, "delete from t where k in (-1, 1000)");
+    run_everywhere(w, BY_HASH);
+    assert_in_range(away[1], 1, away[0] - 1);
 }
 
 static void own_writes(void **state)
@@ -283,6 +471,34 @@ static void counts_as_read(void **state)
     }
 }
 
+/* Another transaction reads what this one will write, and changes a row. */
+static void commit_after_change(struct world *w, size_t machine, int row, const char *expected)
+{
+    size_t other = 1 + machine % MACHINES;
+    char   sql[100];
+
+    must(w, machine,
+         "begin; select sum(b.late) from t a join t b on b.k = a.k * 2 + 100 where a.k between 100 "
+         "and 199");
+    snprintf(sql, sizeof sql, "select from small; update t set late = late + 1 where k = %d", row);
+    must(w, other, sql);
+    assert_string_equal(state_of(w, machine, "update small set weight = 2 where g = 0; commit"),
+                        expected);
+    must(w, machine, "rollback");
+}
+
+static void lookups_count_as_read(void **state)
+{
+    struct world *w = *state;
+
+    run_everywhere(w, BY_LOOKUPS);
+    for (size_t machine = 1; machine <= MACHINES; machine++) {
+        commit_after_change(w, machine, 300 + (int)machine * 36, "40001");
+        commit_after_change(w, machine, 301 + (int)machine * 36, "00000");
+    }
+    run_everywhere(w, BY_HASH);
+}
+
 static void delay_messages_to(const struct world *w, size_t machine, uint64_t us)
 {
     for (size_t i = 1; i <= MACHINES; i++)
@@ -292,26 +508,33 @@ static void delay_messages_to(const struct world *w, size_t machine, uint64_t us
 
 /* Every message carries a clock. So the reader must take its snapshot before any message has reached
  * it: it holds the table already, and messages to it are slow. */
-static void sees_what_was_acknowledged(void **state)
+static void expect_acknowledged(struct world *w, const char *sum)
 {
-    struct world *w = *state;
-
     must(w, 1, "update t set late = 0");
     for (int round = 1; round <= 15; round++) {
         size_t writer = 1 + (size_t)round % MACHINES, reader = 1 + (size_t)(round + 2) % MACHINES;
         char   sql[80];
 
-        snprintf(sql, sizeof sql, "update t set late = late + 1 where k = %d", round * 39);
+        snprintf(sql, sizeof sql, "update t set late = late + 1 where k = %d", 100 + round * 30);
         must(w, reader, "begin isolation level read committed; select sum(late) from t");
         delay_messages_to(w, reader, 20 * MS);
         sim_clock_jump(lab_machine(w->lab, writer), 200 * MS);
         must(w, writer, sql);
-        assert_int_equal(atoi(must(w, reader, "select sum(late) from t")), round);
+        assert_int_equal(atoi(must(w, reader, sum)), round);
         delay_messages_to(w, reader, 0);
         sim_clock_jump(lab_machine(w->lab, writer), -200 * MS);
         must(w, reader, "commit");
         lab_pass(w->lab, 250 * MS);
     }
+}
+
+static void sees_what_was_acknowledged(void **state)
+{
+    expect_acknowledged(*state, "select sum(late) from t");
+    run_everywhere(*state, BY_LOOKUPS);
+    expect_acknowledged(
+        *state, "select sum(b.late) from t a join t b on b.k = 100 + a.k * 5 where a.k < 100");
+    run_everywhere(*state, BY_HASH);
 }
 
 /* ---- faults ---- */
@@ -329,6 +552,14 @@ static void cancel(void **state)
     assert_string_equal(must(w, 1, SUM), WHOLE_SUM);
 }
 
+/* Send it in one of three ways, and let it run for a while. */
+static void begin_sum(struct world *w, size_t machine, size_t way)
+{
+    must(w, machine, way == 1 ? BY_LOOKUPS : BY_HASH);
+    lab_send(w->sessions[machine], way == 0 ? SUM : JOINED_SUM);
+    lab_pass(w->lab, sim_rand_below(lab_sim(w->lab), way == 0 ? 2 * MS : 10 * MS));
+}
+
 static void await_sum(struct world *w, size_t machine)
 {
     const struct lab_answer *a;
@@ -343,15 +574,25 @@ static void moving_leases(void **state)
 {
     struct world *w = *state;
 
-    for (size_t round = 0; round < 15; round++) {
+    for (size_t round = 0; round < 30; round++) {
         size_t gateway = 1 + round % MACHINES;
 
-        lab_send(w->sessions[gateway], SUM);
-        lab_pass(w->lab, sim_rand_below(lab_sim(w->lab), 2 * MS));
+        begin_sum(w, gateway, round % 3);
         change(w, (int64_t)sim_rand_below(lab_sim(w->lab), ROWS),
-               round % 5 == 0 ? FIRST_RANGE + RANGES + round : 0, round);
+               round % 10 == 0 ? FIRST_RANGE + RANGES + round : 0, round);
         await_sum(w, gateway);
     }
+}
+
+static void bring_back(struct world *w, size_t victim)
+{
+    lab_mend(w->lab);
+    lab_pass(w->lab, 4 * SECOND_US);
+    (void)state_of(w, victim, "select"); /* its connection is gone */
+    force(w, victim);
+    for (size_t i = 0; i < RANGES; i++)
+        change(w, (int64_t)i * ROWS / RANGES, 0, i);
+    lab_pass(w->lab, SECOND_US);
 }
 
 static void lost_nodes(void **state)
@@ -361,18 +602,86 @@ static void lost_nodes(void **state)
     for (size_t victim = 1; victim <= MACHINES; victim++) {
         size_t gateway = 1 + victim % MACHINES;
 
-        force(w, gateway);
-        lab_send(w->sessions[gateway], SUM);
-        lab_pass(w->lab, sim_rand_below(lab_sim(w->lab), 2 * MS));
+        begin_sum(w, gateway, victim % 3);
         lab_kill(w->lab, victim);
         await_sum(w, gateway);
-        lab_mend(w->lab);
-        lab_pass(w->lab, 4 * SECOND_US);
-        (void)state_of(w, victim, "select"); /* its connection is gone */
-        for (size_t i = 0; i < RANGES; i++)
-            change(w, (int64_t)i * ROWS / RANGES, 0, i);
-        lab_pass(w->lab, SECOND_US);
+        bring_back(w, victim);
     }
+}
+
+/* The node dies as soon as its bucket is there. A bucket that is made again adds to the received rows. */
+static void lost_buckets(void **state)
+{
+    struct world *w = *state;
+    size_t        replaced = 0;
+
+    for (size_t victim = 2; victim <= MACHINES; victim++) {
+        const struct mem_account *pool = pool_of(w, victim);
+        size_t                    before = pool->used;
+        const struct lab_answer  *a;
+
+        must(w, 1, BY_HASH);
+        lab_send(w->sessions[1], "explain (analyze, format json) " JOINED_SUM);
+        while (pool->used <= before && lab_receive(w->sessions[1]) == NULL)
+            lab_pass(w->lab, 100);
+        lab_pass(w->lab, MS);
+        lab_kill(w->lab, victim);
+        while ((a = lab_receive(w->sessions[1])) == NULL)
+            lab_pass(w->lab, 10 * MS);
+        assert_string_equal(a->sqlstate, "00000");
+        assert_int_equal(
+            atoi(strchr(strstr(strstr(a->value, "Hash Join"), "Actual Rows"), ':') + 1), ROWS);
+        replaced += total_of(a->value, RECEIVED) > ROWS && total_of(a->value, REPEATED) > 0;
+        bring_back(w, victim);
+    }
+    assert_true(replaced > 0);
+}
+
+static void no_room_for_buckets(void **state)
+{
+    struct world *w = *state;
+    const char   *plan;
+
+    must(w, 1, BY_HASH);
+    for (size_t i = 2; i <= MACHINES; i++)
+        mem_account_charge(pool_of(w, i), pool_of(w, i)->limit);
+    assert_string_equal(must(w, 1, JOINED_SUM), WHOLE_SUM);
+    plan = explain(w, 1, JOINED_SUM);
+    for (size_t i = 2; i <= MACHINES; i++)
+        mem_account_release(pool_of(w, i), pool_of(w, i)->limit);
+    assert_null(strstr(plan, PARTIALS));
+}
+
+static size_t memory_of_others(const struct world *w)
+{
+    size_t used = 0;
+
+    for (size_t i = 2; i <= MACHINES; i++)
+        used += pool_of(w, i)->used;
+    return used;
+}
+
+static void lost_gateway(void **state)
+{
+    struct world *w = *state;
+    size_t        held;
+
+    lab_pass(w->lab, SECOND_US);
+    held = memory_of_others(w);
+    /* The enum keeps the right side from running in pieces, which would take memory too. */
+    lab_send(w->sessions[1], "select count(*) from t a left join t b on b.k = a.g and b.m = 'a' "
+                             "where b.k is distinct from 3");
+    while (memory_of_others(w) <= held) {
+        assert_null(lab_receive(w->sessions[1]));
+        lab_pass(w->lab, 50);
+    }
+    lab_kill(w->lab, 1);
+    lab_pass(w->lab, SECOND_US);
+    assert_true(memory_of_others(w) > held);
+    lab_pass(w->lab, 2 * (uint64_t)BUCKET_IDLE_US);
+    assert_in_range(memory_of_others(w), 0, held);
+    lab_mend(w->lab);
+    lab_pass(w->lab, SECOND_US);
 }
 
 static void workload(UNUSED void **state)
@@ -393,17 +702,27 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest by_hand[] = {
         T("pieces give the rows, the order and the sums that the gateway gives", same_answers),
+        T("look-up joins, and scans that fetch rows, give the same in pieces", lookups),
+        T("joins whose right side is dealt give the same, and leave no memory behind", large_joins),
+        T("the partitions of a table give the same in pieces", partitions),
+        T("the past is read in pieces, at the gateway's own replicas once it is closed", the_past),
         T("pieces see the transaction's earlier writes, and no later ones", own_writes),
         T("pieces obey the role's policies and the session's settings", role_and_settings),
         T("a row that fails ends the statement only if it is reached", failing_rows),
         T("what pieces read counts as read by the transaction", counts_as_read),
+        T("the keys that pieces look up count as read, and no others", lookups_count_as_read),
         T("pieces see a commit of a node whose clock is ahead", sees_what_was_acknowledged),
         T("a statement that waits for pieces can be cancelled", cancel),
         T("leases that move and ranges that split change no sum", moving_leases),
         T("a node that is killed changes no sum", lost_nodes),
+        T("a bucket whose node is killed is made again", lost_buckets),
+        T("a join runs at the gateway if the nodes have no room for buckets", no_room_for_buckets),
+        T("the buckets of a gateway that is killed go by themselves", lost_gateway),
     };
     const struct CMUnitTest with_workers[] = {
         T("with workers, pieces give the same answers", same_answers),
+        T("with workers, look-up joins give the same", lookups),
+        T("with workers, joins whose right side is dealt give the same", large_joins),
         T("with workers, pieces see a commit of a node whose clock is ahead",
           sees_what_was_acknowledged),
         T("with workers, a statement that waits for pieces can be cancelled", cancel),

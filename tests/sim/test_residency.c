@@ -164,6 +164,42 @@ static void rows_stay_at_home(void **state)
     close_pinned(&p, C);
 }
 
+/* Buckets and partners cross regions, in memory. */
+static void pieces_leave_no_rows_abroad(void **state)
+{
+    static const char *const queries[] = {
+        "SELECT count(*) || max(b.v) FROM t a JOIN t b ON b.k = 601 - a.k",
+        "SELECT count(*) || max(b.v) FROM t a LEFT JOIN u b ON b.k = a.k + 1",
+        "SELECT count(*) || min(v) FROM t WHERE id > 'mArKb' AND k % 2 = 0",
+        "SELECT v FROM t ORDER BY reverse(v) LIMIT 1"};
+    struct pinned p;
+    char          sql[200], expected[700];
+
+    (void)state;
+    open_pinned(&p);
+    run(&p, A, "CREATE TABLE t " COLUMNS " LOCALITY REGIONAL BY ROW AS r");
+    run(&p, A,
+        "CREATE TABLE u (id text, k int PRIMARY KEY, v text, r text) LOCALITY REGIONAL BY TABLE IN "
+        "b");
+    run(&p, A, "INSERT INTO t" ROWS("chr(97 + i % 2)", 1, 600));
+    run(&p, B, "INSERT INTO u" ROWS("'b'", 1, 600) "; ANALYZE");
+    for (size_t i = 0; i < 2 * ARRAY_LEN(queries); i++) {
+        const char *query = queries[i / 2];
+
+        snprintf(
+            sql, sizeof sql,
+            "SET linera.distribution = off; SET enable_mergejoin = off; SET enable_hashjoin = %d",
+            i != 3);
+        run(&p, C, sql);
+        snprintf(expected, sizeof expected, "%s", must(p.w.in[C], query).value);
+        run(&p, C, "SET linera.distribution = forced");
+        gives(p.w.in[C], query, expected);
+        snprintf(sql, sizeof sql, "EXPLAIN (ANALYZE, FORMAT JSON) %s", query);
+        assert_non_null(strstr(must(p.w.in[C], sql).value, "\"Gateway\": false"));
+    }
+    close_pinned(&p, B);
+}
+
 /* Commit a key in each of two storages, and ask for the outcome as a node does that has lost its twin. */
 static enum status_code settle(struct env *env, struct txn_system *txns, const char *second_home)
 {
@@ -211,6 +247,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         T("no disk of another region gets a value of a pinned table", a_table_stays_at_home),
         T("no disk of another region gets a value of a pinned row", rows_stay_at_home),
+        T("pieces of queries give the same answers, and write no value abroad",
+          pieces_leave_no_rows_abroad),
         T("a ticket names no key whose range would not know the decision", tickets_deny_no_commit),
     };
 

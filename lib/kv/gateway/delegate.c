@@ -3,9 +3,14 @@
 #include "env/home.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/gateway/relay.h"
+#include "kv/hash.h"
 #include "kv/outside.h"
+#include "rpc/distance.h"
 
 HOME_CALL(struct kv_place, kv_locate, (struct kv *, kv), (slice, key), (struct arena *, a));
+HOME_CALL(struct kv_place, kv_locate_read, (struct kv *, kv), (const struct kv_read *, read),
+          (slice, key), (struct arena *, a));
+HOME_ASK(bool, kv_has_far_nodes, (const struct kv *, kv));
 HOME_ASK_VOID(route_forget, (struct kv *, kv), (slice, key));
 HOME_CALL(status, kv_scan_here, (struct kv *, kv), (const struct kv_read *, read),
           (struct kv_scan *, scan), (bool *, moved));
@@ -27,6 +32,35 @@ struct kv_place kv_locate(struct kv *kv, slice key, struct arena *a)
     if (r == NULL || r->node != node)
         r = route_ask(kv, key, node) == node ? route_at(kv, key) : NULL;
     return r != NULL ? (struct kv_place){r->node, arena_copy(a, r->end)} : (struct kv_place){0};
+}
+
+static bool is_probably_closed(const struct kv *kv, hlc_ts ts)
+{
+    return !kv->switches.no_closed_timestamps &&
+           hlc_wall_us(ts) + kv->options.closed_lag_us <= hlc_wall_us(hlc_peek(kv->options.clock));
+}
+
+struct kv_place kv_locate_read(struct kv *kv, const struct kv_read *read, slice key,
+                               struct arena *a)
+{
+    struct range_copy   copy;
+    uint64_t            follower;
+    const struct route *r;
+
+    if (on_worker())
+        return kv_locate_read_at_home(kv, read, key, a);
+    if (!read->as_of || !is_probably_closed(kv, read->ts))
+        return kv_locate(kv, key, a);
+    if (local_copy(kv->store, key, &copy))
+        return (struct kv_place){kv_node_id(kv), arena_copy(a, copy.end)};
+    follower = route_to_follower(kv, key, read->ts);
+    r = follower != 0 ? route_at(kv, key) : NULL;
+    return r != NULL ? (struct kv_place){follower, arena_copy(a, r->end)} : kv_locate(kv, key, a);
+}
+
+bool kv_has_far_nodes(const struct kv *kv)
+{
+    return on_worker() ? kv_has_far_nodes_at_home(kv) : rpc_farthest_us(kv->options.rpc) > 0;
 }
 
 void kv_forget_place(struct kv *kv, slice key)
@@ -83,4 +117,11 @@ status kv_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *s
     SCOPED(home_loan) struct home_loan loan = home_lend(&scan->arena);
 
     return kv_scan_here_at_home(kv, read, scan, moved);
+}
+
+status kv_get_here(struct kv *kv, const struct kv_read *read, slice key, struct arena *a,
+                   struct engine_value *out, bool *moved)
+{
+    ASSERT(!on_worker());
+    return local_get(kv->store, read, key, key_hash(key), a, out, moved);
 }

@@ -267,6 +267,42 @@ status family_expect(struct op *op, bool rows)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+/* ---- members that others read ---- */
+
+static status visit_member(struct family_op *o, struct member *m, member_visitor *visit, void *ctx,
+                           bool *goes_on)
+{
+    struct reader *r = NULL;
+    status         st;
+
+    TRY_RETURN(start_reader(o, m, &r));
+    r->op->stats.loops--;
+    st = visit(ctx, r->op, goes_on);
+    release_reader(o, r);
+    return st_ok(st) ? sql_turn(o->op.x->c) : st;
+}
+
+status family_visit(struct op *op, member_visitor *visit, void *ctx, bool *goes_on)
+{
+    struct family_op *o = (struct family_op *)op;
+    struct member   **group;
+    size_t            count;
+    status            st = STATUS_OK;
+
+    ASSERT(!o->has_chosen);
+    *goes_on = !o->has_subqueries && o->limit == 0;
+    if (!*goes_on)
+        return STATUS_OK;
+    TRY_RETURN(members_choose(o->members, op->arena));
+    TRY_RETURN(members_hold(o->members));
+    while (*goes_on && st_ok(st = members_next(o->members, &group, &count))) {
+        *goes_on = count == 1 || op->node->order_count == 0;
+        for (size_t i = 0; i < count && *goes_on; i++)
+            TRY_RETURN(visit_member(o, group[i], visit, ctx, goes_on));
+    }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 /* ---- merging ---- */
 
 static bool comes_before(struct family_op *o, const struct reader *x, const struct reader *y)

@@ -30,6 +30,11 @@ static void put_node_line(struct buf *out, const struct node_report *r, bool is_
         buf_printf(out, " received=%llu sent=%llu (%llukB)", (unsigned long long)r->rows_received,
                    (unsigned long long)r->rows_sent,
                    (unsigned long long)(r->bytes_sent + 1023) / 1024);
+    else if (r->rows_received > 0)
+        buf_printf(out, " received=%llu", (unsigned long long)r->rows_received);
+    if (r->keys_probed > 0)
+        buf_printf(out, " probed=%llu (%llukB)", (unsigned long long)r->keys_probed,
+                   (unsigned long long)(r->bytes_probed + 1023) / 1024);
     buf_append_cstr(out, r->has_failed ? " failed\n" : "\n");
 }
 
@@ -63,6 +68,8 @@ static void put_node_fields(struct document *d, const struct node_report *r, boo
     document_number(d, "Rows Received", (double)r->rows_received, 0);
     document_number(d, "Rows Sent", (double)r->rows_sent, 0);
     document_number(d, "Bytes Sent", (double)r->bytes_sent, 0);
+    document_number(d, "Keys Probed", (double)r->keys_probed, 0);
+    document_number(d, "Bytes Probed", (double)r->bytes_probed, 0);
     document_close(d, node);
 }
 

@@ -2,6 +2,7 @@
 
 #include "env/home.h"
 #include "env/request.h"
+#include "kv/fan_out.h"
 #include "kv/outside.h"
 #include "range/pb.h"
 #include "rpc/rpc.h"
@@ -10,18 +11,22 @@
 /* A piece may still sort, wait for a latch and send its rows after it has stopped reading. */
 enum { CALL_US = 2 * PIECE_TIME_MAX_US };
 
+struct callee {
+    struct kv *kv;
+    uint64_t   node;
+};
+
 struct piece_call {
     struct arena          *arena;   /* of the call and its request */
     struct arena          *results; /* of the answer */
-    struct kv             *kv;
+    struct callee          to;
     struct crew_member    *crew; /* held, because nobody joins the fiber */
-    uint64_t               node;
     struct request_context context;
     Pieces__Request        request;
     struct env_cond       *ended; /* NULL: the call is abandoned */
     struct fiber          *fiber; /* NULL: it has not begun */
     bool                   has_ended;
-    ProtobufCMessage      *answer;
+    const Pieces__Answer  *answer;
     status                 st;
 };
 
@@ -32,22 +37,49 @@ static void call_free(struct piece_call *c)
     arena_free(c->arena);
 }
 
-static bool is_silent(void *call)
+static bool is_silent(void *callee)
 {
-    const struct piece_call *c = call;
+    const struct callee *to = callee;
 
-    return kv_health(c->kv, c->node) == PEER_SILENT;
+    return kv_health(to->kv, to->node) == PEER_SILENT;
 }
 
-static status call_node(struct piece_call *c, uint64_t deadline_us, struct arena *a)
+static status call_node(struct callee to, const Pieces__Request *q, uint64_t deadline_us,
+                        struct arena *a, const Pieces__Answer **out)
 {
-    return rpc_call_watched(kv_rpc(c->kv), c->node, RPC_PIECE, &c->request.base, deadline_us,
-                            &(struct rpc_watch){is_silent, c}, a, &pieces__answer__descriptor,
-                            &c->answer);
+    ProtobufCMessage *answer = NULL;
+    status st = rpc_call_watched(kv_rpc(to.kv), to.node, RPC_PIECE, &q->base, deadline_us,
+                                 &(struct rpc_watch){is_silent, &to}, a,
+                                 &pieces__answer__descriptor, &answer);
+
+    *out = (const Pieces__Answer *)answer;
+    return st;
 }
 
-HOME_CALL(status, call_node, (struct piece_call *, c), (uint64_t, deadline_us),
-          (struct arena *, a));
+HOME_CALL(status, call_node, (struct callee, to), (const Pieces__Request *, q),
+          (uint64_t, deadline_us), (struct arena *, a), (const Pieces__Answer **, out));
+
+void piece_put_read(const struct kv_read *read, Pieces__Request *out)
+{
+    out->ts = read->ts;
+    out->limit = read->limit;
+    out->observed = read->observed;
+    out->txn_id = read->txn_id;
+    out->records_limit = read->records_limit;
+    out->as_of = read->as_of;
+}
+
+struct kv_read piece_take_read(const Pieces__Request *q)
+{
+    return (struct kv_read){.ts = q->ts,
+                            .limit = q->limit,
+                            .txn_id = q->txn_id,
+                            .observed = q->observed,
+                            .records_limit = q->records_limit,
+                            .as_of = q->as_of};
+}
+
+/* ---- pieces ---- */
 
 static void call_main(struct env *env, void *arg)
 {
@@ -58,7 +90,8 @@ static void call_main(struct env *env, void *arg)
     fiber_set_priority(c->fiber, ENV_PRIORITY_IO);
     env_set_request(env, c->context);
     if (c->ended != NULL)
-        c->st = HERE_OR_HOME(call_node)(c, env_deadline(env, CALL_US), c->results);
+        c->st = HERE_OR_HOME(call_node)(c->to, &c->request, env_deadline(env, CALL_US), c->results,
+                                        &c->answer);
     c->has_ended = true;
     if (c->ended != NULL)
         env_signal(env, c->ended);
@@ -82,15 +115,13 @@ static void fill_request(struct arena *a, const Pieces__Request *q, const struct
         out->inputs[i] = ARENA_NEW(a, Pieces__Rows);
         *out->inputs[i] = *q->inputs[i];
         out->inputs[i]->data = copy_bytes(a, pb_slice(q->inputs[i]->data));
+        out->inputs[i]->buckets = copy_bytes(a, pb_slice(q->inputs[i]->buckets));
     }
     out->start = copy_bytes(a, w->span.start);
     out->end = copy_bytes(a, w->span.end);
     out->writes = copy_bytes(a, w->writes);
-    out->ts = w->read.ts;
-    out->limit = w->read.limit;
-    out->observed = w->read.observed;
-    out->txn_id = w->read.txn_id;
-    out->records_limit = w->read.records_limit;
+    out->others_observed = copy_bytes(a, pb_slice(q->others_observed));
+    piece_put_read(&w->read, out);
 }
 
 struct piece_call *piece_call_start(const struct sql_context *host, struct kv *kv, uint64_t node,
@@ -103,9 +134,8 @@ struct piece_call *piece_call_start(const struct sql_context *host, struct kv *k
 
     *c = (struct piece_call){.arena = a,
                              .results = arena_new(env_heap(env), NULL),
-                             .kv = kv,
+                             .to = {kv, node},
                              .crew = host->crew,
-                             .node = node,
                              .context = env_request(env),
                              .ended = ended};
     fill_request(a, q, w, &c->request);
@@ -128,7 +158,7 @@ status piece_call_finish(struct piece_call *c, struct arena *a, const Pieces__An
     status st = c->st;
 
     ASSERT(c->has_ended);
-    *out = (const Pieces__Answer *)c->answer;
+    *out = c->answer;
     arena_adopt(a, c->results);
     arena_free(c->arena);
     return st;
@@ -143,4 +173,80 @@ void piece_call_abandon(struct piece_call *c)
         call_free(c);
     else if (c->fiber != NULL)
         fiber_cancel(c->fiber);
+}
+
+/* ---- the calls that serve joins ---- */
+
+struct branch {
+    struct kv        *kv;
+    struct arena     *arena;
+    struct node_call *call;
+};
+
+static void branch_main(struct env *env, void *branch)
+{
+    const struct branch *b = branch;
+
+    b->call->st = call_node((struct callee){b->kv, b->call->node}, &b->call->request,
+                            env_deadline(env, CALL_US), b->arena, &b->call->answer);
+}
+
+HOME_CALL_VOID(node_calls_make, (struct env *, env), (struct kv *, kv), (struct node_call *, list),
+               (size_t, count), (struct arena *, a));
+
+void node_calls_make(struct env *env, struct kv *kv, struct node_call *list, size_t count,
+                     struct arena *a)
+{
+    struct branch *all;
+
+    if (on_worker()) {
+        node_calls_make_at_home(env, kv, list, count, a);
+        return;
+    }
+    all = ARENA_ARRAY(a, struct branch, count);
+    for (size_t i = 0; i < count; i++) {
+        list[i].st = STATUS_OOM; /* if there is no room for its fiber */
+        all[i] = (struct branch){kv, a, &list[i]};
+    }
+    fan_out(env_or_home(env), "join", branch_main, all, count, sizeof *all);
+}
+
+struct drop {
+    struct callee to;
+    uint64_t      bucket;
+};
+
+static void drop_main(struct env *env, void *drop)
+{
+    struct drop     d = *(const struct drop *)drop;
+    Pieces__Filling m = PIECES__FILLING__INIT;
+    Pieces__Request q = PIECES__REQUEST__INIT;
+
+    heap_free(drop);
+    m.bucket = d.bucket;
+    m.drops = true;
+    q.filling = &m;
+    st_clear(rpc_call(kv_rpc(d.to.kv), d.to.node, RPC_PIECE, &q.base, env_deadline(env, CALL_US),
+                      NULL, NULL, NULL));
+}
+
+static void start_drop(void *home, slice drop)
+{
+    void  *copy = memcpy(heap_must_alloc(env_heap(home), 1, drop.size), drop.data, drop.size);
+    status st = env_spawn_service(home, "drop a bucket", drop_main, copy, NULL);
+
+    if (!st_ok(st))
+        heap_free(copy);
+    st_clear(st);
+}
+
+void bucket_drop_soon(struct env *env, struct kv *kv, uint64_t node, uint64_t bucket)
+{
+    struct drop d = {{kv, node}, bucket};
+    slice       bytes = slice_make((const char *)&d, sizeof d);
+
+    if (on_worker())
+        env_tell(env_home(env), start_drop, env_home(env), bytes);
+    else
+        start_drop(env, bytes);
 }

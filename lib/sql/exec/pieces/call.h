@@ -22,4 +22,23 @@ status piece_call_finish(struct piece_call *c, struct arena *a, const Pieces__An
 /* Free a call, or have it cancelled and freed soon. Accepts NULL. */
 void piece_call_abandon(struct piece_call *c);
 
+/* ---- the calls that serve joins ---- */
+
+struct node_call {
+    uint64_t              node; /* may be this one */
+    Pieces__Request       request;
+    const Pieces__Answer *answer;
+    status                st; /* of rpc_call(); the caller's */
+};
+
+/* Make the calls at the same time, and wait for all. The answers are in `a`. */
+void MAY_YIELD node_calls_make(struct env *env, struct kv *kv, struct node_call *list, size_t count,
+                               struct arena *a);
+/* Tell a node that a bucket is no longer needed. It may never hear of it. Does not yield. */
+void           bucket_drop_soon(struct env *env, struct kv *kv, uint64_t node, uint64_t bucket);
+
+/* The time of a warrant, into a request and back. */
+void           piece_put_read(const struct kv_read *read, Pieces__Request *out);
+struct kv_read piece_take_read(const Pieces__Request *q);
+
 #endif

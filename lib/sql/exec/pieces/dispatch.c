@@ -6,11 +6,10 @@
  * A piece is cut where its range ends, and again where its answer ends. */
 #include "sql/exec/pieces/dispatch.h"
 
-#include <string.h>
-
 #include "kv/delegate.h"
 #include "range/pb.h"
 #include "range/span.h"
+#include "sql/exec/pieces/ask.h"
 #include "sql/exec/pieces/call.h"
 #include "txn/past.h"
 
@@ -18,7 +17,7 @@ enum {
     WINDOW = 16,         /* pieces that run, or whose rows wait */
     NODE_WINDOW = 2,     /* pieces that run at one node */
     AHEAD_MAX = 64,      /* pieces that are looked at, to find work for idle nodes */
-    MISSES_MAX = 3,      /* nodes in a row that did not have the lease */
+    MISSES_MAX = 3,      /* answers in a row that were of no use */
     DETOUR_ROWS = 32768, /* are read from here, before the leaseholder is looked for again */
     TINY_ROWS = 2,
 };
@@ -26,18 +25,19 @@ enum {
 enum piece_state { UNPLACED, PLACED, SENT, ANSWERED };
 
 struct piece {
-    struct piece         *next;
-    struct arena         *arena; /* of the piece, its span and its answers */
-    struct kv_span        span;
-    enum piece_state      state;
-    uint64_t              node;       /* from PLACED on */
-    bool                  is_detour;  /* it runs here, because no leaseholder takes it now */
-    bool                  stays_here; /* and so does the rest of its span */
-    unsigned              misses;
-    struct warrant        warrant; /* without its writes */
-    struct piece_call    *call;
-    const Pieces__Answer *answer;
-    status                failure; /* of the row behind those of the answer */
+    struct piece           *next;
+    struct arena           *arena; /* of the piece, its span and its answers */
+    struct kv_span          span;
+    const struct scan_work *scan;
+    enum piece_state        state;
+    uint64_t                node;       /* from PLACED on */
+    bool                    is_detour;  /* it runs here, because no leaseholder takes it now */
+    bool                    stays_here; /* and so does the rest of its span */
+    unsigned                misses;
+    struct warrant          warrant; /* without its writes */
+    struct piece_call      *call;
+    const Pieces__Answer   *answer;
+    status                  failure; /* of the row behind those of the answer */
 };
 
 struct dispatch {
@@ -56,14 +56,16 @@ struct dispatch {
 
 /* ---- the list ---- */
 
-static struct piece *piece_new(const struct dispatch *d, struct kv_span span, struct piece *next)
+static struct piece *piece_new(const struct dispatch *d, struct span_work w, struct piece *next)
 {
     struct arena *a = arena_new(arena_heap(d->x->arena), &d->x->account);
     struct piece *p = ARENA_NEW(a, struct piece);
 
-    ASSERT(slice_cmp(span.start, span.end) < 0);
-    *p = (struct piece){
-        .next = next, .arena = a, .span = {arena_copy(a, span.start), arena_copy(a, span.end)}};
+    ASSERT(slice_cmp(w.span.start, w.span.end) < 0);
+    *p = (struct piece){.next = next,
+                        .arena = a,
+                        .span = {arena_copy(a, w.span.start), arena_copy(a, w.span.end)},
+                        .scan = w.scan};
     return p;
 }
 
@@ -84,7 +86,7 @@ static void cut(const struct dispatch *d, struct piece *p, slice key)
     if (key.size == 0 || !key_is_below(key, p->span.end))
         return;
     ASSERT(slice_cmp(p->span.start, key) < 0);
-    p->next = piece_new(d, (struct kv_span){key, p->span.end}, p->next);
+    p->next = piece_new(d, (struct span_work){{key, p->span.end}, p->scan}, p->next);
     p->next->stays_here = p->stays_here;
     p->span.end = arena_copy(p->arena, key);
 }
@@ -92,17 +94,7 @@ static void cut(const struct dispatch *d, struct piece *p, slice key)
 /* Valid until the next call. */
 static struct node_report *report_of(const struct dispatch *d, uint64_t node)
 {
-    struct piece_report *r = d->options.report;
-    size_t               at = 0;
-
-    while (at < r->node_count && r->nodes[at].node < node)
-        at++;
-    if (at == r->node_count || r->nodes[at].node != node) {
-        ARENA_GROW(d->x->arena, r->nodes, r->node_count, r->node_capacity);
-        memmove(&r->nodes[at + 1], &r->nodes[at], (r->node_count++ - at) * sizeof *r->nodes);
-        r->nodes[at] = (struct node_report){.node = node};
-    }
-    return &r->nodes[at];
+    return report_of_node(d->options.report, node, d->x->arena);
 }
 
 static void repeat(const struct dispatch *d, struct piece *p)
@@ -116,9 +108,12 @@ static void repeat(const struct dispatch *d, struct piece *p)
 static void place(const struct dispatch *d, struct piece *p)
 {
     struct kv_place at = {.node = d->here};
+    /* The leaseholder never refuses a read of the past. */
+    struct kv_read  read = {.ts = txn_as_of(d->x->c->txn)};
 
+    read.as_of = read.ts != 0 && p->misses == 0;
     if (!p->stays_here)
-        at = kv_locate(d->kv, p->span.start, p->arena);
+        at = kv_locate_read(d->kv, &read, p->span.start, p->arena);
     cut(d, p, at.end);
     p->is_detour = at.node == 0 || (at.node != d->here && p->misses >= MISSES_MAX);
     p->node = p->is_detour ? d->here : at.node;
@@ -129,6 +124,10 @@ static Pieces__Request next_request(struct dispatch *d, const struct piece *p)
 {
     Pieces__Request q = *d->options.work;
 
+    q.fragment = pb_bytes(p->scan->fragment);
+    for (size_t i = 0; i < q.n_inputs; i++)
+        if (d->options.deals[i] != NULL)
+            q.inputs[i]->buckets = pb_bytes(deal_buckets(d->options.deals[i]));
     q.rows_max = d->rows_max;
     if (p->is_detour && (q.rows_max == 0 || q.rows_max > DETOUR_ROWS))
         q.rows_max = DETOUR_ROWS;
@@ -140,11 +139,15 @@ static Pieces__Request next_request(struct dispatch *d, const struct piece *p)
 static void send_piece(struct dispatch *d, struct piece *p)
 {
     SCOPED(buf) struct buf writes = {.heap = arena_heap(p->arena)};
+    SCOPED(buf) struct buf observations = {.heap = arena_heap(p->arena)};
     Pieces__Request        q;
 
     p->is_detour = report_of(d, p->node)->has_failed;
     if (!p->is_detour && txn_delegate(d->view, p->node, p->span, &writes, &p->warrant)) {
         q = next_request(d, p);
+        if (d->options.source->looks_up)
+            txn_list_observations(d->view, &observations);
+        q.others_observed = pb_bytes(buf_slice(&observations));
         p->call = piece_call_start(d->x->c, d->kv, p->node, &q, &p->warrant, &d->call_ended);
         p->warrant.writes = SLICE_EMPTY;
     }
@@ -205,17 +208,48 @@ static status next_entry(void *cursor, slice *key, slice *value)
     return txn_cursor_next(cursor, key, value);
 }
 
-/* The transaction's own cursor counts the reads and minds the uncertainty. */
-static status run_here(struct dispatch *d, struct piece *p)
+static status run_with(const struct dispatch *d, const struct piece *p, const Pieces__Request *q,
+                       struct asker *k, Pieces__Answer *answer)
 {
-    Pieces__Request    q = next_request(d, p);
-    Pieces__Answer    *answer = ARENA_NEW(p->arena, Pieces__Answer);
     struct txn_cursor *cursor;
     status             st;
 
     TRY_RETURN(txn_scan_in_view(d->view, p->span, &cursor));
-    st = piece_run(d->x->c, &q, (struct piece_entries){next_entry, cursor}, p->arena, answer);
+    st = piece_run(d->x->c, q, (struct piece_entries){next_entry, cursor, &k->prober}, p->arena,
+                   answer);
     txn_cursor_close(cursor);
+    report_of(d, d->here)->keys_probed += k->keys_sent;
+    report_of(d, d->here)->bytes_probed += k->bytes_moved;
+    return st;
+}
+
+static status replace_bucket(const struct dispatch *d, uint64_t lost_id)
+{
+    TRY_RETURN(sql_check_interrupts(d->x->c));
+    for (size_t i = 0; i < d->options.work->n_inputs; i++)
+        if (d->options.deals[i] != NULL)
+            TRY_RETURN(deal_replace(d->options.deals[i], lost_id));
+    return STATUS_OK;
+}
+
+/* The transaction itself reads, so it counts the reads and minds the uncertainty. */
+static status run_here(struct dispatch *d, struct piece *p)
+{
+    Pieces__Request q = next_request(d, p);
+    Pieces__Answer *answer = ARENA_NEW(p->arena, Pieces__Answer);
+    struct asker   *k = ARENA_NEW(p->arena, struct asker);
+    uint64_t        lost_id;
+    status          st;
+
+    asker_init(k, d->x->c, d->kv, NULL, SLICE_EMPTY);
+    st = run_with(d, p, &q, k, answer);
+    lost_id = k->lost_bucket;
+    asker_deinit(k);
+    if (lost_id != 0) {
+        st_clear(st);
+        repeat(d, p);
+        return replace_bucket(d, lost_id);
+    }
     if (!st_ok(st) && answer->rows == NULL)
         return st;
     p->failure = st;
@@ -246,11 +280,12 @@ static void take_failure(const struct dispatch *d, struct piece *p, status st)
 static bool is_sound(const struct dispatch *d, const struct piece *p)
 {
     const Pieces__Answer *m = p->answer;
-    size_t                steps = d->options.source->step_count;
 
     if (m->uncertain_ts != 0)
-        return m->uncertain_ts > p->warrant.read.ts;
-    return m->rows != NULL && m->n_given == steps && m->n_filtered == steps &&
+        return m->uncertain_ts > p->warrant.read.ts && !p->warrant.read.as_of;
+    if (m->lost_bucket != 0)
+        return true;
+    return m->rows != NULL && m->n_steps == d->options.source->step_count &&
            (m->resume.len == 0 ||
             slice_cmp(pb_slice(m->resume), p->span.start) >= (m->has_moved ? 0 : 1));
 }
@@ -263,7 +298,15 @@ static status take_answer(const struct dispatch *d, struct piece *p)
 
     r->rows_sent += m->rows != NULL ? m->rows->count : 0;
     r->bytes_sent += m->rows != NULL ? m->rows->data.len : 0;
+    r->keys_probed += m->keys_sent;
+    r->bytes_probed += m->bytes_probed;
+    txn_hear_observations(d->view, &p->warrant, pb_slice(m->others_observed));
     TRY_RETURN(txn_hear_deputy(d->view, p->node, &p->warrant, m->observed, m->uncertain_ts));
+    if (m->lost_bucket != 0) {
+        p->misses++;
+        repeat(d, p);
+        return replace_bucket(d, m->lost_bucket);
+    }
     if (m->has_moved)
         kv_forget_place(d->kv, resume);
     if (m->uncertain_ts != 0 || slice_eq(resume, p->span.start)) {
@@ -298,6 +341,28 @@ static struct piece *find_ended_call(const struct dispatch *d)
     return p;
 }
 
+static void count_lookups(struct op *inner, const Pieces__Step *m)
+{
+    inner->stats.loops += m->inner_loops;
+    inner->stats.rows += m->inner_read - m->inner_filtered;
+    inner->stats.filtered += m->inner_filtered;
+    inner->raw_rows += m->inner_read;
+}
+
+/* Its operator may be closed. */
+static void count_partition(const struct dispatch *d, const struct piece *p)
+{
+    struct op_stats *s = d->x->stats != NULL ? d->x->stats[p->scan->partition->id] : NULL;
+    uint64_t         read = p->answer->rows_read, filtered = p->answer->steps[0]->inner_filtered;
+
+    if (p->scan->counted.oid != 0)
+        counters_of(&p->scan->counted)[COUNT_ROWS_READ] += (int64_t)read;
+    if (s == NULL)
+        return;
+    s->rows += read - filtered;
+    s->filtered += filtered;
+}
+
 /* The last step of rows that are not grouped counts them as it hands them on. */
 static void count_piece(const struct dispatch *d, const struct piece *p)
 {
@@ -307,10 +372,14 @@ static void count_piece(const struct dispatch *d, const struct piece *p)
     r->pieces++;
     r->rows_read += p->answer->rows_read;
     s->steps[0]->raw_rows += p->answer->rows_read;
+    if (p->scan->partition != NULL)
+        count_partition(d, p);
     for (size_t i = 0; i < s->step_count; i++) {
-        s->steps[i]->stats.filtered += p->answer->filtered[i];
+        s->steps[i]->stats.filtered += p->answer->steps[i]->filtered;
         if (s->top == TOP_PARTIALS || i + 1 < s->step_count)
-            s->steps[i]->stats.rows += p->answer->given[i];
+            s->steps[i]->stats.rows += p->answer->steps[i]->given;
+        if (s->steps[i]->node->kind == PLAN_NESTED_LOOP)
+            count_lookups(s->steps[i]->right, p->answer->steps[i]);
     }
 }
 
@@ -320,9 +389,15 @@ static status accept_first(struct dispatch *d)
     bool          counts = true;
 
     if (p->node != d->here)
-        TRY_RETURN(txn_accept_delegated(d->view, p->span, p->warrant.read.ts, p->answer->bytes_read,
-                                        &counts));
+        TRY_RETURN(
+            txn_accept_delegated(d->view,
+                                 &(struct delegated_reads){.span = p->span,
+                                                           .further = pb_slice(p->answer->reads),
+                                                           .ts = p->warrant.read.ts,
+                                                           .size = p->answer->bytes_read},
+                                 &counts));
     if (!counts) {
+        p->misses++;
         repeat(d, p);
         return STATUS_OK;
     }
@@ -386,7 +461,7 @@ status dispatch_open(struct arena *a, const struct dispatch_options *options, st
     options->report->gateway = d->here = kv_node_id(d->kv);
     env_cond_init(&d->call_ended);
     for (size_t i = options->span_count; i-- > 0;)
-        if (slice_cmp(options->spans[i].start, options->spans[i].end) < 0)
+        if (slice_cmp(options->spans[i].span.start, options->spans[i].span.end) < 0)
             d->first = piece_new(d, options->spans[i], d->first);
     *out = d;
     return STATUS_OK;

@@ -11,16 +11,30 @@
 #define LINERA_SQL_EXEC_PIECES_DISPATCH_H
 
 #include "kv/write_set.h"
+#include "sql/exec/pieces/deal.h"
 #include "sql/exec/pieces/piece.h"
 #include "sql/exec/pieces/report.h"
 
 struct dispatch;
 
-/* Pointers are borrowed until dispatch_close(), except for the spans. */
+/* The scan of one table, or of one partition. */
+struct scan_work {
+    slice                   fragment;
+    const struct plan_node *partition; /* NULL: it is the first step itself */
+    struct counted          counted;
+};
+
+struct span_work {
+    struct kv_span          span;
+    const struct scan_work *scan;
+};
+
+/* Pointers are borrowed until dispatch_close(). */
 struct dispatch_options {
     const struct fragment_source *source; /* its operators get the counts of the pieces */
-    const Pieces__Request        *work;   /* the fragment, its inputs and the limit of memory */
-    const struct kv_span         *spans;
+    Pieces__Request              *work;   /* the inputs and the limit of memory */
+    struct deal *const           *deals;  /* by input; NULL where there is none */
+    const struct span_work       *spans;
     size_t                        span_count;
     bool                          begins_tiny; /* the first pieces read only a few rows */
     struct piece_report          *report;

@@ -4,212 +4,144 @@
 #include "kv/delegate.h"
 #include "range/pb.h"
 #include "range/span.h"
+#include "sql/exec/family.h"
 #include "sql/exec/pieces/dispatch.h"
+#include "sql/exec/pieces/inputs.h"
 #include "sql/exec/pieces/stand_in.h"
+#include "sql/exec/pieces/steps.h"
+#include "sql/exec/pieces/worth.h"
 #include "sql/exec/scan_spans.h"
 #include "txn/delegate.h"
 #include "txn/past.h"
 
 enum {
-    SCAN_COST_MIN = 20000, /* about 15,000 rows; fewer come in a few messages anyway */
-    SPANS_MAX = 64,
-    INPUT_ROWS_MAX = 20000, /* of a right side, as the planner expects them */
-    INPUTS_SIZE_MAX = 1 << 20,
-    PIECE_MEMORY = 16 << 20,
-    MEMORY_ROOM_MIN = 4 * PIECE_MEMORY, /* a statement with less must be able to spill */
+    SPANS_MAX = 64, /* of one table */
+    PARTITIONS_MAX = 1024,
+    LOCATED_MAX = 256, /* ranges of other nodes that are looked for before the start */
 };
 
 struct distributed {
     struct arena          *arena; /* of all this */
+    enum use_mode          mode;
     struct fragment_source source;
+    struct scan_work     **scans;
+    size_t                 scan_count, scan_capacity;
+    struct span_work      *spans;
+    size_t                 span_count, span_capacity;
+    struct inputs          inputs;
     Pieces__Request        work;
     struct dispatch       *dispatch;
     struct op             *stand_in; /* gives the operator's rows */
 };
 
-/* ---- which steps ---- */
-
-static bool scan_may_leave(const struct op *op)
+static struct kv *kv_of(const struct execution *x)
 {
-    const struct plan_scan *s = &op->node->scan;
-
-    return op->node->child_count == 0 && !op->is_loose && !s->unique_point && !s->reverse &&
-           !s->by_ctid && !s->reads_row && !s->locked_above && !s->is_for_update &&
-           !s->index->may_be_stale && !index_is_inverted(s->index->desc);
+    return txn_system_kv(txn_system_of(x->c->txn));
 }
-
-/* Whether it can be read a second time, if it turns out to be too large to send. */
-static bool is_repeatable(const struct plan_node *n)
-{
-    if (n == NULL)
-        return true;
-    switch (n->kind) {
-    case PLAN_SCAN:
-    case PLAN_VALUES_SCAN:
-    case PLAN_SUBQUERY_SCAN:
-    case PLAN_NESTED_LOOP:
-    case PLAN_HASH_JOIN:
-    case PLAN_MERGE_JOIN:
-    case PLAN_AGGREGATE:
-    case PLAN_SORT:
-    case PLAN_UNIQUE:
-    case PLAN_MATERIALIZE:
-        return is_repeatable(n->left) && is_repeatable(n->right);
-    default:
-        return false;
-    }
-}
-
-/* A LEFT JOIN gives its unmatched rows behind each batch, so their place would depend on the pieces. An
- * inner join may multiply its rows, so something above must reduce them. */
-static bool join_may_leave(const struct op *op, enum fragment_top top)
-{
-    const struct plan_node *n = op->node;
-
-    return (n->join.kind == JOIN_SEMI || n->join.kind == JOIN_ANTI ||
-            (n->join.kind == JOIN_INNER && top != TOP_ROWS)) &&
-           !n->join.builds_left && n->right->rows <= INPUT_ROWS_MAX && op->x->eval.effects == 0 &&
-           is_repeatable(n->right);
-}
-
-static void find_top(const struct op *op, struct fragment_source *f)
-{
-    const struct op *above = op->parent;
-
-    if (op->node->kind == PLAN_AGGREGATE) {
-        f->top = TOP_PARTIALS;
-        f->top_node = op->node;
-    } else if (above != NULL && above->node->kind == PLAN_SORT &&
-               above->node->sort.presorted == 0 && sort_top(above) > 0) {
-        f->top = TOP_FIRST;
-        f->top_node = above->node;
-        f->kept = sort_top(above);
-    }
-}
-
-/* False: the operator is not the top of a fragment. */
-static bool find_steps(struct op *op, struct fragment_source *f)
-{
-    struct op *last = op->node->kind == PLAN_AGGREGATE ? op->left : op, *at = last;
-
-    find_top(op, f);
-    for (f->step_count = 1; at->node->kind == PLAN_HASH_JOIN; at = at->left)
-        if (f->step_count++ > FRAGMENT_JOINS_MAX || !join_may_leave(at, f->top))
-            return false;
-    if (at->node->kind != PLAN_SCAN || !scan_may_leave(at))
-        return false;
-    for (size_t i = f->step_count; i-- > 0; last = last->left)
-        f->steps[i] = last;
-    /* A sorted group that precedes a failing row may be all that a LIMIT wants. */
-    return f->top != TOP_PARTIALS || op->node->aggregate.strategy != AGG_SORTED ||
-           op_is_read_whole(op);
-}
-
-/* ---- whether ---- */
 
 static bool statement_may_distribute(const struct execution *x)
 {
     const struct sql_context *c = x->c;
 
-    return c->setting_get != NULL && c->txn != NULL && x->present == NULL &&
-           !kv_is_alone(txn_system_kv(txn_system_of(c->txn))) && txn_may_delegate(c->txn) &&
-           !x->eval.changes_settings && gate_is_open(txn_system_of(c->txn), GATE_DISTRIBUTION);
+    return c->setting_get != NULL && c->txn != NULL && !kv_is_alone(kv_of(x)) &&
+           txn_may_delegate(c->txn) && !x->eval.changes_settings &&
+           gate_is_open(txn_system_of(c->txn), GATE_DISTRIBUTION);
 }
 
-static bool has_memory_to_spare(const struct mem_account *a)
+/* ---- what is read, and where ---- */
+
+static status add_scan(struct distributed *d, struct op *scan, bool *is_added)
 {
-    for (; a != NULL; a = a->parent)
-        if (a->limit != 0 && a->used + MEMORY_ROOM_MIN > a->limit)
-            return false;
-    return true;
+    struct scan_work *w = ARENA_NEW(d->arena, struct scan_work);
+    struct kv_span   *spans;
+    size_t            count;
+
+    TRY_RETURN(scan_spans(scan, d->arena, SPANS_MAX, &spans, &count));
+    *is_added = spans != NULL;
+    if (scan != d->source.steps[0])
+        *w = (struct scan_work){.partition = scan->node, .counted = scan->counted};
+    ARENA_GROW(d->arena, d->scans, d->scan_count, d->scan_capacity);
+    d->scans[d->scan_count++] = w;
+    for (size_t i = 0; spans != NULL && i < count; i++) {
+        ARENA_GROW(d->arena, d->spans, d->span_count, d->span_capacity);
+        d->spans[d->span_count++] = (struct span_work){spans[i], w};
+    }
+    return STATUS_OK;
 }
 
-/* Every replica of a GLOBAL table serves its reads. */
-static bool is_worth_it(const struct op *op, const struct fragment_source *f)
+static status add_partition(void *distributed, struct op *scan, bool *goes_on)
 {
-    const struct plan_node *scan = f->steps[0]->node;
-    double                  sent = f->top == TOP_FIRST ? (double)f->kept : op->node->rows;
+    struct distributed *d = distributed;
 
-    if (scan->total < SCAN_COST_MIN || 2 * sent > scan->total ||
-        scan->scan.layout->desc->locality == LOCALITY_GLOBAL)
-        return false;
-    if (f->top == TOP_ROWS && (!op_is_read_whole(op) || (op->node == scan && scan->filter == NULL)))
-        return false;
-    return has_memory_to_spare(&op->x->account);
+    *goes_on = d->scan_count < PARTITIONS_MAX && fragment_takes_scan(&d->source, scan) &&
+               (d->mode == USE_FORCED ||
+                partition_is_worth_it(d->source.steps[0]->node, scan->node, d->scan_count));
+    return *goes_on ? add_scan(d, scan, goes_on) : STATUS_OK;
 }
 
-static bool is_all_here(const struct execution *x, const struct kv_span *spans, size_t count,
-                        struct arena *a)
+static status list_spans(struct distributed *d, bool *are_listed)
 {
-    struct kv *kv = txn_system_kv(txn_system_of(x->c->txn));
+    struct op *first = d->source.steps[0];
 
-    for (size_t i = 0; i < count; i++) {
-        slice key = spans[i].start;
+    if (first->node->kind == PLAN_SCAN)
+        return add_scan(d, first, are_listed);
+    TRY_RETURN(family_visit(first, add_partition, d, are_listed));
+    *are_listed = *are_listed && d->scan_count > 0;
+    return STATUS_OK;
+}
 
-        while (key.size > 0 && key_is_below(key, spans[i].end)) {
-            struct kv_place at = kv_locate(kv, key, a);
+static void add_node(struct bucket_list *l, uint64_t node)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (l->places[i].node == node)
+            return;
+    if (node != 0 && l->count < BUCKETS_MAX)
+        l->places[l->count++].node = node;
+}
 
-            if (at.node != kv_node_id(kv))
-                return false;
+struct placement {
+    struct bucket_list nodes;                  /* some of those that would run the pieces */
+    size_t             range_count, own_count; /* a range counts once for each span in it */
+};
+
+static void MAY_YIELD locate(const struct distributed *d, struct placement *out)
+{
+    const struct execution *x = d->source.steps[0]->x;
+    struct kv_read          read = {.ts = txn_as_of(x->c->txn), .as_of = txn_as_of(x->c->txn) != 0};
+
+    for (size_t i = 0; i < d->span_count; i++) {
+        slice key = d->spans[i].span.start;
+
+        while (out->range_count - out->own_count < LOCATED_MAX && key.size > 0 &&
+               key_is_below(key, d->spans[i].span.end)) {
+            struct kv_place at = kv_locate_read(kv_of(x), &read, key, d->arena);
+
+            out->range_count++;
+            out->own_count += at.node == kv_node_id(kv_of(x));
+            add_node(&out->nodes, at.node);
             key = at.end;
         }
     }
-    return true;
 }
 
-/* ---- the right sides of joins ---- */
+/* ---- starting ---- */
 
-/* *out stays NULL if the rows exceed *room, or one of them fails: the join defers that error. */
-static status read_input(struct op *right, struct arena *a, size_t *room, Pieces__Rows **out)
+static status encode(struct distributed *d, bool *is_sendable)
 {
-    SCOPED(buf) struct buf rows = {0};
-    struct row_shape       shape;
-    const struct batch    *b;
-    uint64_t               count = 0;
-    slice                  kept;
-    status                 st = STATUS_OK;
+    SCOPED(buf) struct buf fragment = {0};
 
-    buf_init_in(&rows, a);
-    row_shape_of(right->x, right->node, &shape);
-    while (rows.size + count <= *room && st_ok(st = op_next(right, &b))) {
-        rows_pack(&shape, b, &rows);
-        count += batch_live_count(b);
-        TRY_RETURN(mem_account_check(&right->x->account));
+    buf_init_in(&fragment, d->arena);
+    for (size_t i = 0; i < d->scan_count && *is_sendable; i++) {
+        const struct plan_node *scan = d->scans[i]->partition;
+
+        buf_reset(&fragment);
+        TRY_RETURN(fragment_encode(&d->source, scan != NULL ? scan : d->source.steps[0]->node,
+                                   &fragment, is_sendable));
+        TRY_RETURN(arena_try_copy(d->arena, buf_slice(&fragment), &d->scans[i]->fragment));
+        TRY_RETURN(sql_turn(d->source.steps[0]->x->c));
     }
-    if (st_ok(st) || is_row_error(st)) {
-        st_clear(st);
-        return STATUS_OK;
-    }
-    if (st != STATUS_NO_DATA)
-        return st;
-    TRY_RETURN(arena_try_copy(a, buf_slice(&rows), &kept));
-    *room -= kept.size;
-    *out = ARENA_NEW(a, Pieces__Rows);
-    pieces__rows__init(*out);
-    (*out)->data = pb_bytes(kept);
-    (*out)->count = count;
     return STATUS_OK;
 }
-
-/* From the last join downwards, as the joins themselves would read them. If *are_read is false, the
- * right sides are rewound. */
-static status read_inputs(struct distributed *d, bool *are_read)
-{
-    size_t count = d->source.step_count - 1, at = count, room = INPUTS_SIZE_MAX;
-
-    d->work.n_inputs = count;
-    d->work.inputs = ARENA_ARRAY(d->arena, Pieces__Rows *, count);
-    for (*are_read = true; *are_read && at > 0; at--) {
-        TRY_RETURN(
-            read_input(d->source.steps[at]->right, d->arena, &room, &d->work.inputs[at - 1]));
-        *are_read = d->work.inputs[at - 1] != NULL;
-    }
-    while (!*are_read && at < count)
-        TRY_RETURN(op_rewind(d->source.steps[++at]->right));
-    return STATUS_OK;
-}
-
-/* ---- the operators at the gateway ---- */
 
 static status open_stand_in(struct op *op, struct distributed *d)
 {
@@ -221,47 +153,80 @@ static status open_stand_in(struct op *op, struct distributed *d)
                          &d->stand_in);
 }
 
-static status start(struct op *op, struct distributed *d, struct dispatch_options *o)
+/* An operator that is measured adds its loops to the table's scans when it is closed. */
+static void mark_partition(const struct execution *x, const struct scan_work *w)
 {
-    o->report = ARENA_NEW(op->x->arena, struct piece_report);
-    o->report->top = d->source.top;
-    TRY_RETURN(dispatch_open(d->arena, o, &d->dispatch));
+    if (x->stats != NULL) {
+        x->stats[w->partition->id]->loops++;
+        x->stats[w->partition->id]->in_pieces = true;
+    } else if (w->counted.oid != 0) {
+        counters_of(&w->counted)[COUNT_SCANS]++;
+    }
+}
+
+static void mark_steps(const struct distributed *d)
+{
+    for (size_t i = 0; i < d->source.step_count; i++) {
+        struct op *step = d->source.steps[i];
+
+        step->stats.in_pieces = true;
+        if (step->node->kind == PLAN_NESTED_LOOP)
+            step->right->stats.in_pieces = true;
+    }
+    for (size_t i = 0; i < d->scan_count; i++)
+        if (d->scans[i]->partition != NULL)
+            mark_partition(d->source.steps[0]->x, d->scans[i]);
+}
+
+static status start(struct op *op, struct distributed *d, struct piece_report *report)
+{
+    pieces__request__init(&d->work);
+    d->work.memory_max = PIECE_MEMORY;
+    d->work.n_inputs = d->source.step_count - 1;
+    d->work.inputs = d->inputs.rows;
+    TRY_RETURN(dispatch_open(d->arena,
+                             &(struct dispatch_options){.source = &d->source,
+                                                        .work = &d->work,
+                                                        .deals = d->inputs.deals,
+                                                        .spans = d->spans,
+                                                        .span_count = d->span_count,
+                                                        .begins_tiny = d->mode == USE_FORCED,
+                                                        .report = report},
+                             &d->dispatch));
     TRY_RETURN(open_stand_in(op, d));
-    for (size_t i = 0; i < d->source.step_count; i++)
-        d->source.steps[i]->stats.in_pieces = true;
-    op->stats.pieces = o->report;
+    mark_steps(d);
+    report->top = d->source.top;
+    op->stats.pieces = report;
     op->gets_outputs = d->source.top != TOP_PARTIALS;
     return STATUS_OK;
 }
 
-static status encode(struct distributed *d, bool *is_sendable)
-{
-    SCOPED(buf) struct buf fragment = {0};
-
-    buf_init_in(&fragment, d->arena);
-    TRY_RETURN(fragment_encode(&d->source, &fragment, is_sendable));
-    pieces__request__init(&d->work);
-    d->work.memory_max = PIECE_MEMORY;
-    d->work.fragment = pb_bytes(arena_copy(d->arena, buf_slice(&fragment)));
-    return arena_check(d->arena);
-}
-
 /* Leaves d->stand_in NULL if the operator is to run as usual. */
-static status try_to_start(struct op *op, struct distributed *d, enum use_mode mode)
+static status try_to_start(struct op *op, struct distributed *d)
 {
-    struct dispatch_options o = {
-        .source = &d->source, .work = &d->work, .begins_tiny = mode == USE_FORCED};
-    struct kv_span *spans;
-    bool            is_possible;
+    struct placement      at = {0};
+    struct inputs_options o = {
+        .source = &d->source, .nodes = &at.nodes, .deals_early = d->mode == USE_FORCED};
+    bool is_possible;
 
-    TRY_RETURN(scan_spans(d->source.steps[0], d->arena, SPANS_MAX, &spans, &o.span_count));
-    if (spans == NULL || (mode == USE_AUTO && is_all_here(op->x, spans, o.span_count, d->arena)))
+    TRY_RETURN(list_spans(d, &is_possible));
+    if (!is_possible)
         return STATUS_OK;
-    o.spans = spans;
+    locate(d, &at);
+    if (d->mode == USE_AUTO && !placement_is_worth_it(at.range_count, at.own_count))
+        return STATUS_OK;
+    if (d->mode == USE_AUTO && (d->source.looks_up || d->source.step_count > 1) &&
+        !probes_are_worth_it(&d->source, at.range_count, kv_of(op->x))) {
+        if (fragment_needs_probes(&d->source))
+            return STATUS_OK;
+        at.nodes.count = 0;
+    }
+    o.range_count = at.range_count;
+    o.report = ARENA_NEW(op->x->arena, struct piece_report);
     TRY_RETURN(encode(d, &is_possible));
     if (is_possible)
-        TRY_RETURN(read_inputs(d, &is_possible));
-    return is_possible ? start(op, d, &o) : STATUS_OK;
+        TRY_RETURN(inputs_read(&o, d->arena, &d->inputs, &is_possible));
+    return is_possible ? start(op, d, o.report) : STATUS_OK;
 }
 
 status distribute(struct op *op)
@@ -272,13 +237,14 @@ status distribute(struct op *op)
     status                 st;
 
     op->may_distribute = false;
-    if (mode == USE_OFF || !statement_may_distribute(op->x) || !find_steps(op, &source) ||
-        (mode == USE_AUTO && !is_worth_it(op, &source)))
+    if (mode == USE_OFF || (mode == USE_AUTO && op->node->total < WORK_MIN) ||
+        !statement_may_distribute(op->x) || !fragment_find(op, &source) ||
+        (mode == USE_AUTO && !fragment_is_worth_it(op, &source)))
         return STATUS_OK;
     a = arena_new(arena_heap(op->arena), &op->x->account);
     op->distributed = ARENA_NEW(a, struct distributed);
-    *op->distributed = (struct distributed){.arena = a, .source = source};
-    st = try_to_start(op, op->distributed, mode);
+    *op->distributed = (struct distributed){.arena = a, .mode = mode, .source = source};
+    st = try_to_start(op, op->distributed);
     if (!st_ok(st) || op->distributed->stand_in == NULL)
         distributed_end(op);
     return st;
@@ -301,5 +267,6 @@ void distributed_end(struct op *op)
     op->gets_outputs = false;
     op_close(d->stand_in);
     dispatch_close(d->dispatch);
+    inputs_end(&d->inputs);
     arena_free(d->arena);
 }

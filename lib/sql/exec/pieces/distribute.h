@@ -12,7 +12,8 @@
 static inline bool plan_may_distribute(const struct plan_node *n)
 {
     return n->kind == PLAN_SCAN ? !n->scan.unique_point
-                                : n->kind == PLAN_HASH_JOIN || n->kind == PLAN_AGGREGATE;
+                                : n->kind == PLAN_HASH_JOIN || n->kind == PLAN_AGGREGATE ||
+                                      n->kind == PLAN_NESTED_LOOP || n->kind == PLAN_FAMILY_SCAN;
 }
 
 /* Decide, and clear op->may_distribute. Sets op->distributed and op->gets_outputs, or neither. */

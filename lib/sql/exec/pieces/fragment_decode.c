@@ -34,6 +34,7 @@ static void take_index(struct reader *r, size_t column_count, struct index_layou
     struct index_desc *desc = ARENA_NEW(r->a, struct index_desc);
 
     ix->desc = desc;
+    desc->name = arena_cstr(r->a, take_slice(r));
     ix->prefix = take_slice(r);
     desc->shard_count = (uint32_t)take_number(r, UINT32_MAX);
     desc->primary = take_flag(r);
@@ -69,11 +70,33 @@ static void take_columns(struct reader *r, struct table_desc *desc, struct table
     }
 }
 
-static void take_table(struct reader *r, struct fragment *f)
+static void take_read_columns(struct reader *r, struct fragment_table *t)
+{
+    const struct table_layout *l = t->layout;
+    size_t                     count = take_count(r);
+    int16_t                   *columns = ARENA_ARRAY(r->a, int16_t, count);
+    bool                      *wanted = ARENA_ARRAY(r->a, bool, l->column_count);
+
+    t->types = ARENA_ARRAY(r->a, uint32_t, count);
+    for (size_t i = 0; i < count; i++) {
+        columns[i] = (int16_t)take_number(r, l->column_count);
+        r->is_bad = r->is_bad || columns[i] == 0 || l->types[columns[i] - 1] == NULL;
+        if (r->is_bad)
+            break;
+        t->types[i] = l->types[columns[i] - 1]->oid;
+        wanted[columns[i] - 1] = true;
+    }
+    t->columns = columns;
+    t->column_count = count;
+    t->wanted = wanted;
+}
+
+static void take_table_fields(struct reader *r, struct fragment_table *t)
 {
     struct table_desc   *desc = ARENA_NEW(r->a, struct table_desc);
     struct table_layout *l = ARENA_NEW(r->a, struct table_layout);
 
+    *t = (struct fragment_table){.bytes = r->in, .layout = l};
     l->desc = desc;
     desc->name = arena_cstr(r->a, take_slice(r));
     desc->region_column = (int16_t)take_number(r, INT16_MAX);
@@ -83,8 +106,19 @@ static void take_table(struct reader *r, struct fragment *f)
     l->indexes = ARENA_ARRAY(r->a, struct index_layout, 2);
     for (size_t i = 0; i < l->index_count; i++)
         take_index(r, l->column_count, &l->indexes[i]);
-    f->layout = l;
-    f->index = &l->indexes[l->index_count == 2];
+    t->index = &l->indexes[l->index_count == 2];
+    take_read_columns(r, t);
+    t->reads_row = take_flag(r);
+    t->is_unique = take_flag(r);
+    r->is_bad |= r->in.size > 0;
+}
+
+static void take_table(struct reader *r, struct fragment_table *t)
+{
+    struct reader fields = {.a = r->a, .in = take_slice(r)};
+
+    take_table_fields(&fields, t);
+    r->is_bad |= fields.is_bad;
 }
 
 /* ---- steps ---- */
@@ -97,30 +131,7 @@ static void take_tail(struct reader *r, struct plan_node *n)
     r->is_bad |= n->identity && n->output_count != n->raw_count;
 }
 
-static struct plan_node *take_scan(struct reader *r, struct row_giver *giver, struct fragment *f)
-{
-    size_t            count = take_count(r);
-    int16_t          *columns = ARENA_ARRAY(r->a, int16_t, count);
-    uint32_t         *types = ARENA_ARRAY(r->a, uint32_t, count);
-    bool             *wanted = ARENA_ARRAY(r->a, bool, f->layout->column_count);
-    struct plan_node *n;
-
-    for (size_t i = 0; i < count; i++) {
-        columns[i] = (int16_t)take_number(r, f->layout->column_count);
-        r->is_bad = r->is_bad || columns[i] == 0 || f->layout->types[columns[i] - 1] == NULL;
-        if (r->is_bad)
-            break;
-        types[i] = f->layout->types[columns[i] - 1]->oid;
-        wanted[columns[i] - 1] = true;
-    }
-    f->columns = columns;
-    f->wanted = wanted;
-    n = given_node(r->a, giver, types, count);
-    take_tail(r, n);
-    return n;
-}
-
-/* A node above `left` with room for so many raw columns. */
+/* A node above `left` with room for so many raw columns. The first are the outputs of `left`. */
 static struct plan_node *node_above(struct reader *r, enum plan_kind kind, struct plan_node *left,
                                     size_t raw_count)
 {
@@ -131,7 +142,25 @@ static struct plan_node *node_above(struct reader *r, enum plan_kind kind, struc
     n->left = left;
     n->raw_count = raw_count;
     n->raw_types = ARENA_ARRAY(r->a, uint32_t, raw_count);
+    for (size_t i = 0; i < MIN(raw_count, left->output_count); i++)
+        n->raw_types[i] = left->outputs[i]->type;
     return n;
+}
+
+static struct plan_node *take_scan(struct reader *r, struct row_giver *giver, struct fragment *f)
+{
+    struct plan_node *n, *parent;
+
+    take_table(r, &f->table);
+    n = given_node(r->a, giver, f->table.types, f->table.column_count);
+    take_tail(r, n);
+    if (!take_flag(r))
+        return n;
+    parent = node_above(r, PLAN_RESULT, n, n->output_count);
+    parent->id = 0;
+    n->id = ID_OF_PARTITION;
+    take_tail(r, parent);
+    return parent;
 }
 
 static void take_join_keys(struct reader *r, struct plan_node *n)
@@ -148,21 +177,77 @@ static void take_join_keys(struct reader *r, struct plan_node *n)
     }
 }
 
-static struct plan_node *take_join(struct reader *r, struct plan_node *left,
-                                   struct row_giver *giver)
+/* Turn a hash join into one that probes buckets. */
+static void probe_buckets(struct reader *r, struct plan_node *n, struct probe_join_options *o)
 {
-    static const enum join_kind kinds[] = {JOIN_INNER, JOIN_SEMI, JOIN_ANTI};
-    enum join_kind              kind = kinds[take_number(r, ARRAY_LEN(kinds) - 1)];
-    size_t                      width = take_count(r), at = left->output_count;
-    struct plan_node           *n = node_above(r, PLAN_HASH_JOIN, left, at + width);
+    struct layout_part *parts = ARENA_ARRAY(r->a, struct layout_part, n->join.key_count);
 
-    for (size_t i = 0; i < n->raw_count; i++)
-        n->raw_types[i] = i < at ? left->outputs[i]->type : take_type(r)->oid;
-    n->right = given_node(r->a, giver, n->raw_types + at, width);
-    n->right->id = FRAGMENT_JOINS_MAX + 2;
-    n->join.kind = kind;
+    for (size_t i = 0; i < n->join.key_count; i++) {
+        parts[i].type = key_type_of_join(n->join.left_keys[i]->type, n->join.right_keys[i]->type);
+        r->is_bad |= parts[i].type == NULL;
+    }
+    o->keys = (struct key_recipe){
+        .count = n->join.key_count, .values = n->join.left_keys, .parts = parts};
+    o->condition = n->join.condition;
+    n->kind = PLAN_GIVEN;
+    n->right = NULL;
+    n->giver = probe_join_giver(r->a, o);
+}
+
+static struct plan_node *take_hash_join(struct reader *r, struct plan_node *left,
+                                        struct row_giver *rows, struct probe_join_options *o)
+{
+    size_t            width = take_count(r), at = left->output_count;
+    struct plan_node *n = node_above(r, PLAN_HASH_JOIN, left, at + width);
+
+    for (size_t i = at; i < n->raw_count; i++)
+        n->raw_types[i] = take_type(r)->oid;
+    n->right = given_node(r->a, rows, n->raw_types + at, width);
+    n->right->id = ID_OF_RIGHT_SIDES;
+    n->join.kind = o->kind;
     take_join_keys(r, n);
     n->join.condition = take_optional_expr(r, n->raw_count);
+    if (o->target.buckets.size > 0)
+        probe_buckets(r, n, o);
+    return n;
+}
+
+static struct plan_node *take_lookups(struct reader *r, struct plan_node *left,
+                                      struct probe_join_options *o)
+{
+    struct fragment_table *t = ARENA_NEW(r->a, struct fragment_table);
+    struct plan_node      *n;
+
+    take_table(r, t);
+    if (r->is_bad)
+        return left;
+    n = node_above(r, PLAN_GIVEN, left, left->output_count + t->column_count);
+    for (size_t i = 0; i < t->column_count; i++)
+        n->raw_types[left->output_count + i] = t->types[i];
+    o->target = (struct probe_target){.table = t};
+    o->keys = (struct key_recipe){.prefix = t->index->prefix,
+                                  .parts = t->index->parts,
+                                  .has_markers = !t->index->desc->primary};
+    o->keys.values = take_exprs(r, left->output_count, &o->keys.count);
+    r->is_bad |= o->keys.count > t->index->part_count;
+    o->filter = take_optional_expr(r, n->raw_count);
+    o->condition = take_optional_expr(r, n->raw_count);
+    n->giver = probe_join_giver(r->a, o);
+    return n;
+}
+
+static struct plan_node *take_join(struct reader *r, struct plan_node *left,
+                                   const struct fragment_givers *givers, size_t at,
+                                   struct fragment *f)
+{
+    static const enum join_kind kinds[] = {JOIN_INNER, JOIN_SEMI, JOIN_ANTI, JOIN_LEFT};
+    struct probe_join_options   o = {.kind = kinds[take_number(r, ARRAY_LEN(kinds) - 1)],
+                                     .prober = givers->prober,
+                                     .target.buckets = givers->joins[at].buckets,
+                                     .counts = &f->inner[1 + at]};
+    struct plan_node           *n = take_flag(r) ? take_lookups(r, left, &o)
+                                                 : take_hash_join(r, left, givers->joins[at].rows, &o);
+
     take_tail(r, n);
     return n;
 }
@@ -222,8 +307,6 @@ static struct plan_node *take_sort(struct reader *r, struct plan_node *left, siz
 {
     struct plan_node *n = node_above(r, PLAN_SORT, left, left->output_count);
 
-    for (size_t i = 0; i < n->raw_count; i++)
-        n->raw_types[i] = left->outputs[i]->type;
     *kept = (size_t)take_number(r, 2 * SORT_TOP_MAX);
     n->sort.key_count = take_count(r);
     n->sort.keys = ARENA_ARRAY(r->a, struct plan_key, n->sort.key_count);
@@ -248,7 +331,7 @@ static struct plan_node *take_steps(struct reader *r, const struct fragment_give
     r->is_bad |= take_number(r, FRAGMENT_JOINS_MAX) != givers->join_count;
     f->step_count = 1 + givers->join_count;
     for (size_t i = 0; i < givers->join_count && !r->is_bad; i++)
-        n = take_join(r, n, givers->joins[i]);
+        n = take_join(r, n, givers, i, f);
     switch (take_number(r, TOP_FIRST)) {
     case TOP_PARTIALS:
         return take_aggregate(r, n);
@@ -259,6 +342,19 @@ static struct plan_node *take_steps(struct reader *r, const struct fragment_give
     }
 }
 
+static status cannot_run(void)
+{
+    return status_new(ST_PROTOCOL_VIOLATION, "cannot run this piece of a query");
+}
+
+status fragment_decode_table(struct arena *a, slice bytes, struct fragment_table *out)
+{
+    struct reader r = {.a = a, .in = bytes};
+
+    take_table_fields(&r, out);
+    return r.is_bad ? cannot_run() : STATUS_OK;
+}
+
 status fragment_decode(struct sql_context *c, struct arena *a, slice bytes,
                        const struct fragment_givers *givers, struct fragment *out)
 {
@@ -267,12 +363,11 @@ status fragment_decode(struct sql_context *c, struct arena *a, slice bytes,
     *out = (struct fragment){0};
     TRY_RETURN(take_settings(&r, c));
     out->plan.batch_rows = (size_t)take_number(&r, BATCH_ROWS_MAX);
-    take_table(&r, out);
     out->plan.root = take_steps(&r, givers, out);
     if (r.is_bad || r.in.size > 0 || out->plan.batch_rows == 0)
-        return status_new(ST_PROTOCOL_VIOLATION, "cannot run this piece of a query");
+        return cannot_run();
     out->plan.query = ARENA_NEW(a, struct query);
-    out->plan.node_count = FRAGMENT_JOINS_MAX + 3; /* the steps, the top, and all right sides */
+    out->plan.node_count = ID_OF_PARTITION + 1;
     out->plan.column_count = out->plan.root->output_count;
     return STATUS_OK;
 }

@@ -46,6 +46,7 @@ static void put_column(struct writer *w, const struct table_layout *l, size_t at
 
 static void put_index(struct writer *w, const struct index_layout *ix)
 {
+    buf_put_sized(w->out, slice_cstr(ix->desc->name != NULL ? ix->desc->name : ""));
     buf_put_sized(w->out, ix->prefix);
     put_number(w, ix->desc->shard_count);
     put_number(w, ix->desc->primary);
@@ -59,7 +60,7 @@ static void put_index(struct writer *w, const struct index_layout *ix)
     }
 }
 
-static void put_table(struct writer *w, const struct plan_scan *s)
+static void put_table_fields(struct writer *w, const struct plan_scan *s)
 {
     const struct table_layout *l = s->layout;
     bool                       is_secondary = s->index != &l->indexes[0];
@@ -73,31 +74,47 @@ static void put_table(struct writer *w, const struct plan_scan *s)
     put_index(w, &l->indexes[0]);
     if (is_secondary)
         put_index(w, s->index);
+    put_number(w, s->column_count);
+    for (size_t i = 0; i < s->column_count; i++) {
+        w->is_refused |= s->columns[i] <= 0; /* the row's key, or its table */
+        put_number(w, (uint16_t)s->columns[i]);
+    }
+    put_number(w, s->reads_row && is_secondary);
+    put_number(w, s->unique_point);
+}
+
+static void put_table(struct writer *w, const struct plan_scan *s)
+{
+    SCOPED(buf) struct buf fields = {0};
+    struct buf            *out = w->out;
+
+    buf_init_like(&fields, out);
+    w->out = &fields;
+    put_table_fields(w, s);
+    w->out = out;
+    buf_put_sized(out, buf_slice(&fields));
 }
 
 /* ---- steps ---- */
 
-static void put_tail(struct writer *w, const struct plan_node *n)
+static void put_tail(struct writer *w, const struct plan_node *n, bool has_same_raw_columns)
 {
     put_expr(w, n->filter);
     put_exprs(w, n->outputs, n->output_count);
-    put_number(w, n->identity);
+    put_number(w, n->identity && has_same_raw_columns);
 }
 
-static void put_scan(struct writer *w, const struct plan_node *n)
+static void put_scan(struct writer *w, const struct plan_node *step, const struct plan_node *scan)
 {
-    put_table(w, &n->scan);
-    put_number(w, n->scan.column_count);
-    for (size_t i = 0; i < n->scan.column_count; i++) {
-        w->is_refused |= n->scan.columns[i] <= 0; /* the row's key, or its table */
-        put_number(w, (uint16_t)n->scan.columns[i]);
-    }
-    put_tail(w, n);
+    put_table(w, &scan->scan);
+    put_tail(w, scan, true);
+    put_number(w, step != scan);
+    if (step != scan)
+        put_tail(w, step, step->raw_count == scan->output_count);
 }
 
-static void put_join(struct writer *w, const struct plan_node *n)
+static void put_hash_join(struct writer *w, const struct plan_node *n)
 {
-    put_number(w, n->join.kind == JOIN_SEMI ? 1 : n->join.kind == JOIN_ANTI ? 2 : 0);
     put_number(w, n->right->output_count);
     for (size_t i = 0; i < n->right->output_count; i++)
         put_type(w, n->right->outputs[i]->type);
@@ -107,8 +124,33 @@ static void put_join(struct writer *w, const struct plan_node *n)
         put_expr(w, n->join.right_keys[i]);
         put_type(w, n->join.key_types[i]->oid);
     }
+}
+
+static void put_lookups(struct writer *w, const struct plan_node *inner)
+{
+    put_table(w, &inner->scan);
+    w->is_inner = true;
+    put_number(w, inner->scan.bound_count);
+    for (size_t i = 0; i < inner->scan.bound_count; i++)
+        put_expr(w, inner->scan.bounds[i].values[0]);
+    put_expr(w, inner->filter);
+    w->is_inner = false;
+}
+
+static void put_join(struct writer *w, const struct plan_node *n)
+{
+    enum join_kind kind = n->join.kind;
+
+    w->lookup = n->kind == PLAN_NESTED_LOOP ? n : NULL;
+    put_number(w, kind == JOIN_SEMI ? 1 : kind == JOIN_ANTI ? 2 : kind == JOIN_LEFT ? 3 : 0);
+    put_number(w, w->lookup != NULL);
+    if (w->lookup != NULL)
+        put_lookups(w, n->right);
+    else
+        put_hash_join(w, n);
     put_expr(w, n->join.condition);
-    put_tail(w, n);
+    put_tail(w, n, w->lookup == NULL);
+    w->lookup = NULL;
 }
 
 static void put_aggregate_call(struct writer *w, const struct plan_aggregate *g)
@@ -155,7 +197,8 @@ static void put_sort(struct writer *w, const struct plan_node *n, size_t kept)
     }
 }
 
-status fragment_encode(const struct fragment_source *f, struct buf *out, bool *is_sendable)
+status fragment_encode(const struct fragment_source *f, const struct plan_node *scan,
+                       struct buf *out, bool *is_sendable)
 {
     struct execution           *x = f->steps[0]->x;
     SCOPED(arena) struct arena *scratch = arena_new(arena_heap(x->arena), &x->account);
@@ -163,7 +206,7 @@ status fragment_encode(const struct fragment_source *f, struct buf *out, bool *i
 
     put_settings(&w, x->c);
     put_number(&w, x->eval.batch_rows);
-    put_scan(&w, f->steps[0]->node);
+    put_scan(&w, f->steps[0]->node, scan);
     put_number(&w, f->step_count - 1);
     for (size_t i = 1; i < f->step_count; i++)
         put_join(&w, f->steps[i]->node);

@@ -243,6 +243,38 @@ static void put_binary(struct writer *w, const struct expr *e)
     put_expr(w, e->binary.right);
 }
 
+static size_t position_of(struct writer *w, const struct expr *slot)
+{
+    size_t             position = (size_t)slot->slot.position, left;
+    const struct expr *output;
+
+    if (w->lookup == NULL)
+        return position;
+    left = w->lookup->left->output_count;
+    if (w->is_inner || position < left)
+        return w->is_inner ? left + position : position;
+    output = w->lookup->right->outputs[position - left];
+    w->is_refused |= output->kind != EXPR_SLOT;
+    return w->is_refused ? 0 : left + (size_t)output->slot.position;
+}
+
+/* What a look-up join hands to its inner side is computed from the left columns. False: `e` is no such
+ * value. */
+static bool put_handed_value(struct writer *w, const struct expr *e)
+{
+    const struct plan_node *join = w->lookup;
+
+    for (size_t i = 0; join != NULL && e->kind == EXPR_OUTER && i < join->join.param_count; i++) {
+        if (join->join.param_slots[i] != e->outer.position)
+            continue;
+        w->lookup = NULL;
+        put_expr(w, join->join.param_values[i]);
+        w->lookup = join;
+        return true;
+    }
+    return false;
+}
+
 static void put_body(struct writer *w, const struct expr *e)
 {
     switch (e->kind) {
@@ -254,7 +286,7 @@ static void put_body(struct writer *w, const struct expr *e)
                   w->eval->outer_nulls[e->outer.position]);
         break;
     case EXPR_SLOT:
-        put_number(w, (uint64_t)e->slot.position);
+        put_number(w, position_of(w, e));
         break;
     case EXPR_CALL:
         put_call(w, e);
@@ -299,6 +331,8 @@ void put_expr(struct writer *w, struct expr *e)
         put_number(w, 0);
         return;
     }
+    if (put_handed_value(w, e))
+        return;
     if (expr_is_folded(e)) {
         put_folded(w, e);
         return;

@@ -11,6 +11,10 @@ struct writer {
     struct arena              *scratch;
     struct buf                *out;
     int                        depth;
+    /* Not NULL: expressions are of this look-up join, or of its inner scan, and are rewritten for the raw
+     * columns that the join has in a fragment. */
+    const struct plan_node    *lookup;
+    bool                       is_inner;
     bool                       is_refused;
     status                     failure; /* ends the statement; implies is_refused */
 };

@@ -60,29 +60,29 @@ struct plan_node *given_node(struct arena *a, struct row_giver *g, uint32_t *typ
 
 /* ---- packed rows ---- */
 
-void rows_pack(const struct row_shape *shape, const struct batch *b, struct buf *out)
+void row_pack(const struct row_shape *shape, const struct column *columns, size_t row,
+              struct buf *out)
 {
-    for (size_t i = 0; i < batch_live_count(b); i++) {
-        size_t row = batch_live_row(b, i);
-
-        for (size_t k = 0; k < shape->count; k++) {
-            buf_put_u8(out, !b->columns[k].nulls[row]);
-            if (!b->columns[k].nulls[row])
-                type_value_encode(shape->types[k], b->columns[k].values[row], out);
-        }
-    }
+    for (size_t k = 0; k < shape->count; k++)
+        value_pack(shape->types[k], columns[k].values[row], columns[k].nulls[row], out);
 }
 
-static status unpack_row(slice *in, const struct row_shape *shape, struct batch *b, size_t row)
+void rows_pack(const struct row_shape *shape, const struct batch *b, struct buf *out)
+{
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        row_pack(shape, b->columns, batch_live_row(b, i), out);
+}
+
+status row_unpack(slice *in, const struct row_shape *shape, struct column *columns, size_t row)
 {
     for (size_t k = 0; k < shape->count; k++) {
         slice flag;
 
         if (!take_bytes(in, 1, &flag))
             return status_new(ST_PROTOCOL_VIOLATION, "the rows of another node end too early");
-        b->columns[k].nulls[row] = flag.data[0] == 0;
+        columns[k].nulls[row] = flag.data[0] == 0;
         if (flag.data[0] != 0)
-            TRY_RETURN(type_value_decode(shape->types[k], in, &b->columns[k].values[row]));
+            TRY_RETURN(type_value_decode(shape->types[k], in, &columns[k].values[row]));
     }
     return STATUS_OK;
 }
@@ -93,7 +93,7 @@ status rows_unpack(struct packed_rows *rows, const struct row_shape *shape, size
     b->rows = (size_t)MIN(rows->count, (uint64_t)rows_max);
     rows->count -= b->rows;
     for (size_t i = 0; i < b->rows; i++)
-        TRY_RETURN(unpack_row(&rows->bytes, shape, b, i));
+        TRY_RETURN(row_unpack(&rows->bytes, shape, b->columns, i));
     return b->rows > 0 ? STATUS_OK : STATUS_NO_DATA;
 }
 

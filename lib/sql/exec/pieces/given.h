@@ -28,6 +28,19 @@ struct packed_rows {
     uint64_t count;
 };
 
+static inline void value_pack(const struct type *t, datum v, bool null, struct buf *out)
+{
+    buf_put_u8(out, !null);
+    if (!null)
+        type_value_encode(t, v, out);
+}
+
+void   row_pack(const struct row_shape *shape, const struct column *columns, size_t row,
+                struct buf *out);
+/* Take one row off the front. Errors as rows_unpack(). */
+status row_unpack(slice *in, const struct row_shape *shape, struct column *columns, size_t row)
+    MUST_CHECK;
+
 /* Append the live rows of the batch. */
 void   rows_pack(const struct row_shape *shape, const struct batch *b, struct buf *out);
 /* Take up to `rows_max` rows off the front, into `b`; values point into the bytes. NO_DATA: none are

@@ -18,6 +18,7 @@ struct piece {
     struct fragment        fragment;
     struct row_giver       scan;
     struct table_row       row;
+    struct probe          *rows_of_entries; /* of a batch, if the index lacks columns */
     struct buf             output;
     uint64_t               output_rows;
     struct buf             last_key;
@@ -45,14 +46,26 @@ static bool has_had_enough(const struct piece *p)
 
 static status put_entry(struct piece *p, struct arena *a, slice key, slice value, struct batch *b)
 {
-    const struct fragment *f = &p->fragment;
+    const struct fragment_table *t = &p->fragment.table;
 
-    TRY_RETURN(table_decode_entry(f->layout, f->index, a, key, value, f->wanted, &p->row));
-    for (size_t i = 0; i < b->column_count; i++) {
-        b->columns[i].values[b->rows] = p->row.values[f->columns[i] - 1];
-        b->columns[i].nulls[b->rows] = p->row.nulls[f->columns[i] - 1];
+    TRY_RETURN(table_decode_entry(t->layout, t->index, a, key, value, t->wanted, &p->row));
+    if (t->reads_row)
+        p->rows_of_entries[b->rows] = probe_of_row(t, p->row.key, a);
+    for (size_t i = 0; i < b->column_count && !t->reads_row; i++) {
+        b->columns[i].values[b->rows] = p->row.values[t->columns[i] - 1];
+        b->columns[i].nulls[b->rows] = p->row.nulls[t->columns[i] - 1];
     }
     b->rows++;
+    return STATUS_OK;
+}
+
+static status fetch_rows(struct piece *p, struct op *op, const struct row_shape *shape,
+                         struct batch *b)
+{
+    TRY_RETURN(probes_fetch_rows(p->entries.prober, &p->fragment.table, p->rows_of_entries, b->rows,
+                                 op->rows));
+    for (size_t i = 0; i < b->rows; i++)
+        TRY_RETURN(row_unpack(&p->rows_of_entries[i].partners.bytes, shape, b->columns, i));
     return STATUS_OK;
 }
 
@@ -100,9 +113,11 @@ static status give_entries(struct row_giver *g, struct op *op, const struct row_
     if (p->has_ended)
         return STATUS_NO_DATA;
     b->rows = 0;
-    st = read_batch(p, op, has_slices(shape), b);
+    st = read_batch(p, op, has_slices(shape) && !p->fragment.table.reads_row, b);
     p->has_ended = st == STATUS_NO_DATA;
-    return p->has_ended && b->rows > 0 ? STATUS_OK : st;
+    if (!p->has_ended || b->rows == 0)
+        TRY_RETURN(st);
+    return p->fragment.table.reads_row ? fetch_rows(p, op, shape, b) : STATUS_OK;
 }
 
 /* ---- running ---- */
@@ -111,16 +126,21 @@ static status decode(struct piece *p)
 {
     const Pieces__Request *q = p->request;
     struct fragment_givers givers = {.scan = &p->scan,
-                                     .joins =
-                                         ARENA_ARRAY(p->arena, struct row_giver *, q->n_inputs),
+                                     .prober = p->entries.prober,
+                                     .joins = ARENA_ARRAY(p->arena, struct right_side, q->n_inputs),
                                      .join_count = q->n_inputs};
 
-    for (size_t i = 0; i < q->n_inputs; i++)
-        givers.joins[i] = packed_giver(
-            p->arena, (struct packed_rows){pb_slice(q->inputs[i]->data), q->inputs[i]->count});
+    for (size_t i = 0; i < q->n_inputs; i++) {
+        struct packed_rows rows = {pb_slice(q->inputs[i]->data), q->inputs[i]->count};
+
+        givers.joins[i] =
+            (struct right_side){packed_giver(p->arena, rows), pb_slice(q->inputs[i]->buckets)};
+    }
     TRY_RETURN(
         fragment_decode(&p->context, p->arena, pb_slice(q->fragment), &givers, &p->fragment));
-    table_row_init(p->fragment.layout, p->arena, &p->row);
+    table_row_init(p->fragment.table.layout, p->arena, &p->row);
+    if (p->fragment.table.reads_row)
+        p->rows_of_entries = ARENA_ARRAY(p->arena, struct probe, p->fragment.plan.batch_rows);
     return STATUS_OK;
 }
 
@@ -141,6 +161,20 @@ static status drain(struct piece *p, struct execution *x)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+static Pieces__Step *count_step(const struct op_stats *s, const struct inner_counts *inner,
+                                struct arena *a)
+{
+    Pieces__Step *m = ARENA_NEW(a, Pieces__Step);
+
+    pieces__step__init(m);
+    m->given = s->rows;
+    m->filtered = s->filtered;
+    m->inner_loops = inner->loops;
+    m->inner_read = inner->read;
+    m->inner_filtered = inner->filtered;
+    return m;
+}
+
 static status fill_answer(const struct piece *p, const struct execution *x, struct arena *a)
 {
     Pieces__Answer *m = p->answer;
@@ -153,13 +187,12 @@ static status fill_answer(const struct piece *p, const struct execution *x, stru
     m->rows->count = p->output_rows;
     if (p->is_cut)
         m->resume = pb_bytes(key_next(a, buf_slice(&p->last_key)));
-    m->n_given = m->n_filtered = p->fragment.step_count;
-    m->given = ARENA_ARRAY(a, uint64_t, m->n_given);
-    m->filtered = ARENA_ARRAY(a, uint64_t, m->n_filtered);
-    for (size_t i = 0; i < m->n_given; i++) {
-        m->given[i] = x->stats[i]->rows;
-        m->filtered[i] = x->stats[i]->filtered;
-    }
+    m->n_steps = p->fragment.step_count;
+    m->steps = ARENA_ARRAY(a, Pieces__Step *, m->n_steps);
+    for (size_t i = 0; i < m->n_steps; i++)
+        m->steps[i] = count_step(x->stats[i], &p->fragment.inner[i], a);
+    if (x->stats[ID_OF_PARTITION] != NULL)
+        m->steps[0]->inner_filtered = x->stats[ID_OF_PARTITION]->filtered;
     return STATUS_OK;
 }
 

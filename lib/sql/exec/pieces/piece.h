@@ -3,16 +3,18 @@
 #ifndef LINERA_SQL_EXEC_PIECES_PIECE_H
 #define LINERA_SQL_EXEC_PIECES_PIECE_H
 
-#include "sql/exec/op.h"
 #include "sql/exec/pieces/pieces.pb-c.h"
+#include "sql/exec/pieces/probe.h"
 
 /* A piece stops reading after this time, and says where the next one begins. */
 enum { PIECE_TIME_MAX_US = 4 * 1000 * 1000 };
 
-/* The keys and values of the span, as txn_cursor_next() gives them. */
+/* Where the piece gets its rows. */
 struct piece_entries {
+    /* The keys and values of the span, as txn_cursor_next() gives them. */
     status (*MAY_YIELD next)(void *ctx, slice *key, slice *value);
-    void *ctx;
+    void          *ctx;
+    struct prober *prober; /* for all else */
 };
 
 /* Run the request's fragment with its inputs and limits. Of `host` only these are used: the

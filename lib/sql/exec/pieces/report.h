@@ -12,6 +12,8 @@ struct node_report {
     uint64_t rows_read;
     uint64_t rows_sent, bytes_sent; /* to the gateway */
     uint64_t rows_received;         /* of the right sides of joins */
+    uint64_t keys_probed;           /* that its pieces have sent to other nodes */
+    uint64_t bytes_probed;          /* of these keys and of their partners */
     bool     has_failed;            /* it gets no further piece of this scan */
 };
 
@@ -22,5 +24,8 @@ struct piece_report {
     struct node_report *nodes; /* in the order of their ids */
     size_t              node_count, node_capacity;
 };
+
+/* Adds the node if it is new, in `a`. Valid until the next call. */
+struct node_report *report_of_node(struct piece_report *r, uint64_t node, struct arena *a);
 
 #endif

@@ -1,0 +1,343 @@
+#include "sql/exec/pieces/deal.h"
+
+#include "base/hmap.h"
+#include "kv/kv.h"
+#include "range/pb.h"
+#include "sql/exec/pieces/call.h"
+#include "txn/past.h"
+
+enum {
+    FILLING_SIZE = 256 << 10,
+    ENTRY_SIZE = 24,                    /* what a row costs in a bucket, beyond its bytes */
+    REPLACEMENTS_MAX = 4 * BUCKETS_MAX, /* then something other than a lost node is wrong */
+};
+
+/* A bucket that is being filled. */
+struct filling {
+    bool       is_wanted;
+    struct buf rows; /* not sent yet */
+    uint64_t   pending, sent;
+};
+
+struct deal {
+    struct op           *join;
+    struct kv           *kv;
+    struct piece_report *report;
+    struct bucket_list   list;
+    struct buf           encoded; /* `list` */
+    struct key_maker     keys;
+    struct row_shape     shape;
+    struct filling       fillings[BUCKETS_MAX];
+    struct buf           key, row;
+    uint64_t             size; /* of the right side, so far */
+    unsigned             replacements;
+    bool                 is_refused; /* by a node: the error is not the statement's */
+};
+
+/* ---- bucket lists ---- */
+
+bool bucket_list_decode(slice bytes, struct bucket_list *out)
+{
+    uint64_t are_copies;
+
+    if (!take_varint(&bytes, &are_copies))
+        return false;
+    *out = (struct bucket_list){.are_copies = are_copies != 0};
+    for (; bytes.size > 0 && out->count < BUCKETS_MAX; out->count++)
+        if (!take_varint(&bytes, &out->places[out->count].node) ||
+            !take_varint(&bytes, &out->places[out->count].id))
+            return false;
+    return bytes.size == 0 && out->count > 0;
+}
+
+static void encode_list(struct deal *d)
+{
+    buf_reset(&d->encoded);
+    buf_put_varint(&d->encoded, d->list.are_copies);
+    for (size_t i = 0; i < d->list.count; i++) {
+        buf_put_varint(&d->encoded, d->list.places[i].node);
+        buf_put_varint(&d->encoded, d->list.places[i].id);
+    }
+}
+
+void bucket_list_choose_copy(struct bucket_list *l, uint64_t node)
+{
+    size_t at = node % l->count;
+
+    if (!l->are_copies)
+        return;
+    for (size_t i = 0; i < l->count; i++)
+        at = l->places[i].node == node ? i : at;
+    l->places[0] = l->places[at];
+    l->count = 1;
+}
+
+size_t bucket_of_key(slice key, size_t bucket_count)
+{
+    return bucket_count > 1 ? hash_bytes(key.data, key.size, 0) % bucket_count : 0;
+}
+
+/* ---- filling ---- */
+
+static void fill_call(struct deal *d, size_t at, bool is_last, struct arena *a,
+                      struct node_call *call)
+{
+    struct filling  *f = &d->fillings[at];
+    Pieces__Filling *m = ARENA_NEW(a, Pieces__Filling);
+
+    pieces__filling__init(m);
+    m->bucket = d->list.places[at].id;
+    m->rows_before = f->sent;
+    m->is_last = is_last;
+    m->rows = ARENA_NEW(a, Pieces__Rows);
+    pieces__rows__init(m->rows);
+    m->rows->data = pb_bytes(buf_slice(&f->rows));
+    m->rows->count = f->pending;
+    *call = (struct node_call){.node = d->list.places[at].node, .request = PIECES__REQUEST__INIT};
+    call->request.filling = m;
+    report_of_node(d->report, call->node, d->join->x->arena)->rows_received += f->pending;
+}
+
+static status send_fillings(struct deal *d, bool is_last)
+{
+    struct execution           *x = d->join->x;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->arena), NULL);
+    struct node_call           *calls = ARENA_ARRAY(a, struct node_call, d->list.count);
+    size_t                      count = 0;
+    status                      st = STATUS_OK;
+
+    TRY_RETURN(mem_account_check(&x->account)); /* the buffers have lost nothing */
+    for (size_t i = 0; i < d->list.count; i++)
+        if (d->fillings[i].is_wanted)
+            fill_call(d, i, is_last, a, &calls[count++]);
+    node_calls_make(x->c->env, d->kv, calls, count, a);
+    for (size_t i = 0; i < d->list.count; i++) {
+        d->fillings[i].sent += d->fillings[i].pending;
+        d->fillings[i].pending = 0;
+        buf_reset(&d->fillings[i].rows);
+    }
+    for (size_t i = 0; i < count; i++) {
+        st_clear(st_ok(st) ? STATUS_OK : calls[i].st);
+        st = st_ok(st) ? calls[i].st : st;
+    }
+    d->is_refused = !st_ok(st);
+    return st;
+}
+
+/* Returns the size of what waits for that bucket. */
+static size_t add_row(struct deal *d, size_t bucket)
+{
+    struct filling *f = &d->fillings[bucket];
+
+    if (!f->is_wanted)
+        return 0;
+    buf_put_sized(&f->rows, buf_slice(&d->key));
+    buf_put_sized(&f->rows, buf_slice(&d->row));
+    f->pending++;
+    return f->rows.size;
+}
+
+/* Limits of the statement, its session and its role hold for its buckets too. A node's pool pays only
+ * for the buckets at that node. */
+static bool exceeds_own_limit(const struct deal *d)
+{
+    for (const struct mem_account *a = &d->join->x->account; a->parent != NULL; a = a->parent)
+        if (a->limit != 0 && a->used + d->size > a->limit)
+            return true;
+    return false;
+}
+
+static status deal_batch(struct deal *d, const struct batch *b, struct arena *scratch)
+{
+    size_t fullest = 0;
+
+    TRY_RETURN(key_maker_compute(&d->keys, b, scratch));
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        size_t row = batch_live_row(b, i), size;
+
+        if (!key_maker_make(&d->keys, row, &d->key))
+            continue;
+        buf_reset(&d->row);
+        row_pack(&d->shape, b->columns, row, &d->row);
+        size =
+            add_row(d, d->list.are_copies ? 0 : bucket_of_key(buf_slice(&d->key), d->list.count));
+        for (size_t k = 1; d->list.are_copies && k < d->list.count; k++)
+            (void)add_row(d, k);
+        fullest = MAX(fullest, size);
+        d->size += d->key.size + d->row.size + ENTRY_SIZE;
+    }
+    d->is_refused = d->replacements == 0 && exceeds_own_limit(d);
+    if (d->is_refused)
+        return STATUS_OOM;
+    return fullest >= FILLING_SIZE ? send_fillings(d, false) : STATUS_OK;
+}
+
+/* Fill the buckets that are wanted. */
+static status deal_rows(struct deal *d)
+{
+    struct execution           *x = d->join->x;
+    SCOPED(arena) struct arena *scratch = arena_new(arena_heap(x->arena), &x->account);
+    const struct batch         *b;
+    status                      st;
+
+    d->size = 0;
+    d->is_refused = false;
+    while (st_ok(st = op_next(d->join->right, &b))) {
+        arena_reset(scratch);
+        TRY_RETURN(deal_batch(d, b, scratch));
+    }
+    if (st != STATUS_NO_DATA)
+        return st;
+    TRY_RETURN(send_fillings(d, true));
+    for (size_t i = 0; i < d->list.count; i++) {
+        d->fillings[i].is_wanted = false;
+        buf_deinit(&d->fillings[i].rows);
+    }
+    encode_list(d);
+    return STATUS_OK;
+}
+
+static void begin_bucket(struct deal *d, size_t at, uint64_t node)
+{
+    struct filling *f = &d->fillings[at];
+
+    d->list.places[at] = (struct bucket_place){node, env_rand64(d->join->x->c->env) | 1};
+    buf_deinit(&f->rows);
+    *f = (struct filling){.is_wanted = true};
+    buf_init_like(&f->rows, &d->row);
+}
+
+static void drop_bucket(const struct deal *d, size_t at)
+{
+    bucket_drop_soon(d->join->x->c->env, d->kv, d->list.places[at].node, d->list.places[at].id);
+}
+
+/* ---- life ---- */
+
+static const struct type *key_type_at(const struct plan_node *join, size_t at)
+{
+    return key_type_of_join(join->join.left_keys[at]->type, join->join.right_keys[at]->type);
+}
+
+bool join_may_be_dealt(const struct plan_node *join)
+{
+    for (size_t i = 0; i < join->join.key_count; i++)
+        if (key_type_at(join, i) == NULL)
+            return false;
+    return join->join.key_count > 0;
+}
+
+static status open_keys(struct deal *d, struct arena *a)
+{
+    const struct plan_node *n = d->join->node;
+    struct layout_part     *parts = ARENA_ARRAY(a, struct layout_part, n->join.key_count);
+
+    for (size_t i = 0; i < n->join.key_count; i++)
+        parts[i].type = key_type_at(n, i);
+    return key_maker_open(d->join->x,
+                          &(struct key_recipe){.count = n->join.key_count,
+                                               .values = n->join.right_keys,
+                                               .parts = parts},
+                          &d->keys);
+}
+
+status deal_start(struct op *join, const struct bucket_list *to, struct piece_report *report,
+                  struct arena *a, struct deal **out)
+{
+    struct deal *d = ARENA_NEW(a, struct deal);
+    status       st;
+
+    *d = (struct deal){.join = join,
+                       .kv = txn_system_kv(txn_system_of(join->x->c->txn)),
+                       .report = report,
+                       .list = *to,
+                       .encoded = {.heap = arena_heap(a)}};
+    *out = NULL;
+    TRY_RETURN(open_keys(d, a));
+    row_shape_of(join->x, join->right->node, &d->shape);
+    buf_init_in(&d->key, a);
+    buf_init_in(&d->row, a);
+    for (size_t i = 0; i < to->count; i++)
+        begin_bucket(d, i, to->places[i].node);
+    st = deal_rows(d);
+    if (st_ok(st)) {
+        *out = d;
+        return STATUS_OK;
+    }
+    deal_end(d);
+    if (!d->is_refused && !is_row_error(st))
+        return st;
+    st_clear(st);
+    return sql_check_interrupts(join->x->c);
+}
+
+void deal_end(struct deal *d)
+{
+    if (d == NULL)
+        return;
+    for (size_t i = 0; i < d->list.count; i++) {
+        drop_bucket(d, i);
+        buf_deinit(&d->fillings[i].rows);
+    }
+    buf_deinit(&d->encoded);
+    buf_deinit(&d->key);
+    buf_deinit(&d->row);
+}
+
+slice deal_buckets(const struct deal *d)
+{
+    return buf_slice(&d->encoded);
+}
+
+/* ---- lost buckets ---- */
+
+/* The transaction reads the same rows again: it moves only over reads that have not changed. A rewind
+ * ends the filters of joins above, so rows may come with them that those joins will drop. */
+static status refill(struct deal *d, size_t at, uint64_t node)
+{
+    drop_bucket(d, at);
+    begin_bucket(d, at, node);
+    d->is_refused = false;
+    TRY_RETURN(sql_check_interrupts(d->join->x->c));
+    TRY_RETURN(op_rewind(d->join->right));
+    return deal_rows(d);
+}
+
+static status refill_anywhere(struct deal *d, size_t at)
+{
+    status st = refill(d, at, kv_node_id(d->kv));
+
+    for (size_t i = 0; i < d->list.count && d->is_refused; i++) {
+        if (i == at || d->list.places[i].node == kv_node_id(d->kv))
+            continue;
+        st_clear(st);
+        st = refill(d, at, d->list.places[i].node);
+    }
+    if (!d->is_refused)
+        return st;
+    st_clear(st); /* that of a call may say that the outcome is unknown, but nothing was written */
+    TRY_RETURN(sql_check_interrupts(d->join->x->c));
+    return status_hint(
+        status_new(ST_OUT_OF_MEMORY,
+                   "could not replace a lost part of a join: no node has room for it"),
+        "Run the query again, or set linera.distribution to off.");
+}
+
+status deal_replace(struct deal *d, uint64_t lost_id)
+{
+    size_t at = 0;
+
+    while (at < d->list.count && d->list.places[at].id != lost_id)
+        at++;
+    if (at == d->list.count)
+        return STATUS_OK;
+    if (d->list.are_copies && d->list.count > 1) {
+        drop_bucket(d, at);
+        d->list.places[at] = d->list.places[--d->list.count];
+        encode_list(d);
+        return STATUS_OK;
+    }
+    if (++d->replacements > REPLACEMENTS_MAX)
+        return status_new(ST_CONNECTION_FAILURE, "could not keep the rows of a join at any node");
+    return refill_anywhere(d, at);
+}

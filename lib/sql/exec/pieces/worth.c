@@ -1,0 +1,87 @@
+#include "sql/exec/pieces/worth.h"
+
+#include "kv/delegate.h"
+#include "sql/exec/pieces/inputs.h"
+
+enum {
+    MEMORY_ROOM_MIN = 4 * PIECE_MEMORY, /* a statement with less must be able to spill */
+    PARTITION_WORK_MIN = 2000,          /* on average: each costs a call */
+    DEALT_ROWS_MIN = 100000, /* the gateway joins fewer at less cost, because it does not spill */
+    DEALT_VALUES_MAX = 100000000, /* more would hardly find room */
+};
+
+static bool has_memory_to_spare(const struct mem_account *a)
+{
+    for (; a != NULL; a = a->parent)
+        if (a->limit != 0 && a->used + MEMORY_ROOM_MIN > a->limit)
+            return false;
+    return true;
+}
+
+/* Every replica of a GLOBAL table serves its reads. */
+static bool is_global(const struct plan_node *n)
+{
+    return n->kind == PLAN_SCAN && n->scan.layout->desc->locality == LOCALITY_GLOBAL;
+}
+
+/* What moves to the pieces. The right sides of hash joins are read at the gateway all the same. */
+static double work_of(const struct fragment_source *f)
+{
+    double work = f->steps[0]->node->total;
+
+    for (size_t i = 1; i < f->step_count; i++) {
+        const struct plan_node *n = f->steps[i]->node;
+
+        if (n->kind == PLAN_NESTED_LOOP)
+            work += n->total - n->left->total;
+    }
+    return work;
+}
+
+static bool drops_rows(const struct plan_node *n)
+{
+    return n->filter != NULL || (n->kind == PLAN_FAMILY_SCAN && n->family.condition_count > 0);
+}
+
+bool fragment_is_worth_it(const struct op *op, const struct fragment_source *f)
+{
+    const struct plan_node *scan = f->steps[0]->node;
+    double                  sent = f->top == TOP_FIRST ? (double)f->kept : op->node->rows;
+
+    if (work_of(f) < WORK_MIN || 2 * sent > work_of(f) || is_global(scan))
+        return false;
+    if (f->top == TOP_ROWS && (!f->is_read_whole || (op->node == scan && !drops_rows(scan))))
+        return false;
+    return has_memory_to_spare(&op->x->account);
+}
+
+bool partition_is_worth_it(const struct plan_node *family, const struct plan_node *scan,
+                           size_t count_before)
+{
+    return !is_global(scan) && (double)(count_before + 1) * PARTITION_WORK_MIN <= family->total;
+}
+
+/* The gateway reads its own ranges faster without pieces: by columns, and on all its workers. */
+bool placement_is_worth_it(size_t range_count, size_t own_count)
+{
+    return range_count > 0 && 2 * own_count <= range_count;
+}
+
+static bool is_worth_dealing(const struct plan_node *right)
+{
+    return right->rows >= DEALT_ROWS_MIN &&
+           right->rows * (double)(right->output_count + 1) <= DEALT_VALUES_MAX;
+}
+
+/* A piece waits for a round trip for each few thousand rows. */
+bool probes_are_worth_it(const struct fragment_source *f, size_t range_count, const struct kv *kv)
+{
+    for (size_t i = 1; i < f->step_count; i++) {
+        const struct plan_node *n = f->steps[i]->node;
+
+        if (n->kind == PLAN_HASH_JOIN && !input_may_be_sent(n, range_count) &&
+            !is_worth_dealing(n->right))
+            return false;
+    }
+    return !kv_has_far_nodes(kv);
+}
