@@ -151,13 +151,18 @@ static status check_read(struct routines *r, uint32_t id)
 static status check_totals(struct routines *r, uint32_t id)
 {
     const struct history_op *op = &r->c->history->ops[id];
-    int64_t                  counted, rows;
+    int64_t                  counted, rows, tallied, sum;
 
     if (!check_integer(value_item(op->value, 0), &counted) ||
         !check_integer(value_item(op->value, 1), &rows))
-        return check_strange(op, "totals are [counters,rows]");
+        return check_strange(op, "totals are [counters,rows,tallied rows,tally,...]");
     if (counted != rows)
         found(r, "wrong total", id, NULL, "that the counters exceed the rows by", counted - rows);
+    for (uint32_t i = 3; check_integer(value_item(op->value, 2), &tallied) &&
+                         check_integer(value_item(op->value, i), &sum);
+         i++)
+        if (sum != tallied)
+            found(r, "wrong total", id, NULL, "that a tally exceeds its rows by", sum - tallied);
     return STATUS_OK;
 }
 

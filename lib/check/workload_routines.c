@@ -2,14 +2,15 @@
  *
  * An operation has a number and some *steps*. Each step inserts a row into chaos_effect and raises a
  * counter that others raise too, so that transactions conflict and run again. Three triggers echo the
- * row. No key refuses an effect that happens twice: the reads must find it.
+ * row. No key refuses an effect that happens twice: the reads must find it. A fourth trigger keeps shared
+ * tallies of the rows, by statements that a gateway without the lease speculates on.
  *
  * The tables are partitioned. Counters move between partitions, and clients detach and attach partitions. */
 #include <inttypes.h>
 
 #include "check/workload.h"
 
-enum { STEPS_MAX = 8, COMMITS_MAX = 3, PAGE = 100, RECENT = 20, WINDOW = 10 };
+enum { STEPS_MAX = 12, COMMITS_MAX = 3, PAGE = 100, RECENT = 20, WINDOW = 10 };
 
 #define CREATE_ECHO                                                                                \
     "create or replace function chaos_echo() returns trigger language plpgsql as $$ begin "        \
@@ -18,7 +19,8 @@ enum { STEPS_MAX = 8, COMMITS_MAX = 3, PAGE = 100, RECENT = 20, WINDOW = 10 };
 #define FIRST_STEPS "for values from (minvalue) to (2)"
 
 static const char *const tables[] = {
-    "drop table if exists chaos_counter, chaos_effect, chaos_echo, chaos_window",
+    "drop table if exists chaos_counter, chaos_effect, chaos_echo, chaos_window, chaos_tally, "
+    "chaos_mark",
     "create table chaos_counter (id int8, n int8, last int8, first_step int, last_step int, "
     "side int default 0, primary key (id, side)) partition by list (side)",
     "create table chaos_counter_0 partition of chaos_counter for values in (0)",
@@ -46,6 +48,25 @@ static const char *const tables[] = {
     "execute function chaos_echo(1)",
     "create trigger echo_all after insert on chaos_effect referencing new table added "
     "execute function chaos_echo_all()",
+    "create table chaos_tally (slot int8 primary key, n int8)",
+    "insert into chaos_tally select generate_series(0, 63), 0",
+    "create table chaos_mark (slot int8, n int8, nonce bigserial primary key)",
+    "create index on chaos_mark (slot)",
+    /* The lock protects the mark that is read behind it. A stale read leaves two marks, or a wrong count. */
+    "create or replace function chaos_tally() returns trigger language plpgsql as $$ "
+    "declare s int8 := (new.id * 5 + new.step) & 63; seen int8; old_mark int8; begin "
+    "perform from chaos_tally where slot = s for update; "
+    "select n, nonce into seen, old_mark from chaos_mark where slot = s; "
+    "delete from chaos_mark where nonce = old_mark; "
+    "insert into chaos_mark (slot, n) select s, coalesce(seen, 0) + 1; "
+    "if new.id & 16 = 0 then update chaos_tally set n = n + 1 where slot = s; "
+    "else insert into chaos_tally values (s + 64, 1) "
+    "on conflict (slot) do update set n = chaos_tally.n + 1; end if; "
+    "return new; end $$",
+    "create trigger tally after insert on chaos_effect for each row "
+    "when (new.id & 9 = 1 and new.step > 0) execute function chaos_tally()",
+    "create trigger tally_early before insert on chaos_effect for each row "
+    "when (new.id & 9 = 9 and new.step > 0) execute function chaos_tally()",
     /* A row that moves fires the triggers of an insert. */
     "create constraint trigger echo_late after insert or update of n on chaos_counter "
     "initially deferred for each row execute function chaos_echo_late()",
@@ -105,9 +126,11 @@ static void note_error(struct client *c, uint64_t first, uint64_t second)
 
 /* ---- writes ---- */
 
+/* READ COMMITTED proves a speculation in another way than the other levels. */
 static bool apply_in_block(struct client *c, uint64_t number, uint64_t key, uint64_t steps)
 {
     return client_begin(c) &&
+           ((number & 2) == 0 || client_run(c, "set transaction isolation level read committed")) &&
            client_run(c, "select chaos_apply(%" PRIu64 ", %" PRIu64 ", 1, 1)", number, key) &&
            (steps == 1 ||
             client_run(c, "select chaos_apply(%" PRIu64 ", %" PRIu64 ", 2, %" PRIu64 ")", number,
@@ -123,7 +146,7 @@ static void apply(struct client *c)
 
     buf_printf(&c->value, "[%" PRIu64 ",%" PRIu64 "]", number, steps);
     client_invoke(c, "apply");
-    if (client_below(c, 3) == 0
+    if (client_below(c, 2) == 0
             ? apply_in_block(c, number, key, steps)
             : client_run(c, "select chaos_apply(%" PRIu64 ", %" PRIu64 ", 1, %" PRIu64 ")", number,
                          key, steps))
@@ -261,9 +284,13 @@ static void read_totals(struct client *c)
     c->reads = true;
     buf_append_cstr(&c->value, "null");
     client_invoke(c, "totals");
-    if (!client_run(c, "select (select sum(n) from chaos_counter), count(*) from chaos_effect"))
+    if (!client_run(c, "select (select sum(n) from chaos_counter), count(*), "
+                       "count(*) filter (where id & 1 = 1), (select sum(n) from chaos_tally), "
+                       "(select coalesce(sum(n), 0) from chaos_mark) from chaos_effect"))
         return;
-    buf_printf(&c->answer, "[%lld,%lld]", client_cell(c, 0, 0), client_cell(c, 0, 1));
+    for (size_t i = 0; i < 5; i++)
+        buf_printf(&c->answer, "%c%lld", i == 0 ? '[' : ',', client_cell(c, 0, i));
+    buf_put_u8(&c->answer, ']');
     client_succeed(c);
 }
 

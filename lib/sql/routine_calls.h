@@ -6,9 +6,10 @@
 
 struct cursor_rows;
 struct fn_call;
-struct trigger_batch;  /* write/trigger_batch.h */
-struct trigger_series; /* catalog/trigger.h */
-struct language;       /* routine/language.h */
+struct speculative_work; /* write/speculation.h */
+struct trigger_batch;    /* write/trigger_batch.h */
+struct trigger_series;   /* catalog/trigger.h */
+struct language;         /* routine/language.h */
 
 /* As upkeep.table: functions run as upkeep.owner, and nothing else changes. For the actions of foreign
  * keys. */
@@ -19,10 +20,11 @@ struct routine_state {
     struct routine_cache *cache;
     uint64_t              generations; /* of settings, that SET clauses have made */
     uint64_t              unnamed_cursors;
-    struct trigger_batch *batch; /* must run before any other routine is called; NULL: none */
+    struct trigger_batch *batch;      /* must run before any other routine is called; NULL: none */
+    struct speculator    *speculator; /* NULL: no speculation runs */
 };
 
-/* All but the first two and spool_new() MAY_YIELD. */
+/* All but the first two, spool_new() and spool_cut() MAY_YIELD. */
 struct routine_calls {
     /* NULL: this version cannot run the language. */
     const struct language *(*language)(uint32_t oid);
@@ -45,12 +47,16 @@ struct routine_calls {
     /* Run the inserts that wait. Takes over `later`, the result of the work since, and returns the error
      * that would have come first. */
     status (*run_batch)(struct sql_context *c, struct trigger_batch *batch, status later);
+    /* As speculation_run(), but only `work` is undone beside the session of the client. It must have one. */
+    status (*speculate)(struct sql_context *c, struct speculative_work *work, size_t count,
+                        size_t *done);
 
     /* A spool keeps what triggers will read: byte strings by their position, beyond work_mem in a
      * temporary file. It ends with `owner`. *out is borrowed until the next call. */
     struct cursor_rows *(*spool_new)(struct sql_context *c, struct arena *owner);
     status (*spool_add)(struct cursor_rows *spool, slice bytes);
     status (*spool_get)(struct cursor_rows *spool, uint64_t position, slice *out);
+    void (*spool_cut)(struct cursor_rows *spool, uint64_t count); /* keep only the first ones */
 };
 
 #endif

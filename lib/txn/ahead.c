@@ -5,7 +5,7 @@
  * the store itself. */
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "txn/batch_internal.h"
+#include "txn/speculate_internal.h"
 
 enum {
     GENERATION_SIZE = 2 << 20,
@@ -214,7 +214,11 @@ void txn_expect_get(struct txn *t, slice key)
     if ((w != NULL && w->item.kind != KV_ITEM_SCAN) || txn_is_unstored(t, key, key))
         return;
     n = written_node(t, key);
-    if (n == NULL || buffer_visible(n, txn_read_seq(t)) == NULL)
+    if (n != NULL && buffer_visible(n, txn_read_seq(t)) != NULL)
+        return;
+    if (speculates(t))
+        speculate_want(t, KV_ITEM_GET, key, SLICE_EMPTY);
+    else
         (void)expect(t, KV_ITEM_GET, key, hash);
 }
 
@@ -229,6 +233,10 @@ static void expect_scan(struct txn *t, slice start, slice end, const struct txn_
     if (known != NULL && (known->item.kind != KV_ITEM_SCAN ||
                           (slice_eq(known->item.end, end) && known->current_ts == m->ts)))
         return;
+    if (speculates(t)) {
+        speculate_want(t, KV_ITEM_SCAN, start, end);
+        return;
+    }
     w = expect(t, KV_ITEM_SCAN, start, hash);
     w->item.end = arena_copy(w->list->arena, end);
     w->current_ts = m->ts;
@@ -258,7 +266,7 @@ void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *h
 
     if (t->as_of || key.size > TXN_KEY_SIZE_MAX)
         return;
-    if (txn_is_private(t, key)) {
+    if (txn_is_private(t, key) || speculates(t)) {
         if (!how->is_insert)
             txn_expect_get(t, key);
         return;
@@ -445,6 +453,8 @@ status ahead_scan(struct txn *t, struct kv_scan *scan, hlc_ts current_ts, bool *
     const struct kv_scan *got;
 
     *is_known = false;
+    if (speculates(t))
+        return speculate_scan(t, scan, current_ts != 0, is_known);
     if (w == NULL || w->item.kind != KV_ITEM_SCAN || scan->reverse || w->current_ts != current_ts ||
         !slice_eq(w->item.end, scan->end))
         return STATUS_OK;
@@ -464,26 +474,37 @@ status ahead_scan(struct txn *t, struct kv_scan *scan, hlc_ts current_ts, bool *
     return STATUS_OK;
 }
 
+static status preview_item(const struct kv_item *item, struct txn_preview *rows, size_t *count)
+{
+    if (item->outcome == KV_ITEM_OPEN)
+        return STATUS_NO_DATA;
+    if (item->kind == KV_ITEM_SCAN) {
+        for (const struct kv_scan *s = item->scan;
+             *count < MIN(s->row_count, (size_t)TXN_PREVIEW_ROWS_MAX); ++*count)
+            rows[*count] = (struct txn_preview){s->rows[*count].key, s->rows[*count].value};
+    } else if (item->version.found && !item->version.tombstone && item->with_value &&
+               item->outcome != KV_ITEM_SKIPPED) {
+        rows[(*count)++] = (struct txn_preview){item->key, item->version.value};
+    }
+    return STATUS_OK;
+}
+
 status txn_preview(struct txn *t, slice key, struct txn_preview *rows, size_t *count)
 {
     struct wish *w = t->batches != NULL ? find(t, key, key_hash(key)) : NULL;
 
     *count = 0;
+    if (speculates(t)) {
+        const struct kv_item *item = speculate_peek(t, key);
+
+        return item != NULL ? preview_item(item, rows, count) : STATUS_OK;
+    }
     if (w == NULL) /* the transaction has written it */
         return STATUS_OK;
     TRY_RETURN(txn_enter(t));
     if (!answers(t, w) && is_expected(t, w) && !w->list->was_sent)
         TRY_RETURN(fetch(t, w));
-    if (!answers(t, w))
-        return STATUS_NO_DATA;
-    if (w->item.kind == KV_ITEM_SCAN) {
-        for (const struct kv_scan *s = w->item.scan; *count < s->row_count; ++*count)
-            rows[*count] = (struct txn_preview){s->rows[*count].key, s->rows[*count].value};
-    } else if (w->item.version.found && !w->item.version.tombstone && w->item.with_value &&
-               w->item.outcome != KV_ITEM_SKIPPED) {
-        rows[(*count)++] = (struct txn_preview){w->item.key, w->item.version.value};
-    }
-    return STATUS_OK;
+    return answers(t, w) ? preview_item(&w->item, rows, count) : STATUS_NO_DATA;
 }
 
 /* ---- single requests ---- */

@@ -16,15 +16,17 @@ struct generation {
 
 struct batches {
     /* ahead.c. When `young` is full, `old` is dropped. */
-    struct generation young, old;
-    struct wish      *last;        /* of the list that is being made; NULL: it is empty */
-    struct wish_list *list;        /* NULL: none is being made */
-    uint32_t          newest_lock; /* no answer has a lock of a later stage */
+    struct generation   young, old;
+    struct wish        *last;        /* of the list that is being made; NULL: it is empty */
+    struct wish_list   *list;        /* NULL: none is being made */
+    uint32_t            newest_lock; /* no answer has a lock of a later stage */
     /* defer.c */
-    struct deferred  *queue; /* [first, count) wait for their locks */
-    size_t            first, count, capacity, size;
-    uint32_t          kept_stage; /* the locks of all batches have earlier stages */
-    status            failure;    /* owned; of a deferred lock */
+    struct deferred    *queue; /* [first, count) wait for their locks */
+    size_t              first, count, capacity, size;
+    uint32_t            kept_stage; /* the locks of all batches have earlier stages */
+    status              failure;    /* owned; of a deferred lock */
+    /* speculate.c */
+    struct speculation *speculation; /* NULL: none runs */
 };
 
 /* ---- ahead.c ---- */

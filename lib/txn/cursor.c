@@ -287,7 +287,7 @@ static status scan_current(struct txn_cursor *c)
         struct kv_read read = {.untracked = c->untracked, .ts = c->ts, .limit = c->limit};
         bool           is_known = false;
 
-        if (UNLIKELY(t->batches != NULL) && c->moment != NULL)
+        if (UNLIKELY(t->batches != NULL))
             TRY_RETURN(ahead_scan(t, &c->scan, c->ts, &is_known));
         if (!is_known)
             TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, &c->scan)));

@@ -1,6 +1,6 @@
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "txn/batch_internal.h"
+#include "txn/speculate_internal.h"
 
 bool txn_tracks_reads(const struct txn *t)
 {
@@ -69,6 +69,7 @@ static void advance_cursors(struct txn *t, hlc_ts ts)
 static status try_advance(struct txn *t, hlc_ts ts)
 {
     ASSERT(!t->as_of);
+    TRY_RETURN(txn_refuse_attempt(t));
     if (ts == 0)
         TRY_RETURN(hlc_now(t->system->clock, &ts));
     ASSERT(ts > t->read_ts);
@@ -104,6 +105,7 @@ status txn_catch_up(struct txn *t, slice start, slice end)
     TRY_RETURN(txn_enter(t));
     if (t->read_ts == 0 || t->as_of || txn_is_private(t, start))
         return STATUS_OK;
+    TRY_RETURN(txn_refuse_attempt(t));
     if (t->isolation == TXN_READ_COMMITTED) {
         txn_forget_snapshot(t);
         return STATUS_OK;
@@ -156,6 +158,8 @@ static status get_version(struct txn *t, struct kv_read *read, slice key, uint64
     }
     if (UNLIKELY(t->batches != NULL))
         TRY_RETURN(ahead_get(t, key, hash, a, out, &is_known));
+    if (!is_known && speculates(t))
+        TRY_RETURN(speculate_get(t, key, a, out, &is_known));
     if (is_known)
         return STATUS_OK;
     trips = t->kv.trips;
@@ -300,7 +304,8 @@ static void unlock_from(struct txn *t, uint32_t stage)
     t->guard_count = 0; /* some may go */
     if (t->batches != NULL)
         ahead_unlock(t, stage);
-    kv_undo_locks(t->system->kv, &t->kv, stage);
+    if (!speculates(t) || speculate_unlock(t, stage))
+        kv_undo_locks(t->system->kv, &t->kv, stage);
 }
 
 void txn_undo_locks(struct txn *t, uint32_t stage)

@@ -14,7 +14,7 @@
 #include "kv/bulk.h"
 #include "range/keys.h"
 #include "txn/batch.h"
-#include "txn/txn_internal.h"
+#include "txn/speculate_internal.h"
 #include "txn/written.h"
 
 enum {
@@ -425,12 +425,14 @@ status txn_spill_if_large(struct txn *t)
 {
     size_t size = arena_size(t->buffer.bulk), limit = t->system->buffer_size;
 
-    if (t->spilled != NULL && bulk_lock_count(&t->kv) > t->spilled->locks_max)
+    if (t->spilled != NULL && bulk_lock_count(&t->kv) > t->spilled->locks_max && !speculates(t))
         TRY_RETURN(condense_locks(t));
     if (LIKELY(size < limit && (size < SPILL_LEAST || !memory_is_short(t->account))))
         return STATUS_OK;
     if (keymap_first(&t->buffer.map) == NULL)
         return STATUS_OK;
+    if (!t->stays_here)
+        TRY_RETURN(txn_refuse_attempt(t)); /* its writes have no locks */
     if (t->spilled == NULL && !t->stays_here)
         TRY_RETURN(begin_spilling(t));
     if (t->stays_here)

@@ -16,7 +16,7 @@
 #include "txn/global.h"
 #include "txn/pace.h"
 #include "txn/snapshots.h"
-#include "txn/txn_internal.h"
+#include "txn/speculate_internal.h"
 #include "txn/workers.h"
 
 enum {
@@ -430,6 +430,8 @@ void txn_forget_snapshot(struct txn *t)
     t->snapshot_used = false;
     if (t->reads.count > 0)
         readset_reset(&t->reads);
+    if (speculates(t))
+        speculate_resume_snapshot(t);
 }
 
 void txn_step(struct txn *t)
@@ -641,8 +643,10 @@ status txn_rollback_to(struct txn *t, txn_savepoint_id savepoint)
     t->privates = s->privates;
     t->has_shared_writes = s->has_shared_writes;
     t->savepoint = s;
-    run_hooks(t, TXN_EVENT_ROLLED_BACK_TO, savepoint);
-    txn_undo_locks(t, savepoint);
+    if (!speculates(t) || !speculate_restart(t, savepoint)) {
+        run_hooks(t, TXN_EVENT_ROLLED_BACK_TO, savepoint);
+        txn_undo_locks(t, savepoint);
+    }
     txn_step(t);
     return STATUS_OK;
 }

@@ -1,6 +1,6 @@
 #include "base/assert.h"
 #include "kv/hash.h"
-#include "txn/batch_internal.h"
+#include "txn/speculate_internal.h"
 
 status txn_ask_lock(struct txn *t, const struct txn_lock_request *q, struct kv_lock *out)
 {
@@ -53,6 +53,8 @@ status txn_take_lock(struct txn *t, const struct txn_lock_request *q, struct kv_
         TRY_RETURN(take_fetched_lock(t, q, out, &is_known));
         if (is_known)
             return STATUS_OK;
+        if (speculates(t))
+            return speculate_lock(t, q, out);
         TRY_RETURN(txn_settle(t));
     }
     trips = t->kv.trips;
@@ -173,7 +175,7 @@ static status lock_if_near(struct txn *t, struct place *p, enum patience patienc
     q->hash = key_hash(q->key);
     q->only_here = patience != ASK_NOW && t->defer_depth > 0 && t->can_batch &&
                    (t->batches == NULL || !ahead_has_lock(t, q->key, q->strength));
-    *is_near = !q->only_here || !txn_has_deferred(t);
+    *is_near = !q->only_here || !(txn_has_deferred(t) || (patience == MAY_OMIT && speculates(t)));
     if (!*is_near)
         return STATUS_OK;
     TRY_RETURN(txn_take_lock(t, q, &p->lock));

@@ -349,6 +349,7 @@ SQL
         "alter role all set linera.retry_timeout = '1s'" 'alter role ann in database postgres set linera.enable_rewrites = off'
         'alter role ann set transaction_timeout = 0' 'alter role ann set linera.ship_large_statements = off'
         'alter role ann set linera.pipelined_inserts = off' 'alter role ann set linera.log_values = on'
+        'alter role ann set linera.speculative_triggers = off'
         "alter role ann set linera.traceparent = ''"
         'create view v5 as select linera_hlc()' 'alter table visits add ts numeric default linera_hlc()'
         "create view v6 as select * from linera_changes('visits', '-1s')" 'create view v7 as table linera_catalog.jobs'

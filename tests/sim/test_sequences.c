@@ -13,7 +13,7 @@ enum { NODES = 4, CLIENTS = 3, FAULTS = 12, THINK_US = 40 * 1000, SET_STEP = 100
 
 enum scene {
     SCENE_PLANNED, /* transfers, splits and moves */
-    SCENE_FAULTS,  /* all faults, cancelled calls, and setval() */
+    SCENE_FAULTS,  /* all faults, cancelled calls, returned values, and setval() */
     SCENE_MIXED,   /* the same; nodes 1 and 2 refuse the requests of others, as older versions do */
     SCENE_QUIET,   /* no clients */
 };
@@ -77,6 +77,20 @@ static void take(struct env *env, void *arg)
     w->highest = MAX(w->highest, run.last);
 }
 
+/* As a statement that fails: nobody sees its values. Others may take or set some meanwhile. */
+static void take_and_return(struct world *w, struct cluster_node *n)
+{
+    struct catalog     *c = &w->catalogs[n->id];
+    struct sequence_run run;
+
+    if (!succeeds(w, sequence_ask_next(c, &w->desc, 1 + (uint32_t)env_rand_below(n->env, 3), &run)))
+        return;
+    for (int copies = 0; copies < 2; copies++) { /* the second as after a lost answer */
+        st_clear(env_sleep_us(n->env, env_rand_below(n->env, THINK_US / 4)));
+        (void)succeeds(w, sequence_ask_return(c, &w->desc, &run));
+    }
+}
+
 static void take_and_cancel(struct cluster_node *n)
 {
     struct fiber *f;
@@ -122,6 +136,8 @@ static void client_main(struct env *env, void *arg)
             look(w, &w->catalogs[n->id]);
         else if (dice == 1 && w->scene != SCENE_PLANNED)
             take_and_cancel(n);
+        else if (dice > 9 && w->scene != SCENE_PLANNED)
+            take_and_return(w, n);
         else if (dice < 4 && w->scene != SCENE_PLANNED && !w->is_setting &&
                  sim_seed(w->c.sim) % 2 == 0)
             set(w, &w->catalogs[n->id]);

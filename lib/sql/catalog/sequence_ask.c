@@ -54,6 +54,7 @@ static status ask(struct catalog *c, const struct table_desc *d, Sequence__Reque
     out->last = got->last;
     out->is_called = got->is_called;
     out->sets = got->sets;
+    out->version = got->version;
     return STATUS_OK;
 }
 
@@ -104,6 +105,29 @@ status sequence_ask_set(struct catalog *c, const struct table_desc *d, struct se
     p.last = to.last;
     p.is_called = to.is_called;
     q.set = &p;
+    return ask(c, d, &q, &p);
+}
+
+HOME_CALL(status, sequence_ask_return, (struct catalog *, c), (const struct table_desc *, d),
+          (const struct sequence_run *, run));
+
+/* Only a node that understands the request has given a version. If the lease has moved to an older one,
+ * that takes the request for a read. */
+status sequence_ask_return(struct catalog *c, const struct table_desc *d,
+                           const struct sequence_run *run)
+{
+    Sequence__Request  q = SEQUENCE__REQUEST__INIT;
+    Sequence__Position p = SEQUENCE__POSITION__INIT;
+
+    if (run->origin.version == 0)
+        return STATUS_OK;
+    if (c->home != NULL)
+        return sequence_ask_return_at_home(c->home, d, run);
+    p.last = run->origin.position.last;
+    p.is_called = run->origin.position.is_called;
+    p.version = run->origin.version;
+    q.back = &p;
+    q.back_from = run->last;
     return ask(c, d, &q, &p);
 }
 
@@ -171,6 +195,7 @@ static void ask_for_all(struct catalog *c, struct queue *queue, struct waiter *f
         struct waiter *w = CONTAINER_OF(it, struct waiter, link);
 
         list_remove(it);
+        w->run.origin = (struct sequence_origin){p, before.sets, before.version};
         if (st_ok(st))
             w->st = take_runs(w, &p);
         else if (w != first && env_cancelled(c->env)) /* only `first` is cancelled */

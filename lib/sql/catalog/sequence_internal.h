@@ -26,10 +26,18 @@ struct sequence_position {
     bool    is_called; /* `last` was given out */
 };
 
+/* Where values were taken from. */
+struct sequence_origin {
+    struct sequence_position position; /* before the first */
+    uint32_t                 sets;     /* calls of setval() until then */
+    uint64_t                 version;  /* of the stored position afterwards; 0: not known */
+};
+
 /* The values from `first` to `last` in steps of the increment. */
 struct sequence_run {
-    int64_t  first, last;
-    uint64_t count;
+    int64_t                first, last;
+    uint64_t               count;
+    struct sequence_origin origin; /* set by sequence_ask_next() */
 };
 
 /* ---- sequence_step.c ---- */
@@ -52,6 +60,10 @@ status MAY_YIELD sequence_ask_next(struct catalog *c, const struct table_desc *d
                                    struct sequence_run *out) MUST_CHECK;
 status MAY_YIELD sequence_ask_position(struct catalog *c, const struct table_desc *d,
                                        struct sequence_position *out) MUST_CHECK;
+/* Let the values be given out again, unless anything has happened to the sequence since the last was taken.
+ * Takes effect at most once; after an error it may have. */
+status MAY_YIELD sequence_ask_return(struct catalog *c, const struct table_desc *d,
+                                     const struct sequence_run *run) MUST_CHECK;
 /* Takes effect at most once; after an error it may have. */
 status MAY_YIELD sequence_ask_set(struct catalog *c, const struct table_desc *d,
                                   struct sequence_position to) MUST_CHECK;

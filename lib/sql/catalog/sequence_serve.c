@@ -11,7 +11,9 @@
  *  1. A value is given out only after a committed position has passed it.
  *  2. A write replaces exactly the version from which it was computed.
  *  3. A leaseholder uses a reserve only while the version that made it is the newest. Each request
- *     proves that under the lease. */
+ *     proves that under the lease.
+ *  4. Values come back only if they are the last ones given out. That writes a new version, so a repeated
+ *     request cannot take back the same values from their next owner. */
 #include "base/sort.h"
 #include "kv/leaseholder.h"
 #include "sql/catalog/history/foreign.h"
@@ -338,6 +340,14 @@ static status take_unreserved(struct serving *s, const struct sequence_desc *q, 
     return STATUS_OK;
 }
 
+static bool may_go_back(const struct serving *s, const Sequence__Request *m)
+{
+    struct sequence_position p = true_position(s);
+
+    return m->back != NULL && s->txn == NULL && m->back->version == s->stored.ts && p.is_called &&
+           p.last == m->back_from;
+}
+
 static status evaluate(struct serving *s, const Sequence__Request *m, struct arena *a,
                        Sequence__Position *out)
 {
@@ -353,11 +363,15 @@ static status evaluate(struct serving *s, const Sequence__Request *m, struct are
     if (m->set != NULL && m->set->sets == s->stored.sets)
         TRY_RETURN(store(s, (struct sequence_position){m->set->last, m->set->is_called},
                          s->stored.sets + 1));
+    if (may_go_back(s, m))
+        TRY_RETURN(store(s, (struct sequence_position){m->back->last, m->back->is_called},
+                         s->stored.sets));
     if (m->takes > 0 && !take_reserved(s->r, &q, m->takes))
         TRY_RETURN(take_unreserved(s, &q, m->takes, &p));
     out->last = p.last;
     out->is_called = p.is_called;
     out->sets = s->stored.sets;
+    out->version = m->takes > 0 && s->txn == NULL ? s->r->written.ts : 0;
     return STATUS_OK;
 }
 
@@ -369,7 +383,7 @@ static status serve(struct serving *s, const ProtobufCMessage *request, struct a
     status                   st;
 
     if (m->increment == 0 || m->cache <= 0 || m->min > m->max || m->takes > SEQUENCE_TAKES_MAX ||
-        (m->takes > 0 && m->set != NULL))
+        (m->takes > 0) + (m->set != NULL) + (m->back != NULL) > 1)
         return status_new(ST_PROTOCOL_VIOLATION, "a request about a sequence is malformed");
     sequence__position__init(out);
     *answer = &out->base;

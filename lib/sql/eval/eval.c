@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/eval/eval_internal.h"
+#include "sql/eval/lasting.h"
 #include "sql/types/order.h"
 #include "sql/types/record.h"
 
@@ -348,7 +349,8 @@ static status compile_call(struct eval *e)
     if (x->call.fn->scalar == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "function %s cannot be called here",
                           x->call.fn->name);
-    prepare_call(e, x->call.fn, x->call.args, x->call.arg_count);
+    prepare_call(e, guard_if_lasting(e->context->arena, x->call.fn), x->call.args,
+                 x->call.arg_count);
     e->call.variadic_array = x->call.variadic_array;
     e->call.result_shape = x->call.shape;
     e->one = call_one;

@@ -128,6 +128,26 @@ void values_were_taken(struct execution *x)
         x->feed->must_count = true;
 }
 
+uint64_t execution_calls(const struct execution *x)
+{
+    return x->c->sequences != NULL ? sequence_calls(x->c->sequences) : 0;
+}
+
+void execution_rewind_calls(struct execution *x, uint64_t position)
+{
+    if (x->c->sequences != NULL)
+        sequence_rewind(x->c->sequences, position);
+}
+
+void op_row_calls(const struct op *op, const struct batch *b, uint64_t *out)
+{
+    uint64_t calls = execution_calls(op->x);
+    size_t   count = batch_live_count(b);
+
+    for (size_t i = 0; i < count; i++)
+        out[i] = op_takes_ahead(op) ? calls - (count - 1 - i) : calls;
+}
+
 /* ---- gathering ---- */
 
 static const struct batch *batch_of_rows(struct arena *a, const struct kept_row *rows, size_t count,
@@ -148,17 +168,22 @@ static const struct batch *batch_of_rows(struct arena *a, const struct kept_row 
     return b;
 }
 
-status op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest)
+status op_gather(struct op *op, struct arena *a, const struct batch **b, uint64_t **calls,
+                 status *rest)
 {
     struct kept_row *rows = NULL;
-    size_t           count = 0, capacity = 0;
+    size_t           count = 0, capacity = 0, calls_capacity = 0;
 
     *rest = STATUS_OK;
     if (batch_live_count(*b) >= GATHERED_ROWS)
         return STATUS_OK;
     if (op->gathered.types == NULL)
         row_shape_of(op->x, op->node, &op->gathered);
+    *calls = NULL;
     do {
+        while (count + batch_live_count(*b) > calls_capacity)
+            *calls = arena_double(a, *calls, &calls_capacity, sizeof **calls);
+        op_row_calls(op, *b, *calls + count);
         for (size_t i = 0; i < batch_live_count(*b); i++) {
             ARENA_GROW(a, rows, count, capacity);
             rows[count++] = row_keep(a, &op->gathered, (*b)->columns, batch_live_row(*b, i));

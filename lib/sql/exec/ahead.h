@@ -22,12 +22,25 @@ status MAY_YIELD op_expect_runs(struct op *op, const struct outer_rows *rows) MU
 /* ---- sequences ---- */
 
 /* Whether the expression calls nextval() of one sequence, once, whenever it is computed. */
-bool   expr_takes_value(const struct expr *e);
+bool               expr_takes_value(const struct expr *e);
 /* The next nextval() will be called `count` times. To be ended with values_were_taken(). */
-void   values_will_be_taken(struct execution *x, size_t count);
-void   values_were_taken(struct execution *x);
+void               values_will_be_taken(struct execution *x, size_t count);
+void               values_were_taken(struct execution *x);
 /* sources.c: at least so many raw rows follow those that the operator has given. */
-size_t op_rows_to_come(const struct op *op);
+size_t             op_rows_to_come(const struct op *op);
+/* For a VALUES: whether it gives each row alone, and going back so that so many are to come. */
+bool               values_come_singly(const struct op *op);
+void               values_go_back(struct op *op, size_t rows_to_come);
+/* sequence_calls() and sequence_rewind() of the session, if there is one. */
+uint64_t           execution_calls(const struct execution *x);
+void               execution_rewind_calls(struct execution *x, uint64_t position);
+/* Whether the operator calls nextval() for a whole batch, ahead of the work on its rows. */
+static inline bool op_takes_ahead(const struct op *op)
+{
+    return op->takes_value != NULL && !op->has_effects;
+}
+/* For each row of the batch that `op` has just given: execution_calls() if it had been computed last. */
+void op_row_calls(const struct op *op, const struct batch *b, uint64_t *out);
 
 /* ---- scan.c ---- */
 
@@ -55,8 +68,9 @@ void lock_expect_limit(struct op *op, uint64_t rows);
 
 /* Join the small batch *b and those that follow it in `op` into one, in `a`. *rest is what op_next()
  * has returned last, and belongs to the caller: OK if more rows may follow. An error that has ended
- * the transaction cannot wait for the rows before it, and is the result instead. */
-status MAY_YIELD op_gather(struct op *op, struct arena *a, const struct batch **b, status *rest)
-    MUST_CHECK;
+ * the transaction cannot wait for the rows before it, and is the result instead. *calls is set as by
+ * op_row_calls() if the batch is replaced. */
+status MAY_YIELD op_gather(struct op *op, struct arena *a, const struct batch **b, uint64_t **calls,
+                           status *rest) MUST_CHECK;
 
 #endif

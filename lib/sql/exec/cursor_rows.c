@@ -15,6 +15,7 @@ struct page {
     struct arena      *arena; /* of `rows`; NULL: they are on the tape only */
     struct kept_row   *rows;
     struct spill_tape *tape; /* NULL: they are in memory for good, or the page is the last */
+    bool               is_full;
 };
 
 struct cursor_rows {
@@ -79,6 +80,7 @@ static void unload(struct page *p)
 
 static status finish_page(struct cursor_rows *r, struct page *p)
 {
+    p->is_full = true;
     if (!spill_wanted(&r->owner, r->kept + arena_size(p->arena))) {
         r->kept += arena_size(p->arena);
         return STATUS_OK;
@@ -98,9 +100,9 @@ static status page_with_room(struct cursor_rows *r, struct page **out)
     uint64_t     first = last != NULL ? last->first + last->count : 0;
 
     *out = last;
-    if (last != NULL && arena_size(last->arena) < PAGE_SIZE)
+    if (last != NULL && !last->is_full && arena_size(last->arena) < PAGE_SIZE)
         return STATUS_OK;
-    if (last != NULL)
+    if (last != NULL && !last->is_full)
         TRY_RETURN(finish_page(r, last));
     ARENA_GROW(r->arena, r->pages, r->page_count, r->page_capacity);
     *out = &r->pages[r->page_count++];
@@ -118,6 +120,24 @@ status cursor_rows_add(struct cursor_rows *r, const struct batch *b)
         p->rows[p->count++] = row_keep(p->arena, &r->shape, b->columns, batch_live_row(b, i));
     }
     return mem_account_check(&r->payer.account);
+}
+
+/* A full page stays full, and its tape keeps the rows that are cut. */
+void cursor_rows_cut(struct cursor_rows *r, uint64_t count)
+{
+    for (; r->page_count > 0; r->page_count--) {
+        struct page *p = &r->pages[r->page_count - 1];
+
+        if (p->first < count) {
+            p->count = (size_t)MIN((uint64_t)p->count, count - p->first);
+            return;
+        }
+        if (p->is_full && p->tape == NULL)
+            r->kept -= arena_size(p->arena);
+        if (r->loaded == r->page_count)
+            r->loaded = 0;
+        unload(p);
+    }
 }
 
 static status load(struct cursor_rows *r, struct page *p)

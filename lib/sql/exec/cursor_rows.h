@@ -14,6 +14,8 @@ void                cursor_rows_free(struct cursor_rows *r); /* Accepts NULL. */
 
 /* Append copies of the batch's rows. After an error the rows can only be freed. */
 status cursor_rows_add(struct cursor_rows *r, const struct batch *b) MUST_CHECK;
+/* Keep only the first `count` rows. */
+void   cursor_rows_cut(struct cursor_rows *r, uint64_t count);
 /* From the row at `position` on, in either direction: at least one and at most `max` rows, which
  * must exist. *out is borrowed until the next call. */
 status cursor_rows_get(struct cursor_rows *r, uint64_t position, bool backward, uint64_t max,

@@ -265,6 +265,8 @@ status execution_next(struct execution *x, size_t rows_max, const struct batch *
         if (!st_ok(st)) {
             x->done = true;
             x->pending = NULL;
+            if (st != STATUS_NO_DATA && x->c->sequences != NULL)
+                sequence_return_unused(x->c, x, st);
             return st == STATUS_NO_DATA ? st : txn_confirm_error(x->c->txn, st);
         }
         x->pending_at = 0;

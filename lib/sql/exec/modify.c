@@ -9,7 +9,10 @@
 #include "sql/catalog/hot_keys.h"
 #include "sql/catalog/statistics.h"
 #include "sql/exec/modify_internal.h"
+#include "sql/sequence/sequence.h"
+#include "sql/write/speculation.h"
 #include "txn/adaptive.h"
+#include "txn/speculate.h"
 
 static status compile_all(struct op *op, struct expr *const *list, size_t count, struct eval ***out)
 {
@@ -119,6 +122,14 @@ static void open_triggers(struct modify_op *o)
 
 /* ---- opening ---- */
 
+static bool takes_value_for_each_row(const struct op *op)
+{
+    for (size_t i = 0; op->takes_value != NULL && i < op->node->output_count; i++)
+        if (op->takes_value[i])
+            return true;
+    return false;
+}
+
 static status modify_open(struct op *op)
 {
     struct modify_op         *o = (struct modify_op *)op;
@@ -168,8 +179,9 @@ static status modify_open(struct op *op)
     /* The usual INSERT with one serial column keeps its batches: it takes all rows, in order, and
      * no other call comes between them. A user's function must see the rows before its own. */
     if (op->node == x->plan->root && x->eval.effects == 1 && !x->eval.needs_own_turn &&
-        !o->fires_before)
+        !o->fires_before && takes_value_for_each_row(op->left))
         op->left->has_effects = false;
+    o->may_speculate = modify_may_speculate(o);
     if (m->returning_count > 0) {
         batch_init(x, &o->raw, op->node->raw_types, m->returning_count);
         row_shape_from_types(x, op->node->raw_types, m->returning_count, &o->shape);
@@ -185,6 +197,69 @@ static status modify_rewind(struct op *op)
 bool modify_has_effects(const struct op *op)
 {
     return ((const struct modify_op *)op)->effects > 0;
+}
+
+/* ---- errors that come after their row ----
+ * A tag has the row's line of COPY, and below it the low bits of execution_calls() in its turn. */
+
+enum { TAG_IS_SET = 1 << 23, TAG_LINE_SHIFT = 24 };
+
+void modify_tag_row(struct modify_op *o)
+{
+    const struct execution *x = o->op.x;
+    uint64_t                calls = o->row_calls != 0 ? o->row_calls : execution_calls(x);
+
+    table_set_tag(write_target_table(o->target),
+                  (x->feed != NULL ? x->feed->line << TAG_LINE_SHIFT : 0) | TAG_IS_SET |
+                      calls % TAG_IS_SET);
+}
+
+/* The action of a foreign key may write to the same table. */
+static void end_tags(const struct modify_op *o)
+{
+    table_set_tag(write_target_table(o->named.target), 0);
+    for (const struct write_member *m = write_members(o->named.target); m != NULL; m = m->next)
+        table_set_tag(write_target_table(m->target), 0);
+}
+
+/* The statement has failed. If an earlier row is the cause, the later ones have taken no values. */
+static void blame_row(struct modify_op *o, uint64_t line)
+{
+    struct execution *x = o->op.x;
+    uint64_t          calls = execution_calls(x);
+    uint64_t tag = o->is_view ? 0 : table_objected_tag(write_target_table(o->named.target));
+
+    for (const struct write_member *m = write_members(o->named.target); tag == 0 && m != NULL;
+         m = m->next)
+        tag = table_objected_tag(write_target_table(m->target));
+    if (tag != 0)
+        execution_rewind_calls(x, calls - MIN(calls, (calls - tag) % TAG_IS_SET));
+    if (x->feed == NULL)
+        return;
+    x->feed->failed_line = tag >> TAG_LINE_SHIFT;
+    if (x->feed->failed_line == 0)
+        x->feed->failed_line = triggers_failed_tag(o->named.target);
+    if (x->feed->failed_line == 0)
+        x->feed->failed_line = line;
+}
+
+/* In PostgreSQL an INSERT with a constant that fails takes no values, since it never runs. Takes over `st`. */
+static status blame_constant(struct modify_op *o, uint64_t calls_before, status st)
+{
+    struct execution *x = o->op.x;
+    status            earlier;
+
+    if (o->plan->kind != QUERY_INSERT || x->feed != NULL || !is_row_error(st) ||
+        execution_calls(x) == calls_before)
+        return st;
+    earlier = modify_compute_constants(o);
+    if (!is_row_error(earlier)) {
+        st_clear(earlier);
+        return st;
+    }
+    st_clear(st);
+    execution_rewind_calls(x, calls_before);
+    return earlier;
 }
 
 /* ---- running ---- */
@@ -226,7 +301,7 @@ static status attempt_row(struct modify_op *o, const struct batch *b, size_t at)
 }
 
 /* Waiting for the stronger lock with the weaker one would keep its holder from updating the row. */
-static status modify_row(struct modify_op *o, const struct batch *b, size_t at)
+status modify_row(struct modify_op *o, const struct batch *b, size_t at)
 {
     struct txn *txn = o->op.x->c->txn;
     uint32_t    mark =
@@ -248,11 +323,11 @@ static void count_rows(struct catalog_view *v, const struct destination *d)
     struct counted table = counted_relation(v, d->layout->desc, 0);
     int64_t       *n = counters_of(&table);
 
-    n[COUNT_INSERTED] += (int64_t)d->inserted;
-    n[COUNT_UPDATED] += (int64_t)d->updated;
-    n[COUNT_DELETED] += (int64_t)d->deleted;
-    catalog_note_changes(v, table.oid, d->inserted + d->updated + d->deleted,
-                         (int64_t)d->inserted - (int64_t)d->deleted);
+    n[COUNT_INSERTED] += (int64_t)d->counts.inserted;
+    n[COUNT_UPDATED] += (int64_t)d->counts.updated;
+    n[COUNT_DELETED] += (int64_t)d->counts.deleted;
+    catalog_note_changes(v, table.oid, d->counts.inserted + d->counts.updated + d->counts.deleted,
+                         (int64_t)d->counts.inserted - (int64_t)d->counts.deleted);
 }
 
 static status finish(struct modify_op *o)
@@ -264,56 +339,92 @@ static status finish(struct modify_op *o)
         x->row_count = o->row_count;
         TRY_RETURN(execution_finish_writes(x));
     }
-    if (o->is_view)
+    if (o->is_view || txn_attempt(x->c->txn) != ATTEMPT_SOUND)
         return STATUS_OK;
     count_rows(x->c->catalog, &o->named);
     for (const struct write_member *m = write_members(o->named.target); m != NULL; m = m->next)
         if (m->state != NULL)
             count_rows(x->c->catalog, m->state);
-    if (o->plan->kind == QUERY_INSERT && !is_series(o)) /* a notice would undo it, and be lost */
+    /* Work that may be undone would lose the notice. */
+    if (o->plan->kind == QUERY_INSERT && !is_series(o) && !txn_is_speculating(x->c->txn))
         hot_keys_warn(x->c, o->plan->layout->desc);
     return STATUS_OK;
 }
 
-static status modify_batch(struct modify_op *o, const struct batch *b)
+static status modify_measured_row(struct modify_op *o, const struct batch *b, size_t at)
+{
+    struct write_session *writes = o->op.x->writes;
+    struct item_cost      cost = speculation_before_item(writes);
+
+    return speculation_after_item(writes, cost, modify_row(o, b, at));
+}
+
+/* `calls`: as op_row_calls() gives them, if the input has run ahead; else NULL. */
+static status modify_batch(struct modify_op *o, const struct batch *b, const uint64_t *calls)
 {
     struct execution *x = o->op.x;
     struct table     *table = write_target_table(o->named.target);
     bool              counts = o->effects > 0 && !o->named.fires_before &&
                   (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_MERGE);
-    size_t assigned = 0;
+    bool     measures = o->may_speculate && !counts && calls == NULL;
+    size_t   assigned = 0;
+    uint64_t input_calls = execution_calls(x);
 
     if (o->has_seen_rows && !o->needs_columns)
         TRY_RETURN(table_lock_seen_batch(table, b, &b->columns[o->plan->key_position]));
-    if (x->feed != NULL && !o->is_view)
-        table_set_tag(table, x->feed->line);
     if (x->feed != NULL)
         triggers_set_tag(o->named.target, x->feed->line);
     for (size_t i = 0; counts && i < batch_live_count(b); i++)
         assigned += is_assigned(o, b, batch_live_row(b, i));
     for (size_t i = 0; i < batch_live_count(b); i++) {
+        status st;
+
+        if (measures)
+            TRY_RETURN(modify_speculate_batch(o, b, &i));
+        if (i == batch_live_count(b))
+            break;
         o->rows_to_assign = counts && is_assigned(o, b, batch_live_row(b, i)) ? assigned-- : 0;
+        o->row_calls = calls != NULL ? calls[i] : 0;
         if (UNLIKELY(is_series(o))) /* RETURNING needs this row's parameters */
             x->feed->recall(x->feed, o->series_row++);
-        TRY_RETURN(modify_row(o, b, batch_live_row(b, i)));
+        st = (measures ? modify_measured_row : modify_row)(o, b, batch_live_row(b, i));
+        if (!st_ok(st) && calls != NULL)
+            sequence_rewind_between(x->c->sequences, calls[i], input_calls);
+        TRY_RETURN(st);
         TRY_RETURN(sql_turn(x->c));
     }
+    o->row_calls = 0;
     TRY_RETURN(mem_account_check(&x->account));
     /* A feed looks for interrupts itself, not at every row. */
     return x->feed == NULL ? sql_check_interrupts(x->c) : STATUS_OK;
 }
 
-/* *rest: what the input has said after the batch, if it was asked. The input runs ahead only if
- * that cannot change the order of calls with effects, nor what they see. */
-static status modify_far_batch(struct modify_op *o, const struct batch *b, status *rest)
+/* The input runs ahead only if that cannot change the order of calls with effects, nor what they see. */
+static bool gathers(struct modify_op *o, bool is_far)
 {
-    const struct eval_context *all = &o->op.x->eval;
+    const struct execution *x = o->op.x;
 
-    if (o->effects == all->effects || (o->effects == 0 && !all->needs_own_turn))
-        TRY_RETURN(op_gather(o->op.left, o->op.rows, &b, rest));
-    if (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT)
+    if (o->effects == x->eval.effects)
+        return is_far || (x->feed == NULL && o->may_speculate && speculation_window(x->writes) > 0);
+    return is_far && o->effects == 0 && !x->eval.needs_own_turn;
+}
+
+/* *rest: what the input has said after the batch, if it was asked. */
+static status take_batch(struct modify_op *o, const struct batch *b, status *rest)
+{
+    struct execution *x = o->op.x;
+    bool              is_far = locks_far_ahead(o);
+    uint64_t         *calls = NULL;
+
+    if (op_takes_ahead(o->op.left) && batch_live_count(b) > 1) {
+        calls = ARENA_ARRAY(o->op.rows, uint64_t, batch_live_count(b));
+        op_row_calls(o->op.left, b, calls);
+    }
+    if (gathers(o, is_far))
+        TRY_RETURN(op_gather(o->op.left, o->op.rows, &b, &calls, rest));
+    if (is_far && (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT))
         TRY_RETURN(modify_expect_locks(o, b));
-    return modify_batch(o, b);
+    return modify_batch(o, b, calls != NULL && calls[0] != execution_calls(x) ? calls : NULL);
 }
 
 /* A DELETE of many rows sorts the removals of its entries, unless another part of the statement may
@@ -342,9 +453,11 @@ static status modify_input(struct modify_op *o)
         status st;
 
         arena_reset(o->op.rows);
-        st = locks_far_ahead(o) ? modify_far_batch(o, b, &rest) : modify_batch(o, b);
+        st = take_batch(o, b, &rest);
         if (st_ok(st))
             st = adapt_to_size(o);
+        if (st_ok(st) && st_ok(rest) && o->may_speculate)
+            st = modify_speculate_input(o);
         if (!st_ok(st)) {
             st_clear(rest);
             return st;
@@ -365,15 +478,17 @@ static status modify_rows(struct modify_op *o)
     } else {
         TRY_RETURN(modify_input(o));
     }
-    if (!o->is_view)
+    if (!o->is_view) {
+        end_tags(o);
         TRY_RETURN(table_finish_removals(write_target_table(o->named.target)));
+    }
     return finish(o);
 }
 
 static status modify_all(struct modify_op *o)
 {
     struct execution *x = o->op.x;
-    struct table     *table = write_target_table(o->target);
+    uint64_t          line, calls;
     status            st;
 
     TRY_RETURN(triggers_begin(o->target, o->events));
@@ -385,15 +500,19 @@ static status modify_all(struct modify_op *o)
 
         scan_expect_locks(o->op.left, &how);
     }
+    if (x->c->sequences != NULL)
+        sequence_watch(x->c->sequences);
+    calls = execution_calls(x);
     txn_defer_begin(x->c->txn);
     st = txn_defer_end(x->c->txn, modify_rows(o));
-    if (x->feed != NULL && !o->is_view)
-        x->feed->failed_line = table_objected_tag(table);
-    for (const struct write_member *m = write_members(o->named.target);
-         x->feed != NULL && x->feed->failed_line == 0 && m != NULL; m = m->next)
-        x->feed->failed_line = table_objected_tag(write_target_table(m->target));
-    if (x->feed != NULL && x->feed->failed_line == 0)
-        x->feed->failed_line = triggers_failed_tag(o->named.target);
+    line = modify_end_lines(o);
+    if (!st_ok(st)) {
+        blame_row(o, line);
+        st = blame_constant(o, calls, st);
+    }
+    if (x->c->sequences != NULL)
+        sequence_unwatch(x->c->sequences);
+    speculation_end(x->writes, st);
     return st;
 }
 

@@ -1,4 +1,4 @@
-/* One row of INSERT, with ON CONFLICT. */
+/* One row of INSERT, with ON CONFLICT; and the constants that fail before any row. */
 #include "sql/exec/modify_internal.h"
 
 static status cannot_affect_twice(void)
@@ -67,7 +67,7 @@ static status insert_or_resolve(struct modify_op *o)
         TRY_RETURN(write_insert_or_find(o->target, &o->row, &o->arbiters, o->op.rows, &conflict));
         if (!conflict.found) {
             wide_xmax(o, false);
-            o->at->inserted++;
+            o->at->counts.inserted++;
             return modify_keep_returning(o, &o->row);
         }
         if (k->action == CONFLICT_NOTHING) {
@@ -111,9 +111,66 @@ status modify_insert_row(struct modify_op *o, size_t first, size_t count)
     TRY_RETURN(modify_check_row(o, ROW_CHECK_INSERT));
     if (o->at->layout->desc->hierarchy.is_partition)
         TRY_RETURN(write_check_new_row(o->target, &o->row, o->plan->given, o->op.rows));
+    modify_tag_row(o);
     if (o->plan->on_conflict != NULL)
         return insert_or_resolve(o);
     TRY_RETURN(write_insert(o->target, &o->row));
-    o->at->inserted++;
+    o->at->counts.inserted++;
     return modify_keep_returning(o, &o->row);
+}
+
+/* ---- constants ---- */
+
+static bool is_constant(struct expr **place, void *unused)
+{
+    const struct expr     *e = *place;
+    const struct function *fn = expr_function(e);
+
+    if (e->kind == EXPR_SLOT || e->kind == EXPR_OUTER || e->kind == EXPR_SET_CALL ||
+        (e->kind == EXPR_CAST && e->cast.method == CAST_CHECKED) ||
+        (fn != NULL && fn->user != NULL))
+        return false;
+    return expr_own_volatility(e) == VOLATILITY_IMMUTABLE &&
+           expr_walk_children(*place, is_constant, unused);
+}
+
+struct constants {
+    struct op *op;
+    status     st;
+};
+
+/* Parts under a condition are left out. */
+static bool compute_constants(struct expr **place, void *ctx)
+{
+    struct constants *w = ctx;
+    struct expr      *e = *place;
+    struct eval      *eval;
+
+    if (e->kind == EXPR_CONST || e->kind == EXPR_PARAM)
+        return true;
+    if (!is_constant(place, NULL))
+        return (e->kind != EXPR_CALL && e->kind != EXPR_CAST) ||
+               expr_walk_children(e, compute_constants, ctx);
+    w->st = eval_compile(&w->op->x->eval, e, &eval);
+    if (st_ok(w->st))
+        w->st = eval_one(eval, &(struct eval_row){0}, w->op->rows, &(datum){0}, &(bool){false});
+    if (st_ok(w->st))
+        w->st = sql_turn(w->op->x->c);
+    return st_ok(w->st);
+}
+
+status modify_compute_constants(struct modify_op *o)
+{
+    struct constants w = {&o->op, STATUS_OK};
+
+    for (const struct plan_node *n = o->op.node->left; n != NULL; n = n->left) {
+        for (size_t i = 0; n->outputs != NULL && i < n->output_count; i++)
+            if (!compute_constants(&(struct expr *){n->outputs[i]}, &w))
+                return w.st;
+        for (size_t r = 0; n->kind == PLAN_VALUES_SCAN && r < n->values.row_count; r++)
+            for (size_t i = 0; i < n->values.column_count; i++)
+                if (!compute_constants(&(struct expr *){n->values.rows[r][i]}, &w))
+                    return w.st;
+    }
+    return STATUS_OK;
 }

@@ -17,7 +17,9 @@ struct destination {
     struct table_row           old, row;
     const uint32_t            *arbiters;
     bool                       fires_before;
-    uint64_t                   inserted, updated, deleted;
+    struct row_counts {
+        uint64_t inserted, updated, deleted;
+    } counts, counts_before; /* the speculation that runs */
 };
 
 struct modify_op {
@@ -43,12 +45,16 @@ struct modify_op {
     size_t                    series_row;     /* the next one */
     unsigned                  events;         /* TRIGGER_INSERT ...; 0: it has no triggers */
     hlc_ts                    snapshot;       /* see modify_note_snapshot() */
+    /* execution_calls() in the turn of the row at hand, if the input has run ahead of it; else 0. */
+    uint64_t                  row_calls;
+    struct lines_ahead       *lines; /* modify_speculate.c; NULL: none were read ahead */
     bool needs_columns; /* of the stored row; a plain DELETE has enough with its input */
     bool is_large;      /* a DELETE that has begun to write in bulk */
     bool has_seen_rows; /* the input has read each row, and not only computed its key */
     bool has_rivals;    /* a WITH query writes, and an expression may start it */
     bool is_view;       /* its rows go to INSTEAD OF triggers */
     bool fires_before;  /* a BEFORE or INSTEAD OF trigger sees its rows */
+    bool may_speculate;
     bool done;
     /* How an update locks its row. One that finds its key changed under the weaker lock asks for the
      * stronger. If it has to wait for that, it begins the row again. */
@@ -113,6 +119,24 @@ static inline enum lock_strength change_strength(const struct modify_op *o)
     return o->plan->kind == QUERY_DELETE ? LOCK_UPDATE : o->strength;
 }
 
+/* ---- modify.c ---- */
+
+/* The row of the input at this place of its columns. */
+status modify_row(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
+/* Before the row at hand is written: a key that is taken may be found out later (table/table_ahead.h). */
+void   modify_tag_row(struct modify_op *o);
+
+/* ---- modify_speculate.c ---- */
+
+bool   modify_may_speculate(const struct modify_op *o);
+/* If a speculation is due: run rows of the batch from *position on, and move that behind them. */
+status modify_speculate_batch(struct modify_op *o, const struct batch *b, size_t *position)
+    MUST_CHECK;
+/* The same for the rows that the input has still to compute. */
+status   modify_speculate_input(struct modify_op *o) MUST_CHECK;
+/* Give the execution its own feed back. Returns the line of the row at hand if that feed is past it, else 0. */
+uint64_t modify_end_lines(struct modify_op *o);
+
 /* ---- modify_members.c ---- */
 
 void   modify_turn_to(struct modify_op *o, struct destination *d);
@@ -147,6 +171,8 @@ status modify_change_row(struct modify_op *o, const struct batch *b, size_t at) 
 
 status modify_assign_new_row(struct modify_op *o, size_t first, size_t count) MUST_CHECK;
 status modify_insert_row(struct modify_op *o, size_t first, size_t count) MUST_CHECK;
+/* Compute the parts of the input that PostgreSQL computes while it plans, for their first error. */
+status modify_compute_constants(struct modify_op *o) MUST_CHECK;
 
 /* ---- modify_merge.c ---- */
 

@@ -59,8 +59,6 @@ status modify_turn_to_member(struct modify_op *o, struct write_member *m)
         m->state = d;
     }
     modify_turn_to(o, m->state);
-    if (x->feed != NULL)
-        table_set_tag(write_target_table(o->target), x->feed->line);
     return STATUS_OK;
 }
 

@@ -140,9 +140,10 @@ static status write_locked(struct modify_op *o, struct table_row *row)
     o->must_redo = lock.skipped;
     if (lock.skipped || (lock.own_command && o->has_rivals))
         return STATUS_OK;
+    modify_tag_row(o);
     TRY_RETURN(row != NULL ? write_update(o->target, &o->old, row)
                            : write_delete(o->target, &o->old));
-    ++*(row != NULL ? &o->at->updated : &o->at->deleted);
+    ++*(row != NULL ? &o->at->counts.updated : &o->at->counts.deleted);
     return modify_keep_returning(o, row != NULL ? row : &o->old);
 }
 
@@ -173,13 +174,14 @@ static status move_locked(struct modify_op *o)
     TRY_RETURN(write_move_out(o->target, &o->old, &o->row, o->op.rows, &move));
     if (move.to == NULL)
         return STATUS_OK;
-    o->at->deleted++;
+    o->at->counts.deleted++;
     TRY_RETURN(modify_turn_to_member(o, move.to));
     if (move.is_dropped)
         return write_move_in(&move, o->op.rows);
     TRY_RETURN(modify_run_checks(o, ROW_CHECK_UPDATE, &move.row));
+    modify_tag_row(o);
     TRY_RETURN(write_move_in(&move, o->op.rows));
-    o->at->inserted++;
+    o->at->counts.inserted++;
     return modify_keep_returning(o, &move.row);
 }
 

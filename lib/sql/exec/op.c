@@ -16,6 +16,7 @@
 #include "sql/exec/scan_cache.h"
 #include "sql/types/order.h"
 #include "txn/usage.h"
+#include "txn/speculate.h"
 
 /* A cache costs about two passes. Only complete passes count, so that filling it reads no row that
  * the statement would not have read. */
@@ -299,9 +300,7 @@ static status next_raw(struct op *op, struct either_batch *out)
     status st;
 
     *out = (struct either_batch){0};
-    if (UNLIKELY(!st_ok(op->failure)))
-        return status_copy(op->failure);
-    if (op->may_distribute) {
+    if (op->may_distribute && !txn_is_speculating(op->x->c->txn)) {
         TRY_RETURN(distribute(op));
         if (op->distributed == NULL)
             TRY_RETURN(parallel_start(op));
@@ -394,11 +393,15 @@ static status compute_by_rows(struct op *op, const struct batch *raw, bool *any)
 static status compute_batch(struct op *op, const struct batch *raw, bool *any)
 {
     if (!op->has_effects || batch_live_count(raw) <= 1) {
-        status st = compute(op, *raw, any);
+        uint64_t calls = op_takes_ahead(op) ? execution_calls(op->x) : 0;
+        status   st = compute(op, *raw, any);
 
-        if (!is_row_error(st) || batch_live_count(raw) <= 1 || !op->may_repeat)
+        if (!is_row_error(st) || batch_live_count(raw) <= 1 ||
+            !(op->may_repeat || op_takes_ahead(op)))
             return st;
         st_clear(st);
+        if (op_takes_ahead(op))
+            execution_rewind_calls(op->x, calls);
     }
     return compute_by_rows(op, raw, any);
 }
@@ -539,6 +542,8 @@ static status next_rows(struct op *op, struct either_batch *out)
         if (op->input_left > 0) {
             *out = (struct either_batch){.datums = &op->result};
             TRY_RETURN(compute_next_row(op, &any));
+        } else if (UNLIKELY(!st_ok(op->failure))) {
+            return status_copy(op->failure);
         } else {
             TRY_RETURN(next_joinable(op, out));
             if ((op->filter == NULL && op->outputs == NULL) || op->gets_outputs)

@@ -166,6 +166,17 @@ const struct op_class op_values_scan = {.size = sizeof(struct values_op),
                                         .rewind = values_rewind,
                                         .next = values_next};
 
+bool values_come_singly(const struct op *op)
+{
+    return ((const struct values_op *)op)->is_volatile;
+}
+
+void values_go_back(struct op *op, size_t rows_to_come)
+{
+    ((struct values_op *)op)->at = op->node->values.row_count - rows_to_come;
+    ((struct values_op *)op)->run_ends = NULL;
+}
+
 size_t op_rows_to_come(const struct op *op)
 {
     if (op->node->kind == PLAN_VALUES_SCAN)

@@ -131,21 +131,13 @@ static struct exprs input_of_change(struct level *lv)
     return w.list;
 }
 
-/* Defaults that take numbers from sequences come last: a value that does not fit its column fails
- * before. */
+/* In the order of the columns: a value that fails has let earlier defaults take their numbers. */
 static struct exprs input_of_insert(struct level *lv)
 {
-    struct query *q = lv->q;
-    struct exprs  l = {0};
+    struct exprs l = {0};
 
-    for (size_t i = 0; i < q->assignment_count; i++) {
-        if (expr_is_stable(q->assignments[i].value))
-            exprs_add(lv->p->a, &l, q->assignments[i].value);
-    }
-    for (size_t i = 0; i < q->assignment_count; i++) {
-        if (!expr_is_stable(q->assignments[i].value))
-            exprs_add(lv->p->a, &l, q->assignments[i].value);
-    }
+    for (size_t i = 0; i < lv->q->assignment_count; i++)
+        exprs_add(lv->p->a, &l, lv->q->assignments[i].value);
     return l;
 }
 

@@ -6,6 +6,7 @@
 #include "sql/exec/cursor_rows.h"
 #include "sql/parse/identifiers.h"
 #include "sql/routine/internal.h"
+#include "sql/sequence/sequence.h"
 #include "sql/types/keywords.h"
 #include "sql/types/user.h"
 #include "sql/write/trigger.h"
@@ -541,5 +542,7 @@ void frame_notice(struct frame *f, const char *severity, status st)
         st_clear(st);
         return;
     }
+    if (f->c->sequences != NULL)
+        sequence_note_seen(f->c->sequences);
     f->c->notice(f->c, severity, status_context(st, "%s", frame_context(f, a)));
 }

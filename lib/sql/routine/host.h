@@ -53,6 +53,8 @@ status MAY_YIELD routine_call_series(struct sql_context *c, const struct trigger
                                      struct arena *a, slice *out) MUST_CHECK;
 status MAY_YIELD routine_run_batch(struct sql_context *c, struct trigger_batch *b, status later)
     MUST_CHECK;
+status MAY_YIELD    routine_speculate(struct sql_context *c, struct speculative_work *work,
+                                      size_t count, size_t *done) MUST_CHECK;
 struct cursor_rows *spool_new(struct sql_context *c, struct arena *owner);
 status MAY_YIELD    spool_add(struct cursor_rows *spool, slice bytes) MUST_CHECK;
 status MAY_YIELD    spool_get(struct cursor_rows *spool, uint64_t position, slice *out) MUST_CHECK;

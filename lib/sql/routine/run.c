@@ -3,6 +3,7 @@
 #include "sql/catalog/history/past.h"
 #include "sql/exec/running.h"
 #include "sql/routine/internal.h"
+#include "txn/speculate.h"
 
 struct result_column *columns_copy(struct arena *a, const struct result_column *from, size_t count)
 {
@@ -243,6 +244,8 @@ static status run_by_host(struct frame *f, struct nested *n, struct arena *a,
     status                st;
 
     TRY_RETURN(need_host(f));
+    if (!statement_is(nested_node(n), STATEMENT_NOTIFY))
+        TRY_RETURN(txn_refuse_attempt(c->txn));
     c->variables = takes_variables(nested_node(n)) ? &constants : NULL;
     st = c->host->run(c, nested_node(n), n->prepared->text, run->arena != NULL ? run->arena : a,
                       run, take_rows, &(struct taking){.run = run});
@@ -384,6 +387,7 @@ status nested_cursor_open(struct frame *f, struct nested *n, unsigned options, s
     struct sql_context *c = f->c;
 
     TRY_RETURN(need_host(f));
+    TRY_RETURN(txn_refuse_attempt(c->txn));
     if (*name != NULL && c->host->has_cursor(c, *name))
         return status_new(ST_DUPLICATE_CURSOR, "cursor \"%s\" already in use", *name);
     while (*name == NULL || c->host->has_cursor(c, *name))
@@ -399,6 +403,7 @@ static status run_on_cursor(struct frame *f, const char *name, const PgQuery__No
 
     reset_results(run);
     TRY_RETURN(need_host(f));
+    TRY_RETURN(txn_refuse_attempt(f->c->txn));
     if (name[0] == '\0' || !f->c->host->has_cursor(f->c, name))
         return status_new(ST_INVALID_CURSOR_NAME, "cursor \"%s\" does not exist", name);
     TRY_RETURN(frame_step(f));

@@ -10,6 +10,7 @@
 #include "sql/catalog/trigger.h"
 #include "sql/plan/node.h"
 #include "sql/routine/internal.h"
+#include "sql/sequence/sequence.h"
 #include "sql/write/trigger_batch.h"
 
 enum { RECORDED_SIZE_MAX = 1 << 20, INSERTS_MAX = 16 };
@@ -18,6 +19,8 @@ struct recorded {
     datum   *values;
     bool    *nulls;
     uint64_t tag;
+    size_t   turn;  /* among the rows of all inserts */
+    uint64_t calls; /* sequence_calls() at that time */
 };
 
 /* One INSERT of a compiled function. Each trigger, and so each partition, has a function of its own. */
@@ -32,7 +35,7 @@ struct insert {
     struct trigger_call call;
     struct row_feed     feed;
     struct recorded    *rows;
-    size_t              count, capacity, fed;
+    size_t              count, capacity, fed, fed_end;
     size_t              count_before; /* the running call */
     bool                has_begun, is_drained;
 };
@@ -66,13 +69,13 @@ static status next_row(struct row_feed *feed)
     struct insert *x = CONTAINER_OF(feed, struct insert, feed);
     struct runner *r = &x->runner;
 
-    x->is_drained = x->fed == x->count;
+    x->is_drained = x->fed == x->fed_end;
     if (x->is_drained)
         return STATUS_NO_DATA;
     memcpy(r->params, x->rows[x->fed].values, r->param_count * sizeof *r->params);
     memcpy(r->param_nulls, x->rows[x->fed].nulls, r->param_count);
     feed->line = x->rows[x->fed].tag;
-    feed->rows_to_come = x->count - ++x->fed;
+    feed->rows_to_come = x->fed_end - ++x->fed;
     return STATUS_OK;
 }
 
@@ -241,9 +244,10 @@ static status record_row(struct frame *f, struct recording *s, struct insert *x)
     struct arena         *a = s->batch->inserts->arena;
     struct insert        *keeper = x->keeper;
     size_t                count = x->runner.param_count;
-    struct recorded       row = {ARENA_ARRAY(a, datum, count), ARENA_ARRAY(a, bool, count),
-                                 s->batch->tag};
-    bool                  fits;
+    struct recorded row = {ARENA_ARRAY(a, datum, count), ARENA_ARRAY(a, bool, count), s->batch->tag,
+                           s->batch->row_count,
+                           f->c->sequences != NULL ? sequence_calls(f->c->sequences) : 0};
+    bool            fits;
 
     TRY_RETURN(nested_read(f, x->statement, p, row.values, row.nulls, &fits));
     if (!fits)
@@ -382,26 +386,125 @@ static status insert_rows(struct frame *f, void *insert)
     return st_ok(st) ? st : status_add_context(nested_blame(x->statement, st), "%s", x->place);
 }
 
-/* *failed: the statement that the error belongs to, if any. The action of a foreign key may be running. */
+/* Whether the error of an earlier insert should take the place of this one. */
+static bool may_replace(status later)
+{
+    return nested_may_catch(later) && status_code(later) != ST_OUT_OF_MEMORY &&
+           status_code(later) != ST_LOCK_NOT_AVAILABLE;
+}
+
+/* Insert the keeper's rows from `first` to before `end`. *failed: the statement that the error belongs to. */
+static status insert_some(struct sql_context *c, struct trigger_batch *b, struct insert *x,
+                          size_t first, size_t end, const struct insert **failed)
+{
+    struct invocation call = {
+        .routine = x->routine, .trigger = &x->call, .body = insert_rows, .body_arg = x};
+    status st;
+
+    x->fed = first;
+    x->fed_end = end;
+    x->has_begun = false;
+    x->feed.failed_line = 0;
+    b->steps++;
+    b->has_written = true;
+    st = frame_run(c, &call, &(struct frame_result){0});
+    *failed = !st_ok(st) && x->has_begun ? x : NULL;
+    return st;
+}
+
+static status insert_by_table(struct sql_context *c, struct trigger_batch *b,
+                              const struct insert **failed)
+{
+    for (size_t i = 0; i < b->inserts->keeper_count; i++) {
+        struct insert *x = b->inserts->keepers[i];
+
+        if (x->count > 0)
+            TRY_RETURN(insert_some(c, b, x, 0, x->count, failed));
+    }
+    return STATUS_OK;
+}
+
+/* The statement around has gone on behind the row that fails, and may have taken values for further rows. */
+static status insert_by_turn(struct sql_context *c, struct trigger_batch *b,
+                             const struct insert **failed)
+{
+    size_t   next[INSERTS_MAX] = {0};
+    uint64_t calls = sequence_calls(c->sequences);
+
+    for (size_t turn = 0; turn < b->row_count; turn++) {
+        for (size_t i = 0; i < b->inserts->keeper_count; i++) {
+            struct insert *x = b->inserts->keepers[i];
+            status         st;
+
+            if (next[i] == x->count || x->rows[next[i]].turn != turn)
+                continue;
+            st = insert_some(c, b, x, next[i], next[i] + 1, failed);
+            if (!st_ok(st)) {
+                sequence_rewind_between(c->sequences, x->rows[next[i]].calls, calls);
+                return st;
+            }
+            next[i]++;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* After an error all is undone, and the rows run in their own order: then the right one fails. */
+static status insert_behind_mark(struct sql_context *c, struct trigger_batch *b,
+                                 const struct undo_mark *mark, const struct insert **failed)
+{
+    uint64_t calls = sequence_pin(c->sequences);
+    status   st = insert_by_table(c, b, failed);
+
+    if (!st_ok(st))
+        sequence_rewind(c->sequences, calls);
+    sequence_unpin(c->sequences);
+    if (st_ok(st))
+        return st;
+    if (may_replace(st)) {
+        st_clear(st);
+        *failed = NULL;
+        st = undo_to(c, mark, UNDO_SERIES);
+        if (st_ok(st))
+            st = insert_by_turn(c, b, failed);
+    }
+    sequence_return_unused(c, c->executions, st);
+    return st;
+}
+
+static status insert_exactly(struct sql_context *c, struct trigger_batch *b,
+                             const struct insert **failed)
+{
+    struct txn_nest  nest;
+    struct undo_mark mark;
+    status           st;
+
+    TRY_RETURN(txn_nest_begin(c->txn, false, &nest));
+    st = undo_set_mark(c, UNDO_SERIES, &mark);
+    if (st_ok(st)) {
+        status released;
+
+        st = insert_behind_mark(c, b, &mark, failed);
+        released = undo_release(c, &mark);
+        if (st_ok(st))
+            st = released;
+        else
+            st_clear(released);
+    }
+    txn_nest_end(c->txn, &nest);
+    return st;
+}
+
+/* The action of a foreign key may be running. */
 static status insert_all(struct sql_context *c, struct trigger_batch *b,
                          const struct insert **failed)
 {
     struct upkeep upkeep = c->upkeep;
-    status        st = STATUS_OK;
+    status        st;
 
     c->upkeep = (struct upkeep){0};
-    for (size_t i = 0; st_ok(st) && i < b->inserts->keeper_count; i++) {
-        struct insert    *x = b->inserts->keepers[i];
-        struct invocation call = {
-            .routine = x->routine, .trigger = &x->call, .body = insert_rows, .body_arg = x};
-
-        if (x->count == 0)
-            continue;
-        b->steps++;
-        b->has_written = true;
-        st = frame_run(c, &call, &(struct frame_result){0});
-        *failed = !st_ok(st) && x->has_begun ? x : NULL;
-    }
+    st = c->sequences != NULL && b->row_count > 0 ? insert_exactly(c, b, failed)
+                                                  : insert_by_table(c, b, failed);
     c->upkeep = upkeep;
     return st;
 }
@@ -417,13 +520,6 @@ static void forget_inserts(struct trigger_batch *b)
     b->inserts = NULL;
     b->footprint = (struct footprint){0};
     b->row_count = 0;
-}
-
-/* Whether the error of an earlier insert should take the place of this one. */
-static bool may_replace(status later)
-{
-    return nested_may_catch(later) && status_code(later) != ST_OUT_OF_MEMORY &&
-           status_code(later) != ST_LOCK_NOT_AVAILABLE;
 }
 
 status routine_run_batch(struct sql_context *c, struct trigger_batch *b, status later)

@@ -8,6 +8,8 @@
 #include "sql/catalog/history/past.h"
 #include "sql/facts.h"
 #include "sql/func/function.h"
+#include "sql/sequence/session_values.h"
+#include "txn/speculate.h"
 
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
                      bool *is_called)
@@ -31,41 +33,12 @@ status sequence_give_out_first(struct catalog_view *v, const struct table_desc *
 
 /* ---- sessions ---- */
 
-struct taken {
-    uint64_t             storage_id;
-    int64_t              current;          /* what currval() says */
-    int64_t              last;             /* cached up to here */
-    struct sequence_desc definition;       /* of the cached values; ALTER SEQUENCE discards them */
-    bool                 is_for_statement; /* they are cached by sequence_expect() alone */
-    const void          *taker;            /* the execution that was running; only compared */
-};
-
-/* Values that the store has given since sequence_remember(). */
-struct drawn {
-    uint64_t            storage_id;
-    struct sequence_run run;
-};
-
-struct sequence_session {
-    struct heap  *heap;
-    struct umap   taken; /* OID -> struct taken * */
-    uint32_t      last_oid;
-    uint64_t      version;
-    size_t        expected; /* sequence_expect() */
-    bool          took_ahead;
-    bool          remembers;
-    struct buf    before; /* the session, as sequence_remember() has saved it */
-    struct drawn *drawn;
-    size_t        drawn_count, drawn_capacity;
-};
-
 struct sequence_session *sequence_session_new(struct heap *heap)
 {
     struct sequence_session *s = heap_must_alloc(heap, 1, sizeof *s);
 
     s->heap = heap;
     umap_init(&s->taken, heap);
-    buf_init(&s->before, heap);
     return s;
 }
 
@@ -78,6 +51,7 @@ void sequence_session_reset(struct sequence_session *s)
     while (umap_next(&s->taken, &pos, &key, &t))
         heap_free(t);
     umap_reset(&s->taken);
+    log_clear(s);
     s->last_oid = 0;
     s->version++;
 }
@@ -88,8 +62,9 @@ void sequence_session_free(struct sequence_session *s)
         return;
     sequence_session_reset(s);
     umap_deinit(&s->taken);
-    buf_deinit(&s->before);
-    heap_free(s->drawn);
+    heap_free(s->log);
+    heap_free(s->spares);
+    heap_free(s->guesses);
     heap_free(s);
 }
 
@@ -201,75 +176,9 @@ bool sequence_expect_no_more(struct sequence_session *s)
     return s->took_ahead;
 }
 
-void sequence_drop_unused(struct sequence_session *s, const void *taker)
+uint64_t sequence_round_trips(const struct sequence_session *s)
 {
-    uint64_t oid;
-    void    *value;
-
-    for (size_t at = 0; umap_next(&s->taken, &at, &oid, &value);) {
-        struct taken *t = value;
-
-        if (t->is_for_statement && (taker == NULL || t->taker == taker))
-            t->last = t->current;
-    }
-}
-
-void sequence_remember(struct sequence_session *s)
-{
-    ASSERT(s->drawn_count == 0);
-    buf_reset(&s->before);
-    sequence_session_save(s, &s->before);
-    s->remembers = true;
-}
-
-void sequence_go_back(struct sequence_session *s)
-{
-    bool is_loaded = sequence_session_load(s, buf_slice(&s->before));
-
-    ASSERT(s->remembers && is_loaded);
-    s->remembers = false;
-}
-
-void sequence_forget(struct sequence_session *s)
-{
-    s->remembers = false;
-    s->drawn_count = 0;
-}
-
-/* As sequence_ask_next(), from the values that undone work had taken. False: it has left none. */
-static bool draw_again(struct sequence_session *s, const struct table_desc *d, uint32_t takes,
-                       struct sequence_run *out)
-{
-    uint64_t cache = (uint64_t)d->sequence.cache, step = (uint64_t)d->sequence.increment;
-
-    for (size_t i = 0; i < s->drawn_count; i++) {
-        struct sequence_run *left = &s->drawn[i].run;
-
-        if (s->drawn[i].storage_id != d->storage_id || left->count == 0)
-            continue;
-        *out = *left;
-        out->count = left->count / takes < cache ? left->count : takes * cache;
-        out->last = (int64_t)((uint64_t)out->first + (out->count - 1) * step);
-        left->first = (int64_t)((uint64_t)out->last + step);
-        left->count -= out->count;
-        return true;
-    }
-    return false;
-}
-
-static status draw(struct sql_context *c, const struct table_desc *d, uint32_t takes,
-                   struct sequence_run *out)
-{
-    struct sequence_session *s = c->sequences;
-
-    if (!s->remembers && draw_again(s, d, takes, out))
-        return STATUS_OK;
-    TRY_RETURN(sequence_ask_next(catalog_view_catalog(c->catalog), d, takes, out));
-    if (s->remembers) {
-        HEAP_GROW(s->heap, s->drawn, s->drawn_count, s->drawn_capacity);
-        s->drawn[s->drawn_count++] = (struct drawn){d->storage_id, *out};
-    }
-    return STATUS_OK;
+    return s->round_trips;
 }
 
 /* How many runs of `cache` values to ask for. Those of a cycle would not follow each other. */
@@ -277,7 +186,7 @@ static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
 {
     struct sequence_session *s = c->sequences;
 
-    if (s->expected == 0 || d->sequence.cycle ||
+    if (s->expected == 0 || d->sequence.cycle || txn_is_speculating(c->txn) ||
         (s->expected < SEQUENCE_MANY && !sequence_is_far(catalog_view_catalog(c->catalog), d)))
         return 1;
     s->took_ahead = true;
@@ -285,34 +194,56 @@ static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
                          (uint64_t)SEQUENCE_TAKES_MAX);
 }
 
+static status draw(struct sql_context *c, const struct table_desc *d, struct sequence_run *out,
+                   enum value_source *source)
+{
+    struct catalog *catalog = catalog_view_catalog(c->catalog);
+    uint32_t        takes = takes_of(c, d);
+
+    *source = VALUE_DRAWN;
+    if (spare_take(c->sequences, d, takes, out))
+        return STATUS_OK;
+    if (txn_is_speculating(c->txn)) {
+        *source = VALUE_GUESSED;
+        return guess_take(c->sequences, d, out) ? STATUS_OK : txn_refuse_attempt(c->txn);
+    }
+    if (c->trigger != NULL && c->txn != NULL && txn_can_speculate(c->txn))
+        c->sequences->round_trips += sequence_is_far(catalog, d);
+    return sequence_ask_next(catalog, d, takes, out);
+}
+
 static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)
 {
+    struct sequence_session *s = c->sequences;
     const struct table_desc *d;
     struct taken            *t;
-    struct sequence_run      run;
 
     TRY_RETURN(find_sequence(c, oid, any, &d));
     TRY_RETURN(refuse_read_only(c, d, "nextval"));
-    t = umap_get(&c->sequences->taken, oid);
+    t = umap_get(&s->taken, oid);
     if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
         sequence_steps_alike(&t->definition, &d->sequence)) {
+        log_call(s, oid, t, VALUE_CACHED);
         t->current += d->sequence.increment;
-        c->sequences->expected -= c->sequences->expected > 0;
-        c->sequences->version++;
-        c->sequences->last_oid = oid;
-        *out = t->current;
-        return STATUS_OK;
+        s->version++;
+    } else {
+        struct sequence_run run;
+        enum value_source   source;
+
+        TRY_RETURN(draw(c, d, &run, &source));
+        log_call(s, oid, t, source);
+        t = taken_of(s, oid);
+        *t = (struct taken){.storage_id = d->storage_id,
+                            .current = run.first,
+                            .last = run.last,
+                            .origin = run.origin,
+                            .definition = d->sequence,
+                            .is_for_statement = d->sequence.cache == 1,
+                            .taker = c->executions};
     }
-    TRY_RETURN(draw(c, d, takes_of(c, d), &run));
-    c->sequences->expected -= c->sequences->expected > 0;
-    *taken_of(c->sequences, oid) = (struct taken){.storage_id = d->storage_id,
-                                                  .current = run.first,
-                                                  .last = run.last,
-                                                  .definition = d->sequence,
-                                                  .is_for_statement = d->sequence.cache == 1,
-                                                  .taker = c->executions};
-    c->sequences->last_oid = oid;
-    *out = run.first;
+    s->expected -= s->expected > 0;
+    s->last_oid = oid;
+    *out = t->current;
     return STATUS_OK;
 }
 
@@ -381,6 +312,8 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
                           (long long)d->sequence.max);
     c->touched_outside = true;
     c->sequences->version++;
+    log_clear(c->sequences);
+    spares_drop(c->sequences, d->storage_id);
     TRY_RETURN(sequence_ask_set(catalog, d, (struct sequence_position){value, is_called}));
     if (is_called || umap_has(&c->sequences->taken, oid)) {
         struct taken *t = taken_of(c->sequences, oid);

@@ -1,6 +1,6 @@
 /* lib/sql/sequence/sequence.h: the values of sequences: nextval() and its kin.
  *
- * Values are outside transactions: what was taken is never given back. They come in order through
+ * Values are outside transactions: no rollback gives one back. They come in order through
  * all nodes; a fault may skip some (docs/design/11-catalog.md). A sequence's position lives under
  * its storage_id. ALTER SEQUENCE takes a new storage_id, which makes it transactional. */
 #ifndef LINERA_SQL_SEQUENCE_SEQUENCE_H
@@ -32,11 +32,39 @@ bool sequence_expect_no_more(struct sequence_session *s);
  * it took them, so the statements around it keep theirs. NULL: those of all. */
 void sequence_drop_unused(struct sequence_session *s, const void *taker);
 
-/* For work that may be undone and done again, and must then get the same values. Remember those that
- * are taken from now on; give them out once more; skip those that are left. */
-void sequence_remember(struct sequence_session *s);
-void sequence_go_back(struct sequence_session *s);
-void sequence_forget(struct sequence_session *s);
+/* The same after an error, or when work that was undone has left values. These return to their sequences if
+ * nobody has taken later ones. `why` is borrowed: after a conflict or an interrupt no request is made. */
+void MAY_YIELD sequence_return_unused(struct sql_context *c, const void *taker, status why);
+
+/* ---- taking calls back ----
+ * For calls of nextval() whose values nobody has seen: their rows were computed ahead of an error, or their work
+ * is undone. The next calls get the same values. A *position* counts the session's calls. */
+
+uint64_t sequence_calls(const struct sequence_session *s);
+/* Between these two calls, which nest, the last some thousand calls can be taken back. */
+void     sequence_watch(struct sequence_session *s);
+void     sequence_unwatch(struct sequence_session *s);
+/* The same for all calls since the position that it returns. Meanwhile no value is dropped or returned. */
+uint64_t sequence_pin(struct sequence_session *s);
+void     sequence_unpin(struct sequence_session *s);
+/* Take back the calls behind `position`, as far as that is possible. */
+void     sequence_rewind(struct sequence_session *s, uint64_t position);
+/* The same for those up to `end`, unless later calls have used one of their sequences. */
+void     sequence_rewind_between(struct sequence_session *s, uint64_t position, uint64_t end);
+/* The client may learn the values so far. Does nothing under a pin. */
+void     sequence_note_seen(struct sequence_session *s);
+/* Skip all values that were taken ahead or taken back. Does nothing under a pin. */
+void     sequence_forget(struct sequence_session *s);
+
+/* ---- in a speculation (txn/speculate.h), under a pin ----
+ * nextval() asks no store then. It guesses that the values continue those of this session. */
+
+/* Take as many values as were guessed. *were_right false: the caller rewinds, and then gets the true ones. */
+status MAY_YIELD sequence_prove_guesses(struct sql_context *c, bool *were_right) MUST_CHECK;
+/* The attempt stays, and its guesses were right. */
+void             sequence_keep_guesses(struct sequence_session *s);
+/* How often triggers have waited for another node's values. */
+uint64_t         sequence_round_trips(const struct sequence_session *s);
 
 struct function;
 /* nextval() for the default of an identity column, which needs no privilege on the sequence. SQL

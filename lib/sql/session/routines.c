@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sql/exec/cursor_rows.h"
 #include "sql/access/access.h"
 #include "sql/bind/in_routine.h"
 #include "sql/routine/host.h"
@@ -22,9 +23,11 @@ const struct routine_calls session_routine_calls = {.language = find_language,
                                                     .call_trigger = routine_call_trigger,
                                                     .call_series = routine_call_series,
                                                     .run_batch = routine_run_batch,
+                                                    .speculate = routine_speculate,
                                                     .spool_new = spool_new,
                                                     .spool_add = spool_add,
-                                                    .spool_get = spool_get};
+                                                    .spool_get = spool_get,
+                                                    .spool_cut = cursor_rows_cut};
 
 /* ---- CALL and DO ---- */
 

@@ -147,17 +147,22 @@ static status MAY_YIELD try_all(struct sql_session *s, struct runs *r)
     struct series   *z = s->series;
     uint64_t         timeout_us = txn_lock_timeout(s->txn);
     size_t           mark = s->sink->mark(s->sink);
+    uint64_t         calls;
     struct undo_mark start;
     status           st;
 
     TRY_RETURN(undo_set_mark(&s->context, UNDO_SERIES, &start));
     txn_set_lock_timeout(s->txn, TXN_NO_WAIT_US);
+    calls = sequence_pin(s->context.sequences);
     st = insert_all(r, z);
+    z->is_done = st_ok(st) && s->sink->mark(s->sink) == mark;
+    if (!z->is_done)
+        sequence_rewind(s->context.sequences, calls);
+    sequence_unpin(s->context.sequences);
     txn_set_lock_timeout(s->txn, timeout_us);
     if (statement_error_is_final(st) && status_code(st) != ST_LOCK_NOT_AVAILABLE &&
         status_code(st) != ST_OUT_OF_MEMORY)
         return st;
-    z->is_done = st_ok(st) && s->sink->mark(s->sink) == mark;
     st_clear(st);
     if (!z->is_done) {
         held_rows_free(z->returned);

@@ -121,6 +121,7 @@ static bool waits_for_third_version(enum setting_id id, const char *canonical)
     case SETTING_PIPELINED_INSERTS:
     case SETTING_RETRY_TIMEOUT:
     case SETTING_SHIP_LARGE_STATEMENTS:
+    case SETTING_SPECULATIVE_TRIGGERS:
     case SETTING_TRACEPARENT:
     case SETTING_TRANSACTION_TIMEOUT:
         return true;

@@ -1,10 +1,10 @@
 /* What a session takes back beside the writes of its transaction, and for which causes
- * (statement/undo.h). Three things are no part:
+ * (statement/undo.h). Four things are no part:
  * - Output. Only a repeat, a series or a replay takes it back, and only if the sink still has it.
  * - Advisory locks of the session. No rollback releases them. A statement that takes one is not
  *   repeated, and one that begins a new transaction calls advisory_undo_statement().
+ * - Values of sequences. They are lost for good, unless nobody has seen them (sequence/sequence.h).
  * - Prepared statements, and the positions of older cursors: PostgreSQL keeps them too. */
-#include "sql/sequence/sequence.h"
 #include "sql/session/session_internal.h"
 #include "sql/write/write.h"
 
@@ -86,18 +86,6 @@ static void restore_writable(struct sql_context *c, size_t was_writable)
     settings_force(c->session->settings, SETTING_TRANSACTION_READ_ONLY, "off");
 }
 
-static size_t mark_sequences(struct sql_context *c)
-{
-    sequence_remember(c->sequences);
-    return 0;
-}
-
-static void undo_sequences(struct sql_context *c, size_t unused)
-{
-    (void)unused;
-    sequence_go_back(c->sequences);
-}
-
 static void end_series(struct sql_context *c, size_t unused)
 {
     (void)unused;
@@ -127,8 +115,6 @@ static const struct undo_part parts[] = {
      * wait for the view to close, and a commit keeps them: see settings_end_transaction(). */
     {TO_A_MARK | UNDO_ERROR, mark_settings, .undo = undo_settings},
     {UNDO_ROLLBACK_TO, mark_writable, restore_writable, .release = restore_writable},
-    /* Values of sequences are lost for good, unless nobody has seen them. */
-    {UNDO_SERIES, mark_sequences, .undo = undo_sequences},
     /* Later runs of a series follow a repeated one, but not a failed one. */
     {UNDO_ERROR | UNDO_END, .undo = end_series},
     /* None is exported behind a savepoint. */

@@ -6,9 +6,13 @@
  * a row that was found is read again under its lock, and a check fails only on a new view. */
 #include "sql/table/table_ahead.h"
 #include "sql/write/foreign_key_internal.h"
+#include "sql/write/speculation.h"
 #include "sql/write/trigger.h"
 
-enum { SEARCHES_MAX = 10000 };
+enum {
+    SEARCHES_MAX = 10000,
+    SPOOLED_MAX = 16, /* an event that stands for more firings speculates by itself */
+};
 
 struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind)
 {
@@ -162,6 +166,58 @@ static status run_triggers(struct write_session *s, struct fk_event **e,
     return STATUS_OK;
 }
 
+/* *e becomes the last event that has run. */
+static status run_from(struct write_session *s, struct fk_event **e, struct fk_event **unexpected)
+{
+    return fk_may_wait(*e)            ? deferred_add(s->c->deferred, *e)
+           : (*e)->kind == FK_TRIGGER ? run_triggers(s, e, unexpected)
+                                      : run_check(s, *e);
+}
+
+static void turn_to(struct write_session *s, struct fk_event *e)
+{
+    s->round = e;
+    s->depth = e->depth + 1;
+}
+
+struct speculated_events {
+    struct speculative_work work;
+    struct write_session   *session;
+    struct fk_event        *first, *next;
+};
+
+/* The searches of an earlier attempt have seen its writes. */
+static status run_speculated(struct speculative_work *work, size_t position)
+{
+    struct speculated_events *w = CONTAINER_OF(work, struct speculated_events, work);
+    struct fk_event          *e = position == 0 ? w->first : w->next;
+
+    if (position == 0)
+        round_renew_view(w->session);
+    w->next = e->next;
+    turn_to(w->session, e);
+    return run_from(w->session, &e, &(struct fk_event *){e->next});
+}
+
+/* *e moves behind the events that have run. *has_tried false: *e must run alone. */
+static status speculate_events(struct write_session *s, struct fk_event **e, bool *has_tried)
+{
+    struct speculated_events w = {{.run = run_speculated}, s, .first = *e};
+    size_t                   window = speculation_window(s), count = 0, done;
+
+    for (const struct fk_event *x = *e; x != NULL && count < window; x = x->next, count++)
+        if (x->kind == FK_TRIGGER && x->trigger->spooled_count > SPOOLED_MAX)
+            break;
+    *has_tried = count >= SPECULATED_ITEMS_MIN;
+    if (!*has_tried)
+        return STATUS_OK;
+    TRY_RETURN(speculation_run(s, &w.work, count, &done));
+    round_renew_view(s);
+    for (; done > 0; done--)
+        *e = (*e)->next;
+    return STATUS_OK;
+}
+
 /* A step of the transaction ends what is expected. A batch of triggers takes few steps, so the events
  * behind them are expected again. That has a limit, since it costs work for each of those events. */
 static status run_events(struct write_session *s, struct fk_event *e)
@@ -171,21 +227,27 @@ static status run_events(struct write_session *s, struct fk_event *e)
     struct fk_event            *unexpected = e;
     uint64_t                    steps = batch->steps;
 
-    for (size_t done = 0, renewals = 0; e != NULL; e = e->next, done++) {
+    for (size_t done = 0, renewals = 0; e != NULL; done++) {
         bool renews = steps != batch->steps && e->kind != FK_TRIGGER &&
                       renewals < RENEWALS_FIRST + done / EVENTS_PER_RENEWAL;
+        bool             has_tried;
+        struct item_cost cost;
 
-        s->round = e;
-        s->depth = e->depth + 1;
+        turn_to(s, e);
+        TRY_RETURN(speculate_events(s, &e, &has_tried));
+        if (has_tried) {
+            unexpected = e;
+            continue;
+        }
         if (e == unexpected || renews) {
             renewals += renews;
             steps = batch->steps;
             TRY_RETURN(fk_expect(s, e, &unexpected));
         }
-        TRY_RETURN(fk_may_wait(e)          ? deferred_add(s->c->deferred, e)
-                   : e->kind == FK_TRIGGER ? run_triggers(s, &e, &unexpected)
-                                           : run_check(s, e));
+        cost = speculation_before_item(s);
+        TRY_RETURN(speculation_after_item(s, cost, run_from(s, &e, &unexpected)));
         TRY_RETURN(sql_turn(s->c));
+        e = e->next;
     }
     return STATUS_OK;
 }
@@ -196,6 +258,7 @@ status fk_run_all(struct write_session *s, struct fk_event *events, size_t count
 
     batch_begin_events(s, count);
     st = batch_end(s, run_events(s, events));
+    speculation_end(s, st);
     s->has_fired |= s->batching.batch.has_written;
     s->round = NULL;
     return st;

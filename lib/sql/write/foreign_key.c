@@ -4,6 +4,7 @@
 #include "sql/table/disclose.h"
 #include "sql/table/table_ahead.h"
 #include "sql/write/foreign_key_internal.h"
+#include "txn/speculate.h"
 
 enum { EVENTS_KEPT = 1000 };
 
@@ -235,8 +236,10 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
 
         if (txn_has_travelled(t->session->c->txn) && !points_at_itself(t, k)) {
             add_unchecked(t, k, row);
-            return t->session->unchecked_count < EXPECTED_ROWS_MAX ? STATUS_OK
-                                                                   : fk_check_unchecked(t->session);
+            return t->session->unchecked_count < EXPECTED_ROWS_MAX ||
+                           txn_is_speculating(t->session->c->txn)
+                       ? STATUS_OK
+                       : fk_check_unchecked(t->session);
         }
         TRY_RETURN(has_parent(t, k, row, &found));
         if (found)

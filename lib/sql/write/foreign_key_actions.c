@@ -9,6 +9,7 @@
 #include "sql/table/table_ahead.h"
 #include "sql/types/user.h"
 #include "sql/write/foreign_key_internal.h"
+#include "sql/write/speculation.h"
 #include "sql/write/trigger.h"
 
 /* ---- actions ---- */
@@ -215,20 +216,46 @@ static void expect_rows(struct write_session *s, struct write_target *child,
     fk_expect_rows(child, e, keys, MIN(count, (size_t)EXPECTED_ROWS_MAX));
 }
 
+struct visits {
+    struct speculative_work work;
+    struct write_target    *child;
+    const struct fk_event  *event;
+    const slice            *keys; /* the next ones */
+    struct arena           *a;
+};
+
+static status visit_at(struct speculative_work *work, size_t position)
+{
+    const struct visits *v = CONTAINER_OF(work, struct visits, work);
+
+    arena_reset(v->a);
+    return visit_row(v->child->session, v->child, v->event, v->keys[position], v->a);
+}
+
 static status visit_rows(struct write_session *s, struct write_target *child,
                          const struct fk_event *e, const struct found_rows *rows)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), NULL);
+    struct visits v = {{.run = visit_at, .is_in_command = true}, child, e, rows->keys, a};
 
     if (fk_changes_children(e) && e->constraint->is_unfinished)
         return give_way_to_job(s->c, e);
     if (fk_changes_children(e))
         facts_note_relation(s->c, e->child->oid, true);
-    for (size_t i = 0; i < rows->count; i++) {
-        arena_reset(a);
-        if (i % EXPECTED_ROWS_MAX == 0 && fk_changes_children(e))
-            expect_rows(s, child, e, rows->keys + i, rows->count - i);
-        TRY_RETURN(visit_row(s, child, e, rows->keys[i], a));
+    for (size_t at = 0, expected = 0, done; at < rows->count; at += done, v.keys += done) {
+        size_t           window = fk_changes_children(e) ? speculation_window(s) : 0;
+        struct item_cost cost = speculation_before_item(s);
+
+        if (MIN(window, rows->count - at) >= SPECULATED_ITEMS_MIN) {
+            TRY_RETURN(speculation_run(s, &v.work, MIN(window, rows->count - at), &done));
+            continue;
+        }
+        if (at >= expected && fk_changes_children(e)) {
+            expect_rows(s, child, e, v.keys, rows->count - at);
+            expected = at + EXPECTED_ROWS_MAX;
+        }
+        TRY_RETURN(speculation_after_item(s, cost, visit_at(&v.work, 0)));
+        done = 1;
     }
     return STATUS_OK;
 }

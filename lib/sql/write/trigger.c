@@ -344,6 +344,7 @@ static status fire(struct write_target *t, const struct trigger_event *e, struct
     bool                       null;
 
     t->session->has_fired = true;
+    t->session->speculating.trigger_calls++;
     TRY_RETURN(sql_turn(c));
     TRY_RETURN(builtin != NULL ? call_builtin(c, builtin, &call, a, &result, &null)
                                : c->routines->call_trigger(c, g->function_oid, g->oid, &call, a,
@@ -432,6 +433,42 @@ static struct trigger_group *group_for(struct write_target *t, unsigned event)
         s->groups = g;
     }
     return g;
+}
+
+struct trigger_group *trigger_groups_save(const struct write_session *s, struct arena *a)
+{
+    struct trigger_group *saved = NULL;
+    size_t                count = 0, capacity = 0;
+
+    for (const struct trigger_group *g = s->groups; g != NULL; g = g->next) {
+        ARENA_GROW(a, saved, count, capacity);
+        saved[count++] = *g;
+    }
+    return saved;
+}
+
+static void cut_rows(const struct write_session *s, struct transition_rows *rows, uint64_t count)
+{
+    rows->count = count;
+    if (rows->spool != NULL)
+        s->c->routines->spool_cut(rows->spool, count);
+}
+
+void trigger_groups_restore(struct write_session *s, struct trigger_group *newest,
+                            const struct trigger_group *saved)
+{
+    for (struct trigger_group *g = s->groups; g != newest; g = g->next) {
+        cut_rows(s, &g->old_rows, 0);
+        cut_rows(s, &g->new_rows, 0);
+    }
+    s->groups = newest;
+    for (struct trigger_group *g = newest; g != NULL; g = g->next, saved++) {
+        g->has_begun = saved->has_begun;
+        g->is_closed = saved->is_closed;
+        g->ends = saved->ends;
+        cut_rows(s, &g->old_rows, saved->old_rows.count);
+        cut_rows(s, &g->new_rows, saved->new_rows.count);
+    }
 }
 
 static status queue(struct write_target *t, const struct armed *g, struct trigger_event *e)

@@ -32,7 +32,7 @@ uint64_t triggers_failed_tag(const struct write_target *t)
     return t->session->batching.batch.failed_tag;
 }
 
-static status run_inserts(struct write_session *s, status later)
+status batch_run_inserts(struct write_session *s, status later)
 {
     struct trigger_batch *b = &s->batching.batch;
 
@@ -43,14 +43,14 @@ status batch_end(struct write_session *s, status st)
 {
     struct trigger_batch *b = &s->batching.batch;
 
-    st = run_inserts(s, st);
+    st = batch_run_inserts(s, st);
     /* An expression that has failed may have been computed again, without the error. */
     if (st_ok(st))
         st = b->failure;
     else
         st_clear(b->failure);
     b->failure = STATUS_OK;
-    s->batching.takes = 0;
+    b->is_off = true;
     if (s->c->routine_state != NULL && s->c->routine_state->batch == b)
         s->c->routine_state->batch = NULL;
     return st;
@@ -71,6 +71,11 @@ bool batch_takes(const struct write_session *s, const struct trigger_desc *g, un
            function_by_oid(g->function_oid) == NULL;
 }
 
+bool batch_is_untried(const struct write_session *s)
+{
+    return s->batching.takes == TRIGGER_BEFORE && s->speculating.items < CALLS_MIN;
+}
+
 status batch_call(struct write_session *s, const struct trigger_call *call,
                   struct trigger_series *series, struct arena *a, slice *result)
 {
@@ -78,6 +83,7 @@ status batch_call(struct write_session *s, const struct trigger_call *call,
     struct trigger_batch *b = &w->batch;
 
     series->done = 0;
+    s->speculating.trigger_calls++;
     s->c->routine_state->batch = b;
     if (w->first_alone > 0) {
         w->first_alone--;
@@ -87,7 +93,7 @@ status batch_call(struct write_session *s, const struct trigger_call *call,
         footprint_add_statement(s->c->catalog, s->a, &b->own, w->named->plan->layout->desc,
                                 w->query);
     if (b->row_count >= ROWS_MAX)
-        TRY_RETURN(run_inserts(s, STATUS_OK));
+        TRY_RETURN(batch_run_inserts(s, STATUS_OK));
     TRY_RETURN(s->c->routines->call_series(s->c, call, series, b, a, result));
     w->calls += series->done;
     if (series->done < series->count) {
@@ -120,7 +126,7 @@ status batch_before_check(struct write_session *s, const struct fk_event *e)
     struct trigger_batch *b = &s->batching.batch;
 
     if (b->inserts != NULL && meets_inserts(s, e))
-        TRY_RETURN(run_inserts(s, STATUS_OK));
+        TRY_RETURN(batch_run_inserts(s, STATUS_OK));
     s->has_fired |= b->has_written;
     b->has_written = false;
     return STATUS_OK;

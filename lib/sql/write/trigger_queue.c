@@ -5,6 +5,7 @@
  *
  *     entry = the trigger's position in its table varint | size varint, the old row | the new row */
 #include "sql/routine_calls.h"
+#include "sql/write/speculation.h"
 #include "sql/write/write_internal.h"
 
 enum {
@@ -159,15 +160,39 @@ static status load_events(const struct fk_event *queued, uint64_t first, uint64_
     return STATUS_OK;
 }
 
+struct firings {
+    struct speculative_work     work;
+    struct write_target        *target;
+    const struct trigger_event *events;
+};
+
+static status fire_at(struct speculative_work *work, size_t position)
+{
+    const struct firings *f = CONTAINER_OF(work, struct firings, work);
+
+    return trigger_fire(f->target, &f->events[position]);
+}
+
 static status fire_loaded(struct write_target *t, const struct loaded *l)
 {
+    struct write_session *s = t->session;
+
     for (size_t at = 0; at < l->count;) {
         struct trigger_series series = {.count = 1, .rows = l->rows + at};
         size_t                max = MIN(l->count - at, series_size_max(t, &l->events[at]));
+        size_t                window = speculation_window(s);
+        struct item_cost      cost = speculation_before_item(s);
 
-        while (series.count < max && is_alike(&l->events[at], &l->events[at + series.count]))
-            series.count++;
-        TRY_RETURN(fire_some(t, &l->events[at], &series));
+        if (MIN(window, l->count - at) >= SPECULATED_ITEMS_MIN) {
+            struct firings f = {{.run = fire_at}, t, l->events + at};
+
+            TRY_RETURN(speculation_run(s, &f.work, MIN(window, l->count - at), &series.done));
+        } else {
+            while (series.count < max && is_alike(&l->events[at], &l->events[at + series.count]))
+                series.count++;
+            TRY_RETURN(speculation_after_item(s, cost, fire_some(t, &l->events[at], &series)));
+            series.done = MAX(series.done, (size_t)1); /* also if it has missed */
+        }
         at += series.done;
     }
     return STATUS_OK;

@@ -83,12 +83,22 @@ struct write_target {
 /* What trigger_batch.c keeps while the rows of a statement are written, or a round of events runs. */
 struct batching {
     struct trigger_batch batch;
-    unsigned             takes;       /* TRIGGER_BEFORE, TRIGGER_AFTER or 0 */
+    unsigned             takes;       /* TRIGGER_BEFORE or TRIGGER_AFTER */
     struct write_target *named;       /* BEFORE: the target of the statement */
     struct query        *query;       /* likewise */
     size_t               first_alone; /* so many more triggers fire before the first is recorded */
     size_t               calls;       /* since one was given up */
     size_t               misses;      /* times in succession that these were too few */
+};
+
+/* What speculation.c has learnt of the items that ran alone, and from earlier speculations. */
+struct speculating {
+    uint64_t trigger_calls;
+    size_t   items, last_costly; /* those that have called triggers; the last with round trips */
+    bool     is_due;
+    size_t   pause;    /* so many more items run alone */
+    size_t   window;   /* 0 before the first speculation */
+    unsigned failures; /* in succession */
 };
 
 struct write_session {
@@ -115,6 +125,7 @@ struct write_session {
     struct fk_event     *spooling;    /* stands for the last of them */
     struct trigger_rows *series_rows; /* room for those of a series; NULL before the first */
     struct batching      batching;
+    struct speculating   speculating;
 
     /* How the tables differ from what the events of a round see (events.c). */
     uint64_t    view;           /* grows whenever what searches have found becomes void */
@@ -176,8 +187,17 @@ status MAY_YIELD trigger_fire(struct write_target *t, const struct trigger_event
 status MAY_YIELD trigger_fire_series(struct write_target *t, const struct trigger_event *e,
                                      struct trigger_series *series) MUST_CHECK;
 
+/* The state of the session's groups, in `a`, and going back to it. `newest` was s->groups then. */
+struct trigger_group *trigger_groups_save(const struct write_session *s, struct arena *a);
+void                  trigger_groups_restore(struct write_session *s, struct trigger_group *newest,
+                                             const struct trigger_group *saved);
+
 /* ---- trigger_batch.c ---- */
 
+/* Run the inserts that wait. Takes over `later`, as batch_end() does. */
+status MAY_YIELD batch_run_inserts(struct write_session *s, status later) MUST_CHECK;
+/* Whether the first triggers of the statement still fire alone, before one is recorded. */
+bool             batch_is_untried(const struct write_session *s);
 /* As triggers_begin_batch() and triggers_end_batch(), for so many events. */
 void             batch_begin_events(struct write_session *s, size_t count);
 status MAY_YIELD batch_end(struct write_session *s, status st) MUST_CHECK;

@@ -1,0 +1,34 @@
+/* lib/txn/speculate_internal.h: the hooks of speculate.c in the other files of this folder. All but the first are
+ * called only while the transaction speculates. */
+#ifndef LINERA_TXN_SPECULATE_INTERNAL_H
+#define LINERA_TXN_SPECULATE_INTERNAL_H
+
+#include "txn/batch_internal.h"
+#include "txn/speculate.h"
+
+static inline bool speculates(const struct txn *t)
+{
+    return UNLIKELY(t->batches != NULL) && t->batches->speculation != NULL;
+}
+
+/* As ahead_get(), ahead_scan() and txn_ask_lock(). */
+status MAY_YIELD speculate_get(struct txn *t, slice key, struct arena *a, struct engine_value *out,
+                               bool *is_known) MUST_CHECK;
+status MAY_YIELD speculate_scan(struct txn *t, struct kv_scan *scan, bool is_current,
+                                bool *is_known) MUST_CHECK;
+status MAY_YIELD speculate_lock(struct txn *t, const struct txn_lock_request *q,
+                                struct kv_lock *out) MUST_CHECK;
+
+/* In place of expected requests: the next fetch brings these too. `end` is for a scan. */
+void                  speculate_want(struct txn *t, enum kv_item_kind kind, slice key, slice end);
+/* The read or scan that begins at `key`, with or without an answer; NULL: none was wanted. */
+const struct kv_item *speculate_peek(struct txn *t, slice key);
+
+/* READ COMMITTED has ended a snapshot: the next one is the attempt's again. */
+void speculate_resume_snapshot(struct txn *t);
+/* The locks from `stage` on are given back. False: no store has any of them. */
+bool speculate_unlock(struct txn *t, uint32_t stage);
+/* The writes since a savepoint are undone. True: it is the attempt's, and another attempt has begun. */
+bool speculate_restart(struct txn *t, txn_savepoint_id savepoint);
+
+#endif
