@@ -976,8 +976,6 @@ void node_stop(struct node *n, uint64_t grace_us)
     replicator_free(n->local);
     close_replication(n, grace_us > 0);
     rpc_stop(n->rpc);
-    workers_stop(n);
-    tls_free(n->tls);
     if (n->upkeep != NULL) {
         fiber_cancel(n->upkeep);
         fiber_join(n->upkeep);
@@ -985,6 +983,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     if (n->engine != NULL)
         metrics_remove(n->metrics, engine_metrics(n->engine));
     engine_close(n->engine);
+    workers_stop(n); /* not earlier: the block cache had memory of theirs */
+    tls_free(n->tls);
     if (n->clock != NULL)
         metrics_remove(n->metrics, hlc_metrics(n->clock));
     hlc_free(n->clock);
