@@ -13,7 +13,7 @@ struct fast_path;
     X(COUNTER, locks, "linera_worker_locks_total",                                                 \
       "Locks that workers have taken without the store's thread.")                                 \
     X(COUNTER, snapshots, "linera_worker_snapshots_total",                                         \
-      "Snapshots of the engine that were lent to workers.")
+      "Snapshots of the engine that workers have got for their reads.")
 
 struct fast_metrics {
     FAST_METRICS(METRIC_FIELD)
