@@ -7,7 +7,8 @@
  * What a lease protects is timestamps: each heartbeat says how far reads may go while it is
  * counted, and whoever lets support lapse raises its clock to that first. It is the asker's clock
  * then, plus support_us, plus a slack for what timestamps of others do to it; when it has moved by
- * more than the slack, heartbeats of before do not count any more. */
+ * more than the slack, heartbeats of before do not count any more. A promise with extra time only ends
+ * earlier by as much as the clock has moved: its limit lies that much further ahead. */
 #include "range/liveness.h"
 
 #include "base/assert.h"
@@ -67,11 +68,13 @@ struct liveness {
     struct fiber           *fiber;
     struct env_cond         wake;
     bool                    is_due; /* heartbeats go out now, not at the next turn */
-    /* How far the HLC is ahead of the monotonic clock: the least since `clock_from_us`, in two
+    /* How far the HLC is ahead of the monotonic clock: the least since `ahead_from_us`, in two
      * halves of which the older is dropped when its heartbeats promise nothing any more. */
     int64_t                 ahead[2];
+    int64_t                 least_ahead[2]; /* the same, but a jump does not raise it */
     uint64_t                ahead_from_us;
-    uint64_t                counts_from_us; /* heartbeats sent before promise nothing any more */
+    uint64_t                jumped_us; /* when the clock last moved by more than the slack */
+    uint64_t                jump_us;   /* how far from that of any heartbeat before, at the most */
     uint64_t        asked_until_us[2]; /* no support that was asked for in that half lasts longer */
     /* Extra time. */
     uint64_t        extra_max_us; /* that may be granted */
@@ -158,10 +161,12 @@ static void note_clock(struct liveness *l, uint64_t now_us)
     if (now_us - l->ahead_from_us >= l->o.support_us && now_us >= l->asked_until_us[1]) {
         l->asked_until_us[1] = l->asked_until_us[0];
         l->ahead[1] = l->ahead[0];
-        l->ahead[0] = ahead;
+        l->least_ahead[1] = l->least_ahead[0];
+        l->ahead[0] = l->least_ahead[0] = ahead;
         l->ahead_from_us = now_us;
     }
     l->ahead[0] = MIN(l->ahead[0], ahead);
+    l->least_ahead[0] = MIN(l->least_ahead[0], ahead);
 }
 
 bool liveness_covers_clock(struct liveness *l, uint64_t now_us)
@@ -171,7 +176,8 @@ bool liveness_covers_clock(struct liveness *l, uint64_t now_us)
     if (LIKELY(ahead <= MIN(l->ahead[0], l->ahead[1]) + (int64_t)slack_us(l)))
         return true;
     l->ahead[0] = l->ahead[1] = ahead;
-    l->ahead_from_us = l->counts_from_us = now_us;
+    l->jumped_us = now_us;
+    l->jump_us = (uint64_t)(ahead - MIN(l->least_ahead[0], l->least_ahead[1]));
     l->is_due = true;
     env_signal(l->env, &l->wake);
     return false;
@@ -198,13 +204,16 @@ uint64_t liveness_their_epoch(const struct liveness *l, uint64_t node_id)
 uint64_t liveness_supported_until(const struct liveness *l, uint64_t node_id, uint64_t epoch)
 {
     const struct peer *p = peer_of(l, node_id);
-    uint64_t           until_us;
+    uint64_t           until_us, lost_us;
 
     if (node_id == l->o.node_id)
         return UINT64_MAX;
-    if (p == NULL || epoch == 0 || p->their_epoch != epoch || p->their_sent_us < l->counts_from_us)
+    if (p == NULL || epoch == 0 || p->their_epoch != epoch)
         return 0;
-    until_us = p->their_sent_us + on_any_clock(l->o.support_us + p->their_extra_us);
+    lost_us = p->their_sent_us < l->jumped_us ? l->jump_us : 0;
+    if (lost_us > p->their_extra_us)
+        return 0;
+    until_us = p->their_sent_us + on_any_clock(l->o.support_us + p->their_extra_us - lost_us);
     return until_us > env_mono_us(l->env) ? until_us : 0;
 }
 
@@ -456,8 +465,7 @@ static void take_support(struct liveness *l, struct peer *p, const Kv__Heartbeat
         m->answer_sent_us > env_mono_us(l->env))
         return;
     /* Leases that wait for this one cannot see it come. */
-    begins = begins || p->their_sent_us < l->counts_from_us ||
-             liveness_supported_until(l, p->node_id, m->epoch) == 0;
+    begins = begins || liveness_supported_until(l, p->node_id, m->epoch) == 0;
     if (m->answer_sent_us >= p->their_sent_us)
         p->their_extra_us = p->offered_us;
     p->their_epoch = m->epoch;
@@ -536,7 +544,7 @@ static bool is_heartbeat_due(const struct liveness *l, const struct peer *p)
 {
     uint64_t pause_us = rpc_distance_us(l->o.rpc, p->node_id) / HEARTBEATS_A_TRIP;
 
-    return pause_us == 0 || p->sent_us < l->counts_from_us ||
+    return pause_us == 0 || p->sent_us < l->jumped_us ||
            env_mono_us(l->env) - p->sent_us >= pause_us;
 }
 
@@ -670,6 +678,7 @@ status liveness_start(struct env *env, const struct liveness_options *options,
     l->may_vote = l->o.is_first_life;
     l->start_us = l->ahead_from_us = env_mono_us(env);
     l->ahead[0] = l->ahead[1] = ahead_of(hlc_peek(l->o.clock), l->start_us);
+    l->least_ahead[0] = l->least_ahead[1] = l->ahead[0];
     TRY(st, env_spawn(env, "store liveness", live, l, &l->fiber), fail);
     fiber_set_priority(l->fiber, ENV_PRIORITY_IO);
     if (l->extra_max_us > 0)

@@ -77,9 +77,8 @@ enum peer_health liveness_health(const struct liveness *l, uint64_t node_id);
  * for groups that have no other voter. */
 bool liveness_may_vote(const struct liveness *l);
 
-/* Whether reads at the clock's newest timestamp are covered by what others have promised. They are
- * not after the clock has jumped, until the next heartbeats are answered; `changed` is called then.
- */
+/* False: the clock has jumped, and what liveness_supported_until() has said so far is void. Promises
+ * from before end earlier, or at once. `changed` is called when one that has ended is renewed. */
 bool liveness_covers_clock(struct liveness *l, uint64_t now_us);
 
 /* Assert invariant 2, and what else the state itself can show; before each heartbeat in tests and

@@ -252,6 +252,31 @@ static void regions_are_survived(void **state)
     assert_in_range(longest_us, 1, 3 * SECOND_US);
 }
 
+/* Each rare message of the fast node makes the leaseholder's clock jump. */
+static void leases_outlast_fast_clocks(void **state)
+{
+    struct world        w;
+    struct lab_session *s;
+    unsigned            waits = 0;
+
+    (void)state;
+    open_world(&w, even(1, 240 * MS), 1);
+    s = lab_session(w.lab, 1);
+    must(s, "create table t (k int primary key)");
+    assert_true(lab_gather_leases(w.lab, 1));
+    must(s, "select count(*) from t");
+    sim_clock_jump(lab_machine(w.lab, 1), -110 * MS - sim_clock_error_us(lab_machine(w.lab, 1)));
+    sim_clock_jump(lab_machine(w.lab, 2), 85 * MS - sim_clock_error_us(lab_machine(w.lab, 2)));
+    sim_clock_jump(lab_machine(w.lab, 3), -sim_clock_error_us(lab_machine(w.lab, 3)));
+    lab_pass(w.lab, 5 * SECOND_US);
+    for (int i = 0; i < 40; i++) {
+        lab_pass(w.lab, 137 * MS);
+        waits += must(s, "select count(*) from t").us > 10 * MS;
+    }
+    assert_int_equal(waits, 0);
+    close_world(&w);
+}
+
 /* Node 1 leads, and only node 2 supports it. Node 2 restarts at once, and node 3 asks for its vote.
  * The lab looks for two leases of one range. */
 static void restarts_keep_long_promises(void **state)
@@ -516,6 +541,8 @@ int main(int argc, char **argv)
         T("clients elsewhere commit again within 3 s of a region's loss", regions_are_survived),
         T("a store that restarts does not vote while its long support runs",
           restarts_keep_long_promises),
+        T("a far leaseholder keeps its lease while another clock is ahead",
+          leases_outlast_fast_clocks),
         T("what goes to a far node is compressed", frames_are_compressed),
         T("a region gets each entry once, or directly if its nodes do not reach each other",
           entries_cross_once),
