@@ -213,9 +213,13 @@ static void note_issued(struct hlc *h, hlc_ts ts, uint64_t wall_us)
 
 status hlc_now(struct hlc *h, hlc_ts *out)
 {
-    for (;;) {
-        uint64_t wall_us = checked_wall_now(h);
-        hlc_ts   last = get_last(h), next = hlc_make(wall_us, 0);
+    uint64_t wall_us = checked_wall_now(h);
+    /* It stays while the bound is written. A later time could be above the new bound again, and on a
+     * disk whose syncs take longer than the bound is ahead it always would. */
+    hlc_ts   physical = hlc_make(wall_us, 0);
+
+    for (;; wall_us = checked_wall_now(h)) {
+        hlc_ts last = get_last(h), next = physical;
 
         if (UNLIKELY(atomic_load_explicit(&h->stopped, memory_order_relaxed)))
             return refuse_stopped();
@@ -230,7 +234,7 @@ status hlc_now(struct hlc *h, hlc_ts *out)
             return refuse_drift(h, next, wall_us);
         if (UNLIKELY(next >= atomic_load_explicit(&h->bound, memory_order_acquire))) {
             TRY_RETURN(extend_bound(h, next));
-            continue; /* time has passed */
+            continue; /* others may have taken timestamps */
         }
         if (atomic_compare_exchange_weak_explicit(&h->last, &last, next, memory_order_acq_rel,
                                                   memory_order_relaxed)) {

@@ -10,6 +10,7 @@ struct world {
     uint64_t    wall_us, mono_us;
     hlc_ts      persisted;
     unsigned    persists;
+    uint64_t    sync_us;
     bool        fail;
     struct hlc *during; /* its last timestamp must be below what is already persisted */
     struct hlc *h;
@@ -35,6 +36,8 @@ static status persist(void *ctx, hlc_ts bound)
         assert_true(hlc_last(w->during) < w->persisted || w->persisted == 0);
     w->persisted = MAX(w->persisted, bound);
     w->persists++;
+    w->wall_us += w->sync_us;
+    w->mono_us += w->sync_us;
     return STATUS_OK;
 }
 
@@ -225,6 +228,25 @@ static void nothing_without_durable_bound(void **state)
     assert_true(hlc_last(h) < w.persisted);
     w.fail = false;
     assert_true(now(h) < w.persisted);
+    hlc_free(h);
+}
+
+static void slow_sync_is_awaited_once(void **state)
+{
+    struct world w = world_make();
+    struct hlc  *h = start(&w, true, 0);
+
+    (void)state;
+    w.sync_us = 20 * HLC_MAX_OFFSET_US;
+    tick(&w, w.sync_us);
+    for (int i = 0; i < 3; i++) {
+        unsigned before = w.persists;
+        uint64_t asked_us = w.wall_us;
+        hlc_ts   ts = now(h);
+
+        assert_in_range(ts, hlc_make(asked_us, 0), w.persisted - 1);
+        assert_int_equal(w.persists, before + 1);
+    }
     hlc_free(h);
 }
 
@@ -456,6 +478,7 @@ int main(void)
         T("what follows a message is above it, and no clock runs off", causality),
         T("the logical part returns to zero when physical time has caught up",
           returns_to_physical_time),
+        T("a timestamp waits for one sync of the bound, however slow", slow_sync_is_awaited_once),
         T("a timestamp beyond the offset is refused and changes nothing", far_future_refused),
         T("the uncertainty of a read covers the clock that is furthest ahead",
           uncertainty_covers_all_clocks),
