@@ -22,8 +22,7 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     three_nodes
     ask_node 1
     until_true 15 finds_nothing
-    linera-chaos inject kill 3
-    until_true 15 finds node-down
+    linera-cluster kill 3
     [[ "$(says node-down)" == 'node 3 has been silent for '*' s: start it again; if it is lost for good, add a node with --join, and then: linera-admin node decommission 3' ]]
     [[ "$(linera-admin doctor --format table)" == 'error: node 3 has been silent for '*' s [node-down]'$'\n'* ]]
     [[ "$(says under-replicated)" == 'range 1 has 2 live replicas instead of 3: start the nodes that are down again, or add one' ]]

@@ -20,6 +20,7 @@ enum {
     BUSY_CPU_US_MIN = 50000, /* a second; one key with less is no fault, whatever the setting */
     ACQUAINTED_US = 3000000, /* from a start until all others that are up were heard */
     ACQUAINTED_POLL_US = 50000,
+    HEARSAY_US = 1100000,  /* for which others may pass on the last gossip of a node */
     QUESTIONS_US = 750000, /* for all nodes to tell their vitals, and whether they encrypt */
 };
 
@@ -89,6 +90,13 @@ static void search_main(UNUSED struct env *env, void *arg)
     x->scene->found[x->node] = cluster_look_for(x->scene->cluster, x->scene->nodes[x->node].id);
 }
 
+/* Gossip counts a node as live for some seconds after its end, but its connection closes at once. */
+static bool may_be_down(const struct scene *scene, const struct cluster_node *n)
+{
+    return is_silent(n) || (n->id != scene->self && n->state < NODE_LOST &&
+                            !rpc_is_connected(scene->plane->rpc, n->id));
+}
+
 /* All at once: a machine that is off does not even refuse. */
 static void look_for_silent(struct scene *scene)
 {
@@ -97,7 +105,7 @@ static void look_for_silent(struct scene *scene)
 
     scene->found = ARENA_ARRAY(scene->a, enum rpc_presence, scene->node_count + 1);
     for (size_t i = 0; i < scene->node_count; i++) {
-        if (is_silent(&scene->nodes[i]))
+        if (may_be_down(scene, &scene->nodes[i]))
             all[count++] = (struct search){scene, i};
     }
     if (count > 0)
@@ -247,8 +255,33 @@ static status read_old_superusers(void *arg)
                           arg);
 }
 
+/* Whether a node counts as live only for what it said before `since_us`, and is not at its address. */
+static bool has_fading_node(const struct scene *s, uint64_t since_us)
+{
+    uint64_t waited_us = env_mono_us(s->plane->env) - since_us;
+
+    for (size_t i = 0; i < s->node_count; i++) {
+        struct cluster_node now;
+
+        if (s->nodes[i].live && may_be_down(s, &s->nodes[i]) && s->found[i] == RPC_ABSENT &&
+            cluster_node(s->cluster, s->nodes[i].id, &now) && now.live &&
+            now.silence_us + HEARSAY_US >= waited_us && waited_us < 2 * ACQUAINTED_US)
+            return true;
+    }
+    return false;
+}
+
+/* The rules on ranges go by gossip. So wait until it knows of a node that has just stopped. */
 status scene_find_nodes(struct scene *s)
 {
+    uint64_t since_us = env_mono_us(s->plane->env);
+
+    TRY_RETURN(look_around(s));
+    look_for_silent(s);
+    if (!has_fading_node(s, since_us))
+        return STATUS_OK;
+    while (has_fading_node(s, since_us))
+        TRY_RETURN(env_sleep_us(s->plane->env, ACQUAINTED_POLL_US));
     TRY_RETURN(look_around(s));
     look_for_silent(s);
     return STATUS_OK;
