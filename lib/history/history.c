@@ -1,6 +1,7 @@
 /* The node's copy of the rules, and the fibers of the layer. */
 #include "history/history_internal.h"
 
+#include "base/format.h"
 #include "cluster/settings.h"
 #include "cluster/version.h"
 #include "env/request.h"
@@ -144,6 +145,18 @@ bool history_is_short(struct txn_system *s, hlc_ts ts)
     return false;
 }
 
+static status before_beginning(hlc_ts oldest)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    format_time_us(&text, hlc_wall_us(oldest) + (hlc_logical(oldest) != 0));
+    return status_detail(
+        status_new(ST_INVALID_PARAMETER_VALUE,
+                   "the cluster has no history yet at that time: the oldest readable time is %s",
+                   buf_cstr(&text)),
+        "The cluster was founded then, or its upgrade was finalized, or all history was erased.");
+}
+
 status history_check(struct txn_system *s, uint64_t storage_id, hlc_ts ts)
 {
     hlc_ts oldest;
@@ -155,6 +168,9 @@ status history_check(struct txn_system *s, uint64_t storage_id, hlc_ts ts)
     oldest = history_oldest(s, storage_id);
     if (ts >= oldest)
         return STATUS_OK;
+    if (history_of(s) != NULL &&
+        oldest == rules_floor(history_of(s)->rules, HISTORY_CATALOG, FLOOR_END))
+        return before_beginning(oldest);
     if (history_has_shrunk(s, storage_id))
         return status_detail(retention_refusal(oldest),
                              "The window has shrunk, because a node lacked room.");
