@@ -75,6 +75,7 @@ struct plan {
     span_life   **lives; /* in order; one for each span */
     size_t        count;
     struct umap   sequences;        /* storage id -> its increment, an int64_t * */
+    struct umap   family;           /* a set of OIDs: the table of the scope, and all below it */
     bool          has_lost_history; /* of the catalog, so an increment has images of all spans */
     /* The names of the scope. */
     const char   *database, *table;

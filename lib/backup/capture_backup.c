@@ -60,11 +60,6 @@ static status find_table(struct sql_context *c, struct arena *a, void *search)
         t->database_oid != s->h->database_oid)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot back up \"%s\": it is not a stored table",
                           s->request->table);
-    if (table_is_partitioned(t))
-        return status_hint(
-            status_new(ST_FEATURE_NOT_SUPPORTED, "cannot back up partitioned table \"%s\" alone",
-                       t->name),
-            "Back up its database. The table can be restored alone from that backup.");
     s->h->table = arena_strdup(s->a, t->name);
     s->h->schema = arena_strdup(s->a, catalog_peek_schema(c->catalog, t->schema_oid)->name);
     return STATUS_OK;

@@ -60,7 +60,7 @@ static bool is_in_scope(struct writing *x, const struct object *o)
     case OBJECT_TABLE:
         if (o->table->database_oid != database || o->table->is_temporary)
             return false;
-        if (x->h->table_oid == 0 || x->h->table_oid == o->oid)
+        if (x->h->table_oid == 0 || umap_has(&x->plan->family, o->oid))
             umap_put(&x->tables, o->oid, x);
         return true;
     case OBJECT_SCHEMA:

@@ -117,6 +117,7 @@ struct planner {
     struct turn    *turns;
     size_t          turn_count, turn_capacity;
     bool            has_new_sequences;
+    struct umap     old_family; /* as p->family, at the time of the parent link */
     /* The version that the scan has given last. */
     struct buf      key;
     struct object  *newer; /* NULL: a tombstone */
@@ -201,13 +202,43 @@ static void add_table(struct planner *r, const struct table_desc *t)
         return;
     if (t->kind == RELATION_SEQUENCE)
         add_sequence(r->p, t);
-    if (!has_spans(t) || (r->h->table_oid != 0 && t->oid != r->h->table_oid))
+    if (!has_spans(t) || (r->h->table_oid != 0 && !umap_has(&r->p->family, t->oid)))
         return;
-    if (r->h->table_oid != 0)
+    if (t->oid == r->h->table_oid)
         r->p->table = arena_strdup(r->p->arena, t->name);
-    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++)
-        if (x->state == INDEX_PUBLIC)
-            add_life(r, index_prefix(r->p->arena, t, x));
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        if (x->state != INDEX_PUBLIC)
+            continue;
+        span_life *l = add_life(r, index_prefix(r->p->arena, t, x));
+
+        /* A table that was attached since is older than the parent link, which lacks its rows. */
+        if (r->h->table_oid != 0 && !umap_has(&r->old_family, t->oid))
+            l->image_ts = r->h->to;
+    }
+}
+
+/* Add the table and all below it to the set. */
+static status read_family(struct planner *r, struct txn *t, uint32_t oid, struct umap *family)
+{
+    SCOPED(buf) struct buf      key = {.heap = env_heap(r->b->env)};
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->b->env), NULL);
+    struct object              *o;
+    slice                       value;
+    bool                        found;
+    status                      st = STATUS_OK;
+
+    if (umap_put(family, oid, family) != NULL)
+        return STATUS_OK;
+    catalog_key_descriptor(&key, OBJECT_TABLE, oid);
+    TRY_RETURN(txn_get(t, buf_slice(&key), a, &value, &found));
+    if (!found)
+        return STATUS_OK;
+    TRY_RETURN(object_decode(env_heap(r->b->env), value, &o));
+    for (size_t i = 0; st_ok(st) && o->kind == OBJECT_TABLE && i < o->table->hierarchy.child_count;
+         i++)
+        st = read_family(r, t, o->table->hierarchy.children[i], family);
+    object_unref(o);
+    return st;
 }
 
 static status take_table(void *planner, slice key, slice value)
@@ -253,8 +284,11 @@ static status read_lives(struct planner *r, hlc_ts ts)
     plan_deinit(p);
     p->arena = arena_new(env_heap(r->b->env), NULL);
     umap_init(&p->sequences, env_heap(r->b->env));
+    umap_init(&p->family, env_heap(r->b->env));
     TRY_RETURN(capture_read_at(r->b, ts, &t));
-    st = capture_scan(t, table_descriptors(r->scratch), take_table, r);
+    st = r->h->table_oid != 0 ? read_family(r, t, r->h->table_oid, &p->family) : STATUS_OK;
+    if (st_ok(st))
+        st = capture_scan(t, table_descriptors(r->scratch), take_table, r);
     if (st_ok(st) && r->h->database_oid != 0)
         st = name_scope(r, t);
     txn_free(t);
@@ -360,21 +394,33 @@ static span_life *life_of(const struct plan *p, size_t count, slice start)
 
 /* ---- backups: the spans at their end ---- */
 
+/* What has happened to the catalog since the parent link. */
+static status read_since_parent(struct planner *r)
+{
+    struct txn *t;
+    status      st;
+
+    TRY_RETURN(read_turns(r));
+    if (r->h->table_oid == 0)
+        return STATUS_OK;
+    TRY_RETURN(capture_read_at(r->b, r->h->from, &t));
+    st = read_family(r, t, r->h->table_oid, &r->old_family);
+    txn_free(t);
+    return st;
+}
+
 static status plan_backup(struct planner *r)
 {
     struct plan *p = r->p;
-    bool         is_whole = r->h->kind == LINK_FULL;
+    status       st = r->h->kind == LINK_FULL ? STATUS_OK : read_since_parent(r);
+    bool         has_lost_history = is_lost_history(st);
+    bool         is_whole = r->h->kind == LINK_FULL || has_lost_history;
 
+    if (!has_lost_history)
+        TRY_RETURN(st);
+    st_clear(st);
     TRY_RETURN(read_lives(r, r->h->to));
-    if (!is_whole) {
-        status st = read_turns(r);
-
-        is_whole = is_lost_history(st);
-        if (!is_whole)
-            TRY_RETURN(st);
-        st_clear(st);
-        p->has_lost_history = is_whole;
-    }
+    p->has_lost_history = has_lost_history;
     for (size_t i = 0; is_whole && i < p->count; i++)
         p->lives[i]->image_ts = r->h->to;
     for (size_t i = 0; !is_whole && i < r->turn_count; i++) {
@@ -450,11 +496,13 @@ status plan_make(struct backups *b, header_record *h, struct plan *p)
     p->link_id = 0;
     r.scratch = arena_new(env_heap(b->env), NULL);
     buf_init(&r.key, env_heap(b->env));
+    umap_init(&r.old_family, env_heap(b->env));
     st = close_catalog(&r);
     if (st_ok(st))
         st = h->kind == LINK_SEGMENT ? plan_segment(&r) : plan_backup(&r);
     if (st_ok(st))
         p->link_id = h->id;
+    umap_deinit(&r.old_family);
     buf_deinit(&r.key);
     arena_free(r.scratch);
     return st;
@@ -462,8 +510,10 @@ status plan_make(struct backups *b, header_record *h, struct plan *p)
 
 void plan_deinit(struct plan *p)
 {
-    if (p->arena != NULL)
+    if (p->arena != NULL) {
         umap_deinit(&p->sequences);
+        umap_deinit(&p->family);
+    }
     arena_free(p->arena);
     *p = (struct plan){0};
 }

@@ -81,11 +81,16 @@ status backup_open(struct opened_backup *b, const struct backup_options *o, cons
     TRY_RETURN(moment_open(b->env, b->store, ticket, &(struct moment_options){.temp_dir = temp_dir},
                            &b->moment));
     TRY_RETURN(contents_check_version(env_heap(b->env), moment_extras(b->moment), RPC_VERSION_MAX));
-    return moment_scan(b->moment, prefix, key_prefix_end(b->arena, prefix), take_descriptor, b);
+    TRY_RETURN(
+        moment_scan(b->moment, prefix, key_prefix_end(b->arena, prefix), take_descriptor, b));
+    umap_init(&b->family, env_heap(b->env));
+    backup_add_family(b, moment_backup(b->moment)->scope.table_oid, &b->family);
+    return STATUS_OK;
 }
 
 void backup_close(struct opened_backup *b)
 {
+    umap_deinit(&b->family);
     moment_close(b->moment);
     objstore_close(b->store);
 }
@@ -97,12 +102,17 @@ static int by_key(const void *left, const void *right)
     return x->kind != y->kind ? (int)x->kind - (int)y->kind : (x->oid > y->oid) - (x->oid < y->oid);
 }
 
+static const struct descriptor *find(const struct opened_backup *b, enum object_kind kind,
+                                     uint32_t oid)
+{
+    return b->count == 0 ? NULL
+                         : bsearch(&(struct descriptor){.kind = kind, .oid = oid}, b->descriptors,
+                                   b->count, sizeof *b->descriptors, by_key);
+}
+
 const char *backup_name(const struct opened_backup *b, enum object_kind kind, uint32_t oid)
 {
-    const struct descriptor *x = b->count == 0
-                                     ? NULL
-                                     : bsearch(&(struct descriptor){.kind = kind, .oid = oid},
-                                               b->descriptors, b->count, sizeof *x, by_key);
+    const struct descriptor *x = find(b, kind, oid);
 
     return x == NULL                 ? ""
            : kind == OBJECT_SCHEMA   ? x->schema->name
@@ -110,11 +120,29 @@ const char *backup_name(const struct opened_backup *b, enum object_kind kind, ui
                                      : x->table->name;
 }
 
+/* Without recursion: the links of a damaged backup may be of any depth. */
+void backup_add_family(const struct opened_backup *b, uint32_t oid, struct umap *family)
+{
+    uint32_t *open = NULL;
+    size_t    count = 0, capacity = 0;
+
+    ARENA_GROW(b->arena, open, count, capacity);
+    for (open[count++] = oid; count > 0;) {
+        const struct descriptor *x = find(b, OBJECT_TABLE, open[--count]);
+
+        if (x == NULL || umap_put(family, x->oid, family) != NULL)
+            continue;
+        for (size_t i = 0; i < x->table->hierarchy.child_count; i++) {
+            ARENA_GROW(b->arena, open, count, capacity);
+            open[count++] = x->table->hierarchy.children[i];
+        }
+    }
+}
+
 bool backup_has_rows(const struct opened_backup *b, const struct table_desc *t)
 {
-    uint32_t only = moment_backup(b->moment)->scope.table_oid;
-
-    return t->kind == RELATION_TABLE && (only == 0 || only == t->oid);
+    return t->kind == RELATION_TABLE &&
+           (moment_backup(b->moment)->scope.table_oid == 0 || umap_has(&b->family, t->oid));
 }
 
 /* ---- lists ---- */

@@ -3,6 +3,7 @@
 #ifndef LINERA_DUMP_BACKUP_H
 #define LINERA_DUMP_BACKUP_H
 
+#include "base/hmap.h"
 #include "backup_options.h"
 #include "repository/reader.h"
 #include "sql/catalog/history/foreign.h"
@@ -16,6 +17,7 @@ struct opened_backup {
     struct moment         *moment;
     struct descriptor *descriptors; /* in the arena; roles, databases, schemas, lasting relations */
     size_t             count, capacity;
+    struct umap        family; /* a set of OIDs: the table of the scope, and all below it */
 };
 
 /* `env` and `arena` have been set. `database` may be NULL. Close it also after an error. */
@@ -25,6 +27,8 @@ void MAY_YIELD   backup_close(struct opened_backup *b);
 
 /* The name of a database, schema or relation; "" if the backup has none with that kind and OID. */
 const char *backup_name(const struct opened_backup *b, enum object_kind kind, uint32_t oid);
+/* Add the OIDs of the table and of all below it to the set. */
+void        backup_add_family(const struct opened_backup *b, uint32_t oid, struct umap *family);
 /* A backup of one table has the descriptors of its neighbours too, but not their rows. */
 bool        backup_has_rows(const struct opened_backup *b, const struct table_desc *t);
 

@@ -17,6 +17,7 @@ struct extraction {
     struct piece_writer *writer;
     uint32_t             database_oid;
     bool                 needs_all_rows; /* of the database */
+    struct umap          needed; /* a set of OIDs: a query on a parent reads its children too */
 };
 
 /* ---- which rows are needed ---- */
@@ -91,7 +92,8 @@ static status choose_rows(struct extraction *e)
         if (t->database_oid != e->database_oid || !is_mentioned(x->options, t))
             continue;
         e->needs_all_rows |= t->kind == RELATION_VIEW;
-        if (x->with_rows && scope->table_oid != 0 && t->oid != scope->table_oid &&
+        backup_add_family(&e->from, t->oid, &e->needed);
+        if (x->with_rows && scope->table_oid != 0 && !backup_has_rows(&e->from, t) &&
             (t->kind == RELATION_VIEW || t->kind == RELATION_TABLE))
             return status_hint(status_new(ST_UNDEFINED_TABLE, "the backup has no rows of \"%s.%s\"",
                                           schema, t->name),
@@ -122,7 +124,7 @@ static status put_table(struct extraction *e, const struct table_desc *t)
     SCOPED(buf) struct buf prefix = {0};
     bool                   with_rows = e->x->with_rows && t->database_oid == e->database_oid &&
                      backup_has_rows(&e->from, t) &&
-                     (e->needs_all_rows || is_mentioned(e->x->options, t));
+                     (e->needs_all_rows || umap_has(&e->needed, t->oid));
 
     for (size_t i = 0; t->kind == RELATION_TABLE && i < t->index_count; i++) {
         buf_reset(&prefix);
@@ -174,6 +176,7 @@ status extract_write(struct env *env, struct extract *x)
     struct objstore       *store = NULL;
     status                 st;
 
+    umap_init(&e.needed, env_heap(env));
     TRY(st, backup_open(&e.from, &x->options->backup, x->options->database, x->temp_dir), done);
     x->time = dump_time_us(x->arena, hlc_wall_us(moment_time(e.from.moment)));
     TRY(st, choose_database(&e), done);
@@ -181,6 +184,7 @@ status extract_write(struct env *env, struct extract *x)
     TRY(st, objstore_open(env, &access, x->url, NULL, &store), done);
     st = put_link(&e, store);
 done:
+    umap_deinit(&e.needed);
     piece_writer_free(e.writer);
     objstore_close(store);
     backup_close(&e.from);

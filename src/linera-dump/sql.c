@@ -67,6 +67,24 @@ static const char *chosen_tables(const struct snapshot *s)
     return arena_printf(s->arena, "{%s}", buf_cstr(&list));
 }
 
+/* Replace the array of OIDs by one that has the tables below them too. */
+static status add_children(struct snapshot *s, PGconn *conn, const char **tables)
+{
+    PGresult *result;
+
+    TRY_RETURN(connect_query(
+        conn,
+        arena_printf(s->arena,
+                     "WITH RECURSIVE family (oid) AS (SELECT unnest('%s'::oid[]) UNION SELECT "
+                     "inhrelid FROM pg_inherits JOIN family ON oid = inhparent) "
+                     "SELECT array_agg(oid) FROM family",
+                     *tables),
+        &result));
+    *tables = arena_strdup(s->arena, PQgetvalue(result, 0, 0));
+    PQclear(result);
+    return STATUS_OK;
+}
+
 static status survey(struct snapshot *s, PGconn *conn, bool *is_same)
 {
     struct sql_run                *r = CONTAINER_OF(s, struct sql_run, snapshot);
@@ -77,6 +95,8 @@ static status survey(struct snapshot *s, PGconn *conn, bool *is_same)
 
     /* Names and times in the options are read with the user's own settings. */
     TRY_RETURN(connect_query(conn, "SET TimeZone = 'UTC'; " EMPTY_PATH, NULL));
+    if (o->with_children)
+        TRY_RETURN(add_children(s, conn, &request.tables));
     status st = schema_read(conn, s->arena, &request, &r->schema);
     *is_same = slice_eq(buf_slice(&old.before), buf_slice(&r->schema.before)) &&
                slice_eq(buf_slice(&old.after), buf_slice(&r->schema.after));

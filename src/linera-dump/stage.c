@@ -157,7 +157,8 @@ status stage_begin(struct stage *s, const struct transfer_options *o, bool with_
     s->options.url = url_of(&s->node, x.database);
     s->options.database = NULL;
     s->options.backup_time = x.time;
-    if (x.only_table != NULL && o->tables.count == 0)
+    s->options.with_children = x.only_table != NULL && o->tables.count == 0;
+    if (s->options.with_children)
         s->options.tables = (struct cli_list){{x.only_table}, 1};
     if (o->roles && x.founder != NULL) {
         s->options.prelude = founder_statements(a, x.founder);

@@ -29,6 +29,7 @@ struct transfer_options {
     bool        roles, diff;
 
     struct backup_options backup;
+    bool        with_children; /* set by stage_begin(): the one table stands for all below it too */
     const char *prelude; /* set by stage_begin(): statements for the first connection, or NULL */
     const char *backup_time; /* likewise: the moment that was restored, or NULL */
 };

@@ -63,8 +63,6 @@ works() { # DATABASE
 @test "a partitioned table comes back alone from the backup of its database" {
     load_hierarchies
     restore() { linera-admin --http "127.0.0.1:$HTTP_PORT" restore "$PWD/backups/one" --table "$@"; }
-    run -1 linera-admin --http "127.0.0.1:$HTTP_PORT" backup create "$PWD/backups/none" --database family --table sale
-    [[ $output == *'cannot back up partitioned table "sale" alone'* ]]
     dump family >before
     linera-admin --http "127.0.0.1:$HTTP_PORT" backup create "$PWD/backups/one" --database family
     in_db family 'drop table sale'
@@ -93,14 +91,109 @@ works() { # DATABASE
     works family
     in_db family 'alter table capital inherit seat'
     [ "$(in_db family 'select count(*) from seat')" = 1 ]
+}
 
-    local moment
+# A restored sequence may be ahead.
+same_as_before() { dump family | sed '/setval/d' | diff <(sed '/setval/d' before) -; }
+
+@test "the backup of a parent has all tables below it, also those that an increment finds attached" {
+    load_hierarchies
+    admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
+    in_db family 'alter table sale detach partition sale_later; alter table capital no inherit place'
+    for table in sale place; do admin backup create "$PWD/backups/$table" --database family --table "$table"; done
+    in_db family 'alter table sale attach partition sale_later default; alter table capital inherit place'
+    for table in sale place; do admin backup create "$PWD/backups/$table" --database family --table "$table" --incremental; done
+    dump family >before
+    in_db family 'drop table sale'
+    admin restore "$PWD/backups/sale"
+    same_as_before
+    works family
+    admin restore "$PWD/backups/place" --into spot
+    [ "$(in_db family 'select string_agg(tableoid::regclass || name, $$ $$ order by name) from spot')" = 'spot_capitalcity spotvillage' ]
+    run -0 linera-dump sql --backup "$PWD/backups/sale"
+    [ "$(grep -c "^20\|	20" <<<"$output")" = 4 ]
+    admin backup create "$PWD/backups/all" --database family
+    run -0 linera-dump csv --backup "$PWD/backups/all" --table sale
+    [ "$(grep -c '^20' <<<"$output")" = 4 ]
+}
+
+@test "RESTORE TABLE of a parent brings back the tables that were below it" {
+    load_hierarchies
+    dump family >before
     moment=$(q 'select linera_hlc()')
-    in_db family 'delete from sale'
-    run -1 in_db family "restore table sale to system time '$moment'"
-    [[ $output == *'of a partitioned table is not supported'* ]]
-    in_db family "restore table sale_good to system time '$moment' as saved"
+    restore() { in_db family "restore table $1 to system time '$moment' ${2:+as $2}"; }
+    in_db family 'delete from sale; delete from place; alter table sale add extra int; create index on sale (extra); alter table place drop twice'
+    restore sale
+    restore place
+    same_as_before
+    works family
+
+    # Partitions that were dropped, detached and added since.
+    in_db family "drop table old.sale_past; alter table sale detach partition sale_later; truncate sale_later;
+        create table newer partition of sale default; insert into sale values ('2040-01-01', 'sad', 9, 1); create table town () inherits (place)"
+    restore sale copy
+    [ "$(in_db family 'select string_agg(tableoid::regclass::text, $$ $$ order by day) from copy')" = 'copy_past copy_good copy_other copy_later' ]
+    run -1 in_db family 'insert into copy select * from copy'
+    [[ $output == *'duplicate key'* ]]
+    run -0 restore sale
+    [[ $output == *'undrops table "sale_past"'*'detaches table "newer"'*'attaches table "sale_later"'* ]]
+    restore place
+    [ "$(in_db family 'select count(*) from newer')" = 1 ]
+    in_db family 'drop table copy, newer, town'
+    same_as_before
+    works family
+
+    # Keys that reference a parent are checked.
+    in_db family "insert into shop values (7); insert into sale values ('2040-01-01', 'sad', 9, 7)"
+    run -1 restore shop
+    [[ $output == *'violates foreign key constraint'* ]]
+    in_db family 'delete from sale where shop = 7'
+    restore shop
+    same_as_before
+}
+
+@test "RESTORE TABLE of a child must fit the parent of today" {
+    load_hierarchies
+    dump family >before
+    moment=$(q 'select linera_hlc()')
+    restore() { in_db family "restore table $1 to system time '$moment' ${2:+as $2}"; }
+    in_db family 'delete from sale; delete from capital'
+    restore sale_good saved
     [ "$(in_db family 'select (select count(*) from saved), (select count(*) from sale)')" = '1|0' ]
+    in_db family "drop table saved; create table year partition of sale for values from ('2030-01-01') to ('2031-01-01')"
+    in_db family 'delete from shop where id = 1'
+    run -1 restore sale_later
+    [[ $output == *'partition constraint of relation "sale_later" is violated'* ]]
+    run -1 restore old.sale_past
+    [[ $output == *'violates foreign key constraint'* ]]
+    in_db family "drop table year; insert into shop values (1, 'shop 1')"
+    for table in old.sale_past sale_now sale_later capital; do restore "$table"; done
+    same_as_before
+    works family
+    in_db family "insert into shop select generate_series(7, 12); insert into sale select '2040-01-01', 'sad', id, id from shop where id > 6"
+    run -1 restore shop_0
+    [[ $output == *'violates foreign key constraint'* ]]
+    in_db family 'create index wider on sale (amount); alter table seat add extra int'
+    run -1 restore sale_good
+    [[ $output == *'does not fit its parent "sale_now": child table is missing index'* ]]
+    run -1 restore capital
+    [[ $output == *'does not fit its parent "seat": child table is missing column "extra"'* ]]
+}
+
+@test "RESTORE TABLE of many partitions with long names works in a cluster" {
+    three_nodes
+    local long=a_name_that_is_so_long_that_the_names_of_all_its_parts_are_cut
+    on 1 "create table p (k int primary key, id serial, pad text) partition by hash (k); do \$\$ begin for i in 0..69 loop
+        execute format('create table p_%s partition of p for values with (modulus 70, remainder %s)', i, i); end loop; end \$\$"
+    on 1 "insert into p (k, pad) select g, repeat('x', 300) from generate_series(1, 2000) g"
+    moment=$(on 1 'select linera_hlc()')
+    on 2 'truncate p restart identity'
+    on 2 "restore table p to system time '$moment' as $long"
+    on 3 "restore table p to system time '$moment'"
+    for table in p "$long"; do
+        on 1 "insert into $table (k) values (0)"
+        [ "$(on 1 "select count(distinct k), count(distinct id), count(distinct tableoid) from $table")" = '2001|2001|70' ]
+    done
 }
 
 @test "a foreign key that UNDROP finds broken is NOT VALID in each partition" {

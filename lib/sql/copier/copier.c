@@ -18,10 +18,10 @@ struct copier {
     const struct copier_source *source;
     struct descriptor          *objects;
     size_t                      count;
-    uint64_t                    filled_storage; /* of objects[0]; 0: its rows must be copied */
-    struct umap                 by_oid;         /* relations and types -> struct descriptor * */
-    struct umap                 ids;            /* reference_key() -> the new id */
-    struct umap                 roles;          /* that are held */
+    struct copier_filled        filled;
+    struct umap                 by_oid;  /* relations and types -> struct descriptor * */
+    struct umap                 ids;     /* reference_key() -> the new id */
+    struct umap                 roles;   /* that are held */
     uint64_t                   *defined; /* reference_key() of each id that the objects define */
     size_t                      defined_count, defined_capacity;
     uint32_t                    first; /* of the new ids */
@@ -73,10 +73,10 @@ static status draw_ids(struct copier *k)
     TRY_RETURN(storage_ids_for_copies(k->c->catalog, k->defined_count, &k->first));
     for (size_t i = 0; i < k->defined_count; i++)
         umap_put(&k->ids, k->defined[i], (void *)(uintptr_t)(k->first + i));
-    if (k->filled_storage != 0)
+    for (size_t i = 0; i < k->filled.count; i++)
         umap_put(&k->ids,
-                 reference_key(REFERENCE_STORAGE, (uint32_t)k->objects[0].table->storage_id),
-                 (void *)(uintptr_t)k->filled_storage);
+                 reference_key(REFERENCE_STORAGE, (uint32_t)k->objects[i].table->storage_id),
+                 (void *)(uintptr_t)(k->filled.first_id + i));
     k->r.visit = translate;
     return STATUS_OK;
 }
@@ -153,7 +153,7 @@ static status put_copy(struct copier *k, struct descriptor d)
     d = descriptor_of(copy);
     st = references_hold_roles(k->c->catalog, &k->roles, d);
     if (st_ok(st)) /* a job has written its rows at many times */
-        st = catalog_adopt(k->c->catalog, d, k->filled_storage != 0 ? ADOPT_AGAIN : ADOPT_NEW);
+        st = catalog_adopt(k->c->catalog, d, k->filled.count > 0 ? ADOPT_AGAIN : ADOPT_NEW);
     object_unref(copy);
     return st;
 }
@@ -228,7 +228,7 @@ static status copy_data(struct copier *k, const struct descriptor *d)
     }
     if (from->kind != RELATION_TABLE)
         return STATUS_OK;
-    if (to->storage_id == k->filled_storage)
+    if (d < k->objects + k->filled.count)
         return refuse_own_row_type(from, to);
     return copier_copy_rows(k->c, k->a, &k->r, k->source, from, to, &(struct copier_piece){0});
 }
@@ -279,7 +279,7 @@ static status run(struct copier *k)
 
 status copier_copy_around(struct sql_context *c, struct arena *a,
                           const struct copier_source *source, const struct descriptor *objects,
-                          size_t count, uint64_t storage_id, uint32_t **copies)
+                          size_t count, struct copier_filled filled, uint32_t **copies)
 {
     struct copier k = {.r.find = find,
                        .c = c,
@@ -287,7 +287,7 @@ status copier_copy_around(struct sql_context *c, struct arena *a,
                        .source = source,
                        .objects = ARENA_ARRAY(a, struct descriptor, count),
                        .count = count,
-                       .filled_storage = storage_id};
+                       .filled = filled};
     status        st;
 
     ASSERT(count > 0);
@@ -310,5 +310,5 @@ status copier_copy_around(struct sql_context *c, struct arena *a,
 status copier_copy(struct sql_context *c, struct arena *a, const struct copier_source *source,
                    const struct descriptor *objects, size_t count, uint32_t **copies)
 {
-    return copier_copy_around(c, a, source, objects, count, 0, copies);
+    return copier_copy_around(c, a, source, objects, count, (struct copier_filled){0}, copies);
 }

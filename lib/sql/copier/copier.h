@@ -66,11 +66,18 @@ status MAY_YIELD copier_copy_piece(struct sql_context *c, struct arena *a,
 status MAY_YIELD copier_copy_rows(struct sql_context *c, struct arena *a, struct references *r,
                                   const struct copier_source *source, const struct table_desc *from,
                                   const struct table_desc *to, struct copier_piece *p) MUST_CHECK;
-/* As copier_copy() for a table, objects[0], whose rows are in `storage_id` already, and for objects
- * without rows. FEATURE_NOT_SUPPORTED: an index holds the table's own row type. */
+
+/* The first `count` objects are tables whose rows are in the storages from `first_id` on. */
+struct copier_filled {
+    uint64_t first_id;
+    size_t   count;
+};
+
+/* As copier_copy() for tables that have their rows already, and for objects without rows.
+ * FEATURE_NOT_SUPPORTED: an index holds the row type of one of the tables. */
 status MAY_YIELD copier_copy_around(struct sql_context *c, struct arena *a,
                                     const struct copier_source *source,
                                     const struct descriptor *objects, size_t count,
-                                    uint64_t storage_id, uint32_t **copies) MUST_CHECK;
+                                    struct copier_filled filled, uint32_t **copies) MUST_CHECK;
 
 #endif

@@ -59,9 +59,16 @@ bool   constraint_merge_check(const struct ddl *d, struct table_desc *t, const c
 /* constraint.c: add a check that the rows are known to satisfy, under a made-up name. */
 status constraint_add_check(const struct ddl *d, struct table_desc *t, const struct expr *e)
     MUST_CHECK;
-/* An existing table gets a parent: it must have the columns and checks, which count as inherited. */
+/* FEATURE_NOT_SUPPORTED: a child cannot have one of the table's triggers. */
+status inherit_refuse_triggers(const struct table_desc *t) MUST_CHECK;
+/* The draft must have the columns and checks of the parent. They then count as inherited. */
+status inherit_match(struct table_desc *t, const struct table_desc *parent) MUST_CHECK;
+/* An existing table gets a parent, after both of these. */
 status inherit_adopt(const struct ddl *d, struct table_desc *t, const struct table_desc *parent)
     MUST_CHECK;
+/* The table, which is held for a change, loses the parent and keeps what it has inherited. */
+status inherit_release(const struct ddl *d, const struct table_desc *parent,
+                       const struct table_desc *t) MUST_CHECK;
 status alter_inherit(const struct ddl *d, const struct table_desc *t,
                      const PgQuery__RangeVar *parent) MUST_CHECK;
 status alter_no_inherit(const struct ddl *d, const struct table_desc *t,
@@ -125,6 +132,9 @@ status partition_check_default(const struct ddl *d, const struct table_desc *par
     MUST_CHECK;
 status alter_attach(const struct ddl *d, const struct table_desc *parent,
                     const PgQuery__PartitionCmd *cmd) MUST_CHECK;
+/* DETACH of a table that is held for a change. The caller proves the keys that reference the parent. */
+status partition_release(const struct ddl *d, const struct table_desc *parent,
+                         const struct table_desc *before) MUST_CHECK;
 status alter_detach(const struct ddl *d, const struct table_desc *parent,
                     const PgQuery__PartitionCmd *cmd, bool finalizes) MUST_CHECK;
 

@@ -311,7 +311,7 @@ static status adopt_check(struct table_desc *t, const struct constraint_desc *k)
     return STATUS_OK;
 }
 
-static status refuse_transition_triggers(const struct table_desc *t)
+status inherit_refuse_triggers(const struct table_desc *t)
 {
     bool is_partition = t->hierarchy.is_partition;
 
@@ -328,18 +328,24 @@ static status refuse_transition_triggers(const struct table_desc *t)
     return STATUS_OK;
 }
 
-status inherit_adopt(const struct ddl *d, struct table_desc *t, const struct table_desc *parent)
+status inherit_match(struct table_desc *t, const struct table_desc *parent)
 {
-    if (parent->oid == t->oid || hierarchy_descends(d->v, parent, t->oid))
-        return status_detail(status_new(ST_DUPLICATE_TABLE, "circular inheritance not allowed"),
-                             "\"%s\" is already a child of \"%s\".", parent->name, t->name);
-    TRY_RETURN(refuse_transition_triggers(t));
     for (size_t i = 0; i < parent->column_count; i++)
         if (!parent->columns[i].dropped)
             TRY_RETURN(adopt_column(t, &parent->columns[i]));
     for (size_t i = 0; i < parent->constraint_count; i++)
         if (is_inherited_check(&parent->constraints[i]))
             TRY_RETURN(adopt_check(t, &parent->constraints[i]));
+    return STATUS_OK;
+}
+
+status inherit_adopt(const struct ddl *d, struct table_desc *t, const struct table_desc *parent)
+{
+    if (parent->oid == t->oid || hierarchy_descends(d->v, parent, t->oid))
+        return status_detail(status_new(ST_DUPLICATE_TABLE, "circular inheritance not allowed"),
+                             "\"%s\" is already a child of \"%s\".", parent->name, t->name);
+    TRY_RETURN(inherit_refuse_triggers(t));
+    TRY_RETURN(inherit_match(t, parent));
     return hierarchy_link(d, parent->oid, t);
 }
 
@@ -393,10 +399,19 @@ static const struct table_desc *all_but_parent(const void *arg, uint32_t oid)
     return oid != l->parent ? catalog_peek_table(l->d->v, oid) : NULL;
 }
 
+status inherit_release(const struct ddl *d, const struct table_desc *parent,
+                       const struct table_desc *t)
+{
+    struct table_desc *child = table_desc_copy(d->a, t, 0);
+
+    TRY_RETURN(hierarchy_remove_child(d, parent->oid, t));
+    TRY_RETURN(hierarchy_keep(d, child, all_but_parent, &(struct leaving){d, parent->oid}));
+    return catalog_put_table(d->v, child);
+}
+
 status alter_no_inherit(const struct ddl *d, const struct table_desc *t,
                         const PgQuery__RangeVar *parent)
 {
-    struct table_desc       *child = table_desc_copy(d->a, t, 0);
     const struct table_desc *p;
 
     if (t->hierarchy.is_partition)
@@ -405,7 +420,5 @@ status alter_no_inherit(const struct ddl *d, const struct table_desc *t,
     if (!has_parent(t, p->oid))
         return status_new(ST_UNDEFINED_TABLE, "relation \"%s\" is not a parent of relation \"%s\"",
                           p->name, t->name);
-    TRY_RETURN(hierarchy_remove_child(d, p->oid, t));
-    TRY_RETURN(hierarchy_keep(d, child, all_but_parent, &(struct leaving){d, p->oid}));
-    return catalog_put_table(d->v, child);
+    return inherit_release(d, p, t);
 }

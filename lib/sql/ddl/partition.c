@@ -184,12 +184,11 @@ static status keep_bound(const struct ddl *d, const struct table_desc *parent,
     return alter_children_after(&at_work, detached, NULL);
 }
 
-static status detach(const struct ddl *d, const struct table_desc *parent,
-                     const struct table_desc *before)
+status partition_release(const struct ddl *d, const struct table_desc *parent,
+                         const struct table_desc *before)
 {
     struct table_desc *t;
 
-    TRY_RETURN(refuse_referenced(d, before));
     TRY_RETURN(drop_trigger_copies(d, before));
     TRY_RETURN(hierarchy_remove_child(d, parent->oid, before));
     TRY_RETURN(hierarchy_draft(d, before->oid, &t));
@@ -226,6 +225,7 @@ status alter_detach(const struct ddl *d, const struct table_desc *parent,
             "There's no pending concurrent detach.");
     TRY_RETURN(hierarchy_hold(d->v, t->oid, HOLD_CHANGE, &t));
     TRY_RETURN(hierarchy_refuse_in_use(d, t));
-    TRY_RETURN(detach(d, parent, t));
+    TRY_RETURN(refuse_referenced(d, t));
+    TRY_RETURN(partition_release(d, parent, t));
     return cmd->concurrent ? keep_bound(d, parent, t) : STATUS_OK;
 }

@@ -31,7 +31,8 @@ static status with_as_hint(status st)
 {
     if (st_ok(st) ||
         (status_code(st) != ST_DEPENDENT_OBJECTS && status_code(st) != ST_FEATURE_NOT_SUPPORTED &&
-         status_code(st) != ST_INVALID_FOREIGN_KEY && status_code(st) != ST_FOREIGN_KEY_VIOLATION))
+         status_code(st) != ST_INVALID_FOREIGN_KEY && status_code(st) != ST_CHECK_VIOLATION &&
+         status_code(st) != ST_FOREIGN_KEY_VIOLATION))
         return st;
     return status_hint(st, "RESTORE TABLE ... AS new_name gives the old rows in another table.");
 }
@@ -39,12 +40,13 @@ static status with_as_hint(status st)
 /* ---- the descriptor ---- */
 
 /* Numbers of columns are never used again, so those that were added since stay, as dropped ones. */
-static void take_old_columns(const struct restore *r, struct table_desc *t)
+static void take_old_columns(const struct restore *r, const struct table_desc *then,
+                             struct table_desc *t)
 {
     for (size_t i = 0; i < t->column_count; i++) {
         struct column_desc now = t->columns[i], *c = &t->columns[i];
 
-        if (i >= r->then->column_count) {
+        if (i >= then->column_count) {
             *c = (struct column_desc){
                 .number = now.number,
                 .type = OID_BYTEA,
@@ -53,20 +55,20 @@ static void take_old_columns(const struct restore *r, struct table_desc *t)
                 .name = arena_printf(r->d->a, "........pg.dropped.%d........", now.number)};
             continue;
         }
-        *c = r->then->columns[i];
+        *c = then->columns[i];
         c->acl = c->dropped ? NULL : now.acl;
     }
 }
 
 /* Today's table with the old contents. It lacks its own foreign keys. */
-static struct table_desc *draft_table(const struct restore *r, const struct table_desc *now,
-                                      const char *name)
+static struct table_desc *draft_table(const struct restore *r, const struct restore_member *m,
+                                      const struct table_desc *now)
 {
     const struct ddl  *d = r->d;
-    struct table_desc *t = table_desc_copy(d->a, now, 0), *old = table_desc_copy(d->a, r->then, 0);
+    struct table_desc *t = table_desc_copy(d->a, now, 0), *old = table_desc_copy(d->a, m->then, 0);
 
-    take_old_columns(r, t);
-    t->storage_id = r->plan->storage_id;
+    take_old_columns(r, m->then, t);
+    t->storage_id = r->plan->storage_id + (uint64_t)(m - r->members);
     t->has_row_id = old->has_row_id;
     if (t->region_column != 0 || old->region_column != 0) { /* the keys depend on it */
         t->locality = old->locality;
@@ -81,33 +83,29 @@ static struct table_desc *draft_table(const struct restore *r, const struct tabl
     t->replica_identity = old->replica_identity;
     t->replica_index_oid = old->replica_index_oid;
     t->cluster_index_oid = old->cluster_index_oid;
-    t->name = name;
     for (size_t i = t->constraint_count; i-- > 0;)
         if (t->constraints[i].kind == CONSTRAINT_FOREIGN)
             draft_remove_constraint(t, i);
     return t;
 }
 
-static status follow_name(const struct restore *r, uint32_t oid)
-{
-    return table_follow_name(r->d, oid, r->then->name);
-}
-
-/* The sequence of that time, if the table owned it; else NULL. */
-static status old_own_sequence(struct restore *r, uint32_t oid, const struct table_desc **out)
+/* The sequence of that time, if `owner` owned it; else NULL. With 0, if any member did. */
+static status old_own_sequence(struct restore *r, uint32_t owner, uint32_t oid,
+                               const struct table_desc **out)
 {
     struct descriptor x = {0};
 
+    *out = NULL;
     if (oid != 0)
         TRY_RETURN(era_get(r->d, &r->era, OBJECT_TABLE, oid, &x));
-    *out = x.any != NULL && x.table->kind == RELATION_SEQUENCE &&
-                   x.table->sequence.owner_table_oid == r->then->oid
-               ? x.table
-               : NULL;
+    if (x.any != NULL && x.table->kind == RELATION_SEQUENCE &&
+        (owner != 0 ? x.table->sequence.owner_table_oid == owner
+                    : restore_find(r, x.table->sequence.owner_table_oid) != NULL))
+        *out = x.table;
     return STATUS_OK;
 }
 
-/* The table's own sequences come back with it. */
+/* The members' own sequences come back with them. */
 static status provide(void *arg, uint32_t oid, struct descriptor *out)
 {
     struct restore *r = arg;
@@ -116,7 +114,7 @@ static status provide(void *arg, uint32_t oid, struct descriptor *out)
     if (out->any != NULL)
         return STATUS_OK;
     *out = (struct descriptor){OBJECT_TABLE, oid, {NULL}};
-    return old_own_sequence(r, oid, &out->table);
+    return old_own_sequence(r, 0, oid, &out->table);
 }
 
 static status check_needs(struct restore *r, const struct table_desc *t)
@@ -134,13 +132,14 @@ static status check_needs(struct restore *r, const struct table_desc *t)
 }
 
 /* Each sequence that a column of that time names, once; in d->a. */
-static uint32_t *old_sequences(const struct restore *r, size_t *count)
+static uint32_t *old_sequences(const struct restore *r, const struct table_desc *then,
+                               size_t *count)
 {
-    uint32_t *oids = ARENA_ARRAY(r->d->a, uint32_t, 2 * r->then->column_count + 1);
+    uint32_t *oids = ARENA_ARRAY(r->d->a, uint32_t, 2 * then->column_count + 1);
 
     *count = 0;
-    for (size_t i = 0; i < 2 * r->then->column_count; i++) {
-        const struct column_desc *c = &r->then->columns[i / 2];
+    for (size_t i = 0; i < 2 * then->column_count; i++) {
+        const struct column_desc *c = &then->columns[i / 2];
         size_t                    k = 0;
 
         oids[*count] = i % 2 == 0 ? c->sequence_oid : c->default_sequence_oid;
@@ -161,7 +160,7 @@ static status revive_sequence(struct restore *r, const struct table_desc *t, uin
     struct table_desc       *s;
     uint32_t                 storage;
 
-    TRY_RETURN(old_own_sequence(r, oid, &old));
+    TRY_RETURN(old_own_sequence(r, t->oid, oid, &old));
     if (old == NULL)
         return STATUS_OK;
     s = table_desc_copy(d->a, old, 0);
@@ -233,15 +232,21 @@ static status follow_ownership(const struct ddl *d, struct table_desc *t)
     return STATUS_OK;
 }
 
-static status settle_sequences(struct restore *r, struct table_desc *t)
+/* Children share the sequences of their parents. `settled` has those that need no second look. */
+static status settle_sequences(struct restore *r, const struct table_desc *then,
+                               struct table_desc *t, struct umap *settled)
 {
     size_t    count;
-    uint32_t *oids = old_sequences(r, &count);
+    uint32_t *oids = old_sequences(r, then, &count);
 
     for (size_t i = 0; i < count; i++) {
         const struct table_desc *now = catalog_peek_table(r->d->v, oids[i]);
 
+        if (umap_has(settled, oids[i]))
+            continue;
         TRY_RETURN(now != NULL ? advance_sequence(r, now) : revive_sequence(r, t, oids[i]));
+        if (catalog_peek_table(r->d->v, oids[i]) != NULL)
+            umap_put(settled, oids[i], settled);
     }
     return follow_ownership(r->d, t);
 }
@@ -266,7 +271,8 @@ static status refuse_extended_statistics(const struct ddl *d, const struct table
 
 /* Columns that were added since go as DROP COLUMN would have them go. The others change as ALTER TYPE
  * would. Both refuse to break a view or a policy. */
-static status make_way(const struct restore *r, const struct table_desc *now)
+static status make_way(const struct restore *r, const struct table_desc *then,
+                       const struct table_desc *now)
 {
     const struct ddl *d = r->d;
     struct drop_item *added = ARENA_ARRAY(d->a, struct drop_item, now->column_count + 1);
@@ -276,14 +282,15 @@ static status make_way(const struct restore *r, const struct table_desc *now)
     for (size_t i = 0; i < now->column_count; i++) {
         int16_t number = now->columns[i].number;
 
-        if (column_is_same(r->then, now, i) || (!has_column(r->then, i) && !has_column(now, i)))
+        if (column_is_same(then, now, i) || (!has_column(then, i) && !has_column(now, i)))
             continue;
         if (now->of_type != 0)
             return ddl_unsupported("cannot change the columns of typed table \"%s\"", now->name);
-        if (!has_column(r->then, i)) {
+        if (!has_column(then, i)) {
             added[count++] = (struct drop_item){DROP_COLUMN, now->oid, (uint32_t)number};
-            ddl_notice(d,
-                       status_new(ST_SUCCESS, "restore drops column \"%s\"", now->columns[i].name));
+            if (now->columns[i].inherit_count == 0)
+                ddl_notice(
+                    d, status_new(ST_SUCCESS, "restore drops column \"%s\"", now->columns[i].name));
             continue;
         }
         TRY_RETURN(column_refuse_readers(d, now, number));
@@ -294,15 +301,15 @@ static status make_way(const struct restore *r, const struct table_desc *now)
 }
 
 /* An identity that was added since goes with its sequence, whose name the old one may need. */
-static status drop_new_identities(const struct restore *r, uint32_t oid)
+static status drop_new_identities(const struct restore *r, const struct table_desc *then)
 {
     const struct ddl *d = r->d;
 
-    for (size_t i = 0; i < r->then->column_count; i++) {
-        const struct table_desc  *now = catalog_peek_table(d->v, oid);
+    for (size_t i = 0; i < then->column_count; i++) {
+        const struct table_desc  *now = catalog_peek_table(d->v, then->oid);
         const struct column_desc *c = &now->columns[i];
 
-        if (c->identity == IDENTITY_NONE || c->sequence_oid == r->then->columns[i].sequence_oid)
+        if (c->identity == IDENTITY_NONE || c->sequence_oid == then->columns[i].sequence_oid)
             continue;
         ddl_notice(d, status_new(ST_SUCCESS, "restore drops sequence \"%s\"",
                                  catalog_peek_table(d->v, c->sequence_oid)->name));
@@ -312,7 +319,8 @@ static status drop_new_identities(const struct restore *r, uint32_t oid)
 }
 
 /* A view may group by a key that was added since, and a rule may name it. */
-static status refuse_needed_keys(const struct restore *r, const struct table_desc *now)
+static status refuse_needed_keys(const struct restore *r, const struct table_desc *then,
+                                 const struct table_desc *now)
 {
     struct drop_item *lost = ARENA_ARRAY(r->d->a, struct drop_item, now->index_count + 1);
     size_t            count = 0;
@@ -325,8 +333,8 @@ static status refuse_needed_keys(const struct restore *r, const struct table_des
             if (k->index_oid == x->oid && constraint_owns_index(k->kind))
                 item = (struct drop_item){DROP_CONSTRAINT, now->oid, k->oid};
         if (x->oid != 0 &&
-            (table_index_position(r->then, x->oid) == r->then->index_count ||
-             (item.kind == DROP_CONSTRAINT && table_constraint_by_oid(r->then, item.sub) == NULL)))
+            (table_index_position(then, x->oid) == then->index_count ||
+             (item.kind == DROP_CONSTRAINT && table_constraint_by_oid(then, item.sub) == NULL)))
             lost[count++] = item;
     }
     return drop_refuse_readers(r->d, lost, count);
@@ -336,117 +344,75 @@ static void tell_lost_parts(const struct ddl *d, const struct table_desc *now,
                             const struct table_desc *t)
 {
     for (const struct index_desc *x = now->indexes; x < now->indexes + now->index_count; x++)
-        if (x->oid != 0 && table_index_position(t, x->oid) == t->index_count)
+        if (x->oid != 0 && x->parent_oid == 0 && table_index_position(t, x->oid) == t->index_count)
             ddl_notice(d, status_new(ST_SUCCESS, "restore drops index \"%s\"", x->name));
     for (size_t i = 0; i < now->constraint_count; i++)
         if (now->constraints[i].kind == CONSTRAINT_CHECK &&
+            now->constraints[i].inherit_count == 0 &&
             table_constraint_by_oid(t, now->constraints[i].oid) == NULL)
             ddl_notice(d, status_new(ST_SUCCESS, "restore drops constraint \"%s\"",
                                      now->constraints[i].name));
 }
 
-/* ---- in place: foreign keys ---- */
-
-/* Take today's keys out of the referenced tables; they are added again. */
-static status unlink_parents(const struct ddl *d, const struct table_desc *now,
-                             struct table_desc *t)
-{
-    for (const struct constraint_desc *k = now->constraints;
-         k < now->constraints + now->constraint_count; k++)
-        if (k->kind == CONSTRAINT_FOREIGN)
-            TRY_RETURN(foreign_key_unlink(d, t, k->ref_table_oid, k->oid));
-    return STATUS_OK;
-}
-
-static status prove(const struct restore *r, uint32_t child, uint32_t key)
-{
-    return r->is_rehearsal ? STATUS_OK : foreign_key_prove(r->d, child, key);
-}
-
-/* Today's keys stay, or the statement fails. One that was dropped since comes back if it can. */
-static status link_parents(const struct restore *r, const struct table_desc *from, bool is_today)
-{
-    const struct ddl *d = r->d;
-
-    for (const struct constraint_desc *k = from->constraints;
-         k < from->constraints + from->constraint_count; k++) {
-        status misfit = STATUS_OK;
-
-        if (k->kind != CONSTRAINT_FOREIGN ||
-            table_constraint_by_oid(catalog_peek_table(d->v, from->oid), k->oid) != NULL ||
-            (!is_today && draft_constraint(catalog_peek_table(d->v, from->oid), k->name) >= 0))
-            continue;
-        TRY_RETURN(foreign_key_put_back(d, from->oid, *k, !is_today, &misfit));
-        if (is_today || st_ok(misfit)) {
-            TRY_RETURN(misfit);
-            TRY_RETURN(prove(r, from->oid, k->oid));
-            continue;
-        }
-        ddl_warning(d, status_detail(
-                           status_new(ST_SUCCESS, "foreign key \"%s\" does not come back", k->name),
-                           "%s", status_message(misfit)));
-        st_clear(misfit);
-    }
-    return STATUS_OK;
-}
-
-/* The hold keeps writers of the other table out until the commit. */
-static status keep_child(const struct restore *r, const struct table_desc *t, struct inbound_fk x)
-{
-    const struct ddl        *d = r->d;
-    const struct table_desc *child;
-    struct table_desc       *copy;
-    struct constraint_desc  *key;
-    uint32_t                 index;
-
-    TRY_RETURN(catalog_hold_by_oid(d->v, x.table_oid, HOLD_EXTEND, &child));
-    ASSERT(child != NULL); /* its drop would have changed `t`, which is held */
-    copy = table_desc_copy(d->a, child, 0);
-    key = &copy->constraints[table_constraint_by_oid(copy, x.constraint_oid) - copy->constraints];
-    index = key->index_oid;
-    TRY_RETURN(foreign_key_refit(d, copy, t, key));
-    if (key->index_oid != index)
-        TRY_RETURN(catalog_put_table(d->v, copy));
-    return prove(r, x.table_oid, x.constraint_oid);
-}
-
 /* ---- in place ---- */
 
-static status take_old_statistics(struct restore *r)
+static status take_old_statistics(struct restore *r, uint32_t oid)
 {
     struct descriptor old;
 
-    TRY_RETURN(era_get(r->d, &r->era, OBJECT_STATISTICS, r->then->oid, &old));
+    TRY_RETURN(era_get(r->d, &r->era, OBJECT_STATISTICS, oid, &old));
     return old.any != NULL ? catalog_put_statistics(r->d->v, old.oid, old.any)
-                           : catalog_remove_statistics(r->d->v, r->then->oid);
+                           : catalog_remove_statistics(r->d->v, oid);
 }
 
-static status replace(struct restore *r, const struct table_desc *now)
+/* Remove what the old table lacks. That may change other members too. */
+static status prepare(const struct restore *r, const struct table_desc *then)
+{
+    const struct ddl        *d = r->d;
+    const struct table_desc *now = catalog_peek_table(d->v, then->oid);
+
+    TRY_RETURN(ddl_refuse_in_use(d, now, "RESTORE TABLE"));
+    TRY_RETURN(refuse_needed_keys(r, then, now));
+    TRY_RETURN(rules_keep_constraints(d, now->oid));
+    TRY_RETURN(make_way(r, then, now));
+    return drop_new_identities(r, then);
+}
+
+static status replace(struct restore *r, struct restore_member *m, struct umap *settled)
 {
     const struct ddl  *d = r->d;
     struct table_desc *t;
 
-    TRY_RETURN(ddl_refuse_in_use(d, now, "RESTORE TABLE"));
-    TRY_RETURN(refuse_needed_keys(r, now));
-    TRY_RETURN(rules_keep_constraints(d, now->oid));
-    TRY_RETURN(make_way(r, now));
-    TRY_RETURN(drop_new_identities(r, now->oid));
-    now = catalog_peek_table(d->v, now->oid);
-    t = draft_table(r, now, now->name);
-    TRY_RETURN(hierarchy_keep(d, t, NULL, NULL));
+    m->now = catalog_peek_table(d->v, m->then->oid);
+    t = draft_table(r, m, m->now);
+    TRY_RETURN(restore_link(r, m, t));
     TRY_RETURN(check_needs(r, t));
-    TRY_RETURN(settle_sequences(r, t));
-    TRY_RETURN(claim_index_names(d, t, now));
-    TRY_RETURN(unlink_parents(d, now, t));
-    tell_lost_parts(d, now, t);
+    TRY_RETURN(settle_sequences(r, m->then, t, settled));
+    TRY_RETURN(claim_index_names(d, t, m->now));
+    TRY_RETURN(restore_unlink_keys(r, m, t));
+    tell_lost_parts(d, m->now, t);
     TRY_RETURN(catalog_put_table(d->v, t));
-    TRY_RETURN(table_wipe(d->c, now, SIZE_MAX));
-    TRY_RETURN(follow_name(r, t->oid));
-    TRY_RETURN(take_old_statistics(r));
-    for (size_t i = 0; i < t->inbound_count; i++)
-        TRY_RETURN(keep_child(r, t, t->inbound[i]));
-    TRY_RETURN(link_parents(r, now, true));
-    return link_parents(r, r->then, false);
+    TRY_RETURN(table_wipe(d->c, m->now, SIZE_MAX));
+    TRY_RETURN(table_follow_name(d, t->oid, m->then->name));
+    TRY_RETURN(take_old_statistics(r, t->oid));
+    return sql_turn(d->c);
+}
+
+static status replace_all(struct restore *r)
+{
+    struct umap settled;
+    status      st = STATUS_OK;
+
+    TRY_RETURN(restore_release_children(r));
+    for (size_t i = 0; i < r->count; i++)
+        TRY_RETURN(prepare(r, r->members[i].then));
+    umap_init(&settled, arena_heap(r->d->a));
+    for (size_t i = 0; i < r->count && st_ok(st); i++)
+        st = replace(r, &r->members[i], &settled);
+    umap_deinit(&settled);
+    TRY_RETURN(st);
+    TRY_RETURN(restore_settle_partitions(r));
+    return restore_link_keys(r);
 }
 
 /* ---- as a new table ---- */
@@ -461,68 +427,93 @@ static bool policies_fit(const struct table_desc *then, const struct table_desc 
     return true;
 }
 
-static const char *name_for_copy(const struct restore *r, const char *name)
+struct copying {
+    struct restore    *r;
+    struct descriptor *objects; /* the members first */
+    size_t             count, capacity;
+    struct hmap        names; /* a set: those of the objects, which the catalog does not have yet */
+    unsigned           clashes;
+};
+
+static void add_object(struct copying *c, struct descriptor x)
 {
-    return part_name_for_copy(r->d->a, r->then->name, r->plan->name, name);
+    ARENA_GROW(c->r->d->a, c->objects, c->count, c->capacity);
+    c->objects[c->count++] = x;
 }
 
-static status claim_for_copy(const struct restore *r, struct table_desc *t)
+/* Give a member, an index or a sequence the name of its copy. Long names may be cut to the same. */
+static status rename_for_copy(struct copying *c, const char **name)
 {
-    const struct ddl *d = r->d;
+    const struct restore *r = c->r;
+    struct arena         *a = r->d->a;
+    const char *wanted = part_name_for_copy(a, r->members[0].then->name, r->plan->name, *name);
 
-    TRY_RETURN(ddl_hold_schema(d, t->schema_oid, ""));
-    TRY_RETURN(ddl_claim_relation(d, catalog_peek_schema(d->v, t->schema_oid), t->name, NULL));
+    for (*name = wanted;;
+         *name = object_name_make(a, wanted, NULL, arena_printf(a, "%u", ++c->clashes))) {
+        if (hmap_get(&c->names, slice_cstr(*name)) != NULL)
+            continue;
+        TRY_RETURN(claim_free_name(r->d, OBJECT_TABLE, r->plan->schema_oid, *name, name));
+        if (hmap_put(&c->names, slice_cstr(*name), c) == NULL)
+            return STATUS_OK;
+    }
+}
+
+static status claim_for_copy(struct copying *c, struct table_desc *t)
+{
+    const struct ddl *d = c->r->d;
+
+    if (t->oid == c->r->members[0].then->oid) {
+        t->name = c->r->plan->name;
+        hmap_put(&c->names, slice_cstr(t->name), c);
+        TRY_RETURN(ddl_hold_schema(d, t->schema_oid, ""));
+        TRY_RETURN(ddl_claim_relation(d, catalog_peek_schema(d->v, t->schema_oid), t->name, NULL));
+    } else {
+        TRY_RETURN(rename_for_copy(c, &t->name));
+    }
     TRY_RETURN(type_claim_name(d, t->schema_oid, t->name));
     for (size_t i = 0; i < t->index_count; i++)
         if (t->indexes[i].oid != 0)
-            t->indexes[i].name = name_for_copy(r, t->indexes[i].name);
+            TRY_RETURN(rename_for_copy(c, &t->indexes[i].name));
     return claim_index_names(d, t, NULL);
 }
 
-/* Copies of the table's own sequences, behind `objects`. Two long names may be cut to the same. */
-static status add_sequences(struct restore *r, struct table_desc *t, struct descriptor *objects,
-                            size_t *count)
+static const struct table_desc *old_member(const void *restore, uint32_t oid)
 {
-    size_t    oid_count;
-    uint32_t *oids = old_sequences(r, &oid_count);
+    const struct restore_member *m = restore_find(restore, oid);
 
-    for (size_t i = 0; i < oid_count; i++) {
-        const struct table_desc *old;
-        struct table_desc       *s;
-        const char              *name;
+    return m != NULL ? m->then : NULL;
+}
 
-        TRY_RETURN(old_own_sequence(r, oids[i], &old));
-        if (old == NULL)
-            continue;
-        s = table_desc_copy(r->d->a, old, 0);
-        rights_reset(s, t->owner_oid);
-        s->schema_oid = t->schema_oid;
-        name = name_for_copy(r, s->name);
-        if (strlen(name) >= NAME_SIZE_MAX)
-            name = object_name_make(r->d->a, name, NULL, arena_printf(r->d->a, "seq%zu", i));
-        TRY_RETURN(claim_free_name(r->d, OBJECT_TABLE, s->schema_oid, name, &s->name));
-        objects[(*count)++] = (struct descriptor){OBJECT_TABLE, s->oid, {s}};
-    }
-    return STATUS_OK;
+/* What stands for today's table if a member has been dropped. Only its owner gets in. */
+static const struct table_desc *without_policies(const struct ddl *d, const struct table_desc *then)
+{
+    struct table_desc *t = table_desc_copy(d->a, then, 0);
+    struct descriptor  x = {OBJECT_TABLE, t->oid, {t}};
+
+    t->policy_count = 0;
+    t->forces_row_security = false;
+    rights_reset(t, t->owner_oid);
+    rights_drop_gone_roles(d, &x, false);
+    return x.table;
 }
 
 /* It is there to be looked at: nobody else has a grant, and it has no foreign keys, rules or triggers. */
-static status add_beside(struct restore *r, const struct table_desc *now)
+static status add_table(struct copying *c, const struct restore_member *m)
 {
-    const struct ddl      *d = r->d;
-    struct copier_snapshot snapshot = {d->v, r->era.reader};
-    struct copier_source   source = copier_source_of(&snapshot);
-    struct descriptor *objects = ARENA_ARRAY(d->a, struct descriptor, 2 * now->column_count + 2);
-    struct table_desc *t;
-    size_t             count = 1;
-    uint32_t          *copies;
+    struct restore          *r = c->r;
+    const struct ddl        *d = r->d;
+    const struct table_desc *now =
+        m->now != NULL ? copier_finished_table(d->a, m->now) : without_policies(d, m->then);
+    struct table_desc *t = draft_table(r, m, now);
 
-    t = draft_table(r, copier_finished_table(d->a, now), r->plan->name);
-    TRY_RETURN(hierarchy_keep(d, t, NULL, NULL));
+    t->hierarchy = m->then->hierarchy;
+    TRY_RETURN(hierarchy_keep(d, t, old_member, r));
     rights_reset(t, now->owner_oid);
     t->schema_oid = r->plan->schema_oid;
     t->inbound_count = t->rule_count = t->trigger_count = t->of_type = 0;
-    if (!policies_fit(r->then, now)) {
+    t->name = m->then->name;
+    TRY_RETURN(claim_for_copy(c, t));
+    if (!policies_fit(m->then, now)) {
         t->policy_count = 0;
         ddl_warning(d, status_new(ST_SUCCESS,
                                   "the policies of table \"%s\" do not fit its old columns: row "
@@ -530,41 +521,103 @@ static status add_beside(struct restore *r, const struct table_desc *now)
                                   now->name, t->name));
         t->forces_row_security = false;
     }
-    TRY_RETURN(check_needs(r, t));
-    TRY_RETURN(claim_for_copy(r, t));
-    objects[0] = (struct descriptor){OBJECT_TABLE, t->oid, {t}};
-    TRY_RETURN(add_sequences(r, t, objects, &count));
-    TRY_RETURN(era_get(d, &r->era, OBJECT_STATISTICS, t->oid, &objects[count]));
-    count += objects[count].any != NULL;
-    TRY_RETURN(copier_copy_around(d->c, d->a, &source, objects, count, t->storage_id, &copies));
-    return follow_name(r, copies[0]);
+    add_object(c, (struct descriptor){OBJECT_TABLE, t->oid, {t}});
+    return check_needs(r, t);
+}
+
+/* The table's own sequences, and its statistics. */
+static status add_parts(struct copying *c, const struct table_desc *then, uint32_t owner)
+{
+    struct restore   *r = c->r;
+    struct descriptor statistics;
+    size_t            count;
+    uint32_t         *oids = old_sequences(r, then, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct table_desc *old;
+        struct table_desc       *s;
+
+        TRY_RETURN(old_own_sequence(r, then->oid, oids[i], &old));
+        if (old == NULL)
+            continue;
+        s = table_desc_copy(r->d->a, old, 0);
+        rights_reset(s, owner);
+        s->schema_oid = r->plan->schema_oid;
+        TRY_RETURN(rename_for_copy(c, &s->name));
+        add_object(c, (struct descriptor){OBJECT_TABLE, s->oid, {s}});
+    }
+    TRY_RETURN(era_get(r->d, &r->era, OBJECT_STATISTICS, then->oid, &statistics));
+    if (statistics.any != NULL)
+        add_object(c, statistics);
+    return STATUS_OK;
+}
+
+static status copy_all(struct copying *c)
+{
+    struct restore        *r = c->r;
+    const struct ddl      *d = r->d;
+    struct copier_snapshot snapshot = {d->v, r->era.reader};
+    struct copier_source   source = copier_source_of(&snapshot);
+    uint32_t              *copies;
+
+    for (size_t i = 0; i < r->count; i++)
+        TRY_RETURN(add_table(c, &r->members[i]));
+    for (size_t i = 0; i < r->count; i++)
+        TRY_RETURN(add_parts(c, r->members[i].then, c->objects[i].table->owner_oid));
+    TRY_RETURN(copier_copy_around(d->c, d->a, &source, c->objects, c->count,
+                                  (struct copier_filled){r->plan->storage_id, r->count}, &copies));
+    for (size_t i = 0; i < r->count; i++)
+        TRY_RETURN(table_follow_name(d, copies[i], r->members[i].then->name));
+    return STATUS_OK;
+}
+
+static status add_beside(struct restore *r)
+{
+    struct copying c = {.r = r};
+    status         st;
+
+    hmap_init(&c.names, arena_heap(r->d->a));
+    st = copy_all(&c);
+    hmap_deinit(&c.names);
+    return st;
+}
+
+/* ---- the step ---- */
+
+/* The last step keeps writers out, so it waits for a PURGE that has begun. */
+static status hold_member(const struct restore *r, struct restore_member *m)
+{
+    const struct ddl *d = r->d;
+
+    TRY_RETURN(catalog_hold_by_oid(d->v, m->then->oid,
+                                   r->plan->schema_oid == 0 ? HOLD_CHANGE
+                                   : r->is_rehearsal        ? HOLD_READ
+                                                            : HOLD_EXTEND,
+                                   &m->now));
+    if (m->now != NULL)
+        return access_check_past_owner(d->v, d->c->user_oid, m->now, false);
+    if (m == r->members)
+        return status_new(ST_UNDEFINED_TABLE, "table \"%s\" has been dropped", m->then->name);
+    return access_has_role(d->v, d->c->user_oid, m->then->owner_oid)
+               ? STATUS_OK
+               : status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of dropped table \"%s\"",
+                            m->then->name);
 }
 
 status restore_publish(struct restore *r)
 {
-    const struct ddl        *d = r->d;
-    bool                     is_in_place = r->plan->schema_oid == 0;
-    const struct table_desc *now;
+    const struct ddl *d = r->d;
+    bool              is_in_place = r->plan->schema_oid == 0;
 
-    /* The last step keeps writers out, so it waits for a PURGE that has begun. */
-    TRY_RETURN(catalog_hold_by_oid(d->v, r->then->oid,
-                                   is_in_place       ? HOLD_CHANGE
-                                   : r->is_rehearsal ? HOLD_READ
-                                                     : HOLD_EXTEND,
-                                   &now));
-    if (now == NULL)
-        return status_new(ST_UNDEFINED_TABLE, "table \"%s\" has been dropped", r->then->name);
-    TRY_RETURN(access_check_past_owner(d->v, d->c->user_oid, now, false));
-    if (table_is_partitioned(now))
-        return status_hint(
-            ddl_unsupported("RESTORE TABLE of a partitioned table is not supported"),
-            "RESTORE TABLE partition ... AS new_name gives the old rows of one partition.");
-    if (is_in_place && table_is_in_hierarchy(now))
-        return with_as_hint(
-            ddl_unsupported("RESTORE TABLE in place is not supported for a parent or a child"));
+    TRY_RETURN(hold_member(r, &r->members[0]));
+    if (is_in_place)
+        TRY_RETURN(restore_undrop_members(r));
+    for (size_t i = 0; i < r->count; i++)
+        TRY_RETURN(hold_member(r, &r->members[i]));
     /* The commit checks again. This keeps purged values out of the errors of foreign keys. */
-    TRY_RETURN(erasure_check_copy(catalog_view_txns(d->v), &r->then->storage_id, 1, r->plan->time));
-    txn_step(
-        d->c->txn); /* the rows of the job's earlier steps, and all that the hold has waited for */
-    return is_in_place ? with_as_hint(replace(r, now)) : add_beside(r, now);
+    TRY_RETURN(erasure_check_copy(catalog_view_txns(d->v), r->plan->old_storage_ids, r->count,
+                                  r->plan->time));
+    /* The rows of the job's earlier steps, and all that the holds have waited for. */
+    txn_step(d->c->txn);
+    return is_in_place ? with_as_hint(replace_all(r)) : add_beside(r);
 }

@@ -1,6 +1,8 @@
 /* lib/sql/ddl/restore.h: RESTORE TABLE. A job copies the keys of that time to storage that no
- * descriptor names (restore_job.c). Its last step makes a descriptor name it (restore.c). Until then
- * the table is not touched, so a failed job has only that storage to remove. */
+ * descriptor names (restore_job.c). Its last step makes descriptors name it (restore.c). Until then
+ * no table is touched, so a failed job has only that storage to remove.
+ *
+ * A restore covers the table and all that was below it at that time: its *members*. */
 #ifndef LINERA_SQL_DDL_RESTORE_H
 #define LINERA_SQL_DDL_RESTORE_H
 
@@ -9,16 +11,54 @@
 
 typedef Linera__Restore__Restore restore_plan;
 
-struct restore {
-    const struct ddl        *d;
-    restore_plan            *plan;
-    struct era               era;
-    const struct table_desc *then;         /* without unfinished parts */
-    bool                     is_rehearsal; /* the rows are not there, and the caller rolls back */
-    bool                     has_misfit; /* the error is about something that the old table needs */
+struct restore_member {
+    const struct table_desc *then;    /* without unfinished parts */
+    const struct table_desc *now;     /* the version that is replaced; NULL: it has been dropped */
+    bool                     rejoins; /* it has left a parent since */
 };
+
+struct restore {
+    const struct ddl      *d;
+    restore_plan          *plan;
+    struct era             era;
+    struct restore_member *members; /* the named table, then level by level */
+    size_t                 count;
+    struct umap            positions;    /* OID -> 1 + its position in `members` */
+    bool                   is_rehearsal; /* the rows are not there, and the caller rolls back */
+    bool                   has_misfit;   /* the error is about something that an old table needs */
+};
+
+/* NULL: the table is no member. */
+static inline struct restore_member *restore_find(const struct restore *r, uint32_t oid)
+{
+    uintptr_t position = (uintptr_t)umap_get(&r->positions, oid);
+
+    return position != 0 ? &r->members[position - 1] : NULL;
+}
 
 /* Check the current user's rights, and put the descriptors. */
 status MAY_YIELD restore_publish(struct restore *r) MUST_CHECK;
+
+/* ---- restore_family.c: parents and children of a restore in place, in the order of use ---- */
+
+/* Bring back the members that have been dropped. */
+status MAY_YIELD restore_undrop_members(struct restore *r) MUST_CHECK;
+/* All members are held. Detach the children that they have gained. */
+status MAY_YIELD restore_release_children(struct restore *r) MUST_CHECK;
+/* Give the draft its old links to members, and today's links to other parents. WRONG_STATE: it does not
+ * fit one of these. */
+status MAY_YIELD restore_link(struct restore *r, struct restore_member *m, struct table_desc *t)
+    MUST_CHECK;
+/* All members are put. Partitions that rejoin get the triggers and the place of their parents.
+ * CHECK_VIOLATION: the named table is a partition, and an old row is outside of today's bound. */
+status MAY_YIELD restore_settle_partitions(const struct restore *r) MUST_CHECK;
+
+/* ---- restore_keys.c: foreign keys of a restore in place ---- */
+
+/* Take the keys of `m->now` out of the referenced tables. `t` is its draft. */
+status MAY_YIELD restore_unlink_keys(const struct restore *r, const struct restore_member *m,
+                                     struct table_desc *t) MUST_CHECK;
+/* All members are put without their keys. Add these again, and prove the keys in both directions. */
+status MAY_YIELD restore_link_keys(const struct restore *r) MUST_CHECK;
 
 #endif

@@ -19,6 +19,7 @@
 enum {
     /* Each replica applies a piece before the commits that follow it. */
     LOGGED_PIECE_SIZE = 256 << 10,
+    TABLES_A_STEP_MAX = 64, /* small partitions share a step */
     TINY_PIECE_SIZE = 200,
     TINY_PAUSE_US = 16 * 1000,
     /* How long the last step keeps others waiting behind its requests for locks: longer each time. */
@@ -39,8 +40,8 @@ static struct history_pin pin_of(const struct restore *r, const job_record *job)
 {
     return (struct history_pin){.holder = pin_holder(r->d, job),
                                 .ts = r->plan->time,
-                                .storage_ids = &r->then->storage_id,
-                                .storage_count = 1};
+                                .storage_ids = r->plan->old_storage_ids,
+                                .storage_count = r->plan->n_old_storage_ids};
 }
 
 static status pin(const struct restore *r, const job_record *job, uint64_t for_us)
@@ -51,20 +52,70 @@ static status pin(const struct restore *r, const job_record *job, uint64_t for_u
     return history_pin(catalog_view_txns(r->d->v), &p);
 }
 
-/* The caller closes the era, also after an error. */
-static status open_past(struct restore *r, uint32_t oid, const char *name)
-{
-    const struct ddl *d = r->d;
-    struct descriptor then;
+/* ---- the past ---- */
 
-    TRY_RETURN(era_open(d, r->plan->time, &r->era));
+/* The caller calls close_past(), also after an error. */
+static status open_past(struct restore *r)
+{
+    umap_init(&r->positions, arena_heap(r->d->a));
+    return era_open(r->d, r->plan->time, &r->era);
+}
+
+static void close_past(struct restore *r)
+{
+    era_close(&r->era);
+    umap_deinit(&r->positions);
+}
+
+static status read_table(struct restore *r, uint32_t oid, const struct table_desc **out)
+{
+    const struct ddl        *d = r->d;
+    const struct table_desc *now;
+    struct descriptor        then;
+
     TRY_RETURN(era_get(d, &r->era, OBJECT_TABLE, oid, &then));
-    if (then.any == NULL)
-        return status_hint(
-            status_new(ST_UNDEFINED_TABLE, "table \"%s\" did not exist at %s", name,
-                       system_time_text(d->c, d->a, r->plan->time)),
-            "UNDROP TABLE ... AS new_name brings back an earlier table of this name.");
-    r->then = copier_finished_table(d->a, then.table);
+    *out = then.any != NULL ? copier_finished_table(d->a, then.table) : NULL;
+    if (*out != NULL)
+        return STATUS_OK;
+    now = catalog_peek_table(d->v, oid);
+    return status_hint(status_new(ST_UNDEFINED_TABLE, "table \"%s\" did not exist at %s",
+                                  now != NULL ? now->name : "",
+                                  system_time_text(d->c, d->a, r->plan->time)),
+                       "UNDROP TABLE ... AS new_name brings back an earlier table of this name.");
+}
+
+static status add_member(struct restore *r, uint32_t oid, size_t *capacity)
+{
+    struct restore_member m = {0};
+
+    TRY_RETURN(read_table(r, oid, &m.then));
+    ARENA_GROW(r->d->a, r->members, r->count, *capacity);
+    r->members[r->count++] = m;
+    umap_put(&r->positions, oid, (void *)(uintptr_t)r->count);
+    return STATUS_OK;
+}
+
+/* They depend only on the past, so each call lists the same in the plan. */
+static status read_members(struct restore *r, uint32_t oid)
+{
+    restore_plan *plan = r->plan;
+    size_t        capacity = 0;
+
+    TRY_RETURN(add_member(r, oid, &capacity));
+    for (size_t i = 0; i < r->count; i++) {
+        const struct hierarchy *h = &r->members[i].then->hierarchy;
+
+        for (size_t k = 0; k < h->child_count; k++)
+            if (restore_find(r, h->children[k]) == NULL)
+                TRY_RETURN(add_member(r, h->children[k], &capacity));
+    }
+    plan->n_table_oids = plan->n_old_storage_ids = r->count;
+    plan->table_oids = ARENA_ARRAY(r->d->a, uint32_t, r->count);
+    plan->old_storage_ids = ARENA_ARRAY(r->d->a, uint64_t, r->count);
+    for (size_t i = 0; i < r->count; i++) {
+        plan->table_oids[i] = r->members[i].then->oid;
+        plan->old_storage_ids[i] = r->members[i].then->storage_id;
+    }
     return STATUS_OK;
 }
 
@@ -93,24 +144,39 @@ static slice describe(const struct restore *r)
                                    system_time_text(d->c, d->a, r->plan->time)));
 }
 
-static status make_job(struct restore *r)
+static status survey_member(struct restore *r, const struct table_desc *then, uint64_t *rows)
 {
-    const struct ddl              *d = r->d;
-    struct txn_system             *txns = catalog_view_txns(d->v);
     const struct table_statistics *statistics;
     struct descriptor              old;
-    job_record                    *job;
 
-    TRY_RETURN(history_check(txns, r->then->storage_id, r->plan->time));
-    TRY_RETURN(rehearse(r));
-    TRY_RETURN(era_get(d, &r->era, OBJECT_STATISTICS, r->then->oid, &old));
+    TRY_RETURN(history_check(catalog_view_txns(r->d->v), then->storage_id, r->plan->time));
+    TRY_RETURN(era_get(r->d, &r->era, OBJECT_STATISTICS, then->oid, &old));
     statistics = old.any;
-    TRY_RETURN(job_new(d->c->env, txns, d->a, RESTORE_JOB_KIND, describe(r), &job));
+    *rows += statistics != NULL ? (uint64_t)statistics->rows : 0;
+    return STATUS_OK;
+}
+
+static status make_job(struct restore *r, uint32_t oid)
+{
+    const struct ddl *d = r->d;
+    job_record       *job;
+    uint64_t          rows = 0;
+    uint32_t          storage;
+
+    TRY_RETURN(open_past(r));
+    TRY_RETURN(read_members(r, oid));
+    for (size_t i = 0; i < r->count; i++)
+        TRY_RETURN(survey_member(r, r->members[i].then, &rows));
+    TRY_RETURN(storage_ids_for_copies(d->v, r->count, &storage));
+    r->plan->storage_id = storage;
+    TRY_RETURN(rehearse(r));
+    TRY_RETURN(
+        job_new(d->c->env, catalog_view_txns(d->v), d->a, RESTORE_JOB_KIND, describe(r), &job));
     TRY_RETURN(pin(r, job, FIRST_PIN_US));
-    job->database_oid = r->then->database_oid;
-    job->table_oid = r->then->oid;
+    job->database_oid = r->members[0].then->database_oid;
+    job->table_oid = oid;
     job->process_id = d->c->process_id;
-    job->total = statistics != NULL ? (uint64_t)statistics->rows : 0;
+    job->total = rows;
     job->phase = arena_strdup(d->a, "copying rows");
     job->checkpoint = pb_bytes(message_pack(&r->plan->base, d->a));
     d->result->job = job->id;
@@ -142,7 +208,6 @@ status ddl_restore(const struct ddl *d, const struct own_syntax *s)
     struct restore            r = {.d = d, .plan = &plan};
     const struct table_desc  *t;
     const struct schema_desc *schema = NULL;
-    uint32_t                  storage;
     status                    st;
 
     if (d->hooks == NULL || d->hooks->job_text.size == 0)
@@ -157,66 +222,82 @@ status ddl_restore(const struct ddl *d, const struct own_syntax *s)
         plan.schema_oid = schema != NULL ? schema->oid : t->schema_oid;
         plan.name = s->new_name->relname;
     }
-    TRY_RETURN(storage_ids_for_copies(d->v, 1, &storage));
-    plan.storage_id = storage;
     plan.role_oid = d->c->user_oid;
     plan.has_tiny_pieces = d->hooks->tiny_jobs;
-    st = open_past(&r, t->oid, t->name);
-    if (st_ok(st))
-        st = make_job(&r);
-    era_close(&r.era);
+    st = make_job(&r, t->oid);
+    close_past(&r);
     return st;
 }
 
 /* ---- the steps ---- */
 
 /* The old rows go where today's table is. Old indexes have the rules of their time. */
-static status place_copy(const struct restore *r)
+static status place_copy(const struct restore *r, const struct table_desc *then, uint64_t storage)
 {
-    const struct table_desc *now = catalog_peek_table(r->d->v, r->then->oid), *copy;
-    struct table_desc        t = *r->then;
+    const struct table_desc *now = catalog_peek_table(r->d->v, then->oid), *copy;
+    struct table_desc        t = *then;
 
     if (now != NULL && !given(r->plan->name)) {
         if (t.region_column == 0 && now->region_column == 0)
             t.home_region = now->home_region;
         t.zone = now->zone;
     }
-    t.storage_id = r->plan->storage_id;
+    t.storage_id = storage;
     copy = &t;
     return catalog_place(r->d->v, &copy, 1);
 }
 
-static status copy_piece(struct restore *r, struct job_step *step)
+/* Continue with the table at the plan's position. *size is what the step has copied so far, and
+ * *has_room whether it can take another table. */
+static status copy_piece(struct restore *r, struct job_step *step, uint64_t *size, bool *has_room)
 {
-    const struct ddl      *d = r->d;
-    restore_plan          *plan = r->plan;
-    struct copier_snapshot snapshot = {d->v, r->era.reader};
-    struct copier_source   source = copier_source_of(&snapshot);
-    struct copier_piece    piece = {.key_id = plan->key_id, .key = pb_slice(plan->key)};
-    slice                  prefix = online_prefix(d->a, plan->storage_id, 0);
-    bool                   bypasses_log;
+    const struct ddl        *d = r->d;
+    restore_plan            *plan = r->plan;
+    struct copier_snapshot   snapshot = {d->v, r->era.reader};
+    struct copier_source     source = copier_source_of(&snapshot);
+    struct copier_piece      piece = {.key_id = plan->key_id, .key = pb_slice(plan->key)};
+    uint64_t                 storage = plan->storage_id + plan->position;
+    slice                    prefix = online_prefix(d->a, storage, 0);
+    const struct table_desc *then;
+    bool                     bypasses_log;
 
-    TRY_RETURN(place_copy(r));
+    TRY_RETURN(read_table(r, plan->table_oids[plan->position], &then));
+    TRY_RETURN(place_copy(r, then, storage));
     TRY_RETURN(txn_mark_private(d->c->txn, prefix, key_prefix_end(d->a, prefix)));
     TRY_RETURN(txn_expect_bulk(d->c->txn, &bypasses_log));
     piece.size_max = plan->has_tiny_pieces ? TINY_PIECE_SIZE
                      : bypasses_log        ? table_piece_size(d->c)
                                            : LOGGED_PIECE_SIZE;
-    TRY_RETURN(copier_copy_piece(d->c, d->a, &source, r->then, plan->storage_id, &piece));
-    plan->key_id = piece.key_id;
+    TRY_RETURN(copier_copy_piece(d->c, d->a, &source, then, storage, &piece));
+    plan->key_id = piece.is_last ? 0 : piece.key_id;
     plan->key = pb_bytes(piece.is_last ? SLICE_EMPTY : piece.key);
-    TRY_RETURN(job_move_checkpoint(
-        d->c->txn, step->job,
-        piece.is_last ? SLICE_EMPTY
-                      : placement_checkpoint_key(d->v, d->a, plan->storage_id, piece.key)));
-    plan->has_rows = piece.is_last;
+    plan->position += piece.is_last;
+    plan->has_rows = plan->position == plan->n_table_oids;
     step->job->done += piece.rows;
     step->gives_way = !bypasses_log && !step->is_quiet;
+    *size += piece.size;
+    *has_room = piece.is_last && *size < piece.size_max;
+    return STATUS_OK;
+}
+
+static status copy_pieces(struct restore *r, struct job_step *step)
+{
+    const struct ddl *d = r->d;
+    restore_plan     *plan = r->plan;
+    uint64_t          size = 0;
+    bool              has_room = true;
+
+    for (size_t i = 0; i < TABLES_A_STEP_MAX && has_room && !plan->has_rows; i++)
+        TRY_RETURN(copy_piece(r, step, &size, &has_room));
     if (plan->has_tiny_pieces)
         step->pause_us = env_rand_below(d->c->env, TINY_PAUSE_US);
-    if (piece.is_last)
+    if (plan->has_rows)
         step->job->phase = arena_strdup(d->a, "waiting for the table");
-    return STATUS_OK;
+    return job_move_checkpoint(
+        d->c->txn, step->job,
+        plan->key.len == 0 ? SLICE_EMPTY
+                           : placement_checkpoint_key(d->v, d->a, plan->storage_id + plan->position,
+                                                      pb_slice(plan->key)));
 }
 
 static void end(const struct ddl *d, job_record *job)
@@ -273,21 +354,24 @@ static status publish(struct restore *r, struct job_step *step)
 static status advance(struct restore *r, struct job_step *step)
 {
     TRY_RETURN(catalog_view_prove(r->d->v));
-    TRY_RETURN(open_past(r, step->job->table_oid, ""));
+    TRY_RETURN(open_past(r));
+    if (r->plan->has_rows || r->plan->n_table_oids == 0)
+        TRY_RETURN(read_members(r, step->job->table_oid));
     TRY_RETURN(pin(r, step->job, JOB_PIN_US));
-    return r->plan->has_rows ? publish(r, step) : copy_piece(r, step);
+    return r->plan->has_rows ? publish(r, step) : copy_pieces(r, step);
 }
 
 /* An erasure waits for the pin, so the copy goes in a step before the pin does. */
 static status revert(const struct restore *r, job_record *job)
 {
-    slice prefix = online_prefix(r->d->a, r->plan->storage_id, 0);
+    uint64_t last = r->plan->storage_id + MAX(r->plan->n_table_oids, (size_t)1) - 1;
 
     if (!r->plan->is_cleared) {
         r->plan->is_cleared = true;
         r->plan->key.len = 0;
         TRY_RETURN(job_move_checkpoint(r->d->c->txn, job, SLICE_EMPTY));
-        return txn_delete_range(r->d->c->txn, prefix, key_prefix_end(r->d->a, prefix));
+        return txn_delete_range(r->d->c->txn, online_prefix(r->d->a, r->plan->storage_id, 0),
+                                key_prefix_end(r->d->a, online_prefix(r->d->a, last, 0)));
     }
     end(r->d, job);
     return history_unpin(catalog_view_txns(r->d->v), pin_holder(r->d, job));
@@ -304,7 +388,7 @@ status restore_step(const struct ddl *d, struct job_step *step)
                                 d->a, &m));
     r.plan = (restore_plan *)m;
     st = step->job->state == JOB_REVERTING ? revert(&r, step->job) : advance(&r, step);
-    era_close(&r.era);
+    close_past(&r);
     step->job->checkpoint = pb_bytes(message_pack(m, d->a));
     return st;
 }

@@ -16,6 +16,8 @@ status MAY_YIELD template_copy(const struct ddl    *d, const struct database_des
 /* INSUFFICIENT_PRIVILEGE unless it is a template, or the current user's. */
 status template_check_right(const struct ddl *d, const struct database_desc *template) MUST_CHECK;
 status MAY_YIELD ddl_undrop(const struct ddl *d, const struct own_syntax *s) MUST_CHECK;
+/* UNDROP for a restore, which gives the table its parent again. A name that is taken gets a number. */
+status MAY_YIELD undrop_member(const struct ddl *d, const struct table_desc *then) MUST_CHECK;
 status MAY_YIELD ddl_restore(const struct ddl *d, const struct own_syntax *s) MUST_CHECK;
 /* For ddl_job_step(). */
 status MAY_YIELD restore_step(const struct ddl *d, struct job_step *step) MUST_CHECK;

@@ -231,14 +231,16 @@ static status lacks_schema(const struct ddl *d, struct descriptor x, const char 
                        "UNDROP or create the schema first.");
 }
 
-/* *is_new: the schema comes back too, so all names are free. */
+/* A part follows its table only if they shared a schema. *is_new: the schema comes back too, so all
+ * names are free. */
 static status choose_schema(struct undrop *u, const struct revival *r, uint32_t *out, bool *is_new)
 {
     const struct ddl *d = u->d;
     const char       *name = "";
 
     *out = u->schema;
-    if (u->schema == 0 || !r->is_asked_for)
+    if (u->schema == 0 || !r->is_asked_for ||
+        descriptor_schema(r->was) != descriptor_schema(u->revivals[0]->was))
         TRY_RETURN(find_home(u, r->deletion, descriptor_schema(r->was), out, &name));
     if (*out == 0)
         *out = u->schema;
@@ -439,7 +441,7 @@ static const struct table_desc *find_relative(const void *arg, uint32_t oid)
 static status keep_relatives(const struct undrop *u, const struct revival *r, struct table_desc *t)
 {
     TRY_RETURN(hierarchy_keep(u->d, t, find_relative, &(struct reunion){u, r}));
-    if (t->hierarchy.parent_count < r->was.table->hierarchy.parent_count)
+    if (!u->is_for_restore && t->hierarchy.parent_count < r->was.table->hierarchy.parent_count)
         ddl_warning(u->d, status_hint(status_new(ST_SUCCESS, "%s comes back without its parent",
                                                  descriptor_label(u->d, r->was)),
                                       "Use ALTER TABLE ... %s.",
@@ -678,54 +680,103 @@ static status choose_table_schema(struct undrop *u, const PgQuery__RangeVar *new
     return STATUS_OK;
 }
 
-static status run(struct undrop *u, const struct own_syntax *s)
+/* Make the object and its parts the first that come back. */
+static status begin_with(struct undrop *u, const struct journal_entry *e, enum object_kind kind,
+                         uint32_t oid, const char *name)
 {
-    const struct dropped *x;
-    struct deletion      *from = NULL;
-    struct descriptor     was = {0};
-    status                st;
+    struct deletion  *from = NULL;
+    struct descriptor was = {0};
+    status            st = e != NULL ? open_deletion(u, e, &from) : STATUS_NO_DATA;
 
-    TRY_RETURN(drops_read(u->d->v, u->d->a, &u->drops));
-    TRY_RETURN(find_dropped(u, s, &x));
-    st = open_deletion(u, x->entry, &from);
     if (st_ok(st))
-        was = removed_by(from, x->object->kind, x->object->oid);
+        was = removed_by(from, kind, oid);
     if (st != STATUS_NO_DATA)
         TRY_RETURN(st);
     if (was.any == NULL)
-        return too_late(arena_printf(u->d->a, "\"%s\"", x->object->name));
-    u->name = (s->new_name != NULL ? s->new_name : s->name)->relname;
+        return too_late(arena_printf(u->d->a, "\"%s\"", name));
     add_with_parts(u, from, was);
-    if (was.kind == OBJECT_TABLE)
+    return STATUS_OK;
+}
+
+static status run(struct undrop *u, const struct own_syntax *s)
+{
+    const struct dropped *x;
+
+    TRY_RETURN(drops_read(u->d->v, u->d->a, &u->drops));
+    TRY_RETURN(find_dropped(u, s, &x));
+    TRY_RETURN(begin_with(u, x->entry, x->object->kind, x->object->oid, x->object->name));
+    u->name = (s->new_name != NULL ? s->new_name : s->name)->relname;
+    if (x->object->kind == OBJECT_TABLE)
         TRY_RETURN(choose_table_schema(u, s->new_name));
     return bring_back(u);
+}
+
+static void undrop_init(struct undrop *u, const struct ddl *d)
+{
+    *u = (struct undrop){.d = d};
+    umap_init(&u->deletions, arena_heap(d->a));
+    umap_init(&u->by_key, arena_heap(d->a));
+    umap_init(&u->indexes, arena_heap(d->a));
+    umap_init(&u->lost, arena_heap(d->a));
+    umap_init(&u->roles, arena_heap(d->a));
+}
+
+static void undrop_deinit(struct undrop *u)
+{
+    uint64_t position;
+    void    *deletion;
+
+    for (size_t at = 0; umap_next(&u->deletions, &at, &position, &deletion);)
+        era_close(&((struct deletion *)deletion)->era);
+    drops_deinit(&u->drops);
+    umap_deinit(&u->deletions);
+    umap_deinit(&u->by_key);
+    umap_deinit(&u->indexes);
+    umap_deinit(&u->lost);
+    umap_deinit(&u->roles);
 }
 
 status ddl_undrop(const struct ddl *d, const struct own_syntax *s)
 {
     enum object_kind kind = kind_of(s->object);
-    struct undrop    u = {.d = d};
-    uint64_t         position;
-    void            *deletion;
+    struct undrop    u;
     status           st;
 
     d->result->tag = kind == OBJECT_TABLE    ? "UNDROP TABLE"
                      : kind == OBJECT_SCHEMA ? "UNDROP SCHEMA"
                                              : "UNDROP DATABASE";
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_HISTORY));
-    umap_init(&u.deletions, arena_heap(d->a));
-    umap_init(&u.by_key, arena_heap(d->a));
-    umap_init(&u.indexes, arena_heap(d->a));
-    umap_init(&u.lost, arena_heap(d->a));
-    umap_init(&u.roles, arena_heap(d->a));
+    undrop_init(&u, d);
     st = run(&u, s);
-    for (size_t at = 0; umap_next(&u.deletions, &at, &position, &deletion);)
-        era_close(&((struct deletion *)deletion)->era);
-    drops_deinit(&u.drops);
-    umap_deinit(&u.deletions);
-    umap_deinit(&u.by_key);
-    umap_deinit(&u.indexes);
-    umap_deinit(&u.lost);
-    umap_deinit(&u.roles);
+    undrop_deinit(&u);
+    return st;
+}
+
+static status run_for_restore(struct undrop *u, const struct table_desc *then)
+{
+    const struct ddl        *d = u->d;
+    const struct table_desc *was;
+
+    TRY_RETURN(drops_read(d->v, d->a, &u->drops));
+    TRY_RETURN(begin_with(u, drops_find(&u->drops, OBJECT_TABLE, then->oid), OBJECT_TABLE,
+                          then->oid, then->name));
+    was = u->revivals[0]->was.table;
+    if (!access_has_role(d->v, d->c->user_oid, was->owner_oid))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of dropped table \"%s\"",
+                          then->name);
+    TRY_RETURN(choose_table_schema(u, NULL));
+    TRY_RETURN(claim_free_name(d, OBJECT_TABLE, u->schema, was->name, &u->name));
+    return bring_back(u);
+}
+
+status undrop_member(const struct ddl *d, const struct table_desc *then)
+{
+    struct undrop u;
+    status        st;
+
+    undrop_init(&u, d);
+    u.is_for_restore = true;
+    st = run_for_restore(&u, then);
+    undrop_deinit(&u);
     return st;
 }

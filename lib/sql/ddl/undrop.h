@@ -25,6 +25,7 @@ struct revival {
 
 struct undrop {
     const struct ddl *d;
+    bool              is_for_restore;
     struct drops      drops;
     struct umap       deletions; /* position in the journal -> struct deletion * */
     struct revival  **revivals;  /* the first is the object that the statement names */

@@ -19,7 +19,7 @@ enum item_use {
 struct item {
     struct descriptor old;        /* a table has only its finished parts */
     slice             statistics; /* in stored form; empty: none */
-    bool              is_own; /* the table of SCOPE_TABLE, a partition or a part: never matched */
+    bool              is_own; /* the table of SCOPE_TABLE, one below it, or a part: never matched */
 
     /* Of the plan. */
     uint32_t      match; /* the OID that has its name here; 0: none */

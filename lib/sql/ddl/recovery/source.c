@@ -395,8 +395,6 @@ static status choose_scope(struct recovery *r, const struct recovery_request *q)
     TRY_RETURN(choose_database(r, n.count == 3 ? n.parts[0] : q->database, q->only_database_oid));
     if (q->table != NULL || q->only_table_oid != 0) {
         TRY_RETURN(choose_table(r, q, &n));
-        if (q->only_table_oid != 0 && table_is_partitioned(r->table->old.table))
-            return backup_damaged(r->table->old, "lacks the rows of its partitions");
         table_oid = r->table->old.oid;
         r->database = item_by_old(r, REFERENCE_DATABASE, r->table->old.table->database_oid);
         if (r->database == NULL)
@@ -451,18 +449,23 @@ static const char *describe(const struct recovery *r, const char *into)
 
 /* ---- what the chosen objects define ---- */
 
-/* The chosen table, or a partition of it. The links have not been checked yet. */
+/* Mark the table and all below it. The links have not been checked yet. */
+static void mark_family(struct recovery *r, struct item *it, int depth)
+{
+    if (it == NULL || it->is_own || !has_rows(it->old) || depth == HIERARCHY_DEPTH_MAX)
+        return;
+    it->is_own = true;
+    take_turn(r);
+    for (size_t i = 0; i < it->old.table->hierarchy.child_count; i++)
+        mark_family(r, item_by_old(r, REFERENCE_OBJECT, it->old.table->hierarchy.children[i]),
+                    depth + 1);
+}
+
 static bool is_own_table(const struct recovery *r, uint32_t oid)
 {
-    for (int depth = 0; oid != r->table->old.oid; depth++) {
-        struct descriptor x = source_find(r, oid);
+    const struct item *it = item_by_old(r, REFERENCE_OBJECT, oid);
 
-        if (depth == HIERARCHY_DEPTH_MAX || x.any == NULL || !has_rows(x) ||
-            !x.table->hierarchy.is_partition || x.table->hierarchy.parent_count == 0)
-            return false;
-        oid = x.table->hierarchy.parents[0];
-    }
-    return true;
+    return it != NULL && it->is_own && has_rows(it->old);
 }
 
 static bool is_own(const struct recovery *r, struct descriptor x)
@@ -503,6 +506,7 @@ static status survey(struct recovery *r)
     struct defining x = {.r = r};
 
     r->tables = ARENA_ARRAY(r->a, struct item *, r->item_count + 1);
+    mark_family(r, r->table, 0);
     for (struct item *it = r->items; it < r->items + r->item_count; it++) {
         if (it->old.kind == OBJECT_TABLE)
             finish_table(r, it);

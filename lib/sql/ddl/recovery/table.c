@@ -1,5 +1,5 @@
 /* A single table finds its place in an existing database: names, sequences and foreign keys. Its
- * partitions come with it. */
+ * partitions and children come with it. */
 #include "sql/ddl/recovery/internal.h"
 #include "sql/ddl/hierarchy.h"
 
@@ -18,7 +18,7 @@ static const char *part_name(const struct recovery *r, const struct ddl *d, cons
                                          : part_name_for_copy(d->a, old, table_name(r), name);
 }
 
-/* The new descriptor of the table or of one of its partitions; NULL: the OID is another's. */
+/* The new descriptor of the table or of one below it; NULL: the OID is another's. */
 static const struct table_desc *own_table(const void *recovery, uint32_t oid)
 {
     const struct recovery *r = recovery;
