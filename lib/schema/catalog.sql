@@ -35,9 +35,10 @@ inherited AS (
     SELECT inhrelid AS relation, attname AS column_name, bool_or(attnotnull) AS gets_not_null, bool_or(atthasdef) AS gets_default,
         bool_or(attgenerated <> '') AS gets_expression
     FROM children c JOIN pg_inherits ON inhrelid = c.oid JOIN pg_attribute ON attrelid = inhparent WHERE NOT is_partition GROUP BY 1, 2),
+-- The index of a partitioned table is not valid while a partition lacks it. It is made ON ONLY that table, so it comes back as it is.
 indexes AS (
-    SELECT i.*, c.name, c.relname, c.options, r.name AS table_name, r.relreplident
-    FROM pg_index i JOIN classes c ON c.oid = indexrelid JOIN relations r ON r.oid = indrelid WHERE indisvalid),
+    SELECT i.*, indisprimary AND indisvalid AS is_inline, c.name, c.relname, c.options, r.name AS table_name, r.relreplident
+    FROM pg_index i JOIN classes c ON c.oid = indexrelid JOIN relations r ON r.oid = indrelid WHERE indisvalid OR c.relkind = 'I'),
 types AS (
     SELECT t.*, format_type(t.oid, NULL) AS name, CASE typtype WHEN 'd' THEN 'DOMAIN' ELSE 'TYPE' END AS kind
     FROM pg_type t
@@ -78,7 +79,8 @@ columns AS (
 -- The definition of a key lacks the storage parameters of its index.
 constraints AS (
     SELECT c.oid, conname, contype, conrelid, contypid, conindid, coalesce(r.name, t.name) AS owner_name, r.only_name,
-        contype = 'p' OR (contype = 'c' AND convalidated AND definition !~ looks_ahead) AS is_inline,
+        (contype = 'p' AND conindid IN (SELECT indexrelid FROM indexes WHERE is_inline))
+            OR (contype = 'c' AND convalidated AND definition !~ looks_ahead) AS is_inline,
         format('CONSTRAINT %I ', conname) || CASE WHEN contype IN ('p', 'u')
             THEN concat(regexp_replace(definition, '( WITH \(\w+=''[^"]*\))?( DEFERRABLE)?( INITIALLY DEFERRED)?$', ''), i.options,
                 CASE WHEN condeferrable THEN ' DEFERRABLE' END, CASE WHEN condeferred THEN ' INITIALLY DEFERRED' END)
@@ -136,7 +138,7 @@ ORDER BY 1
 
 --@ note: what is left out
 SELECT format('index %s is left out: it is not finished', indexrelid::regclass) AS sql FROM pg_index
-    WHERE NOT indisvalid AND indrelid IN (SELECT oid FROM relations)
+    WHERE indexrelid NOT IN (SELECT indexrelid FROM indexes) AND indrelid IN (SELECT oid FROM relations)
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is left out' FROM pg_namespace WHERE nspname = 'linera_restore'
 UNION SELECT 'privileges on linera_catalog are left out: the server does not show them' FROM pg_shdepend
     WHERE dbid IN (SELECT oid FROM this_database) AND classid = 'pg_class'::regclass AND objid < 16384 AND objid NOT IN (SELECT oid FROM pg_class)
@@ -300,7 +302,7 @@ SELECT sql FROM (
 ORDER BY sql
 
 --@ before placed: where tables are, before they get their rows. Partitions follow their parents, so these come first.
-, placed AS (SELECT oid, name, kind FROM relations UNION ALL SELECT indexrelid, name, 'INDEX' FROM indexes WHERE indisprimary)
+, placed AS (SELECT oid, name, kind FROM relations UNION ALL SELECT indexrelid, name, 'INDEX' FROM indexes WHERE is_inline)
 , own AS (SELECT oid, locality, zone FROM linera_catalog.placement WHERE kind <> 'database')
 , places AS (TABLE own UNION ALL SELECT inhrelid, 'REGIONAL BY TABLE IN PRIMARY REGION', NULL
     FROM pg_inherits JOIN children c ON c.oid = inhrelid JOIN own ON own.oid = inhparent
@@ -328,15 +330,15 @@ WHERE indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p
 
 --@ after: constraints that have an index
 SELECT format('%s.%I', owner_name, conname) AS name, format('ALTER TABLE %s ADD %s', only_name, definition) AS sql FROM constraints
-WHERE contype IN ('u', 'x') ORDER BY 1
+WHERE contype IN ('p', 'u', 'x') AND NOT is_inline ORDER BY 1
 
---@ after: the partitions of indexes. Those of a primary key were attached with their tables.
+--@ after: the partitions of indexes. Those of a complete primary key were attached with their tables.
 SELECT format('ALTER INDEX %s ATTACH PARTITION %s', p.name, c.name) AS sql
-FROM pg_inherits JOIN indexes p ON p.indexrelid = inhparent JOIN indexes c ON c.indexrelid = inhrelid WHERE NOT p.indisprimary ORDER BY 1
+FROM pg_inherits JOIN indexes p ON p.indexrelid = inhparent JOIN indexes c ON c.indexrelid = inhrelid WHERE NOT p.is_inline ORDER BY 1
 
 --@ after placed: the zone rules of the other indexes
 SELECT 'the zone rule of ' || i.name AS name, true AS own, format('ALTER INDEX %s CONFIGURE ZONE USING %L', i.name, zone) AS sql
-FROM linera_catalog.placement p JOIN indexes i ON indexrelid = p.oid WHERE p.kind = 'index' AND NOT indisprimary
+FROM linera_catalog.placement p JOIN indexes i ON indexrelid = p.oid WHERE p.kind = 'index' AND NOT is_inline
 ORDER BY (SELECT greatest(count(*), 1) FROM pg_partition_ancestors(p.oid)), 1
 
 --@ views: those that have only a stub so far
@@ -417,6 +419,8 @@ SELECT sql FROM (
     SELECT 1 AS step, format(on_database, 'ALTER DATABASE ', ' OWNER TO ' || datdba::regrole) AS sql FROM this_database, wanted WHERE datdba <> 10
     UNION ALL SELECT 2, format('ALTER SCHEMA %I OWNER TO %s', nspname, nspowner::regrole) FROM schemas
         WHERE (nspname, nspowner::regrole::text) <> ('public', 'pg_database_owner')
+    UNION ALL SELECT 2, format('ALTER LANGUAGE %I OWNER TO %s', lanname, lanowner::regrole) FROM pg_language, wanted
+        WHERE everything AND lanowner <> 10
     UNION ALL SELECT 3, format('ALTER %s %s OWNER TO %s', kind, name, relowner::regrole) FROM relations
         WHERE oid NOT IN (SELECT s.oid FROM sequences s WHERE is_identity OR relation IN (SELECT oid FROM relations))
     UNION ALL SELECT 3, format('ALTER %s %s OWNER TO %s', kind, name, typowner::regrole) FROM types WHERE typtype IN ('d', 'e', 'r')

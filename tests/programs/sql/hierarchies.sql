@@ -35,3 +35,14 @@ alter table only capital alter state drop default, alter people set not null, al
 alter table place add constraint few check (people < 10000) not valid;
 insert into place values ('village', 10);
 insert into capital (name, people) values ('city', 1000);
+
+-- Indexes and keys that some partitions lack.
+create table half (k int not null, v int) partition by list (k);
+create table half_1 partition of half for values in (1);
+create table half_2 partition of half for values in (2);
+create index half_v on only half (v);
+create index half_1_v on half_1 (v);
+alter index half_v attach partition half_1_v;
+alter table only half add primary key (k), add unique (k, v);
+alter table half_2 add primary key (k);
+alter index half_pkey attach partition half_2_pkey;
