@@ -6,6 +6,7 @@
 
 struct cursor_rows;
 struct fn_call;
+struct function;
 struct speculative_work; /* write/speculation.h */
 struct trigger_batch;    /* write/trigger_batch.h */
 struct trigger_series;   /* catalog/trigger.h */
@@ -24,10 +25,12 @@ struct routine_state {
     struct speculator    *speculator; /* NULL: no speculation runs */
 };
 
-/* All but the first two, spool_new() and spool_cut() MAY_YIELD. */
+/* All but the first three, spool_new() and spool_cut() MAY_YIELD. */
 struct routine_calls {
     /* NULL: this version cannot run the language. */
     const struct language *(*language)(uint32_t oid);
+    /* For cast_of_user() of func/cast_call.h. */
+    const struct function *(*find_cast)(struct fn_call *call, uint32_t source, uint32_t target);
     /* Give back what the context keeps of routines. None may be running. */
     void (*forget)(struct sql_context *c);
     /* As fn_scalar and fn_set of func/function.h. */

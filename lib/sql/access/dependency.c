@@ -18,15 +18,11 @@ static void note(const struct search *s, struct role_dependency d)
     s->found->items[s->found->count++] = d;
 }
 
-static void in_object(const struct search *s, uint32_t database, struct acl_target target,
-                      uint32_t owner, const struct acl *acl)
+static void in_list(const struct search *s, uint32_t database, struct acl_target target,
+                    uint32_t owner, const struct acl *acl)
 {
-    struct role_dependency d = {owner, DEPENDS_AS_OWNER, database, target, NULL};
+    struct role_dependency d = {0, DEPENDS_BY_ACL, database, target, NULL};
 
-    if (target.kind != ACL_ON_COLUMN &&
-        row_type_relation(target.oid) == 0) /* parts of a relation */
-        note(s, d);
-    d.kind = DEPENDS_BY_ACL;
     for (size_t i = 0; i < acl_count(acl); i++) {
         const struct acl_item *item = &acl->items[i];
         struct acl             earlier = {.count = i, .items = acl->items};
@@ -40,13 +36,37 @@ static void in_object(const struct search *s, uint32_t database, struct acl_targ
     }
 }
 
+static void in_object(const struct search *s, uint32_t database, struct acl_target target,
+                      uint32_t owner, const struct acl *acl)
+{
+    if (target.kind != ACL_ON_COLUMN &&
+        row_type_relation(target.oid) == 0) /* parts of a relation */
+        note(s, (struct role_dependency){owner, DEPENDS_AS_OWNER, database, target, NULL});
+    in_list(s, database, target, owner, acl);
+}
+
+/* The owner and the grants are two entries. */
+static void in_language(const struct search *s, uint32_t database, const struct acl_entry *e,
+                        uint32_t owner)
+{
+    struct acl_target target = {.kind = ACL_ON_LANGUAGE, .oid = e->target.oid};
+
+    if (acl_target_equal(&e->target, &target))
+        in_list(s, database, target, owner, e->acl);
+    else
+        in_object(s, database, target, owner, NULL);
+}
+
 static void in_entries(const struct search *s, uint32_t database, struct acl_entries entries)
 {
     for (size_t i = 0; i < entries.count; i++) {
         const struct acl_entry *e = &entries.items[i];
 
-        in_object(s, database, e->target,
-                  e->target.creator != 0 ? e->target.creator : OID_ROLE_BOOTSTRAP, e->acl);
+        if (e->target.kind == ACL_ON_LANGUAGE)
+            in_language(s, database, e, language_owner(entries, e->target.oid));
+        else
+            in_object(s, database, e->target,
+                      e->target.creator != 0 ? e->target.creator : OID_ROLE_BOOTSTRAP, e->acl);
     }
 }
 

@@ -181,6 +181,22 @@ status securable_fixed_oid(enum acl_kind kind, const char *name, uint32_t *oid)
     return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" does not exist", acl_kind_name(kind), name);
 }
 
+struct acl_target language_owner_target(uint32_t language)
+{
+    return (struct acl_target){.kind = ACL_ON_LANGUAGE, .oid = language, .column = 1};
+}
+
+uint32_t language_owner(struct acl_entries entries, uint32_t language)
+{
+    struct acl_target target = language_owner_target(language);
+
+    for (size_t i = 0; i < entries.count; i++)
+        if (acl_target_equal(&entries.items[i].target, &target) &&
+            acl_count(entries.items[i].acl) > 0)
+            return entries.items[i].acl->items[0].grantee;
+    return OID_ROLE_BOOTSTRAP;
+}
+
 uint32_t acl_type_of(uint32_t type)
 {
     if (type_oid_is_user(type))
@@ -232,6 +248,8 @@ bool securable_find(const struct catalog_view *v, struct acl_target target, stru
     }
     if (out->name == NULL)
         return false;
+    if (target.kind == ACL_ON_LANGUAGE && catalog_own_database(v) != NULL)
+        out->owner = language_owner(catalog_own_database(v)->entries, target.oid);
     if (!out->is_stored)
         out->acl = acl_entry_find(v, &out->target);
     if (out->acl == NULL)

@@ -43,6 +43,10 @@ status   securable_denied(const struct securable *s) MUST_CHECK;
 
 bool              acl_target_is_global(const struct acl_target *t);
 bool              acl_target_equal(const struct acl_target *x, const struct acl_target *y);
+/* The owner of a language is the one grantee of an entry with this target. Without one, it is the
+ * bootstrap role. */
+struct acl_target language_owner_target(uint32_t language);
+uint32_t          language_owner(struct acl_entries entries, uint32_t language);
 /* The list in the target's entry; NULL: it has no entry. */
 const struct acl *acl_entry_find(const struct catalog_view *v, const struct acl_target *t);
 

@@ -340,9 +340,9 @@ static status coerce_found(struct binder *b, enum coercion found, const struct c
 
 struct expr *coerce_to_base(struct binder *b, struct expr *e)
 {
-    const struct type *t = type_oid_is_user(e->type) ? type_by_oid(e->type) : NULL;
+    const struct type *t = type_base_oid(e->type) != e->type ? type_by_oid(e->type) : NULL;
 
-    if (t == NULL || t->kind != TYPE_DOMAIN)
+    if (t == NULL)
         return e;
     return cast_expr(b, e, CAST_RELABEL, NULL, t->base_oid, t->base_typmod, true, -1);
 }

@@ -55,8 +55,8 @@ bool cast_sets_collation(const struct expr *e)
 {
     const struct type *t;
 
-    if (e->kind != EXPR_CAST || !type_oid_is_user(e->type) || (t = type_by_oid(e->type)) == NULL ||
-        t->kind != TYPE_DOMAIN || t->collation <= OID_COLLATION_DEFAULT)
+    if (e->kind != EXPR_CAST || (t = type_by_oid(e->type)) == NULL || t->kind != TYPE_DOMAIN ||
+        t->collation <= OID_COLLATION_DEFAULT)
         return false;
     while (e->collation != 0 && !expr_is_collate(e) &&
            (e->kind == EXPR_CAST || (e->kind == EXPR_CALL && e->call.is_cast)))

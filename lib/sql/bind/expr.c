@@ -13,9 +13,9 @@ struct expr *expr_new(struct arena *a, enum expr_kind kind, uint32_t type, int32
     e->type = type;
     e->typmod = typmod;
     e->location = location;
-    e->collation = t == NULL || !t->collatable ? 0
-                   : t->oid >= OID_FIRST_USER  ? t->collation
-                                               : OID_COLLATION_DEFAULT;
+    e->collation = t == NULL || !t->collatable                          ? 0
+                   : t->oid >= OID_FIRST_USER || t->kind == TYPE_DOMAIN ? t->collation
+                                                                        : OID_COLLATION_DEFAULT;
     return e;
 }
 

@@ -215,6 +215,15 @@ static status call_as_cast(struct scope *s, const struct call *c, struct expr **
     return coerce_to_target(b, c->args[0], t->oid, -1, CAST_EXPLICIT, false, c->n->location, out);
 }
 
+/* The search for a type asks other nodes. A call of a built-in function does that only before it fails. */
+static bool may_name_user_type(const struct call *c, bool is_last_try)
+{
+    size_t built_in;
+
+    (void)functions_by_name(slice_cstr(c->name), &built_in);
+    return c->n->n_funcname > 0 && c->n->n_args == c->count && (built_in == 0 || is_last_try);
+}
+
 /* As candidate_filter(), where the row of a child may stand for one of its ancestor. */
 static size_t filter_by_ancestors(struct binder *b, const struct call *c, const struct match *m,
                                   size_t count, struct candidate *out)
@@ -255,6 +264,8 @@ static status choose_among(struct scope *s, const struct call *c, bool is_last_t
         candidates[i] = (struct candidate){&m[i], m[i].types};
     }
     TRY_RETURN(call_as_cast(s, c, as_cast));
+    if (*as_cast == NULL && may_name_user_type(c, is_last_try))
+        TRY_RETURN(bind_user_type_call(b, c->n, c->args, as_cast));
     if (*as_cast != NULL)
         return STATUS_OK;
     left = candidate_filter(b, candidates, count, c->types, c->count);

@@ -49,6 +49,11 @@ status bind_type_default(struct binder *b, uint32_t type, int32_t typmod, struct
 
 /* ---- type_call.c ---- */
 
+/* The call as a cast to a user's type, or as a constructor of one, over the bound arguments. *out NULL:
+ * it is neither. */
+status bind_user_type_call(struct binder *b, const PgQuery__FuncCall *n, struct expr **args,
+                           struct expr **out) MUST_CHECK;
+
 /* As bind_func_call(). A name that no function has may be a user's type, as a cast or as the
  * constructor of a range, or a field of the argument. */
 status bind_any_call(struct scope *s, const PgQuery__FuncCall *n, struct expr **out) MUST_CHECK;

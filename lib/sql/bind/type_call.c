@@ -4,6 +4,7 @@
 #include "sql/catalog/routine.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/types.h"
+#include "sql/types/standard_domains.h"
 
 /* The constructors of numrange and nummultirange, which go by the result type of the call. */
 enum {
@@ -21,6 +22,12 @@ static bool is_plain(const PgQuery__FuncCall *n)
             return false;
     return !n->agg_star && !n->agg_distinct && n->n_agg_order == 0 && n->agg_filter == NULL &&
            n->over == NULL;
+}
+
+/* func.c treats the other built-in types. */
+static bool is_callable(uint32_t type)
+{
+    return type_oid_is_user(type) || type_is_standard_domain(type);
 }
 
 static status coerce_all(struct binder *b, struct expr **args, size_t count, uint32_t type)
@@ -129,6 +136,19 @@ static status find_called_type(struct binder *b, const char *schema, const char 
     return STATUS_OK;
 }
 
+status bind_user_type_call(struct binder *b, const PgQuery__FuncCall *n, struct expr **args,
+                           struct expr **out)
+{
+    const char *schema = n->n_funcname > 1 ? node_string(n->funcname[n->n_funcname - 2]) : NULL;
+    uint32_t    type;
+
+    *out = NULL;
+    if (!is_plain(n))
+        return STATUS_OK;
+    TRY_RETURN(find_called_type(b, schema, node_string(n->funcname[n->n_funcname - 1]), &type));
+    return is_callable(type) ? call_type(b, n, type_by_oid(type), args, out) : STATUS_OK;
+}
+
 /* *out stays NULL when the call has no such meaning either. An argument is bound a second time only
  * if it is a mere name, or on the way to an error: nested calls would double the work at each level. */
 static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct expr **out)
@@ -142,10 +162,10 @@ static status bind_otherwise(struct scope *s, const PgQuery__FuncCall *n, struct
     TRY_RETURN(find_called_type(s->b, schema, name, &type));
     if (type != 0)
         may_be_field = may_be_field && n->args[0]->node_case == NODE(COLUMN_REF);
-    if (!type_oid_is_user(type) && !may_be_field)
+    if (!is_callable(type) && !may_be_field)
         return STATUS_OK;
     TRY_RETURN(bind_exprs(s, n->args, n->n_args, &args));
-    if (type_oid_is_user(type))
+    if (is_callable(type))
         TRY_RETURN(call_type(s->b, n, type_by_oid(type), args, out));
     if (*out == NULL && may_be_field && type_is_record(args[0]->type))
         st_clear(bind_field(s, args[0], name, out));

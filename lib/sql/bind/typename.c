@@ -12,25 +12,6 @@ static status type_missing(struct binder *b, const PgQuery__TypeName *n)
                                 n->n_array_bounds > 0 ? "[]" : ""));
 }
 
-/* The views of information_schema have the base types of PostgreSQL's domains. Dumps of views over them
- * name the domains. 0: it is none. */
-static uint32_t standard_domain_base(const char *name)
-{
-    static const struct {
-        const char *name;
-        uint32_t    base;
-    } domains[] = {{"cardinal_number", OID_INT4},
-                   {"character_data", OID_VARCHAR},
-                   {"sql_identifier", OID_NAME},
-                   {"time_stamp", OID_TIMESTAMPTZ},
-                   {"yes_or_no", OID_VARCHAR}};
-
-    for (size_t i = 0; i < ARRAY_LEN(domains); i++)
-        if (strcmp(domains[i].name, name) == 0)
-            return domains[i].base;
-    return 0;
-}
-
 static status find_by_name(struct binder *b, const PgQuery__TypeName *n, uint32_t *oid)
 {
     const char *schema = n->n_names > 1 ? node_string(n->names[n->n_names - 2]) : NULL;
@@ -46,8 +27,6 @@ static status find_by_name(struct binder *b, const PgQuery__TypeName *n, uint32_
                           names_join(b->a, n->names, n->n_names));
     TRY_RETURN(
         catalog_find_type(b->c->catalog, schema, node_string(n->names[n->n_names - 1]), oid));
-    if (*oid == 0 && schema != NULL && strcmp(schema, "information_schema") == 0)
-        *oid = standard_domain_base(node_string(n->names[n->n_names - 1]));
     if (*oid != 0 || schema == NULL || b->c->catalog == NULL)
         return STATUS_OK;
     TRY_RETURN(catalog_schema_by_name(b->c->catalog, schema, &found));

@@ -5,6 +5,7 @@
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/operator.h"
+#include "sql/types/standard_domains.h"
 #include "sql/types/type.h"
 
 #define STORED_OBJECT "........object."
@@ -190,7 +191,7 @@ uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid)
     const struct named_desc *extension = catalog_builtin_extension(v, oid);
 
     if (oid < OID_FIRST_EXTENSION)
-        return OID_SCHEMA_PG_CATALOG;
+        return type_is_standard_domain(oid) ? OID_SCHEMA_INFORMATION : OID_SCHEMA_PG_CATALOG;
     return extension != NULL ? extension->schema_oid : 0;
 }
 

@@ -7,6 +7,7 @@
 #include "sql/func/function.h"
 #include "sql/types/keywords.h"
 #include "sql/types/ops.h"
+#include "sql/types/standard_domains.h"
 #include "sql/types/string.h"
 #include "sql/types/user.h"
 
@@ -527,7 +528,7 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
 {
     switch (type) {
     case OID_REGTYPE:
-        if (oid >= OID_FIRST_USER_TYPE)
+        if (oid >= OID_FIRST_USER_TYPE || type_is_standard_domain(oid))
             return reg_catalog_name(c, type, oid, out, found);
         *found = type_by_oid(oid) != NULL;
         if (*found)

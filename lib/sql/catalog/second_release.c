@@ -9,6 +9,16 @@ bool second_release_may_run(const struct catalog_view *v)
            !gate_is_open(catalog_view_txns(v), GATE_THIRD_FUNCTIONS);
 }
 
+static bool lists(const uint32_t *oids, size_t count, uint32_t oid)
+{
+    for (size_t i = 0; i < count; i++)
+        if (oids[i] == oid)
+            return true;
+    return false;
+}
+
+#define LISTS(oids, oid) lists(oids, ARRAY_LEN(oids), oid)
+
 /* current_query(), functions of triggers and partitions, XML, positions in the log, uuidv7() and pg_ls_tmpdir() with their kin. The
  * release casts inet to citext without a function, and those of ICU collations stand in no text. */
 bool second_release_lacks_function(uint32_t oid)
@@ -22,15 +32,8 @@ bool second_release_lacks_function(uint32_t oid)
     static const uint32_t small[] = {1181, 2515, 2516, 3939};
     /* pg_stat_reset() and its kin. */
     static const uint32_t resets[] = {2137, 2230, 2274, 2307, 3775, 3776, 3777};
+    /* query_to_xml() and its kin, the current snapshot, pg_identify_object(). */
+    static const uint32_t readers[] = {2923, 2924, 2933, 2936, 2944, 3839, 5061};
 
-    for (size_t i = 0; i < ARRAY_LEN(small); i++)
-        if (small[i] == oid)
-            return true;
-    for (size_t i = 0; i < ARRAY_LEN(resets); i++)
-        if (resets[i] == oid)
-            return true;
-    for (size_t i = 0; i < ARRAY_LEN(added); i++)
-        if (added[i] == oid)
-            return true;
-    return false;
+    return LISTS(added, oid) || LISTS(small, oid) || LISTS(resets, oid) || LISTS(readers, oid);
 }

@@ -1,6 +1,10 @@
 #include "sql/catalog/types.h"
 
+#include "cluster/version.h"
+#include "sql/catalog/change.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/second_release.h"
+#include "sql/catalog/standard_domains.h"
 #include "sql/func/text/collated.h"
 #include "sql/types/keywords.h"
 #include "sql/types/string.h"
@@ -84,6 +88,7 @@ status catalog_find_type(struct catalog_view *v, const char *schema, const char 
 
     /* Nearly always pg_catalog is searched first, and the catalog need not be proved. */
     *oid = builtin != NULL && builtin->oid < OID_FIRST_EXTENSION &&
+                   !type_is_standard_domain(builtin->oid) &&
                    (schema != NULL ? strcmp(schema, "pg_catalog") == 0
                                    : v == NULL || !v->path_names_pg_catalog)
                ? builtin->oid
@@ -106,6 +111,8 @@ status catalog_find_type(struct catalog_view *v, const char *schema, const char 
     TRY_RETURN(view_schemas_to_search(v, a, schema, &schemas, &count));
     for (size_t i = 0; i < count && *oid == 0; i++)
         *oid = type_in(v, schemas[i], name);
+    if (type_is_standard_domain(*oid) && second_release_may_run(v))
+        return gate_require(catalog_view_txns(v), GATE_THIRD_FUNCTIONS);
     return STATUS_OK;
 }
 
@@ -165,7 +172,7 @@ const char *catalog_type_format(struct catalog_view *v, struct arena *a, uint32_
     const struct schema_desc *schema;
     struct type_place         place;
 
-    if (oid < OID_FIRST_USER || v == NULL)
+    if ((oid < OID_FIRST_USER && !type_is_standard_domain(oid)) || v == NULL)
         return type_format(a, oid, typmod);
     st_clear(catalog_view_prove(v));
     bool is_found = is_visible(v, a, oid);
@@ -197,7 +204,7 @@ status catalog_type_desc(struct sql_context *c, uint32_t oid, const struct named
     if (c->catalog == NULL)
         return type_is_gone(oid);
     TRY_RETURN(catalog_view_prove(c->catalog));
-    *out = catalog_pin_named(c->catalog, oid);
+    *out = catalog_pin_type(c->catalog, oid);
     return *out != NULL && (*out)->kind == OBJECT_TYPE ? STATUS_OK : type_is_gone(oid);
 }
 
@@ -260,7 +267,7 @@ bool domain_has_constraints(const struct catalog_view *v, uint32_t oid)
          oid = n->type.over)
         if (n->type.not_null || n->type.check_count > 0)
             return true;
-    return false;
+    return standard_domain(oid) != NULL && standard_domain(oid)->type.check_count > 0;
 }
 
 void **catalog_domain_memo(struct catalog_view *v, uint32_t oid, struct arena **arena)

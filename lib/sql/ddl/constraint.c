@@ -368,15 +368,45 @@ bool constraint_merge_check(const struct ddl *d, struct table_desc *t, const cha
     return true;
 }
 
+enum { READS_NOTHING = INT16_MIN };
+
+/* *ctx becomes the number of the first column; 0 for the whole row. False: there is another one. */
+static bool find_only_column(struct expr **at, void *ctx)
+{
+    struct expr *e = *at;
+    int         *only = ctx, column;
+
+    if (e == NULL)
+        return true;
+    if (e->kind == EXPR_COLUMN)
+        column = e->column.column;
+    else if (e->kind == EXPR_CONST && e->constant.oid_of != 0)
+        column = TABLE_OID_COLUMN;
+    else
+        return expr_walk_children(e, find_only_column, ctx);
+    if (*only == READS_NOTHING)
+        *only = column;
+    return *only == column;
+}
+
+/* A check is named after its column if it reads nothing else; NULL otherwise. */
+static const char *only_column_name(const struct table_desc *t, const struct expr *e)
+{
+    struct expr *top = (struct expr *)(uintptr_t)e;
+    int          only = READS_NOTHING;
+
+    if (!find_only_column(&top, &only))
+        return NULL;
+    return only == TABLE_OID_COLUMN ? "tableoid" : only > 0 ? t->columns[only - 1].name : NULL;
+}
+
 /* `name` may be empty. The check is valid, and the last of the draft. */
 static status append_check(const struct ddl *d, struct table_desc *t, const char *name,
                            const struct expr *e, const char *text)
 {
     struct constraint_desc *c;
-    const char             *only = NULL;
     bool                   *used = ARENA_ARRAY(d->a, bool, COLUMNS_MAX);
     uint32_t                oid;
-    size_t                  count = 0;
 
     TRY_RETURN(refuse_constraint_name(t, name));
     TRY_RETURN(catalog_new_oid(d->v, &oid));
@@ -386,15 +416,11 @@ static status append_check(const struct ddl *d, struct table_desc *t, const char
     c->kind = CONSTRAINT_CHECK;
     c->check_text = text;
     c->validated = true;
-    for (size_t i = 0; i < t->column_count; i++) {
-        if (!used[i])
-            continue;
-        only = t->columns[i].name;
-        if (count++ < INDEX_KEY_PARTS_MAX)
+    for (size_t i = 0; i < t->column_count && c->column_count < INDEX_KEY_PARTS_MAX; i++)
+        if (used[i])
             c->columns[c->column_count++] = (int16_t)(i + 1);
-    }
     c->name = ""; /* keeps the search for a name from meeting itself */
-    c->name = given(name) ? name : choose_constraint_name(d, t, count == 1 ? only : NULL, "check");
+    c->name = given(name) ? name : choose_constraint_name(d, t, only_column_name(t, e), "check");
     return STATUS_OK;
 }
 

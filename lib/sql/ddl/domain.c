@@ -1,5 +1,6 @@
 /* CREATE DOMAIN and ALTER DOMAIN. eval/domain.c enforces the constraints. */
 #include "base/sort.h"
+#include "sql/catalog/standard_domains.h"
 #include "sql/ddl/named.h"
 #include "sql/eval/eval.h"
 #include "sql/table/table.h"
@@ -140,7 +141,7 @@ static status take_base(const struct ddl *d, const PgQuery__CreateDomainStmt *s,
     }
     TRY_RETURN(st);
     TRY_RETURN(type_refuse_depth(d, t->over));
-    lower = catalog_pin_named(d->v, t->over);
+    lower = catalog_pin_type(d->v, t->over);
     t->default_text = lower != NULL ? lower->type.default_text : NULL;
     return column_collation(d, s->coll_clause, t->over, &t->collation);
 }
@@ -318,6 +319,9 @@ static status domain_for_change(const struct ddl *d, struct written_name name,
     if (type_by_oid(oid)->kind != TYPE_DOMAIN)
         return status_new(ST_WRONG_OBJECT_TYPE, "%s is not a domain",
                           catalog_type_format(d->v, d->a, oid, -1));
+    if (type_is_standard_domain(oid))
+        return ddl_unsupported("cannot alter built-in type %s",
+                               catalog_type_format(d->v, d->a, oid, -1));
     return named_hold(d, oid, true, out);
 }
 

@@ -173,6 +173,8 @@ static status doom_owned(const struct ddl *d, const struct role_dependency *x, s
 
     if (x->target.creator != 0 || x->target.kind == ACL_ON_DATABASE)
         return STATUS_OK;
+    if (x->target.kind == ACL_ON_LANGUAGE) /* it is built in, so it stays */
+        return language_give(d, x->target.oid, OID_ROLE_BOOTSTRAP);
     if (x->target.kind == ACL_ON_SCHEMA) {
         TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, x->target.oid, true));
         schema = catalog_peek_schema(d->v, x->target.oid);

@@ -1,4 +1,5 @@
 /* OWNER TO and REASSIGN OWNED. The new owner takes the old one's place in the lists too. */
+#include "cluster/version.h"
 #include "sql/access/dependency.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/privileges.h"
@@ -91,6 +92,44 @@ static status database_set_owner(const struct ddl *d, const char *name, uint32_t
     return catalog_put_database(d->v, &database);
 }
 
+/* ---- languages ---- */
+
+status language_give(const struct ddl *d, uint32_t oid, uint32_t owner)
+{
+    struct acl_item  item = {owner, owner, ACL_USAGE};
+    struct acl       list = {1, &item};
+    struct acl_batch batch = {0};
+    struct securable s;
+    bool             found;
+
+    TRY_RETURN(acl_hold(d, (struct acl_target){.kind = ACL_ON_LANGUAGE, .oid = oid}, &s, &found));
+    if (s.owner == owner)
+        return STATUS_OK;
+    if (!access_has_role(d->v, d->c->user_oid, s.owner))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of language %s", s.name);
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_THIRD_FUNCTIONS));
+    acl_batch_add(d, &batch, &s, handed_over(d, s.acl, s.owner, owner));
+    s.target = language_owner_target(oid);
+    acl_batch_add(d, &batch, &s, owner != OID_ROLE_BOOTSTRAP ? &list : NULL);
+    return acl_batch_write(d, &batch);
+}
+
+static status language_set_owner(const struct ddl *d, const char *name, uint32_t owner)
+{
+    struct securable s;
+    uint32_t         oid;
+
+    TRY_RETURN(securable_fixed_oid(ACL_ON_LANGUAGE, name, &oid));
+    if (securable_find(d->v, (struct acl_target){.kind = ACL_ON_LANGUAGE, .oid = oid}, &s) &&
+        s.owner == owner)
+        return STATUS_OK;
+    TRY_RETURN(role_check_member(d, owner));
+    TRY_RETURN(role_hold(d, owner));
+    return language_give(d, oid, owner);
+}
+
+/* ---- OWNER TO ---- */
+
 status ddl_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s)
 {
     uint32_t owner;
@@ -103,6 +142,9 @@ status ddl_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s)
     case PG_QUERY__OBJECT_TYPE__OBJECT_DATABASE:
         d->result->tag = "ALTER DATABASE";
         return database_set_owner(d, ddl_node_string(s->object), owner);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_LANGUAGE:
+        d->result->tag = "ALTER LANGUAGE";
+        return language_set_owner(d, ddl_node_string(s->object), owner);
     default:
         return ddl_missing_object("OWNER TO", s->object_type);
     }
@@ -119,6 +161,8 @@ static status reassign(const struct ddl *d, const struct role_dependency *x, uin
         return STATUS_OK;
     if (x->target.kind == ACL_ON_SCHEMA)
         return schema_set_owner(d, arena_strdup(d->a, s.name), owner);
+    if (x->target.kind == ACL_ON_LANGUAGE)
+        return language_give(d, x->target.oid, owner);
     if (x->target.kind == ACL_ON_DATABASE)
         return database_set_owner(d, arena_strdup(d->a, s.name), owner);
     if (x->target.kind == ACL_ON_TYPE || x->target.kind == ACL_ON_FUNCTION) {

@@ -40,6 +40,8 @@ status role_settings_forget(const struct ddl *d, uint32_t database) MUST_CHECK;
 /* ---- owner.c, drop_role.c ---- */
 
 struct role_dependencies;
+/* Give a language to a role that is held. The current user must have the rights of its owner. */
+status language_give(const struct ddl *d, uint32_t oid, uint32_t owner) MUST_CHECK;
 /* What depends on a role in this database or in none, if the user may `verb` `what`. */
 status owned_by(const struct ddl *d, uint32_t role, const char *verb, const char *what,
                 struct role_dependencies *out) MUST_CHECK;

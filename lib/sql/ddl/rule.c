@@ -95,8 +95,6 @@ status ddl_create_rule(const struct ddl *d, const PgQuery__RuleStmt *s)
     r.is_instead = s->instead;
     r.has_condition = s->where_clause != NULL;
     TRY_RETURN(bind_rule_node(d->c, d->a, s, d->text, t, &r, &q));
-    if (!r.is_instead && s->n_actions == 0)
-        return STATUS_OK; /* DO ALSO NOTHING is not kept, as in PostgreSQL */
     TRY_RETURN(query_store(d, q, &r.definition));
     return put_replaced(d, t, r.oid, &r);
 }

@@ -18,6 +18,8 @@ struct reads {
     size_t                      count, capacity;
     struct view_source         *constraints; /* that ON CONFLICT names */
     size_t                      constraint_count, constraint_capacity;
+    uint32_t                    watched;       /* a relation; 0: none */
+    bool                        scans_watched; /* not only its row type or its name */
 };
 
 static void add_dependency(struct reads *r, uint32_t table, int16_t column)
@@ -152,8 +154,10 @@ static void read_tables(struct walk *w, const struct query *q)
     for (size_t i = 0; i < q->table_count; i++) {
         const struct table_ref *ref = q->tables[i];
 
-        if (ref->table != NULL)
+        if (ref->table != NULL) {
             add_dependency(w->reads, ref->table->oid, 0);
+            w->reads->scans_watched |= ref->table->oid == w->reads->watched;
+        }
         for (size_t k = 0; ref->kind == TABLE_REF_FUNCTION && k < function_count(ref); k++)
             if (relation_of_function(w->reads, ref, k) != NULL)
                 add_dependency(w->reads, relation_of_function(w->reads, ref, k)->oid, 0);
@@ -470,13 +474,16 @@ static status take_options(const struct ddl *d, const PgQuery__ViewStmt *s, stru
 
 /* ---- the statement ---- */
 
+/* A view may use its own row type, for example as the result of a function. */
 static status finish_view(const struct ddl *d, struct query *q, struct table_desc *t)
 {
+    struct reads r = {.d = d, .watched = t->oid};
+
+    read_query(&r, q, NULL);
+    if (r.scans_watched)
+        return status_new(ST_INVALID_OBJECT_DEFINITION,
+                          "infinite recursion detected in rules for relation \"%s\"", t->name);
     TRY_RETURN(view_store_query(d, q, t));
-    for (size_t i = 0; i < t->depends_count; i++)
-        if (t->depends[i].table_oid == t->oid)
-            return status_new(ST_INVALID_OBJECT_DEFINITION,
-                              "infinite recursion detected in rules for relation \"%s\"", t->name);
     return catalog_put_table(d->v, t);
 }
 

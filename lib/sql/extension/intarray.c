@@ -1,5 +1,5 @@
 /* intarray: arrays of integers as lists and as sets. A set is sorted and has no value twice. Results have
- * one dimension. The built-in operators serve for @>, <@ and &&. */
+ * one dimension. */
 #include <strings.h>
 
 #include "base/sort.h"
@@ -190,31 +190,67 @@ FN(intset_union)
     return give(call, l, out);
 }
 
-/* The members of the first set that the second has, or those that it lacks. */
-static status give_members(struct fn_call *call, const datum *args, bool keeps_shared, datum *out)
+/* Of the members of one argument, those that the other has, or those that it lacks. */
+static status select_members(struct fn_call *call, const datum *args, size_t position,
+                             bool keeps_shared, struct ints *out)
 {
     struct ints a, b;
-    size_t      kept = 0;
 
-    TRY_RETURN(ints_of(call, args, 0, &a));
-    TRY_RETURN(ints_of(call, args, 1, &b));
+    TRY_RETURN(ints_of(call, args, position, &a));
+    TRY_RETURN(ints_of(call, args, 1 - position, &b));
     TRY_RETURN(make_set(call, &a));
     TRY_RETURN(make_set(call, &b));
+    *out = (struct ints){a.items, 0};
     for (size_t i = 0, k = 0; i < a.count; i++) {
         while (k < b.count && b.items[k].i < a.items[i].i)
             k++;
         if ((k < b.count && b.items[k].i == a.items[i].i) == keeps_shared)
-            a.items[kept++] = a.items[i];
+            out->items[out->count++] = a.items[i];
     }
-    return give(call, (struct ints){a.items, kept}, out);
+    return STATUS_OK;
 }
 
 FN(intset_subtract)
 {
-    return give_members(call, args, false, out);
+    struct ints l;
+
+    TRY_RETURN(select_members(call, args, 0, false, &l));
+    return give(call, l, out);
 }
 
 FN(intset_intersect)
 {
-    return give_members(call, args, true, out);
+    struct ints l;
+
+    TRY_RETURN(select_members(call, args, 0, true, &l));
+    return give(call, l, out);
+}
+
+/* ---- the operators of all arrays, which here refuse nulls ---- */
+
+FN(intarray_contains)
+{
+    struct ints missing;
+
+    TRY_RETURN(select_members(call, args, 1, false, &missing));
+    out->b = missing.count == 0;
+    return STATUS_OK;
+}
+
+FN(intarray_contained)
+{
+    struct ints missing;
+
+    TRY_RETURN(select_members(call, args, 0, false, &missing));
+    out->b = missing.count == 0;
+    return STATUS_OK;
+}
+
+FN(intarray_overlap)
+{
+    struct ints shared;
+
+    TRY_RETURN(select_members(call, args, 0, true, &shared));
+    out->b = shared.count > 0;
+    return STATUS_OK;
 }

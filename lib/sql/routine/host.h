@@ -40,14 +40,15 @@ struct routine_host {
 };
 
 /* The members of struct routine_calls, but for `language`. */
-void             routines_forget(struct sql_context *c);
-status MAY_YIELD routine_call(struct fn_call *call, const datum *args, const bool *nulls,
-                              datum *out, bool *null) MUST_CHECK;
-status MAY_YIELD routine_call_set(struct fn_call *call, void **cursor, const datum *args,
-                                  const bool *nulls, datum *out, bool *out_nulls) MUST_CHECK;
-status MAY_YIELD routine_call_trigger(struct sql_context *c, uint32_t function_oid,
-                                      uint32_t table_oid, const struct trigger_call *trigger,
-                                      struct arena *a, datum *out, bool *null) MUST_CHECK;
+const struct function *routine_find_cast(struct fn_call *call, uint32_t source, uint32_t target);
+void                   routines_forget(struct sql_context *c);
+status MAY_YIELD       routine_call(struct fn_call *call, const datum *args, const bool *nulls,
+                                    datum *out, bool *null) MUST_CHECK;
+status MAY_YIELD       routine_call_set(struct fn_call *call, void **cursor, const datum *args,
+                                        const bool *nulls, datum *out, bool *out_nulls) MUST_CHECK;
+status MAY_YIELD       routine_call_trigger(struct sql_context *c, uint32_t function_oid,
+                                            uint32_t table_oid, const struct trigger_call *trigger,
+                                            struct arena *a, datum *out, bool *null) MUST_CHECK;
 status MAY_YIELD routine_call_series(struct sql_context *c, const struct trigger_call *trigger,
                                      struct trigger_series *series, struct trigger_batch *batch,
                                      struct arena *a, slice *out) MUST_CHECK;

@@ -39,6 +39,16 @@ FN(pg_current_xact_id_if_assigned)
     return *null ? STATUS_OK : fn_pg_current_xact_id(call, args, nulls, out, null);
 }
 
+/* No bound says which transactions have ended: each node numbers its own. A reader that took one for true
+ * would miss rows. The function exists so that schemas which name it can be loaded. */
+FN(pg_current_snapshot)
+{
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "%s() is not supported: transaction ids have no order",
+                   call->fn->name),
+        "linera_hlc() names a moment, and linera_changes() lists the commits between two.");
+}
+
 /* No number wraps around here, so the 0 that the catalog shows as relfrozenxid never gets older. */
 FN(xid_age)
 {

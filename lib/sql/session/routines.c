@@ -17,6 +17,7 @@ static const struct language *find_language(uint32_t oid)
 }
 
 const struct routine_calls session_routine_calls = {.language = find_language,
+                                                    .find_cast = routine_find_cast,
                                                     .forget = routines_forget,
                                                     .call = routine_call,
                                                     .call_set = routine_call_set,

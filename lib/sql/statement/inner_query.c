@@ -16,6 +16,8 @@ static status check_plan(struct sql_context *c, const struct planned *p,
         fits &= p->query->ctes[i].query == NULL || !query_writes(p->query->ctes[i].query);
     for (size_t i = 0; i < p->table_count; i++)
         facts_note_relation(c, p->table_oids[i], false);
+    if (q->describe != NULL)
+        q->describe(q->sink_arg, columns, count);
     return fits && !query_writes(p->query) ? STATUS_OK
                                            : status_new(ST_INVALID_PARAMETER_VALUE, "%s", q->fault);
 }

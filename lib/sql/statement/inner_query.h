@@ -12,6 +12,8 @@ struct inner_query {
     const char  *fault;        /* the message for another statement, or for other columns */
     row_sink_fn *sink;
     void        *sink_arg;
+    /* Gets `sink_arg` and the columns, which it borrows, before the first row. May be NULL. */
+    void (*describe)(void *arg, const struct result_column *columns, size_t count);
 };
 
 /* INVALID_PARAMETER_VALUE with q->fault, and whatever the query or the sink gives. */

@@ -31,9 +31,9 @@ static status apply_rules(void *arg, const struct batch *b)
 FN(tsquery_rewrite_query)
 {
     struct rewriting   r = {call, args[0].s};
-    struct inner_query q = {args[1].s,   OID_TSQUERY,
-                            2,           "ts_rewrite query must return two tsquery columns",
-                            apply_rules, &r};
+    struct inner_query q = {
+        args[1].s,   OID_TSQUERY, 2,   "ts_rewrite query must return two tsquery columns",
+        apply_rules, &r,          NULL};
 
     TRY_RETURN(inner_query_run(call->context, &q));
     out->s = r.query;
@@ -100,8 +100,8 @@ FN_SET(ts_stat)
 
     if (s == NULL) {
         struct inner_query q = {
-            args[0].s,     OID_TSVECTOR, 1, "ts_stat query must return one tsvector column",
-            count_vectors, NULL};
+            args[0].s,     OID_TSVECTOR, 1,   "ts_stat query must return one tsvector column",
+            count_vectors, NULL,         NULL};
         status st;
 
         q.sink_arg = *cursor = s = ARENA_NEW(call->call_arena, struct census);

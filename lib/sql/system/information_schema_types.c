@@ -1,5 +1,6 @@
 /* information_schema: how it describes a data type, and its views of domains and composite types. */
 #include "sql/access/access.h"
+#include "sql/catalog/standard_domains.h"
 #include "sql/system/type_rows.h"
 #include "sql/catalog/collation.h"
 #include "sql/types/bits.h"
@@ -117,9 +118,9 @@ static void put_data_type(struct rows *r, const char *first_of_name, uint32_t ty
     const struct type *t = type_by_oid(type);
 
     row_text(r, at(r, "data_type"),
-             t->element_oid != 0 && t->name[0] == '_' ? "ARRAY"
-             : type >= OID_FIRST_USER                 ? "USER-DEFINED"
-                                                      : t->sql_name);
+             t->element_oid != 0 && t->name[0] == '_'           ? "ARRAY"
+             : type >= OID_FIRST_USER || t->kind == TYPE_DOMAIN ? "USER-DEFINED"
+                                                                : t->sql_name);
     put_sizes(r, type, typmod);
     put_type_name(r, first_of_name, type);
 }
@@ -127,7 +128,7 @@ static void put_data_type(struct rows *r, const char *first_of_name, uint32_t ty
 /* NULL: the type is none. */
 static const struct named_desc *domain_of(const struct rows *r, uint32_t type)
 {
-    return type_base_oid(type) != type ? catalog_pin_named(r->v, type) : NULL;
+    return type_base_oid(type) != type ? catalog_pin_type(r->v, type) : NULL;
 }
 
 void row_describe_column_type(struct rows *r, const struct column_desc *c)
@@ -172,6 +173,8 @@ static status each_domain(struct rows *r, domain_fn *fn)
     for (size_t i = 0; i < count; i++)
         if (types[i]->type.kind == TYPE_DOMAIN && may_use(r, types[i]->oid))
             TRY_RETURN(fn(r, types[i]));
+    for (size_t i = 0; standard_domain_at(i) != NULL; i++)
+        TRY_RETURN(fn(r, standard_domain_at(i)));
     return STATUS_OK;
 }
 
@@ -183,7 +186,8 @@ static status domain_row(struct rows *r, const struct named_desc *n)
     row_begin(r);
     put_name(r, "domain_catalog", n->schema_oid, n->name);
     put_data_type(r, "udt_catalog", n->type.over, n->type.typmod);
-    if (n->type.over < OID_FIRST_USER) /* this view names an array type */
+    if (n->type.over < OID_FIRST_USER &&
+        !type_is_standard_domain(n->type.over)) /* this view names an array type */
         row_text(r, COLUMN_AT(domains, data_type), type_format(r->a, n->type.over, -1));
     row_text(r, COLUMN_AT(domains, domain_default), shown);
     row_text(r, COLUMN_AT(domains, dtd_identifier), "1");

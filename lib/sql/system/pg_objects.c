@@ -1,5 +1,6 @@
 /* Databases, schemas, and what there is one of: pg_namespace, pg_database, pg_shdescription,
  * pg_tablespace, pg_language, and views over the list of tables. */
+#include "sql/access/securable.h"
 #include "sql/catalog/routine.h"
 #include "sql/system/aclitem.h"
 
@@ -105,11 +106,16 @@ status scan_pg_language(struct rows *r)
         const char *name;
     } languages[] = {{12, "internal"}, {13, "c"}, {14, "sql"}, {OID_LANGUAGE_PLPGSQL, "plpgsql"}};
 
+    TRY_RETURN(catalog_view_prove(r->v));
     for (size_t i = 0; i < ARRAY_LEN(languages); i++) {
+        struct securable s;
+
+        (void)securable_find(
+            r->v, (struct acl_target){.kind = ACL_ON_LANGUAGE, .oid = languages[i].oid}, &s);
         row_begin(r);
         row_int(r, COLUMN_AT(pg_language, oid), languages[i].oid);
         row_text(r, COLUMN_AT(pg_language, lanname), languages[i].name);
-        row_int(r, COLUMN_AT(pg_language, lanowner), OID_ROLE_BOOTSTRAP);
+        row_int(r, COLUMN_AT(pg_language, lanowner), s.owner);
         row_bool(r, COLUMN_AT(pg_language, lanispl), languages[i].oid == OID_LANGUAGE_PLPGSQL);
         row_bool(r, COLUMN_AT(pg_language, lanpltrusted), languages[i].oid >= OID_LANGUAGE_SQL);
         TRY_RETURN(

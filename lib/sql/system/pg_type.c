@@ -1,4 +1,5 @@
 /* pg_type, pg_enum, pg_range, and the SQL functions that name types. */
+#include "sql/catalog/standard_domains.h"
 #include "sql/system/aclitem.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/system/type_io.h"
@@ -62,7 +63,7 @@ static status type_row(struct rows *r, const struct type *t)
     row_int(r, AT(typndims), 0);
     row_int(r, AT(typcollation), t->collation);
     if (t->kind == TYPE_DOMAIN)
-        TRY_RETURN(domain_columns(r, catalog_pin_named(r->v, t->oid)));
+        TRY_RETURN(domain_columns(r, catalog_pin_type(r->v, t->oid)));
     if (acl_type_of(t->oid) == t->oid)
         TRY_RETURN(row_acl_of(r, AT(typacl), ACL_ON_TYPE, t->oid, 0));
     return row_end(r);

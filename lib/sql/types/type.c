@@ -6,6 +6,7 @@
 #include "sql/types/calendar.h"
 #include "sql/types/numeric.h"
 #include "sql/types/ops.h"
+#include "sql/types/standard_domains.h"
 #include "sql/types/string.h"
 #include "sql/types/tid.h"
 #include "sql/types/type_table.h"
@@ -57,7 +58,8 @@ const struct type *type_at(size_t position)
 
 uint32_t type_base_oid(uint32_t oid)
 {
-    const struct type *t = type_oid_is_user(oid) ? user_type_find(oid) : NULL;
+    const struct type *t =
+        type_oid_is_user(oid) || type_is_standard_domain(oid) ? type_by_oid(oid) : NULL;
 
     return t != NULL && t->base_oid != 0 ? t->base_oid : oid;
 }

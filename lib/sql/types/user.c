@@ -7,6 +7,7 @@
 #include "base/hmap.h"
 #include "sql/types/keywords.h"
 #include "sql/types/ops.h"
+#include "sql/types/standard_domains.h"
 #include "sql/types/string.h"
 
 enum {
@@ -45,14 +46,14 @@ status domain_check(struct sql_context *c, const struct type *t, datum v, bool n
 {
     if (t->kind != TYPE_DOMAIN)
         return STATUS_OK;
-    if (c->catalog == NULL)
+    if (c == NULL || c->catalog == NULL)
         return status_new(ST_WRONG_STATE, "a domain cannot be checked outside of a transaction");
     ASSERT(c->services != NULL);
     return c->services->check_domain(c, t, v, null);
 }
 
-static status domain_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
-                           int32_t typmod, datum *out)
+status domain_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
+                    int32_t typmod, datum *out)
 {
     const struct type *base = type_base(t);
 
@@ -62,8 +63,8 @@ static status domain_input(struct sql_context *c, struct arena *a, const struct 
     return domain_check(c, t, *out, false);
 }
 
-static status domain_receive(struct sql_context *c, struct arena *a, const struct type *t,
-                             slice bytes, int32_t typmod, datum *out)
+status domain_receive(struct sql_context *c, struct arena *a, const struct type *t, slice bytes,
+                      int32_t typmod, datum *out)
 {
     const struct type *base = type_base(t);
 
@@ -73,13 +74,13 @@ static status domain_receive(struct sql_context *c, struct arena *a, const struc
     return domain_check(c, t, *out, false);
 }
 
-static status domain_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+status domain_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
 {
     TRY_RETURN(sql_check_stack(c));
     return type_base(t)->output(c, type_base(t), v, out);
 }
 
-static status domain_send(struct sql_context *c, const struct type *t, datum v, struct buf *out)
+status domain_send(struct sql_context *c, const struct type *t, datum v, struct buf *out)
 {
     TRY_RETURN(sql_check_stack(c));
     return type_base(t)->send(c, type_base(t), v, out);

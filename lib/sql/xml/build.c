@@ -185,6 +185,11 @@ static status put_value(struct fn_call *call, uint32_t type, datum v, bool escap
     return STATUS_OK;
 }
 
+status xml_put_value(struct fn_call *call, uint32_t type, datum v, struct buf *out)
+{
+    return put_value(call, type, v, true, out);
+}
+
 static status return_built(struct fn_call *call, const struct buf *built, datum *out)
 {
     TRY_RETURN(mem_account_check(built->account));

@@ -43,6 +43,10 @@ enum xml_column_flag {
     XML_HAS_PATH = 8
 };
 
+/* Append a value that is not null, as the content of an element. */
+status MAY_YIELD xml_put_value(struct fn_call *call, uint32_t type, datum v, struct buf *out)
+    MUST_CHECK;
+
 /* An identifier as a name of XML, in `a`. That of a column `is_implied`, and has more escapes. */
 const char *xml_name_of(struct arena *a, const char *identifier, bool is_implied);
 /* The reverse. */

@@ -174,3 +174,14 @@ ALTER TABLE keyed DROP CONSTRAINT by_first CASCADE;
 SELECT rulename FROM pg_rules WHERE tablename = 'feeder';
 CREATE RULE whole AS ON INSERT TO feeder DO ALSO INSERT INTO keyed AS k (a) VALUES (1) ON CONFLICT (a) WHERE k IS NOT NULL DO NOTHING;
 SELECT substring(definition FROM 'ON CONFLICT.*') FROM pg_rules WHERE rulename = 'whole';
+
+-- A rule without an action is a rule too, and replaces one that has.
+CREATE TABLE idle (a int PRIMARY KEY);
+CREATE RULE rest AS ON INSERT TO idle DO INSTEAD NOTHING;
+CREATE OR REPLACE RULE rest AS ON INSERT TO idle DO ALSO NOTHING;
+CREATE RULE stay AS ON UPDATE TO idle WHERE new.a > 0 DO NOTHING;
+INSERT INTO idle VALUES (1) RETURNING a;
+UPDATE idle SET a = 2 RETURNING a;
+SELECT definition FROM pg_rules WHERE tablename = 'idle';
+DROP RULE rest ON idle;
+DROP TABLE idle;

@@ -1,6 +1,7 @@
 /* Making json and jsonb from SQL values: to_json(), the builders and the aggregates (PostgreSQL 15,
  * sections 9.16.1 and 9.21). Most functions here serve both types, and tell by their result type
  * which one is wanted. The white space of json results is PostgreSQL's. */
+#include "sql/func/cast_call.h"
 #include "sql/func/json/json.h"
 #include "sql/types/array.h"
 #include "sql/types/calendar.h"
@@ -176,30 +177,34 @@ static status append_structure(struct fn_call *call, enum form form, slice v, co
     return STATUS_OK;
 }
 
-static status append_by_cast(struct fn_call *call, const struct type *t, datum v, struct buf *out)
+static status append_by_cast(struct fn_call *call, const struct function *cast,
+                             const struct type *t, datum v, struct buf *out)
 {
-    struct fn_call cast = {.context = call->context,
-                           .fn = cast_find(t->oid, OID_JSON)->fn,
-                           .arena = call->arena,
-                           .call_arena = call->arena,
-                           .arg_count = 1,
-                           .arg_types = &t->oid,
-                           .result_type = OID_JSON};
-    datum          json;
-    bool           null = false;
+    datum json;
+    bool  null;
 
-    TRY_RETURN(cast.fn->scalar(&cast, &v, &(bool){false}, &json, &null));
+    TRY_RETURN(cast_call(call, cast, t->oid, v, &json, &null));
     buf_append_slice(out, null ? SLICE_LIT("null") : json.s);
     return STATUS_OK;
+}
+
+/* As in PostgreSQL, the casts of arrays and composite types do not count. */
+static const struct function *cast_to_json(struct fn_call *call, const struct type *t,
+                                           enum form form)
+{
+    return form == FORM_CAST     ? cast_find(t->oid, OID_JSON)->fn
+           : form == FORM_STRING ? cast_of_user(call, t->oid, OID_JSON)
+                                 : NULL;
 }
 
 /* `t` is not a domain. */
 static status append_value(struct fn_call *call, const struct type *t, datum v, bool null,
                            struct buf *out)
 {
-    struct buf text SCOPED(buf);
-    enum form       form = form_of(t);
-    size_t          begin = out->size;
+    struct buf text        SCOPED(buf);
+    enum form              form = form_of(t);
+    size_t                 begin = out->size;
+    const struct function *cast = cast_to_json(call, t, form);
 
     buf_init_like(&text, out);
     TRY_RETURN(fn_work(call, 32));
@@ -209,8 +214,8 @@ static status append_value(struct fn_call *call, const struct type *t, datum v, 
         json_quote(v.s, out);
     } else if (form == FORM_ARRAY || form == FORM_RECORD) {
         return append_structure(call, form, v.s, ",", out);
-    } else if (form == FORM_CAST) {
-        return append_by_cast(call, t, v, out);
+    } else if (cast != NULL) {
+        return append_by_cast(call, cast, t, v, out);
     } else {
         TRY_RETURN(append_plain(call, t, v, out));
         if (form == FORM_BOOL || form == FORM_JSON || out->is_lossy ||
@@ -265,7 +270,7 @@ static status add_key(struct fn_call *call, struct jsonb_list *l, const struct t
     slice           key;
 
     buf_init_in(&text, call->arena);
-    if (form_of(t) >= FORM_JSON)
+    if (form_of(t) >= FORM_JSON || cast_to_json(call, t, form_of(t)) != NULL)
         return JSON_REFUSE("key value must be scalar, not array, composite, or json");
     if (form_of(t) != FORM_TEXT)
         TRY_RETURN(append_plain(call, t, v, &text));

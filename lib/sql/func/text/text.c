@@ -4,6 +4,7 @@
 
 #include "base/find.h"
 #include "base/utf8.h"
+#include "sql/func/cast_call.h"
 #include "sql/func/implement.h"
 #include "sql/types/numeric.h"
 #include "sql/types/ops.h"
@@ -64,13 +65,21 @@ FN(byteacat)
 
 status text_by_cast(struct fn_call *call, uint32_t type, datum v, slice *out)
 {
-    const struct cast_def *cast = cast_find(type_base_oid(type), OID_TEXT);
+    uint32_t               base = type_base_oid(type);
+    const struct cast_def *cast = cast_find(base, OID_TEXT);
+    const struct function *fn = cast == NULL ? cast_of_user(call, base, OID_TEXT)
+                                : cast->method == CAST_BY_FUNCTION ? cast->fn
+                                                                   : NULL;
     datum                  text;
-    bool                   null = false, no_nulls[] = {false};
+    bool                   null;
 
-    if (cast == NULL || cast->method != CAST_BY_FUNCTION)
+    if (fn == NULL)
         return text_of_value(call, type, v, out);
-    TRY_RETURN(cast->fn->scalar(call, &v, no_nulls, &text, &null));
+    TRY_RETURN(cast_call(call, fn, base, v, &text, &null));
+    if (null)
+        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                      "a cast to text that returns null is not supported here"),
+                           "Write the cast out.");
     *out = text.s;
     return STATUS_OK;
 }

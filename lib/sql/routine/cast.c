@@ -1,0 +1,14 @@
+/* The casts of users, for built-in functions that turn a value of any type into text or JSON. */
+#include "sql/catalog/operator.h"
+#include "sql/func/implement.h"
+#include "sql/routine/host.h"
+
+const struct function *routine_find_cast(struct fn_call *call, uint32_t source, uint32_t target)
+{
+    struct catalog_view     *v = call->context->catalog;
+    const struct named_desc *n = catalog_peek_cast(v, source, target);
+
+    return n != NULL && n->cast->method == CAST_BY_FUNCTION
+               ? catalog_any_function(v, call->arena, n->cast->function)
+               : NULL;
+}
