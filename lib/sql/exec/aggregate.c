@@ -221,7 +221,8 @@ static void plan_states(struct agg_op *o)
             .kernel = choose_kernel(o, g),
             .call = &g->call,
             .offset = place_state(&o->state_size, g->call.fn->aggregate->state_size, &is_wide),
-            .values = g->arg_count > 0 ? g->vectors : NULL};
+            .values = g->arg_count > 0 ? g->vectors : NULL,
+            .type = g->arg_count > 0 ? g->shape.types[0] : NULL};
         o->kernel_count += g->input.kernel != KERNEL_NONE;
         o->adds_by_rows |= g->input.kernel == KERNEL_NONE;
         if (g->holds && g->input.kernel != KERNEL_NONE) {
@@ -1051,6 +1052,10 @@ static void open_sorted_group(struct agg_op *o, size_t n, char *states, size_t r
         struct column *c = &o->raw.columns[i];
 
         c->nulls[n] = vector_is_null(&o->keys[i], row);
+        if (o->keys[i].form == VECTOR_INTS && o->key_shape.types[i]->datum_kind == DATUM_INT) {
+            c->values[n].i = o->keys[i].ints[row];
+            continue;
+        }
         c->values[n] = c->nulls[n] ? (datum){0} : vector_value(&o->keys[i], row, o->scratch);
         if (o->key_shape.is_slice[i] && !c->nulls[n])
             c->values[n].s = arena_copy(o->sorted, c->values[n].s);
@@ -1074,6 +1079,14 @@ static void mark_changes(struct agg_op *o, size_t key)
     bool               is_int = v->form == VECTOR_INTS ||
                   (type->datum_kind == DATUM_INT && vector_to_ints(v, live, o->scratch));
 
+    if (is_int && v->nulls == NULL && live.selected == NULL) {
+        const int64_t *ints = v->ints;
+        bool          *starts = o->starts;
+
+        for (size_t i = 1; i < live.count; i++)
+            starts[i] |= ints[i] != ints[i - 1];
+        return;
+    }
     if (!is_int)
         vector_to_datums(v, live, o->scratch);
     for (size_t i = 1; i < live.count; i++) {
@@ -1171,32 +1184,41 @@ static status fetch_sorted(struct agg_op *o, size_t *n)
     return sql_turn(o->op.x->c);
 }
 
-/* Give the next rows the states of their groups, for at most `room` groups. Returns the position behind
- * them. */
-static size_t assign_states(struct agg_op *o, size_t room, char **states)
+/* The next rows of the input, up to position `end`. */
+struct sorted_span {
+    size_t    end;
+    uint16_t *firsts; /* the rows that begin a group */
+    size_t    first_count;
+};
+
+/* Give the next rows the states of their groups, for at most `room` groups. Where a group ends is hard
+ * to predict, so the loops do not branch on it. */
+static struct sorted_span assign_states(struct agg_op *o, size_t room)
 {
     struct live_rows live = o->input.live;
-    size_t           end = o->input_at, count = 0, size = MAX(o->state_size, 8);
-    char            *next, *group = o->current;
+    const bool      *starts = o->starts;
+    uint16_t        *firsts = arena_alloc(o->scratch, (MIN(room, live.count) + 1) * sizeof *firsts);
+    size_t           at = o->input_at, end = at, count = 0, size = MAX(o->state_size, 8);
+    char           **states = o->row_states, *block;
 
-    for (room -= o->current != NULL; end < live.count && count + o->starts[end] <= room; end++)
-        count += o->starts[end];
-    next = arena_zalloc(o->sorted, count, size);
-    for (size_t i = o->input_at; i < end; i++) {
-        group = o->starts[i] ? next : group;
-        next += o->starts[i] ? size : 0;
-        states[live_row(live, i)] = group;
+    for (room -= o->current != NULL; end < live.count && count + starts[end] <= room; end++) {
+        firsts[count] = (uint16_t)live_row(live, end);
+        count += starts[end];
     }
-    return end;
+    block = arena_zalloc(o->sorted, count, size);
+    for (; at < end && !starts[at]; at++)
+        states[live_row(live, at)] = o->current;
+    for (size_t group = 0; at < end; at++) {
+        group += starts[at];
+        states[live_row(live, at)] = block + (group - 1) * size;
+    }
+    return (struct sorted_span){end, firsts, count};
 }
 
-/* Add the next rows of the input, and finish all their groups but the last. */
-static status add_sorted(struct agg_op *o, size_t *n)
+static status add_sorted_by_kernels(struct agg_op *o, size_t end)
 {
     struct live_rows live = o->input.live;
-    size_t           end =
-        assign_states(o, o->has_effects ? 1 : o->op.x->eval.batch_rows - *n, o->row_states);
-    size_t first = live_row(live, o->input_at), last = live_row(live, end - 1);
+    size_t           first = live_row(live, o->input_at), last = live_row(live, end - 1);
 
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
@@ -1211,17 +1233,37 @@ static status add_sorted(struct agg_op *o, size_t *n)
                        ? aggregate_add_to_one(&g->input, o->row_states[first], rows, o->scratch)
                        : aggregate_add_to_each(&g->input, o->row_states, rows, o->scratch));
     }
-    for (; o->input_at < end; o->input_at++) {
+    return STATUS_OK;
+}
+
+static status begin_sorted_group(struct agg_op *o, size_t *n, size_t row)
+{
+    if (o->current != NULL)
+        TRY_RETURN(end_sorted_group(o, n));
+    open_sorted_group(o, *n, o->row_states[row], row);
+    return STATUS_OK;
+}
+
+/* Add the next rows of the input, and finish all their groups but the last. */
+static status add_sorted(struct agg_op *o, size_t *n)
+{
+    struct live_rows   live = o->input.live;
+    struct sorted_span s = assign_states(o, o->has_effects ? 1 : o->op.x->eval.batch_rows - *n);
+
+    TRY_RETURN(add_sorted_by_kernels(o, s.end));
+    if (!o->adds_by_rows) {
+        for (size_t i = 0; i < s.first_count; i++)
+            TRY_RETURN(begin_sorted_group(o, n, s.firsts[i]));
+        o->input_at = s.end;
+    }
+    for (; o->input_at < s.end; o->input_at++) {
         uint16_t row = (uint16_t)live_row(live, o->input_at);
 
-        if (o->starts[o->input_at] && o->current != NULL)
-            TRY_RETURN(end_sorted_group(o, n));
-        if (o->current == NULL)
-            open_sorted_group(o, *n, o->row_states[row], row);
+        if (o->starts[o->input_at])
+            TRY_RETURN(begin_sorted_group(o, n, row));
         if (o->has_effects)
             TRY_RETURN(compute_calls(o, (struct live_rows){live.size, 1, &row}));
-        if (o->adds_by_rows)
-            TRY_RETURN(add_row(o, o->sorted, o->current, row));
+        TRY_RETURN(add_row(o, o->sorted, o->current, row));
     }
     return STATUS_OK;
 }

@@ -6,6 +6,8 @@
 #include "sql/eval/vector/loops.h"
 #include "sql/eval/vector/simd.h"
 #include "sql/func/aggregate/aggregate_states.h"
+#include "sql/types/numeric_small.h"
+#include "sql/types/order.h"
 
 /* The halves of an aggregate are copies of it, so they are known by their update(). */
 enum aggregate_kernel aggregate_kernel_of(const struct function *fn, size_t arg_count)
@@ -31,9 +33,9 @@ enum aggregate_kernel aggregate_kernel_of(const struct function *fn, size_t arg_
 }
 
 /* Whether the type's order is that of the integers of a vector. */
-static bool orders_as_ints(uint32_t type)
+static bool orders_as_ints(const struct type *type)
 {
-    enum compare_kind kind = compare_kind_of(type_by_oid(type));
+    enum compare_kind kind = compare_kind_of(type);
 
     return kind == COMPARE_INTS || kind == COMPARE_NUMERICS;
 }
@@ -49,7 +51,7 @@ struct live_rows aggregate_prepare(const struct aggregate_input *in, struct live
         return rows;
     if (in->kernel == KERNEL_FLOAT_SUM && vector_to_floats(v, rows, a))
         return rows;
-    if (!kernel_is_orderless(in->kernel) || (is_extreme && !orders_as_ints(v->type)) ||
+    if (!kernel_is_orderless(in->kernel) || (is_extreme && !orders_as_ints(in->type)) ||
         !vector_to_ints(v, rows, a))
         vector_to_datums(v, rows, a);
     return rows;
@@ -60,7 +62,8 @@ static NOINLINE status update(const struct aggregate_input *in, void *state, siz
 {
     datum value = vector_value(in->values, row, a);
 
-    TRY_RETURN(sql_turn(in->call->context));
+    if (value_is_large(in->type, value))
+        TRY_RETURN(sql_turn(in->call->context));
     return in->call->fn->aggregate->update(in->call, state, &value, &(bool){false});
 }
 
@@ -76,6 +79,16 @@ static inline bool add_exactly(struct exact_sum *s, int128_t value, unsigned sca
     return true;
 }
 
+/* A packed numeric, among others of other scales. False: its scale is larger than the sum's. */
+static inline bool add_packed(struct exact_sum *s, slice v)
+{
+    int64_t  value;
+    unsigned scale;
+
+    return numeric_get_small(v, &value, &scale) && s->x.scale - scale <= POWER_OF_TEN_MAX &&
+           add_exactly(s, (int128_t)value * powers_of_ten[s->x.scale - scale], s->x.scale, 1);
+}
+
 static inline bool add_int(struct int_sum *s, int128_t value)
 {
     value += s->sum;
@@ -83,6 +96,12 @@ static inline bool add_int(struct int_sum *s, int128_t value)
         return false;
     *s = (struct int_sum){.sum = (int64_t)value, .any = true};
     return true;
+}
+
+/* Integers always become VECTOR_INTS. */
+static inline bool is_packed_sum(const struct aggregate_input *in)
+{
+    return in->kernel == KERNEL_EXACT_SUM && in->values->form == VECTOR_DATUMS;
 }
 
 /* ---- one group ---- */
@@ -152,7 +171,10 @@ status aggregate_add_to_one(const struct aggregate_input *in, char *states, stru
                 : add_exactly(state, sum_of(v, rows), v->scale, rows.count))
             return STATUS_OK;
     }
-    FOR_LIVE(rows, row, TRY_RETURN(update(in, state, row, a)));
+    FOR_LIVE(rows, row, {
+        if (!is_packed_sum(in) || !add_packed(state, v->datums[row].s))
+            TRY_RETURN(update(in, state, row, a));
+    });
     return STATUS_OK;
 }
 
@@ -198,7 +220,7 @@ static status add_ints_to_each(const struct aggregate_input *in, char *const *st
         ADD_EACH(add_exactly(state, ints[row], scale, 1));
     else if (in->kernel == KERNEL_INT_SUM)
         ADD_EACH(add_int(state, ints[row]));
-    else if (type_by_oid(in->values->type)->datum_kind == DATUM_INT)
+    else if (in->type->datum_kind == DATUM_INT)
         ADD_EACH(offer_int(state, ints[row], is_max));
     else
         ADD_EACH(false);
@@ -218,6 +240,8 @@ status aggregate_add_to_each(const struct aggregate_input *in, char *const *stat
         return add_ints_to_each(in, states, rows, a);
     else if (in->values->form == VECTOR_FLOATS)
         ADD_EACH(add_float(state, in->values->floats[row]));
+    else if (is_packed_sum(in))
+        ADD_EACH(add_packed(state, in->values->datums[row].s));
     else
         ADD_EACH(false);
     return STATUS_OK;

@@ -5,6 +5,7 @@
 
 #include "sql/eval/vector/vector.h"
 #include "sql/func/function.h"
+#include "sql/types/type.h"
 
 enum aggregate_kernel {
     KERNEL_NONE,   /* the caller adds row by row */
@@ -31,6 +32,7 @@ struct aggregate_input {
     struct fn_call       *call;   /* whose arena is that of the states */
     size_t                offset; /* of the aggregate's state among those of a group */
     struct vector        *values; /* NULL: count(*) */
+    const struct type    *type;   /* of the values */
 };
 
 /* Give the values the form that the kernel wants. Returns the rows that are not null, of which the

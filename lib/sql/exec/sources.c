@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/ahead.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/exec/sorted_set.h"
 #include "sql/exec/spill.h"
 #include "sql/system/scan.h"
@@ -717,10 +718,17 @@ static status pass_rewind(struct op *op)
     return op_rewind(op->left);
 }
 
-static status pass_next(struct op *op, const struct batch **out)
+static status pass_next(struct op *op, const struct vector_batch **vectors,
+                        const struct batch **datums)
 {
-    return op_next(op->left, out);
+    return op_next_either(op->left, vectors, datums);
+}
+
+static status pass_open(struct op *op)
+{
+    op->next_vectors = pass_next;
+    return STATUS_OK;
 }
 
 const struct op_class op_subquery_scan = {
-    .size = sizeof(struct op), .rewind = pass_rewind, .next = pass_next};
+    .size = sizeof(struct op), .open = pass_open, .rewind = pass_rewind};

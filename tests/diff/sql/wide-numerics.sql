@@ -1,7 +1,8 @@
 -- Numerics on both sides of 63, 64, 120 and 127 bits, where the arithmetic changes between machine words and GMP.
 create table w (id serial primary key, v numeric);
 insert into w (v) select sign * (2::numeric ^ bits + step)::numeric(60) * unit
-    from unnest(array[0, 32, 63, 64, 72, 120, 127]) bits, unnest(array[-1, 0]) step, unnest(array[1, -1]) sign, unnest(array[1, 0.01, 1e-20]) unit;
+    from unnest(array[0, 32, 63, 64, 72, 120, 127]) bits, unnest(array[-1, 0]) step, unnest(array[1, -1]) sign, unnest(array[1, 0.01, 1e-20]) unit
+    order by bits, step, sign, unit;
 select a.id, md5(string_agg(concat_ws(' ', a.v + b.v, a.v - b.v, a.v * b.v, a.v / nullif(b.v, 0), a.v < b.v, a.v = b.v), ',' order by b.id))
     from w a, w b group by a.id order by a.id;
 select id % 7, sum(v), avg(v), min(v), max(v), count(distinct v), sum(v / 7), var_pop(v) from w group by 1 order by 1;

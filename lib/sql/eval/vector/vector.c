@@ -10,7 +10,7 @@ static const bool no_nulls[BATCH_ROWS_MAX];
 
 static uint32_t base_of(uint32_t type)
 {
-    return type == OID_NUMERIC || type == OID_BOOL ? type : type_base_oid(type);
+    return type <= OID_NUMERIC ? type : type_base_oid(type); /* no domain has so small an OID */
 }
 
 enum vector_form vector_form_of(uint32_t type)

@@ -585,8 +585,7 @@ SQL_TEST(same_groups)
         "SELECT x, %s, %s, %s FROM (SELECT %s AS x, * FROM v) w GROUP BY x",
         "SELECT x, y, %s, %s, %s FROM (SELECT %s AS x, %s AS y, * FROM v) w WHERE b1 GROUP BY x, y",
         "SELECT x, %s, %s, %s FROM (SELECT %s AS x, * FROM v ORDER BY 1) w GROUP BY x ORDER BY x",
-        "SELECT x, y, %s, %s, %s FROM (SELECT %s AS x, %s AS y, * FROM v) w GROUP BY ROLLUP (x, "
-        "y)"};
+        "SELECT x, y, %s, %s, %s FROM (SELECT %s x, %s y, * FROM v) w GROUP BY ROLLUP (x, y)"};
     struct prng r;
 
     prng_init(&r, test_seed(env_rand64(s->f->env) % 1000000));
