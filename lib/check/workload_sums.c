@@ -1,4 +1,4 @@
-/* A bank (workload_bank.c) whose clients read by distributed queries, in tiny pieces. A piece that is
+/* A bank (workload_bank.c) whose clients read by distributed and parallel queries. A piece that is
  * lost or counted twice changes a total. One that is not counted as read loses a transfer. Joins
  * reach the accounts from a list that never changes, so only their probes read the balances. */
 #include "check/workload.h"
@@ -23,8 +23,10 @@ static void describe(const struct work *w, struct buf *out)
 
 static bool start(struct client *c)
 {
-    return client_run(c, "set linera.distribution = forced; set enable_mergejoin = off;"
-                         "set enable_material = off");
+    return client_run(c,
+                      "set linera.distribution = %s; set force_parallel_mode = on;"
+                      "set enable_mergejoin = off; set enable_material = off",
+                      client_below(c, 3) == 0 ? "off" : "forced");
 }
 
 static bool choose_joins(struct client *c)

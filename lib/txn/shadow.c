@@ -26,8 +26,8 @@ bool txn_share_writes(const struct txn *t, struct kv_span span, struct arena *a,
 {
     const struct keymap *map = &t->buffer.map;
 
-    if (t->is_loose || t->spilled != NULL || t->buffer.range_deletes != NULL ||
-        owns_keys_of(t, span))
+    if (t->is_loose || (t->spilled != NULL && spill_run(t) > 0) ||
+        t->buffer.range_deletes != NULL || owns_keys_of(t, span))
         return false;
     for (struct keymap_node *n = map->count > 0 ? keymap_seek(map, span.start) : NULL;
          n != NULL && key_is_below(keymap_key(n), span.end); n = keymap_next(n)) {

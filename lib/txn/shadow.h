@@ -1,5 +1,5 @@
 /* lib/txn/shadow.h: reads that another worker makes for a transaction
- * (docs/design/32-parallel-queries.md).
+ * (docs/design/33-parallel-queries.md).
  *
  * A *shadow* is a read-only transaction of that worker. It reads at the time of the original, and has a
  * copy of the original's writes. So all code that reads through a transaction works under it.

@@ -1,4 +1,4 @@
-/* Parallel queries on a node with several workers (docs/design/32-parallel-queries.md). */
+/* Parallel queries on a node with several workers (docs/design/33-parallel-queries.md). */
 #include "tests/sim/cluster_seeds.h"
 
 #include "env/sim_worker.h"
@@ -74,7 +74,7 @@ static const char *explain(struct world *w, const char *query)
 }
 
 #define PARTIALS "\"Parallel\": \"partial aggregates\""
-#define SORTED   "\"Parallel\": \"sorted runs\""
+#define FIRST    "\"Parallel\": \"first rows of the sort\""
 #define AS_ROWS  "\"Parallel\": \"rows\""
 #define STEPS    "\"Parallel\": \"in the pipeline above\""
 
@@ -109,11 +109,13 @@ static void same_answers(void **state)
         {"select count(*), sum(k), max(s) from t where g > 7", PARTIALS},
         {"select distinct g from t", PARTIALS},
         {"select head, sum(f), count(distinct line % 3) from lines group by head", STEPS},
-        {"select k, s from t order by s desc limit 30", SORTED},
-        {"select k, s from t order by s, g", SORTED},
+        {"select k, s from t order by s desc limit 30", FIRST},
+        {"select k, s from t order by s, g", AS_ROWS},
         {"select k, upper(s), case g when 1 then n else -1 end from t where s like 'c%'", AS_ROWS},
         {"select k from t where k > 50 and g > (select avg(g) from small)", AS_ROWS},
         {"select sum(f), stddev(f) from t", AS_ROWS},
+        {"select k from t union all select g from small", AS_ROWS},
+        {"select g, count(*) from parted group by g", AS_ROWS},
         {"select count(*) from t where random() >= 0", NULL},
         {"select max(m) from t", NULL},
         {"select k from t limit 3", NULL},
@@ -187,6 +189,22 @@ static void failing_rows(void **state)
     assert_string_equal(
         must(w->session, "select count(*) from t where k < 0 and g = 1 / (pg_backend_pid() * 0)"),
         "0");
+}
+
+static void index_builds(void **state)
+{
+    static const char *const same =
+        "select (select string_agg(k || s || late, '' order by s, k) from t where s > '')"
+        " = (select string_agg(k || s || late, '' order by s, k) from t)";
+    struct world *w = *state;
+
+    must(w->session, "create index concurrently by_s on t (s desc, n) include (late)");
+    must(w->session, "set enable_seqscan = off");
+    assert_non_null(strstr(explain(w, "select k, late from t where s > ''"), "by_s"));
+    assert_string_equal(must(w->session, same), "t");
+    must(w->session, "reset enable_seqscan; drop index by_s");
+    assert_string_equal(lab_sql(w->session, "create unique index concurrently on t (s)").sqlstate,
+                        "23505");
 }
 
 /* ---- transactions ---- */
@@ -291,6 +309,7 @@ int main(int argc, char **argv)
         T("helpers see the transaction's earlier writes, and no later ones", own_writes),
         T("helpers obey the role's policies and the session's settings", role_and_settings),
         T("the first row that fails ends the statement", failing_rows),
+        T("helpers encode the entries of a new index", index_builds),
         T("what helpers read counts as read by the transaction", counts_as_read),
         T("blocked helpers hardly delay the statement, and may outlive it", blocked_helpers),
         T("a statement that waits for a helper can be cancelled", cancel),

@@ -1,4 +1,6 @@
 /* Which statements become jobs, and the first version of the table that such a statement commits. */
+#include <stdlib.h>
+
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/message.h"
@@ -132,6 +134,19 @@ static online_change empty_change(void)
     return change;
 }
 
+/* The job has no session. */
+static status note_helpers(const struct ddl *d, online_change *change)
+{
+    const char *value = NULL;
+
+    if (d->c->setting_get != NULL)
+        TRY_RETURN(
+            d->c->setting_get(d->c, slice_cstr("max_parallel_maintenance_workers"), d->a, &value));
+    change->helpers_max = value != NULL ? (uint32_t)atoi(value) : 0;
+    change->forces_helpers = d->c->settings.forces_parallel;
+    return STATUS_OK;
+}
+
 static status begin(const struct ddl *d, struct table_desc *t, online_change *change)
 {
     const struct table_statistics *statistics = catalog_statistics(d->v, t->oid);
@@ -143,6 +158,7 @@ static status begin(const struct ddl *d, struct table_desc *t, online_change *ch
     TRY_RETURN(catalog_put_table(d->v, t));
     change->must_list_writers = true;
     change->has_small_pieces = d->c->settings.no_large_pieces;
+    TRY_RETURN(note_helpers(d, change));
     change->has_tiny_pieces = d->hooks->tiny_jobs;
     j->checkpoint = pb_bytes(message_pack(&change->base, d->a));
     j->phase = arena_strdup(d->a, "initializing");

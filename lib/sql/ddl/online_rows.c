@@ -3,6 +3,7 @@
 #include "range/pb.h"
 #include "sql/catalog/placement.h"
 #include "sql/ddl/online.h"
+#include "sql/exec/parallel/index_fill.h"
 #include "sql/table/table_ahead.h"
 
 /* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */
@@ -166,6 +167,15 @@ static status tally_entries(struct work *w)
     return STATUS_OK;
 }
 
+static status fill_index(struct work *w, size_t size)
+{
+    const struct online *o = w->o;
+
+    o->d.c->settings.helpers_max = (uint16_t)o->change->helpers_max;
+    o->d.c->settings.forces_parallel = o->change->forces_helpers;
+    return parallel_fill_index(o->d.c, w->table, o->index, size, &w->piece);
+}
+
 static status fill(struct work *w)
 {
     struct online *o = w->o;
@@ -177,7 +187,7 @@ static status fill(struct work *w)
         TRY_RETURN(table_fill_copy(w->table, &w->copy, size, &w->piece));
     } else {
         TRY_RETURN(index_is_private(&o->d, o->table, o->index));
-        TRY_RETURN(table_fill_index(w->table, o->index, size, &w->piece));
+        TRY_RETURN(fill_index(w, size));
     }
     o->change->pieces++;
     TRY_RETURN(skip_logged_rows(w));

@@ -88,6 +88,7 @@ static status open_reader(struct family_op *o, struct reader *r)
         x->arena = x->eval.arena = r->arena = arena_new(arena_heap(whole), &x->account);
     st = op_new(x, r->member->node, &r->op);
     x->arena = x->eval.arena = whole;
+    r->op->parent = &o->op;
     for (size_t id = r->member->first_id; r->saved != NULL && id < r->member->end_id; id++)
         if (x->stats[id] != NULL)
             *x->stats[id] = r->saved[id - r->member->first_id];

@@ -19,8 +19,10 @@ static status append_open(struct op *op)
     struct append_op *o = (struct append_op *)op;
 
     o->children = ARENA_ARRAY(op->x->arena, struct op *, op->node->child_count);
-    for (size_t i = 0; i < op->node->child_count; i++)
+    for (size_t i = 0; i < op->node->child_count; i++) {
         TRY_RETURN(op_new(op->x, op->node->children[i], &o->children[i]));
+        o->children[i]->parent = op;
+    }
     return STATUS_OK;
 }
 

@@ -26,7 +26,6 @@ static const struct {
     {SETTING_lc_monetary, PLAIN_LOCALES},
     {SETTING_lc_numeric, PLAIN_LOCALES},
     {SETTING_lc_time, PLAIN_LOCALES},
-    {SETTING_max_parallel_maintenance_workers, "|0|"},
     {SETTING_stats_fetch_consistency, "|none|"},
 };
 

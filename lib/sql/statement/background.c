@@ -61,6 +61,7 @@ static void attempt_init(struct work *w)
     *c = (struct sql_context){
         .env = b->env,
         .account = &w->account,
+        .crew = b->crew,
         .services = &sql_services,
         .routines = b->routines,
         .routine_state = &w->routines,

@@ -52,7 +52,23 @@ size_t           table_piece_size(const struct sql_context *c);
  * key. Entries that other transactions have written are replaced without notice. */
 status MAY_YIELD table_fill_index(struct table *t, size_t index, size_t size_max,
                                   struct table_piece *p) MUST_CHECK;
-/* The same for the rows and all entries of a copy. */
+
+/* The entry of a row in an index that is not inverted; `key` is empty if it has none. */
+struct table_entry {
+    slice row_key, key, value;
+    bool  is_unique;
+};
+/* *out lives until the next call. */
+status MAY_YIELD table_encode_entry(struct table *t, size_t index, const struct table_row *row,
+                                    struct table_entry *out) MUST_CHECK;
+/* Gives those of the rows from the start of a piece on, in order. NO_DATA: the table has ended. */
+typedef status MAY_YIELD table_entry_source(void *arg, struct table_entry *out);
+/* As table_fill_index(), with entries that were encoded elsewhere. */
+status MAY_YIELD         table_fill_entries(struct table *t, size_t index, size_t size_max,
+                                            table_entry_source *next, void *arg, struct table_piece *p)
+    MUST_CHECK;
+
+/* As table_fill_index(), for the rows and all entries of a copy. */
 status MAY_YIELD table_fill_copy(struct table *t, const struct table_copy *copy, size_t size_max,
                                  struct table_piece *p) MUST_CHECK;
 

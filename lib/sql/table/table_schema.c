@@ -84,8 +84,9 @@ struct filling {
     size_t                   first, end; /* positions of the indexes */
     struct entry_batch      *batches;    /* by position */
     size_t                   size, size_max;
-    table_feed_fn           *feed; /* NULL: the rows are those of `from` */
-    void                    *feed_arg;
+    table_feed_fn           *feed;     /* NULL: the rows are those of `from` */
+    table_entry_source      *entries;  /* not NULL: these take the place of rows */
+    void                    *feed_arg; /* of either */
 };
 
 size_t table_piece_size(const struct sql_context *c)
@@ -157,6 +158,26 @@ static status gather_row(void *arg, const struct table_row *row, struct arena *a
     return STATUS_OK;
 }
 
+static status gather_encoded(struct filling *f, struct table_piece *p)
+{
+    struct table_entry e;
+    status             st;
+
+    p->rows = 0;
+    p->next = SLICE_EMPTY;
+    for (; st_ok(st = f->entries(f->feed_arg, &e)); p->rows++) {
+        if (f->size > f->size_max || (p->rows_max != 0 && p->rows == p->rows_max)) {
+            p->next = arena_copy(f->from->arena, e.row_key);
+            return STATUS_OK;
+        }
+        if (e.key.size > 0)
+            f->size += entry_batch_add(&f->batches[f->first], e.key, e.value, e.is_unique);
+        if (p->rows % ROWS_PER_TURN == 0)
+            TRY_RETURN(sql_turn(f->to->c));
+    }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 static status refuse_duplicate(struct table *t, size_t index, slice value)
 {
     struct table_row row;
@@ -215,8 +236,9 @@ static status fill(struct filling *f, const bool *wanted, struct table_piece *p)
     for (size_t i = f->first; i < f->end; i++)
         f->batches[i] =
             (struct entry_batch){.arena = a, .prefix_size = f->to->layout->indexes[i].prefix.size};
-    TRY_RETURN(f->feed != NULL ? f->feed(f->feed_arg, gather_row, f)
-                               : table_read_piece(f->from, p, wanted, gather_row, f));
+    TRY_RETURN(f->entries != NULL ? gather_encoded(f, p)
+               : f->feed != NULL  ? f->feed(f->feed_arg, gather_row, f)
+                                  : table_read_piece(f->from, p, wanted, gather_row, f));
     p->entries = 0;
     for (size_t i = f->first; i < f->end; i++) {
         TRY_RETURN(write_batch(f, i));
@@ -231,6 +253,31 @@ status table_fill_index(struct table *t, size_t index, size_t size_max, struct t
 
     ASSERT(index > 0 && index < t->layout->index_count);
     return fill(&f, columns_of(t, index), p);
+}
+
+status table_encode_entry(struct table *t, size_t index, const struct table_row *row,
+                          struct table_entry *out)
+{
+    struct stored_entry e;
+
+    arena_reset(t->scratch);
+    TRY_RETURN(entry_of_row(t, index, row, &e));
+    *out = (struct table_entry){row->key, e.key, e.value, e.is_unique};
+    return STATUS_OK;
+}
+
+status table_fill_entries(struct table *t, size_t index, size_t size_max, table_entry_source *next,
+                          void *arg, struct table_piece *p)
+{
+    struct filling f = {.from = t,
+                        .to = t,
+                        .first = index,
+                        .end = index + 1,
+                        .size_max = size_max,
+                        .entries = next,
+                        .feed_arg = arg};
+
+    return fill(&f, NULL, p);
 }
 
 status table_fill_copy(struct table *t, const struct table_copy *copy, size_t size_max,

@@ -1,5 +1,5 @@
 /* lib/sql/exec/parallel/crew.h: the threads of a node, as far as they compute for each other
- * (docs/design/32-parallel-queries.md).
+ * (docs/design/33-parallel-queries.md).
  *
  * Each worker and the home is a *member*. A member's functions belong to its own thread.
  *

@@ -58,7 +58,7 @@ static uint32_t find_window_end(struct gather *g)
     if (g->charged > 4 * threads * j->portion_size_max ||
         !account_has_room_for_job(&g->o.x->account, j->portion_size_max))
         return 0;
-    if (j->pipeline.top != PIPELINE_ROWS)
+    if (pipeline_reduces(&j->pipeline))
         return j->morsel_count;
     return (uint32_t)MIN(j->morsel_count, g->head + WINDOW_PER_THREAD * threads);
 }
@@ -290,7 +290,7 @@ static uint32_t awaited_end(const struct gather *g)
     const struct parallel_job *j = g->o.job;
     uint32_t                   end = g->head + 1;
 
-    while (j->pipeline.top != PIPELINE_ROWS && end < j->morsel_count &&
+    while (pipeline_reduces(&j->pipeline) && end < j->morsel_count &&
            g->states[end] == MORSEL_OPEN &&
            atomic_load_explicit(&j->is_taken[end], memory_order_relaxed))
         end++;

@@ -4,6 +4,7 @@
 #include "sql/exec/join_filter.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/scan_spans.h"
+#include "sql/table/table_build.h"
 
 static struct op *op_of(const struct hand *h, size_t id)
 {
@@ -49,6 +50,52 @@ static status feed_top(struct op *op, const struct vector_batch **vectors,
     return STATUS_NO_DATA;
 }
 
+static status encode_row(struct hand *h, const struct batch *b, size_t row, struct arena *a)
+{
+    const struct plan_scan *s = &h->last->node->scan;
+    struct column          *out = h->entries.columns;
+    size_t                  at = h->entries.rows++;
+    struct table_entry      e;
+
+    h->row.key = b->columns[0].values[row].s;
+    for (size_t i = 1; i < s->column_count; i++) {
+        h->row.values[s->columns[i] - 1] = b->columns[i].values[row];
+        h->row.nulls[s->columns[i] - 1] = b->columns[i].nulls[row];
+    }
+    TRY_RETURN(table_encode_entry(h->table, 1, &h->row, &e));
+    out[ENTRY_ROW_KEY].values[at].s = e.row_key;
+    out[ENTRY_KEY].values[at].s = arena_copy(a, e.key);
+    out[ENTRY_VALUE].values[at].s = arena_copy(a, e.value);
+    out[ENTRY_IS_UNIQUE].values[at].b = e.is_unique;
+    return STATUS_OK;
+}
+
+static status give_entries(struct op *op, UNUSED const struct vector_batch **vectors,
+                           const struct batch **datums)
+{
+    struct hand        *h = CONTAINER_OF(op->x->c, struct hand, context);
+    const struct batch *b;
+
+    TRY_RETURN(op_next(h->last, &b));
+    h->entries.rows = 0;
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        TRY_RETURN(encode_row(h, b, batch_live_row(b, i), op->rows));
+    *datums = &h->entries;
+    return STATUS_OK;
+}
+
+static status open_entries(struct hand *h)
+{
+    const struct table_layout *l = h->last->node->scan.layout;
+
+    h->x->root->next_vectors = give_entries;
+    batch_init(h->x, &h->entries, h->x->root->node->raw_types, ENTRY_COLUMNS);
+    for (size_t i = 0; i < ENTRY_COLUMNS; i++)
+        memset(h->entries.columns[i].nulls, false, h->x->eval.batch_rows);
+    table_row_init(l, h->x->arena, &h->row);
+    return table_open(&h->context, h->x->arena, l, &h->table);
+}
+
 static void attach_filters(struct op *op, const struct join_filter *filters)
 {
     struct join_filter **last = &op->join_filters;
@@ -89,13 +136,15 @@ status hand_open(struct hand *h, struct parallel_job *j, const struct time_zone 
         execution_open(&h->context, &p->plan, NULL, NULL, 0, h->context.account, true, &h->x));
     h->x->instrument = j->is_instrumented;
     h->x->root->may_distribute = false;
-    if (p->top == PIPELINE_ROWS) {
+    if (p->top == PIPELINE_ROWS)
         h->last = h->x->root;
-    } else {
-        h->x->root->left->next_vectors = feed_top;
+    else
         TRY_RETURN(op_new(h->x, p->last, &h->last));
-    }
-    if (p->top == PIPELINE_SORTED)
+    if (pipeline_reduces(p))
+        h->x->root->left->next_vectors = feed_top;
+    if (p->top == PIPELINE_ENTRIES)
+        TRY_RETURN(open_entries(h));
+    if (p->top == PIPELINE_FIRST)
         sort_set_top(h->x->root, p->kept);
     prepare_steps(h);
     return STATUS_OK;
@@ -107,6 +156,7 @@ void hand_close(struct hand *h)
         return;
     if (h->last != h->x->root)
         op_close(h->last);
+    table_close(h->table);
     execution_close(h->x);
     h->x = NULL;
 }

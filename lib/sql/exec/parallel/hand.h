@@ -8,7 +8,7 @@
 struct hand {
     /* The caller sets `env`, `txn`, `account`, `time_zones` and `check_interrupts`, and perhaps `temp`. */
     struct sql_context context;
-    /* Take this morsel for the running portion, which has a top. If not, the portion ends. */
+    /* Take this morsel for the running portion, whose top reduces. If not, the portion ends. */
     status (*MAY_YIELD take_next)(struct hand *h, uint32_t morsel, bool *is_taken);
 
     struct parallel_job *job;
@@ -17,6 +17,10 @@ struct hand {
     struct portion      *portion; /* that runs; borrowed */
     size_t               used_at_start;
     bool                 has_read_all;
+    /* Of PIPELINE_ENTRIES. */
+    struct table        *table;
+    struct table_row     row;
+    struct batch         entries;
 };
 
 /* Close it also after an error. `zone` may be NULL. */

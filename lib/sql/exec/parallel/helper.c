@@ -131,7 +131,7 @@ static void run_portions(struct helper *h)
     struct parallel_job *j = h->hand.job;
 
     for (uint32_t next = NO_MORSEL; may_go_on(h); next = run_portion(h, next)) {
-        if (j->pipeline.top == PIPELINE_ROWS || !parallel_job_take(j, next, window_end(j)))
+        if (!pipeline_reduces(&j->pipeline) || !parallel_job_take(j, next, window_end(j)))
             next = parallel_job_take_any(j, 0, window_end(j));
         if (next == NO_MORSEL)
             return;

@@ -71,12 +71,12 @@ static uint32_t first_free(const struct parallel_job *j, uint32_t from, uint32_t
     return from < end ? from : NO_MORSEL;
 }
 
-/* Rows are wanted in order. But groups and sorted runs merge best from few and long portions. */
+/* Rows are wanted in order. But groups and first rows merge best from few and long portions. */
 uint32_t parallel_job_take_any(struct parallel_job *j, uint32_t from, uint32_t end)
 {
     for (;;) {
-        uint32_t at = j->pipeline.top == PIPELINE_ROWS ? first_free(j, from, end)
-                                                       : middle_of_largest_gap(j, from, end);
+        uint32_t at = !pipeline_reduces(&j->pipeline) ? first_free(j, from, end)
+                                                      : middle_of_largest_gap(j, from, end);
 
         if (at == NO_MORSEL || parallel_job_take(j, at, end))
             return at;

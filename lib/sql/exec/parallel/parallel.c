@@ -112,8 +112,9 @@ static bool find_top(struct parallel *p)
         return (op->node->aggregate.strategy != AGG_SORTED || op_is_read_whole(op)) &&
                (p->is_forced || op->node->aggregate.group_count == 0 || has_few_groups(op));
     }
-    if (above != NULL && above->node->kind == PLAN_SORT && above->node->sort.presorted == 0) {
-        p->source.top = PIPELINE_SORTED;
+    if (above != NULL && above->node->kind == PLAN_SORT && above->node->sort.presorted == 0 &&
+        sort_top(above) > 0) {
+        p->source.top = PIPELINE_FIRST;
         p->source.top_op = above;
     }
     /* Helpers read ahead, and what is read can conflict. */
@@ -200,7 +201,7 @@ static status make_job(struct parallel *p, bool *is_possible)
     struct parallel_job *j = p->job = parallel_job_new(x->c->env);
 
     TRY_RETURN(pipeline_copy(&p->source, j->arena, &j->pipeline, p->origins, is_possible));
-    if (!*is_possible && p->source.top == PIPELINE_SORTED) { /* the order may need the catalog */
+    if (!*is_possible && p->source.top == PIPELINE_FIRST) { /* the order may need the catalog */
         p->source.top = PIPELINE_ROWS;
         TRY_RETURN(pipeline_copy(&p->source, j->arena, &j->pipeline, p->origins, is_possible));
     }
@@ -263,34 +264,64 @@ static bool statement_may_be_parallel(const struct execution *x)
            account_has_room_for_job(&x->account, portion_size_max(x));
 }
 
-status parallel_start(struct op *op)
+static bool is_large_enough(const struct op *op)
 {
     const struct sql_context *c = op->x->c;
-    struct parallel          *p;
-    bool                      is_possible = false;
-    status                    st;
 
-    if (c->settings.helpers_max == 0 ||
-        (!c->settings.forces_parallel && (c->crew == NULL || op->node->total < COST_MIN)))
-        return STATUS_OK;
+    return (c->settings.forces_parallel || (op->node->total >= COST_MIN && c->crew != NULL)) &&
+           c->settings.helpers_max > 0;
+}
 
-    struct parallel found = {.op = op,
+static struct parallel parallel_for(struct op *op)
+{
+    const struct sql_context *c = op->x->c;
+
+    return (struct parallel){.op = op,
                              .helpers_max =
                                  MIN(crew_other_count(c->crew), (unsigned)c->settings.helpers_max),
                              .is_forced = c->settings.forces_parallel};
+}
 
-    if (!statement_may_be_parallel(op->x) || !find_pipeline(&found))
-        return STATUS_OK;
-    found.arena = arena_new(arena_heap(op->arena), &op->x->account);
-    p = op->parallel = ARENA_NEW(found.arena, struct parallel);
-    *p = found;
-    st = make_job(p, &is_possible);
+static status try_to_start(const struct parallel *found)
+{
+    struct op    *op = found->op;
+    struct arena *a = arena_new(arena_heap(op->arena), &op->x->account);
+    bool          is_possible = false;
+    status        st;
+
+    op->parallel = ARENA_NEW(a, struct parallel);
+    *op->parallel = *found;
+    op->parallel->arena = a;
+    st = make_job(op->parallel, &is_possible);
     if (st_ok(st) && is_possible)
-        st = start(p);
+        st = start(op->parallel);
     if (!st_ok(st) || !is_possible)
         parallel_end(op);
     /* A join keeps the error that its table has met. */
     return st_ok(st) && !st_ok(op->failure) ? status_copy(op->failure) : st;
+}
+
+status parallel_start(struct op *op)
+{
+    struct parallel found;
+
+    if (!is_large_enough(op) || !statement_may_be_parallel(op->x))
+        return STATUS_OK;
+    found = parallel_for(op);
+    return find_pipeline(&found) ? try_to_start(&found) : STATUS_OK;
+}
+
+status parallel_start_entries(struct op *scan, const struct index_layout *ix)
+{
+    struct parallel found = parallel_for(scan);
+
+    scan->may_distribute = false;
+    if (!is_large_enough(scan) || !statement_may_be_parallel(scan->x))
+        return STATUS_OK;
+    found.source =
+        (struct pipeline_source){.scan = scan, .last = scan, .top = PIPELINE_ENTRIES, .index = ix};
+    found.cost = scan->node->total;
+    return try_to_start(&found);
 }
 
 status parallel_next(struct op *op, const struct vector_batch **out)

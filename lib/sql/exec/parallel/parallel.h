@@ -1,5 +1,5 @@
 /* lib/sql/exec/parallel/parallel.h: the hooks by which an operator gets its rows from several workers, in
- * place of its input; for op.c only. As in pieces/distribute.h, the plan knows nothing of it. */
+ * place of its input; for op.c. As in pieces/distribute.h, the plan knows nothing of it. */
 #ifndef LINERA_SQL_EXEC_PARALLEL_PARALLEL_H
 #define LINERA_SQL_EXEC_PARALLEL_PARALLEL_H
 
@@ -15,6 +15,8 @@ static inline bool plan_may_be_parallel(const struct plan_node *n)
 
 /* Decide, before the operator's first row. It may set op->parallel, and op->gets_outputs with it. */
 status MAY_YIELD parallel_start(struct op *op) MUST_CHECK;
+/* The same for the scan of index_fill.c, which then gives the entries of that index. */
+status MAY_YIELD parallel_start_entries(struct op *scan, const struct index_layout *ix) MUST_CHECK;
 /* As op.next_vectors. */
 status MAY_YIELD parallel_next(struct op *op, const struct vector_batch **out) MUST_CHECK;
 /* Clear both fields, before the operator or any below it is rewound or closed. It does not wait for

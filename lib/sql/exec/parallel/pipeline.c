@@ -19,14 +19,15 @@ enum {
 
 /* It does not stop at its first refusal: it notes it, and its result is void. */
 struct copier {
-    struct execution *x;
-    struct arena     *a;
-    struct pipeline  *out;
-    struct op       **origins;
-    bool             *is_bound; /* by outer value: a nested loop of the pipeline sets it */
-    int               depth;
-    bool              is_refused;
-    status            failure; /* ends the statement; implies is_refused */
+    struct execution          *x;
+    struct arena              *a;
+    struct pipeline           *out;
+    struct op                **origins;
+    const struct index_layout *filled;   /* pipeline_source.index */
+    bool                      *is_bound; /* by outer value: a nested loop of the pipeline sets it */
+    int                        depth;
+    bool                       is_refused;
+    status                     failure; /* ends the statement; implies is_refused */
 };
 
 #define COPY_ARRAY(k, array, count) copy_bytes((k), (array), (count) * sizeof *(array))
@@ -201,10 +202,15 @@ static void copy_index(struct copier *k, const struct table_layout *l,
         need(k, type_is_plain(ix->parts[i].type->oid));
         ix->parts[i].expression = NULL;
     }
-    need(k,
-         k->is_refused ||
-             txn_share_writes(k->x->c->txn, (struct kv_span){prefix, key_prefix_end(k->a, prefix)},
-                              k->a, &k->out->writes));
+}
+
+static void copy_read_index(struct copier *k, const struct table_layout *l,
+                            const struct index_layout *from, struct index_layout *ix)
+{
+    struct kv_span keys = {from->prefix, key_prefix_end(k->a, from->prefix)};
+
+    copy_index(k, l, from, ix);
+    need(k, k->is_refused || txn_share_writes(k->x->c->txn, keys, k->a, &k->out->writes));
 }
 
 /* A column that is only stepped over may have any type. */
@@ -238,7 +244,7 @@ static struct table_desc *copy_desc(const struct copier *k, const struct table_d
     return desc;
 }
 
-/* With the primary index, and the one that is read. */
+/* With the primary index, and the one that is read or filled. */
 static void copy_table(struct copier *k, struct plan_scan *s)
 {
     static const slice         undivided = {.data = ""};
@@ -257,11 +263,13 @@ static void copy_table(struct copier *k, struct plan_scan *s)
                                .indexes = ARENA_ARRAY(k->a, struct index_layout, 2)};
     for (size_t i = 0; i < count; i++)
         copy_column(k, l, i, s->wanted[i]);
-    copy_index(k, from, &from->indexes[0], &l->indexes[0]);
+    copy_read_index(k, from, &from->indexes[0], &l->indexes[0]);
     if (l->index_count == 2)
-        copy_index(k, from, s->index, &l->indexes[1]);
+        copy_read_index(k, from, s->index, &l->indexes[1]);
     s->layout = l;
     s->index = &l->indexes[l->index_count - 1];
+    if (k->filled != NULL)
+        copy_index(k, from, k->filled, &l->indexes[l->index_count++]);
 }
 
 /* ---- nodes ---- */
@@ -495,6 +503,18 @@ static struct plan_node *copy_top(struct copier *k, const struct pipeline_source
     return n;
 }
 
+static struct plan_node *node_of_entries(struct arena *a)
+{
+    uint32_t         *types = ARENA_ARRAY(a, uint32_t, ENTRY_COLUMNS);
+    struct plan_node *n;
+
+    for (size_t i = 0; i < ENTRY_COLUMNS; i++)
+        types[i] = i == ENTRY_IS_UNIQUE ? OID_BOOL : OID_BYTEA;
+    n = given_node(a, NULL, types, ENTRY_COLUMNS);
+    n->id = PIPELINE_NODES_MAX;
+    return n;
+}
+
 status pipeline_copy(const struct pipeline_source *source, struct arena *a, struct pipeline *out,
                      struct op **origins, bool *is_possible)
 {
@@ -503,12 +523,15 @@ status pipeline_copy(const struct pipeline_source *source, struct arena *a, stru
                            .a = a,
                            .out = out,
                            .origins = origins,
+                           .filled = source->index,
                            .is_bound = ARENA_ARRAY(a, bool, x->plan->outer_count)};
     struct plan_node *root = NULL, *last;
 
     *out = (struct pipeline){.top = source->top};
-    if (source->top != PIPELINE_ROWS)
+    if (pipeline_reduces(out))
         root = copy_top(&k, source);
+    else if (source->top == PIPELINE_ENTRIES)
+        root = node_of_entries(a);
     out->last = last = copy_tree(&k, source->last, true);
     *is_possible = !k.is_refused;
     if (k.is_refused)

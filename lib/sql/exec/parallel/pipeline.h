@@ -14,30 +14,40 @@
 
 enum { PIPELINE_NODES_MAX = 48 };
 
+/* What PIPELINE_ENTRIES gives, as in struct table_entry. Its scan gives the row's key first. */
+enum { ENTRY_ROW_KEY, ENTRY_KEY, ENTRY_VALUE, ENTRY_IS_UNIQUE, ENTRY_COLUMNS };
+
 struct join_filter;
 struct join_table;
 
 /* Operators of a running statement. */
 struct pipeline_source {
-    struct op        *scan, *last; /* the first step and the last */
-    enum pipeline_top top;
-    const struct op  *top_op; /* the aggregate or the sort; NULL for PIPELINE_ROWS */
+    struct op                 *scan, *last; /* the first step and the last */
+    enum pipeline_top          top;
+    const struct op           *top_op; /* the aggregate or the sort; else NULL */
+    const struct index_layout *index;  /* of PIPELINE_ENTRIES: it is the copied table's second */
 };
 
 struct pipeline {
     /* Its root is the top, over a PLAN_GIVEN that stands for the last step; or that step itself. The ids
      * of the steps and their inner sides count from 0, which is the last step. */
-    struct plan              plan;
-    const struct plan_node  *last;
-    size_t                   node_count; /* with such an id */
-    int                      scan_id;
-    enum pipeline_top        top;
-    size_t                   kept; /* PIPELINE_SORTED: only so many first rows are wanted; 0: all */
-    const struct join_table *tables[PIPELINE_NODES_MAX]; /* by the id of a hash join */
+    struct plan               plan;
+    const struct plan_node   *last;
+    size_t                    node_count; /* with such an id */
+    int                       scan_id;
+    enum pipeline_top         top;
+    size_t                    kept;                       /* PIPELINE_FIRST: how many */
+    const struct join_table  *tables[PIPELINE_NODES_MAX]; /* by the id of a hash join */
     /* By id: what joins above the pipeline have handed down. Each lacks its `op`. */
     const struct join_filter *filters[PIPELINE_NODES_MAX];
     struct shadow_writes      writes; /* of the transaction, in all that it reads */
 };
+
+/* Whether the top takes all rows of a portion before it gives any. */
+static inline bool pipeline_reduces(const struct pipeline *p)
+{
+    return p->top == PIPELINE_PARTIALS || p->top == PIPELINE_FIRST;
+}
 
 /* Copy into `a`, without the tables. origins[id] becomes the operator that a node was copied from.
  * *is_possible is false if some part needs the session. */

@@ -9,7 +9,8 @@
 enum pipeline_top {
     PIPELINE_ROWS,     /* nothing */
     PIPELINE_PARTIALS, /* they are grouped, with partials (aggregate_halves.h) */
-    PIPELINE_SORTED,
+    PIPELINE_FIRST,    /* only the first rows of a sort are kept */
+    PIPELINE_ENTRIES,  /* each becomes its entry of a new index */
 };
 
 /* Only work whose result was used counts. */
