@@ -42,9 +42,10 @@ static bool push_through_join(struct push *p, struct op *op, int column)
     int                     left_count = (int)n->left->output_count;
     bool                    is_left = column < left_count;
 
-    if (is_left ? n->join.kind == JOIN_FULL
-                : n->join.kind != JOIN_INNER || n->kind == PLAN_NESTED_LOOP)
+    if (is_left ? n->join.kind == JOIN_FULL : n->join.kind != JOIN_INNER)
         return false;
+    if (!is_left && n->kind == PLAN_NESTED_LOOP && n->right->kind != PLAN_SCAN)
+        return false; /* it may keep its rows for later runs */
     column -= is_left ? 0 : left_count;
     push_to_output(p, is_left ? op->left : op->right, column);
     for (size_t i = 0; i < n->join.key_count; i++) {

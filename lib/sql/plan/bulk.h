@@ -1,20 +1,21 @@
 /* lib/sql/plan/bulk.h: what work costs when there is much of it. For lib/sql/plan only.
  *
  * The weights of planner_internal.h are right for a few rows, where everything goes row by row. Scans and
- * hash joins of many rows work on vectors, and a look-up then costs as much as a hundred rows of a scan. So
+ * hash joins of many rows work on vectors, and a look-up then costs as much as hundreds of rows of a scan. So
  * what stays row by row pays a surcharge from its thousandth row on. Small plans pay none. */
 #ifndef LINERA_SQL_PLAN_BULK_H
 #define LINERA_SQL_PLAN_BULK_H
 
 #include "sql/plan/planner_internal.h"
 
-#define BULK_FROM   1000.0
-#define BULK_LOOKUP 100.0 /* a point read */
-#define BULK_LOOP   8.0   /* a left row of a loop over kept rows */
-#define BULK_PAIR   1.0   /* a pair that such a loop compares */
-#define BULK_MERGE  3.0   /* a row of either side of a merge join */
-#define BULK_BUILD  1.2   /* a row of a hash join's table */
-#define BULK_SPILL  5.0   /* a row that a hash join writes to a file and reads again */
+#define BULK_FROM    1000.0
+#define BULK_LOOKUP  250.0 /* a point read */
+#define BULK_LOOP    15.0  /* a left row of a loop over kept rows */
+#define BULK_PAIR    2.0   /* a pair that such a loop compares */
+#define BULK_MERGE   6.0   /* a row of either side of a merge join */
+#define BULK_BUILD   2.0   /* a row of a hash join's table */
+#define BULK_SPILL   10.0  /* a row that a hash join writes to a file and reads again */
+#define BULK_DROPPED 0.5   /* is saved on a row that a join's filter drops before it is probed */
 
 /* Of `count` steps, those that pay a surcharge. */
 double in_bulk(const struct level *lv, double count);

@@ -478,7 +478,22 @@ static bool may_build_left(const struct level *lv, const struct join_args *j)
         if (lv->rels[__builtin_ctzll(rest)].ref->kind == TABLE_REF_CTE)
             return false;
     return j->kind != JOIN_INNER && j->left->rows < j->right->rows &&
-           in_bulk(lv, j->right->rows) > 0 && !lv->p->c->settings.no_right_joins && may_swap(j);
+           in_bulk(lv, path_cheapest(j->right)->total / 2) > 0 &&
+           !lv->p->c->settings.no_right_joins && may_swap(j);
+}
+
+/* What the filters of a hash join save. Those of the left rows also spare the right side some of its own
+ * work. */
+static double saved_by_filters(const struct level *lv, const struct join_args *j, bool builds_left,
+                               const struct plan_node *probed)
+{
+    if (lv->p->c->settings.no_join_filters)
+        return 0;
+    if (builds_left)
+        return probed->total < COST_AVOIDED ? probed->total / 10 : 0;
+    return j->kind == JOIN_INNER || j->kind == JOIN_SEMI
+               ? in_bulk(lv, probed->rows - j->rows) * BULK_DROPPED
+               : 0;
 }
 
 static void add_hash_join(struct level *lv, const struct join_args *j, size_t keys,
@@ -492,10 +507,12 @@ static void add_hash_join(struct level *lv, const struct join_args *j, size_t ke
                                  j->kind == JOIN_INNER ? MIN(probed->rows, j->rows) : probed->rows);
 
     probe.total = more + outer->total + inner->total + (outer->rows + inner->rows) * COST_HASH +
-                  j->rows * COST_OPERATOR * (double)(1 + j->clauses.count - keys);
+                  j->rows * COST_OPERATOR * (double)(1 + j->clauses.count - keys) -
+                  saved_by_filters(lv, j, builds_left, probed);
     probe.startup = builds_left && wants_one(j)
                         ? probe.total
                         : more + probed->startup + built->total + built->rows * COST_HASH;
+    probe.startup = MIN(probe.startup, probe.total);
     if (!path_is_wanted(lv, out, &probe))
         return;
     n = hash_join_node(lv, j, outer, inner);

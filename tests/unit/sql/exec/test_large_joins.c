@@ -296,6 +296,12 @@ SQL_TEST(filters)
           "WHERE b.id < 2000 AND 1 / coalesce(c.id, 0) < 2 ORDER BY b.s) x ON x.id = a.id",
           NULL);
     check(s, "SELECT b.id, a.s FROM b LEFT JOIN a ON b.id = a.id", NULL);
+    s->context.settings.no_nestloop = false;
+    check(s,
+          "SELECT id FROM a WHERE EXISTS (SELECT FROM b JOIN c ON c.id = b.id "
+          "WHERE b.j + b.k < 100 AND b.s = 's1' AND c.k = a.k)",
+          NULL);
+    only_hash(s);
     s->context.settings.no_join_filters = true;
     assert_plan(s, direct, "Join Keys", false);
 }
