@@ -194,6 +194,12 @@ static bool is_left_to_hashing(const struct merge *m, const struct plan_node *in
     return may_fail;
 }
 
+/* A sort keeps and spills its rows as a hash table does. */
+static double sort_surcharge(const struct level *lv, const struct plan_node *n)
+{
+    return n->kind == PLAN_SORT ? hash_surcharge(lv, n->rows, 0) : 0;
+}
+
 /* Both inputs are in the order of the first `key_count` keys. */
 static void add_join(struct merge *m, struct plan_node *outer, struct plan_node *inner,
                      size_t key_count)
@@ -212,6 +218,7 @@ static void add_join(struct merge *m, struct plan_node *outer, struct plan_node 
         (outer->rows + inner->rows) * COST_OPERATOR * (1 + 0.1 * (double)(key_count - 1)) +
         pairs * COST_OPERATOR * (double)(1 + rest);
     probe.total += (in_bulk(m->lv, outer->rows) + in_bulk(m->lv, inner->rows)) * BULK_MERGE;
+    probe.total += sort_surcharge(m->lv, outer) + sort_surcharge(m->lv, inner);
     if (m->j->kind != JOIN_FULL) {
         probe.order = outer->order;
         probe.order_count = outer->order_count;
