@@ -50,12 +50,30 @@ check() {
     [ "$(ask "$1")" = "$(ask "set linera.distribution = off; $1")" ]
 }
 
-@test "a GROUP BY, a top-N and a join run where the rows are, also while a node is killed" {
+# probes SETTINGS QUERY: its pieces ask other nodes for rows, and the answer is that of the gateway alone.
+probes() {
+    [ "$(ask "$1; explain (analyze, format json) $2" | jq '[.. | ."Keys Probed"? // empty] | add // 0')" -gt 0 ]
+    [ "$(ask "$1; $2")" = "$(ask "$1; set linera.distribution = off; $2")" ]
+}
+
+stays() {
+    local plan
+    plan=$(ask "explain analyze $1")
+    [[ $plan != *Distributed* ]]
+}
+
+@test "a GROUP BY, a top-N and joins run where the rows are, also while a node is killed" {
     local sum='select sum(v * weight), count(*) from fact join dim using (d)' expected query
+    local large="select sum(a.v * b.d) from fact a join fact b on b.k = a.k * 7 % $ROWS"
     start
     check 'select g, count(*), sum(v) from fact group by g'
     check 'select k, v from fact order by v desc, k limit 10'
     check "$sum"
+    probes 'set enable_mergejoin = off; set enable_nestloop = off' "$large"
+    probes 'set enable_mergejoin = off; set enable_hashjoin = off' "$large"
+    stays 'select sum(weight) from dim'
+    stays 'select k from fact where g = 7 limit 10'
+    sum="select ($large), * from ($sum) q"
     expected=$(ask "$sum")
     for _ in 1 2 3 4; do ask "$sum"; done >"$BATS_TEST_TMPDIR/sums" 3>&- &
     query=$!
