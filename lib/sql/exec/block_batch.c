@@ -107,13 +107,18 @@ static bool may_have_nulls(const struct loading *l)
     return false;
 }
 
+static bool is_dense(const struct segment *s, struct row_places rows)
+{
+    return s->is_straight && rows.count * DENSE_DIVISOR >= (size_t)(s->to - s->from);
+}
+
 /* Write the numbers of a field, and mark its nulls. */
 static void unpack_field(const struct loading *l, const struct segment *s, struct row_places rows,
                          int64_t *out)
 {
     const struct stored_column f = *column_in(l, s)->field;
 
-    if (s->is_straight && rows.count * DENSE_DIVISOR >= (size_t)(s->to - s->from)) {
+    if (is_dense(s, rows)) {
         column_unpack(s->block, &f, rows.positions[s->from], (size_t)(s->to - s->from),
                       out + s->from);
     } else {
@@ -246,29 +251,47 @@ static bool has_dictionaries(const struct loading *l)
     return true;
 }
 
-/* Each of the block's codes is looked up when the first row has it. */
-static status load_segment_codes(const struct loading *l, const struct segment *s, uint32_t *out)
+/* The book's code for one of the block's. NO_DATA: the book is full. */
+static status translate(const struct loading *l, const struct segment *s, size_t own, uint32_t *out)
 {
     const struct block_column *c = column_in(l, s);
-    const struct stored_column f = *c->field;
+    datum                      value;
+
+    TRY_RETURN(block_string_datum(c, column_string(s->block, c->field, own), &value));
+    return code_book_find(l->loader->book, value.s, out) ? STATUS_OK : STATUS_NO_DATA;
+}
+
+/* Few rows are looked up themselves, many through a table of the block's codes. */
+static status load_segment_codes(const struct loading *l, const struct segment *s, uint32_t *out)
+{
+    const struct stored_column f = *column_in(l, s)->field;
+    const uint8_t             *own = (const uint8_t *)column_block_at(s->block, f.numbers);
     struct row_places          rows = live_in(l, s);
     uint32_t                   codes[COLUMN_CODES_MAX];
+    size_t                     count = (size_t)f.greatest + 1, width = f.width;
 
-    memset(codes, 0xff, ((size_t)f.greatest + 1) * sizeof *codes);
-    for (size_t i = 0; i < rows.count; i++) {
-        size_t slot = rows.slots[i];
-        size_t own = (size_t)column_number(s->block, &f, rows.positions[slot]);
-        datum  value;
-
-        if (UNLIKELY(codes[own] == UINT32_MAX)) {
-            TRY_RETURN(block_string_datum(c, column_string(s->block, &f, own), &value));
-            if (!code_book_find(l->loader->book, value.s, &codes[own]))
-                return STATUS_NO_DATA;
-        }
-        out[slot] = codes[own];
-    }
     for (size_t i = 0; f.presence != 0 && i < rows.count; i++)
         l->nulls[rows.slots[i]] = !column_has(s->block, &f, rows.positions[rows.slots[i]]);
+    if (rows.count < count) {
+        for (size_t i = 0; i < rows.count; i++) {
+            size_t slot = rows.slots[i];
+
+            TRY_RETURN(translate(l, s, (size_t)column_number(s->block, &f, rows.positions[slot]),
+                                 &out[slot]));
+        }
+        return STATUS_OK;
+    }
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(translate(l, s, i, &codes[i]));
+    if (width == 1 && is_dense(s, rows)) {
+        own += rows.positions[s->from];
+        out += s->from;
+        for (size_t i = 0, n = (size_t)(s->to - s->from); i < n; i++)
+            out[i] = codes[own[i]];
+        return STATUS_OK;
+    }
+    for (size_t i = 0; i < rows.count; i++)
+        out[rows.slots[i]] = codes[width > 0 ? own[rows.positions[rows.slots[i]] * width] : 0];
     return STATUS_OK;
 }
 

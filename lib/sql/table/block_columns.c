@@ -290,6 +290,24 @@ static status damaged_key(const struct column_request *r)
                       r->layout->desc->name);
 }
 
+/* The usual first part: its size is known, and so are its bounds. False: the keys are not so plain. */
+static bool read_cut_integers(const struct column_block *b, const struct block_column *c,
+                              struct row_places rows, int64_t *out)
+{
+    const char *keys = column_block_at(b, b->keys.strings);
+    size_t      stride = b->keys.stride, shift = 64 - 8 * c->key.skip;
+    uint64_t    head = c->key.head;
+
+    if (!c->key.is_cut || !c->has_bounds || stride == COLUMN_STRIDE_VARIES)
+        return false;
+    for (size_t i = 0; i < rows.count; i++) {
+        size_t slot = rows.slots[i];
+
+        out[slot] = (int64_t)(head | get_u64be(keys + rows.positions[slot] * stride) >> shift);
+    }
+    return true;
+}
+
 status block_key_integers(const struct column_request *r, const struct column_block *b,
                           const struct block_column *c, struct row_places rows, int64_t *out,
                           bool *nulls, int64_t *low, int64_t *high)
@@ -298,6 +316,11 @@ status block_key_integers(const struct column_request *r, const struct column_bl
     const struct key_integer   k = c->key;
     int64_t                    least = INT64_MAX, greatest = INT64_MIN;
 
+    if (read_cut_integers(b, c, rows, out)) {
+        *low = MIN(*low, c->low);
+        *high = MAX(*high, c->high);
+        return STATUS_OK;
+    }
     for (size_t i = 0; i < rows.count; i++) {
         size_t           slot = rows.slots[i];
         int64_t          v = 0;
@@ -471,11 +494,12 @@ static bool is_plain_string(const struct type *t)
 static void string_datums(const struct column_block *b, struct stored_column f,
                           struct row_places rows, datum *out)
 {
-    for (size_t i = 0; i < rows.count; i++) {
-        size_t pos = rows.positions[rows.slots[i]];
+    bool has_codes = f.encoding == COLUMN_DICTIONARY;
 
-        out[rows.slots[i]].s = column_string(
-            b, &f, f.encoding == COLUMN_STRINGS ? pos : (size_t)column_number(b, &f, pos));
+    for (size_t i = 0; i < rows.count; i++) {
+        size_t slot = rows.slots[i], pos = rows.positions[slot];
+
+        out[slot].s = column_string(b, &f, has_codes ? (size_t)column_number(b, &f, pos) : pos);
     }
 }
 

@@ -278,9 +278,13 @@ static void expect_entries(const struct cached *cached)
     const struct block *b;
     const struct page  *p;
 
-    if (cached == NULL || cached->block->has_columns)
+    if (cached == NULL)
         return;
     b = cached->block;
+    if (b->has_columns) { /* the descriptions of its columns, and its first keys */
+        prefetch(b->raw, (const char *)column_block_prefix(block_columns(b)).data + EDGE_SIZE);
+        return;
+    }
     p = block_page(b);
     if (b->raw_size < p->count * 4U * EDGE_SIZE) {
         prefetch(b->raw, b->raw + MIN(b->raw_size, (size_t)PREFETCH_MAX));

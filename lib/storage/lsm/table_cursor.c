@@ -115,7 +115,7 @@ static status path_step(struct path *p, unsigned level, bool back)
     move(p, up, back);
     while (!p->levels[up].at.valid && up < p->top)
         move(p, ++up, back);
-    if (up == 1 && level == 0 && !back && !p->levels[0].at.block->has_columns)
+    if (up == 1 && level == 0 && !back)
         expect_next_blocks(p);
     return path_descend(p, up, level, back);
 }
