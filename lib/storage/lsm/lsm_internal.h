@@ -309,7 +309,7 @@ bool             lsm_is_freeing(const struct lsm *l);
 status MAY_YIELD lsm_reclaim(struct engine *e, slice start, slice end) MUST_CHECK;
 /* Bring the sources of the span that have entries at or below `ts` down to its deepest level. */
 status MAY_YIELD lsm_settle(struct lsm *l, struct lsm_span s, hlc_ts ts) MUST_CHECK;
-/* Rewrite the open tables of the span that were written without column blocks, below level 0. */
+/* Rewrite the tables of the span that were written without column blocks, below level 0. */
 status MAY_YIELD lsm_transpose(struct lsm *l, struct lsm_span s) MUST_CHECK;
 
 /* rekey.c */

@@ -132,8 +132,26 @@ status lsm_settle(struct lsm *l, struct lsm_span s, hlc_ts ts)
     return STATUS_OK;
 }
 
+/* Only its footer tells a table's version, and one that has just been flushed is not open. */
+static status open_tables(struct lsm *l, struct lsm_span s)
+{
+    struct version *v = version_ref(l->set.current);
+    status          st = STATUS_OK;
+
+    for (unsigned level = 1; level < LSM_LEVELS; level++) {
+        size_t            first = 0, count = version_overlaps(v, level, s.start, s.end, &first);
+        struct lsm_table *t;
+
+        for (size_t i = first; i < first + count && st_ok(st); i++)
+            st = lsm_table_of(l, v->levels[level].tables[i], &t);
+    }
+    version_unref(v);
+    return st;
+}
+
 status lsm_transpose(struct lsm *l, struct lsm_span s)
 {
+    TRY_RETURN(open_tables(l, s));
     for (unsigned level = LSM_LEVELS - 1; level > 0; level--)
         TRY_RETURN(run_pass(
             &(struct pass){l, s, HLC_TS_MAX, level, PASS_TRANSPOSE, l->set.next_file_number}));
