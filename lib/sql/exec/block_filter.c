@@ -54,6 +54,17 @@ static const struct expr *slot_of(const struct expr *e)
     return e->kind == EXPR_SLOT ? e : NULL;
 }
 
+/* The filter may never get to this value, and then a user's function must not run. */
+static bool is_built_in(const struct eval *e)
+{
+    const struct function *fn = expr_function(e->expr);
+    bool                   is = fn == NULL || fn->user == NULL;
+
+    for (size_t i = 0; i < e->arg_count && is; i++)
+        is = is_built_in(e->args[i]);
+    return is;
+}
+
 /* *is_known is false for null, and for an error: the filter reports that if a row gets so far. */
 static status MAY_YIELD fixed_value(struct block_filter *f, struct eval *e, datum *out,
                                     bool *is_known)
@@ -111,7 +122,8 @@ static status MAY_YIELD add_comparison(struct block_filter *f, const struct eval
         datum              value;
         bool               is_known;
 
-        if (slot == NULL || !other->is_fixed || !compare_as_numbers(slot->type, other->expr->type))
+        if (slot == NULL || !other->is_fixed || !is_built_in(other) ||
+            !compare_as_numbers(slot->type, other->expr->type))
             continue;
         TRY_RETURN(fixed_value(f, other, &value, &is_known));
         if (is_known)
