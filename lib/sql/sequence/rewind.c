@@ -43,8 +43,11 @@ static int64_t stepped_back(const struct sequence_desc *q, int64_t value, uint64
 
 static uint64_t steps_between(const struct sequence_desc *q, int64_t from, int64_t to)
 {
-    return q->increment > 0 ? ((uint64_t)to - (uint64_t)from) / (uint64_t)q->increment
-                            : ((uint64_t)from - (uint64_t)to) / (0 - (uint64_t)q->increment);
+    bool     rises = q->increment > 0;
+    uint64_t step = rises ? (uint64_t)q->increment : 0 - (uint64_t)q->increment;
+
+    ASSERT(q->increment != 0);
+    return (rises ? (uint64_t)to - (uint64_t)from : (uint64_t)from - (uint64_t)to) / step;
 }
 
 /* ---- spare values ---- */
