@@ -46,17 +46,24 @@ static size_t used_by_others(struct sql_server *s)
            s->memory.told;
 }
 
-/* During an appeal nobody counts more than before, or the overdraft would fail small statements. */
+/* During an appeal the others share the limit without the overdraft, which would fail small
+ * statements. */
 void node_memory_share(struct sql_server *s)
 {
-    const struct node_memory *node = &sql_server_of_node(s)->memory;
-    size_t                    foreign;
+    struct node_memory *node = &sql_server_of_node(s)->memory, *own = &s->memory;
+    size_t              foreign, overdraft;
 
     tell_use(s, TOLD_FROM);
     foreign = used_by_others(s);
-    if (UNLIKELY(node->answers_due > 0) && env_mono_us(s->env) < node->appeal_end_us)
-        foreign = MIN(foreign, s->memory.foreign);
-    count_foreign(s, foreign);
+    if (LIKELY(node->answers_due == 0) || env_mono_us(s->env) >= node->appeal_end_us) {
+        count_foreign(s, foreign);
+    } else if (node->appellant == s) {
+        node->overdraft = own->told - MIN(own->told, own->told_before_appeal);
+        count_foreign(s, 0);
+    } else {
+        overdraft = node->overdraft;
+        count_foreign(s, foreign - MIN(foreign, overdraft));
+    }
 }
 
 /* ---- answering an appeal ---- */
@@ -159,9 +166,12 @@ static void appeal(struct sql_server *s, size_t used_max)
         !atomic_compare_exchange_strong(&home->memory.answers_due, &none, home->workers->count))
         return;
     asker->has_appealed = true;
+    home->memory.appellant = s;
+    home->memory.overdraft = 0;
     home->memory.appeal_end_us = env_deadline(s->env, APPEAL_US);
     a.size = asker->account.used + (s->account.limit - used_max);
     tell_use(s, 1);
+    s->memory.told_before_appeal = s->memory.told;
     count_foreign(s, 0);
     if (s == home)
         pass_appeal_on(home, slice_make(&a, sizeof a));

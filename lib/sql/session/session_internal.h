@@ -43,12 +43,16 @@ enum { SEARCH_PATH_MAX = 63, ROLE_NAME_SIZE = 64, REPORTED_MAX = 16 };
 
 /* One server's part in --sql-memory (node_memory.c). The atomics are hints, and only the home's count. */
 struct node_memory {
-    size_t           told;    /* what this server has added to `used` */
-    size_t           foreign; /* what its pool counts for the other servers */
-    bool             owes_answer;
-    _Atomic size_t   used; /* by all servers */
-    _Atomic unsigned answers_due;
-    _Atomic uint64_t appeal_end_us;
+    size_t                           told;    /* what this server has added to `used` */
+    size_t                           foreign; /* what its pool counts for the other servers */
+    size_t                           told_before_appeal;
+    bool                             owes_answer;
+    _Atomic size_t                   used; /* by all servers */
+    /* Of the last appeal. */
+    _Atomic unsigned                 answers_due;
+    _Atomic uint64_t                 appeal_end_us;
+    _Atomic size_t                   overdraft; /* by how much the appellant has grown since */
+    const struct sql_server *_Atomic appellant;
 };
 
 /* One server's part in the memory of a role (workers.h). */
