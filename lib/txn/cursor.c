@@ -10,13 +10,12 @@
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "txn/batch_internal.h"
-#include "txn/stretches.h"
+#include "txn/stored_rows.h"
 
 enum {
     BATCH_ROWS_FIRST = 32,
     BATCH_ROWS_MAX = 1024,
     BATCH_BYTES_MAX = 256 << 10,
-    STRETCH_ROWS_MAX = 16384,
     FAR_FACTOR = 4, /* another store gives so many batches at once */
     POOL_MAX = 256,
     POOL_ARENA_MAX = 512 << 10,
@@ -380,7 +379,7 @@ static status fetch(struct txn_cursor *c)
     if (!c->done)
         set_buf(&c->from, c->scan.resume);
     c->batch_rows = MIN(2 * c->batch_rows, (size_t)BATCH_ROWS_MAX);
-    c->stretch_rows = MIN(2 * c->stretch_rows, (size_t)STRETCH_ROWS_MAX);
+    c->stretch_rows = stretch_rows_after(c->stretch_rows);
     return STATUS_OK;
 }
 
@@ -514,25 +513,14 @@ struct merged_row {
     struct stretch stretch; /* in place of the row, unless it is empty */
 };
 
-/* Give what is stored before the next own write, if anything is; `own_key` is NULL if there is no such
- * write. A stored row with that key is dropped. */
 static ALWAYS_INLINE bool give_stored(struct txn_cursor *c, const struct kv_row *stored,
                                       const slice *own_key, struct merged_row *out)
 {
-    struct stretch *rest = stored->stretch;
-    int             order;
+    struct txn_found found;
+    bool             is_given = take_stored(stored, own_key, c->reverse, &c->at, &found);
 
-    if (rest != NULL) {
-        *out = (struct merged_row){.stretch = *rest};
-        if (own_key != NULL)
-            out->stretch = stretch_take_below(rest, *own_key);
-        c->at += own_key == NULL || stretch_count(rest) == 0;
-        return stretch_count(&out->stretch) > 0;
-    }
-    order = own_key != NULL ? in_order(c, stored->key, *own_key) : -1;
-    c->at += order <= 0;
-    *out = (struct merged_row){.key = stored->key, .value = stored->value};
-    return order < 0;
+    *out = (struct merged_row){.key = found.key, .value = found.value, .stretch = found.stretch};
+    return is_given;
 }
 
 /* The caller may write more, and the buffer be emptied, before it is done with the row. */

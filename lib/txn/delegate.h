@@ -83,6 +83,10 @@ void deputy_seek(struct deputy *d, struct kv_span span, size_t rows_max);
 
 /* As txn_cursor_next(). NO_DATA also where the leases of this node end, and at an uncertain version. */
 status MAY_YIELD deputy_next(struct deputy *d, slice *key, slice *value) MUST_CHECK;
+/* The same for txn_cursor_next_stretch() of stretches.h. */
+struct txn_found;
+status MAY_YIELD deputy_next_stretch(struct deputy *d, bool keeps, struct txn_found *out)
+    MUST_CHECK;
 
 /* After NO_DATA: the first key that another node must read, borrowed; empty: there is none. */
 slice  deputy_moved_at(const struct deputy *d);

@@ -4,19 +4,22 @@
 #include "kv/delegate.h"
 #include "range/span.h"
 #include "txn/delegate.h"
+#include "txn/stored_rows.h"
 
 enum { BATCH_ROWS_MAX = 1024, BATCH_BYTES_MAX = 256 << 10 };
 
 struct deputy {
-    struct kv     *kv;
-    struct warrant warrant; /* its writes are those that have not been looked at */
-    struct arena  *rows;    /* of `scan` */
-    struct kv_scan scan;
-    struct kv_row  point; /* its only row, if the span is a point */
-    size_t         at, rows_max;
-    struct buf     covered; /* `scan` and the batches before it have all keys below this one */
-    bool           has_moved;
-    hlc_ts         uncertain_ts;
+    struct kv         *kv;
+    struct warrant     warrant; /* its writes are those that have not been looked at */
+    struct arena      *rows;    /* of `scan` */
+    struct kv_scan     scan;
+    struct kv_row      point; /* its only row, if the span is a point */
+    size_t             at, rows_max;
+    struct buf         covered; /* `scan` and the batches before it have all keys below this one */
+    bool               has_moved;
+    hlc_ts             uncertain_ts;
+    size_t             stretch_rows; /* that the next batch may have in stretches */
+    struct engine_pins pins;         /* of `scan` */
 };
 
 struct write {
@@ -66,6 +69,7 @@ void deputy_close(struct deputy *d)
 {
     if (d == NULL)
         return;
+    engine_unpin(&d->pins);
     arena_free(d->rows);
     buf_deinit(&d->covered);
     heap_free(d);
@@ -107,16 +111,20 @@ static status fetch(struct deputy *d)
     if (d->has_moved || d->uncertain_ts != 0 ||
         slice_cmp(buf_slice(&d->covered), d->warrant.span.end) >= 0)
         return STATUS_NO_DATA;
+    engine_unpin(&d->pins);
     arena_reset(d->rows);
     d->at = 0;
     d->scan = (struct kv_scan){.start = arena_copy(d->rows, buf_slice(&d->covered)),
                                .end = d->warrant.span.end,
                                .rows_max = d->rows_max,
                                .bytes_max = BATCH_BYTES_MAX,
+                               .pins = d->stretch_rows > 0 ? &d->pins : NULL,
+                               .stretch_rows_max = d->stretch_rows,
                                .arena = d->rows};
     TRY_RETURN(kv_span_is_point(&d->warrant.span)
                    ? get_point(d)
                    : kv_scan_here(d->kv, &d->warrant.read, &d->scan, &d->has_moved));
+    d->stretch_rows = stretch_rows_after(d->stretch_rows);
     if (!d->has_moved && d->scan.ended == KV_SCAN_UNCERTAIN)
         d->uncertain_ts = certain_ts(&d->warrant.read, d->scan.uncertain_ts);
     if (d->has_moved || d->uncertain_ts != 0) {
@@ -127,33 +135,42 @@ static status fetch(struct deputy *d)
     return STATUS_OK;
 }
 
-status deputy_next(struct deputy *d, slice *key, slice *value)
+static status next_merged(struct deputy *d, bool keeps, struct txn_found *out)
 {
     for (;;) {
         const struct kv_row *stored = d->at < d->scan.row_count ? &d->scan.rows[d->at] : NULL;
         slice                writes = d->warrant.writes;
         struct write         own = {0};
         bool has_own = take_write(&writes, &own) && slice_cmp(own.key, buf_slice(&d->covered)) < 0;
-        int  order;
 
         if (stored == NULL && !has_own) {
-            TRY_RETURN(fetch(d));
+            TRY_RETURN(keeps ? STATUS_NO_DATA : fetch(d));
             continue;
         }
-        order = stored == NULL ? 1 : !has_own ? -1 : slice_cmp(stored->key, own.key);
-        d->at += order <= 0;
-        if (order < 0) {
-            *key = stored->key;
-            *value = stored->value;
+        if (stored != NULL && take_stored(stored, has_own ? &own.key : NULL, false, &d->at, out))
             return STATUS_OK;
-        }
         d->warrant.writes = writes;
-        if (!own.is_deletion) {
-            *key = own.key;
-            *value = own.value;
+        *out = (struct txn_found){.key = own.key, .value = own.value};
+        if (!own.is_deletion)
             return STATUS_OK;
-        }
     }
+}
+
+status deputy_next(struct deputy *d, slice *key, slice *value)
+{
+    struct txn_found found;
+
+    ASSERT(d->stretch_rows == 0);
+    TRY_RETURN(next_merged(d, false, &found));
+    *key = found.key;
+    *value = found.value;
+    return STATUS_OK;
+}
+
+status deputy_next_stretch(struct deputy *d, bool keeps, struct txn_found *out)
+{
+    d->stretch_rows = MAX(d->stretch_rows, (size_t)BATCH_ROWS_MAX);
+    return next_merged(d, keeps, out);
 }
 
 slice deputy_moved_at(const struct deputy *d)

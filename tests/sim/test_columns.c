@@ -13,7 +13,8 @@ struct world {
     struct lab         *lab;
     struct lab_session *reader, *writer;
     struct prng         prng;
-    unsigned            added; /* columns */
+    unsigned            added;  /* columns */
+    bool                is_far; /* the reader is at another node, and sends pieces */
 };
 
 #define ONE_OF(w, list) ((list)[prng_below(&(w)->prng, ARRAY_LEN(list))])
@@ -61,18 +62,22 @@ static void transpose(const struct world *w)
 
 static void compare(struct world *w, const char *sql)
 {
-    must(w->reader, "set linera.vectors = off");
+    must(w->reader, "set linera.vectors = off; set linera.distribution = off");
     buf_set(&w->expected, slice_cstr(must(w->reader, sql)));
-    must(w->reader, "set linera.vectors = auto");
+    must(w->reader, w->is_far ? "reset linera.vectors; set linera.distribution = forced"
+                              : "reset linera.vectors");
     if (strcmp(must(w->reader, sql), buf_cstr(&w->expected)) != 0)
         fail_msg("%s: another answer than %s", sql, buf_cstr(&w->expected));
 }
 
 static void open_world(struct world *w, uint64_t seed)
 {
-    *w = (struct world){.lab = NULL};
-    w->lab = lab_open(&(struct simulation_options){.seed = seed, .nodes = 1}, &w->report);
-    w->reader = lab_session(w->lab, 1);
+    *w = (struct world){.is_far = seed % 2 == 0};
+    w->lab = lab_open(&(struct simulation_options){.seed = seed, .nodes = w->is_far ? 3 : 1},
+                      &w->report);
+    assert_true(!w->is_far || lab_gather_leases(w->lab, 1));
+    w->reader = lab_session(w->lab, w->is_far ? 2 : 1);
+    must(w->reader, "set linera.shipping = off");
     w->writer = lab_session(w->lab, 1);
     prng_init(&w->prng, seed);
 }

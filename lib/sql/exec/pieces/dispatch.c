@@ -208,6 +208,11 @@ static status next_entry(void *cursor, slice *key, slice *value)
     return txn_cursor_next(cursor, key, value);
 }
 
+static status next_stretch(void *cursor, bool keeps, struct txn_found *out)
+{
+    return txn_cursor_next_stretch(cursor, keeps, out);
+}
+
 static status run_with(const struct dispatch *d, const struct piece *p, const Pieces__Request *q,
                        struct asker *k, Pieces__Answer *answer)
 {
@@ -215,8 +220,8 @@ static status run_with(const struct dispatch *d, const struct piece *p, const Pi
     status             st;
 
     TRY_RETURN(txn_scan_in_view(d->view, p->span, &cursor));
-    st = piece_run(d->x->c, q, (struct piece_entries){next_entry, cursor, &k->prober}, p->arena,
-                   answer);
+    st = piece_run(d->x->c, q, (struct piece_entries){next_entry, next_stretch, cursor, &k->prober},
+                   p->arena, answer);
     txn_cursor_close(cursor);
     report_of(d, d->here)->keys_probed += k->keys_sent;
     report_of(d, d->here)->bytes_probed += k->bytes_moved;

@@ -8,26 +8,38 @@ struct given_op {
     struct row_shape shape;
 };
 
+static status given_next(struct op *op, const struct batch **out)
+{
+    struct given_op *o = (struct given_op *)op;
+
+    *out = &o->raw;
+    op->node->giver->vectors = NULL;
+    return op->node->giver->next(op->node->giver, op, &o->shape, &o->raw);
+}
+
+static status given_next_vectors(struct op *op, const struct vector_batch **vectors,
+                                 const struct batch **datums)
+{
+    TRY_RETURN(given_next(op, datums));
+    *vectors = op->node->giver->vectors;
+    if (*vectors != NULL)
+        *datums = NULL;
+    return STATUS_OK;
+}
+
 static status given_open(struct op *op)
 {
     struct given_op *o = (struct given_op *)op;
 
     batch_init(op->x, &o->raw, op->node->raw_types, op->node->raw_count);
     row_shape_from_types(op->x, op->node->raw_types, op->node->raw_count, &o->shape);
+    op->next_vectors = given_next_vectors;
     return STATUS_OK;
 }
 
 static status given_rewind(UNUSED struct op *op)
 {
     return STATUS_OK;
-}
-
-static status given_next(struct op *op, const struct batch **out)
-{
-    struct given_op *o = (struct given_op *)op;
-
-    *out = &o->raw;
-    return op->node->giver->next(op->node->giver, op, &o->shape, &o->raw);
 }
 
 const struct op_class op_given = {.size = sizeof(struct given_op),
@@ -114,6 +126,6 @@ struct row_giver *packed_giver(struct arena *a, struct packed_rows rows)
 {
     struct packed_giver *p = ARENA_NEW(a, struct packed_giver);
 
-    *p = (struct packed_giver){{give_packed}, rows};
+    *p = (struct packed_giver){{.next = give_packed}, rows};
     return &p->base;
 }

@@ -14,6 +14,8 @@ struct row_giver {
      * op->rows. NO_DATA: there are no more. */
     status (*MAY_YIELD next)(struct row_giver *g, struct op *op, const struct row_shape *shape,
                              struct batch *b);
+    /* `next` may set it, and then gives these rows in place of `b`. */
+    const struct vector_batch *vectors;
 };
 
 extern const struct op_class op_given;

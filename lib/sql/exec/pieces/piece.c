@@ -3,6 +3,7 @@
 #include "env/env.h"
 #include "range/keys.h"
 #include "range/pb.h"
+#include "sql/exec/block_batch.h"
 #include "sql/exec/pieces/fragment.h"
 
 enum { OUTPUT_SIZE = 1 << 20 }; /* a piece that has given so many bytes reads no further */
@@ -19,6 +20,8 @@ struct piece {
     struct row_giver       scan;
     struct table_row       row;
     struct probe          *rows_of_entries; /* of a batch, if the index lacks columns */
+    struct stretch         stretch;         /* what is left of the last one */
+    struct block_batch    *blocks;          /* NULL until the first */
     struct buf             output;
     uint64_t               output_rows;
     struct buf             last_key;
@@ -77,26 +80,80 @@ static bool has_slices(const struct row_shape *shape)
     return false;
 }
 
+static uint64_t rows_left(const struct piece *p)
+{
+    return p->request->rows_max != 0 ? p->request->rows_max - p->answer->rows_read : UINT64_MAX;
+}
+
+static status read_entry(struct piece *p, struct op *op, bool copies, slice key, slice value,
+                         struct batch *b)
+{
+    p->answer->rows_read++;
+    p->answer->bytes_read += key.size + value.size;
+    buf_set(&p->last_key, key);
+    if (copies) {
+        TRY_RETURN(arena_try_copy(op->rows, key, &key));
+        TRY_RETURN(arena_try_copy(op->rows, value, &value));
+    }
+    return put_entry(p, op->rows, key, value, b);
+}
+
+static struct column_request request_of(const struct piece *p)
+{
+    const struct fragment_table *t = &p->fragment.table;
+
+    return (struct column_request){t->layout, t->index, t->columns, t->column_count};
+}
+
+/* Move rows from p->stretch into the batch. */
+static status read_stretch(struct piece *p, struct op *op, struct batch *b)
+{
+    struct stretch rest = p->stretch, taken = rest;
+    slice          key, value;
+
+    if (p->blocks == NULL)
+        TRY_RETURN(block_batch_new(op, request_of(p), b, &p->blocks));
+    rest.to = (uint16_t)(rest.from + MIN(stretch_count(&rest), rows_left(p)));
+    if (!block_batch_add(p->blocks, &rest, op->x->eval.batch_rows, &b->rows)) {
+        block_entry(rest.block, p->stretch.from++, op->rows, &key, &value);
+        return read_entry(p, op, false, key, value, b);
+    }
+    taken.to = p->stretch.from = rest.from;
+    p->answer->rows_read += stretch_count(&taken);
+    p->answer->bytes_read += stretch_size(&taken);
+    buf_set(&p->last_key, stretch_prefix(taken.block));
+    buf_append_slice(&p->last_key, column_string(taken.block, &taken.block->keys, taken.to - 1u));
+    return STATUS_OK;
+}
+
+/* The batch stays empty if a block's filter drops its first rows. It ends where blocks would go. */
 static status read_batch(struct piece *p, struct op *op, bool copies, struct batch *b)
 {
-    uint64_t rows_max = op->x->eval.batch_rows;
-    size_t   size = 0;
-    slice    key = SLICE_EMPTY, value;
+    struct column_request request = request_of(p);
+    bool   takes_stretches = !p->fragment.table.reads_row && block_columns_serve(&request);
+    bool   keeps = false;
+    size_t size = 0;
 
-    if (p->request->rows_max != 0)
-        rows_max = MIN(rows_max, p->request->rows_max - p->answer->rows_read);
-    while (b->rows < rows_max && size < OUTPUT_SIZE) {
-        TRY_RETURN(p->entries.next(p->entries.ctx, &key, &value));
-        size += key.size + value.size;
-        p->answer->rows_read++;
-        p->answer->bytes_read += key.size + value.size;
-        if (copies) {
-            TRY_RETURN(arena_try_copy(op->rows, key, &key));
-            TRY_RETURN(arena_try_copy(op->rows, value, &value));
+    while (b->rows < op->x->eval.batch_rows && rows_left(p) > 0 && size < OUTPUT_SIZE) {
+        struct txn_found e = {0};
+        status           st;
+
+        if (stretch_count(&p->stretch) > 0) {
+            TRY_RETURN(read_stretch(p, op, b));
+            keeps = b->rows > 0;
+            if (!keeps)
+                return sql_turn(&p->context);
+            continue;
         }
-        TRY_RETURN(put_entry(p, op->rows, key, value, b));
+        st = takes_stretches ? p->entries.next_stretch(p->entries.ctx, keeps, &e)
+                             : p->entries.next(p->entries.ctx, &e.key, &e.value);
+        if (!st_ok(st))
+            return keeps && st == STATUS_NO_DATA ? STATUS_OK : st;
+        p->stretch = e.stretch;
+        size += e.key.size + e.value.size;
+        if (stretch_count(&e.stretch) == 0)
+            TRY_RETURN(read_entry(p, op, copies, e.key, e.value, b));
     }
-    buf_set(&p->last_key, key);
     return STATUS_OK;
 }
 
@@ -104,19 +161,25 @@ static status give_entries(struct row_giver *g, struct op *op, const struct row_
                            struct batch *b)
 {
     struct piece *p = CONTAINER_OF(g, struct piece, scan);
-    status        st;
 
-    if (p->answer->rows_read == 0)
-        p->memory_at_start = p->account.used;
-    else if (!p->has_ended && has_had_enough(p))
-        p->has_ended = p->is_cut = true;
-    if (p->has_ended)
-        return STATUS_NO_DATA;
-    b->rows = 0;
-    st = read_batch(p, op, has_slices(shape) && !p->fragment.table.reads_row, b);
-    p->has_ended = st == STATUS_NO_DATA;
-    if (!p->has_ended || b->rows == 0)
-        TRY_RETURN(st);
+    for (b->rows = 0; b->rows == 0;) {
+        status st;
+
+        if (p->answer->rows_read == 0)
+            p->memory_at_start = p->account.used;
+        else if (!p->has_ended && has_had_enough(p))
+            p->has_ended = p->is_cut = true;
+        if (p->has_ended)
+            return STATUS_NO_DATA;
+        if (p->blocks != NULL)
+            block_batch_begin(p->blocks);
+        st = read_batch(p, op, has_slices(shape) && !p->fragment.table.reads_row, b);
+        p->has_ended = st == STATUS_NO_DATA;
+        if (!p->has_ended)
+            TRY_RETURN(st);
+    }
+    if (p->blocks != NULL && block_batch_has_blocks(p->blocks))
+        g->vectors = block_batch_finish(p->blocks, b->rows);
     return p->fragment.table.reads_row ? fetch_rows(p, op, shape, b) : STATUS_OK;
 }
 
@@ -220,7 +283,7 @@ status piece_run(struct sql_context *host, const Pieces__Request *q, struct piec
                       .request = q,
                       .entries = entries,
                       .answer = out,
-                      .scan = {give_entries},
+                      .scan = {.next = give_entries},
                       .last_key = {.heap = env_heap(host->env)},
                       .until_us = env_deadline(host->env, PIECE_TIME_MAX_US)};
     status       st;

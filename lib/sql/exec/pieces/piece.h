@@ -5,6 +5,7 @@
 
 #include "sql/exec/pieces/pieces.pb-c.h"
 #include "sql/exec/pieces/probe.h"
+#include "txn/stretches.h"
 
 /* A piece stops reading after this time, and says where the next one begins. */
 enum { PIECE_TIME_MAX_US = 4 * 1000 * 1000 };
@@ -13,6 +14,8 @@ enum { PIECE_TIME_MAX_US = 4 * 1000 * 1000 };
 struct piece_entries {
     /* The keys and values of the span, as txn_cursor_next() gives them. */
     status (*MAY_YIELD next)(void *ctx, slice *key, slice *value);
+    /* The same for txn_cursor_next_stretch(). A piece uses only one of the two. */
+    status (*MAY_YIELD next_stretch)(void *ctx, bool keeps, struct txn_found *out);
     void          *ctx;
     struct prober *prober; /* for all else */
 };

@@ -59,12 +59,17 @@ static status next_entry(void *deputy, slice *key, slice *value)
     return deputy_next(deputy, key, value);
 }
 
+static status next_stretch(void *deputy, bool keeps, struct txn_found *out)
+{
+    return deputy_next_stretch(deputy, keeps, out);
+}
+
 static status run_as_deputy(struct serving *v, struct deputy *d, struct asker *k)
 {
     Pieces__Answer *out = v->answer;
     struct arena   *a = v->results;
-    status          st =
-        piece_run(&v->host, v->request, (struct piece_entries){next_entry, d, &k->prober}, a, out);
+    status          st = piece_run(&v->host, v->request,
+                                   (struct piece_entries){next_entry, next_stretch, d, &k->prober}, a, out);
 
     if (k->uncertain_ts == 0 && k->lost_bucket == 0)
         TRY_RETURN(st);

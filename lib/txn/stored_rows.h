@@ -1,0 +1,38 @@
+/* lib/txn/stored_rows.h: what cursors and deputies share: merging a batch of stored rows and stretches
+ * with own writes. */
+#ifndef LINERA_TXN_STORED_ROWS_H
+#define LINERA_TXN_STORED_ROWS_H
+
+#include "kv/request.h"
+#include "txn/stretches.h"
+
+/* kv_scan.stretch_rows_max of the batch after one with `rows`. */
+static inline size_t stretch_rows_after(size_t rows)
+{
+    enum { STRETCH_ROWS_MAX = 16384 };
+
+    return MIN(2 * rows, (size_t)STRETCH_ROWS_MAX);
+}
+
+/* Give what `stored` has before the next own write; `own_key` is NULL if there is no such write. False:
+ * the write comes first, and a stored row with its key is dropped. *at moves on when nothing is left
+ * of `stored`. */
+static ALWAYS_INLINE bool take_stored(const struct kv_row *stored, const slice *own_key,
+                                      bool reverse, size_t *at, struct txn_found *out)
+{
+    struct stretch *rest = stored->stretch;
+    int             order;
+
+    if (rest != NULL) {
+        *out = (struct txn_found){.stretch =
+                                      own_key != NULL ? stretch_take_below(rest, *own_key) : *rest};
+        *at += own_key == NULL || stretch_count(rest) == 0;
+        return stretch_count(&out->stretch) > 0;
+    }
+    order = own_key != NULL ? slice_cmp(stored->key, *own_key) * (reverse ? -1 : 1) : -1;
+    *at += order <= 0;
+    *out = (struct txn_found){.key = stored->key, .value = stored->value};
+    return order < 0;
+}
+
+#endif
