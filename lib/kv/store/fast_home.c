@@ -345,9 +345,8 @@ static struct view *view_new(struct fast_path *f, uint64_t now_us)
 void fast_hear_view_end(void *ctx, slice data)
 {
     struct fast_path *f = ctx;
-    struct view      *v;
+    struct view      *v = pointer_told(data);
 
-    memcpy(&v, data.data, sizeof(struct view *));
     if (--v->refs > 0)
         return;
     if (f->view == v)
@@ -444,10 +443,7 @@ struct lent_scan *fast_lend_scan(struct fast_path *f, const struct kv_read *read
 
 void fast_hear_scan_end(void *ctx, slice data)
 {
-    struct lent_scan *s;
-
-    memcpy(&s, data.data, sizeof(struct lent_scan *));
-    lent_scan_free(ctx, s);
+    lent_scan_free(ctx, pointer_told(data));
 }
 
 /* ---- life ---- */

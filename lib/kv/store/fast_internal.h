@@ -121,6 +121,12 @@ struct wish {
     bool has_missed; /* marks have often been in its way */
 };
 
+/* The data of news that is one pointer. */
+static inline void *pointer_told(slice data)
+{
+    return *(void *const *)(const void *)data.data;
+}
+
 /* The position of the first promise that ends behind the key. */
 size_t promises_seek(struct promise *const *promises, size_t count, slice key);
 

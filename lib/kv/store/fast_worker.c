@@ -87,7 +87,7 @@ void fast_hear_view(void *ctx, slice data)
     drop_view(lane);
     lane->view = heap_must_alloc(env_heap(lane->env), 1, sizeof *lane->view);
     lane->view->users = 1;
-    memcpy(&lane->view->view, data.data, sizeof(struct view *));
+    lane->view->view = pointer_told(data);
 }
 
 static const struct promise *promise_at(const struct view *v, slice key)
