@@ -356,8 +356,12 @@ bool lock_adopt(struct lock_table *t, struct lock_owner *o, slice key, uint64_t 
 {
     const struct lock *l = t->waiter_count > 0 ? lock_find(t, key, hash) : NULL;
 
-    return (l == NULL || !conflicts_with_waiters(l, strength)) &&
-           restore(t, o, key, hash, strength, stage);
+    if (l != NULL && conflicts_with_waiters(l, strength))
+        return false;
+    if (restore(t, o, key, hash, strength, stage))
+        return true;
+    o->lost |= !lock_is_held_against(t, o, key, hash, strength);
+    return false;
 }
 
 /* ---- waiting ---- */

@@ -25,7 +25,7 @@ void lock_table_watch(struct lock_table *t, const struct lock_watcher *w);
 bool lock_table_is_watched(const struct lock_table *t);
 
 /* Bring in a lock that `o` has had since `stage`. False: a holder or a waiter is in its way, or there
- * is no memory. */
+ * is no memory, and `o` has lost its locks. */
 bool lock_adopt(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
                 enum lock_strength strength, uint32_t stage);
 

@@ -30,7 +30,7 @@ struct fast_settings {
 void fast_gather(struct fast_path *f);
 /* The same before a write looks at the timestamp cache. */
 void fast_gather_reads(struct fast_path *f);
-/* A lease begins or ends: end all views, and take in their notices. */
+/* A lease begins or ends, here or elsewhere: end all views, and take in their notices. */
 void fast_note_lease(struct fast_path *f);
 /* All workers have closed their lanes, and the evaluator is closed. */
 void fast_free(struct fast_path *f);

@@ -272,6 +272,7 @@ static void await_own_ends(struct kv_store *store, const Kv__Announce *m)
     uint64_t until_us = env_deadline(store->env, OWN_END_US);
     status   st = STATUS_OK;
 
+    fast_note_lease(store->fast); /* the table may lack locks that workers have taken */
     for (size_t i = 0; i < m->n_leases; i++) {
         slice              key = pb_slice(m->leases[i]->start);
         struct range_lease lease;
