@@ -228,6 +228,16 @@ static void counts_as_read(void **state)
     }
 }
 
+static void unreached_subquery(void **state)
+{
+    struct world *w = *state;
+
+    must(w->session, "begin; select count(*) from t"
+                     " where k >= 0 or k = (select g from small where g = 1 for update)");
+    must(w->other, "select from small where g = 1 for update nowait");
+    must(w->session, "rollback");
+}
+
 /* ---- faults ---- */
 
 static unsigned worker_of_session(struct world *w)
@@ -311,6 +321,7 @@ int main(int argc, char **argv)
         T("the first row that fails ends the statement", failing_rows),
         T("helpers encode the entries of a new index", index_builds),
         T("what helpers read counts as read by the transaction", counts_as_read),
+        T("a subquery that no row reaches locks nothing", unreached_subquery),
         T("blocked helpers hardly delay the statement, and may outlive it", blocked_helpers),
         T("a statement that waits for a helper can be cancelled", cancel),
     };

@@ -89,13 +89,74 @@ static void fold(struct copier *k, struct expr *e, const struct expr *original)
     make_constant(k, e, v, null);
 }
 
+/* It runs no code of a user, not even the check of a domain. Accepts NULL. */
+static bool is_silent(struct expr **place, void *depth)
+{
+    struct expr           *e = *place;
+    const struct function *fn = e != NULL ? expr_function(e) : NULL;
+    int                    below = *(const int *)depth + 1;
+
+    return e == NULL || (below < DEPTH_MAX && e->kind != EXPR_SUBQUERY && type_is_plain(e->type) &&
+                         (fn == NULL || fn->user == NULL) &&
+                         (e->kind != EXPR_CAST || e->cast.element_cast == NULL) &&
+                         expr_walk_children(e, is_silent, &below));
+}
+
+static bool are_silent(struct expr *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!is_silent(&(struct expr *){list[i]}, &(int){0}))
+            return false;
+    return true;
+}
+
+static bool body_only_reads(const struct plan_node *n)
+{
+    bool ok = true;
+
+    switch (n->kind) {
+    case PLAN_SCAN:
+        for (size_t i = 0; i < n->scan.bound_count + n->scan.prunes; i++)
+            ok &= are_silent(n->scan.bounds[i].values, n->scan.bounds[i].value_count);
+        return ok;
+    case PLAN_HASH_JOIN:
+    case PLAN_MERGE_JOIN:
+    case PLAN_NESTED_LOOP:
+        return are_silent(&n->join.condition, 1) &&
+               are_silent(n->join.left_keys, n->join.key_count) &&
+               are_silent(n->join.right_keys, n->join.key_count) &&
+               are_silent(n->join.param_values, n->join.param_count);
+    case PLAN_AGGREGATE:
+        for (size_t i = 0; i < n->aggregate.aggregate_count; i++)
+            ok &= are_silent(&n->aggregate.aggregates[i].expr, 1);
+        return ok && are_silent(n->aggregate.groups, n->aggregate.group_count);
+    case PLAN_LIMIT:
+        return are_silent(&n->limit.limit, 1) && are_silent(&n->limit.offset, 1);
+    case PLAN_SORT:
+    case PLAN_MATERIALIZE:
+    case PLAN_SUBQUERY_SCAN:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Nobody can tell whether it has run: it locks no row, and raises no notice. Accepts NULL. */
+static bool only_reads(const struct plan_node *n, int depth)
+{
+    return n == NULL || (depth < DEPTH_MAX && n->child_count == 0 && body_only_reads(n) &&
+                         are_silent(&n->filter, 1) && are_silent(n->outputs, n->output_count) &&
+                         only_reads(n->left, depth + 1) && only_reads(n->right, depth + 1));
+}
+
+/* It is computed early, although no row may ever ask for it. */
 static bool runs_once(const struct copier *k, const struct expr *e)
 {
     const struct subplan *s = k->x->plan->subplans[e->subquery.plan_id];
 
     return (e->subquery.kind == SUBQUERY_SCALAR || e->subquery.kind == SUBQUERY_EXISTS) &&
            e->subquery.set_list == NULL && e->subquery.arg_count == 0 && !s->uses_outer &&
-           !s->is_volatile && !s->changes_by_round;
+           !s->is_volatile && !s->changes_by_round && only_reads(s->node, 0);
 }
 
 static struct expr *copy_expr(struct copier *k, struct expr *original);
