@@ -62,6 +62,20 @@ stays() {
     [[ $plan != *Distributed* ]]
 }
 
+@test "on one node, each of two workers scans at least 30 % of the rows" {
+    local sum='select g, count(*), sum(v) from fact group by g'
+    start_node "$BATS_TEST_TMPDIR/store" --workers 2
+    q "create table fact (k int primary key, g int, v int8);
+       insert into fact select i, i % $GROUPS_COUNT, i::int8 * 7919 % 100003 from generate_series(1, $((5 * ROWS))) i"
+    q 'analyze'
+    # The system may keep a thread waiting for the whole of a short scan, so several are added up.
+    for _ in $(seq 10); do q "explain (analyze, format json) $sum"; done |
+        jq -s '[.. | .Workers? // empty | .[]] | group_by(."Worker Number") | map(map(."Rows Read") | add)' >"$BATS_TEST_TMPDIR/read"
+    echo "# read $(jq -c . "$BATS_TEST_TMPDIR/read")" >&3
+    jq -e "length == 2 and add == $((50 * ROWS)) and min >= 0.3 * add" "$BATS_TEST_TMPDIR/read"
+    [ "$(q "$sum")" = "$(q "set max_parallel_workers_per_gather = 0; $sum")" ]
+}
+
 @test "a GROUP BY, a top-N and joins run where the rows are, also while a node is killed" {
     local sum='select sum(v * weight), count(*) from fact join dim using (d)' expected query
     local large="select sum(a.v * b.d) from fact a join fact b on b.k = a.k * 7 % $ROWS"
