@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sql/sequence/sequence.h"
 #include "txn/speculate.h"
 
 struct guarded {
@@ -31,6 +32,8 @@ static status call_guarded(struct fn_call *call, const datum *args, const bool *
     status                st;
 
     TRY_RETURN(txn_refuse_attempt(call->context->txn));
+    if (call->context->sequences != NULL) /* the effect may show their values */
+        sequence_note_seen(call->context->sequences);
     call->fn = g->fn;
     st = g->fn->scalar(call, args, nulls, out, null);
     call->fn = &g->copy;

@@ -106,3 +106,11 @@ select * from ids;
 insert into item (k) select generate_series(4980, 5020);
 insert into item (k) select 300 + g % 25 from generate_series(1, 100) g;
 select * from ids;
+
+-- An effect that outlives the statement has shown its values, so none of them is given again.
+create table held (k int primary key, n bigint);
+insert into held values (1);
+create sequence keys;
+insert into held select g, case when pg_try_advisory_lock(n) then n end from (select g, nextval('keys') n from generate_series(1, 5) g offset 0) x;
+select nextval('keys') > max(objid::int8) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid();
+select pg_advisory_unlock_all();
