@@ -205,7 +205,7 @@ static const struct keymap_node *written_node(const struct txn *t, slice key)
     return buffer_newest(n) != NULL ? n : NULL;
 }
 
-void txn_expect_get(struct txn *t, slice key)
+static void expect_get(struct txn *t, slice key, bool is_for_lock)
 {
     uint64_t                  hash = key_hash(key);
     const struct wish        *w = find_useful(t, key, hash);
@@ -217,9 +217,14 @@ void txn_expect_get(struct txn *t, slice key)
     if (n != NULL && buffer_visible(n, txn_read_seq(t)) != NULL)
         return;
     if (speculates(t))
-        speculate_want(t, KV_ITEM_GET, key, SLICE_EMPTY);
+        speculate_want(t, KV_ITEM_GET, key, SLICE_EMPTY, is_for_lock);
     else
         (void)expect(t, KV_ITEM_GET, key, hash);
+}
+
+void txn_expect_get(struct txn *t, slice key)
+{
+    expect_get(t, key, false);
 }
 
 static void expect_scan(struct txn *t, slice start, slice end, const struct txn_moment *m)
@@ -234,7 +239,7 @@ static void expect_scan(struct txn *t, slice start, slice end, const struct txn_
                           (slice_eq(known->item.end, end) && known->current_ts == m->ts)))
         return;
     if (speculates(t)) {
-        speculate_want(t, KV_ITEM_SCAN, start, end);
+        speculate_want(t, KV_ITEM_SCAN, start, end, m->ts != 0);
         return;
     }
     w = expect(t, KV_ITEM_SCAN, start, hash);
@@ -268,7 +273,7 @@ void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *h
         return;
     if (txn_is_private(t, key) || speculates(t)) {
         if (!how->is_insert)
-            txn_expect_get(t, key);
+            expect_get(t, key, true);
         return;
     }
     if (known != NULL && known->item.kind == KV_ITEM_LOCK &&

@@ -13,12 +13,18 @@ enum {
     WINDOW_SIZE = 512 << 10, /* bytes of keys */
 };
 
-/* A read at the snapshot. It serves all attempts. */
+/* That of the speculation. At READ COMMITTED the statement around the items has an older one. */
+struct snapshot {
+    hlc_ts ts, limit;
+};
+
+/* A read at a snapshot. It serves all attempts. */
 struct answer {
-    struct kv_item item; /* KV_ITEM_OPEN: it is wanted */
-    bool           is_reverse;
-    unsigned       fetch; /* the number of the one that has brought it; 0: an attempt has asked */
-    struct answer *alike; /* with the same hash */
+    struct snapshot at;
+    struct kv_item  item; /* KV_ITEM_OPEN: it is wanted */
+    bool            is_reverse;
+    unsigned        fetch; /* the number of the one that has brought it; 0: an attempt has asked */
+    struct answer  *alike; /* with the same hash */
 };
 
 /* A lock that the attempt has gone without. */
@@ -176,19 +182,41 @@ static bool is_full(const struct speculation *s)
     return arena_size(s->arena) > ANSWERS_SIZE_MAX;
 }
 
-static struct answer *find(const struct speculation *s, const struct kv_item *q, bool is_reverse)
+/* The snapshot of a read. A current one takes the speculation's: the proof shows that nothing has changed since. */
+static struct snapshot snapshot_for(const struct txn *t, bool is_current)
+{
+    const struct speculation *s = speculation_of(t);
+
+    if (is_current || t->read_ts == 0 || t->read_ts == s->ts)
+        return (struct snapshot){s->ts, s->limit};
+    return (struct snapshot){t->read_ts, MAX(t->limit_ts, t->read_ts)};
+}
+
+/* At the other levels a snapshot that differs has moved, and may move again. */
+static bool serves_view(const struct txn *t)
+{
+    hlc_ts ts = speculation_of(t)->ts;
+
+    return t->read_ts == ts ||
+           (t->isolation == TXN_READ_COMMITTED && t->read_ts != 0 && t->read_ts < ts);
+}
+
+static struct answer *find(const struct speculation *s, struct snapshot at, const struct kv_item *q,
+                           bool is_reverse)
 {
     struct answer *a = umap_get(&s->answers, key_hash(q->key));
 
-    while (a != NULL && !(a->item.kind == q->kind && a->is_reverse == is_reverse &&
-                          slice_eq(a->item.key, q->key) && slice_eq(a->item.end, q->end)))
+    while (a != NULL &&
+           !(a->at.ts == at.ts && a->item.kind == q->kind && a->is_reverse == is_reverse &&
+             slice_eq(a->item.key, q->key) && slice_eq(a->item.end, q->end)))
         a = a->alike;
     return a;
 }
 
-static struct answer *find_or_add(struct speculation *s, const struct kv_item *q, bool is_reverse)
+static struct answer *find_or_add(struct speculation *s, struct snapshot at,
+                                  const struct kv_item *q, bool is_reverse)
 {
-    struct answer *a = find(s, q, is_reverse);
+    struct answer *a = find(s, at, q, is_reverse);
 
     if (a != NULL)
         return a;
@@ -197,6 +225,7 @@ static struct answer *find_or_add(struct speculation *s, const struct kv_item *q
                                .key = arena_copy(s->arena, q->key),
                                .end = arena_copy(s->arena, q->end),
                                .with_value = true};
+    a->at = at;
     a->is_reverse = is_reverse;
     a->alike = umap_put(&s->answers, key_hash(q->key), a);
     if (!is_reverse) {
@@ -212,11 +241,11 @@ static const struct kv_item *use(struct speculation *s, const struct answer *a)
     return &a->item;
 }
 
-static status miss(struct speculation *s, const struct kv_item *q)
+static status miss(struct speculation *s, struct snapshot at, const struct kv_item *q)
 {
     if (is_full(s))
         return stop(s, ATTEMPT_REFUSED);
-    (void)find_or_add(s, q, false);
+    (void)find_or_add(s, at, q, false);
     return stop(s, ATTEMPT_VOID);
 }
 
@@ -233,12 +262,13 @@ static bool is_system_key(slice key)
     return key.size > 0 && (uint8_t)key.data[0] == KEY_SPACE_SYSTEM;
 }
 
-void speculate_want(struct txn *t, enum kv_item_kind kind, slice key, slice end)
+void speculate_want(struct txn *t, enum kv_item_kind kind, slice key, slice end, bool is_current)
 {
     struct speculation *s = speculation_of(t);
 
     if (!is_full(s) && key.size <= TXN_KEY_SIZE_MAX)
-        (void)find_or_add(s, &(struct kv_item){.kind = kind, .key = key, .end = end}, false);
+        (void)find_or_add(s, snapshot_for(t, is_current || !serves_view(t)),
+                          &(struct kv_item){.kind = kind, .key = key, .end = end}, false);
 }
 
 const struct kv_item *speculate_peek(struct txn *t, slice key)
@@ -261,18 +291,18 @@ static size_t window_of(struct kv_item *const *items, size_t count)
     return n;
 }
 
-static status send(struct txn *t, struct kv_item *const *items, size_t count, struct arena *a)
+static status send(struct txn *t, struct snapshot at, struct kv_item *const *items, size_t count,
+                   struct arena *a)
 {
-    const struct speculation *s = speculation_of(t);
-    struct kv_read            read = {.ts = s->ts, .limit = s->limit};
+    struct kv_read read = {.ts = at.ts, .limit = at.limit};
 
     return txn_fail(t, kv_try_batch(t->system->kv, &t->kv, &read, items, count, a));
 }
 
-/* Keep only those without an answer, also in `items`. */
-static void sift_wanted(struct speculation *s, struct kv_item **items)
+/* Keep only those without an answer. Returns how many of them share the first one's snapshot: these are in `items`. */
+static size_t sift_wanted(struct speculation *s, struct kv_item **items)
 {
-    size_t kept = 0;
+    size_t kept = 0, count = 0;
 
     for (size_t i = 0; i < s->wanted_count; i++) {
         struct answer *a = s->wanted[i];
@@ -280,31 +310,34 @@ static void sift_wanted(struct speculation *s, struct kv_item **items)
         if (is_answered(a))
             continue;
         a->fetch = s->fetches;
-        items[kept] = &a->item;
         s->wanted[kept++] = a;
+        if (a->at.ts == s->wanted[0]->at.ts)
+            items[count++] = &a->item;
     }
     s->wanted_count = kept;
+    return count;
 }
 
-/* Random keys differ in each attempt, so their answers are never used. Such keys are almost surely free. */
+/* Random keys differ in each attempt, so their answers are never used. Such keys are almost surely free.
+ * What the stores' clocks have shown since the speculation's snapshot bounds the uncertainty of an older one too. */
 status txn_fetch_misses(struct txn *t, bool *may_help)
 {
     SCOPED(arena) struct arena *scratch = arena_new(env_heap(t->system->env), t->account);
     struct speculation         *s = speculation_of(t);
     struct kv_item            **items = ARENA_ARRAY(scratch, struct kv_item *, s->wanted_count + 1);
-    size_t                      before;
+    size_t                      before, count;
 
     ASSERT(t->read_ts == s->ts); /* what the stores' clocks have shown belongs to the snapshot */
     *may_help = s->fetches == 0 || s->has_gained || !s->assumes_absence;
     s->assumes_absence |= s->fetches > 0 && !s->has_gained;
     s->has_gained = false;
     s->fetches++;
-    sift_wanted(s, items);
+    count = sift_wanted(s, items);
     do {
         before = s->wanted_count;
         if (before > 0 && *may_help)
-            TRY_RETURN(send(t, items, window_of(items, before), s->arena));
-        sift_wanted(s, items);
+            TRY_RETURN(send(t, s->wanted[0]->at, items, window_of(items, count), s->arena));
+        count = sift_wanted(s, items);
     } while (s->wanted_count < before && !is_full(s));
     s->trips_before = t->kv.trips;
     return STATUS_OK;
@@ -319,36 +352,37 @@ static struct engine_value copy_version(struct engine_value v, struct arena *a)
 }
 
 /* At READ COMMITTED the statement around the items has an older snapshot, and the transaction then knows the
- * stores' clocks of that time. Only a lock asks in that state. Its proof covers the uncertainty. */
-static status ask_version(struct txn *t, const struct kv_item *q, struct arena *a,
-                          struct engine_value *out)
+ * stores' clocks of that time. Only a lock asks for the newer one in that state. Its proof covers the uncertainty. */
+static status ask_version(struct txn *t, struct snapshot at, const struct kv_item *q,
+                          struct arena *a, struct engine_value *out)
 {
     struct speculation *s = speculation_of(t);
-    bool                is_certain = t->read_ts != s->ts;
-    struct kv_read      read = {.ts = s->ts, .limit = is_certain ? s->ts : s->limit};
+    bool                is_certain = t->read_ts != at.ts;
+    struct kv_read      read = {.ts = at.ts, .limit = is_certain ? at.ts : at.limit};
     uint64_t            trips = t->kv.trips;
     struct answer      *kept;
 
     TRY_RETURN(txn_fail(t, kv_get(t->system->kv, &t->kv, &read, q->key, key_hash(q->key), a, out)));
     if (t->kv.trips == trips || is_certain || a == NULL || is_full(s))
         return STATUS_OK;
-    kept = find_or_add(s, q, false);
+    kept = find_or_add(s, at, q, false);
     kept->item.outcome = KV_ITEM_SERVED;
     kept->item.version = copy_version(*out, s->arena);
     return STATUS_OK;
 }
 
-static status get_version(struct txn *t, slice key, struct arena *a, struct engine_value *out)
+static status get_version(struct txn *t, struct snapshot at, slice key, struct arena *a,
+                          struct engine_value *out)
 {
     struct speculation  *s = speculation_of(t);
     const struct kv_item q = {.kind = KV_ITEM_GET, .key = key};
-    const struct answer *known = find(s, &q, false);
+    const struct answer *known = find(s, at, &q, false);
 
     if (is_answered(known))
         *out = copy_version(use(s, known)->version, a);
     else
-        TRY_RETURN(may_ask(t, key) ? ask_version(t, &q, a, out) : miss(s, &q));
-    return out->found && out->ts > s->ts ? stop(s, ATTEMPT_REFUSED) : STATUS_OK;
+        TRY_RETURN(may_ask(t, key) ? ask_version(t, at, &q, a, out) : miss(s, at, &q));
+    return out->found && out->ts > at.ts ? stop(s, ATTEMPT_REFUSED) : STATUS_OK;
 }
 
 status speculate_get(struct txn *t, slice key, struct arena *a, struct engine_value *out,
@@ -356,12 +390,12 @@ status speculate_get(struct txn *t, slice key, struct arena *a, struct engine_va
 {
     struct speculation *s = speculation_of(t);
 
-    *is_known = t->read_ts == s->ts && !is_system_key(key);
+    *is_known = serves_view(t) && !is_system_key(key);
     if (!*is_known)
         return STATUS_OK;
-    if (t->isolation == TXN_READ_COMMITTED)
+    if (t->isolation == TXN_READ_COMMITTED && t->read_ts == s->ts)
         readset_add_point(&s->reads, key);
-    return get_version(t, key, a, out);
+    return get_version(t, snapshot_for(t, false), key, a, out);
 }
 
 static void copy_rows(const struct kv_scan *from, bool turns, struct kv_scan *to)
@@ -378,10 +412,11 @@ static void copy_rows(const struct kv_scan *from, bool turns, struct kv_scan *to
     }
 }
 
-static status ask_rows(struct txn *t, const struct kv_item *q, struct kv_scan *scan)
+static status ask_rows(struct txn *t, struct snapshot at, const struct kv_item *q,
+                       struct kv_scan *scan)
 {
     struct speculation *s = speculation_of(t);
-    struct kv_read      read = {.ts = s->ts, .limit = s->limit};
+    struct kv_read      read = {.ts = at.ts, .limit = at.limit};
     uint64_t            trips = t->kv.trips;
     struct answer      *kept;
 
@@ -389,7 +424,7 @@ static status ask_rows(struct txn *t, const struct kv_item *q, struct kv_scan *s
     TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, scan)));
     if (t->kv.trips == trips || is_full(s))
         return STATUS_OK;
-    kept = find_or_add(s, q, scan->reverse);
+    kept = find_or_add(s, at, q, scan->reverse);
     kept->item.outcome = KV_ITEM_SERVED;
     kept->item.scan = ARENA_NEW(s->arena, struct kv_scan);
     kept->item.scan->arena = s->arena;
@@ -398,35 +433,34 @@ static status ask_rows(struct txn *t, const struct kv_item *q, struct kv_scan *s
 }
 
 /* A batch scans only forward. That serves a scan in reverse if it has reached the end of the span. */
-static status get_rows(struct txn *t, struct kv_scan *scan)
+static status get_rows(struct txn *t, struct snapshot at, struct kv_scan *scan)
 {
     struct speculation  *s = speculation_of(t);
     const struct kv_item q = {.kind = KV_ITEM_SCAN, .key = scan->start, .end = scan->end};
-    const struct answer *same = find(s, &q, scan->reverse);
-    const struct answer *forward = scan->reverse ? find(s, &q, false) : NULL;
+    const struct answer *same = find(s, at, &q, scan->reverse);
+    const struct answer *forward = scan->reverse ? find(s, at, &q, false) : NULL;
 
     if (is_answered(same))
         copy_rows(use(s, same)->scan, false, scan);
     else if (is_answered(forward) && forward->item.scan->ended == KV_SCAN_DONE)
         copy_rows(use(s, forward)->scan, true, scan);
     else if (may_ask(t, scan->start))
-        return ask_rows(t, &q, scan);
+        return ask_rows(t, at, &q, scan);
     else
-        return is_answered(forward) ? stop(s, ATTEMPT_REFUSED) : miss(s, &q);
+        return is_answered(forward) ? stop(s, ATTEMPT_REFUSED) : miss(s, at, &q);
     return STATUS_OK;
 }
 
-/* A current scan reads the snapshot too: the proof shows that nothing has changed since. */
 status speculate_scan(struct txn *t, struct kv_scan *scan, bool is_current, bool *is_known)
 {
     struct speculation *s = speculation_of(t);
 
-    *is_known = (is_current || t->read_ts == s->ts) && !is_system_key(scan->start);
+    *is_known = (is_current || serves_view(t)) && !is_system_key(scan->start);
     if (!*is_known)
         return STATUS_OK;
-    if (is_current || t->isolation == TXN_READ_COMMITTED)
+    if (is_current || (t->isolation == TXN_READ_COMMITTED && t->read_ts == s->ts))
         readset_add_span(&s->reads, scan->start, scan->end);
-    TRY_RETURN(get_rows(t, scan));
+    TRY_RETURN(get_rows(t, snapshot_for(t, is_current), scan));
     return scan->ended == KV_SCAN_UNCERTAIN ? stop(s, ATTEMPT_REFUSED) : STATUS_OK;
 }
 
@@ -473,6 +507,7 @@ status speculate_lock(struct txn *t, const struct txn_lock_request *q, struct kv
 {
     struct speculation  *s = speculation_of(t);
     const struct kv_item read = {.kind = KV_ITEM_GET, .key = q->key};
+    struct snapshot      at = snapshot_for(t, true);
     bool                 needs_value = q->read && q->arena != NULL;
     bool                 was_read = needs_value || (q->note && !has_written(t, q->key));
 
@@ -486,9 +521,9 @@ status speculate_lock(struct txn *t, const struct txn_lock_request *q, struct kv
                             .granted = true,
                             .newest = {.found = true, .tombstone = true},
                             .noted_ts = s->ts};
-    if (was_read && (is_answered(find(s, &read, false)) ||
+    if (was_read && (is_answered(find(s, at, &read, false)) ||
                      (needs_value && (!s->assumes_absence || may_ask(t, q->key)))))
-        TRY_RETURN(get_version(t, q->key, q->arena, &out->newest));
+        TRY_RETURN(get_version(t, at, q->key, q->arena, &out->newest));
     assume(t, q, was_read, txn_lock_found(out));
     t->asked_stage = t->kv.owner.stage;
     return STATUS_OK;
@@ -535,7 +570,7 @@ static status take_locks(struct txn *t, size_t *count)
     for (size_t at = 0; at < total;) {
         size_t end = at + window_of(items + at, total - at);
 
-        TRY_RETURN(send(t, items + at, end - at, s->lock_arena));
+        TRY_RETURN(send(t, snapshot_for(t, true), items + at, end - at, s->lock_arena));
         for (; at < end; at++) {
             const struct assumed_lock *l = CONTAINER_OF(items[at], struct assumed_lock, item);
 

@@ -1,7 +1,8 @@
 /* lib/txn/speculate.h: running a list of items of work without a round trip for each
  * (docs/design/28-triggers.md, "Speculation").
  *
- * An *attempt* runs the items in order, from a savepoint, and reads at one snapshot. It takes no locks on rows:
+ * An *attempt* runs the items in order, from a savepoint, and reads at one snapshot (at READ COMMITTED the
+ * statement around the items keeps its older one). It takes no locks on rows:
  * it lists them, with the versions that it has assumed. A read that would cost a round trip is a *miss*. It fails,
  * and makes the attempt *void*. The caller still runs the other items, to find their misses too. It then rolls back
  * to the savepoint, fetches the misses in one batch, and makes another attempt. An attempt without a miss is

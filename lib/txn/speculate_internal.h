@@ -19,8 +19,9 @@ status MAY_YIELD speculate_scan(struct txn *t, struct kv_scan *scan, bool is_cur
 status MAY_YIELD speculate_lock(struct txn *t, const struct txn_lock_request *q,
                                 struct kv_lock *out) MUST_CHECK;
 
-/* In place of expected requests: the next fetch brings these too. `end` is for a scan. */
-void                  speculate_want(struct txn *t, enum kv_item_kind kind, slice key, slice end);
+/* In place of expected requests: the next fetch brings these too. `end` is for a scan. `is_current`: for a
+ * lock or a current scan, and not for a read of the statement's view. */
+void speculate_want(struct txn *t, enum kv_item_kind kind, slice key, slice end, bool is_current);
 /* The read or scan that begins at `key`, with or without an answer; NULL: none was wanted. */
 const struct kv_item *speculate_peek(struct txn *t, slice key);
 
