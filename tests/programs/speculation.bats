@@ -39,11 +39,12 @@ calls_of() { awk 'NR % 3 == 1 { before = $1 } NR % 3 == 2 { made = $1 - before }
     far_nodes
     run_at near 1 'set linera.speculative_triggers = off'
     run_at strict 2 'set default_transaction_isolation = serializable'
+    run_at steady 2 "set default_transaction_isolation = 'repeatable read'"
     run_at loose 2 "set default_transaction_isolation = 'read committed'"
-    [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/near.out")" -eq 7 ]
-    for schema in strict loose; do
+    [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/near.out")" -eq 10 ]
+    for schema in strict steady loose; do
         diff "$BATS_TEST_TMPDIR/near.out" "$BATS_TEST_TMPDIR/$schema.out"
-        calls_of "$schema" | awk '{ print } $1 < 1 || $1 > 140 { failed = 1 } END { exit failed || NR != 25 }'
+        calls_of "$schema" | awk '{ print } $1 < 1 || $1 > 140 { failed = 1 } END { exit failed || NR != 33 }'
     done
 }
 

@@ -66,6 +66,30 @@ drop trigger x on item; create view shown as select id + 0 as id, k, v from item
 -- few: INSTEAD OF
 insert into shown select g, g, g from generate_series(1, 300) g
 select state(), md5(string_agg(item::text, '' order by id)) from item
+-- Subqueries of the statement. They do not see what its triggers write, such as the rows of total.
+create table sub (id serial primary key, k int, v int, t text); create trigger x before insert or update on sub for each row execute function shaped('update')
+-- few: subqueries in an input that is computed row by row
+insert into sub (k, v, t) select g, (select n from total where k = g % 300 + 1), (select max(name) from kind) from generate_series(1, 300) g
+select md5(string_agg(sub::text, '' order by id)) from sub
+-- few: in SET: correlated, with two columns, and hashed
+update sub set (v, t) = (select n + price, name from total join kind using (k) where k = sub.k % 300 + 1), k = case when k in (select v from line where at = 1) then k else 1 end
+select md5(string_agg(sub::text, '' order by id)) from sub
+-- few: in RETURNING: nested, and first reached by a late row
+with changed as (update sub set k = id returning id, array(select v + (select min(price) from kind) from line where k = sub.k) as a, case when id > 99 then 'kind ' || id = any (array(select name from kind where k between 100 and 120)) end as b) select md5(string_agg(changed::text, '' order by id)) from changed
+-- few: in ON CONFLICT
+insert into sub select g, g, g from generate_series(1, 300) g on conflict (id) do update set v = (select sum(v) from line where k = excluded.k) where exists (select from open where k = sub.id)
+-- few: in VALUES
+select 'insert into sub (id, k, t) values ' || string_agg(format('(nextval(''sub_id_seq''), %s, (select name from kind where k = %1$s))', g), ', ') from generate_series(1, 300) g \gexec
+-- few: over a WITH query, and one that takes a value once
+with m as materialized (select k, price from kind) update sub set v = (select price from m where m.k = sub.k) + case when id > 400 then (select nextval('history_id_seq')) else 0 end where id > 300
+create view checked as select * from sub where exists (select from kind where kind.k = sub.k and price <> 280) with check option
+-- few: in a check of each row
+insert into checked (k) select generate_series(1, 279)
+insert into checked (k) select generate_series(1, 300)
+update sub set v = (select v from line where k = sub.k and (at = 0 or sub.id = 250))
+update sub set v = (select 1 / (price - 260) from kind where k = sub.k)
+update sub set v = (select n from total where k = sub.k % 300 + 1 for update) + (select nextval('history_id_seq') where sub.k > 0) where id <= 20
+select state(), md5(string_agg(sub::text, '' order by id)) from sub
 -- Cascades, partitions and transition tables.
 create table head (id int primary key); insert into head select generate_series(0, 150)
 create table part (id int primary key, head int references head on update cascade on delete cascade, k int, v int) partition by hash (id); create table part0 partition of part for values with (modulus 2, remainder 0); create table part1 partition of part for values with (modulus 2, remainder 1); create index on part (head)
@@ -74,6 +98,10 @@ create trigger x before insert or update or delete on part for each row execute 
 create trigger z after delete on part referencing old table gone execute function count_rows()
 -- few: partitions
 insert into part select g, case when g <= 300 then (g + 1) / 2 else 0 end, g % 300 + 1 from generate_series(1, 600) g
+create function noisy() returns int stable language plpgsql as $$ begin raise notice 'once'; return 1; end $$
+-- few: subqueries over partitions, without an index, and with a notice
+update sub set v = (select k from part where id = sub.id) + (select count(*) from kind where price < sub.id) + case when id > 50 then (select noisy()) else 0 end where id <= 150
+select md5(string_agg(sub::text, '' order by id)) from sub
 -- few: ON UPDATE CASCADE
 update head set id = -id where id > 0
 -- few: a cascade from many rows

@@ -5,52 +5,21 @@
  * holds, to a row of VALUES, or to the lines of COPY that were read ahead. */
 #include "base/assert.h"
 #include "sql/exec/modify_internal.h"
+#include "sql/exec/subplan_attempts.h"
 #include "sql/sequence/sequence.h"
 #include "sql/write/speculation.h"
+#include "txn/speculate.h"
 
 enum { CHAIN_MAX = 4, LINES_SIZE_MAX = 1 << 20 };
 
 /* ---- which statements ---- */
 
-static bool lacks_subquery(struct expr **e, void *unused)
-{
-    return *e == NULL ||
-           ((*e)->kind != EXPR_SUBQUERY && expr_walk_children(*e, lacks_subquery, unused));
-}
-
-static bool has_subquery(struct expr *e)
-{
-    return !lacks_subquery(&e, NULL);
-}
-
-static bool computes_subquery(const struct plan_node *n)
-{
-    bool found = has_subquery(n->filter);
-
-    for (size_t i = 0; n->outputs != NULL && i < n->output_count; i++)
-        found |= has_subquery(n->outputs[i]);
-    return found;
-}
-
-/* A subquery keeps its rows and its errors, which an undone attempt would leave behind. */
+/* A statement inside an item would continue behind a miss, with the subplan that the miss has stopped. */
 bool modify_may_speculate(const struct modify_op *o)
 {
-    const struct plan_modify *m = o->plan;
-    const struct on_conflict *k = m->on_conflict;
-    bool                      found;
+    const struct execution *x = o->op.x;
 
-    if (o->events == 0 || o->op.x->plan->subplan_count == 0)
-        return o->events != 0;
-    found = has_subquery(m->recheck) || (k != NULL && has_subquery(k->where));
-    for (size_t i = 0; i < m->assignment_count; i++)
-        found |= has_subquery(m->assignments[i].value);
-    for (size_t i = 0; i < m->returning_count; i++)
-        found |= has_subquery(m->returning[i]);
-    for (size_t i = 0; i < m->check_count; i++)
-        found |= has_subquery(m->checks[i].condition);
-    for (size_t i = 0; k != NULL && i < k->set_count; i++)
-        found |= has_subquery(k->sets[i].value);
-    return !found;
+    return o->events != 0 && (x->plan->subplan_count == 0 || !txn_is_speculating(x->c->txn));
 }
 
 /* ---- the operator's own state ---- */
@@ -62,6 +31,7 @@ struct rows_work {
     uint64_t                row_count;
     const struct batch     *batch; /* modify_speculate_batch() */
     size_t                  first;
+    struct subplan_attempts subplans;
 };
 
 static void copy_counts(struct destination *d, bool saves)
@@ -82,8 +52,9 @@ static void copy_all_counts(struct modify_op *o, bool saves)
 
 static void undo_rows(struct speculative_work *work)
 {
-    const struct rows_work *w = CONTAINER_OF(work, struct rows_work, work);
+    struct rows_work *w = CONTAINER_OF(work, struct rows_work, work);
 
+    subplan_attempts_undo(&w->subplans);
     w->o->kept_count = w->kept_count;
     w->o->row_count = w->row_count;
     w->o->must_redo = false;
@@ -92,12 +63,17 @@ static void undo_rows(struct speculative_work *work)
 
 static status speculate(struct rows_work *w, size_t count, size_t *done)
 {
+    status st;
+
     w->work.is_in_command = true;
     w->kept_count = w->o->kept_count;
     w->row_count = w->o->row_count;
     w->o->rows_to_assign = 0;
     copy_all_counts(w->o, true);
-    return speculation_run(w->o->op.x->writes, &w->work, count, done);
+    subplan_attempts_begin(&w->subplans, w->o->op.x);
+    st = speculation_run(w->o->op.x->writes, &w->work, count, done);
+    subplan_attempts_end(&w->subplans);
+    return st;
 }
 
 /* ---- the rows of a batch ---- */
@@ -241,14 +217,14 @@ static size_t MAY_YIELD find_rows(struct input_work *w, size_t window)
     for (struct op *op = o->op.left; w->length < CHAIN_MAX; op = op->left) {
         enum plan_kind kind = op->node->kind;
 
-        if (kind == PLAN_LOCK_ROWS || computes_subquery(op->node))
+        if (kind == PLAN_LOCK_ROWS)
             break;
         w->chain[w->length++] = (struct link){op, op->stats, op->raw_rows};
         if (op->input_left > 0)
             return w->start = op->input_left;
         if (!st_ok(op->failure))
             break;
-        if (kind == PLAN_VALUES_SCAN && values_come_singly(op) && op->x->plan->subplan_count == 0) {
+        if (kind == PLAN_VALUES_SCAN && values_come_singly(op)) {
             w->kind = VALUES_ROWS;
             return w->start = op_rows_to_come(op);
         }

@@ -8,8 +8,10 @@
 #include "sql/exec/ahead.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/spill.h"
+#include "sql/exec/subplan_attempts.h"
 #include "sql/exec/subquery_cache.h"
 #include "sql/types/array.h"
+#include "txn/speculate.h"
 
 enum {
     ROW_COST = 4,       /* a row of a subquery, in comparisons */
@@ -17,6 +19,7 @@ enum {
 };
 
 struct subplan_state {
+    struct execution      *x;
     const struct subplan  *plan;
     struct op             *root;
     struct arena          *kept;
@@ -48,18 +51,37 @@ struct subplan_site {
 
 /* ---- states ---- */
 
+/* NULL: the execution's rows do not run in attempts. */
+static struct subplan_attempts *attempts_of(const struct execution *x)
+{
+    const struct subquery_runner *r = x->eval.subqueries;
+
+    if (LIKELY(r == &subplan_runner) || r == NULL)
+        return NULL;
+    return CONTAINER_OF((struct subquery_runner *)(uintptr_t)r, struct subplan_attempts, runner);
+}
+
+/* Its result is whole, and holds for the rest of the execution. Accepts NULL. */
+static bool is_finished(const struct subplan_state *s)
+{
+    return s != NULL && s->computed && !s->is_not_kept && !s->plan->uses_outer &&
+           !s->plan->changes_by_round && s->plan->input_count == 0;
+}
+
 static status state_of(struct execution *x, int id, struct subplan_state **out)
 {
     struct subplan_state *s = x->subplans[id];
 
     if (s == NULL) {
         s = ARENA_NEW(x->arena, struct subplan_state);
+        s->x = x;
         s->plan = x->plan->subplans[id];
         s->kept = arena_new(arena_heap(x->arena), &x->account);
         x->subplans[id] = s;
         row_shape_of(x, s->plan->node, &s->shape);
         TRY_RETURN(op_new(x, s->plan->node, &s->root));
-        s->cache = subquery_cache_new(s->root, s->plan);
+        if (attempts_of(x) == NULL) /* a cache may read the rows of all keys */
+            s->cache = subquery_cache_new(s->root, s->plan);
     }
     *out = s;
     return STATUS_OK;
@@ -146,9 +168,12 @@ static size_t rows_so_far(const struct subplan_state *s)
 status cte_rows(struct execution *x, int subplan, size_t have, struct kept_row **rows,
                 size_t *count, struct spill_tape **tape)
 {
-    struct subplan_state *s;
+    const struct subplan_attempts *t = attempts_of(x);
+    struct subplan_state          *s;
 
-    TRY_RETURN(state_of(x, subplan, &s));
+    if (t != NULL && !is_finished(t->x->subplans[subplan]))
+        TRY_RETURN(txn_refuse_attempt(x->c->txn));
+    TRY_RETURN(state_of(t != NULL ? t->x : x, subplan, &s));
     if (!s->started) {
         s->started = true;
         TRY_RETURN(op_rewind(s->root));
@@ -298,7 +323,7 @@ static status array_value(struct subplan_site *site, struct arena *a, datum *out
     datum                *values;
     bool                 *nulls;
 
-    TRY_RETURN(read_all(site->context->execution, s));
+    TRY_RETURN(read_all(site->state->x, s));
     values = ARENA_ARRAY(a, datum, s->count);
     nulls = ARENA_ARRAY(a, bool, s->count);
     for (size_t i = 0; i < s->count; i++) {
@@ -399,7 +424,7 @@ static status quantify(struct subplan_site *site, const datum *left, const bool 
 static status keep_all(struct subplan_site *site)
 {
     struct subplan_state *s = site->state;
-    struct execution     *x = site->context->execution;
+    struct execution     *x = site->state->x;
     const struct batch   *b;
     status                st = STATUS_OK;
 
@@ -497,7 +522,7 @@ static status add_to_table(struct subplan_site *site, const struct batch *b)
         row_table_add(s->table, hash, kept);
         add_row(s, kept);
     }
-    TRY_RETURN(mem_account_check(&site->context->execution->account));
+    TRY_RETURN(mem_account_check(&site->state->x->account));
     return sql_check_interrupts(site->context->c);
 }
 
@@ -755,7 +780,7 @@ static void keep_inputs(struct execution *x, struct subplan_state *s)
 static status run_if_changed(struct subplan_site *site, const struct eval_row *row, struct arena *a,
                              datum *out, bool *null)
 {
-    struct execution     *x = site->context->execution;
+    struct execution     *x = site->state->x;
     struct subplan_state *s = site->state;
 
     if (!s->computed || !same_inputs(x, s)) {
@@ -772,7 +797,7 @@ static status run_if_changed(struct subplan_site *site, const struct eval_row *r
 static status run_unless_kept(struct subplan_site *site, const struct eval_row *row,
                               struct arena *a, datum *out, bool *null)
 {
-    struct execution     *x = site->context->execution;
+    struct execution     *x = site->state->x;
     struct subplan_state *s = site->state;
     bool                  once;
 
@@ -794,13 +819,13 @@ static status run_unless_kept(struct subplan_site *site, const struct eval_row *
     return STATUS_OK;
 }
 
-static status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
-                           datum *out, bool *null)
+static status eval_in(struct execution *x, struct subplan_site *site, const struct eval_row *row,
+                      struct arena *a, datum *out, bool *null)
 {
     const struct expr          *e = site->expr;
     const struct subplan_state *s;
 
-    TRY_RETURN(state_of(site->context->execution, e->subquery.plan_id, &site->state));
+    TRY_RETURN(state_of(x, e->subquery.plan_id, &site->state));
     s = site->state;
     if (!e->subquery.follows)
         TRY_RETURN(run_unless_kept(site, row, a, out, null));
@@ -812,6 +837,12 @@ static status subplan_eval(struct subplan_site *site, const struct eval_row *row
     return STATUS_OK;
 }
 
+static status subplan_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
+                           datum *out, bool *null)
+{
+    return eval_in(site->context->execution, site, row, a, out, null);
+}
+
 static bool subplan_uses_outer(const struct eval_context *ec, const struct expr *e)
 {
     return ec->execution->plan->subplans[e->subquery.plan_id]->uses_outer;
@@ -821,3 +852,111 @@ const struct subquery_runner subplan_runner = {.uses_outer = subplan_uses_outer,
                                                .compile = subplan_compile,
                                                .expect = subplan_expect,
                                                .eval = subplan_eval};
+
+/* ---- in the attempts of a speculation ---- */
+
+/* Its rows depend on the statement's view alone, and reading them has no effect. Accepts NULL. */
+static bool only_reads_view(const struct plan_node *n)
+{
+    if (n == NULL)
+        return true;
+    if (n->kind == PLAN_LOCK_ROWS || n->kind == PLAN_MODIFY || n->kind == PLAN_VIRTUAL_SCAN)
+        return false;
+    for (size_t i = 0; i < n->child_count; i++)
+        if (!only_reads_view(n->children[i]))
+            return false;
+    return only_reads_view(n->left) && only_reads_view(n->right);
+}
+
+/* It shares the parameters and the outer values. */
+static struct execution *open_scratch(struct execution *x)
+{
+    struct arena     *a = arena_new(arena_heap(x->arena), &x->account);
+    struct execution *scratch = ARENA_NEW(a, struct execution);
+
+    *scratch = (struct execution){.c = x->c,
+                                  .present = x->present,
+                                  .plan = x->plan,
+                                  .arena = a,
+                                  .eval = x->eval,
+                                  .root = x->root};
+    mem_account_init(&scratch->account, &x->account, "query", 0);
+    scratch->eval.arena = a;
+    scratch->eval.execution = scratch;
+    scratch->eval.needs_own_turn = false;
+    scratch->subplans = ARENA_ARRAY(a, struct subplan_state *, x->plan->subplan_count);
+    return scratch;
+}
+
+static void close_scratch(struct subplan_attempts *t)
+{
+    ASSERT(t->depth == 0);
+    if (t->scratch == NULL)
+        return;
+    subplans_close(t->scratch);
+    t->x->temp_read_bytes += t->scratch->temp_read_bytes;
+    t->x->temp_written_bytes += t->scratch->temp_written_bytes;
+    arena_free(t->scratch->arena);
+    t->scratch = NULL;
+}
+
+static status eval_in_scratch(struct subplan_attempts *t, struct subplan_site *site,
+                              const struct eval_row *row, struct arena *a, datum *out, bool *null)
+{
+    int                   id = site->expr->subquery.plan_id;
+    const struct subplan *plan = t->x->plan->subplans[id];
+
+    if (plan->is_volatile || !only_reads_view(plan->node))
+        TRY_RETURN(txn_refuse_attempt(t->x->c->txn));
+    if (t->scratch == NULL)
+        t->scratch = open_scratch(t->x);
+    TRY_RETURN(eval_in(t->scratch, site, row, a, out, null));
+    *out = copy_value(a, site->expr->type, *out, *null);
+    /* What should run once runs again in the next scratch execution. A user's function would notice. */
+    return !plan->uses_outer && t->scratch->eval.needs_own_turn ? txn_refuse_attempt(t->x->c->txn)
+                                                                : STATUS_OK;
+}
+
+/* A miss stops operators anywhere, so none of them continues after a failure. */
+static status attempt_eval(struct subplan_site *site, const struct eval_row *row, struct arena *a,
+                           datum *out, bool *null)
+{
+    struct subplan_attempts *t = attempts_of(site->context->execution);
+    status                   st;
+
+    t->depth++;
+    st = is_finished(t->x->subplans[site->expr->subquery.plan_id])
+             ? eval_in(t->x, site, row, a, out, null)
+             : eval_in_scratch(t, site, row, a, out, null);
+    if (--t->depth == 0 && !st_ok(st))
+        close_scratch(t);
+    return st;
+}
+
+static status attempt_expect(struct subplan_site *site, const struct column *columns,
+                             const uint16_t *selected, size_t count, struct arena *a)
+{
+    const struct execution *x = site->context->execution;
+
+    return x == attempts_of(x)->x ? STATUS_OK : subplan_expect(site, columns, selected, count, a);
+}
+
+void subplan_attempts_begin(struct subplan_attempts *t, struct execution *x)
+{
+    ASSERT(x->eval.subqueries == &subplan_runner);
+    *t = (struct subplan_attempts){.runner = subplan_runner, .x = x};
+    t->runner.expect = attempt_expect;
+    t->runner.eval = attempt_eval;
+    x->eval.subqueries = &t->runner;
+}
+
+void subplan_attempts_undo(struct subplan_attempts *t)
+{
+    close_scratch(t);
+}
+
+void subplan_attempts_end(struct subplan_attempts *t)
+{
+    close_scratch(t);
+    t->x->eval.subqueries = &subplan_runner;
+}
