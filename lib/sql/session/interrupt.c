@@ -9,6 +9,7 @@
 #include "env/request.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/timing.h"
+#include "sql/session/workers_internal.h"
 #include "sql/statement/retry.h"
 
 enum { LOOK_US = 1000 * 1000 }; /* how long a client may be gone before its statement ends */
@@ -193,6 +194,8 @@ status session_check_interrupts(struct sql_context *c)
         env_yield(s->server->env);
     if (s->server->shares_limits)
         limits_share(s);
+    if (UNLIKELY(s->has_appealed) && s->running && !env_cancelled(s->server->env))
+        TRY_RETURN(node_memory_settle(s));
     if (UNLIKELY(s->is_long))
         send_notices(s);
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&

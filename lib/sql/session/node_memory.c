@@ -2,13 +2,14 @@
  *
  * Each server's pool counts what the other servers use as if it were its own. A statement that finds
  * no room makes one *appeal*: the others give their caches back, and fail a statement that is larger.
- * A check cannot wait for that, so the statement overdraws until they have answered. The node has one
+ * A check cannot wait for that, so the statement overdraws until it can. The node has one
  * appeal at a time, so it never uses more than twice its limit. */
 #include "sql/session/workers_internal.h"
 
 enum {
     TOLD_FROM = 64 << 10,    /* so that short statements write no memory that workers share */
     APPEAL_US = 1000 * 1000, /* a blocked worker does not answer */
+    LOOK_US = 1000,
 };
 
 struct appeal {
@@ -177,6 +178,18 @@ static void appeal(struct sql_server *s, size_t used_max)
         pass_appeal_on(home, slice_make(&a, sizeof a));
     else
         env_tell(home->env, pass_appeal_on, home, slice_make(&a, sizeof a));
+}
+
+status node_memory_settle(struct sql_session *s)
+{
+    struct sql_server        *server = s->server;
+    const struct node_memory *node = &sql_server_of_node(server)->memory;
+
+    while (node->appellant == server && node->answers_due > 0 &&
+           env_mono_us(server->env) < node->appeal_end_us)
+        TRY_RETURN(env_sleep_us(server->env, LOOK_US));
+    node_memory_share(server);
+    return mem_account_check(&s->account);
 }
 
 void node_memory_give_back(struct mem_account *pool, const struct mem_account *full,

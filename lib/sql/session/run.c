@@ -10,7 +10,7 @@
 #include "sql/session/held_rows.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/timing.h"
-#include "sql/session/workers.h"
+#include "sql/session/workers_internal.h"
 #include "sql/statement/retry.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
@@ -299,6 +299,8 @@ static status run_planned(struct sql_session *s, struct portal *x, uint32_t rows
             return STATUS_OK;
         x->row_count = execution_row_count(x->run.execution);
     }
+    if (UNLIKELY(s->has_appealed)) /* the session or its transaction may keep that memory */
+        TRY_RETURN(node_memory_settle(s));
     series_advance(s);
     s->server->rows_total += s->place.is_twin ? 0 : x->row_count;
     s->statement_rows = x->row_count;

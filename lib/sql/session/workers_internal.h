@@ -47,14 +47,16 @@ void           server_take_temp(struct sql_server *s, struct temp_space *space);
 /* ---- node_memory.c: for servers with `shares_limits` ---- */
 
 /* Tell the other servers what this one uses, and count what they use. */
-void   node_memory_share(struct sql_server *s);
+void             node_memory_share(struct sql_server *s);
 /* The same ten times a second. It also answers an appeal whose victim has ended. */
-void   node_memory_review(struct sql_server *s);
+void             node_memory_review(struct sql_server *s);
 /* What the pool holds without the others; for any server. */
-size_t node_memory_own(const struct sql_server *s);
+size_t           node_memory_own(const struct sql_server *s);
+/* For a statement that has appealed: wait for the answers, and check its memory. */
+status MAY_YIELD node_memory_settle(struct sql_session *s) MUST_CHECK;
 /* The pool's `give_back`. */
-void   node_memory_give_back(struct mem_account *pool, const struct mem_account *full,
-                             size_t used_max);
+void             node_memory_give_back(struct mem_account *pool, const struct mem_account *full,
+                                       size_t used_max);
 
 /* ---- worker_peers.c ---- */
 

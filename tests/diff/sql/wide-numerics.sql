@@ -9,3 +9,6 @@ select id % 7, sum(v), avg(v), min(v), max(v), count(distinct v), sum(v / 7), va
 select sum(abs(v)), sum(v * v), avg(1 / nullif(v, 0)) from w;
 select id from w order by v desc, id limit 9;
 select upper(t), lower(t), t ilike '%Z[a%', t not ilike 'é%' from unnest(array['az[A', 'AZ[aé', 'Éa', '', '@`{ and more']) t;
+-- A batch of nulls behind one of mixed scales has an empty dictionary.
+select count(*), sum(e) from generate_series(1, 30000) b left join
+    (select case when g > 1024 then g end k, case when g <= 1024 then trim_scale(g / 10.0) end e from generate_series(1, 4000) g) s on s.k = b;

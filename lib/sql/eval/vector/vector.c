@@ -191,7 +191,7 @@ static bool codes_to_ints(struct vector *v, struct live_rows live, struct arena 
     const uint32_t  *codes = v->codes;
     int64_t         *ints;
 
-    if (all.count > live.count || !vector_to_ints(&entries, all, a))
+    if (all.count == 0 || all.count > live.count || !vector_to_ints(&entries, all, a))
         return false;
     vector_find_bounds(&entries, all);
     ints = VECTOR_ARRAY(a, int64_t, live);
