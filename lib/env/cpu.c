@@ -19,7 +19,7 @@ unsigned env_core_count(const struct env *env)
     cpu_set_t set;
     uint64_t  quota;
 
-    if (env_cpu_us(env) == 0 || sched_getaffinity(0, sizeof set, &set) != 0)
+    if (env->ops->http == NULL /* a simulation */ || sched_getaffinity(0, sizeof set, &set) != 0)
         return 1;
     quota = cgroup_core_limit("");
     return (unsigned)MIN((uint64_t)CPU_COUNT(&set), quota);

@@ -9,6 +9,10 @@ load common
     start_node mem: --workers 3
     [ "$(workers)" = 3 ]
     end_node
+    start_node mem:
+    cores=$(curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^linera_process_cores/ { print $2 }')
+    [ "$(workers)" = $((cores > 1 ? cores : 0)) ]
+    end_node
     taskset -cp "$(taskset -cp $BASHPID | sed 's/.*[ ,-]//')" $BASHPID
     start_node mem:
     [ "$(workers)" = 0 ] # the one thread does it all
