@@ -44,4 +44,4 @@ load common
     [[ $(psql -X -c "select * from linera_changes('t', '$before'::timestamptz)" 2>&1) == *'partitioned table "t"'* ]]
 }
 
-@test "partitions and children answer as a plain table does" { "$ROOT/tests/diff/partitions" --seed 2 --rounds 2 3>&-; }
+@test "partitions and children answer as a plain table does" { "$ROOT/tests/diff/partitions" --seed 1 --rounds 3 3>&-; }

@@ -69,6 +69,7 @@ struct scanned_rows {
     uint64_t               view;    /* the session's at that time */
     /* Of a partitioned table, whose partitions are scanned when the first event reaches each. */
     struct scanned_rows   *search; /* the same for all events that share the scans */
+    struct fk_event       *first;  /* of those events */
     struct partition_rows *parts;  /* those with rows; `rows` stays empty */
 };
 
@@ -325,15 +326,22 @@ static void begin_search(struct write_session *s, struct fk_event *first, bool a
         e->children->are_all = all || fk_changes_children(e);
         e->children->view = s->view;
         e->children->search = first->children;
+        e->children->first = first;
     }
 }
 
-static status add_seekers(const struct search *q, struct fk_event *first, struct arena *a)
+/* All events that share the scans of `asker`. Those before it too: it may only be reading ahead, and they
+ * have not run yet. */
+static status add_seekers(const struct search *q, const struct fk_event *asker, struct arena *a)
 {
-    for (struct fk_event *e = first; e != NULL; e = next_alike(e->next, first->constraint)) {
-        struct seeker *seeker = ARENA_NEW(a, struct seeker);
+    for (struct fk_event *e = asker->children->first; e != NULL;
+         e = next_alike(e->next, asker->constraint)) {
+        struct seeker *seeker;
         uint64_t       hash;
 
+        if (e->children == NULL || e->children->search != asker->children->search)
+            continue;
+        seeker = ARENA_NEW(a, struct seeker);
         TRY_RETURN(hash_parent(q->match, q->constraint, e->old_values, a, &hash));
         seeker->event = e;
         seeker->next = umap_put(q->seekers, hash, seeker);
@@ -342,7 +350,7 @@ static status add_seekers(const struct search *q, struct fk_event *first, struct
 }
 
 static status search_table(struct write_session *s, struct write_target *child, struct children *c,
-                           struct fk_event *first)
+                           const struct fk_event *asker)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), arena_account(s->a));
     struct umap                 seekers;
@@ -350,7 +358,7 @@ static status search_table(struct write_session *s, struct write_target *child, 
 
     umap_init(&seekers, arena_heap(s->a));
     c->search.seekers = &seekers;
-    st = add_seekers(&c->search, first, a);
+    st = add_seekers(&c->search, asker, a);
     if (st_ok(st))
         st = search_children(s, child, c, false, NULL);
     if (!st_ok(st))

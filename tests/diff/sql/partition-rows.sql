@@ -217,3 +217,12 @@ DELETE FROM head WHERE id % 3 = 1;
 SELECT tableoid::regclass::text, count(*), sum(id) FROM tail GROUP BY 1;
 DELETE FROM head;
 SELECT count(*) FROM tail;
+-- Cascades read ahead, and scan a partition for the check that stands between them too.
+create table lone_head (id int primary key); insert into lone_head values (1), (2), (3);
+create table lone_part (id int references lone_head on update cascade) partition by list (id);
+create table lone_part1 partition of lone_part for values in (1); create table lone_part2 partition of lone_part default;
+insert into lone_part values (2);
+begin;
+insert into lone_head values (4); update lone_head set id = 5 where id = 4; select count(*) from lone_part;
+merge into lone_head using (values (1), (2), (3)) s (k) on id = k when matched and id = 2 then delete when matched then update set id = id + 10;
+rollback;
