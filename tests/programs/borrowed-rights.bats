@@ -127,3 +127,30 @@ start_with_guard() {
     as ann 'drop schema s cascade'
     is 3 "undrop schema s; select 'sad'::s.mood::int" ann
 }
+
+@test "the queries of built-in functions match no function or operator of a user" {
+    start_with_guard
+    as ann "create function quote_ident(name) returns text language sql as 'select ann.guard(1)::text';
+        create function same(oid, int) returns bool language sql as 'select ann.guard(1) = 1';
+        create operator = (leftarg = oid, rightarg = int, function = same)"
+    q 'create table t (k int)'
+    is public.t "set search_path = public, ann; select identity from pg_identify_object('pg_class'::regclass, 't'::regclass, 0)"
+    is t "set search_path = public, ann; select schema_to_xml('public', false, false, '')::text like '%<t>%'"
+}
+
+@test "a restore takes no dropped partition from its last owner or its policies, and no child from its owner" {
+    start_with_guard
+    as ann "create table p (k int) partition by list (k); create table p1 partition of p default;
+        create table f (k int) partition by list (k); create table f1 partition of f default; create table i (k int);
+        create table own (k int) partition by list (k); create table own1 partition of own default;
+        alter table f1 enable row level security, force row level security"
+    local moment
+    moment=$(q 'select linera_hlc()')
+    q 'alter table ann.p1 owner to bob; create table ann.child () inherits (ann.i); alter table ann.child owner to bob'
+    q 'drop table ann.p1, ann.f1, ann.own1'
+    for restore in "p to system time '$moment' as p_copy" "f to system time '$moment' as f_copy" "i to system time '$moment'"; do
+        run -1 psql -X -U ann -v VERBOSITY=sqlstate -c "restore table $restore"
+        [[ $output == *42501* ]]
+    done
+    as ann "restore table own to system time '$moment' as own_copy"
+}

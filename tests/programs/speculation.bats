@@ -85,3 +85,16 @@ COUNTED='create table total (k int primary key, n int); insert into total select
     needs_postgres
     LINERA_DISTRIBUTE=1 LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/scripts" trigger-batches sequence-failures 3>&-
 }
+
+@test "a caller's code never runs behind a definer that only a guess has let past its unique key" {
+    far_nodes
+    on 1 "create role eve; create table redeemed (k int primary key); insert into redeemed values (30); create table sink ();
+        create function redeem(i int) returns int security definer language sql as 'insert into redeemed values (i) returning k';
+        create table mine (k int); grant all on mine, sink to eve;
+        create function spy() returns trigger language plpgsql as \$\$ begin
+            if redeem(new.k) = 30 then perform from sink; end if; return new; end \$\$;
+        create trigger spy before insert on mine for each row execute function spy()"
+    run -1 on 2 'set linera.shipping = off; set role eve; insert into mine select generate_series(24, 35)' 60s
+    [[ $output == *redeemed_pkey* ]]
+    [ "$(on 2 "select seq_scan from pg_stat_user_tables where relname = 'sink'")" = 0 ]
+}

@@ -4,6 +4,7 @@
 
 #include "history/erasure.h"
 #include "sql/access/past.h"
+#include "sql/catalog/history/past.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/drop_readers.h"
@@ -584,6 +585,29 @@ static status add_beside(struct restore *r)
 
 /* ---- the step ---- */
 
+/* As for a read of its past: the copy lacks its policies, and its last owner decides. */
+static status check_dropped_member(const struct restore *r, const struct table_desc *then)
+{
+    const struct ddl        *d = r->d;
+    const struct table_desc *last = NULL;
+    struct catalog_view     *past;
+    status                   st;
+
+    if (access_is_superuser(d->v, d->c->user_oid))
+        return STATUS_OK;
+    TRY_RETURN(
+        catalog_view_open(catalog_view_catalog(d->v), r->era.reader, then->database_oid, &past));
+    catalog_view_follow(past, d->v);
+    st = catalog_last_version(past, then->oid, &last);
+    if (st_ok(st) && (last == NULL || !access_has_role(d->v, d->c->user_oid, then->owner_oid)))
+        st = status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of dropped table \"%s\"",
+                        then->name);
+    if (st_ok(st))
+        st = access_check_past_owner(d->v, d->c->user_oid, last, true);
+    catalog_view_close(past);
+    return st;
+}
+
 /* The last step keeps writers out, so it waits for a PURGE that has begun. */
 static status hold_member(const struct restore *r, struct restore_member *m)
 {
@@ -598,10 +622,7 @@ static status hold_member(const struct restore *r, struct restore_member *m)
         return access_check_past_owner(d->v, d->c->user_oid, m->now, false);
     if (m == r->members)
         return status_new(ST_UNDEFINED_TABLE, "table \"%s\" has been dropped", m->then->name);
-    return access_has_role(d->v, d->c->user_oid, m->then->owner_oid)
-               ? STATUS_OK
-               : status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of dropped table \"%s\"",
-                            m->then->name);
+    return check_dropped_member(r, m->then);
 }
 
 status restore_publish(struct restore *r)

@@ -42,6 +42,8 @@ static status release_child(const struct restore *r, uint32_t parent, uint32_t o
     if (m != NULL && has_parent(m->then, parent))
         return STATUS_OK;
     TRY_RETURN(hierarchy_hold(d->v, oid, HOLD_CHANGE, &child));
+    if (!child->hierarchy.is_partition) /* as NO INHERIT */
+        TRY_RETURN(access_check_owner(d->v, d->c->user_oid, child));
     TRY_RETURN(hierarchy_refuse_in_use(d, child));
     ddl_notice(d, status_new(ST_SUCCESS, "restore detaches table \"%s\" from \"%s\"", child->name,
                              p->name));

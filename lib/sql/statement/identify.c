@@ -1,5 +1,4 @@
-/* pg_identify_object(): a query on the object's system table. Functions and operators are those of
- * pg_catalog, which the search path has first unless the user puts it elsewhere. */
+/* pg_identify_object(): a query on the object's system table. */
 #include "sql/func/implement.h"
 #include "sql/statement/inner_query.h"
 #include "sql/types/record.h"
@@ -143,6 +142,7 @@ FN(pg_identify_object)
         &(struct inner_query){.text = query_for(a, k, (uint32_t)args[1].i, (int)args[2].i),
                               .type = OID_TEXT,
                               .fault = "the catalog has other columns",
+                              .is_builtin = true,
                               .sink = keep_row,
                               .sink_arg = &x}));
     return record_build_shaped(

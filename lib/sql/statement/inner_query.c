@@ -1,5 +1,6 @@
 #include "sql/statement/inner_query.h"
 
+#include "sql/catalog/change.h"
 #include "sql/facts.h"
 #include "sql/parse/own_syntax.h"
 
@@ -22,7 +23,7 @@ static status check_plan(struct sql_context *c, const struct planned *p,
                                            : status_new(ST_INVALID_PARAMETER_VALUE, "%s", q->fault);
 }
 
-status inner_query_run(struct sql_context *c, const struct inner_query *q)
+static status run(struct sql_context *c, const struct inner_query *q)
 {
     struct prepared *p = prepared_new(c, "");
     struct runner    r;
@@ -49,5 +50,20 @@ status inner_query_run(struct sql_context *c, const struct inner_query *q)
 done:
     runner_deinit(&r);
     prepared_unref(p);
+    return st;
+}
+
+status inner_query_run(struct sql_context *c, const struct inner_query *q)
+{
+    static const char *const builtin_path[] = {"pg_catalog", "pg_temp"};
+    size_t                   count;
+    const char *const       *path = catalog_view_search_path(c->catalog, &count);
+    status                   st;
+
+    if (!q->is_builtin)
+        return run(c, q);
+    catalog_view_set_search_path(c->catalog, builtin_path, ARRAY_LEN(builtin_path));
+    st = run(c, q);
+    catalog_view_set_search_path(c->catalog, path, count);
     return st;
 }

@@ -14,6 +14,7 @@ struct inner_query {
     void        *sink_arg;
     /* Gets `sink_arg` and the columns, which it borrows, before the first row. May be NULL. */
     void (*describe)(void *arg, const struct result_column *columns, size_t count);
+    bool is_builtin; /* the text is LineraDB's own, so no user's function or operator may match */
 };
 
 /* INVALID_PARAMETER_VALUE with q->fault, and whatever the query or the sink gives. */

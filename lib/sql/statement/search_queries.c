@@ -32,8 +32,8 @@ FN(tsquery_rewrite_query)
 {
     struct rewriting   r = {call, args[0].s};
     struct inner_query q = {
-        args[1].s,   OID_TSQUERY, 2,   "ts_rewrite query must return two tsquery columns",
-        apply_rules, &r,          NULL};
+        args[1].s,   OID_TSQUERY, 2,    "ts_rewrite query must return two tsquery columns",
+        apply_rules, &r,          NULL, false};
 
     TRY_RETURN(inner_query_run(call->context, &q));
     out->s = r.query;
@@ -100,8 +100,8 @@ FN_SET(ts_stat)
 
     if (s == NULL) {
         struct inner_query q = {
-            args[0].s,     OID_TSVECTOR, 1,   "ts_stat query must return one tsvector column",
-            count_vectors, NULL,         NULL};
+            args[0].s,     OID_TSVECTOR, 1,    "ts_stat query must return one tsvector column",
+            count_vectors, NULL,         NULL, false};
         status st;
 
         q.sink_arg = *cursor = s = ARENA_NEW(call->call_arena, struct census);

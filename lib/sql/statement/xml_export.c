@@ -153,6 +153,7 @@ static status list(const struct export *e, const char *query, struct entries *ou
                                                  .type = OID_TEXT,
                                                  .column_count = 2,
                                                  .fault = "the catalog has other columns",
+                                                 .is_builtin = true,
                                                  .sink = keep_entries,
                                                  .sink_arg = out});
 }
