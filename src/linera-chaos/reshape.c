@@ -101,6 +101,10 @@ static bool choose(struct reshape *r, const cJSON *ranges, const cJSON *nodes, s
     int          other = number_in(cJSON_GetObjectItem(any_of(r, nodes), "id"));
 
     c->kind = (enum reshape_kind)below(r, RESHAPE_KINDS);
+    if (r->done[RESHAPE_SPLIT] == 0) { /* so that the shortest run has one */
+        choose_split(r, c);
+        return true;
+    }
     if (c->kind == RESHAPE_SPLIT || c->kind == RESHAPE_MERGE) {
         if ((uint64_t)cJSON_GetArraySize(ranges) <= r->wanted ||
             (r->always_splits && below(r, 3) == 0)) {
