@@ -448,6 +448,11 @@ static status follow_home(struct zones *z)
     return STATUS_OK;
 }
 
+status zones_follow_home(struct zones *z)
+{
+    return z != NULL && z->home != NULL ? follow_home(z) : STATUS_OK;
+}
+
 static void zones_main(struct env *env, void *arg)
 {
     struct zones *z = arg;

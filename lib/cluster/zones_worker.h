@@ -8,4 +8,7 @@
 status MAY_YIELD zones_open_for_worker(struct env *env, struct txn_system *txns, struct zones *home,
                                        struct zones **out) MUST_CHECK;
 
+/* Let a worker's copy have what its home's has. Does nothing at the home. Accepts NULL. */
+status MAY_YIELD zones_follow_home(struct zones *z) MUST_CHECK;
+
 #endif

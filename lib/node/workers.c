@@ -27,7 +27,7 @@ struct node_worker {
     struct zones        *zones;
     struct catalog      *catalog;
     struct sql_server   *sql;
-    struct fiber        *reporter;
+    struct fiber        *reporter, *follower;
     struct tls          *tls;
 };
 
@@ -44,6 +44,25 @@ static void reporter_main(struct env *env, void *arg)
     }
 }
 
+/* A cache that is behind admits nobody without a quorum, so an idle worker catches up too. */
+static void follower_main(struct env *env, void *arg)
+{
+    struct node_worker *w = arg;
+
+    while (!env_cancelled(env)) {
+        st_clear(catalog_follow_workers(w->catalog));
+        st_clear(env_sleep_us(env, REPORT_US));
+    }
+}
+
+static void stop_fiber(struct fiber *f)
+{
+    if (f == NULL)
+        return;
+    fiber_cancel(f);
+    fiber_join(f);
+}
+
 static status open_layers(struct env *env, struct node_worker *w)
 {
     const struct node *n = w->node;
@@ -56,6 +75,7 @@ static status open_layers(struct env *env, struct node_worker *w)
     TRY_RETURN(node_open_catalog(n, env, w->txns, &w->catalog));
     TRY_RETURN(sql_server_for_worker(env, w->catalog, w->txns, n->sql, &w->sql));
     TRY_RETURN(env_spawn_service(env, "worker reports", reporter_main, w, &w->reporter));
+    TRY_RETURN(env_spawn_service(env, "catalog follower", follower_main, w, &w->follower));
     if (n->tls != NULL)
         w->tls = tls_follow(env, n->tls);
     if (n->shipper != NULL)
@@ -76,10 +96,8 @@ static void close_main(struct env *env, void *arg)
 
     (void)env;
     tls_free(w->tls);
-    if (w->reporter != NULL) {
-        fiber_cancel(w->reporter);
-        fiber_join(w->reporter);
-    }
+    stop_fiber(w->follower);
+    stop_fiber(w->reporter);
     sql_server_free(w->sql);
     catalog_close(w->catalog);
     zones_close(w->zones);

@@ -266,9 +266,9 @@ status catalog_open_for_worker(struct env *env, struct txn_system *txns, struct 
 
 status catalog_follow_workers(struct catalog *c)
 {
-    uint64_t news = c->news;
+    uint64_t news = catalog_of_node(c)->news;
 
-    if (!c->has_workers || news == c->news_read)
+    if (!catalog_of_node(c)->has_workers || news == c->news_read)
         return STATUS_OK;
     TRY_RETURN(catalog_prove(c));
     c->news_read = news;

@@ -68,6 +68,17 @@ static status read_one(struct catalog *c, struct txn *t, struct arena *a, uint64
     return STATUS_OK;
 }
 
+/* The `count` descriptors before `end`. Statistics last, as in read_all(). */
+static status read_changed(struct catalog *c, struct txn *t, struct arena *a, const uint64_t *end,
+                           size_t count, struct reading *r)
+{
+    for (int statistics = 0; statistics <= 1; statistics++)
+        for (const uint64_t *which = end - count; which < end; which++)
+            if ((*which >> 32 == OBJECT_STATISTICS) == statistics)
+                TRY_RETURN(read_one(c, t, a, *which, r));
+    return STATUS_OK;
+}
+
 /* An unchanged descriptor stays the same object: views know what they hold by its address. */
 static void install(struct catalog *c, struct reading *r, hlc_ts ts)
 {
@@ -104,8 +115,8 @@ static status refresh_in(struct catalog *c, struct txn *t, struct reading *r)
     r->is_all = noted != c->refreshed || h->version < from || h->version - from > h->n_changed;
     if (r->is_all)
         TRY_RETURN(read_all(c, t, a, r));
-    for (size_t i = 1; !r->is_all && i <= h->version - from; i++)
-        TRY_RETURN(read_one(c, t, a, h->changed[h->n_changed - i], r));
+    else if (h->version > from)
+        TRY_RETURN(read_changed(c, t, a, h->changed + h->n_changed, h->version - from, r));
     if (c->head_version != from)
         return status_new(ST_SERIALIZATION, "this node has changed the catalog meanwhile");
     install(c, r, txn_read_ts(t));

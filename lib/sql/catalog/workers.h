@@ -13,7 +13,7 @@
 status MAY_YIELD catalog_open_for_worker(struct env *env, struct txn_system *txns,
                                          struct catalog *home, struct catalog **out) MUST_CHECK;
 
-/* At the home, for work that looks only at the cache: let it have what workers have committed. */
+/* For work that looks only at the cache: let it have what other threads of the node have committed. */
 status MAY_YIELD catalog_follow_workers(struct catalog *c) MUST_CHECK;
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "cluster/version.h"
+#include "cluster/zones_worker.h"
 #include "sql/catalog/rule_checks.h"
 #include "sql/ddl/by_row.h"
 #include "sql/ddl/privileges.h"
@@ -9,9 +10,11 @@
 
 enum { SURVIVING_REGIONS_MIN = 3 };
 
-static status require_gate(const struct ddl *d)
+/* The checks need the cluster's rule as the node knows it. */
+static status MAY_YIELD begin_placing(const struct ddl *d)
 {
-    return gate_require(catalog_view_txns(d->v), GATE_ZONES);
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ZONES));
+    return zones_follow_home(zones_of(catalog_view_txns(d->v)));
 }
 
 void regions_note_moved(const struct ddl *d, const struct table_desc *t)
@@ -139,7 +142,7 @@ status regions_of_new_database(const struct ddl *d, const struct own_placement *
 {
     if (p == NULL)
         return STATUS_OK;
-    TRY_RETURN(require_gate(d));
+    TRY_RETURN(begin_placing(d));
     if (p->primary_region == NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "REGIONS, SURVIVE and PLACEMENT need a PRIMARY REGION");
@@ -259,7 +262,7 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
     const char               *regions;
     size_t                    count;
 
-    TRY_RETURN(require_gate(d));
+    TRY_RETURN(begin_placing(d));
     if (own == NULL)
         TRY_RETURN(read_placement_option(d, n->alter_database_stmt, &p));
     TRY_RETURN(database_for_change(d, n->alter_database_stmt->dbname, &database));
@@ -318,7 +321,7 @@ status locality_of_new_table(const struct ddl *d, const struct own_placement *p,
 {
     if (p == NULL)
         return STATUS_OK;
-    TRY_RETURN(require_gate(d));
+    TRY_RETURN(begin_placing(d));
     return set_locality(d, p, t);
 }
 
@@ -359,7 +362,7 @@ status ddl_place_relation(const struct ddl *d, const PgQuery__Node *n)
     size_t                         position = 0;
 
     d->result->tag = is_index ? "ALTER INDEX" : "ALTER TABLE";
-    TRY_RETURN(require_gate(d));
+    TRY_RETURN(begin_placing(d));
     if (p->configures_zone) /* checks the right before any lock */
         TRY_RETURN(configure_zone(d, p, &(const char *){NULL}));
     TRY_RETURN(is_index ? find_index(d, s, &before, &position)

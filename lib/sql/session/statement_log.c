@@ -125,7 +125,8 @@ static void offer_to_statistics(struct sql_session *s, const struct runner *r)
     }
     if (is_own)
         p->entry = e;
-    if (UNLIKELY(statement_entry_wants_plan(e, s->query_start_us, s->checks >= LARGE_RUN_BATCHES)))
+    if (UNLIKELY(statement_entry_wants_plan(e, s->query_start_us,
+                                            s->checks >= LARGE_RUN_BATCHES || is_slow(s))))
         keep_for_statistics(s, e, r);
     if (!is_own)
         statement_entry_unref(e);
