@@ -91,6 +91,17 @@ static bool only_task(const struct env *env, slice *out)
     return count == 1;
 }
 
+/* Of the node's other threads, whose fibers the handler must not look at. */
+static bool have_others_tasks(const struct env *env)
+{
+    const struct env *home = env->home != NULL ? env->home : env;
+    bool              found = home != env && home->task_count > 0;
+
+    for (unsigned i = 0; i < home->mail.peer_count; i++)
+        found |= home->mail.peers[i] != env && home->mail.peers[i]->task_count > 0;
+    return found;
+}
+
 static void blame(struct crash_record *r, const siginfo_t *info)
 {
     const struct env   *env = running_worker != NULL ? running_worker : crash.options.env;
@@ -106,7 +117,7 @@ static void blame(struct crash_record *r, const siginfo_t *info)
         task = f->task;
         r->blame = CRASH_BLAMES_TASK;
         r->shape = f->shape;
-    } else if (env->mail.peer_count == 0 && only_task(env, &task)) {
+    } else if (!have_others_tasks(env) && only_task(env, &task)) {
         r->blame = CRASH_BLAMES_ONLY;
     } else {
         return;

@@ -164,6 +164,7 @@ struct env {
     bool             stopping;
     uint64_t         first_turn_us; /* of the running fiber's slice, by coarse_us(); 0: none yet */
     struct slices    slices;
+    _Atomic unsigned task_count; /* fibers that env_set_task() has given one; for crash.c */
     struct disk_pace pace;
     struct mail      mail;
 

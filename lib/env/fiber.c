@@ -307,6 +307,10 @@ slice env_set_task(struct env *env, slice task)
     if (env->running != NULL) {
         before = env->running->task;
         env->running->task = task;
+        atomic_store_explicit(&env->task_count,
+                              atomic_load_explicit(&env->task_count, memory_order_relaxed) +
+                                  (task.size > 0) - (before.size > 0),
+                              memory_order_relaxed);
         env->running->shape.form = 0;
     }
     return before;
