@@ -95,9 +95,11 @@ void env_confine_files(struct env *env, size_t trusted_size)
 
 bool env_disk_is_slow(struct env *env)
 {
-    uint64_t now_us = env_mono_us(env), began_us = atomic_load(&env->pace.sync_began_us);
+    struct disk_pace *node = env->home != NULL ? &env->home->pace : &env->pace;
+    uint64_t          now_us = env_mono_us(env), began_us = atomic_load(&node->sync_began_us);
 
     return now_us < atomic_load(&env->pace.slow_until_us) ||
+           now_us < atomic_load(&node->slow_until_us) ||
            (began_us != 0 && now_us > began_us + DISK_SLOW_US);
 }
 

@@ -285,7 +285,12 @@ static status open_layer(struct env *env, const struct history_options *options,
     for (int i = 0; i < HISTORY_FIBERS; i++)
         env_cond_init(&h->wakes[i]);
     txn_system_set_history(options->txns, h);
-    if (home == NULL) {
+    list_init(&h->workers);
+    buf_init(&h->workers_reads, env_heap(env));
+    env_cond_init(&h->answered);
+    if (home != NULL) {
+        follower_join(&h->follower, &home->workers);
+    } else {
         kv_await_retention(h->kv, &h->wakes[HISTORY_REFRESHER]);
         cluster_on_change(options->cluster, on_cluster_change, h);
     }
@@ -326,6 +331,8 @@ void history_close(struct history_node *h)
     h->is_stopping = true;
     if (h->home == NULL)
         pressure_stop(h);
+    else
+        follower_leave(&h->follower);
     for (int i = 0; i < HISTORY_FIBERS; i++)
         if (h->fibers[i] != NULL)
             fiber_cancel(h->fibers[i]);
@@ -338,6 +345,8 @@ void history_close(struct history_node *h)
         kv_await_retention(h->kv, NULL);
     }
     readers_free(h);
+    buf_deinit(&h->workers_reads);
+    env_cond_deinit(&h->answered);
     rules_free(h->rules);
     for (int i = 0; i < HISTORY_FIBERS; i++)
         env_cond_deinit(&h->wakes[i]);

@@ -3,6 +3,7 @@
 #define LINERA_HISTORY_HISTORY_INTERNAL_H
 
 #include "base/log.h"
+#include "env/worker.h"
 #include "history/history.pb-c.h"
 #include "history/rules.h"
 #include "history/service.h"
@@ -29,6 +30,12 @@ struct history_node {
     uint64_t               sweep_us;      /* when to look at retired storage again */
     struct pressure       *pressure;
     struct log_limit       warnings;
+    struct follower        follower; /* of a worker's */
+    /* Of the home's, for readers_collect(). */
+    struct list            workers;
+    struct buf             workers_reads;
+    unsigned               answers_due;
+    struct env_cond        answered;
 };
 
 /* ---- history.c ---- */
@@ -90,6 +97,8 @@ status MAY_YIELD records_remove_retired(struct txn *t, const struct history_reti
 
 /* Pin what this node's readers are about to lose, and remove the pins of those that have ended. */
 status MAY_YIELD readers_keep(struct history_node *h) MUST_CHECK;
+/* At the home: let readers_oldest() know the readers of the workers that answer soon. */
+void MAY_YIELD   readers_collect(struct history_node *h);
 /* The oldest time at which a reader of this node still reads the storage; HLC_TS_MAX: none does. */
 hlc_ts           readers_oldest(const struct history_node *h, uint64_t storage_id);
 void             readers_free(struct history_node *h);

@@ -295,6 +295,55 @@ status history_hold_present(struct txn *t)
     return STATUS_OK;
 }
 
+struct read {
+    uint64_t storage_id;
+    hlc_ts   ts;
+};
+
+static void hear_reads(void *home, slice reads)
+{
+    struct history_node *h = home;
+
+    buf_append_slice(&h->workers_reads, reads);
+    h->answers_due -= h->answers_due > 0; /* it may be late */
+    env_signal(h->env, &h->answered);
+}
+
+static void tell_reads(void *follower, UNUSED slice data)
+{
+    struct history_node   *h = CONTAINER_OF(follower, struct history_node, follower);
+    SCOPED(buf) struct buf reads = {.heap = env_heap(h->env)};
+    uint64_t               id;
+    void                  *value;
+
+    for (size_t pos = 0; umap_next(&h->readers, &pos, &id, &value);) {
+        const struct reader *r = value;
+        struct read          x = {HISTORY_CATALOG, r->ts};
+
+        if (r->has_ended || has_lost_history(r))
+            continue;
+        buf_append(&reads, &x, sizeof x);
+        for (size_t at = 0; umap_next(&r->storages, &at, &x.storage_id, &value);)
+            buf_append(&reads, &x, sizeof x);
+    }
+    env_tell(h->home->env, hear_reads, h->home, buf_slice(&reads));
+}
+
+void readers_collect(struct history_node *h)
+{
+    uint64_t deadline_us = env_deadline(h->env, HISTORY_TICK_US);
+    status   st = STATUS_OK;
+
+    buf_reset(&h->workers_reads);
+    h->answers_due = 0;
+    LIST_FOR_EACH (it, &h->workers)
+        h->answers_due++;
+    followers_hint(&h->workers, tell_reads, SLICE_EMPTY);
+    while (h->answers_due > 0 && st_ok(st))
+        st = env_wait(h->env, &h->answered, deadline_us);
+    st_clear(st);
+}
+
 hlc_ts readers_oldest(const struct history_node *h, uint64_t storage_id)
 {
     hlc_ts   oldest = HLC_TS_MAX;
@@ -309,6 +358,13 @@ hlc_ts readers_oldest(const struct history_node *h, uint64_t storage_id)
             (storage_id == HISTORY_CATALOG || umap_has(&r->storages, storage_id)) &&
             !has_lost_history(r))
             oldest = r->ts;
+    }
+    for (size_t at = 0; at < h->workers_reads.size; at += sizeof(struct read)) {
+        struct read x;
+
+        memcpy(&x, h->workers_reads.data + at, sizeof x);
+        if (x.storage_id == storage_id)
+            oldest = MIN(oldest, x.ts);
     }
     return oldest;
 }
@@ -368,7 +424,7 @@ static status write_changes(struct history_node *h, struct txn *t, const void *c
     return STATUS_OK;
 }
 
-/* The home's pressure does not see the readers of a worker. So these act as those of another node. */
+/* The home's pressure does not ask a worker before it clears what is dropped. */
 static bool threatens_workers(const struct history_node *h)
 {
     return pressure_has_no_room(h) || pressure_is_elsewhere(h);

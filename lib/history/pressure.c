@@ -365,6 +365,7 @@ static status relieve(struct history_node *h, bool *is_calm)
     if (need.lack > 0 && s.history >= PACED_HISTORY)
         h->pressure->paced_until_us = env_deadline(h->env, RETENTION_GRACE_US);
     hand_over(h, &s, &need);
+    readers_collect(h);
     TRY_RETURN(pressure_plan(h, &s, &need, a, &plan));
     *is_calm =
         plan.cut_count == 0 && plan.clear_count == 0 && need.dire == 0 && h->pressure->work == NULL;

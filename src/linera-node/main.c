@@ -25,6 +25,7 @@
 #include "control/refusals.h"
 #include "env/cpu.h"
 #include "env/env.h"
+#include "env/memory.h"
 #include "env/worker.h"
 #include "env/file.h"
 #include "key_wait.h"
@@ -349,10 +350,17 @@ static status start_with_password(struct server *s, struct node_options *o)
     return st;
 }
 
+/* Each worker reserves address space for its heap and its stacks. */
+static uint64_t default_workers(const struct env *env)
+{
+    uint64_t gibibytes = MAX(env_memory_size() >> 30, UINT64_C(1));
+
+    return MIN(MIN((uint64_t)env_core_count(env), gibibytes), (uint64_t)WORKERS_MAX);
+}
+
 static status start(struct server *s)
 {
     const struct arguments *a = &s->args;
-    uint64_t                cores = MIN(env_core_count(s->env), (unsigned)WORKERS_MAX);
     const char             *temp_dir = getenv("TMPDIR");
     struct node_options     o = {.store = a->store,
                                  .user = a->user != NULL ? a->user : system_user(),
@@ -371,7 +379,8 @@ static status start(struct server *s)
                                  .sql_memory = a->sql_memory,
                                  .max_clock_offset_us = a->max_offset_us,
                                  .connections_max = a->connections,
-                                 .workers = (unsigned)(a->workers != 0 ? a->workers : cores),
+                                 .workers =
+                                     (unsigned)(a->workers != 0 ? a->workers : default_workers(s->env)),
                                  .traces = true,
                                  .otlp_endpoint = a->otlp_endpoint,
                                  .chaos = a->chaos,

@@ -11,7 +11,7 @@ load common
     end_node
     start_node mem:
     cores=$(curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^linera_process_cores/ { print $2 }')
-    [ "$(workers)" = $((cores > 1 ? cores : 0)) ]
+    (($(workers) <= cores && ($(workers) > 1 || cores == 1)))
     end_node
     taskset -cp "$(taskset -cp $BASHPID | sed 's/.*[ ,-]//')" $BASHPID
     start_node mem:

@@ -1,6 +1,7 @@
 #include "sql/catalog/counters.h"
 #include "sql/catalog/internal.h"
 
+#include "env/home.h"
 #include "kv/catalog_lease.h"
 #include "kv/global.h"
 #include "range/keys.h"
@@ -331,10 +332,9 @@ static status reserve_oids(struct catalog *c, size_t count)
     return STATUS_OK;
 }
 
-status catalog_new_oids(struct catalog_view *v, size_t count, uint32_t *first)
+static status take_oids(struct catalog *c, size_t count, uint32_t *first)
 {
-    struct catalog *c = v->catalog;
-    status          st = STATUS_OK;
+    status st = STATUS_OK;
 
     /* Reserving yields, so that two fibers could find the reservation used up at once. */
     TRY_RETURN(env_mutex_lock(c->env, &c->oid_mutex, 0));
@@ -346,6 +346,14 @@ status catalog_new_oids(struct catalog_view *v, size_t count, uint32_t *first)
     }
     env_mutex_unlock(c->env, &c->oid_mutex);
     return st;
+}
+
+HOME_CALL(status, take_oids, (struct catalog *, c), (size_t, count), (uint32_t *, first));
+
+/* All from the home, so that the objects of one node have ascending OIDs. */
+status catalog_new_oids(struct catalog_view *v, size_t count, uint32_t *first)
+{
+    return HERE_OR_HOME(take_oids)(catalog_of_node(v->catalog), count, first);
 }
 
 status catalog_new_oid(struct catalog_view *v, uint32_t *out)

@@ -46,7 +46,13 @@ struct feed {
     struct feed         *home;    /* NULL: this is the home's */
     struct list          workers; /* of the home's */
     struct follower      follower;
+    _Atomic size_t       subscriber_count; /* of the home's: those of all threads */
 };
+
+static struct feed *of_node(struct feed *f)
+{
+    return f->home != NULL ? f->home : f;
+}
 
 static struct kv *kv_of(const struct feed *f)
 {
@@ -134,6 +140,7 @@ void feed_leave(struct subscriber *x)
     x->queue = NULL;
     x->capacity = 0;
     list_remove(&x->link);
+    of_node(x->feed)->subscriber_count--;
     x->feed = NULL;
 }
 
@@ -324,14 +331,16 @@ status feed_sync(struct feed *f)
 
 bool feed_has_subscribers(const struct feed *f)
 {
-    return !list_empty(&f->subscribers) || f->home != NULL || !list_empty(&f->workers);
+    return (f->home != NULL ? f->home : f)->subscriber_count > 0;
 }
 
 status feed_subscribe(struct feed *f, struct subscriber *x)
 {
     TRY_RETURN(start(f));
-    if (x->feed == NULL)
+    if (x->feed == NULL) {
         list_push_back(&f->subscribers, &x->link);
+        of_node(f)->subscriber_count++;
+    }
     x->feed = f;
     return STATUS_OK;
 }
