@@ -4,6 +4,7 @@
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "txn/txn_internal.h"
+#include "txn/workers.h"
 
 enum {
     WAIT_US = 1000 * 1000, /* its holder may be a connection of the client that waits */
@@ -170,8 +171,10 @@ static status give_up(struct txn *t, const struct txn_guarding *g, status st)
     st_clear(st);
     t->system->stats.guard_timeouts++;
     t->shuns_guards = true;
-    if (g->shape != 0)
+    if (g->shape != 0) {
         lessons_count_timeout(&t->system->lessons, t->system->env, g->shape);
+        txn_system_share_timeout(t->system, g->shape);
+    }
     return STATUS_OK;
 }
 

@@ -64,6 +64,35 @@ static void hear_lessons(void *worker, slice news)
     followers_hint_others(&home->workers, &from->follower, hear_of_home, news);
 }
 
+static void count_timeout(struct txn_system *s, slice data)
+{
+    uint64_t shape;
+
+    memcpy(&shape, data.data, sizeof shape);
+    lessons_count_timeout(&s->lessons, s->env, shape);
+}
+
+static void hear_timeout_of_home(void *follower, slice shape)
+{
+    count_timeout(CONTAINER_OF(follower, struct txn_system, follower), shape);
+}
+
+static void hear_timeout(void *worker, slice shape)
+{
+    struct txn_system *from = worker;
+
+    count_timeout(from->home, shape);
+    followers_hint_others(&from->home->workers, &from->follower, hear_timeout_of_home, shape);
+}
+
+void txn_system_share_timeout(struct txn_system *s, uint64_t shape)
+{
+    if (s->home != NULL)
+        env_tell(s->home->env, hear_timeout, s, slice_make(&shape, sizeof shape));
+    else
+        followers_hint(&s->workers, hear_timeout_of_home, slice_make(&shape, sizeof shape));
+}
+
 /* ---- on a worker ---- */
 
 void worker_send_lessons(struct txn_system *s, slice news)

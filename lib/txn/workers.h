@@ -13,4 +13,7 @@ struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *hom
  * collection does not pass the time of this one. Also gives idle snapshots back. Does not yield. */
 void txn_system_report(struct txn_system *s);
 
+/* On any thread: have all others of the node call lessons_count_timeout(). */
+void txn_system_share_timeout(struct txn_system *s, uint64_t shape);
+
 #endif

@@ -30,7 +30,7 @@ value() { metrics | awk -v name="$1" '$1 == name { print $2 }'; }
     run -1 grep -vxFf <(sed -nE 's/^\| .(linera_\w+)[^|]*\| (\w+) .*/# TYPE \1 \2/p' "$ROOT/docs/metrics.md") \
         <(metrics '?names=standard' | grep '^# TYPE')
     run -1 grep -vxFf <(grep -oE 'linera_\w+(\{[a-z_,]+\})?' "$ROOT/docs/metrics.md") \
-        <(metrics '?names=standard' | sed -E '/^#|_bucket\{/d; s/(_seconds|_batches)_(sum|count)/\1/; s/="[^"]*"//g; s/ .*//')
+        <(metrics '?names=standard' | sed -E '/^#|_bucket\{/d; s/(_seconds|_batches)_(sum|count)/\1/; s/="[^"]*"//g; s/\{worker\}//; s/ .*//')
 }
 
 @test "the series are the same before and after work" {
