@@ -28,6 +28,7 @@ struct node_worker {
     struct catalog      *catalog;
     struct sql_server   *sql;
     struct fiber        *reporter, *follower;
+    struct env_cond      behind; /* wakes the follower */
     struct tls          *tls;
 };
 
@@ -40,6 +41,8 @@ static void reporter_main(struct env *env, void *arg)
     while (!env_cancelled(env)) {
         txn_system_report(w->txns);
         sql_server_report(w->sql);
+        if (catalog_lacks_news(w->catalog))
+            env_signal(env, &w->behind);
         st_clear(env_sleep_us(env, REPORT_US));
     }
 }
@@ -51,7 +54,7 @@ static void follower_main(struct env *env, void *arg)
 
     while (!env_cancelled(env)) {
         st_clear(catalog_follow_workers(w->catalog));
-        st_clear(env_sleep_us(env, REPORT_US));
+        st_clear(env_wait(env, &w->behind, 0));
     }
 }
 
@@ -68,6 +71,7 @@ static status open_layers(struct env *env, struct node_worker *w)
     const struct node *n = w->node;
     struct router     *router = NULL;
 
+    env_cond_init(&w->behind);
     TRY_RETURN(env_reserve_big_stack(env));
     w->txns = txn_system_for_worker(env, n->txns);
     TRY_RETURN(history_open_for_worker(env, w->txns, n->history, &w->history));

@@ -265,11 +265,16 @@ status catalog_open_for_worker(struct env *env, struct txn_system *txns, struct 
     return STATUS_OK;
 }
 
+bool catalog_lacks_news(struct catalog *c)
+{
+    return catalog_of_node(c)->has_workers && catalog_of_node(c)->news != c->news_read;
+}
+
 status catalog_follow_workers(struct catalog *c)
 {
     uint64_t news = catalog_of_node(c)->news;
 
-    if (!catalog_of_node(c)->has_workers || news == c->news_read)
+    if (!catalog_lacks_news(c))
         return STATUS_OK;
     TRY_RETURN(catalog_prove(c));
     c->news_read = news;

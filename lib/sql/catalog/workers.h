@@ -15,5 +15,7 @@ status MAY_YIELD catalog_open_for_worker(struct env *env, struct txn_system *txn
 
 /* For work that looks only at the cache: let it have what other threads of the node have committed. */
 status MAY_YIELD catalog_follow_workers(struct catalog *c) MUST_CHECK;
+/* Whether that has anything to do. */
+bool             catalog_lacks_news(struct catalog *c);
 
 #endif
