@@ -138,7 +138,7 @@ static void start_enrolling(struct catalog *c)
 {
     struct catalog_lease *l = &c->lease;
 
-    if (env_mono_us(c->env) < l->enrol_from_us)
+    if (kv_rpc(kv_of(c)) == NULL || env_mono_us(c->env) < l->enrol_from_us)
         return;
     if (l->enroller != NULL)
         fiber_join(l->enroller);
@@ -165,10 +165,12 @@ static status read_under_lock(struct catalog *c, struct arena *a, catalog_head *
     return STATUS_OK;
 }
 
-/* A node without peers gives its lease up before each change, so the head need not list it. */
+/* Without peers the other caches are those of its workers, which take the lease back themselves. */
 static bool must_enrol(const struct catalog *c, const catalog_head *h)
 {
-    return kv_rpc(kv_of(c)) != NULL && (!lists_this_node(c, h) || head_may_be_completed(c, h));
+    if (kv_rpc(kv_of(c)) == NULL && c->has_workers)
+        return false;
+    return !lists_this_node(c, h) || head_may_be_completed(c, h);
 }
 
 static status look(struct catalog *c)
