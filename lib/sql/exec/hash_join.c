@@ -135,7 +135,7 @@ static bool has_held_rows(const struct join_side *s)
 static status fetch(struct hash_op *o, struct join_side *s)
 {
     struct vector_batch *b;
-    status               st;
+    status               st = STATUS_OK;
 
     if (has_held_rows(s)) {
         size_t count = MIN(s->held->rows - s->held_at, o->op.x->eval.batch_rows);
