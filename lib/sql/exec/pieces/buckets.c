@@ -113,7 +113,7 @@ static uint64_t hash_of(slice key)
     return hash_bytes(key.data, key.size, 1);
 }
 
-/* For now `next` is the entry's slot. */
+/* Leaves each entry's slot in `next`, until complete() links the chains. */
 static status list_entries(struct env *env, struct bucket *k)
 {
     size_t count = 0;
