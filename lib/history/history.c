@@ -28,6 +28,39 @@ static bool is_keeping(const struct history_node *h)
     return gate_is_open(h->o.txns, GATE_HISTORY) || h->rules->cluster->has_window;
 }
 
+/* A worker's own reading and the home's news overtake each other. */
+static void adopt_if_newer(struct history_node *h, struct rules *rules, hlc_ts read_ts)
+{
+    if (read_ts < h->read_ts) {
+        rules_free(rules);
+        return;
+    }
+    rules_free(h->rules);
+    h->rules = rules;
+    h->read_ts = read_ts;
+}
+
+static void hear_rules(void *follower, slice news)
+{
+    struct history_node *h = CONTAINER_OF(follower, struct history_node, follower);
+    hlc_ts               read_ts;
+
+    memcpy(&read_ts, news.data, sizeof read_ts);
+    adopt_if_newer(h, rules_unpack(env_heap(h->env), slice_from(news, sizeof read_ts)), read_ts);
+}
+
+/* So that no session of the node is behind what its events and its doctor say. */
+static void tell_workers(struct history_node *h)
+{
+    SCOPED(buf) struct buf news = {.heap = env_heap(h->env)};
+
+    if (list_empty(&h->workers))
+        return;
+    buf_append(&news, &h->read_ts, sizeof h->read_ts);
+    rules_pack(h->rules, &news);
+    followers_hint(&h->workers, hear_rules, buf_slice(&news));
+}
+
 static status renew_copy(struct history_node *h)
 {
     struct kv_span   span = records_of_rules();
@@ -43,10 +76,10 @@ static status renew_copy(struct history_node *h)
         struct rules *rules;
 
         TRY_RETURN(records_read_rules(h, &now, &rules));
-        rules_free(h->rules);
-        h->rules = rules;
+        adopt_if_newer(h, rules, now);
+        tell_workers(h);
     }
-    h->read_ts = now;
+    h->read_ts = MAX(h->read_ts, now);
     if (h->home != NULL)
         return STATUS_OK;
     rules_retention(h->rules, is_keeping(h) ? now : HLC_TS_MAX, &retention);

@@ -94,6 +94,76 @@ void rules_finish(struct rules *r)
         r->pins[i].pin.is_broken = rules_break_pin(r, &r->pins[i].pin);
 }
 
+/* ---- a copy for another thread: structs as they are, each followed by what it points to ---- */
+
+void rules_pack(const struct rules *r, struct buf *out)
+{
+    buf_append(out, &r->count, sizeof r->count);
+    for (size_t i = 0; i < r->count; i++) {
+        const struct storage_rules *s = r->sorted[i];
+
+        buf_append(out, s, sizeof *s);
+        for (size_t j = 0; j < s->floor_count; j++)
+            buf_append(out, &s->floors[j], sizeof *s->floors);
+    }
+    for (size_t i = 0; i < r->pin_count; i++) {
+        const struct history_pin *p = &r->pins[i].pin;
+
+        buf_append(out, &r->pins[i], sizeof *r->pins);
+        for (size_t j = 0; j < p->storage_count; j++)
+            buf_append(out, &p->storage_ids[j], sizeof *p->storage_ids);
+        buf_append(out, p->holder, strlen(p->holder) + 1);
+    }
+}
+
+static void take(slice *from, void *to, size_t size)
+{
+    ASSERT(size <= from->size);
+    memcpy(to, from->data, size);
+    *from = slice_from(*from, size);
+}
+
+static void unpack_storage(struct rules *r, slice *packed)
+{
+    struct storage_rules s;
+    struct floor         f;
+
+    take(packed, &s, sizeof s);
+    if (s.has_window)
+        rules_add_window(r, s.id, s.window_us);
+    for (size_t i = 0; i < s.floor_count; i++) {
+        take(packed, &f, sizeof f);
+        rules_add_floor(r, &f);
+    }
+}
+
+static void unpack_pin(struct rules *r, slice *packed)
+{
+    struct pin p;
+    uint64_t  *ids;
+
+    take(packed, &p, sizeof p);
+    p.pin.storage_ids = ids = ARENA_ARRAY(r->arena, uint64_t, p.pin.storage_count + 1);
+    take(packed, ids, p.pin.storage_count * sizeof *ids);
+    p.pin.holder = arena_cstr(r->arena, slice_cstr(packed->data));
+    *packed = slice_from(*packed, strlen(p.pin.holder) + 1);
+    rules_add_pin(r, &p);
+}
+
+struct rules *rules_unpack(struct heap *heap, slice packed)
+{
+    struct rules *r = rules_new(heap);
+    size_t        count;
+
+    take(&packed, &count, sizeof count);
+    while (count-- > 0)
+        unpack_storage(r, &packed);
+    while (packed.size > 0)
+        unpack_pin(r, &packed);
+    rules_finish(r);
+    return r;
+}
+
 /* ---- one storage ---- */
 
 const struct storage_rules *rules_of(const struct rules *r, uint64_t storage_id)

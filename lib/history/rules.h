@@ -12,6 +12,7 @@
 #ifndef LINERA_HISTORY_RULES_H
 #define LINERA_HISTORY_RULES_H
 
+#include "base/buf.h"
 #include "base/hmap.h"
 #include "history/history.h"
 #include "kv/retention.h"
@@ -71,6 +72,10 @@ void          rules_add_floor(struct rules *r, const struct floor *f);
 void          rules_add_pin(struct rules *r, const struct pin *p);
 /* After the last addition. */
 void          rules_finish(struct rules *r);
+
+/* Append the rules as bytes for another thread of this process, which makes its own copy of them. */
+void          rules_pack(const struct rules *r, struct buf *out);
+struct rules *rules_unpack(struct heap *heap, slice packed);
 
 /* ---- questions ---- */
 

@@ -100,12 +100,41 @@ static void random_changes(void **state)
     }
 }
 
+static void copy(void **state)
+{
+    SCOPED(buf) struct buf packed = {0};
+    const uint64_t         ids[] = {TABLE, TABLE + 1};
+    struct world           w;
+    struct rules          *r;
+
+    (void)state;
+    begin(&w, 20 * SECOND_US);
+    set_window(&w, TABLE, 50 * SECOND_US, at(SECOND_US));
+    add_floor(&w, TABLE, FLOOR_PRESSURE, at(9 * SECOND_US), at(10 * SECOND_US));
+    rules_add_pin(w.rules, &(struct pin){.pin = {"job 1", at(5 * SECOND_US), ids, 2}});
+    rules_add_pin(w.rules, &(struct pin){.pin = {"job 22", at(3 * SECOND_US), NULL, 0}});
+    rules_finish(w.rules);
+    rules_pack(w.rules, &packed);
+    rules_free(w.rules);
+    r = rules_unpack(NULL, buf_slice(&packed));
+    assert_int_equal(rules_window_us(r, TABLE), 50 * SECOND_US);
+    assert_int_equal(rules_window_us(r, TABLE + 1), 20 * SECOND_US);
+    assert_int_equal(rules_floor(r, TABLE, FLOOR_PRESSURE), at(9 * SECOND_US));
+    assert_int_equal(rules_pinned(r, TABLE + 1), at(5 * SECOND_US));
+    assert_int_equal(r->pin_count, 2);
+    assert_string_equal(r->pins[1].pin.holder, "job 22");
+    assert_true(r->pins[0].pin.is_broken);
+    assert_false(r->pins[1].pin.is_broken);
+    rules_free(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a longer window brings back nothing that stores may have collected", longer_window),
         T("a pin is judged by the highest threshold that any earlier rules allowed",
           random_changes),
+        T("packed rules come back with their windows, floors and pins", copy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
