@@ -88,8 +88,8 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     until_true 15 finds clock-stopped
     [[ "$(says clock-stopped)" == 'node 2 refuses statements: '* ]]
     [[ "$(says clock-skew)" == 'the clock of node 2 is '*' ms ahead of that of node 1; more than 250 ms stops a node: '*chronyc* ]]
-    run on 2 'select 1'
-    [ "$status" -ne 0 ]
+    run ! on 2 'select 1'
+    [[ $output == *'the clock has stopped after a forward jump'* ]]
     [ "$(on 3 'insert into t values (101) returning k')" = 101 ]
     linera-chaos heal
     until_true 15 finds_nothing

@@ -15,6 +15,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/news.h"
 #include "txn/exempt.h"
+#include "txn/past.h"
 #include "txn/ticket.h"
 
 static enum txn_isolation isolation_of(const char *name)
@@ -82,6 +83,14 @@ static void follow_names(void *session)
     identity_follow_names(session);
 }
 
+/* `SELECT 1` needs no timestamp, but a balancer that asks it must learn that the node serves nothing. */
+static status check_clock(struct hlc *clock)
+{
+    hlc_ts now;
+
+    return UNLIKELY(hlc_is_stopped(clock)) ? hlc_now(clock, &now) : STATUS_OK;
+}
+
 static status begin(struct sql_session *s)
 {
     struct txn_options o = {
@@ -94,6 +103,7 @@ static status begin(struct sql_session *s)
     status st;
 
     ASSERT(s->txn == NULL && s->view == NULL);
+    TRY_RETURN(check_clock(txn_system_clock(s->server->txns)));
     TRY_RETURN(txn_begin(s->server->txns, &o, &s->txn));
     if (UNLIKELY(s->place.next_txn_id != 0))
         txn_take_id(s->txn, s->place.next_txn_id);
