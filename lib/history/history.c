@@ -40,25 +40,35 @@ static void adopt_if_newer(struct history_node *h, struct rules *rules, hlc_ts r
     h->read_ts = read_ts;
 }
 
-static void hear_rules(void *follower, slice news)
+/* What the home has read. The packed rules follow, unless they are as they were at `same_since`. */
+struct news {
+    hlc_ts read_ts, same_since;
+};
+
+static void hear_rules(void *follower, slice data)
 {
     struct history_node *h = CONTAINER_OF(follower, struct history_node, follower);
-    hlc_ts               read_ts;
+    struct news          n;
 
-    memcpy(&read_ts, news.data, sizeof read_ts);
-    adopt_if_newer(h, rules_unpack(env_heap(h->env), slice_from(news, sizeof read_ts)), read_ts);
+    memcpy(&n, data.data, sizeof n);
+    if (data.size > sizeof n)
+        adopt_if_newer(h, rules_unpack(env_heap(h->env), slice_from(data, sizeof n)), n.read_ts);
+    else if (h->read_ts >= n.same_since)
+        h->read_ts = MAX(h->read_ts, n.read_ts);
 }
 
-/* So that no session of the node is behind what its events and its doctor say. */
-static void tell_workers(struct history_node *h)
+/* So no session is behind the node's events and settings, and no worker asks the leaseholder. */
+static void tell_workers(struct history_node *h, hlc_ts before, bool has_changed)
 {
-    SCOPED(buf) struct buf news = {.heap = env_heap(h->env)};
+    SCOPED(buf) struct buf data = {.heap = env_heap(h->env)};
+    struct news            n = {h->read_ts, before};
 
     if (list_empty(&h->workers))
         return;
-    buf_append(&news, &h->read_ts, sizeof h->read_ts);
-    rules_pack(h->rules, &news);
-    followers_hint(&h->workers, hear_rules, buf_slice(&news));
+    buf_append(&data, &n, sizeof n);
+    if (has_changed)
+        rules_pack(h->rules, &data);
+    followers_hint(&h->workers, hear_rules, buf_slice(&data));
 }
 
 static status renew_copy(struct history_node *h)
@@ -66,22 +76,22 @@ static status renew_copy(struct history_node *h)
     struct kv_span   span = records_of_rules();
     struct retention retention;
     bool             has_changed = true;
-    hlc_ts           now;
+    hlc_ts           before = h->read_ts, now;
 
     TRY_RETURN(hlc_now(txn_system_clock(h->o.txns), &now));
-    if (h->read_ts != 0)
-        TRY_RETURN(kv_refresh(h->kv, txn_system_next_id(h->o.txns), &span, 1, h->read_ts, now,
-                              &has_changed));
+    if (before != 0)
+        TRY_RETURN(
+            kv_refresh(h->kv, txn_system_next_id(h->o.txns), &span, 1, before, now, &has_changed));
     if (has_changed) {
         struct rules *rules;
 
         TRY_RETURN(records_read_rules(h, &now, &rules));
         adopt_if_newer(h, rules, now);
-        tell_workers(h);
     }
     h->read_ts = MAX(h->read_ts, now);
     if (h->home != NULL)
         return STATUS_OK;
+    tell_workers(h, before, has_changed);
     rules_retention(h->rules, is_keeping(h) ? now : HLC_TS_MAX, &retention);
     kv_set_retention(h->kv, &retention);
     return STATUS_OK;
@@ -278,6 +288,9 @@ static void run_rounds(struct history_node *h, int fiber, status (*round)(struct
 
 static status refresh_round(struct history_node *h)
 {
+    /* A worker reads only if it has missed the home's news. */
+    if (h->home != NULL && h->read_ts > ts_before(history_now(h), 2 * HISTORY_TICK_US))
+        return STATUS_OK;
     return h->read_ts == 0 || is_keeping(h) ? history_read_rules(h) : STATUS_OK;
 }
 
