@@ -7,14 +7,15 @@ metric() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="$1" '$1 
 
 # One thread with two connections: the first reads, the second changes the row, the first loses. Prints each round's SQLSTATE.
 lose_updates() { # STATEMENTS OF THE SECOND CONNECTION...
-    /usr/bin/python3 - "$@" <<'PYTHON'
+    /usr/bin/python3 - "http://127.0.0.1:$HTTP_PORT/metrics" "$@" <<'PYTHON'
 import sys
+import urllib.request
 import psycopg2
 
 first, second = psycopg2.connect(""), psycopg2.connect("")
 for _ in range(6):
     first.cursor().execute("select n from counter where id = 1")
-    for sql in sys.argv[1:]:
+    for sql in sys.argv[2:]:
         second.cursor().execute(sql)
     second.commit()
     try:
@@ -23,6 +24,7 @@ for _ in range(6):
     except psycopg2.Error as e:
         print(e.pgcode)
         first.rollback()
+    urllib.request.urlopen(sys.argv[1]).read()  # it asks all workers, so each has heard of the loss
 PYTHON
 }
 

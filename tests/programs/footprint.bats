@@ -7,8 +7,8 @@ load common
 
 rss_kib() { awk '$1 == "VmRSS:" { print $2 }' "/proc/$NODE_PID/status"; }
 
-# Time on a processor so far, in clock ticks: user and system, counted behind the command's closing parenthesis.
-cpu_ticks() { sed 's/.*) //' "/proc/$NODE_PID/stat" | awk '{ print $12 + $13 }'; }
+# Time on a processor so far, of all threads. The ticks of /proc/PID/stat are rounded twice, by up to 0.7 % of three seconds.
+cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"/task/*/schedstat; }
 
 # Microseconds that a process was ready to run while others had the processors; 0 on an idle machine. The result is in QUEUED.
 queued_us() {
@@ -52,13 +52,14 @@ release_connections() {
     start_node
     q 'select 1' # what the first statement brings in belongs to it
     local before after kib seconds=3
-    before=$(cpu_ticks)
+    before=$(cpu_us)
     sleep "$seconds"
-    after=$(cpu_ticks)
+    after=$(cpu_us)
     kib=$(rss_kib)
-    echo "# $((kib / 1024)) MiB, $((after - before)) of $((seconds * $(getconf CLK_TCK))) ticks" >&3
+    echo "# $((kib / 1024)) MiB, $((after - before)) us in $seconds s" >&3
     [ "$kib" -lt $((32 * 1024)) ]
-    [ $(((after - before) * 100)) -lt $((seconds * $(getconf CLK_TCK))) ]
+    [ "$before" -gt 0 ] # the kernel counts
+    [ $(((after - before) * 100)) -lt $((seconds * 1000000)) ]
 }
 
 @test "1,000 idle connections add less than 64 MiB" {

@@ -2,6 +2,7 @@
 # linera-node as an operator uses it: flags, ready line, signals, errors, the control plane, durability.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 
 @test "linera-node --help and --version go to stdout and exit 0" {
     run --separate-stderr linera-node --help
@@ -258,6 +259,8 @@ api() { curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/$1"; }
     local memory='curl -s http://127.0.0.1:'$HTTP_PORT'/metrics'
     before=$($memory | awk '$1 == "sql_memory_bytes" { print $2 }')
     pgbench -n -M extended -S -t 2000 >/dev/null 2>&1
+    has_no_session() { $memory | grep -x 'sql_sessions 0' >/dev/null; }
+    until_true 30 has_no_session # pgbench does not wait for that
     after=$($memory | awk '$1 == "sql_memory_bytes" { print $2 }')
     [ "$after" -le "$before" ]
 }

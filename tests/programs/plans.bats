@@ -143,10 +143,8 @@ load cluster
     [ "$(q "select reltuples from pg_class where relname = 'u'")" = 2 ]
     # Nobody asks for these: the node takes them after the commit.
     q 'insert into t select g, g % 5 from generate_series(1, 3000) g'
-    for _ in $(seq 200); do
-        [ "$(q "select reltuples from pg_class where relname = 't'")" = 3000 ] && break
-    done
-    [ "$(q "select reltuples from pg_class where relname = 't'")" = 3000 ]
+    has_statistics() { [ "$(q "select reltuples from pg_class where relname = 't'")" = 3000 ]; }
+    until_true 30 has_statistics
     [ "$(q "select most_common_vals, most_common_freqs from pg_stats where tablename = 't' and attname = 'k'")" = \
         '{0,1,2,3,4}|{0.2,0.2,0.2,0.2,0.2}' ]
     stop_node KILL
