@@ -14,6 +14,14 @@ struct generation {
     struct umap   by_hash; /* struct wish */
 };
 
+struct deferred {
+    struct kv_item       item;
+    struct keymap_node  *node;
+    struct txn_objector *objector; /* NULL: the key may have a value */
+    uint64_t             tag;
+    bool                 is_first_write; /* see txn_check_first_committer() */
+};
+
 struct batches {
     /* ahead.c. When `young` is full, `old` is dropped. */
     struct generation   young, old;
@@ -25,6 +33,8 @@ struct batches {
     size_t              first, count, capacity, size;
     uint32_t            kept_stage; /* the locks of all batches have earlier stages */
     status              failure;    /* owned; of a deferred lock */
+    struct deferred     objected;   /* its insert, if its objector has made it; else zeroes */
+    bool                is_blamed;  /* the statement that deferred that lock has ended */
     /* speculate.c */
     struct speculation *speculation; /* NULL: none runs */
 };
@@ -55,14 +65,6 @@ void ahead_unlock(struct txn *t, uint32_t stage);
 
 /* In keymap_node.value2, beside those of buffer.h: an insert of the key waits for its lock. */
 enum { NODE_MAY_EXIST = 0x100 };
-
-struct deferred {
-    struct kv_item       item;
-    struct keymap_node  *node;
-    struct txn_objector *objector; /* NULL: the key may have a value */
-    uint64_t             tag;
-    bool                 is_first_write; /* see txn_check_first_committer() */
-};
 
 static inline bool txn_has_deferred(const struct txn *t)
 {

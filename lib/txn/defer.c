@@ -31,11 +31,17 @@ status defer_make_room(struct txn *t)
 
 /* ---- settling ---- */
 
-/* Do what the write would have done after its lock. */
-static status finish_write(struct txn *t, const struct deferred *d, const struct kv_lock *l)
+static status object_to(const struct deferred *d)
 {
     const struct revision *written = buffer_newest(d->node);
 
+    return d->objector->object(d->objector, d->item.key,
+                               written != NULL ? revision_value(written) : SLICE_EMPTY, d->tag);
+}
+
+/* Do what the write would have done after its lock. */
+static status finish_write(struct txn *t, const struct deferred *d, const struct kv_lock *l)
+{
     d->node->value2 &= ~(uint64_t)NODE_MAY_EXIST;
     if (!l->newest.found)
         d->node->value2 |= NODE_NEVER_WRITTEN;
@@ -46,8 +52,8 @@ static status finish_write(struct txn *t, const struct deferred *d, const struct
     TRY_RETURN(txn_note_insert_read(t, l));
     if (!txn_lock_found(l))
         return STATUS_OK;
-    return d->objector->object(d->objector, d->item.key,
-                               written != NULL ? revision_value(written) : SLICE_EMPTY, d->tag);
+    t->batches->objected = *d;
+    return object_to(d);
 }
 
 static status wait_for_lock(struct txn *t, const struct deferred *d)
@@ -178,13 +184,27 @@ void txn_defer_begin(struct txn *t)
     t->defer_depth++;
 }
 
-/* It comes from a nested statement, and may have gained a context since. */
+/* It has passed through other code, and may have gained a context there. */
 static bool is_known_failure(const struct txn *t, status st)
 {
     return t->batches != NULL && !st_ok(st) && !st_ok(t->batches->failure) &&
            status_code(st) == status_code(t->batches->failure);
 }
 
+/* A routine that the statement has called has met the error. It has added its context, and the objector has run with
+ * its role and settings. */
+static status MAY_YIELD fail_as_statement(struct batches *b)
+{
+    if (b->objected.objector != NULL) {
+        st_clear(b->failure);
+        b->failure = STATUS_OK; /* the objector may read */
+        b->failure = object_to(&b->objected);
+    }
+    return status_copy(b->failure);
+}
+
+/* A nested statement writes only when no lock is deferred. So the first statement that ends behind a failure is the
+ * one that has caused it. */
 status txn_defer_end(struct txn *t, status st)
 {
     status earlier = STATUS_OK;
@@ -197,7 +217,11 @@ status txn_defer_end(struct txn *t, status st)
         empty_queue(t->batches, st);
     } else if (!is_known_failure(t, st)) {
         earlier = txn_settle(t);
+    } else if (!t->batches->is_blamed && status_fields(st)->context != NULL) {
+        earlier = fail_as_statement(t->batches);
     }
+    if (UNLIKELY(t->batches != NULL))
+        t->batches->is_blamed = !st_ok(t->batches->failure);
     t->defer_depth--;
     if (st_ok(earlier))
         return st;
@@ -209,6 +233,8 @@ void defer_forget(struct txn *t)
 {
     st_clear(t->batches->failure);
     t->batches->failure = STATUS_OK;
+    t->batches->objected = (struct deferred){0};
+    t->batches->is_blamed = false;
     ASSERT(t->batches->count == 0);
 }
 
