@@ -13,6 +13,8 @@
 
 /* Whether the other nodes understand batches, and these are switched on. False on a lone node. */
 bool kv_can_batch(const struct kv *kv);
+/* Whether they also understand scans in reverse. */
+bool kv_can_batch_reverse(const struct kv *kv);
 /* Whether this store holds the lease of the key, or of all keys that begin with `prefix`. A hint.
  * False on a worker, for which every store is a trip away. */
 bool kv_leads_key(struct kv *kv, slice key);

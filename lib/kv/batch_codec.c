@@ -12,7 +12,8 @@ enum {
     MAY_SKIP = 1 << 8,
     NOTE = 1 << 9,
     WAS_SEEN = 1 << 10,
-    FLAGS_END = 1 << 11,
+    IS_REVERSE = 1 << 11,
+    FLAGS_END = 1 << 12,
 };
 
 enum { VERSION_NONE, VERSION_TOMBSTONE, VERSION_VALUE };
@@ -23,7 +24,8 @@ void batch_put_item(struct buf *out, const struct kv_item *item, uint32_t *stage
 {
     buf_put_varint(out, item->kind | item->strength << STRENGTH_SHIFT | item->keep << KEEP_SHIFT |
                             (item->with_value ? WITH_VALUE : 0) | (item->may_skip ? MAY_SKIP : 0) |
-                            (item->note ? NOTE : 0) | (item->was_seen ? WAS_SEEN : 0));
+                            (item->note ? NOTE : 0) | (item->was_seen ? WAS_SEEN : 0) |
+                            (item->is_reverse ? IS_REVERSE : 0));
     buf_put_varint(out, item->stage - *stage);
     *stage = item->stage;
     buf_put_sized(out, item->key);
@@ -47,6 +49,7 @@ bool batch_take_item(slice *in, uint32_t *stage, struct kv_item *out)
         .may_skip = (flags & MAY_SKIP) != 0,
         .note = (flags & NOTE) != 0,
         .was_seen = (flags & WAS_SEEN) != 0,
+        .is_reverse = (flags & IS_REVERSE) != 0,
         .stage = *stage,
     };
     if (!take_sized(in, &out->key) || out->key.size == 0)
@@ -152,6 +155,7 @@ struct kv_scan *batch_item_scan(const struct kv_item *item, struct arena *a)
 
     *scan = (struct kv_scan){.start = item->key,
                              .end = item->end,
+                             .reverse = item->is_reverse,
                              .rows_max = KV_BATCH_SCAN_ROWS,
                              .bytes_max = KV_BATCH_SCAN_SIZE,
                              .arena = a};

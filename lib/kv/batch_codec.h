@@ -2,7 +2,7 @@
  * message of its own for each item would cost more than serving it.
  *
  *     item    = flags:varint stages:varint key:sized [end:sized]
- *     flags   = kind:2 strength:3 keep:2 with_value:1 may_skip:1 note:1 was_seen:1, lowest first
+ *     flags   = kind:2 strength:3 keep:2 with_value:1 may_skip:1 note:1 was_seen:1 is_reverse:1, lowest first
  *     stages  = by how much its stage is above that of the item before, or that of the message
  *
  *     result  = version                                     of a get

@@ -121,8 +121,9 @@ enum kv_item_outcome {
 
 struct kv_item {
     slice                key;
-    slice                end; /* of a scan, which goes forward; empty: no upper end */
+    slice                end; /* of a scan; empty: no upper end */
     enum kv_item_kind    kind;
+    bool                 is_reverse; /* a scan from `end` down to `key`: kv_can_batch_reverse() */
     /* Of a lock, which always reads the newest version. */
     enum lock_strength   strength;
     enum lock_keep       keep;

@@ -21,8 +21,7 @@ struct snapshot {
 /* A read at a snapshot. It serves all attempts. */
 struct answer {
     struct snapshot at;
-    struct kv_item  item; /* KV_ITEM_OPEN: it is wanted */
-    bool            is_reverse;
+    struct kv_item  item;  /* KV_ITEM_OPEN: it is wanted */
     unsigned        fetch; /* the number of the one that has brought it; 0: an attempt has asked */
     struct answer  *alike; /* with the same hash */
 };
@@ -201,22 +200,21 @@ static bool serves_view(const struct txn *t)
            (t->isolation == TXN_READ_COMMITTED && t->read_ts != 0 && t->read_ts < ts);
 }
 
-static struct answer *find(const struct speculation *s, struct snapshot at, const struct kv_item *q,
-                           bool is_reverse)
+static struct answer *find(const struct speculation *s, struct snapshot at, const struct kv_item *q)
 {
     struct answer *a = umap_get(&s->answers, key_hash(q->key));
 
     while (a != NULL &&
-           !(a->at.ts == at.ts && a->item.kind == q->kind && a->is_reverse == is_reverse &&
+           !(a->at.ts == at.ts && a->item.kind == q->kind && a->item.is_reverse == q->is_reverse &&
              slice_eq(a->item.key, q->key) && slice_eq(a->item.end, q->end)))
         a = a->alike;
     return a;
 }
 
 static struct answer *find_or_add(struct speculation *s, struct snapshot at,
-                                  const struct kv_item *q, bool is_reverse)
+                                  const struct kv_item *q)
 {
-    struct answer *a = find(s, at, q, is_reverse);
+    struct answer *a = find(s, at, q);
 
     if (a != NULL)
         return a;
@@ -224,14 +222,12 @@ static struct answer *find_or_add(struct speculation *s, struct snapshot at,
     a->item = (struct kv_item){.kind = q->kind,
                                .key = arena_copy(s->arena, q->key),
                                .end = arena_copy(s->arena, q->end),
+                               .is_reverse = q->is_reverse,
                                .with_value = true};
     a->at = at;
-    a->is_reverse = is_reverse;
     a->alike = umap_put(&s->answers, key_hash(q->key), a);
-    if (!is_reverse) {
-        ARENA_GROW(s->arena, s->wanted, s->wanted_count, s->wanted_capacity);
-        s->wanted[s->wanted_count++] = a;
-    }
+    ARENA_GROW(s->arena, s->wanted, s->wanted_count, s->wanted_capacity);
+    s->wanted[s->wanted_count++] = a;
     return a;
 }
 
@@ -245,7 +241,7 @@ static status miss(struct speculation *s, struct snapshot at, const struct kv_it
 {
     if (is_full(s))
         return stop(s, ATTEMPT_REFUSED);
-    (void)find_or_add(s, at, q, false);
+    (void)find_or_add(s, at, q);
     return stop(s, ATTEMPT_VOID);
 }
 
@@ -268,7 +264,7 @@ void speculate_want(struct txn *t, enum kv_item_kind kind, slice key, slice end,
 
     if (!is_full(s) && key.size <= TXN_KEY_SIZE_MAX)
         (void)find_or_add(s, snapshot_for(t, is_current || !serves_view(t)),
-                          &(struct kv_item){.kind = kind, .key = key, .end = end}, false);
+                          &(struct kv_item){.kind = kind, .key = key, .end = end});
 }
 
 const struct kv_item *speculate_peek(struct txn *t, slice key)
@@ -276,7 +272,7 @@ const struct kv_item *speculate_peek(struct txn *t, slice key)
     struct speculation  *s = speculation_of(t);
     const struct answer *a = umap_get(&s->answers, key_hash(key));
 
-    while (a != NULL && (a->is_reverse || !slice_eq(a->item.key, key)))
+    while (a != NULL && (a->item.is_reverse || !slice_eq(a->item.key, key)))
         a = a->alike;
     return a == NULL ? NULL : is_answered(a) ? use(s, a) : &a->item;
 }
@@ -365,7 +361,7 @@ static status ask_version(struct txn *t, struct snapshot at, const struct kv_ite
     TRY_RETURN(txn_fail(t, kv_get(t->system->kv, &t->kv, &read, q->key, key_hash(q->key), a, out)));
     if (t->kv.trips == trips || is_certain || a == NULL || is_full(s))
         return STATUS_OK;
-    kept = find_or_add(s, at, q, false);
+    kept = find_or_add(s, at, q);
     kept->item.outcome = KV_ITEM_SERVED;
     kept->item.version = copy_version(*out, s->arena);
     return STATUS_OK;
@@ -376,7 +372,7 @@ static status get_version(struct txn *t, struct snapshot at, slice key, struct a
 {
     struct speculation  *s = speculation_of(t);
     const struct kv_item q = {.kind = KV_ITEM_GET, .key = key};
-    const struct answer *known = find(s, at, &q, false);
+    const struct answer *known = find(s, at, &q);
 
     if (is_answered(known))
         *out = copy_version(use(s, known)->version, a);
@@ -424,7 +420,7 @@ static status ask_rows(struct txn *t, struct snapshot at, const struct kv_item *
     TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, scan)));
     if (t->kv.trips == trips || is_full(s))
         return STATUS_OK;
-    kept = find_or_add(s, at, q, scan->reverse);
+    kept = find_or_add(s, at, q);
     kept->item.outcome = KV_ITEM_SERVED;
     kept->item.scan = ARENA_NEW(s->arena, struct kv_scan);
     kept->item.scan->arena = s->arena;
@@ -432,13 +428,15 @@ static status ask_rows(struct txn *t, struct snapshot at, const struct kv_item *
     return STATUS_OK;
 }
 
-/* A batch scans only forward. That serves a scan in reverse if it has reached the end of the span. */
+/* A forward scan that has reached the end of its span serves one in reverse too. An older cluster batches no other. */
 static status get_rows(struct txn *t, struct snapshot at, struct kv_scan *scan)
 {
     struct speculation  *s = speculation_of(t);
-    const struct kv_item q = {.kind = KV_ITEM_SCAN, .key = scan->start, .end = scan->end};
-    const struct answer *same = find(s, at, &q, scan->reverse);
-    const struct answer *forward = scan->reverse ? find(s, at, &q, false) : NULL;
+    const struct kv_item upward = {.kind = KV_ITEM_SCAN, .key = scan->start, .end = scan->end};
+    const struct kv_item q = {
+        .kind = KV_ITEM_SCAN, .key = scan->start, .end = scan->end, .is_reverse = scan->reverse};
+    const struct answer *same = find(s, at, &q);
+    const struct answer *forward = scan->reverse ? find(s, at, &upward) : NULL;
 
     if (is_answered(same))
         copy_rows(use(s, same)->scan, false, scan);
@@ -446,8 +444,10 @@ static status get_rows(struct txn *t, struct snapshot at, struct kv_scan *scan)
         copy_rows(use(s, forward)->scan, true, scan);
     else if (may_ask(t, scan->start))
         return ask_rows(t, at, &q, scan);
+    else if (kv_can_batch_reverse(t->system->kv))
+        return miss(s, at, &q);
     else
-        return is_answered(forward) ? stop(s, ATTEMPT_REFUSED) : miss(s, at, &q);
+        return is_answered(forward) ? stop(s, ATTEMPT_REFUSED) : miss(s, at, &upward);
     return STATUS_OK;
 }
 
@@ -521,7 +521,7 @@ status speculate_lock(struct txn *t, const struct txn_lock_request *q, struct kv
                             .granted = true,
                             .newest = {.found = true, .tombstone = true},
                             .noted_ts = s->ts};
-    if (was_read && (is_answered(find(s, at, &read, false)) ||
+    if (was_read && (is_answered(find(s, at, &read)) ||
                      (needs_value && (!s->assumes_absence || may_ask(t, q->key)))))
         TRY_RETURN(get_version(t, at, q->key, q->arena, &out->newest));
     assume(t, q, was_read, txn_lock_found(out));

@@ -17,6 +17,7 @@ static void check_item(const struct kv_item *item, uint32_t stage)
 
     ASSERT(is_taken && rest.size == 0);
     ASSERT(again.kind == item->kind && again.stage == item->stage);
+    ASSERT(again.is_reverse == item->is_reverse);
     ASSERT(slice_eq(again.key, item->key) && slice_eq(again.end, item->end));
 }
 

@@ -17,7 +17,7 @@
 #include "range/keys.h"
 #include "rpc/version.h"
 
-enum { BATCH_US = 2 * 1000 * 1000, LEASES_LOOKED_AT = 32 };
+enum { BATCH_US = 2 * 1000 * 1000, LEASES_LOOKED_AT = 32, VERSION_REVERSE_ITEMS = 3 };
 
 /* The items of one other store. */
 struct parcel {
@@ -55,6 +55,11 @@ bool kv_can_batch(const struct kv *kv)
 {
     return !kv_is_alone(kv) && !kv->no_batches &&
            rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
+}
+
+bool kv_can_batch_reverse(const struct kv *kv)
+{
+    return rpc_has_version(kv->options.rpc, VERSION_REVERSE_ITEMS);
 }
 
 bool kv_leads_key(struct kv *kv, slice key)
@@ -148,6 +153,7 @@ static status sort_items(struct kv_batch *b, size_t count)
 {
     while (b->count < count) {
         struct kv_item *item = b->items[b->count];
+        slice           key = item->is_reverse ? key_below(b->scratch, item->end) : item->key;
         struct attempts tries = {0};
         struct parcel  *p;
         uint64_t        node = 0;
@@ -157,12 +163,12 @@ static status sort_items(struct kv_batch *b, size_t count)
                 b->count++;
                 continue;
             }
-            node = route_to_follower(b->kv, item->key, b->read.ts);
+            node = route_to_follower(b->kv, key, b->read.ts);
         } else if (item->kind != KV_ITEM_LOCK) {
-            node = route_to_borrower(b->kv, b->txn, item->key);
+            node = route_to_borrower(b->kv, b->txn, key);
         }
         if (node == 0)
-            TRY_RETURN(attempt_next(b->kv, item->key, &tries, &node));
+            TRY_RETURN(attempt_next(b->kv, key, &tries, &node));
         b->count++;
         if (node == 0) {
             if (!serve_here(b, item))
@@ -171,7 +177,7 @@ static status sort_items(struct kv_batch *b, size_t count)
         }
         if (serve_borrowed(b->kv, b->txn, &b->read, item, b->arena))
             continue;
-        p = b->sent[b->count - 1].parcel = parcel_for(b, node, item->key);
+        p = b->sent[b->count - 1].parcel = parcel_for(b, node, key);
         p->ask.waits |= item->kind == KV_ITEM_LOCK;
         batch_put_item(&p->items, item, &p->stage);
     }
