@@ -50,13 +50,16 @@ static const char *const tables[] = {
     "execute function chaos_echo_all()",
     "create table chaos_tally (slot int8 primary key, n int8)",
     "insert into chaos_tally select generate_series(0, 63), 0",
-    "create table chaos_mark (slot int8, n int8, nonce bigserial primary key)",
-    "create index on chaos_mark (slot)",
+    "create table chaos_mark (slot int8, n int8, nonce bigserial primary key, "
+    "turn int generated always as identity (maxvalue 5 cycle))",
+    "create index on chaos_mark (slot, nonce)",
     /* The lock protects the mark that is read behind it. A stale read leaves two marks, or a wrong count. */
     "create or replace function chaos_tally() returns trigger language plpgsql as $$ "
     "declare s int8 := (new.id * 5 + new.step) & 63; seen int8; old_mark int8; begin "
     "perform from chaos_tally where slot = s for update; "
-    "select n, nonce into seen, old_mark from chaos_mark where slot = s; "
+    "if new.id & 32 = 0 then select n, nonce into seen, old_mark from chaos_mark where slot = s; "
+    "else select n, nonce into seen, old_mark from chaos_mark where slot = s "
+    "order by nonce desc limit 1; end if; "
     "delete from chaos_mark where nonce = old_mark; "
     "insert into chaos_mark (slot, n) select s, coalesce(seen, 0) + 1; "
     "if new.id & 16 = 0 then update chaos_tally set n = n + 1 where slot = s; "

@@ -55,7 +55,8 @@ bool     sequence_steps_alike(const struct sequence_desc *a, const struct sequen
 
 /* Whether another node gives the values. A hint. */
 bool             sequence_is_far(struct catalog *c, const struct table_desc *d);
-/* `takes` runs of `cache` values as one run, fewer at the bound. SEQUENCE_LIMIT: no value is left. */
+/* `takes` runs of `cache` values as one run, fewer at the bound. A cycle may begin again inside it; `origin` then
+ * leads to its values. SEQUENCE_LIMIT: no value is left. */
 status MAY_YIELD sequence_ask_next(struct catalog *c, const struct table_desc *d, uint32_t takes,
                                    struct sequence_run *out) MUST_CHECK;
 status MAY_YIELD sequence_ask_position(struct catalog *c, const struct table_desc *d,

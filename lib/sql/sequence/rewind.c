@@ -23,6 +23,8 @@ struct spare {
     uint64_t             storage_id;
     struct sequence_desc definition;
     struct sequence_run  run;
+    bool                 is_ahead; /* it goes with the cache of `taker`: see struct taken */
+    const void          *taker;
 };
 
 struct guess {
@@ -81,7 +83,45 @@ static void add_spare(struct sequence_session *s, const struct taken *t, struct 
         return;
     }
     HEAP_GROW(s->heap, s->spares, s->spare_count, s->spare_capacity);
-    s->spares[s->spare_count++] = (struct spare){t->storage_id, t->definition, run};
+    s->spares[s->spare_count++] = (struct spare){t->storage_id, t->definition, .run = run};
+}
+
+/* Make the values of `takes` takes spare. Those of a cycle are one run for each round. */
+static void add_rounds(struct sequence_session *s, struct spare like, uint32_t takes)
+{
+    const struct sequence_desc *q = &like.definition;
+    struct sequence_origin      origin = like.run.origin;
+    struct sequence_position    p = origin.position;
+    size_t                      first = s->spare_count;
+
+    for (uint32_t i = 0; i < takes && sequence_take(q, &p, &like.run); i++) {
+        int64_t before = origin.position.last;
+
+        if (i > 0 && (q->increment > 0 ? like.run.first > before : like.run.first < before)) {
+            s->spares[s->spare_count - 1].run.last = like.run.last;
+            s->spares[s->spare_count - 1].run.count += like.run.count;
+        } else {
+            like.run.origin = origin;
+            HEAP_GROW(s->heap, s->spares, s->spare_count, s->spare_capacity);
+            s->spares[s->spare_count++] = like;
+        }
+        origin.position = p;
+    }
+    for (size_t end = s->spare_count; first + 1 < end;
+         first++, end--) { /* the last is used first */
+        like = s->spares[first];
+        s->spares[first] = s->spares[end - 1];
+        s->spares[end - 1] = like;
+    }
+}
+
+status spares_ask_ahead(struct sql_context *c, const struct table_desc *d, uint32_t takes)
+{
+    struct spare all = {d->storage_id, d->sequence, .is_ahead = true, .taker = c->executions};
+
+    TRY_RETURN(sequence_ask_next(catalog_view_catalog(c->catalog), d, takes, &all.run));
+    add_rounds(c->sequences, all, takes);
+    return STATUS_OK;
 }
 
 /* From `first` to the end of the cache. */
@@ -145,8 +185,15 @@ static void empty_caches(struct sequence_session *s, const void *taker, bool spa
 
 void sequence_drop_unused(struct sequence_session *s, const void *taker)
 {
-    if (s->pins == 0)
-        empty_caches(s, taker, false);
+    size_t kept = 0;
+
+    if (s->pins > 0)
+        return;
+    empty_caches(s, taker, false);
+    for (size_t i = 0; i < s->spare_count; i++)
+        if (!s->spares[i].is_ahead || (taker != NULL && s->spares[i].taker != taker))
+            s->spares[kept++] = s->spares[i];
+    s->spare_count = kept;
 }
 
 void sequence_forget(struct sequence_session *s)
@@ -165,7 +212,22 @@ static bool is_worth_a_request(status why)
            strncmp(state, "57", 2) != 0;
 }
 
-/* Only the last run of a sequence can return. An error costs a gap. */
+/* The last run of some sequence, with the rounds of a cycle that lead up to it. */
+static struct spare last_values(const struct sequence_session *s)
+{
+    struct spare x = s->spares[0];
+
+    for (const struct spare *y = s->spares + 1; y < s->spares + s->spare_count; y++) {
+        if (y->storage_id != x.storage_id)
+            continue;
+        if (y->run.last != x.run.origin.position.last || y->run.origin.sets != x.run.origin.sets)
+            break;
+        x.run.origin.position = y->run.origin.position;
+    }
+    return x;
+}
+
+/* Only the last values of a sequence can return. An error costs a gap. */
 void sequence_return_unused(struct sql_context *c, const void *taker, status why)
 {
     struct sequence_session *s = c->sequences;
@@ -174,7 +236,7 @@ void sequence_return_unused(struct sql_context *c, const void *taker, status why
         return;
     empty_caches(s, taker, true);
     while (s->spare_count > 0) {
-        struct spare      x = s->spares[0];
+        struct spare      x = last_values(s);
         struct table_desc d = {.storage_id = x.storage_id, .sequence = x.definition};
 
         spares_drop(s, x.storage_id);
@@ -346,7 +408,7 @@ bool guess_take(struct sequence_session *s, const struct table_desc *d, struct s
 
     ASSERT(s->pins > 0);
     *out = (struct sequence_run){0};
-    if (t == NULL || t->storage_id != d->storage_id || d->sequence.cycle ||
+    if (t == NULL || t->storage_id != d->storage_id ||
         (g != NULL && g->takes == SEQUENCE_TAKES_MAX) ||
         !sequence_take(&d->sequence, &(struct sequence_position){t->last, true}, out))
         return false;
@@ -374,7 +436,7 @@ status sequence_prove_guesses(struct sql_context *c, bool *were_right)
         if (d == NULL || d->storage_id != t->storage_id)
             return status_new(ST_UNDEFINED_TABLE, "the sequence has been dropped");
         TRY_RETURN(sequence_ask_next(catalog_view_catalog(c->catalog), d, g->takes, &run));
-        add_spare(s, t, run);
+        add_rounds(s, (struct spare){d->storage_id, d->sequence, .run = run}, g->takes);
         *were_right &= run.first == g->first && run.last == t->last;
     }
     return STATUS_OK;

@@ -16,6 +16,7 @@ status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t
 {
     struct sequence_position p;
 
+    TRY_RETURN(txn_refuse_attempt(v->txn)); /* the leaseholder knows nothing of guessed values */
     TRY_RETURN(catalog_table_by_oid(v, t->oid, &t));
     if (t == NULL)
         return status_new(ST_UNDEFINED_TABLE, "the sequence has been dropped");
@@ -181,12 +182,12 @@ uint64_t sequence_round_trips(const struct sequence_session *s)
     return s->round_trips;
 }
 
-/* How many runs of `cache` values to ask for. Those of a cycle would not follow each other. */
+/* How many runs of `cache` values to ask for. */
 static uint32_t takes_of(struct sql_context *c, const struct table_desc *d)
 {
     struct sequence_session *s = c->sequences;
 
-    if (s->expected == 0 || d->sequence.cycle || txn_is_speculating(c->txn) ||
+    if (s->expected == 0 || txn_is_speculating(c->txn) ||
         (s->expected < SEQUENCE_MANY && !sequence_is_far(catalog_view_catalog(c->catalog), d)))
         return 1;
     s->took_ahead = true;
@@ -209,7 +210,13 @@ static status draw(struct sql_context *c, const struct table_desc *d, struct seq
     }
     if (c->trigger != NULL && c->txn != NULL && txn_can_speculate(c->txn))
         c->sequences->round_trips += sequence_is_far(catalog, d);
-    return sequence_ask_next(catalog, d, takes, out);
+    if (takes == 1 || !d->sequence.cycle)
+        return sequence_ask_next(catalog, d, takes, out);
+    TRY_RETURN(spares_ask_ahead(c, d, takes));
+    bool is_taken = spare_take(c->sequences, d, takes, out);
+
+    ASSERT(is_taken);
+    return STATUS_OK;
 }
 
 static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)

@@ -49,8 +49,11 @@ void log_call(struct sequence_session *s, uint32_t oid, const struct taken *befo
 void log_clear(struct sequence_session *s);
 
 /* As sequence_ask_next(), from the spare values. False: there are none. */
-bool spare_take(struct sequence_session *s, const struct table_desc *d, uint32_t takes,
-                struct sequence_run *out);
+bool             spare_take(struct sequence_session *s, const struct table_desc *d, uint32_t takes,
+                            struct sequence_run *out);
+/* For a sequence with CYCLE that has none: take values for the running statement, and make them spare. */
+status MAY_YIELD spares_ask_ahead(struct sql_context *c, const struct table_desc *d, uint32_t takes)
+    MUST_CHECK;
 void spares_drop(struct sequence_session *s, uint64_t storage_id);
 /* The same for one take that is guessed. False: there is no good guess. */
 bool guess_take(struct sequence_session *s, const struct table_desc *d, struct sequence_run *out);

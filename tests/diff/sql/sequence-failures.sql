@@ -114,3 +114,22 @@ create sequence keys;
 insert into held select g, case when pg_try_advisory_lock(n) then n end from (select g, nextval('keys') n from generate_series(1, 5) g offset 0) x;
 select nextval('keys') > max(objid::int8) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid();
 select pg_advisory_unlock_all();
+
+-- Values that were taken ahead span many rounds of a cycle.
+create sequence ring maxvalue 7 cycle;
+create sequence falling increment -3 minvalue -10 maxvalue 5 cycle;
+create sequence cached maxvalue 13 cache 5 cycle;
+create table ringed (k int primary key, a int default nextval('ring'));
+insert into ringed select generate_series(1, 200);
+insert into ringed select case i when 290 then 1 else i end from generate_series(201, 400) i;
+select nextval('ring');
+insert into ringed select i + 0 / (i - 255) from generate_series(201, 400) i;
+select nextval('ring');
+alter table ringed alter a set default nextval('falling');
+insert into ringed select generate_series(201, 400);
+insert into ringed select case i when 451 then 1 else i end from generate_series(401, 600) i;
+select nextval('falling');
+alter table ringed alter a set default nextval('cached');
+insert into ringed select generate_series(401, 600);
+select nextval('cached');
+select * from ringed order by k;
