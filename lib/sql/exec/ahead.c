@@ -114,7 +114,7 @@ bool expr_takes_value(const struct expr *e)
 
 void values_will_be_taken(struct execution *x, size_t count)
 {
-    if (x->c->sequences == NULL)
+    if (x->c->sequences == NULL || x->reads_sequences)
         return;
     sequence_expect(x->c->sequences, count);
     x->has_expected_values = true;

@@ -10,6 +10,7 @@
 #include "sql/catalog/history/past.h"
 #include "sql/exec/family.h"
 #include "sql/exec/running.h"
+#include "sql/plan/rescan.h"
 #include "sql/sequence/sequence.h"
 #include "sql/exec/op.h"
 #include "sql/write/trigger.h"
@@ -148,6 +149,7 @@ static status open_execution(struct sql_context *c, const struct plan *p, const 
     x->eval.outer_nulls = ARENA_ARRAY(a, bool, p->outer_count);
     x->instrument = instrument;
     x->feed = feed;
+    x->reads_sequences = subplans_read_sequences(p);
     if (instrument)
         x->stats = ARENA_ARRAY(a, struct op_stats *, p->node_count);
     x->subplans = ARENA_ARRAY(a, struct subplan_state *, p->subplan_count);

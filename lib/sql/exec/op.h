@@ -137,7 +137,8 @@ struct execution {
     bool                   instrument, done;
     bool                   is_taken_in_parts;   /* the client may never ask for the last row */
     bool                   has_expected_values; /* of sequences */
-    struct row_feed       *feed;                /* NULL: an ordinary run */
+    bool                   reads_sequences; /* a subquery would see values that are taken ahead */
+    struct row_feed       *feed;            /* NULL: an ordinary run */
 };
 
 /* Run the WITH queries that write to their end, then check what the whole statement has written. */

@@ -7,6 +7,8 @@
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/sorted_set.h"
 #include "sql/exec/spill.h"
+#include "sql/plan/rescan.h"
+#include "sql/sequence/sequence.h"
 #include "sql/system/scan.h"
 #include "sql/types/record.h"
 
@@ -189,6 +191,119 @@ size_t op_rows_to_come(const struct op *op)
     return op->left->filter == NULL ? op->left->input_left + op_rows_to_come(op->left) : 0;
 }
 
+/* ---- kept rows ---- */
+
+/* What several sources share: rows that are all there, handed out batch by batch. */
+
+struct kept_op {
+    struct op            op;
+    struct batch         raw;
+    struct row_shape     shape;
+    struct kept_row     *rows;
+    size_t               count, capacity, at;
+    bool                 filled;
+    struct eval         *key;
+    struct arena        *kept; /* survives rewinds */
+    /* Rows behind those in memory; the file is NULL where the tape is borrowed, from a WITH. */
+    struct spill_file   *file;
+    struct spill_tape   *tape;
+    struct spill_reader *reader;
+    size_t               tape_at;           /* rows read from it */
+    bool                 input_fails;       /* behind the kept rows */
+    uint64_t             sequences_version; /* when a system table was read */
+};
+
+static void kept_add(struct kept_op *o, struct kept_row r)
+{
+    ARENA_GROW(o->kept, o->rows, o->count, o->capacity);
+    o->rows[o->count++] = r;
+}
+
+static status kept_add_batch(struct kept_op *o, const struct batch *b)
+{
+    for (size_t i = 0; i < batch_live_count(b); i++) {
+        size_t row = batch_live_row(b, i);
+
+        if (o->tape != NULL)
+            TRY_RETURN(spill_write_row(o->tape, b->columns, row));
+        else
+            kept_add(o, row_keep(o->kept, &o->shape, b->columns, row));
+    }
+    if (o->tape == NULL && spill_wanted(&o->op, arena_size(o->kept))) {
+        TRY_RETURN(spill_open(&o->op, &o->file));
+        o->tape = spill_tape_new(o->file, &o->shape);
+    }
+    TRY_RETURN(mem_account_check(&o->op.x->account));
+    return sql_check_interrupts(o->op.x->c);
+}
+
+static status kept_next(struct kept_op *o, const struct batch **out)
+{
+    size_t n = 0;
+
+    while (n < o->op.x->eval.batch_rows && o->at < o->count)
+        row_put(&o->rows[o->at++], o->shape.count, o->raw.columns, n++);
+    o->raw.rows = n;
+    *out = &o->raw;
+    if (n > 0)
+        return STATUS_OK;
+    if (o->tape == NULL)
+        return STATUS_NO_DATA;
+    if (o->reader == NULL)
+        TRY_RETURN(spill_read_open(o->tape, false, &o->reader));
+    TRY_RETURN(spill_read_batch(o->reader, o->op.rows, &o->raw));
+    o->tape_at += o->raw.rows;
+    return STATUS_OK;
+}
+
+/* The first row comes next. */
+static void kept_start(struct kept_op *o)
+{
+    spill_read_close(o->reader);
+    o->reader = NULL;
+    o->at = o->tape_at = 0;
+}
+
+static void kept_begin(struct kept_op *o)
+{
+    struct op *op = &o->op;
+
+    row_shape_from_types(op->x, op->node->raw_types, op->node->raw_count, &o->shape);
+    o->kept = arena_new(arena_heap(op->arena), &op->x->account);
+}
+
+static status kept_open(struct op *op)
+{
+    struct kept_op *o = (struct kept_op *)op;
+
+    batch_init(op->x, &o->raw, op->node->raw_types, op->node->raw_count);
+    kept_begin(o);
+    return STATUS_OK;
+}
+
+static void kept_forget_tape(struct kept_op *o)
+{
+    kept_start(o);
+    spill_close(o->file);
+    o->file = NULL;
+    o->tape = NULL;
+}
+
+static void kept_close(struct op *op)
+{
+    kept_forget_tape((struct kept_op *)op);
+    arena_free(((struct kept_op *)op)->kept);
+}
+
+static void kept_reset(struct kept_op *o)
+{
+    kept_forget_tape(o);
+    arena_reset(o->kept);
+    o->rows = NULL;
+    o->count = o->capacity = 0;
+    o->filled = false;
+}
+
 /* ---- functions in FROM ---- */
 
 enum { FUNCTION_BATCH_SIZE_MAX = 1 << 20 };
@@ -211,12 +326,12 @@ struct function_source {
 
 /* Functions side by side: a row has the next row of each; one that has ended gives nulls. */
 struct function_op {
-    struct op               op;
+    struct kept_op          kept; /* `kept.kept` is NULL while it keeps no rows */
     struct function_source *sources;
     size_t                  count;
-    struct batch            raw;
     int64_t                 ordinal;
     bool                    done;
+    bool                    has_begun;
 };
 
 static status function_source_open(struct op *op, const struct expr *e, struct function_source *f)
@@ -258,7 +373,7 @@ static status function_open(struct op *op)
     struct expr       **calls = op->node->function.several ? e->list.args : &e;
     size_t              column = 0;
 
-    batch_init(op->x, &o->raw, op->node->raw_types, op->node->raw_count);
+    batch_init(op->x, &o->kept.raw, op->node->raw_types, op->node->raw_count);
     o->count = op->node->function.several ? e->list.count : 1;
     o->sources = ARENA_ARRAY(op->x->arena, struct function_source, o->count);
     for (size_t i = 0; i < o->count; i++) {
@@ -274,7 +389,7 @@ static status function_open(struct op *op)
     return STATUS_OK;
 }
 
-static void function_close(struct op *op)
+static void function_leave_arena(struct op *op)
 {
     struct function_op *o = (struct function_op *)op;
 
@@ -284,10 +399,29 @@ static void function_close(struct op *op)
     }
 }
 
+static void function_close(struct op *op)
+{
+    function_leave_arena(op);
+    kept_close(op);
+}
+
+/* No other operator rewinds its left input twice. */
+static bool may_run_again(const struct op *op)
+{
+    while (op->parent != NULL && op->parent->left == op)
+        op = op->parent;
+    return op != op->x->root;
+}
+
 static status function_rewind(struct op *op)
 {
     struct function_op *o = (struct function_op *)op;
 
+    if (!o->has_begun && !op->x->eval.params_vary && may_run_again(op) &&
+        function_scan_runs_once(op->x->plan, op->node))
+        kept_begin(&o->kept);
+    o->has_begun = true;
+    kept_start(&o->kept);
     for (size_t i = 0; i < o->count; i++) {
         o->sources[i].cursor = NULL;
         o->sources[i].started = o->sources[i].done = false;
@@ -303,10 +437,10 @@ static status function_start(struct function_op *o, struct function_source *f)
     bool            any_null = false;
 
     f->started = true;
-    f->call.call_arena = o->op.arena;
-    f->call.state = f->sorted = sorted_set_new(&o->op, f->call.fn);
+    f->call.call_arena = o->kept.op.arena;
+    f->call.state = f->sorted = sorted_set_new(&o->kept.op, f->call.fn);
     for (size_t i = 0; i < f->call.arg_count; i++) {
-        TRY_RETURN(eval_one(f->args[i], &none, o->op.arena, &f->values[i], &f->nulls[i]));
+        TRY_RETURN(eval_one(f->args[i], &none, o->kept.op.arena, &f->values[i], &f->nulls[i]));
         any_null |= f->nulls[i];
     }
     f->done = any_null && f->call.fn->strict;
@@ -322,7 +456,7 @@ static status row_mismatch(void)
 /* Replace the record in f->row by its fields. A null has null fields. */
 static status unpack_row(struct function_op *o, struct function_source *f)
 {
-    const uint32_t    *types = &o->op.node->raw_types[f->first_column];
+    const uint32_t    *types = &o->kept.op.node->raw_types[f->first_column];
     struct record_view v;
 
     if (f->row_nulls[0]) {
@@ -342,7 +476,7 @@ static status unpack_row(struct function_op *o, struct function_source *f)
         if (type->oid != types[i] && type_base_oid(type->oid) != types[i])
             return status_detail(row_mismatch(),
                                  "Returned type %s at ordinal position %zu, but query expects %s.",
-                                 type->sql_name, i + 1, type_format(o->op.rows, types[i], -1));
+                                 type->sql_name, i + 1, type_format(o->kept.op.rows, types[i], -1));
     }
     return STATUS_OK;
 }
@@ -354,9 +488,9 @@ static status call_function(struct function_op *o, struct function_source *f)
     memset(f->row_nulls, false, f->column_count + 1);
     if (f->scalar != NULL) {
         f->done = true;
-        return eval_one(f->scalar, &(struct eval_row){0}, o->op.rows, f->row, f->row_nulls);
+        return eval_one(f->scalar, &(struct eval_row){0}, o->kept.op.rows, f->row, f->row_nulls);
     }
-    f->call.arena = o->op.rows;
+    f->call.arena = o->kept.op.rows;
     st = f->call.fn->set(&f->call, &f->cursor, f->values, f->nulls, f->row, f->row_nulls);
     f->done = st == STATUS_NO_DATA;
     return st;
@@ -373,14 +507,14 @@ static status function_row(struct function_op *o, struct function_source *f, siz
     if (f->unpacks)
         TRY_RETURN(unpack_row(o, f));
     row_put(&(struct kept_row){f->row, f->row_nulls}, f->column_count,
-            &o->raw.columns[f->first_column], at);
+            &o->kept.raw.columns[f->first_column], at);
     return STATUS_OK;
 }
 
 /* The next row of all functions; STATUS_NO_DATA when the last one has ended. */
 static status functions_row(struct function_op *o, size_t at)
 {
-    size_t last = o->op.node->raw_count - 1;
+    size_t last = o->kept.op.node->raw_count - 1;
     bool   any = false;
 
     for (size_t i = 0; i < o->count; i++) {
@@ -393,18 +527,18 @@ static status functions_row(struct function_op *o, size_t at)
             continue;
         }
         for (size_t k = 0; k < f->column_count; k++)
-            o->raw.columns[f->first_column + k].nulls[at] = true;
+            o->kept.raw.columns[f->first_column + k].nulls[at] = true;
     }
     if (!any)
         return STATUS_NO_DATA;
-    if (o->op.node->function.ordinality) {
-        o->raw.columns[last].values[at].i = ++o->ordinal;
-        o->raw.columns[last].nulls[at] = false;
+    if (o->kept.op.node->function.ordinality) {
+        o->kept.raw.columns[last].values[at].i = ++o->ordinal;
+        o->kept.raw.columns[last].nulls[at] = false;
     }
     return STATUS_OK;
 }
 
-static status function_next(struct op *op, const struct batch **out)
+static status function_batch(struct op *op, const struct batch **out)
 {
     struct function_op *o = (struct function_op *)op;
     size_t              n = 0, bytes_max = arena_size(op->rows) + FUNCTION_BATCH_SIZE_MAX;
@@ -420,104 +554,45 @@ static status function_next(struct op *op, const struct batch **out)
     }
     if (n == 0)
         return STATUS_NO_DATA;
-    o->raw.rows = n;
-    *out = &o->raw;
+    o->kept.raw.rows = n;
+    *out = &o->kept.raw;
     return STATUS_OK;
+}
+
+/* An earlier run may have failed halfway. */
+static status function_fill(struct kept_op *o)
+{
+    const struct batch *b;
+    status              st;
+
+    kept_reset(o);
+    while (st_ok(st = function_batch(&o->op, &b))) {
+        TRY_RETURN(kept_add_batch(o, b));
+        arena_reset(o->op.rows);
+    }
+    if (st != STATUS_NO_DATA)
+        return st;
+    o->filled = true;
+    return o->tape != NULL ? spill_finish(o->tape) : STATUS_OK;
+}
+
+static status function_next(struct op *op, const struct batch **out)
+{
+    struct kept_op *o = (struct kept_op *)op;
+
+    if (o->kept == NULL)
+        return function_batch(op, out);
+    if (!o->filled)
+        TRY_RETURN(function_fill(o));
+    return kept_next(o, out);
 }
 
 const struct op_class op_function_scan = {.size = sizeof(struct function_op),
                                           .open = function_open,
-                                          .leave_arena = function_close,
+                                          .leave_arena = function_leave_arena,
                                           .rewind = function_rewind,
                                           .next = function_next,
                                           .close = function_close};
-
-/* ---- kept rows ---- */
-
-/* What several sources share: rows that are all there, handed out batch by batch. */
-
-struct kept_op {
-    struct op            op;
-    struct batch         raw;
-    struct row_shape     shape;
-    struct kept_row     *rows;
-    size_t               count, capacity, at;
-    bool                 filled;
-    struct eval         *key;
-    struct arena        *kept; /* survives rewinds */
-    /* Rows behind those in memory; the file is NULL where the tape is borrowed, from a WITH. */
-    struct spill_file   *file;
-    struct spill_tape   *tape;
-    struct spill_reader *reader;
-    size_t               tape_at;     /* rows read from it */
-    bool                 input_fails; /* behind the kept rows */
-};
-
-static void kept_add(struct kept_op *o, struct kept_row r)
-{
-    ARENA_GROW(o->kept, o->rows, o->count, o->capacity);
-    o->rows[o->count++] = r;
-}
-
-static status kept_next(struct kept_op *o, const struct batch **out)
-{
-    size_t n = 0;
-
-    while (n < o->op.x->eval.batch_rows && o->at < o->count)
-        row_put(&o->rows[o->at++], o->shape.count, o->raw.columns, n++);
-    o->raw.rows = n;
-    *out = &o->raw;
-    if (n > 0)
-        return STATUS_OK;
-    if (o->tape == NULL)
-        return STATUS_NO_DATA;
-    if (o->reader == NULL)
-        TRY_RETURN(spill_read_open(o->tape, false, &o->reader));
-    TRY_RETURN(spill_read_batch(o->reader, o->op.rows, &o->raw));
-    o->tape_at += o->raw.rows;
-    return STATUS_OK;
-}
-
-/* The first row comes next. */
-static void kept_start(struct kept_op *o)
-{
-    spill_read_close(o->reader);
-    o->reader = NULL;
-    o->at = o->tape_at = 0;
-}
-
-static status kept_open(struct op *op)
-{
-    struct kept_op *o = (struct kept_op *)op;
-
-    batch_init(op->x, &o->raw, op->node->raw_types, op->node->raw_count);
-    row_shape_from_types(op->x, op->node->raw_types, op->node->raw_count, &o->shape);
-    o->kept = arena_new(arena_heap(op->arena), &op->x->account);
-    return STATUS_OK;
-}
-
-static void kept_forget_tape(struct kept_op *o)
-{
-    kept_start(o);
-    spill_close(o->file);
-    o->file = NULL;
-    o->tape = NULL;
-}
-
-static void kept_close(struct op *op)
-{
-    kept_forget_tape((struct kept_op *)op);
-    arena_free(((struct kept_op *)op)->kept);
-}
-
-static void kept_reset(struct kept_op *o)
-{
-    kept_forget_tape(o);
-    arena_reset(o->kept);
-    o->rows = NULL;
-    o->count = o->capacity = 0;
-    o->filled = false;
-}
 
 /* ---- system tables ---- */
 
@@ -560,6 +635,16 @@ static status virtual_open(struct op *op)
     return STATUS_OK;
 }
 
+/* Grows when the session changes what the table shows. */
+static uint64_t sequences_version(const struct op *op)
+{
+    const struct sequence_session *s = op->x->c->sequences;
+
+    return s != NULL && table_shows_sequences(op->node->virtual_scan.desc)
+               ? sequence_session_version(s)
+               : 0;
+}
+
 static status virtual_fill(struct kept_op *o)
 {
     const struct plan_node  *n = o->op.node;
@@ -570,6 +655,7 @@ static status virtual_fill(struct kept_op *o)
     bool                     null = false;
 
     o->filled = true;
+    o->sequences_version = sequences_version(&o->op);
     if (o->key != NULL)
         TRY_RETURN(eval_one(o->key, &none, o->op.arena, &key, &null));
     if (null)
@@ -584,8 +670,9 @@ static status virtual_rewind(struct op *op)
     struct kept_op *o = (struct kept_op *)op;
 
     o->at = 0;
-    if (o->key != NULL)
-        kept_reset(o); /* the key may be an outer value */
+    /* The key may be an outer value. */
+    if (o->key != NULL || o->sequences_version != sequences_version(op))
+        kept_reset(o);
     return STATUS_OK;
 }
 
@@ -615,30 +702,14 @@ static status materialize_rewind(struct op *op)
     return STATUS_OK;
 }
 
-static status materialize_row(struct kept_op *o, const struct batch *b, size_t row)
-{
-    if (o->tape != NULL)
-        return spill_write_row(o->tape, b->columns, row);
-    kept_add(o, row_keep(o->kept, &o->shape, b->columns, row));
-    return STATUS_OK;
-}
-
 static status materialize_fill(struct kept_op *o)
 {
     const struct batch *b;
     status              st;
 
     TRY_RETURN(op_rewind(o->op.left));
-    while (st_ok(st = op_next(o->op.left, &b))) {
-        for (size_t i = 0; i < batch_live_count(b); i++)
-            TRY_RETURN(materialize_row(o, b, batch_live_row(b, i)));
-        if (o->tape == NULL && spill_wanted(&o->op, arena_size(o->kept))) {
-            TRY_RETURN(spill_open(&o->op, &o->file));
-            o->tape = spill_tape_new(o->file, &o->shape);
-        }
-        TRY_RETURN(mem_account_check(&o->op.x->account));
-        TRY_RETURN(sql_check_interrupts(o->op.x->c));
-    }
+    while (st_ok(st = op_next(o->op.left, &b)))
+        TRY_RETURN(kept_add_batch(o, b));
     if (st != STATUS_NO_DATA && !is_row_error(st))
         return st;
     o->input_fails = st != STATUS_NO_DATA;

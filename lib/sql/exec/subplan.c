@@ -10,6 +10,7 @@
 #include "sql/exec/spill.h"
 #include "sql/exec/subplan_attempts.h"
 #include "sql/exec/subquery_cache.h"
+#include "sql/plan/rescan.h"
 #include "sql/types/array.h"
 #include "txn/speculate.h"
 
@@ -855,17 +856,20 @@ const struct subquery_runner subplan_runner = {.uses_outer = subplan_uses_outer,
 
 /* ---- in the attempts of a speculation ---- */
 
-/* Its rows depend on the statement's view alone, and reading them has no effect. Accepts NULL. */
-static bool only_reads_view(const struct plan_node *n)
+/* Whether a new tree does for an outer row what the execution's own would do. Accepts NULL. */
+static bool runs_in_scratch(const struct plan *p, const struct plan_node *n)
 {
     if (n == NULL)
         return true;
     if (n->kind == PLAN_LOCK_ROWS || n->kind == PLAN_MODIFY || n->kind == PLAN_VIRTUAL_SCAN)
         return false;
+    if (n->kind == PLAN_FUNCTION_SCAN && function_scan_runs_once(p, n) &&
+        expr_volatility(n->function.call) == VOLATILITY_VOLATILE)
+        return false;
     for (size_t i = 0; i < n->child_count; i++)
-        if (!only_reads_view(n->children[i]))
+        if (!runs_in_scratch(p, n->children[i]))
             return false;
-    return only_reads_view(n->left) && only_reads_view(n->right);
+    return runs_in_scratch(p, n->left) && runs_in_scratch(p, n->right);
 }
 
 /* It shares the parameters and the outer values. */
@@ -906,7 +910,7 @@ static status eval_in_scratch(struct subplan_attempts *t, struct subplan_site *s
     int                   id = site->expr->subquery.plan_id;
     const struct subplan *plan = t->x->plan->subplans[id];
 
-    if (plan->is_volatile || !only_reads_view(plan->node))
+    if ((plan->is_volatile && !plan->uses_outer) || !runs_in_scratch(t->x->plan, plan->node))
         TRY_RETURN(txn_refuse_attempt(t->x->c->txn));
     if (t->scratch == NULL)
         t->scratch = open_scratch(t->x);

@@ -7,6 +7,7 @@
 #include "sql/plan/adaptive.h"
 #include "sql/plan/check.h"
 #include "sql/plan/planner_internal.h"
+#include "sql/plan/rescan.h"
 
 struct level *level_up(struct level *lv, int levels)
 {
@@ -206,7 +207,7 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
     e->subquery.plan = node;
     e->subquery.plan_id = s->id;
     pass_outer_values(lv, inner, e);
-    s->is_volatile = expr_calls_volatile(e);
+    s->is_volatile = expr_calls_volatile(e) || expr_reads_sequences(e);
     /* It reads only rows of levels further out, so many rows of this level get the same result. */
     if (s->uses_outer && e->subquery.arg_count == 0 && !s->changes_by_round && !s->is_volatile &&
         (e->subquery.left_count == 0 || e->subquery.kind == SUBQUERY_ROW)) {

@@ -38,3 +38,16 @@ insert into v (k) values (1), (3), (5) on conflict do nothing returning id, (sel
 insert into v (k) select generate_series(1, 6) on conflict (k) do update set n = (select nextval('s') + 0 * excluded.k);
 select * from v order by k;
 select nextval('s'), (select nextval('s') + 0 * i) from generate_series(1, 3) i;
+
+-- A subquery sees the position that the calls before it have left.
+create sequence seen;
+select nextval('seen'), (select last_value from seen);
+select nextval('seen'), (select last_value from seen), (select last_value + 0 * i from seen) from generate_series(1, 200) i;
+select (select last_value from seen where i > 0), nextval('seen') from generate_series(1, 200) i;
+select nextval('seen'), (select (select last_value + i % 2 from seen)) from generate_series(1, 200) i;
+select nextval('seen'), (select last_value from pg_sequences where sequencename = 'seen' and i > 0) from generate_series(1, 70) i;
+select setval('seen', 1000 * i), (select last_value + 0 * i from seen) from generate_series(1, 3) i;
+create table shown (id bigint default nextval('seen'), n bigint);
+insert into shown (n) select generate_series(1, 100) returning id, (select last_value + 0 * n from seen);
+insert into shown values (default, (select last_value from seen)), (default, (select last_value from seen)) returning *;
+update shown set id = default, n = (select last_value + 0 * id from seen) where n = 7 returning *;
