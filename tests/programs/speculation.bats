@@ -44,7 +44,7 @@ calls_of() { awk 'NR % 3 == 1 { before = $1 } NR % 3 == 2 { made = $1 - before }
     [ "$(grep -c ERROR "$BATS_TEST_TMPDIR/near.out")" -eq 10 ]
     for schema in strict steady loose; do
         diff "$BATS_TEST_TMPDIR/near.out" "$BATS_TEST_TMPDIR/$schema.out"
-        calls_of "$schema" | awk '{ print } $1 < 1 || $1 > 140 { failed = 1 } END { exit failed || NR != 33 }'
+        calls_of "$schema" | awk '{ print } $1 < 1 || $1 > 140 { failed = 1 } END { exit failed || NR != 37 }'
     done
 }
 
@@ -83,7 +83,7 @@ COUNTED='create table total (k int primary key, n int); insert into total select
 
 @test "triggers and failing inserts get PostgreSQL's answers and ids through a node without the lease" {
     needs_postgres
-    LINERA_DISTRIBUTE=1 LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/scripts" trigger-batches sequence-failures 3>&-
+    LINERA_DISTRIBUTE=1 LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/scripts" trigger-batches sequence-failures deferred-errors 3>&-
 }
 
 @test "a caller's code never runs behind a definer that only a guess has let past its unique key" {
@@ -95,6 +95,26 @@ COUNTED='create table total (k int primary key, n int); insert into total select
             if redeem(new.k) = 30 then perform from sink; end if; return new; end \$\$;
         create trigger spy before insert on mine for each row execute function spy()"
     run -1 on 2 'set linera.shipping = off; set role eve; insert into mine select generate_series(24, 35)' 60s
+    [[ $output == *redeemed_pkey* ]]
+    [ "$(on 2 "select seq_scan from pg_stat_user_tables where relname = 'sink'")" = 0 ]
+}
+
+@test "another role's definer shares round trips as an AFTER trigger, unless the caller's trigger runs behind it" {
+    far_nodes
+    on 1 "create role eve; create table redeemed (k int primary key); insert into redeemed values (30); create table sink ();
+        create table mine (k int); grant all on sink to eve; alter table mine owner to eve;
+        create function redeem() returns trigger security definer language plpgsql as \$\$ begin
+            perform from t where k = new.k; insert into redeemed values (new.k); return null; end \$\$;
+        create trigger redeem after insert on mine for each row execute function redeem()"
+    local as_eve='set linera.shipping = off; set role eve'
+    run -0 on 2 "$as_eve; create function pg_temp.fill() returns void language sql as 'insert into mine select generate_series(101, 300)';
+        explain analyze select pg_temp.fill()" 60s
+    echo "$output"
+    (($(sed -n 's/^Messages: //p' <<<"$output") < 100))
+    on 1 "create function spy() returns trigger language plpgsql as \$\$ begin
+            if new.k = 30 then perform from sink; end if; return null; end \$\$; alter function spy owner to eve;
+        create trigger spy after insert on mine for each row execute function spy()"
+    run -1 on 2 "$as_eve; insert into mine select generate_series(24, 35)" 60s
     [[ $output == *redeemed_pkey* ]]
     [ "$(on 2 "select seq_scan from pg_stat_user_tables where relname = 'sink'")" = 0 ]
 }

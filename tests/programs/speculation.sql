@@ -5,7 +5,7 @@ create table history (id serial, k int references kind, what text); create table
 create table tally (k int primary key, n int); create table open (k int primary key); insert into open select generate_series(1, 600)
 create table line (k int, at int, v int, primary key (k, at)); insert into line select g / 3, g % 3, g from generate_series(3, 900) g
 create function state() returns text language sql as $$ select concat_ws(' ', (select md5(string_agg(t::text, '' order by k)) from total t), (select count(*) || ':' || md5(string_agg(t::text, '' order by id)) from history t), (select md5(string_agg(t::text, '' order by id)) from note t), (select md5(string_agg(t::text, '' order by k)) from tally t), (select sum(k) from open), (select string_agg(last_value::text, ',' order by sequencename) from pg_sequences where schemaname = current_schema)) $$
-create function shaped() returns trigger language plpgsql as $$ declare r record := coalesce(new, old); x int; begin case tg_argv[0] when 'select' then select price into strict x from kind where name = 'kind ' || r.k; new.v := x + (select v from line where k = r.k order by at desc limit 1); when 'update' then update total set n = n + 1, last = last_v from (select r.v as last_v) s where k = r.k returning n into x; insert into history (k, what) values (r.k, tg_op || x); when 'delete' then delete from open where k = r.v; if not found then raise notice 'no %', r.v; end if; when 'copy' then insert into history (k, what) select k, v from line where k = r.k; when 'share' then insert into history (k) values (r.k); insert into note (k) values (currval('history_id_seq')); insert into history (k) values (1); when 'upsert' then insert into tally values (r.k % 50, 1) on conflict (k) do update set n = tally.n + excluded.n; when 'catch' then begin insert into tally values (1000 + r.k % 70, r.k); perform 1 / (r.k % 9); exception when unique_violation or division_by_zero then update total set n = n + 1 where k = r.k; end; when 'number' then new.v := nextval('history_id_seq'); when 'fold' then new.id := new.id % 150; end case; return coalesce(new, old); end $$
+create function shaped() returns trigger language plpgsql as $$ declare r record := coalesce(new, old); x int; begin case tg_argv[0] when 'select' then select price into strict x from kind where name = 'kind ' || r.k; new.v := x + (select v from line where k = r.k order by at desc limit 1); when 'update' then update total set n = n + 1, last = last_v from (select r.v as last_v) s where k = r.k returning n into x; insert into history (k, what) values (r.k, tg_op || x); when 'delete' then delete from open where k = r.v; if not found then raise notice 'no %', r.v; end if; when 'copy' then insert into history (k, what) select k, v from line where k = r.k; when 'share' then insert into history (k) values (r.k); insert into note (k) values (currval('history_id_seq')); insert into history (k) values (1); when 'upsert' then insert into tally values (r.k % 50, 1) on conflict (k) do update set n = tally.n + excluded.n; when 'catch' then begin insert into tally values (1000 + r.k % 70, r.k); perform 1 / (r.k % 9); exception when unique_violation or division_by_zero then update total set n = n + 1 where k = r.k; end; when 'number' then new.v := nextval('history_id_seq'); when 'back' then new.v := (select sum(v) from (select v from line where k <= r.k order by k desc, at desc limit 40) s); when 'ring' then new.v := 100 * nextval('ring') + nextval('falling'); when 'peek' then x := nextval('ring'); new.v := (select last_value from ring); when 'fold' then new.id := new.id % 150; end case; return coalesce(new, old); end $$
 create table item (id serial primary key, k int references kind, v int); create index on item (k)
 -- Each shape, behind the row and before it.
 create trigger x after insert or update or delete on item for each row execute function shaped('update')
@@ -33,6 +33,15 @@ with added as (insert into item (k) select g from generate_series(1, 299) g retu
 create or replace trigger x before insert on item for each row execute function shaped('number')
 -- few: a value of a sequence
 with added as (insert into item (k) select g from generate_series(1, 300) g returning *) select sum(id::int8 * v) from added
+create or replace trigger x before insert on item for each row execute function shaped('back')
+-- few: a scan in reverse of more rows than a batch brings at once
+with added as (insert into item (k) select g from generate_series(101, 300) g returning *) select sum(id::int8 * v) from added
+create sequence ring maxvalue 7 cycle; create sequence falling increment -3 minvalue -40 maxvalue 5 cache 5 cycle
+create or replace trigger x before insert on item for each row execute function shaped('ring')
+-- few: sequences with CYCLE
+with added as (insert into item (k) select g from generate_series(1, 200) g returning *) select sum(id::int8 * v) from added
+create or replace trigger x before insert on item for each row execute function shaped('peek')
+with added as (insert into item (k) select g from generate_series(1, 20) g returning *) select sum(id::int8 * v) from added
 create or replace trigger x after insert on item for each row execute function shaped('delete')
 -- few: DELETE by key, and notices
 insert into item (k, v) select 1, 2 * g from generate_series(1, 303) g
@@ -53,8 +62,11 @@ create table journal (id serial, k int); create function journal() returns trigg
 create or replace trigger x after insert on item for each row execute function shaped('update')
 -- few: beside a trigger whose inserts are recorded
 insert into item (k) select generate_series(1, 300)
-select count(*), sum(id * k) from journal; drop trigger y on item
-drop trigger x on item; create constraint trigger x after insert on item initially deferred for each row execute function shaped('update')
+drop trigger x on item; alter table journal add turn int default nextval('ring')
+-- few: recorded inserts take values of a cycle
+insert into item (k) select generate_series(1, 200)
+select count(*), sum(id * k), sum(id * turn) from journal; drop trigger y on item
+create constraint trigger x after insert on item initially deferred for each row execute function shaped('update')
 -- few: a deferred trigger
 insert into item (k) select generate_series(1, 300)
 drop trigger x on item; create trigger x before insert on item for each row execute function shaped('fold')
@@ -82,6 +94,11 @@ insert into sub select g, g, g from generate_series(1, 300) g on conflict (id) d
 select 'insert into sub (id, k, t) values ' || string_agg(format('(nextval(''sub_id_seq''), %s, (select name from kind where k = %1$s))', g), ', ') from generate_series(1, 300) g \gexec
 -- few: over a WITH query, and one that takes a value once
 with m as materialized (select k, price from kind) update sub set v = (select price from m where m.k = sub.k) + case when id > 400 then (select nextval('history_id_seq')) else 0 end where id > 300
+create function bump(i int) returns int language sql as $$ update total set last = coalesce(last, 0) + n where k = i returning last $$
+-- few: correlated and volatile
+update sub set v = (select bump(k % 300 + 1) + nextval('history_id_seq') from kind where k = sub.k) where id <= 200
+update sub set v = v + (select n + sub.k from nextval('history_id_seq') n) where id <= 20
+select md5(string_agg(sub::text, '' order by id)) from sub
 create view checked as select * from sub where exists (select from kind where kind.k = sub.k and price <> 280) with check option
 -- few: in a check of each row
 insert into checked (k) select generate_series(1, 279)

@@ -11,7 +11,6 @@
 #include "sql/types/user.h"
 #include "sql/write/trigger.h"
 #include "sql/write/trigger_batch.h"
-#include "txn/speculate.h"
 
 enum { PATH_MAX_NAMES = 64, CONTEXT_LINES_MAX = 200 };
 
@@ -62,17 +61,6 @@ static status check_past_definer(const struct frame *f, uint32_t owner)
                        "It is SECURITY DEFINER, so only its owner may.");
 }
 
-/* An attempt (txn/speculate.h) guesses that keys are free, so a definer may get past a unique key that guards
- * its secret. No code of the caller may run behind it then, since time and counters outlive the attempt. */
-static bool may_leak_by_attempt(const struct frame *f, uint32_t owner)
-{
-    const struct trigger_call *t = f->trigger;
-
-    return !access_has_role(f->c->catalog, f->c->user_oid, owner) &&
-           (t == NULL || f->outer != NULL || (t->trigger->type & TRIGGER_BEFORE) != 0 ||
-            (t->trigger->type & TRIGGER_INSTEAD) != 0 || t->table->owner_oid != owner);
-}
-
 /* The node's own work has all rights, so it calls nothing of a user's unless it acts for a table's owner. */
 static status take_role(struct frame *f, const struct outside *outside)
 {
@@ -92,8 +80,8 @@ static status take_role(struct frame *f, const struct outside *outside)
     }
     if (is_definer && catalog_view_is_past(c->catalog))
         TRY_RETURN(check_past_definer(f, oid));
-    if (is_definer && txn_is_speculating(c->txn) && may_leak_by_attempt(f, oid))
-        TRY_RETURN(txn_refuse_attempt(c->txn));
+    if (UNLIKELY(c->routine_state->speculator != NULL))
+        TRY_RETURN(speculator_admit(c->routine_state->speculator, f));
     if (oid == 0 && f->trigger != NULL)
         oid = f->trigger->role;
     if (oid == 0)

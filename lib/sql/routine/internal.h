@@ -167,6 +167,11 @@ status MAY_YIELD recording_add(struct frame *f, struct nested *n, struct nested_
 /* In place of any other effect. The error ends the call, which will run again alone. */
 status recording_give_up(struct recording *s) MUST_CHECK;
 
+/* ---- speculate.c ---- */
+
+/* Before a frame of an attempt takes its role: refuse the item if the call could learn another role's secrets. */
+status speculator_admit(struct speculator *s, const struct frame *f) MUST_CHECK;
+
 /* ---- nested.c ---- */
 
 struct nested {
