@@ -26,13 +26,13 @@ struct speculator {
     struct sql_context      *c;
     struct speculative_work *work;
     struct undo_mark         mark;
-    const struct frame      *frame; /* that runs the statement; NULL: the client does */
-    uint32_t            definer; /* another role, as which the attempt has run a trigger; 0: none */
-    size_t              item_work;
-    struct held_notice *notices;
-    size_t              notice_count, notice_capacity;
+    const struct frame      *frame;   /* of the statement; NULL: the client's */
+    uint32_t                 definer; /* another role whose trigger has run; 0: none */
+    size_t                   item_work;
+    struct held_notice      *notices;
+    size_t                   notice_count, notice_capacity;
     /* As at the mark. */
-    uint64_t            calls, generation, random_state[4];
+    uint64_t                 calls, generation, random_state[4];
     status (*check_interrupts)(struct sql_context *c);
     void (*notice)(struct sql_context *c, const char *severity, status st);
 };

@@ -107,8 +107,8 @@ static void add_rounds(struct sequence_session *s, struct spare like, uint32_t t
         }
         origin.position = p;
     }
-    for (size_t end = s->spare_count; first + 1 < end;
-         first++, end--) { /* the last is used first */
+    /* The last spare is used first. */
+    for (size_t end = s->spare_count; first + 1 < end; first++, end--) {
         like = s->spares[first];
         s->spares[first] = s->spares[end - 1];
         s->spares[end - 1] = like;
