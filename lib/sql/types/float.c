@@ -14,24 +14,31 @@
 
 /* ---- text ---- */
 
+/* Whether `d`, which was read from a text of at most 17 digits, is the middle of v and its neighbour,
+ * and the text is too. One that only lies close to the middle is read as the same number. */
+static bool is_middle(long double d, double v, double neighbour)
+{
+    char exact[800]; /* no middle has more than 768 digits */
+
+    if (d != ((long double)v + (long double)neighbour) / 2)
+        return false;
+    snprintf(exact, sizeof exact, "%.780Le", fabsl(d));
+    return exact[DBL_DECIMAL_DIG + 1 + strspn(exact + DBL_DECIMAL_DIG + 1, "0")] == 'e';
+}
+
 /* Whether the text lies strictly between the middles to both neighbours of v. A middle itself reads
  * back too where v's last bit is 0, but only with readers that break ties to even, so PostgreSQL
- * does not count on it. Middles are exact in the next wider type. */
+ * does not count on it. Middles are exact in a long double. */
 static bool reads_back(const char *text, double v, bool single)
 {
-    if (single) {
-        float  f = (float)v;
-        double d = strtod(text, NULL);
+    long double d = strtold(text, NULL);
+    float       f = single ? (float)v : 0;
 
-        return strtof(text, NULL) == f && d != (v + (double)nextafterf(f, INFINITY)) / 2 &&
-               d != (v + (double)nextafterf(f, -INFINITY)) / 2;
-    } else {
-        long double d = strtold(text, NULL);
-
-        return strtod(text, NULL) == v &&
-               d != ((long double)v + (long double)nextafter(v, INFINITY)) / 2 &&
-               d != ((long double)v + (long double)nextafter(v, -INFINITY)) / 2;
-    }
+    if (single)
+        return strtof(text, NULL) == f && !is_middle(d, v, (double)nextafterf(f, INFINITY)) &&
+               !is_middle(d, v, (double)nextafterf(f, -INFINITY));
+    return strtod(text, NULL) == v && !is_middle(d, v, nextafter(v, INFINITY)) &&
+           !is_middle(d, v, nextafter(v, -INFINITY));
 }
 
 /* Below a power of two the numbers lie twice as close as above it. So the nearest decimal may be too
