@@ -42,3 +42,8 @@ select array_agg(i order by i%2,i%3,i%4,i%5,i%6,i%7,i%8,i%9,i%10,i%11,i%12,i%13,
 -- One removal of duplicates serves a chain of UNIONs.
 select 1 union select 2 union (select 1 union select 3) union all select 1 union select 2.5 union (select 3 except select 2);
 select 1 union select 1 union all (select 1 union select 2 union select 2);
+-- A short text may lie very close to the middle of two floats, or exactly there.
+select 0.002877::float8, 2.273075234::float8, 1e23::float8, 9007199254740993::float8, 7.038531e-26::real, 16777217::real, 5e-324::float8;
+select md5(string_agg((i / 1e6)::float8::text || (i / 1e6)::real::text, ',' order by i)) from generate_series(1, 20000) i;
+select * from (values (1::real), (0.1), ('NaN'), (0)) a(x) full join (values (1::float8), (0.1), ('NaN'), ('-0')) b(y) on x = y order by 1, 2;
+select * from (values (1::real), (0.1)) a(x) full join (values (1::float8), (0.1)) b(y) on y = x order by 1, 2;
