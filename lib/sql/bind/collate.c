@@ -540,8 +540,19 @@ static void apply_to_elements(struct collating *g, struct expr *e, size_t count,
         unwrap_result(g, e);
 }
 
+/* hashtext() and its kin give equal strings the same hash: that of their sort key. */
+static void apply_to_hash(struct collating *g, struct expr *e)
+{
+    struct rule r = rule_for(g, e->call.args, 1);
+
+    if (!r.is_deterministic)
+        e->call.args[0] = new_call(g, FN_COLLATED_KEY, wrap(g, r, e->call.args[0]));
+}
+
 static void apply_to_call(struct collating *g, struct expr *e)
 {
+    static const char *const hashes[] = {"hashtext", "hashtextextended", "hashbpchar",
+                                         "hashbpcharextended", NULL};
     static const char *const cases[] = {"lower", "upper", "initcap", NULL};
     static const char *const searches[] = {"strpos",          "position",    "replace",
                                            "split_part",      "starts_with", "string_to_array",
@@ -570,6 +581,8 @@ static void apply_to_call(struct collating *g, struct expr *e)
         apply_to_elements(g, e, 3, false);
     else if (strcmp(name, "width_bucket") == 0)
         apply_to_elements(g, e, 2, true);
+    else if (e->call.fn->oid < OID_FIRST_USER && is_one_of(name, hashes))
+        apply_to_hash(g, e);
     if (!is_one_of(name, cases) && !is_one_of(name, searches) && strncmp(name, "regexp_", 7) != 0)
         return;
     r = rule_for(g, e->call.args, e->call.arg_count);

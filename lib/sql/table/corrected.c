@@ -140,7 +140,7 @@ static bool is_corrected_function(const struct function *fn, uint32_t result_typ
         return type_base_oid(result_type) != OID_INT4;
     return fn->oid == FN_SUBSTRING_SIMILAR || fn->oid == FN_CITEXT_SPLIT_PART ||
            fn->oid == FN_INET_TO_CITEXT || fn->oid == FN_COLLATED_ROW ||
-           fn->oid == FN_COLLATED_ROWS;
+           fn->oid == FN_COLLATED_ROWS || fn->oid == FN_COLLATED_KEY;
 }
 
 /* Older programs ignored an ICU collation of citext. */

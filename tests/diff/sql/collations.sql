@@ -31,6 +31,7 @@ select upper('straße' collate "de-x-icu"), lower('I' collate "tr-x-icu"), initc
 create view late as select de from word where de > 'b' collate natural_order order by de;
 select * from late;
 select pg_get_viewdef('late');
+select hashtext('A' collate ci), hashtext('a' collate ci), hashtextextended('Ab' collate ci, 7), hashbpchar('a '::bpchar collate ci), hashtext('A');
 drop collation natural_order;
 
 select id from word where any_case = 'a' or any_case in ('b', 'ÄB');

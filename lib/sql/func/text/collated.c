@@ -102,6 +102,12 @@ FN(collated_text)
     return STATUS_OK;
 }
 
+FN(collated_key)
+{
+    *out = compared(args[0]);
+    return STATUS_OK;
+}
+
 FN(collated_texts)
 {
     return map_elements(call, args[0].s, element_to_text, NULL,

@@ -29,6 +29,7 @@ enum {
     FN_COLLATED_ROWS,                     /* the same for each element */
     FN_COLLATED_FIELDS,                   /* back */
     FN_COLLATED_FIELDS_OF_EACH,           /* back, for each element */
+    FN_COLLATED_KEY,                      /* the bytes of a `collated` that compare */
 };
 
 /* Flags. */
