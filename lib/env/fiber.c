@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "env/env_internal.h"
+#include "env/stop.h"
 
 #ifdef LINERA_ASAN
 #include <sanitizer/asan_interface.h>
@@ -259,6 +260,14 @@ void fiber_cancel(struct fiber *f)
     f->cancelled = true;
     if (f->state == FIBER_WAITING && f->wait_cancellable && !f->uncancellable)
         fiber_wake(f, WAKE_CANCELLED);
+}
+
+void fiber_stop(struct fiber *f)
+{
+    if (f == NULL)
+        return;
+    fiber_cancel(f);
+    fiber_join(f);
 }
 
 bool env_cancelled(const struct env *env)

@@ -5,6 +5,7 @@
 #include "cluster/zones_worker.h"
 #include "env/request.h"
 #include "env/slices.h"
+#include "env/stop.h"
 #include "env/tls_follow.h"
 #include "env/worker.h"
 #include "history/service.h"
@@ -58,14 +59,6 @@ static void follower_main(struct env *env, void *arg)
     }
 }
 
-static void stop_fiber(struct fiber *f)
-{
-    if (f == NULL)
-        return;
-    fiber_cancel(f);
-    fiber_join(f);
-}
-
 static status open_layers(struct env *env, struct node_worker *w)
 {
     const struct node *n = w->node;
@@ -100,8 +93,8 @@ static void close_main(struct env *env, void *arg)
 
     (void)env;
     tls_free(w->tls);
-    stop_fiber(w->follower);
-    stop_fiber(w->reporter);
+    fiber_stop(w->follower);
+    fiber_stop(w->reporter);
     sql_server_free(w->sql);
     catalog_close(w->catalog);
     zones_close(w->zones);

@@ -4,6 +4,7 @@
  * A look proves the cache for those that asked before it began, whether or not it brings a lease. */
 #include "env/home.h"
 #include "env/request.h"
+#include "env/stop.h"
 #include "kv/call_all.h"
 #include "kv/catalog_lease.h"
 #include "kv/kv.h"
@@ -325,20 +326,12 @@ void catalog_plant_stale_lease(struct catalog *c)
     c->lease.ignores_revocations = true;
 }
 
-static void stop(struct fiber *f)
-{
-    if (f == NULL)
-        return;
-    fiber_cancel(f);
-    fiber_join(f);
-}
-
 void lease_close(struct catalog *c)
 {
     if (!c->shared)
         return;
-    stop(c->lease.keeper);
-    stop(c->lease.enroller);
+    fiber_stop(c->lease.keeper);
+    fiber_stop(c->lease.enroller);
     kv_on_head_recall(kv_of(c), NULL, NULL);
     if (kv_rpc(kv_of(c)) != NULL)
         rpc_off(kv_rpc(kv_of(c)), RPC_CATALOG);
