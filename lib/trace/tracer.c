@@ -1,5 +1,7 @@
 #include "trace/tracer.h"
 
+#include <stdatomic.h>
+
 #include "base/assert.h"
 #include "base/prng.h"
 #include "base/sort.h"
@@ -36,9 +38,10 @@ struct kept {
 
 /* The traces of one reason, so that a flood of others does not push them out. */
 struct shelf {
-    struct kept *traces[TRACES_KEPT];
-    size_t       next;
-    uint64_t     paid_until_us; /* the sampled ones have used up the rate until then */
+    struct kept     *traces[TRACES_KEPT];
+    size_t           next;
+    /* The sampled ones have used up the rate until then. Workers raise it too; it orders nothing. */
+    _Atomic uint64_t paid_until_us;
 };
 
 struct tracer {
@@ -75,19 +78,18 @@ bool tracer_is_enabled(const struct tracer *t)
 static enum trace_reason within_rate(struct tracer *t, enum trace_reason reason, uint64_t now_us)
 {
     struct shelf *s = &t->shelves[reason];
-    uint64_t      cost_us = t->per_second != 0 ? MILLION / t->per_second : MILLION + 1;
-    uint64_t      until_us = MAX(s->paid_until_us, now_us) + cost_us;
+    uint64_t      per_second = t->per_second;
+    uint64_t      cost_us = per_second != 0 ? MILLION / per_second : MILLION + 1;
+    uint64_t      paid_us = atomic_load(&s->paid_until_us);
 
-    if (until_us > now_us + MILLION) {
-        metric_add(&t->metrics.limited, 1);
-        return TRACE_NOT_KEPT;
+    while (MAX(paid_us, now_us) + cost_us <= now_us + MILLION) {
+        if (atomic_compare_exchange_weak(&s->paid_until_us, &paid_us,
+                                         MAX(paid_us, now_us) + cost_us))
+            return reason;
     }
-    s->paid_until_us = until_us;
-    return reason;
+    metric_add(&t->metrics.limited, 1);
+    return TRACE_NOT_KEPT;
 }
-
-HOME_ASK(enum trace_reason, within_rate, (struct tracer *, t), (enum trace_reason, reason),
-         (uint64_t, now_us));
 
 static uint64_t next_random(struct tracer *t)
 {
@@ -99,11 +101,10 @@ enum trace_reason tracer_sample(struct tracer *t, const struct trace_parent *par
                                 uint64_t now_us)
 {
     if (parent != NULL)
-        return parent->is_sampled ? HERE_OR_HOME(within_rate)(t, TRACE_REQUESTED, now_us)
-                                  : TRACE_NOT_KEPT;
+        return parent->is_sampled ? within_rate(t, TRACE_REQUESTED, now_us) : TRACE_NOT_KEPT;
     if (LIKELY((next_random(t) >> 32) * MILLION >> 32 >= t->sample_ppm))
         return TRACE_NOT_KEPT;
-    return HERE_OR_HOME(within_rate)(t, TRACE_SAMPLED, now_us);
+    return within_rate(t, TRACE_SAMPLED, now_us);
 }
 
 bool tracer_is_slow(const struct tracer *t, uint64_t elapsed_us)
@@ -111,15 +112,12 @@ bool tracer_is_slow(const struct tracer *t, uint64_t elapsed_us)
     return t->slow_us != 0 && elapsed_us >= t->slow_us;
 }
 
-HOME_ASK_VOID(tracer_new_id, (struct tracer *, t), (struct trace_id *, out));
-
 void tracer_new_id(struct tracer *t, struct trace_id *out)
 {
-    if (on_worker()) {
-        tracer_new_id_at_home(t, out);
-        return;
-    }
-    prng_bytes(&t->rng, out->bytes, TRACE_ID_SIZE);
+    if (on_worker())
+        env_random(running_worker, out->bytes, TRACE_ID_SIZE);
+    else
+        prng_bytes(&t->rng, out->bytes, TRACE_ID_SIZE);
 }
 
 /* ---- keeping ---- */
