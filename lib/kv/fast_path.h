@@ -1,14 +1,15 @@
 /* lib/kv/fast_path.h: reads and locks that a worker serves itself, without a wait for its home
  * (docs/design/32-fast-path.md). The functions of kv.h try it first; no answer depends on it.
  *
- * The home lends the workers a *view*: a snapshot of the engine, and promises of leases. It *marks* the
+ * The home lends the workers a *view*: a snapshot of the engine, and *promises* for keys. It *marks* the
  * keys that are being written, that were written since the view, and that are locked. A worker reads
  * the view, leaves a *notice* of what it has done, and then looks at the marks.
  *
- * store/fast_worker.c  the worker's side
- * store/fast_home.c    views and notices at the home
- * store/marks.c        the marks
- * gateway/relay.c      chooses between this path and a trip
+ * store/fast_worker.c   the worker's side
+ * store/fast_home.c     views and notices at the home
+ * store/fast_promises.c promises of leases, loans, covers and closed timestamps
+ * store/marks.c         the marks
+ * gateway/relay.c       chooses between this path and a trip
  *
  * Invariants:
  * 1. The home marks a key, and then takes in the notices, before it fixes the timestamp of a write or
@@ -16,7 +17,10 @@
  * 2. A read counts only if its keys have no mark since the view, after its notice was published.
  * 3. Reads and locks count only within the promise of their lease, as those of a loan do (loan.h).
  * 4. All notices of a view are taken in before a lease ends, and before locks on spans begin.
- * 5. The notices of a worker are taken in before any later letter about its transactions. */
+ * 5. The notices of a worker are taken in before any later letter about its transactions.
+ * 6. The home blocks a borrowed key, or withdraws the promise of a loan or a cover, and then takes in the
+ *    notices, before it answers another store. A worker looks at both after it has published.
+ * 7. A promise of the past is true of the snapshot of each view that has it. */
 #ifndef LINERA_KV_FAST_PATH_H
 #define LINERA_KV_FAST_PATH_H
 
@@ -33,10 +37,14 @@ void           kv_worker_upkeep(struct kv *kv);
 
 /* Planted bugs, for simulations that must notice them. */
 enum fast_bug {
-    FAST_BUG_UNRECORDED = 1 << 0,  /* a write fixes its timestamp without a look at the notices */
-    FAST_BUG_OLD_VIEW = 1 << 1,    /* a finished write leaves no mark */
-    FAST_BUG_UNSEEN_LOCK = 1 << 2, /* the home grants a lock without a look at the notices */
-    FAST_BUG_NO_PROMISE = 1 << 3,  /* the promises of leases never end */
+    FAST_BUG_UNRECORDED = 1 << 0,   /* a write fixes its timestamp without a look at the notices */
+    FAST_BUG_OLD_VIEW = 1 << 1,     /* a finished write leaves no mark */
+    FAST_BUG_UNSEEN_LOCK = 1 << 2,  /* the home grants a lock without a look at the notices */
+    FAST_BUG_NO_PROMISE = 1 << 3,   /* the promises of leases never end */
+    FAST_BUG_UNBLOCKED = 1 << 4,    /* workers do not learn of the blocks of a loan */
+    FAST_BUG_KEPT_LOAN = 1 << 5,    /* nor that a loan is given up, or blocked as a whole */
+    FAST_BUG_UNSEEN_COVER = 1 << 6, /* a lease gives a lock back without a look at the notices */
+    FAST_BUG_OLD_PAST = 1 << 7,     /* a newer closed timestamp counts for older views */
 };
 
 /* At the home. */

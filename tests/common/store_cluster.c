@@ -2,6 +2,7 @@
 
 #include "base/hmap.h"
 #include "base/log.h"
+#include "env/home.h"
 #include "range/keys.h"
 
 enum { SOON_US = 100 * 1000 };
@@ -39,12 +40,19 @@ static status persist(void *ctx, hlc_ts bound)
     return st;
 }
 
+HOME_CALL(status, persist, (void *, ctx), (hlc_ts, bound));
+
+static status persist_from_anywhere(void *ctx, hlc_ts bound)
+{
+    return HERE_OR_HOME(persist)(ctx, bound);
+}
+
 static status open_clock(struct cluster_node *n)
 {
     struct hlc_options  o = {.wall_us = wall_us,
                              .mono_us = mono_us,
                              .source_ctx = n->env,
-                             .persist = persist,
+                             .persist = persist_from_anywhere,
                              .persist_ctx = n};
     struct engine_value v;
     uint64_t            us;

@@ -1,12 +1,13 @@
 /* Leases on the catalog's keys (lib/kv/catalog_lease.h). Busy gateways hold tables and watch the head.
  * Now and then somebody wants a table alone, or writes the head. In every second seed the nodes are
- * far apart.
+ * far apart. With workers, each client has one (lib/kv/fast_path.h).
  *
  * LINERA_SEEDS=FROM..TO says which seeds to run. */
 #include "base/codec.h"
 #include "kv/catalog_lease.h"
 #include "tests/common/lease_world.h"
 #include "tests/common/lock_workload.h"
+#include "tests/common/txn_worker.h"
 
 enum { NODES = 3, CLIENTS = 3, TXNS = 400, MS = 1000, SECOND_US = 1000 * MS, FAR_US = 40 * MS };
 
@@ -19,7 +20,8 @@ struct world {
     struct sim          *sim;
     struct lease_world   leases;
     struct lock_workload locks;
-    bool                 is_far;
+    bool                 is_far, has_workers;
+    uint32_t             fast_bugs;
     struct watch         watches[NODES + 1];
     uint64_t             head; /* the highest that was acknowledged */
     size_t               watched, stale;
@@ -28,6 +30,7 @@ struct world {
 struct outcome {
     bool   held_twice, left_over;
     size_t committed, lost, shared, instant, watched, stale;
+    size_t of_workers; /* locks that the workers of nodes 2 and 3 have taken */
 };
 
 static bool is_done(void *arg)
@@ -35,13 +38,19 @@ static bool is_done(void *arg)
     return ((const struct world *)arg)->locks.txns >= TXNS;
 }
 
+static void run_client(struct env *env, struct txn_system *txns, void *arg)
+{
+    struct world *w = arg;
+
+    while (!is_done(w))
+        lock_workload_run(&w->locks, env, txns);
+}
+
 static void client_main(struct env *env, void *arg)
 {
     struct lease_node *n = arg;
-    struct world      *w = n->arg;
 
-    while (!is_done(w))
-        lock_workload_run(&w->locks, env, n->txns);
+    run_client(env, n->txns, n->arg);
 }
 
 static uint64_t number_of(slice value)
@@ -115,8 +124,15 @@ static void writer_main(struct env *env, void *arg)
 
 static void serve(struct lease_node *n)
 {
-    for (int i = 0; i < CLIENTS; i++)
-        assert_st_ok(env_spawn(n->env, "client", client_main, n, NULL));
+    struct world *w = n->arg;
+
+    kv_plant_fast_bugs(n->kv, w->fast_bugs);
+    for (int i = 0; i < CLIENTS; i++) {
+        if (w->has_workers)
+            txn_worker_start(n->env, n->txns, run_client, w);
+        else
+            assert_st_ok(env_spawn(n->env, "client", client_main, n, NULL));
+    }
     assert_st_ok(env_spawn(n->env, "watcher", watcher_main, n, NULL));
     assert_st_ok(env_spawn(n->env, "writer", writer_main, n, NULL));
 }
@@ -178,22 +194,30 @@ static bool is_idle(void *arg)
     return true;
 }
 
-static struct outcome run_seed(uint64_t seed, bool has_faults, uint32_t bugs, struct buf *report)
+struct scene {
+    bool     has_faults, has_workers;
+    uint32_t bugs, fast_bugs;
+};
+
+static struct outcome run_seed(uint64_t seed, struct scene scene, struct buf *report)
 {
     static const char *const bounds[] = {"\005"}; /* writes and tables have leases of their own */
-    struct world             w = {.sim = sim_new(seed, NULL), .is_far = seed % 2 == 0};
+    struct world             w = {.sim = sim_new(seed, NULL),
+                                  .is_far = seed % 2 == 0,
+                                  .has_workers = scene.has_workers,
+                                  .fast_bugs = scene.fast_bugs};
     struct outcome           out;
 
     w.locks = (struct lock_workload){.sim = w.sim, .as_tables = true};
     lease_world_init(&w.leases, w.sim, bounds, ARRAY_LEN(bounds));
-    w.leases.kv_bugs = bugs;
+    w.leases.kv_bugs = scene.bugs;
     for (int i = 0; i < NODES; i++)
         lease_world_add(&w.leases, true, serve, &w);
     if (w.is_far)
         part_nodes(&w);
     (void)sim_run_us(w.sim, MS);
     lease_world_move(&w.leases, 1, 2);
-    if (has_faults)
+    if (scene.has_faults)
         sim_after_us(w.sim, 50 * MS, fault, &w);
     out.left_over = sim_run_until(w.sim, is_done, &w, 600 * SECOND_US) != SIM_DONE ||
                     sim_run_until(w.sim, is_idle, &w, 30 * SECOND_US) != SIM_DONE;
@@ -204,24 +228,49 @@ static struct outcome run_seed(uint64_t seed, bool has_faults, uint32_t bugs, st
     out.watched = w.watched;
     out.stale = w.stale;
     out.instant = w.locks.instant;
+    out.of_workers =
+        txn_worker_locks(w.leases.nodes[2].kv) + txn_worker_locks(w.leases.nodes[3].kv);
     sim_free(w.sim);
     lease_world_free(&w.leases);
     lock_workload_deinit(&w.locks);
     return out;
 }
 
-static void seeds(void **state)
+static void run_seeds(bool has_workers)
 {
     unsigned long long from, to;
 
-    (void)state;
     for (test_seed_range(&from, &to, 10); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf report = {0};
-        struct outcome         out = run_seed(from, true, 0, &report);
+        struct outcome         out =
+            run_seed(from, (struct scene){.has_faults = true, .has_workers = has_workers}, &report);
 
         if (out.held_twice || out.left_over || out.committed == 0 || out.stale > 0)
             fail_seed(from, "%s%s%s", out.left_over ? "locks are left " : "",
                       out.stale > 0 ? "a watch has missed a write " : "", buf_cstr(&report));
+    }
+}
+
+static void seeds(UNUSED void **state)
+{
+    run_seeds(false);
+}
+
+static void worker_seeds(UNUSED void **state)
+{
+    run_seeds(true);
+}
+
+/* Nodes 2 and 3 ask for two thirds of the shared locks. */
+static void saves_trips(UNUSED void **state)
+{
+    for (uint64_t seed = 1; seed <= 2; seed++) {
+        SCOPED(buf) struct buf report = {0};
+        struct outcome         out = run_seed(seed, (struct scene){.has_workers = true}, &report);
+
+        assert_false(out.held_twice || out.left_over);
+        assert_int_equal(out.lost + out.stale, 0);
+        assert_true(out.of_workers > out.shared / 4);
     }
 }
 
@@ -231,7 +280,7 @@ static void saves_messages(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= 2; seed++) {
         SCOPED(buf) struct buf report = {0};
-        struct outcome         out = run_seed(seed, false, 0, &report);
+        struct outcome         out = run_seed(seed, (struct scene){0}, &report);
 
         assert_false(out.held_twice || out.left_over);
         assert_int_equal(out.lost + out.stale, 0);
@@ -243,9 +292,22 @@ static void saves_messages(void **state)
 static bool fails(uint64_t seed, uint32_t bug)
 {
     SCOPED(buf) struct buf report = {0};
-    struct outcome         out = run_seed(seed, true, bug, &report);
+    struct outcome out = run_seed(seed, (struct scene){.has_faults = true, .bugs = bug}, &report);
 
     return out.held_twice || out.stale > 0;
+}
+
+static bool worker_fails(uint64_t seed, uint32_t bug)
+{
+    SCOPED(buf) struct buf report = {0};
+
+    return run_seed(seed, (struct scene){.has_workers = true, .fast_bugs = bug}, &report)
+        .held_twice;
+}
+
+static void planted_in_workers(UNUSED void **state)
+{
+    test_notices(worker_fails, FAST_BUG_UNSEEN_COVER, "a recall that misses a worker's hold", 50);
 }
 
 static void planted(void **state)
@@ -328,6 +390,9 @@ int main(void)
         T("a lock that waits for a gateway which restarts outlasts its promise",
           restart_keeps_promise),
         T("planted bugs are noticed", planted),
+        T("the same holds for the locks of workers, under faults", worker_seeds),
+        T("workers take shared locks without their home, near or far", saves_trips),
+        T("a planted bug of workers is noticed", planted_in_workers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

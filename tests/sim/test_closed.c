@@ -17,6 +17,7 @@
 #include "rpc/version.h"
 #include "simulation/past.h"
 #include "tests/common/kv_tap.h"
+#include "tests/common/txn_worker.h"
 #include "txn/batch.h"
 #include "txn/fresh.h"
 #include "txn/txn_internal.h"
@@ -36,7 +37,8 @@ struct world {
     struct txn_system *txns[NODES + 1];
     struct past       *past;
     struct kv_tap     *tap;
-    uint32_t           bugs;
+    uint32_t           bugs, fast_bugs;
+    bool               has_workers;      /* they run the readers */
     uint64_t           lag_us, round_us; /* 0: as real nodes have them */
     int                faults_left;      /* clients work while there are some */
     bool               has_clients, has_started, delays_pieces;
@@ -146,13 +148,14 @@ static status check_sheet(const struct work *k)
 
 typedef status work_fn(const struct work *k);
 
-static status run(struct cluster_node *n, const struct txn_options *o, work_fn *fn)
+static status run(struct cluster_node *n, struct env *env, struct txn_system *txns,
+                  const struct txn_options *o, work_fn *fn)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct work                 k = {.w = world_of(n), .n = n, .a = a};
     status                      st;
 
-    assert_st_ok(txn_begin(k.w->txns[n->id], o, &k.t));
+    assert_st_ok(txn_begin(txns, o, &k.t));
     st = fn(&k);
     if (st_ok(st))
         st = txn_commit(k.t);
@@ -162,12 +165,10 @@ static status run(struct cluster_node *n, const struct txn_options *o, work_fn *
 
 /* ---- a node ---- */
 
-static bool goes_on(struct cluster_node *n, uint64_t pause_max_us)
+static bool goes_on(const struct world *w, struct env *env, uint64_t pause_max_us)
 {
-    struct world *w = world_of(n);
-
     do
-        st_clear(env_sleep_us(n->env, 1 + below(w, pause_max_us)));
+        st_clear(env_sleep_us(env, 1 + below(w, pause_max_us)));
     while (!w->has_started);
     return w->faults_left > 0;
 }
@@ -176,33 +177,40 @@ static void writer_main(struct env *env, void *node)
 {
     static work_fn *const kinds[] = {write_few,    write_few, write_few, write_slowly,
                                      write_slowly, write_all, load_sheet};
-    struct world         *w = world_of(node);
+    struct cluster_node  *n = node;
+    struct world         *w = world_of(n);
 
-    (void)env;
-    while (goes_on(node, 150 * MS)) {
+    while (goes_on(w, env, 150 * MS)) {
         struct txn_options o = {.isolation = below(w, 4) == 0 ? TXN_SERIALIZABLE : TXN_SNAPSHOT};
 
-        st_clear(run(node, &o, kinds[below(w, ARRAY_LEN(kinds))]));
+        st_clear(run(n, env, w->txns[n->id], &o, kinds[below(w, ARRAY_LEN(kinds))]));
     }
 }
 
-static void reader_main(struct env *env, void *node)
+static void read_past(struct env *env, struct txn_system *txns, void *node)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct cluster_node        *n = node;
     struct world               *w = world_of(n);
 
-    for (; goes_on(n, 40 * MS); arena_reset(a)) {
+    for (; goes_on(w, env, w->has_workers ? 10 * MS : 40 * MS); arena_reset(a)) {
         struct txn_options o = {0};
 
         if (below(w, 3) > 0) {
-            past_probe(w->past, env, w->txns[n->id], n->store);
+            past_probe(w->past, env, txns, n->store);
             continue;
         }
-        o.as_of = past_pick_time(env, w->txns[n->id], n->store, key_of(a, w->storage_last, 1));
+        o.as_of = past_pick_time(env, txns, n->store, key_of(a, w->storage_last, 1));
         if (o.as_of != 0)
-            st_clear(run(n, &o, check_sheet));
+            st_clear(run(n, env, txns, &o, check_sheet));
     }
+}
+
+static void reader_main(struct env *env, void *node)
+{
+    struct cluster_node *n = node;
+
+    read_past(env, world_of(n)->txns[n->id], n);
 }
 
 static size_t list_nodes(void *ctx, uint64_t *nodes, size_t max)
@@ -235,8 +243,13 @@ static void on_open(struct cluster_node *n)
     }
     txn_system_set_buffer_size(w->txns[n->id], 8 * ROW_SIZE);
     assert_st_ok(env_spawn(n->env, "writer", writer_main, n, NULL));
-    for (int i = 0; i < 2; i++)
-        assert_st_ok(env_spawn(n->env, "reader", reader_main, n, NULL));
+    kv_plant_fast_bugs(w->kv[n->id], w->fast_bugs);
+    for (int i = 0; i < 2; i++) {
+        if (w->has_workers)
+            txn_worker_start(n->env, w->txns[n->id], read_past, n);
+        else
+            assert_st_ok(env_spawn(n->env, "reader", reader_main, n, NULL));
+    }
 }
 
 static size_t open_stores(void *world, struct store *out[PAST_STORES_MAX])
@@ -421,14 +434,17 @@ static bool has_caught_up(void *world)
     return true;
 }
 
-/* Appends what is wrong to `out`. Returns the reads that followers have served since their start. */
-static uint64_t run_seed(uint64_t seed, uint32_t bugs, struct buf *out)
+/* Appends what is wrong to `out`. Returns the reads that followers have served since their start.
+ * With workers, the bugs are of the fast path. */
+static uint64_t run_seed(uint64_t seed, uint32_t bugs, bool has_workers, struct buf *out)
 {
     static const uint64_t lags_us[] = {1, 20 * MS, 400 * MS}, rounds_us[] = {10 * MS, 40 * MS};
     static struct world   w;
     uint64_t              reads = 0;
 
-    w = (struct world){.bugs = bugs,
+    w = (struct world){.bugs = has_workers ? 0 : bugs,
+                       .fast_bugs = has_workers ? bugs : 0,
+                       .has_workers = has_workers,
                        .has_clients = true,
                        .lag_us = lags_us[seed % 3],
                        .round_us = rounds_us[seed / 3 % 2],
@@ -456,14 +472,13 @@ static uint64_t run_seed(uint64_t seed, uint32_t bugs, struct buf *out)
     return reads;
 }
 
-static void seeds(void **state)
+static void run_seeds(bool has_workers, unsigned count)
 {
     SCOPED(buf) struct buf wrong = {0};
     unsigned long long     from, to, reads = 0;
 
-    (void)state;
-    for (test_seed_range(&from, &to, 12); test_at_seed(from, to); from++) {
-        reads += run_seed(from, 0, &wrong);
+    for (test_seed_range(&from, &to, count); test_at_seed(from, to); from++) {
+        reads += run_seed(from, 0, has_workers, &wrong);
         if (wrong.size > 0)
             fail_seed(from, "%s", buf_cstr(&wrong));
     }
@@ -471,11 +486,34 @@ static void seeds(void **state)
     assert_true(reads > 0);
 }
 
+static void seeds(UNUSED void **state)
+{
+    run_seeds(false, 12);
+}
+
+static void worker_seeds(UNUSED void **state)
+{
+    run_seeds(true, 4);
+}
+
+static bool worker_fails(uint64_t seed, uint32_t bug)
+{
+    SCOPED(buf) struct buf wrong = {0};
+
+    (void)run_seed(seed, bug, true, &wrong);
+    return wrong.size > 0;
+}
+
+static void planted_in_workers(UNUSED void **state)
+{
+    test_notices(worker_fails, FAST_BUG_OLD_PAST, "a worker's old view at a new closed time", 500);
+}
+
 static bool fails(uint64_t seed, uint32_t bug)
 {
     SCOPED(buf) struct buf wrong = {0};
 
-    (void)run_seed(seed, bug, &wrong);
+    (void)run_seed(seed, bug, false, &wrong);
     return wrong.size > 0;
 }
 
@@ -838,6 +876,8 @@ int main(void)
         SCENE("the switch stops and resumes closing", switched_off),
         T("nothing is written below a closed timestamp, and reads of the past are exact", seeds),
         T("planted bugs are noticed", planted),
+        T("workers read the past exactly too", worker_seeds),
+        T("a planted bug of workers is noticed", planted_in_workers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

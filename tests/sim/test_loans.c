@@ -2,12 +2,15 @@
  * leases and replicas move, ranges split and merge, and nodes fail. Each read must return what was
  * acknowledged before it began, and must miss no version below its timestamp. With global
  * storage (lib/kv/global.h) the nodes are far apart, everything is slower, and nodes are cut off.
+ * With workers the readers run there (lib/kv/fast_path.h).
  *
  * LINERA_SEEDS=FROM..TO says which seeds to run. */
 #include "tests/common/store_cluster.h"
 
+#include "kv/loan.h"
 #include "kv/store/inspect.h"
 #include "range/keys.h"
+#include "tests/common/txn_worker.h"
 #include "txn/global.h"
 
 enum { NODES = 4, KEYS = 6, KEY_SIZE = 6, VALUES_MAX = 2000, FAULTS = 30, MS = 1000 };
@@ -24,7 +27,8 @@ struct world {
     struct kv         *kv[NODES + 1];
     struct txn_system *txns[NODES + 1];
     struct counter     counters[KEYS];
-    uint32_t           bugs;
+    uint32_t           bugs, fast_bugs;
+    bool               has_workers;
     bool               is_eager, only_transfers, has_started, is_stale;
     uint64_t           read_pause_us, write_pause_us, range_last, reads;
     bool               is_global;
@@ -62,21 +66,37 @@ static status add_one(struct txn *t, struct arena *a, uint64_t number, uint64_t 
     return txn_put(t, key_of(key, number), slice_make(bytes, sizeof bytes));
 }
 
-/* Two keys may lie in two ranges. */
-static void write_some(struct cluster_node *n, struct txn *t, struct arena *a)
+/* So many keys block a whole loan. They lie before the counters. */
+static status pad(struct txn *t)
 {
-    uint64_t first = env_rand_below(n->env, KEYS), values[2] = {0};
-    uint64_t count = first + 1 < KEYS ? 1 + env_rand_below(n->env, 2) : 1;
+    char key[KEY_SIZE];
+
+    for (int i = 0; i <= LOAN_KEYS_MAX; i++) {
+        slice padding = key_of(key, 0);
+
+        key[KEY_SIZE - 1] = (char)('0' + i);
+        TRY_RETURN(txn_put(t, padding, SLICE_LIT("padding")));
+    }
+    return STATUS_OK;
+}
+
+/* Two keys may lie in two ranges. */
+static void write_some(struct world *w, struct env *env, struct txn *t, struct arena *a)
+{
+    uint64_t first = env_rand_below(env, KEYS), values[2] = {0};
+    uint64_t count = first + 1 < KEYS ? 1 + env_rand_below(env, 2) : 1;
     status   st = STATUS_OK;
 
     for (uint64_t i = 0; i < count && st_ok(st); i++)
         st = add_one(t, a, first + i, &values[i]);
+    if (st_ok(st) && w->has_workers && env_rand_below(env, 8) == 0)
+        st = pad(t);
     if (st_ok(st)) /* so that locks follow a lease, and are the first to commit under the next */
-        st = env_sleep_us(n->env, env_rand_below(n->env, 4 * MS));
+        st = env_sleep_us(env, env_rand_below(env, 4 * MS));
     if (st_ok(st))
         st = txn_commit(t);
     for (uint64_t i = 0; i < count && st_ok(st); i++) {
-        struct counter *c = &world_of(n)->counters[first + i];
+        struct counter *c = &w->counters[first + i];
 
         c->written[values[i]] = txn_commit_ts(t);
         c->acknowledged = MAX(c->acknowledged, values[i]);
@@ -107,18 +127,17 @@ static status get_counter(struct txn *t, struct arena *a, uint64_t number, bool 
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-static void read_some(struct cluster_node *n, struct txn *t, struct arena *a)
+static void read_some(struct world *w, struct env *env, struct txn *t, struct arena *a)
 {
-    struct world *w = world_of(n);
-    uint64_t      before[KEYS], count = w->only_transfers ? 1 : 1 + env_rand_below(n->env, 3);
+    uint64_t before[KEYS], count = w->only_transfers ? 1 : 1 + env_rand_below(env, 3);
 
     for (size_t i = 0; i < KEYS; i++)
         before[i] = w->counters[i].acknowledged;
     txn_set_brief(t, count == 1);
     for (; count > 0; count--) {
-        uint64_t        number = env_rand_below(n->env, KEYS), value = 0;
+        uint64_t        number = env_rand_below(env, KEYS), value = 0;
         struct counter *c = &w->counters[number];
-        status          st = get_counter(t, a, number, env_rand_below(n->env, 4) == 0, &value);
+        status          st = get_counter(t, a, number, env_rand_below(env, 4) == 0, &value);
 
         if (!st_ok(st)) {
             st_clear(st);
@@ -128,39 +147,45 @@ static void read_some(struct cluster_node *n, struct txn *t, struct arena *a)
         w->is_stale |= value < before[number];
         c->last_read[value] = MAX(c->last_read[value], txn_read_ts(t));
         if (count > 1)
-            st_clear(env_sleep_us(n->env, env_rand_below(n->env, w->read_pause_us)));
+            st_clear(env_sleep_us(env, env_rand_below(env, w->read_pause_us)));
     }
 }
 
-static void run_client(struct cluster_node *n, bool writes)
+static void run_client(struct world *w, struct env *env, struct txn_system *txns, bool writes)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
-    struct world               *w = world_of(n);
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
 
     for (; w->faults_left > 0; arena_reset(a)) {
         struct txn *t;
 
-        st_clear(env_sleep_us(
-            n->env, env_rand_below(n->env, writes ? w->write_pause_us : w->read_pause_us)));
+        st_clear(
+            env_sleep_us(env, env_rand_below(env, writes ? w->write_pause_us : w->read_pause_us)));
         if (!w->has_started)
             continue;
-        assert_st_ok(txn_begin(w->txns[n->id], NULL, &t));
+        assert_st_ok(txn_begin(txns, NULL, &t));
         txn_mark_global(t, STORAGE, w->is_global);
-        (writes ? write_some : read_some)(n, t, a);
+        (writes ? write_some : read_some)(w, env, t, a);
         txn_free(t);
     }
 }
 
-static void reader_main(struct env *env, void *n)
+static void reader_main(struct env *env, void *arg)
 {
-    (void)env;
-    run_client(n, false);
+    const struct cluster_node *n = arg;
+
+    run_client(world_of(n), env, world_of(n)->txns[n->id], false);
 }
 
-static void writer_main(struct env *env, void *n)
+static void read_on_worker(struct env *env, struct txn_system *txns, void *w)
 {
-    (void)env;
-    run_client(n, true);
+    run_client(w, env, txns, false);
+}
+
+static void writer_main(struct env *env, void *arg)
+{
+    const struct cluster_node *n = arg;
+
+    run_client(world_of(n), env, world_of(n)->txns[n->id], true);
 }
 
 static size_t all_nodes(void *ctx, uint64_t *nodes, size_t max)
@@ -186,8 +211,13 @@ static void serve(struct cluster_node *n)
     assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
     assert_st_ok(env_spawn(n->env, "writer", writer_main, n, NULL));
-    for (int i = 0; i < 2; i++)
-        assert_st_ok(env_spawn(n->env, "reader", reader_main, n, NULL));
+    kv_plant_fast_bugs(w->kv[n->id], w->fast_bugs);
+    for (int i = 0; i < 2; i++) {
+        if (w->has_workers)
+            txn_worker_start(n->env, w->txns[n->id], read_on_worker, w);
+        else
+            assert_st_ok(env_spawn(n->env, "reader", reader_main, n, NULL));
+    }
 }
 
 /* ---- faults ---- */
@@ -329,6 +359,7 @@ static void start(struct world *w, uint64_t seed)
 
 struct totals {
     uint64_t reads, warnings;
+    uint64_t of_workers; /* at all nodes but the first */
 };
 
 static struct totals totals_of(const struct world *w)
@@ -340,6 +371,7 @@ static struct totals totals_of(const struct world *w)
             continue;
         sum.reads += kv_loan_reads(w->kv[i]);
         sum.warnings += kv_loan_warnings(w->kv[i]);
+        sum.of_workers += i > 1 ? txn_worker_reads(w->kv[i]) : 0;
     }
     return sum;
 }
@@ -361,14 +393,19 @@ static bool is_over(void *arg)
     return ((const struct world *)arg)->faults_left == 0;
 }
 
-static const char *run_seed(uint64_t seed, uint32_t bugs, bool is_global, uint64_t *lent)
+enum variant { PLAIN, GLOBAL, WORKERS };
+
+/* With workers, the bugs are of the fast path. */
+static const char *run_seed(uint64_t seed, uint32_t bugs, enum variant variant, uint64_t *lent)
 {
     static struct world w;
-    uint64_t            pace = is_global ? FAR_PACE : 1;
+    uint64_t            pace = variant == GLOBAL ? FAR_PACE : 1;
 
-    w = (struct world){.bugs = bugs,
+    w = (struct world){.bugs = variant == WORKERS ? 0 : bugs,
+                       .fast_bugs = variant == WORKERS ? bugs : 0,
+                       .has_workers = variant == WORKERS,
                        .is_eager = true,
-                       .is_global = is_global,
+                       .is_global = variant == GLOBAL,
                        .pace = pace,
                        .only_transfers = seed % 4 == 0,
                        .read_pause_us = pace * (seed % 3 == 0 ? 15 * MS : 2 * MS),
@@ -381,13 +418,13 @@ static const char *run_seed(uint64_t seed, uint32_t bugs, bool is_global, uint64
     return verdict(&w);
 }
 
-static void run_seeds(bool is_global, unsigned count)
+static void run_seeds(enum variant variant, unsigned count)
 {
     unsigned long long from, to;
     uint64_t           lent = 0;
 
     for (test_seed_range(&from, &to, count); test_at_seed(from, to); from++) {
-        const char *wrong = run_seed(from, 0, is_global, &lent);
+        const char *wrong = run_seed(from, 0, variant, &lent);
 
         if (wrong != NULL)
             fail_seed(from, "%s", wrong);
@@ -399,13 +436,18 @@ static void run_seeds(bool is_global, unsigned count)
 static void seeds(void **state)
 {
     (void)state;
-    run_seeds(false, 20);
+    run_seeds(PLAIN, 20);
 }
 
 static void global_seeds(void **state)
 {
     (void)state;
-    run_seeds(true, 8);
+    run_seeds(GLOBAL, 8);
+}
+
+static void worker_seeds(UNUSED void **state)
+{
+    run_seeds(WORKERS, 8);
 }
 
 /* The leaseholder's clock is as far ahead of its wall clock as it may be. A reader with a slower
@@ -415,16 +457,19 @@ static void found_before(void **state)
     uint64_t lent = 0;
 
     (void)state;
-    assert_null(run_seed(2403, 0, false, &lent));
+    assert_null(run_seed(2403, 0, PLAIN, &lent));
 }
 
 /* A second without faults, with the rules of real nodes. */
-static struct totals run_calm(uint64_t read_pause_us, uint64_t write_pause_us, uint64_t *reads)
+static struct totals run_calm(uint64_t read_pause_us, uint64_t write_pause_us, bool has_workers,
+                              uint64_t *reads)
 {
     static struct world w;
     struct totals       stats;
 
-    w = (struct world){.read_pause_us = read_pause_us, .write_pause_us = write_pause_us};
+    w = (struct world){.read_pause_us = read_pause_us,
+                       .write_pause_us = write_pause_us,
+                       .has_workers = has_workers};
     start(&w, 1);
     (void)sim_run_us(w.c.sim, SECOND_US);
     stats = totals_of(&w);
@@ -438,10 +483,20 @@ static struct totals run_calm(uint64_t read_pause_us, uint64_t write_pause_us, u
 static void saves_messages(void **state)
 {
     uint64_t      reads;
-    struct totals s = run_calm(200, 400 * MS, &reads);
+    struct totals s = run_calm(200, 400 * MS, false, &reads);
 
     (void)state;
     assert_in_range(s.reads, reads / 5, reads / 2);
+}
+
+/* The loan also lasts although the home sees few of its reads. */
+static void saves_trips(UNUSED void **state)
+{
+    uint64_t      reads;
+    struct totals s = run_calm(200, 400 * MS, true, &reads);
+
+    assert_in_range(s.reads, reads / 5, reads / 2);
+    assert_in_range(s.of_workers, s.reads * 3 / 4, reads / 2);
 }
 
 static void only_where_it_pays(void **state)
@@ -449,23 +504,23 @@ static void only_where_it_pays(void **state)
     uint64_t reads;
 
     (void)state;
-    assert_int_equal(run_calm(20 * MS, 40 * MS, &reads).warnings, 0);
+    assert_int_equal(run_calm(20 * MS, 40 * MS, false, &reads).warnings, 0);
     /* Thousands of writes a second warn two followers until the first review. */
-    assert_in_range(run_calm(MS, MS, &reads).warnings, 1, 1000);
+    assert_in_range(run_calm(MS, MS, false, &reads).warnings, 1, 1000);
 }
 
 static bool fails(uint64_t seed, uint32_t bug)
 {
     uint64_t lent = 0;
 
-    return run_seed(seed, bug, false, &lent) != NULL;
+    return run_seed(seed, bug, PLAIN, &lent) != NULL;
 }
 
 static bool global_fails(uint64_t seed, uint32_t bug)
 {
     uint64_t lent = 0;
 
-    return run_seed(seed, bug, true, &lent) != NULL;
+    return run_seed(seed, bug, GLOBAL, &lent) != NULL;
 }
 
 static void planted(void **state)
@@ -486,6 +541,20 @@ static void planted(void **state)
                  "a global write that is acknowledged beside a silent borrower", 500);
 }
 
+static bool worker_fails(uint64_t seed, uint32_t bug)
+{
+    uint64_t lent = 0;
+
+    return run_seed(seed, bug, WORKERS, &lent) != NULL;
+}
+
+static void planted_in_workers(UNUSED void **state)
+{
+    test_notices(worker_fails, FAST_BUG_UNBLOCKED, "a worker's read of a blocked key", 500);
+    test_notices(worker_fails, FAST_BUG_UNRECORDED, "a warning that ignores workers' reads", 500);
+    test_notices(worker_fails, FAST_BUG_KEPT_LOAN, "a worker that keeps a withdrawn loan", 40);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -495,6 +564,9 @@ int main(void)
         T("followers serve the reads of a table with few writes", saves_messages),
         T("nothing is borrowed for few reads, and little beside many writes", only_where_it_pays),
         T("planted bugs are noticed", planted),
+        T("workers read under loans as their home does, under faults", worker_seeds),
+        T("workers serve most of these reads without their home", saves_trips),
+        T("planted bugs of workers are noticed", planted_in_workers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

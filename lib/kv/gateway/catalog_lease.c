@@ -7,9 +7,11 @@
 #include "env/crossings.h"
 #include "env/home.h"
 #include "env/request.h"
+#include "env/stop.h"
 #include "kv/catalog_lease.pb-c.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/kv_route.h"
+#include "kv/to_fast_path.h"
 #include "rpc/distance.h"
 #include "rpc/version.h"
 
@@ -36,7 +38,7 @@ struct cover {
 struct leased_lock {
     enum lock_strength held, wanted;
     bool               is_leaving; /* it covers nobody further, and is to be given back */
-    uint64_t           serial;     /* for kv_leased_lock() */
+    uint64_t           serial;     /* for kv_leased_lock(), and for workers */
     uint64_t           used_us;
     struct list        covers;
 };
@@ -142,6 +144,43 @@ static bool is_enrolled(struct kv *kv)
     return s->enrolled_us != 0;
 }
 
+/* ---- what workers know of the locks ---- */
+
+/* A lease is renewed at half its time. */
+static uint64_t renewal_us(const struct catalog_lease *l)
+{
+    return (l->asked_us + l->grant->promised_us) / 2;
+}
+
+static struct fast_terms terms_of(const struct catalog_lease *l, slice key,
+                                  const struct leased_lock *k)
+{
+    return (struct fast_terms){.id = k->serial,
+                               .span.start = key,
+                               .until_us = l->grant->promised_us,
+                               .renew_us = renewal_us(l),
+                               .strength = k->held};
+}
+
+static void tell_workers(const struct catalog_lease *l)
+{
+    slice key;
+    void *value;
+
+    for (size_t at = 0;
+         fast_has_workers(l->kv->store) && hmap_next(&l->locks, &at, &key, &value);) {
+        struct fast_terms t = terms_of(l, key, value);
+
+        fast_show(l->kv->store, PROMISE_COVER, &t);
+    }
+}
+
+/* Before the lock stops covering. Afterwards it has all covers that workers have taken. */
+static void withdraw(const struct catalog_lease *l, slice key, const struct leased_lock *k)
+{
+    fast_withdraw(l->kv->store, PROMISE_COVER, key, k->serial);
+}
+
 /* ---- requests ---- */
 
 static void lease_wake(struct catalog_lease *l)
@@ -152,6 +191,11 @@ static void lease_wake(struct catalog_lease *l)
 
 static void lease_close(struct catalog_lease *l)
 {
+    slice key;
+    void *value;
+
+    for (size_t at = 0; hmap_next(&l->locks, &at, &key, &value);)
+        withdraw(l, key, value);
     l->is_closed = true;
     lease_wake(l);
     env_broadcast(l->kv->env, &l->kv->leases->changed);
@@ -302,6 +346,8 @@ static void take_answer(struct catalog_lease *l, const Linera__Lease__Renewal *m
     if (l->grant != NULL)
         grant_note_lease(l->grant, l->asked_us, until_us);
     take_locks(l, m, got);
+    if (l->grant != NULL)
+        tell_workers(l);
     if (l->look != NULL && l->look->is_sent && got->is_watched) {
         *l->look->value = arena_copy(l->look->arena, pb_slice(got->head));
         l->look->until_us = until_us;
@@ -369,7 +415,10 @@ static void review_locks(struct catalog_lease *l, uint64_t now_us)
     for (size_t at = 0; hmap_next(&l->locks, &at, &key, &value);) {
         struct leased_lock *k = value;
 
-        k->is_leaving |= now_us - k->used_us >= idle_us;
+        if (now_us - k->used_us >= idle_us) {
+            withdraw(l, key, k);
+            k->is_leaving = true;
+        }
         l->is_due |= k->is_leaving;
     }
     if (hmap_count(&l->locks) == 0 && !l->is_due && now_us - l->asked_us >= IDLE_US)
@@ -566,26 +615,69 @@ uint64_t kv_leased_lock(const struct kv *kv, slice key)
     return is_firm(l, k, env_mono_us(kv->env)) ? k->serial : 0;
 }
 
+static void renew_if_due(struct catalog_lease *l, uint64_t now_us)
+{
+    if (l->answered == l->number && now_us > renewal_us(l))
+        lease_wake(l);
+}
+
+static void add_cover(struct catalog_lease *l, struct leased_lock *k, slice key, struct cover cover)
+{
+    struct cover *c = heap_must_alloc(env_heap(l->kv->env), 1, sizeof *c);
+
+    *c = cover;
+    c->earlier = c->txn->covers;
+    c->txn->covers = c;
+    list_push_back(&k->covers, &c->link);
+    (void)claim_add(l->kv, c->txn, &l->grant->stamp, key, c->strength, c->stage);
+}
+
 static bool try_cover(struct catalog_lease *l, struct kv_txn *t, struct kv_lock *q)
 {
-    struct kv          *kv = l->kv;
     struct leased_lock *k = hmap_get(&l->locks, q->key);
-    uint64_t            now_us = env_mono_us(kv->env);
-    struct cover       *c;
+    uint64_t            now_us = env_mono_us(l->kv->env);
 
     if (!is_firm(l, k, now_us) || k->held < q->strength)
         return false;
-    if (l->answered == l->number && now_us - l->asked_us > (l->grant->promised_us - now_us))
-        lease_wake(l);
+    renew_if_due(l, now_us);
     k->used_us = now_us;
-    c = heap_must_alloc(env_heap(kv->env), 1, sizeof *c);
-    *c = (struct cover){
-        .earlier = t->covers, .txn = t, .strength = q->strength, .stage = t->owner.stage};
-    list_push_back(&k->covers, &c->link);
-    t->covers = c;
-    (void)claim_add(kv, t, &l->grant->stamp, q->key, q->strength, t->owner.stage);
+    add_cover(l, k, q->key,
+              (struct cover){.txn = t, .strength = q->strength, .stage = t->owner.stage});
     q->granted = true;
     return true;
+}
+
+bool gateway_cover_terms(struct kv *kv, slice key, struct fast_terms *out)
+{
+    struct catalog_lease     *l = lease_of(kv, key);
+    const struct leased_lock *k = l != NULL ? hmap_get(&l->locks, key) : NULL;
+    uint64_t                  now_us = env_mono_us(kv->env);
+
+    if (kv->switches.no_cached_locks || !is_firm(l, k, now_us))
+        return false;
+    renew_if_due(l, now_us);
+    *out = terms_of(l, key, k);
+    return true;
+}
+
+/* The promise may have run out since the worker looked. The claim then needs a confirmation, as any. */
+void gateway_take_cover(struct kv *kv, uint64_t id, struct lock_owner *owner, slice key,
+                        enum lock_strength strength, uint32_t stage)
+{
+    LIST_FOR_EACH (it, &kv->leases->all) {
+        struct catalog_lease *l = CONTAINER_OF(it, struct catalog_lease, link);
+        struct leased_lock   *k = hmap_get(&l->locks, key);
+
+        if (k == NULL || k->serial != id)
+            continue;
+        ASSERT(!l->is_closed && !k->is_leaving); /* invariant 2 */
+        k->used_us = env_mono_us(kv->env);
+        if (owner != NULL)
+            add_cover(l, k, key,
+                      (struct cover){.txn = CONTAINER_OF(owner, struct kv_txn, owner),
+                                     .strength = strength,
+                                     .stage = stage});
+    }
 }
 
 /* Have the next request of the lease take the lock. NULL: it will not. */
@@ -720,6 +812,7 @@ status gateway_recall_lock(struct kv *kv, uint64_t lease_id, slice key)
     struct leased_lock   *k;
 
     while ((l = lease_by_id(kv, lease_id)) != NULL && (k = hmap_get(&l->locks, key)) != NULL) {
+        withdraw(l, key, k);
         if (!k->is_leaving)
             lease_wake(l);
         k->is_leaving = true;
@@ -779,6 +872,8 @@ status gateway_recall_former(struct kv *kv, uint64_t node, uint64_t era, uint64_
     }
     grants_end_promises(kv, node, era);
     gateway_recall_head(kv);
+    if (fast_has_workers(kv->store)) /* they rely for so long on what they have heard last */
+        TRY_RETURN(env_sleep_us(kv->env, kv->options.promise_us));
     TRY_RETURN(await_commits(kv));
     return await_former_life(kv, lease_us);
 }
@@ -810,10 +905,7 @@ void leases_stop(struct kv *kv)
 
     if (s == NULL)
         return;
-    if (s->enroller != NULL) {
-        fiber_cancel(s->enroller);
-        fiber_join(s->enroller);
-    }
+    fiber_stop(s->enroller);
     LIST_FOR_EACH (it, &s->all)
         lease_close(CONTAINER_OF(it, struct catalog_lease, link));
     while (!list_empty(&s->all))

@@ -14,12 +14,8 @@ static hlc_ts follower_read_ts(const struct kv *kv, hlc_ts now)
     return hlc_make(hlc_wall_us(now) - MIN(hlc_wall_us(now), age_us), 0);
 }
 
-HOME_CALL(status, kv_follower_read_ts, (struct kv *, kv), (hlc_ts *, out));
-
 status kv_follower_read_ts(struct kv *kv, hlc_ts *out)
 {
-    if (on_worker())
-        return kv_follower_read_ts_at_home(kv, out);
     TRY_RETURN(hlc_now(kv->options.clock, out));
     *out = follower_read_ts(kv, *out);
     return STATUS_OK;

@@ -8,6 +8,7 @@
 #include "kv/gateway/gateway.h"
 #include "kv/hash.h"
 #include "kv/loan.h"
+#include "kv/to_fast_path.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 
@@ -29,7 +30,7 @@ enum {
 
 struct block {
     struct list link;
-    uint64_t    serial;
+    uint64_t    serial, hash;
     slice       key; /* behind it, in the same allocation */
 };
 
@@ -48,7 +49,8 @@ struct borrowed {
     uint64_t       term;    /* of the lease; 0: no answer yet */
     uint64_t       asked_us, until_us;
     bool           is_asking;
-    hlc_ts         limit; /* it reads nothing above */
+    bool           is_shown; /* workers may have its terms */
+    hlc_ts         limit;    /* it reads nothing above */
     hlc_ts         certain_from;
     uint64_t       has_below;   /* the replica has the writes of all latches below this serial */
     uint64_t       needs_below; /* no key is read before has_below is this high */
@@ -75,6 +77,47 @@ struct borrower {
     struct fiber *keeper;     /* NULL: there has been no long loan */
 };
 
+/* ---- what workers know of a loan ---- */
+
+static struct fast_terms terms_of(const struct kv *kv, const struct borrowed *b)
+{
+    struct fast_terms t = {.id = b->id,
+                           .span = b->span,
+                           .until_us = b->until_us,
+                           .renew_us = b->asked_us + kv->options.promise_us / 2,
+                           .lender = b->lender,
+                           .version = b->version,
+                           .limit = b->limit,
+                           .certain_from = b->certain_from};
+
+    LIST_FOR_EACH (it, &b->blocks) {
+        uint64_t hash = CONTAINER_OF(it, struct block, link)->hash;
+
+        t.blocked[fast_block_word(hash)] |= fast_block_bit(hash);
+    }
+    return t;
+}
+
+static void withdraw(struct kv *kv, struct borrowed *b)
+{
+    if (b->is_shown)
+        fast_withdraw(kv->store, PROMISE_LOAN, b->span.start, b->id);
+    b->is_shown = false;
+}
+
+/* After each change of the loan. */
+static void tell_workers(struct kv *kv, struct borrowed *b)
+{
+    struct fast_terms t;
+
+    if (b->has_below < b->needs_below)
+        withdraw(kv, b);
+    if (!b->is_shown)
+        return;
+    t = terms_of(kv, b);
+    fast_show(kv->store, PROMISE_LOAN, &t);
+}
+
 /* ---- blocks ---- */
 
 static void drop_blocks(struct borrowed *b, uint64_t below)
@@ -100,6 +143,7 @@ static void add_blocks(struct kv *kv, struct borrowed *b, const Linera__Loan__Wa
         struct block *k = heap_must_alloc(env_heap(kv->env), 1, sizeof *k + m->keys[i].len);
 
         k->serial = m->serial;
+        k->hash = key_hash(pb_slice(m->keys[i]));
         k->key = kv_span_copy_to((char *)(k + 1), pb_slice(m->keys[i]), SLICE_EMPTY).start;
         list_push_back(&b->blocks, &k->link);
         b->block_count++;
@@ -126,6 +170,7 @@ static void pass_mark(struct kv *kv, struct borrowed *b, const struct range_copy
     b->has_below = MAX(b->has_below, b->next.serial);
     b->next = (struct mark){0};
     drop_blocks(b, b->has_below);
+    tell_workers(kv, b);
 }
 
 /* ---- the life of a loan ---- */
@@ -135,8 +180,7 @@ static struct borrowed *loan_by_id(const struct kv *kv, uint64_t id)
     return kv->borrower != NULL ? umap_get(&kv->borrower->loans, id) : NULL;
 }
 
-/* The lender is not told: its side runs out. */
-static void give_up(struct kv *kv, struct slot *s)
+static void loan_free(struct kv *kv, struct slot *s)
 {
     if (s->loan == NULL)
         return;
@@ -144,6 +188,14 @@ static void give_up(struct kv *kv, struct slot *s)
     umap_remove(&kv->borrower->loans, s->loan->id);
     heap_free(s->loan);
     s->loan = NULL;
+}
+
+/* The lender is not told: its side runs out. */
+static void give_up(struct kv *kv, struct slot *s)
+{
+    if (s->loan != NULL)
+        withdraw(kv, s->loan);
+    loan_free(kv, s);
 }
 
 static void borrower_open(struct kv *kv)
@@ -175,7 +227,7 @@ void borrower_free(struct kv *kv)
     if (kv->borrower == NULL)
         return;
     for (size_t i = 0; i < SLOTS; i++)
-        give_up(kv, &kv->borrower->slots[i]);
+        loan_free(kv, &kv->borrower->slots[i]); /* the store is closed */
     for (size_t at = 0; umap_next(&kv->borrower->long_slots, &at, &name, &slot);)
         long_slot_free(kv, slot);
     umap_deinit(&kv->borrower->long_slots);
@@ -204,6 +256,7 @@ static void take_answer(struct kv *kv, struct borrowed *b, const Linera__Loan__A
     /* A newer mark would move away from a replica that is always a little behind. */
     if (b->next.serial == 0 && m->oldest > b->has_below)
         b->next = (struct mark){m->oldest, m->applied};
+    tell_workers(kv, b);
 }
 
 struct renewal {
@@ -347,7 +400,7 @@ static bool is_outdated(const struct borrowed *b, const struct range_copy *copy)
     return b != NULL && (b->version != copy->version || b->lender != copy->leader_node);
 }
 
-/* The loan for the key, which may not be usable yet; NULL: there is none. */
+/* The loan for the key, which may not be usable yet; NULL: there is none. Without `reads` none begins. */
 static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_t now_us)
 {
     struct range_copy copy;
@@ -368,7 +421,7 @@ static struct borrowed *loan_for(struct kv *kv, slice key, size_t reads, uint64_
         return NULL;
     if (is_outdated(s->loan, &copy))
         give_up(kv, s);
-    if (s->loan == NULL && is_in_demand(kv, s, name, reads, now_us))
+    if (s->loan == NULL && reads > 0 && is_in_demand(kv, s, name, reads, now_us))
         begin_loan(kv, s, key_group(key), &copy, now_us);
     if (s->loan == NULL)
         return NULL;
@@ -656,6 +709,25 @@ void borrower_note_scan(struct kv *kv, const struct kv_scan *scan)
         (void)loan_for(kv, scan->rows[0].key, reads, env_mono_us(kv->env));
 }
 
+bool gateway_loan_terms(struct kv *kv, slice key, struct fast_terms *out)
+{
+    struct borrowed *b = kv->borrower != NULL ? loan_for(kv, key, 0, env_mono_us(kv->env)) : NULL;
+
+    if (b == NULL || b->limit == 0 || b->has_below < b->needs_below || !has_key(b, key))
+        return false;
+    b->is_shown = true;
+    *out = terms_of(kv, b);
+    return true;
+}
+
+void gateway_note_loan_read(struct kv *kv, uint64_t id, size_t rows)
+{
+    struct borrowed *b = loan_by_id(kv, id);
+
+    if (b != NULL)
+        b->reads += 1 + rows / ROWS_PER_READ;
+}
+
 /* ---- warnings ---- */
 
 void gateway_heed(struct kv *kv, uint64_t loan_id, const Linera__Loan__Warning *m)
@@ -666,6 +738,7 @@ void gateway_heed(struct kv *kv, uint64_t loan_id, const Linera__Loan__Warning *
         return;
     b->calls++;
     add_blocks(kv, b, m);
+    tell_workers(kv, b);
     DCHECK(loan_check(kv));
 }
 

@@ -282,10 +282,11 @@ uint64_t kv_loan_reads(const struct kv *kv)
 
 void kv_set_switches(struct kv *kv, struct kv_switches switches)
 {
+    if (memcmp(&kv->switches, &switches, sizeof switches) != 0)
+        fast_set_switches(kv->store, switches);
     kv->switches = switches;
     kv->no_batches = switches.no_batches;
     local_set_closing(kv->store, !switches.no_closed_timestamps);
-    fast_set_switches(kv->store, switches.no_worker_reads, switches.no_worker_locks);
 }
 
 void kv_plant_fast_bugs(struct kv *kv, unsigned bugs)

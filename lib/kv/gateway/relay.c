@@ -18,12 +18,16 @@ enum {
 
 /* The worker makes it, and the home frees it. */
 struct kv_proxy {
-    struct kv_txn     txn;
-    struct kv        *kv;
-    struct letter     end;
-    struct fast_lane *lane; /* may be NULL */
-    _Atomic bool      is_over;
-    bool              needs_letter; /* the worker's: it may have more than fast_end() can end */
+    struct kv_txn            txn;
+    struct kv               *kv;
+    struct letter            end;
+    struct fast_lane        *lane; /* may be NULL */
+    _Atomic bool             is_over;
+    /* The worker's. */
+    bool                     needs_letter; /* it may have more than fast_end() can end */
+    uint64_t                 withdrawals;  /* for fast_end() */
+    uint32_t                 snapshot;     /* that has `observed` */
+    struct fast_observations observed;
 };
 
 static struct fast_lane *own_lane(const struct kv *kv)
@@ -35,13 +39,14 @@ static struct fast_lane *own_lane(const struct kv *kv)
 
 /* What both sides know of a transaction. */
 struct shown {
-    uint64_t id, client;
-    uint32_t process_id, stage, snapshot, unobserved_reads;
-    bool     records_limit, is_lost, has_ended;
+    uint64_t                 id, client;
+    uint32_t                 process_id, stage, snapshot, unobserved_reads;
+    bool                     records_limit, is_lost, has_ended;
     /* Only on the way back. */
-    size_t   hold_count, claim_count, claims_size, global_count;
-    uint64_t sure_until_us;
-    bool     has_contacts;
+    size_t                   hold_count, claim_count, claims_size, global_count;
+    uint64_t                 sure_until_us;
+    bool                     has_contacts;
+    struct fast_observations observed;
 };
 
 struct trip {
@@ -57,6 +62,8 @@ static struct kv_txn *proxy_of(struct kv *kv, struct kv_txn *t)
         t->relay.proxy = heap_must_alloc(env_heap(running_worker), 1, sizeof *t->relay.proxy);
         t->relay.proxy->kv = kv;
         t->relay.proxy->lane = own_lane(kv);
+        if (own_lane(kv) != NULL)
+            t->relay.proxy->withdrawals = fast_withdrawals(own_lane(kv));
     }
     return &t->relay.proxy->txn;
 }
@@ -84,6 +91,18 @@ static void take_progress(struct kv_txn *t, const struct shown *s)
     t->unobserved_reads = s->unobserved_reads;
 }
 
+/* The newest contacts come first. Without its observation a read makes a trip. */
+static void show_observed(const struct kv_txn *t, struct fast_observations *out)
+{
+    for (const struct kv_contact *c = t->contacts; c != NULL && out->count < ARRAY_LEN(out->all);
+         c = c->next) {
+        if (c->snapshot != t->snapshot || c->observed == 0)
+            continue;
+        out->all[out->count].node = c->node;
+        out->all[out->count++].ts = c->observed;
+    }
+}
+
 static void arrive(struct env *home, void *arg)
 {
     struct trip   *trip = arg;
@@ -103,6 +122,7 @@ static void arrive(struct env *home, void *arg)
     trip->shown.global_count = t->global.count;
     trip->shown.sure_until_us = locks_sure_until_us(trip->proxy->kv, t);
     trip->shown.has_contacts = t->contacts != NULL;
+    show_observed(t, &trip->shown.observed);
 }
 
 /* `how` is env_call_home() or env_ask_home(). `args` name the proxy in place of `t`. */
@@ -121,6 +141,8 @@ static void travel(struct kv_txn *t, void (*how)(env_fn *fn, void *arg), env_fn 
     t->relay.claims_size = trip.shown.claims_size;
     t->relay.sure_until_us = trip.shown.sure_until_us;
     t->relay.has_contacts = trip.shown.has_contacts;
+    trip.proxy->snapshot = trip.shown.snapshot;
+    trip.proxy->observed = trip.shown.observed;
 }
 
 /* For lib/txn the home is another store, so it sends batches as it does between nodes. */
@@ -141,7 +163,31 @@ bool relay_leads_key(const struct kv *kv, slice key)
 
 bool relay_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan)
 {
-    return own_lane(kv) != NULL && fast_scan(own_lane(kv), read, scan);
+    return own_lane(kv) != NULL && fast_scan(own_lane(kv), NULL, read, scan);
+}
+
+static struct fast_borrower borrower_of(struct kv *kv, struct kv_txn *t)
+{
+    const struct kv_proxy *p = t->relay.proxy;
+
+    return (struct fast_borrower){p != NULL && p->snapshot == t->snapshot ? &p->observed : NULL,
+                                  &t->unobserved_reads, &kv->loan_metrics.reads};
+}
+
+static bool MAY_YIELD gets_here(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                                slice key, uint64_t hash, struct arena *a, struct engine_value *out)
+{
+    struct fast_borrower b = borrower_of(kv, t);
+
+    return own_lane(kv) != NULL && fast_get(own_lane(kv), &b, read, key, hash, a, out);
+}
+
+static bool MAY_YIELD scans_here(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                                 struct kv_scan *scan)
+{
+    struct fast_borrower b = borrower_of(kv, t);
+
+    return own_lane(kv) != NULL && fast_scan(own_lane(kv), &b, read, scan);
 }
 
 static void fill_read(const struct kv_txn *t, struct kv_read *read)
@@ -212,13 +258,13 @@ static bool MAY_YIELD locks_item_here(struct kv *kv, struct kv_txn *t, const str
     return true;
 }
 
-static bool MAY_YIELD reads_item_here(struct fast_lane *lane, const struct kv_read *read,
+static bool MAY_YIELD reads_item_here(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                                       struct kv_item *item, struct arena *a)
 {
     if (item->kind == KV_ITEM_GET)
-        return fast_get(lane, read, item->key, key_hash(item->key), a, &item->version);
+        return gets_here(kv, t, read, item->key, key_hash(item->key), a, &item->version);
     item->scan = batch_item_scan(item, a);
-    return fast_scan(lane, read, item->scan);
+    return scans_here(kv, t, read, item->scan);
 }
 
 /* Put the items that are for the home into `rest`, and return their number. Locks keep their order. */
@@ -239,7 +285,7 @@ static size_t MAY_YIELD serve_items_here(struct kv *kv, struct kv_txn *t, struct
         if (item->kind == KV_ITEM_LOCK)
             is_served = may_lock = may_lock && locks_item_here(kv, t, &read, item, a);
         else
-            is_served = own_lane(kv) != NULL && reads_item_here(own_lane(kv), &read, item, a);
+            is_served = reads_item_here(kv, t, &read, item, a);
         item->outcome = is_served ? KV_ITEM_SERVED : KV_ITEM_OPEN;
         if (!is_served)
             rest[left++] = item;
@@ -259,7 +305,7 @@ status relay_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice ke
     struct kv_get_args x = {kv, NULL, read, key, hash, a, out, STATUS_OK};
 
     fill_read(t, read);
-    if (own_lane(kv) != NULL && fast_get(own_lane(kv), read, key, hash, a, out))
+    if (gets_here(kv, t, read, key, hash, a, out))
         return STATUS_OK;
     x.t = proxy_of(kv, t);
     request(t, kv_get_run, &x, &x.a);
@@ -274,7 +320,7 @@ status relay_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct 
     struct kv_scan_args x = {kv, NULL, read, scan, STATUS_OK};
 
     fill_read(t, read);
-    if (relay_scan_here(kv, read, scan))
+    if (scans_here(kv, t, read, scan))
         return STATUS_OK;
     x.t = proxy_of(kv, t);
     request(t, kv_scan_run, &x, &scan->arena);
@@ -558,7 +604,7 @@ void relay_end(struct kv *kv, struct kv_txn *t, bool may_yield)
     t->relay = (struct kv_relay){0};
     t->owner.hold_count = t->global.count = 0;
     atomic_store_explicit(&p->is_over, true, memory_order_release);
-    if (!p->needs_letter && p->lane != NULL && fast_end(p->lane, &p->txn.owner))
+    if (!p->needs_letter && p->lane != NULL && fast_end(p->lane, &p->txn.owner, p->withdrawals))
         return;
     p->end.open = open_end;
     env_send(kv->env, &p->end);

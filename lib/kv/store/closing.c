@@ -108,17 +108,30 @@ void local_set_closing(struct kv_store *store, bool is_on)
 /* ---- reads ---- */
 
 /* The leaseholder should close the range although a transaction holds the others back. A time that
- * could not be closed yet shows no such need, and a job can wait for the leaseholder. */
+ * could not be closed yet shows no such need. */
 static void note_demand(struct kv_store *store, slice key, hlc_ts ts, hlc_ts closed)
 {
     uint64_t us = age_us(store, ts);
 
     if (us < store->options.closed_lag_us || (us > RECENT_US && ts <= closed) ||
-        !closing_is_allowed(store) || env_request(store->env).priority == REQUEST_LOW)
+        !closing_is_allowed(store))
         return;
     closer_want(closer_of(store), key);
     if (closed != 0)
         metric_observe(&store->closing.metrics.staleness_us, age_us(store, closed));
+}
+
+bool closed_find(struct kv_store *store, slice key, struct closed_range *out)
+{
+    return closer_of(store) != NULL && closer_find(closer_of(store), key, out) && out->ts != 0;
+}
+
+void closed_note_read(struct kv_store *store, slice key, hlc_ts ts)
+{
+    struct closed_range range;
+
+    if (closed_find(store, key, &range) && !range.is_leased)
+        note_demand(store, key, ts, range.ts);
 }
 
 static bool begin_read(struct kv_store *store, const struct kv_read *read, slice key,
@@ -127,7 +140,9 @@ static bool begin_read(struct kv_store *store, const struct kv_read *read, slice
     if (closer_of(store) == NULL || !closer_find(closer_of(store), key, range))
         return false;
     if (!range->is_leased) {
-        note_demand(store, key, read->ts, range->ts);
+        if (env_request(store->env).priority !=
+            REQUEST_LOW) /* a job can wait for the leaseholder */
+            note_demand(store, key, read->ts, range->ts);
         metric_add(&store->closing.metrics.misses, read->limit > range->ts);
     }
     return read->limit <= range->ts;

@@ -183,6 +183,8 @@ void             eval_past_deinit(struct evaluator *e);
 void             eval_note_clear(void *evaluator, slice start, slice end);
 /* Whether eval_check_past() would wait. */
 bool             eval_past_is_in_doubt(const struct evaluator *e, struct kv_span span);
+/* The oldest time at which the span can be read, unless it is in doubt. */
+hlc_ts           eval_oldest_past(const struct evaluator *e, struct kv_span span);
 /* Whether all versions are there that a read of the span at `ts` sees. Versions may go during any
  * yield, so ask after the read. INVALID_PARAMETER_VALUE: they are not; WRONG_STATE instead while the
  * cluster keeps no history. CONNECTION_FAILURE: the retention has not come. */

@@ -2,7 +2,6 @@
 #include "kv/store/fast_home.h"
 
 #include "base/assert.h"
-#include "base/sort.h"
 #include "kv/catalog_lease.h"
 #include "kv/load.h"
 #include "kv/lock/lock_span.h"
@@ -15,15 +14,7 @@ enum {
     VIEW_PAUSE_US = 1000, /* between two views */
     /* Each change may copy a page that the view keeps, and marks a word. */
     VIEW_CHANGES_MAX = 4096,
-    PROMISES_MAX = 4096,
-    PROMISES_US = 10 * 1000 * 1000, /* then so many make room for others */
-    RENEWED_TOGETHER = 64,
 };
-
-static bool has_bug(const struct fast_path *f, enum fast_bug bug)
-{
-    return PLANTED((f->store->fast_settings.bugs & bug) != 0);
-}
 
 /* ---- notices ---- */
 
@@ -55,25 +46,43 @@ static void take_read(struct fast_path *f, const struct notice *n)
     struct tscache *c = f->store->evaluator->tscache;
     slice           key = key_at(n, n + 1, 0);
 
+    if (n->source == PROMISE_PAST) {
+        if (n->ts != 0 && !f->is_in_lease_event)
+            closed_note_read(f->store, key, n->ts);
+        return;
+    }
     if (n->ts != 0 && n->kind == NOTICE_GET)
         tscache_add_point(c, n->hash, n->ts, n->txn_id);
     else if (n->ts != 0)
         tscache_add_span(c, key, key_at(n, n + 1, 1), n->ts, n->txn_id);
-    count_request(f, n, n->rows > 0 ? key_at(n, n + 1, 2) : key);
+    if (n->source == PROMISE_LOAN)
+        gateway_note_loan_read(f->store->gateway, n->promise_id, n->rows);
+    else
+        count_request(f, n, n->rows > 0 ? key_at(n, n + 1, 2) : key);
+}
+
+/* The owner that is to get the lock. NULL: it has ended, or its worker has seen the view end. */
+static struct lock_owner *owner_of(const struct fast_path *f, const struct notice_lock *k)
+{
+    struct lock_owner *o = k->holder.owner;
+
+    if (k->generation != f->honoured || atomic_load(k->holder.is_over))
+        return NULL;
+    o->id = k->holder.id;
+    o->process_id = k->holder.process_id;
+    o->stage = MAX(o->stage, k->holder.stage);
+    return o;
 }
 
 /* If the lock cannot be had, its worker has seen that too. */
 static void adopt(struct fast_path *f, const struct notice *n, const struct notice_lock *k,
                   slice key)
 {
-    struct lock_owner *o = k->holder.owner;
+    struct lock_owner *o = owner_of(f, k);
     struct kv_lock     l;
 
-    if (k->generation != f->honoured || atomic_load(k->holder.is_over))
+    if (o == NULL)
         return;
-    o->id = k->holder.id;
-    o->process_id = k->holder.process_id;
-    o->stage = MAX(o->stage, k->holder.stage);
     l = (struct kv_lock){.key = key,
                          .strength = (enum lock_strength)n->strength,
                          .lease = {k->lease.range_id, k->lease.term, k->lease.version}};
@@ -87,6 +96,12 @@ static void take_lock(struct fast_path *f, const struct fast_lane *lane, const s
     slice                     key = key_at(n, k + 1, 0);
     mark                     *word = marks_lock_word(f->marks, key, n->hash);
 
+    if (n->source == PROMISE_COVER) {
+        if (promise_by_id(f, PROMISE_COVER, key, n->promise_id) != NULL)
+            gateway_take_cover(f->store->gateway, n->promise_id, owner_of(f, k), key,
+                               (enum lock_strength)n->strength, k->holder.stage);
+        return;
+    }
     if (is_leased_descriptor(key)) {
         adopt(f, n, k, key);
     } else if (lock_word_settle(word, k->word, lane->number)) {
@@ -137,7 +152,7 @@ void fast_gather(struct fast_path *f)
 
 void fast_gather_reads(struct fast_path *f)
 {
-    if (f != NULL && !has_bug(f, FAST_BUG_UNRECORDED))
+    if (f != NULL && !fast_has_bug(f, FAST_BUG_UNRECORDED))
         fast_gather(f);
 }
 
@@ -145,6 +160,7 @@ void fast_gather_reads(struct fast_path *f)
 static void end_views(struct fast_path *f)
 {
     atomic_fetch_add(&f->generation, 1);
+    atomic_fetch_add(&f->withdrawals, 1);
     fast_gather(f);
     f->honoured = atomic_load(&f->generation);
     f->lets_lock_rows = false;
@@ -152,7 +168,7 @@ static void end_views(struct fast_path *f)
 
 void fast_note_lease(struct fast_path *f)
 {
-    if (f == NULL || has_bug(f, FAST_BUG_NO_PROMISE))
+    if (f == NULL || fast_has_bug(f, FAST_BUG_NO_PROMISE))
         return;
     f->is_in_lease_event = true;
     end_views(f);
@@ -191,7 +207,7 @@ static void lock_gather(void *ctx, slice key, uint64_t hash)
 
     if ((is_leased_descriptor(key) ||
          lock_word_worker(atomic_load(marks_lock_word(f->marks, key, hash))) != 0) &&
-        !has_bug(f, FAST_BUG_UNSEEN_LOCK))
+        !fast_has_bug(f, FAST_BUG_UNSEEN_LOCK))
         fast_gather(f);
 }
 
@@ -203,39 +219,7 @@ static void before_span(void *ctx)
         end_views(f);
 }
 
-/* ---- promises ---- */
-
-static int compare_end(const void *item, const void *key, void *ctx)
-{
-    const struct promise *const *p = item;
-
-    (void)ctx;
-    return key_is_below(*(const slice *)key, (*p)->span.end) ? 1 : -1;
-}
-
-size_t promises_seek(struct promise *const *promises, size_t count, slice key)
-{
-    return sort_lower_bound(promises, count, sizeof(struct promise *), &key, compare_end, NULL);
-}
-
-static void promise_release(struct promise *p)
-{
-    if (--p->refs == 0)
-        heap_free(p);
-}
-
-static void forget_promises(struct fast_path *f, bool all)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < f->promise_count; i++) {
-        if (!all && local_holds(f->store, f->promises[i]->lease))
-            f->promises[kept++] = f->promises[i];
-        else
-            promise_release(f->promises[i]);
-    }
-    f->promise_count = kept;
-}
+/* ---- views ---- */
 
 /* Leases of release 0.1.0 presume no loan. The records of a former lease get their latches late. */
 static bool may_promise(const struct kv_store *store)
@@ -246,58 +230,6 @@ static bool may_promise(const struct kv_store *store)
            list_empty(&store->evaluator->restoring) &&
            engine_state(store->options.engine) != ENGINE_STOPPED;
 }
-
-/* The position of the key's promise; SIZE_MAX: there can be none. */
-static size_t promise_for(struct fast_path *f, slice key, uint64_t now_us)
-{
-    struct heap       *heap = env_heap(f->store->env);
-    size_t             at = promises_seek(f->promises, f->promise_count, key);
-    struct range_lease lease;
-    struct promise    *p;
-
-    if (at < f->promise_count && slice_cmp(f->promises[at]->span.start, key) <= 0 &&
-        local_holds(f->store, f->promises[at]->lease))
-        return at;
-    if ((f->promise_count == PROMISES_MAX && now_us - f->promises_from_us < PROMISES_US) ||
-        !find_here(f->store, key, &lease))
-        return SIZE_MAX;
-    if (f->promise_count == PROMISES_MAX)
-        f->promises_from_us = now_us;
-    forget_promises(f, f->promise_count == PROMISES_MAX); /* none may overlap the new one */
-    p = heap_must_alloc(heap, 1, sizeof *p + lease.start.size + lease.end.size);
-    p->span = kv_span_copy_to((char *)(p + 1), lease.start, lease.end);
-    p->lease = lease_id_of(&lease);
-    p->refs = 1;
-    at = promises_seek(f->promises, f->promise_count, key);
-    if (f->promise_count == f->promise_capacity)
-        f->promises =
-            heap_double(heap, f->promises, &f->promise_capacity, sizeof(struct promise *));
-    memmove(f->promises + at + 1, f->promises + at,
-            (f->promise_count++ - at) * sizeof(struct promise *));
-    f->promises[at] = p;
-    f->has_new_promises = true;
-    return at;
-}
-
-/* Invariant 3: as loan_lend.c extends a loan. Both clocks are read before the lease is checked. */
-static void renew_around(struct fast_path *f, slice key, uint64_t now_us)
-{
-    const struct kv_options *o = &f->store->options;
-    uint64_t us = has_bug(f, FAST_BUG_NO_PROMISE) ? 1000 * o->promise_us : o->promise_us;
-    hlc_ts   limit = hlc_make(hlc_wall_us(hlc_last(o->clock)) + us, 0);
-    size_t   at = promise_for(f, key, now_us), first = at - at % RENEWED_TOGETHER;
-
-    for (size_t i = first; i < f->promise_count && i - first < RENEWED_TOGETHER; i++) {
-        struct promise *p = f->promises[i];
-
-        if (!local_holds(f->store, p->lease))
-            continue;
-        atomic_store_explicit(&p->limit, limit, memory_order_release);
-        atomic_store_explicit(&p->until_us, now_us + on_any_clock(us), memory_order_release);
-    }
-}
-
-/* ---- views ---- */
 
 /* Without a view no change needs a mark: the next one will have it. */
 static void listen_to_engine(struct fast_path *f)
@@ -310,15 +242,36 @@ static void listen_to_engine(struct fast_path *f)
                             : (struct engine_listener){0});
 }
 
+static void copy_promises(const struct fast_path *f, struct view *v)
+{
+    struct promise **next = v->room;
+
+    for (size_t kind = 0; kind < PROMISE_KINDS; kind++) {
+        v->promises[kind] = (struct promises){.all = next, .count = f->promises[kind].count};
+        for (size_t i = 0; i < f->promises[kind].count; i++, next++) {
+            *next = f->promises[kind].all[i];
+            (*next)->refs++;
+        }
+    }
+}
+
+static bool has_promises(const struct fast_path *f)
+{
+    for (size_t kind = 0; kind < PROMISE_KINDS; kind++) {
+        if (f->promises[kind].count > 0)
+            return true;
+    }
+    return false;
+}
+
 static struct view *view_new(struct fast_path *f, uint64_t now_us)
 {
     struct kv_store      *store = f->store;
     struct fast_settings *settings = &store->fast_settings;
-    struct view          *v;
+    size_t                count = promises_review(f, now_us);
+    struct view          *v =
+        heap_must_alloc(env_heap(store->env), 1, sizeof *v + count * sizeof(struct promise *));
 
-    forget_promises(f, false);
-    v = heap_must_alloc(env_heap(store->env), 1,
-                        sizeof *v + f->promise_count * sizeof(struct promise *));
     v->number = ++f->marks->view;
     v->generation = atomic_load(&f->generation);
     v->made_us = now_us;
@@ -330,10 +283,7 @@ static struct view *view_new(struct fast_path *f, uint64_t now_us)
                   lock_table_is_watched(eval_locks(store->evaluator));
     v->may_lock_rows = v->may_hold && !lock_table_has_spans(eval_locks(store->evaluator));
     v->changes = f->marks->changes;
-    for (; v->promise_count < f->promise_count; v->promise_count++) {
-        v->promises[v->promise_count] = f->promises[v->promise_count];
-        v->promises[v->promise_count]->refs++;
-    }
+    copy_promises(f, v);
     f->lets_lock_rows |= v->may_lock_rows;
     f->has_new_promises = false;
     f->view_count++;
@@ -354,8 +304,10 @@ void fast_hear_view_end(void *ctx, slice data)
     f->view_count--;
     listen_to_engine(f);
     engine_take_back(f->store->options.engine, v->loan);
-    for (size_t i = 0; i < v->promise_count; i++)
-        promise_release(v->promises[i]);
+    for (const struct promises *set = v->promises; set < v->promises + PROMISE_KINDS; set++) {
+        for (size_t i = 0; i < set->count; i++)
+            promise_release(set->all[i]);
+    }
     heap_free(v);
 }
 
@@ -370,7 +322,7 @@ static bool needs_view(struct fast_path *f, const struct wish *w, uint64_t now_u
     if (w->has_missed)
         f->changes_at_miss = changes;
     if (v == NULL)
-        return f->promise_count > 0;
+        return has_promises(f);
     if (now_us - v->made_us < VIEW_PAUSE_US)
         return false;
     return now_us - v->made_us >= VIEW_US || v->generation != f->honoured || f->has_new_promises ||
@@ -382,6 +334,7 @@ void fast_hear_wish(void *ctx, slice data)
     struct fast_lane           *lane = ctx;
     struct fast_path           *f = lane->path;
     const struct fast_settings *settings = &f->store->fast_settings;
+    const struct wish          *w = (const struct wish *)(const void *)data.data;
     slice                       key = slice_from(data, sizeof(struct wish));
     uint64_t                    now_us = env_mono_us(f->store->env);
 
@@ -389,8 +342,8 @@ void fast_hear_wish(void *ctx, slice data)
     fast_gather_lane(lane);
     if (key.size == 0 || (settings->no_reads && settings->no_locks) || !may_promise(f->store))
         return;
-    renew_around(f, key, now_us);
-    if (needs_view(f, (const struct wish *)(const void *)data.data, now_us))
+    promises_grant(f, w->kind, key, now_us);
+    if (needs_view(f, w, now_us))
         f->view = view_new(f, now_us);
     /* A worker gives a view back only when that is too old to be sent again. */
     if (f->view == NULL || f->view->number == lane->view_given)
@@ -454,7 +407,7 @@ static struct fast_path *fast_new(struct kv_store *store)
 
     f->store = store;
     f->marks = heap_must_alloc(env_heap(store->env), 1, sizeof *f->marks);
-    f->marks->is_forgetful = has_bug(f, FAST_BUG_OLD_VIEW);
+    f->marks->is_forgetful = fast_has_bug(f, FAST_BUG_OLD_VIEW);
     f->watcher =
         (struct lock_watcher){lock_concerns, lock_enter, lock_leave, lock_gather, before_span, f};
     list_init(&f->lanes);
@@ -483,25 +436,31 @@ void fast_free(struct fast_path *f)
         return;
     ASSERT(list_empty(&f->lanes));
     ASSERT(f->view_count == 0);
-    forget_promises(f, true);
-    heap_free(f->promises);
+    promises_withdraw_all(f);
+    for (size_t kind = 0; kind < PROMISE_KINDS; kind++)
+        heap_free(f->promises[kind].all);
     heap_free(f->marks);
     heap_free(f);
 }
 
-void fast_set_switches(struct kv_store *store, bool no_reads, bool no_locks)
+void fast_set_switches(struct kv_store *store, struct kv_switches switches)
 {
-    struct fast_settings *s = &store->fast_settings;
-
-    if (store->fast != NULL && (s->no_reads != no_reads || s->no_locks != no_locks))
+    if (store->fast != NULL) {
         end_views(store->fast);
-    s->no_reads = no_reads;
-    s->no_locks = no_locks;
+        promises_withdraw_all(store->fast);
+    }
+    store->fast_settings.no_reads = switches.no_worker_reads;
+    store->fast_settings.no_locks = switches.no_worker_locks;
+}
+
+bool fast_has_workers(const struct kv_store *store)
+{
+    return store->fast != NULL;
 }
 
 void fast_plant(struct kv_store *store, unsigned bugs)
 {
     store->fast_settings.bugs = bugs;
     if (store->fast != NULL)
-        store->fast->marks->is_forgetful = has_bug(store->fast, FAST_BUG_OLD_VIEW);
+        store->fast->marks->is_forgetful = fast_has_bug(store->fast, FAST_BUG_OLD_VIEW);
 }

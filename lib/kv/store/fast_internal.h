@@ -1,7 +1,8 @@
-/* lib/kv/store/fast_internal.h: what fast_home.c and fast_worker.c share. */
+/* lib/kv/store/fast_internal.h: what the files fast_*.c share. */
 #ifndef LINERA_KV_STORE_FAST_INTERNAL_H
 #define LINERA_KV_STORE_FAST_INTERNAL_H
 
+#include "base/planted.h"
 #include "base/ring.h"
 #include "env/worker.h"
 #include "kv/lock/lock_watch.h"
@@ -14,15 +15,30 @@
 /* The home replaces a view that is older, if a worker asks. */
 enum { VIEW_US = 50 * 1000 };
 
-/* No other store writes or locks in the span before `until_us`, or writes at or below `limit`. The home
- * raises both while it holds the lease. */
+/* Of a lease: no other store writes or locks in the span before `until_us`, or writes at or below `limit`.
+ * Of a loan or a cover: its struct fast_terms. The home renews these three kinds in place.
+ * Of the past: the snapshot has all versions that reads from `oldest` to `limit` see. */
 struct promise {
-    struct kv_span   span; /* behind it, in the same allocation */
-    struct lease_id  lease;
-    _Atomic uint64_t until_us;
-    _Atomic hlc_ts   limit;
-    char             apart[CACHE_LINE_SIZE];
-    size_t           refs; /* the home's */
+    struct kv_span             span; /* behind it, in the same allocation */
+    struct lease_id            lease;
+    uint64_t                   id, lender, version;
+    hlc_ts                     oldest;
+    bool                       is_leased; /* the past of a range that this store leads */
+    _Atomic bool               is_withdrawn, has_blocks;
+    _Atomic enum lock_strength strength;
+    _Atomic uint64_t           until_us, wish_us; /* from the latter on, a renewal is due */
+    _Atomic hlc_ts             limit, certain_from;
+    _Atomic uint64_t           blocked[FAST_BLOCK_WORDS];
+    char                       apart[CACHE_LINE_SIZE];
+    /* The home's. */
+    size_t                     refs;
+    uint64_t                   wanted_us; /* when a worker last asked for that past */
+};
+
+/* Of one kind, in order of key. They do not overlap. */
+struct promises {
+    struct promise **all;
+    size_t           count, capacity;
 };
 
 /* The home makes and frees it. Workers only read it. */
@@ -32,12 +48,12 @@ struct view {
     hlc_ts              certain_from; /* of the evaluator */
     hlc_ts              threshold;    /* versions that only older reads see may be gone */
     bool                may_read, may_hold, may_lock_rows;
-    size_t              promise_count;
+    struct promises     promises[PROMISE_KINDS]; /* in `room` */
     char                apart[CACHE_LINE_SIZE];
     /* The home's. */
     size_t              refs;
-    uint64_t            changes;    /* of the marks, when it was made */
-    struct promise     *promises[]; /* in order of key */
+    uint64_t            changes; /* of the marks, when it was made */
+    struct promise     *room[];
 };
 
 /* A snapshot for one large scan, whose read of all of `span` is recorded. */
@@ -56,12 +72,14 @@ enum notice_kind { NOTICE_GET, NOTICE_SCAN, NOTICE_LOCK, NOTICE_END };
 /* Its keys follow it: that of a get or a lock; or the start, the end and one row of a scan. */
 struct notice {
     uint8_t  kind, strength;
+    uint8_t  source;    /* enum promise_kind */
     bool     is_upkeep; /* for the load */
     uint16_t sizes[3];
     uint32_t rows;
     uint64_t txn_id, client;
-    uint64_t hash;
-    hlc_ts   ts; /* at which the read is to be recorded; 0: not at all */
+    uint64_t hash, promise_id;
+    hlc_ts
+        ts; /* at which the read is to be recorded, or shows demand for the past; 0: not at all */
 };
 
 /* Of NOTICE_LOCK and NOTICE_END, before the key. */
@@ -78,6 +96,8 @@ struct fast_path {
     _Atomic uint64_t generation;
     /* Locks and requests above LOCK_SHARE on descriptors. */
     _Atomic uint64_t strong_count;
+    /* Of covers and views: each may have brought holds to another store. */
+    _Atomic uint64_t withdrawals;
     char             apart[CACHE_LINE_SIZE];
 
     /* The home's. */
@@ -89,10 +109,9 @@ struct fast_path {
     struct view        *view;           /* the newest, while a worker has it */
     size_t              view_count;
     uint64_t            changes_at_miss; /* of the marks, when a worker last complained of them */
-    struct promise    **promises;        /* of the ranges that workers have used, in order of key */
-    size_t              promise_count, promise_capacity;
+    struct promises     promises[PROMISE_KINDS]; /* for the keys that workers have used */
     bool                has_new_promises;
-    uint64_t            promises_from_us; /* when they were last all forgotten */
+    uint64_t            leases_from_us; /* when their promises were last all withdrawn */
 };
 
 struct view_use;
@@ -118,7 +137,8 @@ struct fast_lane {
 
 /* What a worker tells the home. The key follows it. */
 struct wish {
-    bool has_missed; /* marks have often been in its way */
+    enum promise_kind kind;       /* that will do, beside a lease */
+    bool              has_missed; /* marks have often been in its way */
 };
 
 /* The data of news that is one pointer. */
@@ -127,8 +147,24 @@ static inline void *pointer_told(slice data)
     return *(void *const *)(const void *)data.data;
 }
 
-/* The position of the first promise that ends behind the key. */
-size_t promises_seek(struct promise *const *promises, size_t count, slice key);
+static inline bool fast_has_bug(const struct fast_path *f, enum fast_bug bug)
+{
+    return PLANTED((f->store->fast_settings.bugs & bug) != 0);
+}
+
+/* ---- fast_promises.c: at the home, but for the first; none yields ---- */
+
+/* NULL: none has the key. */
+struct promise *promise_at(const struct promises *set, slice key);
+/* The same if it has that id. `f` may be NULL. */
+struct promise *promise_by_id(const struct fast_path *f, enum promise_kind kind, slice key,
+                              uint64_t id);
+void            promise_release(struct promise *p);
+/* Make or renew the promise for the key, if there can be one. */
+void   promises_grant(struct fast_path *f, enum promise_kind kind, slice key, uint64_t now_us);
+/* Make all true of the engine as it is now, and return their number. */
+size_t promises_review(struct fast_path *f, uint64_t now_us);
+void   promises_withdraw_all(struct fast_path *f);
 
 /* ---- fast_home.c: at the home ---- */
 

@@ -39,29 +39,22 @@ static void tell_home(const struct fast_lane *lane, env_news_fn *fn, const void 
 /* ---- wishes ---- */
 
 /* An empty key only has the notices taken in. */
-static void send_wish(struct fast_lane *lane, slice key, bool has_missed)
+static void send_wish(struct fast_lane *lane, slice key, struct wish w)
 {
-    char data[sizeof(struct wish) + KEY_SIZE_MAX];
+    char data[sizeof w + KEY_SIZE_MAX];
 
     key.size = MIN(key.size, (size_t)KEY_SIZE_MAX);
-    memcpy(data, &(struct wish){has_missed}, sizeof(struct wish));
+    memcpy(data, &w, sizeof w);
     if (key.size > 0)
-        memcpy(data + sizeof(struct wish), key.data, key.size);
+        memcpy(data + sizeof w, key.data, key.size);
     atomic_store_explicit(&lane->has_wish, true, memory_order_relaxed);
-    env_tell(env_home(lane->env), fast_hear_wish, lane,
-             slice_make(data, sizeof(struct wish) + key.size));
+    env_tell(env_home(lane->env), fast_hear_wish, lane, slice_make(data, sizeof w + key.size));
 }
 
-static void wish(struct fast_lane *lane, slice key, bool has_missed)
+static void wish(struct fast_lane *lane, slice key, struct wish w)
 {
     if (!atomic_load_explicit(&lane->has_wish, memory_order_relaxed))
-        send_wish(lane, key, has_missed);
-}
-
-static void note_miss(struct fast_lane *lane, slice key)
-{
-    if (++lane->misses % MISSES_PER_WISH == 0)
-        wish(lane, key, true);
+        send_wish(lane, key, w);
 }
 
 /* ---- views ---- */
@@ -90,18 +83,10 @@ void fast_hear_view(void *ctx, slice data)
     lane->view->view = pointer_told(data);
 }
 
-static const struct promise *promise_at(const struct view *v, slice key)
-{
-    size_t at = promises_seek(v->promises, v->promise_count, key);
-
-    return at < v->promise_count && slice_cmp(v->promises[at]->span.start, key) <= 0
-               ? v->promises[at]
-               : NULL;
-}
-
 bool fast_leads(const struct fast_lane *lane, slice key)
 {
-    return lane->view != NULL && promise_at(lane->view->view, key) != NULL;
+    return lane->view != NULL &&
+           promise_at(&lane->view->view->promises[PROMISE_LEASE], key) != NULL;
 }
 
 /* One request on the view. */
@@ -110,7 +95,10 @@ struct attempt {
     struct view_use      *use; /* NULL: there is no view for the key */
     const struct view    *view;
     const struct promise *promise;
+    enum promise_kind     kind, wanted;
     slice                 key;
+    uint64_t              until_us; /* of the promise, at look_at_promise() */
+    hlc_ts                limit;
 };
 
 static bool is_current(const struct attempt *a)
@@ -118,16 +106,39 @@ static bool is_current(const struct attempt *a)
     return a->view->generation == atomic_load(&a->lane->path->generation);
 }
 
-static struct attempt attempt_begin(struct fast_lane *lane, slice key)
+/* Invariants 4 and 6, once the notice is published. */
+static bool stands(const struct attempt *a)
 {
-    struct attempt a = {.lane = lane, .key = key};
+    return is_current(a) && !atomic_load(&a->promise->is_withdrawn);
+}
 
-    if (lane->view != NULL) {
-        a.view = lane->view->view;
-        a.promise = is_current(&a) ? promise_at(a.view, key) : NULL;
-    }
-    if (a.promise == NULL) {
-        wish(lane, key, false);
+static void ask_home(const struct attempt *a)
+{
+    wish(a->lane, a->key, (struct wish){.kind = a->wanted});
+}
+
+static void note_miss(const struct attempt *a)
+{
+    if (++a->lane->misses % MISSES_PER_WISH == 0)
+        wish(a->lane, a->key, (struct wish){.kind = a->wanted, .has_missed = true});
+}
+
+static bool finds_promise(struct attempt *a, enum promise_kind kind)
+{
+    a->kind = kind;
+    a->promise = promise_at(&a->view->promises[kind], a->key);
+    return a->promise != NULL && (kind == PROMISE_PAST ? is_current(a) : stands(a));
+}
+
+/* A lease does as well as a loan or a cover. */
+static struct attempt attempt_begin(struct fast_lane *lane, slice key, enum promise_kind wanted)
+{
+    struct attempt a = {.lane = lane, .key = key, .wanted = wanted};
+
+    a.view = lane->view != NULL ? lane->view->view : NULL;
+    if (a.view == NULL || !((wanted != PROMISE_PAST && finds_promise(&a, PROMISE_LEASE)) ||
+                            (wanted != PROMISE_LEASE && finds_promise(&a, wanted)))) {
+        ask_home(&a);
         return a;
     }
     a.use = lane->view;
@@ -140,18 +151,27 @@ static void attempt_scoped_end(struct attempt *a)
     view_release(a->lane, a->use);
 }
 
-/* Invariant 3, for a read that is recorded at `ts`. Returns the end of the promise; 0: it is over. It is
- * renewed at half its time, so that a busy worker never finds that. */
-static uint64_t check_promise(const struct attempt *a, hlc_ts ts)
+/* What is read of the promise afterwards is at least as new. */
+static void look_at_promise(struct attempt *a)
 {
-    uint64_t until_us = atomic_load_explicit(&a->promise->until_us, memory_order_acquire);
-    hlc_ts   limit = atomic_load_explicit(&a->promise->limit, memory_order_acquire);
-    uint64_t now_us = env_mono_us(a->lane->env);
-    uint64_t half_us = a->lane->path->store->options.promise_us / 2;
+    a->until_us = atomic_load_explicit(&a->promise->until_us, memory_order_acquire);
+    a->limit = atomic_load_explicit(&a->promise->limit, memory_order_acquire);
+}
 
-    if (now_us + half_us >= until_us || ts > limit)
-        wish(a->lane, a->key, false);
-    return now_us < until_us && ts <= limit && is_current(a) ? until_us : 0;
+static bool view_is_old(const struct attempt *a, uint64_t now_us)
+{
+    return now_us >= a->view->made_us + VIEW_US;
+}
+
+/* Invariant 3, for a read that is recorded at `ts`. */
+static bool is_promised(const struct attempt *a, hlc_ts ts)
+{
+    uint64_t now_us = env_mono_us(a->lane->env);
+
+    if (now_us >= atomic_load_explicit(&a->promise->wish_us, memory_order_relaxed) ||
+        ts > a->limit || view_is_old(a, now_us))
+        ask_home(a);
+    return now_us < a->until_us && ts <= a->limit;
 }
 
 /* ---- notices ---- */
@@ -182,11 +202,11 @@ static bool publish(struct fast_lane *lane, struct notice n, const struct notice
         at = keys[i].size > 0 ? mempcpy(at, keys[i].data, keys[i].size) : at;
     ring_publish(&lane->notices);
     if (UNLIKELY(ring_is_half_full(&lane->notices)))
-        wish(lane, SLICE_EMPTY, false);
+        wish(lane, SLICE_EMPTY, (struct wish){0});
     return true;
 }
 
-/* ---- point reads ---- */
+/* ---- reads ---- */
 
 /* Consumes `st`: the home will meet the error too, and knows what to do about damage. */
 static bool succeeds(status st)
@@ -197,31 +217,96 @@ static bool succeeds(status st)
     return is_ok;
 }
 
-static bool may_read(const struct view *v, const struct kv_read *read)
+/* A read on the view. */
+struct reading {
+    const struct kv_read       *read;
+    const struct fast_borrower *borrower;
+    hlc_ts                      limit;         /* of uncertainty */
+    bool                        is_unobserved; /* a loan serves it with all of its uncertainty */
+    struct notice               notice;
+};
+
+static enum promise_kind wanted_by(const struct reading *r)
 {
-    return v->may_read && !read->as_of && read->ts >= v->threshold;
+    if (UNLIKELY(r->read->as_of))
+        return PROMISE_PAST;
+    /* Large writes to storage that nobody else can read take no latch, and send no warning. */
+    return r->borrower != NULL && !r->read->untracked ? PROMISE_LOAN : PROMISE_LEASE;
 }
 
-/* As the evaluator has them. The view has no version of a clean key from after its `certain_from`. */
-static hlc_ts limit_of(const struct view *v, const struct kv_read *read)
+/* As bound_uncertainty() of loan_borrow.c. 0: the read must ask the leaseholder. */
+static hlc_ts observed_at_lender(const struct attempt *a, struct reading *r)
 {
-    return MIN(read->limit, MAX(read->ts, MAX(read->observed, v->certain_from)));
+    const struct fast_observations *o = r->borrower->observed;
+
+    for (size_t i = 0; o != NULL && i < o->count; i++) {
+        if (o->all[i].node == a->promise->lender)
+            return MAX(o->all[i].ts, atomic_load(&a->promise->certain_from));
+    }
+    r->is_unobserved = r->read->limit != r->read->ts;
+    return !r->is_unobserved || *r->borrower->unobserved > 0 ? r->read->limit : 0;
 }
 
-static hlc_ts recorded_ts(const struct attempt *a, const struct kv_read *read)
+/* Invariant 7: such a read needs no marks, and its promise does not run out. */
+static bool begin_past(const struct attempt *a, struct reading *r)
 {
-    hlc_ts limit = limit_of(a->view, read);
+    const struct kv_read *read = r->read;
 
-    if (LIKELY(!read->records_limit || limit == read->ts))
-        return read->ts;
-    return MAX(read->ts, MIN(limit, hlc_last(a->lane->path->store->options.clock)));
+    if (read->limit > a->limit || view_is_old(a, env_mono_us(a->lane->env)))
+        ask_home(a);
+    r->limit = read->limit;
+    r->notice.source = a->promise->is_leased ? PROMISE_LEASE : PROMISE_PAST;
+    if (!a->promise->is_leased && env_request(a->lane->env).priority != REQUEST_LOW)
+        r->notice.ts = read->ts;
+    return read->ts >= a->promise->oldest && read->limit <= a->limit;
 }
 
+/* The limit and the recorded time are the evaluator's. The view has no version of a clean key from after
+ * its `certain_from`. The promise need only hold once after the read has begun. */
+static bool begin_reading(struct attempt *a, struct reading *r)
+{
+    const struct kv_read *read = r->read;
+    hlc_ts                observed = read->observed, ts = read->ts;
+
+    if (a->use == NULL || !a->view->may_read)
+        return false;
+    look_at_promise(a);
+    r->notice.txn_id = read->txn_id;
+    if (UNLIKELY(a->kind == PROMISE_PAST))
+        return begin_past(a, r);
+    if (read->ts < a->view->threshold ||
+        (a->kind == PROMISE_LOAN && (observed = observed_at_lender(a, r)) == 0))
+        return false;
+    r->limit = MIN(read->limit, MAX(read->ts, MAX(observed, a->view->certain_from)));
+    if (UNLIKELY(read->records_limit && r->limit != ts))
+        ts = MAX(ts, MIN(r->limit, hlc_last(a->lane->path->store->options.clock)));
+    r->notice.source = (uint8_t)a->kind;
+    r->notice.promise_id = a->promise->id;
+    r->notice.ts = read->untracked ? 0 : ts;
+    return is_promised(a, ts);
+}
+
+/* The read has been served. These counters are exact at once, unlike those of notices. */
+static bool count_read(const struct attempt *a, const struct reading *r)
+{
+    if (a->kind == PROMISE_LOAN) {
+        *r->borrower->unobserved -= r->is_unobserved && *r->borrower->unobserved > 0;
+        metric_add(r->borrower->reads, 1);
+    } else if (a->kind == PROMISE_PAST && !a->promise->is_leased) {
+        metric_add(&a->lane->path->store->closing.metrics.reads, 1);
+    }
+    return true;
+}
+
+/* A block ends only when its write has left a mark, so it is looked at first. */
 static bool key_is_clean(const struct attempt *a, uint64_t hash)
 {
+    if (a->kind == PROMISE_LOAN &&
+        (atomic_load(&a->promise->blocked[fast_block_word(hash)]) & fast_block_bit(hash)) != 0)
+        return false;
     if (marks_key_is_clean(a->lane->path->marks, a->key, hash, a->view->number))
         return true;
-    note_miss(a->lane, a->key);
+    note_miss(a);
     return false;
 }
 
@@ -230,23 +315,20 @@ static bool keeps_value(struct engine_value *v, struct arena *a)
     return a == NULL || !v->found || v->tombstone || succeeds(borrowed_value_keep(a, &v->value));
 }
 
-bool fast_get(struct fast_lane *lane, const struct kv_read *read, slice key, uint64_t hash,
-              struct arena *arena, struct engine_value *out)
+bool fast_get(struct fast_lane *lane, const struct fast_borrower *b, const struct kv_read *read,
+              slice key, uint64_t hash, struct arena *arena, struct engine_value *out)
 {
-    SCOPED(attempt) struct attempt a = attempt_begin(lane, key);
-    struct notice                  n = {.kind = NOTICE_GET, .txn_id = read->txn_id, .hash = hash};
-    hlc_ts                         ts;
+    struct reading r = {.read = read, .borrower = b, .notice = {.kind = NOTICE_GET, .hash = hash}};
+    SCOPED(attempt) struct attempt a = attempt_begin(lane, key, wanted_by(&r));
+    bool                           is_past = a.kind == PROMISE_PAST;
 
-    if (a.use == NULL || !may_read(a.view, read) || !key_is_clean(&a, hash))
+    if (!begin_reading(&a, &r) || !(is_past || key_is_clean(&a, hash)) ||
+        !succeeds(engine_get(lane->reader, engine_reader_use(lane->reader, a.view->loan), key,
+                             r.limit, out)) ||
+        !keeps_value(out, arena) || (r.is_unobserved && out->found && out->ts > read->ts))
         return false;
-    if (!succeeds(engine_get(lane->reader, engine_reader_use(lane->reader, a.view->loan), key,
-                             limit_of(a.view, read), out)) ||
-        !keeps_value(out, arena))
-        return false;
-    ts = recorded_ts(&a, read);
-    n.ts = read->untracked ? 0 : ts;
-    return check_promise(&a, ts) != 0 && publish(lane, n, NULL, &key, 1) &&
-           key_is_clean(&a, hash) && is_current(&a);
+    return publish(lane, r.notice, NULL, &key, 1) &&
+           (is_past || (key_is_clean(&a, hash) && stands(&a))) && count_read(&a, &r);
 }
 
 /* ---- scans ---- */
@@ -265,16 +347,13 @@ static bool reads_rows(struct fast_lane *lane, struct engine_loan *loan, struct 
     return succeeds(st);
 }
 
-static bool publish_scan(struct fast_lane *lane, const struct kv_read *read,
-                         const struct kv_scan *scan, hlc_ts ts)
+static bool publish_scan(struct fast_lane *lane, struct notice n, const struct kv_scan *scan)
 {
     struct kv_span covered = scan_covered(scan);
     slice          keys[] = {covered.start, covered.end, SLICE_EMPTY};
-    struct notice  n = {.kind = NOTICE_SCAN,
-                        .txn_id = read->txn_id,
-                        .ts = ts,
-                        .rows = (uint32_t)MIN(scan_rows_read(scan), (size_t)UINT32_MAX)};
 
+    n.kind = NOTICE_SCAN;
+    n.rows = (uint32_t)MIN(scan_rows_read(scan), (size_t)UINT32_MAX);
     if (scan->row_count > 0)
         keys[2] = scan->rows[env_rand_below(lane->env, scan->row_count)].key;
     keys[2].size = MIN(keys[2].size, (size_t)KEY_SIZE_MAX);
@@ -283,31 +362,33 @@ static bool publish_scan(struct fast_lane *lane, const struct kv_read *read,
 
 static bool span_is_clean(const struct attempt *a, const struct kv_scan *scan)
 {
+    if (atomic_load(&a->promise->has_blocks))
+        return false;
     if (marks_span_is_clean(a->lane->path->marks, (struct kv_span){scan->start, scan->end},
                             a->view->number))
         return true;
-    note_miss(a->lane, a->key);
+    note_miss(a);
     return false;
 }
 
-static bool scan_view(struct fast_lane *lane, const struct kv_read *read, struct kv_scan *scan)
+static bool scan_view(struct fast_lane *lane, const struct fast_borrower *b,
+                      const struct kv_read *read, struct kv_scan *scan)
 {
-    SCOPED(attempt) struct attempt a = attempt_begin(lane, scan->start);
+    struct reading                 r = {.read = read, .borrower = b};
+    SCOPED(attempt) struct attempt a = attempt_begin(lane, scan->start, wanted_by(&r));
+    bool                           is_past = a.kind == PROMISE_PAST, counts;
     struct scan_cut                cut;
-    hlc_ts                         ts;
-    bool                           counts;
 
-    if (a.use == NULL || !may_read(a.view, read) ||
-        (scan->reverse && span_ends_before(a.promise->span.end, scan->end)))
+    if (!begin_reading(&a, &r) || ((scan->reverse || a.kind == PROMISE_LOAN) &&
+                                   span_ends_before(a.promise->span.end, scan->end)))
         return false;
-    ts = recorded_ts(&a, read);
     cut = scan_cut_to(scan, a.promise->span);
-    /* The promise need only hold once after the scan has begun, and a long batch could outlast it. */
-    counts = span_is_clean(&a, scan) && check_promise(&a, ts) != 0 &&
-             reads_rows(lane, a.view->loan, (struct scan_source){.limit = limit_of(a.view, read)},
-                        read, scan) &&
-             publish_scan(lane, read, scan, read->untracked ? 0 : ts) && span_is_clean(&a, scan) &&
-             is_current(&a);
+    /* A scan that continues needs the observation now. Later it would have to move, and fail. */
+    counts = (is_past || span_is_clean(&a, scan)) &&
+             reads_rows(lane, a.view->loan, (struct scan_source){.limit = r.limit}, read, scan) &&
+             !(r.is_unobserved && scan->ended != KV_SCAN_DONE) &&
+             publish_scan(lane, r.notice, scan) &&
+             (is_past || (span_is_clean(&a, scan) && stands(&a))) && count_read(&a, &r);
     scan_uncut(scan, &cut);
     return counts;
 }
@@ -395,7 +476,7 @@ static bool scan_lent(struct fast_lane *lane, struct scan_use *use, const struct
     list_push_front(&lane->scans, &use->link);
     counts = reads_rows(lane, lent->loan, from, read, scan);
     if (counts)
-        (void)publish_scan(lane, read, scan, 0); /* only for the load */
+        (void)publish_scan(lane, (struct notice){.txn_id = read->txn_id}, scan); /* for the load */
     if (!counts || scan->ended != KV_SCAN_LIMIT)
         drop_scan(lane, use);
     scan_release(lane, use);
@@ -403,14 +484,15 @@ static bool scan_lent(struct fast_lane *lane, struct scan_use *use, const struct
     return counts;
 }
 
-bool fast_scan(struct fast_lane *lane, const struct kv_read *read, struct kv_scan *scan)
+bool fast_scan(struct fast_lane *lane, const struct fast_borrower *b, const struct kv_read *read,
+               struct kv_scan *scan)
 {
     struct scan_use *use;
 
     if (scan->deleted_after != 0 || scan->changed_after != 0)
         return false;
     use = find_scan(lane, read, scan);
-    if (use == NULL && scan_view(lane, read, scan))
+    if (use == NULL && scan_view(lane, b, read, scan))
         return true;
     if (use == NULL && scan_rows_wanted(scan) >= LARGE_SCAN_ROWS)
         use = borrow_scan(lane, read, scan);
@@ -478,14 +560,40 @@ static bool takes_lock(const struct attempt *a, const struct fast_holder *h,
                       : lock_word_reserve(word, k.word, a->lane->number);
 }
 
+/* As try_cover() of catalog_lease.c. The worker will not hear of a recall, so it relies on the cover no
+ * longer than on a lock in this store. */
+static uint64_t take_cover(struct attempt *a, const struct fast_holder *h, struct kv_lock *l)
+{
+    uint64_t           promise_us = on_any_clock(a->lane->path->store->options.promise_us);
+    uint64_t           until_us = env_deadline(a->lane->env, promise_us);
+    struct notice_lock k = {.holder = *h, .generation = a->view->generation};
+    struct notice      n = {.kind = NOTICE_LOCK,
+                            .strength = (uint8_t)l->strength,
+                            .source = PROMISE_COVER,
+                            .promise_id = a->promise->id};
+
+    look_at_promise(a);
+    if (!a->view->may_hold || !is_promised(a, 0) ||
+        atomic_load(&a->promise->strength) < l->strength || !publish(a->lane, n, &k, &l->key, 1) ||
+        !stands(a))
+        return 0;
+    l->granted = true;
+    l->waited = false;
+    l->noted_ts = 0;
+    return MIN(until_us, a->until_us);
+}
+
 static uint64_t lock_in_view(struct fast_lane *lane, const struct fast_holder *h, struct kv_lock *l,
                              enum lock_keep keep)
 {
-    SCOPED(attempt) struct attempt a = attempt_begin(lane, l->key);
-    struct engine_value            newest = {0};
-    hlc_ts                         ts = 0;
-    uint64_t                       until_us;
+    SCOPED(attempt)
+    struct attempt a =
+        attempt_begin(lane, l->key, is_hold(l) && !l->read ? PROMISE_COVER : PROMISE_LEASE);
+    struct engine_value newest = {0};
+    hlc_ts              ts = 0;
 
+    if (a.use != NULL && a.kind == PROMISE_COVER)
+        return take_cover(&a, h, l);
     if (a.use == NULL || !(is_hold(l) ? a.view->may_hold : a.view->may_lock_rows) ||
         !lock_word_is_free(atomic_load(marks_lock_word(lane->path->marks, l->key, l->hash))))
         return 0;
@@ -493,9 +601,9 @@ static uint64_t lock_in_view(struct fast_lane *lane, const struct fast_holder *h
         return 0;
     if (l->note && (ts = noted_ts(&a, l, newest.ts)) == 0)
         return 0;
-    until_us = check_promise(&a, ts);
-    if (until_us == 0 || !takes_lock(&a, h, l, ts) || (l->read && !key_is_clean(&a, l->hash)) ||
-        !is_current(&a))
+    look_at_promise(&a);
+    if (!is_promised(&a, ts) || !is_current(&a) || !takes_lock(&a, h, l, ts) ||
+        (l->read && !key_is_clean(&a, l->hash)) || !is_current(&a))
         return 0;
     l->granted = true;
     l->waited = false;
@@ -504,7 +612,7 @@ static uint64_t lock_in_view(struct fast_lane *lane, const struct fast_holder *h
     l->lease = (struct range_lease){.range_id = a.promise->lease.range_id,
                                     .term = a.promise->lease.term,
                                     .version = a.promise->lease.version};
-    return until_us;
+    return a.until_us;
 }
 
 uint64_t fast_lock(struct fast_lane *lane, const struct fast_holder *h, struct kv_lock *l,
@@ -516,14 +624,20 @@ uint64_t fast_lock(struct fast_lane *lane, const struct fast_holder *h, struct k
     return lock_in_view(lane, h, l, keep);
 }
 
-/* A strong request counts itself before it takes in the notices. */
-bool fast_end(struct fast_lane *lane, struct lock_owner *owner)
+uint64_t fast_withdrawals(const struct fast_lane *lane)
+{
+    return atomic_load(&lane->path->withdrawals);
+}
+
+/* A strong request and a withdrawal count themselves before they take in the notices. */
+bool fast_end(struct fast_lane *lane, struct lock_owner *owner, uint64_t withdrawals)
 {
     if (!publish(lane, (struct notice){.kind = NOTICE_END},
                  &(struct notice_lock){.holder.owner = owner}, NULL, 0))
         return false;
-    if (UNLIKELY(atomic_load(&lane->path->strong_count) > 0))
-        send_wish(lane, SLICE_EMPTY, false);
+    if (UNLIKELY(atomic_load(&lane->path->strong_count) > 0 ||
+                 fast_withdrawals(lane) != withdrawals))
+        send_wish(lane, SLICE_EMPTY, (struct wish){0});
     return true;
 }
 
@@ -591,6 +705,6 @@ void fast_lane_upkeep(struct fast_lane *lane)
             use->is_idle = true;
     }
     if (!ring_is_empty(&lane->notices))
-        wish(lane, SLICE_EMPTY, false);
+        wish(lane, SLICE_EMPTY, (struct wish){0});
     give_memory_back(lane);
 }

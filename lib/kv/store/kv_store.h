@@ -82,6 +82,8 @@ struct closing_metrics {
     CLOSING_METRICS(METRIC_FIELD)
 };
 
+struct closed_range; /* range/closer.h */
+
 struct closing {
     struct fiber *fiber; /* NULL: this store has no followers, ever */
     bool          is_off;
@@ -211,6 +213,10 @@ bool MAY_YIELD closed_get(struct kv_store *store, const struct kv_read *read, sl
                           uint64_t hash, struct arena *a, struct engine_value *out);
 bool MAY_YIELD closed_scan(struct kv_store *store, const struct kv_read *read,
                            struct kv_scan *scan);
+/* As closer_find(); false also if no time of the key is closed. */
+bool           closed_find(struct kv_store *store, slice key, struct closed_range *out);
+/* A worker has read the key at that closed time. */
+void           closed_note_read(struct kv_store *store, slice key, hlc_ts ts);
 /* Whether all nodes take part. */
 bool           closing_is_allowed(const struct kv_store *store);
 

@@ -105,16 +105,23 @@ static status await_certainty(struct evaluator *e, struct kv_span span)
     return STATUS_OK;
 }
 
-status eval_check_past(struct evaluator *e, struct kv_span span, hlc_ts ts)
+hlc_ts eval_oldest_past(const struct evaluator *e, struct kv_span span)
 {
     const struct received_thresholds *received = e->replicator->received;
-    hlc_ts                            oldest;
+    hlc_ts oldest = MIN(e->gc.own.newest, threshold_map_highest(&e->gc.own.kept, span));
 
-    TRY_RETURN(await_certainty(e, span));
-    oldest = MIN(e->gc.own.newest, threshold_map_highest(&e->gc.own.kept, span));
     oldest = MAX(oldest, threshold_map_highest(&e->past.retention.cleared, span));
     if (received != NULL)
         oldest = MAX(oldest, MAX(received->all, threshold_map_highest(&received->spans, span)));
+    return oldest;
+}
+
+status eval_check_past(struct evaluator *e, struct kv_span span, hlc_ts ts)
+{
+    hlc_ts oldest;
+
+    TRY_RETURN(await_certainty(e, span));
+    oldest = eval_oldest_past(e, span);
     if (ts >= oldest)
         return STATUS_OK;
     /* Gateways of release 0.2.0 know only this answer. */

@@ -1,0 +1,314 @@
+/* The promises that the home shows its workers (../to_fast_path.h has their kinds). A promise leaves
+ * its set only by withdraw(), because views keep it and nobody would tell it of later changes. */
+#include "base/assert.h"
+#include "base/sort.h"
+#include "kv/store/eval_internal.h"
+#include "kv/store/fast_internal.h"
+#include "range/closer.h"
+#include "range/keys.h"
+
+enum {
+    LEASES_MAX = 4096,
+    PASTS_MAX = 256,
+    KEPT_US =
+        10 * 1000 * 1000, /* then promises that are cheap to make again leave room for others */
+    RENEWED_TOGETHER = 64,
+    WISH_PAUSE_US = 1000, /* while another store has not answered */
+};
+
+/* ---- sets ---- */
+
+static int compare_end(const void *item, const void *key, void *ctx)
+{
+    const struct promise *const *p = item;
+
+    (void)ctx;
+    return key_is_below(*(const slice *)key, (*p)->span.end) ? 1 : -1;
+}
+
+/* The position of the first promise that ends behind the key. */
+static size_t seek(const struct promises *set, slice key)
+{
+    return sort_lower_bound(set->all, set->count, sizeof(struct promise *), &key, compare_end,
+                            NULL);
+}
+
+struct promise *promise_at(const struct promises *set, slice key)
+{
+    size_t at = seek(set, key);
+
+    return at < set->count && slice_cmp(set->all[at]->span.start, key) <= 0 ? set->all[at] : NULL;
+}
+
+void promise_release(struct promise *p)
+{
+    if (--p->refs == 0)
+        heap_free(p);
+}
+
+/* Invariant 6. The notices of covers count only while their promise is in the set. */
+static void withdraw(struct fast_path *f, enum promise_kind kind, size_t at)
+{
+    struct promises *set = &f->promises[kind];
+    struct promise  *p = set->all[at];
+
+    if (kind != PROMISE_LOAN || !fast_has_bug(f, FAST_BUG_KEPT_LOAN))
+        atomic_store(&p->is_withdrawn, true);
+    if (kind == PROMISE_COVER) {
+        atomic_fetch_add(&f->withdrawals, 1);
+        if (!fast_has_bug(f, FAST_BUG_UNSEEN_COVER))
+            fast_gather(f);
+    }
+    memmove(set->all + at, set->all + at + 1, (--set->count - at) * sizeof(struct promise *));
+    promise_release(p);
+}
+
+/* The new promise replaces those that it overlaps. The span is copied first, so it may be theirs. */
+static struct promise *add(struct fast_path *f, enum promise_kind kind, struct kv_span span)
+{
+    struct heap     *heap = env_heap(f->store->env);
+    struct promises *set = &f->promises[kind];
+    struct promise  *p = heap_must_alloc(heap, 1, sizeof *p + span.start.size + span.end.size);
+    size_t           at = seek(set, span.start);
+
+    p->span = kv_span_copy_to((char *)(p + 1), span.start, span.end);
+    p->refs = 1;
+    while (at < set->count && key_is_below(set->all[at]->span.start, p->span.end))
+        withdraw(f, kind, at);
+    if (set->count == set->capacity)
+        set->all = heap_double(heap, set->all, &set->capacity, sizeof(struct promise *));
+    memmove(set->all + at + 1, set->all + at, (set->count++ - at) * sizeof(struct promise *));
+    set->all[at] = p;
+    f->has_new_promises = true;
+    return p;
+}
+
+static void withdraw_all(struct fast_path *f, enum promise_kind kind)
+{
+    while (f->promises[kind].count > 0)
+        withdraw(f, kind, f->promises[kind].count - 1);
+}
+
+void promises_withdraw_all(struct fast_path *f)
+{
+    for (int kind = 0; kind < PROMISE_KINDS; kind++)
+        withdraw_all(f, (enum promise_kind)kind);
+}
+
+/* ---- leases of this store ---- */
+
+/* False: there can be no promise for the key. */
+static bool find_lease(struct fast_path *f, slice key, uint64_t now_us)
+{
+    struct promises      *set = &f->promises[PROMISE_LEASE];
+    const struct promise *p = promise_at(set, key);
+    struct range_lease    lease;
+
+    if (p != NULL && local_holds(f->store, p->lease))
+        return true;
+    if ((set->count == LEASES_MAX && now_us - f->leases_from_us < KEPT_US) ||
+        !find_here(f->store, key, &lease))
+        return false;
+    if (set->count == LEASES_MAX) {
+        f->leases_from_us = now_us;
+        withdraw_all(f, PROMISE_LEASE);
+    }
+    add(f, PROMISE_LEASE, (struct kv_span){lease.start, lease.end})->lease = lease_id_of(&lease);
+    return true;
+}
+
+/* Invariant 3: as loan_lend.c extends a loan. Both clocks are read before the lease is checked. A
+ * promise is renewed at half its time, so that a busy worker never finds it over. */
+static bool renew_leases_around(struct fast_path *f, slice key, uint64_t now_us)
+{
+    const struct kv_options *o = &f->store->options;
+    const struct promises   *set = &f->promises[PROMISE_LEASE];
+    uint64_t us = fast_has_bug(f, FAST_BUG_NO_PROMISE) ? 1000 * o->promise_us : o->promise_us;
+    uint64_t until_us = now_us + on_any_clock(us);
+    hlc_ts   limit = hlc_make(hlc_wall_us(hlc_last(o->clock)) + us, 0);
+    size_t   first;
+
+    if (!find_lease(f, key, now_us))
+        return false;
+    first = seek(set, key) / RENEWED_TOGETHER * RENEWED_TOGETHER;
+    for (size_t i = first; i < set->count && i - first < RENEWED_TOGETHER; i++) {
+        struct promise *p = set->all[i];
+
+        if (!local_holds(f->store, p->lease))
+            continue;
+        atomic_store_explicit(&p->wish_us, until_us - o->promise_us / 2, memory_order_relaxed);
+        atomic_store_explicit(&p->limit, limit, memory_order_release);
+        atomic_store_explicit(&p->until_us, until_us, memory_order_release);
+    }
+    return true;
+}
+
+/* ---- loans and covers, which the gateway has from other stores ---- */
+
+/* A block must be seen before the notices are read. A worker that sees the time sees the rest. */
+static void show(const struct fast_path *f, struct promise *p, const struct fast_terms *t)
+{
+    uint64_t wish_us = MAX(t->renew_us, env_deadline(f->store->env, WISH_PAUSE_US));
+    bool     has_blocks = false;
+
+    for (size_t i = 0; i < FAST_BLOCK_WORDS && !fast_has_bug(f, FAST_BUG_UNBLOCKED); i++) {
+        if (atomic_load_explicit(&p->blocked[i], memory_order_relaxed) != t->blocked[i])
+            atomic_store(&p->blocked[i], t->blocked[i]);
+        has_blocks |= t->blocked[i] != 0;
+    }
+    atomic_store(&p->has_blocks, has_blocks);
+    atomic_store_explicit(&p->wish_us, wish_us, memory_order_relaxed);
+    atomic_store_explicit(&p->strength, t->strength, memory_order_release);
+    atomic_store_explicit(&p->certain_from, t->certain_from, memory_order_release);
+    atomic_store_explicit(&p->limit, t->limit, memory_order_release);
+    atomic_store_explicit(&p->until_us, t->until_us, memory_order_release);
+}
+
+struct promise *promise_by_id(const struct fast_path *f, enum promise_kind kind, slice key,
+                              uint64_t id)
+{
+    struct promise *p = f != NULL ? promise_at(&f->promises[kind], key) : NULL;
+
+    return p != NULL && p->id == id ? p : NULL;
+}
+
+void fast_show(struct kv_store *store, enum promise_kind kind, const struct fast_terms *t)
+{
+    struct promise *p = promise_by_id(store->fast, kind, t->span.start, t->id);
+
+    if (p != NULL)
+        show(store->fast, p, t);
+}
+
+void fast_withdraw(struct kv_store *store, enum promise_kind kind, slice key, uint64_t id)
+{
+    if (promise_by_id(store->fast, kind, key, id) != NULL)
+        withdraw(store->fast, kind, seek(&store->fast->promises[kind], key));
+}
+
+static void pass_on(struct fast_path *f, enum promise_kind kind, slice key)
+{
+    SCOPED(arena) struct arena *a = NULL;
+    struct kv                  *gateway = f->store->gateway;
+    struct fast_terms           t = {0};
+    struct promise             *p;
+
+    if (!(kind == PROMISE_LOAN ? gateway_loan_terms : gateway_cover_terms)(gateway, key, &t))
+        return;
+    p = promise_by_id(f, kind, key, t.id);
+    if (p == NULL) {
+        if (kind == PROMISE_COVER) {
+            a = arena_new(env_heap(f->store->env), NULL);
+            t.span.end = key_next(a, key);
+        }
+        p = add(f, kind, t.span);
+        p->id = t.id;
+        p->lender = t.lender;
+        p->version = t.version;
+    }
+    show(f, p, &t);
+}
+
+/* Marks say nothing of keys that were deleted before the view. */
+static bool has_replica(const struct fast_path *f, const struct promise *p)
+{
+    struct range_copy copy;
+
+    return local_copy(f->store, p->span.start, &copy) && copy.version == p->version;
+}
+
+/* ---- the past ---- */
+
+/* Give the span a promise of what the engine has now, unless `was` says the same. `was` may be NULL.
+ * False: the engine has nothing that is sure. */
+static bool describe_past(struct fast_path *f, struct promise *was, struct kv_span span,
+                          uint64_t wanted_us)
+{
+    const struct evaluator *e = f->store->evaluator;
+    struct closed_range     range;
+    struct promise         *p;
+    hlc_ts                  oldest;
+
+    if (!closed_find(f->store, span.start, &range) || span_ends_before(range.end, span.end) ||
+        eval_past_is_in_doubt(e, span))
+        return false;
+    oldest = eval_oldest_past(e, span);
+    if (was != NULL && fast_has_bug(f, FAST_BUG_OLD_PAST))
+        atomic_store(&was->limit, range.ts);
+    if (was != NULL && atomic_load(&was->limit) == range.ts && was->oldest == oldest &&
+        was->is_leased == range.is_leased)
+        return true;
+    p = add(f, PROMISE_PAST, span);
+    p->oldest = oldest;
+    p->is_leased = range.is_leased;
+    p->wanted_us = wanted_us;
+    atomic_store(&p->limit, range.ts);
+    return true;
+}
+
+/* One promise for an index in a range, because tables keep histories of different lengths. */
+static void promise_past(struct fast_path *f, slice key, uint64_t now_us)
+{
+    SCOPED(arena) struct arena *a = NULL;
+    struct promise             *p = promise_at(&f->promises[PROMISE_PAST], key);
+    struct kv_span              span = {.start = key_group(key)};
+    struct closed_range         range;
+
+    if (p != NULL)
+        p->wanted_us = now_us;
+    if ((p != NULL && describe_past(f, p, p->span, now_us)) ||
+        f->promises[PROMISE_PAST].count >= PASTS_MAX || span.start.size <= 1 ||
+        !closed_find(f->store, key, &range))
+        return;
+    a = arena_new(env_heap(f->store->env), NULL);
+    span.end = key_prefix_end(a, span.start);
+    if (slice_cmp(span.start, range.start) < 0)
+        span.start = range.start;
+    if (span_ends_before(range.end, span.end))
+        span.end = range.end;
+    (void)describe_past(f, NULL, span, now_us);
+}
+
+/* ---- for views ---- */
+
+void promises_grant(struct fast_path *f, enum promise_kind kind, slice key, uint64_t now_us)
+{
+    bool is_leased = renew_leases_around(f, key, now_us);
+
+    if (kind == PROMISE_PAST)
+        promise_past(f, key, now_us);
+    else if (kind != PROMISE_LEASE && !is_leased && f->store->options.rpc != NULL)
+        pass_on(f, kind, key);
+}
+
+static bool stands(struct fast_path *f, enum promise_kind kind, struct promise *p, uint64_t now_us)
+{
+    switch (kind) {
+    case PROMISE_LEASE:
+        return local_holds(f->store, p->lease);
+    case PROMISE_LOAN:
+        return has_replica(f, p);
+    case PROMISE_PAST:
+        return now_us - p->wanted_us < KEPT_US && describe_past(f, p, p->span, p->wanted_us);
+    case PROMISE_COVER:
+    case PROMISE_KINDS:
+        break;
+    }
+    return true;
+}
+
+size_t promises_review(struct fast_path *f, uint64_t now_us)
+{
+    size_t count = 0;
+
+    for (int i = 0; i < PROMISE_KINDS; i++) {
+        enum promise_kind kind = (enum promise_kind)i;
+
+        for (size_t at = f->promises[kind].count; at-- > 0;) {
+            if (!stands(f, kind, f->promises[kind].all[at], now_us))
+                withdraw(f, kind, at);
+        }
+        count += f->promises[kind].count;
+    }
+    return count;
+}
