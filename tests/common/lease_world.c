@@ -378,7 +378,7 @@ static void store_main(struct env *env, void *arg)
             st_clear(env_sleep_us(env, below(n, 2 * MS)));
         if (n->applied < n->w->log_size)
             apply(n);
-        for (size_t i = 0; i < n->w->range_count; i++)
+        for (size_t i = 0; i < n->w->range_count && sim_now_us(n->w->sim) >= n->deaf_until_us; i++)
             update_lease(n, i);
         if (n->applied == n->w->log_size)
             st_clear(env_wait(env, &n->changed, env_deadline(env, 1 * MS)));

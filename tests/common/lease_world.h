@@ -57,7 +57,8 @@ struct lease_node {
     struct env_cond                 changed;
     bool                            is_open;
     uint64_t                        lapsed_until_us;
-    hlc_ts                          clock_last; /* of an earlier life */
+    uint64_t                        deaf_until_us; /* its store hears of no move of a lease */
+    hlc_ts                          clock_last;    /* of an earlier life */
 };
 
 /* What replication must not do. */

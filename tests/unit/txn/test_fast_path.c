@@ -1,9 +1,12 @@
 /* Workers read and lock by themselves while others write, on threads and in the simulator. Accounts form
  * groups of a constant sum, and count their changes. Workers use ASSERT: cmocka belongs to one thread. */
+#include "kv/lock/lock_internal.h"
 #include "kv/store/eval_internal.h"
 #include "kv/store/fast_internal.h"
 #include "range/keys.h"
+#include "tests/common/lease_world.h"
 #include "tests/common/txn_fixture.h"
+#include "tests/common/txn_worker.h"
 #include "tests/unit/env/fixture.h"
 #include "tests/unit/env/sim_fixture.h"
 #include "txn/workers.h"
@@ -332,6 +335,101 @@ static void test_planted(UNUSED void **state)
                  PLANTED_SEEDS);
 }
 
+/* ---- a lock that is only a notice ---- */
+
+enum { MS = 1000 };
+
+struct move {
+    struct lease_world leases;
+    bool               is_noticed; /* the worker has the lock, and its home does not know */
+    bool               may_commit, has_committed, is_refused;
+};
+
+static slice row_of_move(struct arena *a)
+{
+    return key_of(a, WRITTEN_TABLE, 1);
+}
+
+static void hold_row(struct env *env, struct txn_system *txns, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct move                *m = arg;
+    const struct lock_table    *locks = eval_locks(gateway_store(m->leases.nodes[1].kv)->evaluator);
+    struct txn                 *t = NULL;
+
+    while (!m->is_noticed) {
+        txn_free(t);
+        ASSERT(st_ok(env_sleep_us(env, MS)));
+        ASSERT(st_ok(txn_begin(txns, NULL, &t)));
+        ASSERT(st_ok(txn_put(t, row_of_move(a), SLICE_LIT("held"))));
+        ASSERT(st_ok(env_sleep_us(env, MS)));
+        m->is_noticed = lock_table_count(locks) == 0;
+    }
+    while (!m->may_commit)
+        ASSERT(st_ok(env_sleep_us(env, MS)));
+    m->has_committed = st_ok(txn_commit(t));
+    txn_free(t);
+}
+
+static void serve_move(struct lease_node *n)
+{
+    if (n->id == 1)
+        txn_worker_start(n->env, n->txns, hold_row, n->arg);
+}
+
+static bool is_noticed(void *m)
+{
+    return ((const struct move *)m)->is_noticed;
+}
+
+static void try_row(struct env *env, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct move                *m = arg;
+    struct txn                 *t;
+
+    assert_st_ok(txn_begin(m->leases.nodes[2].txns, NULL, &t));
+    assert_st_ok(txn_lock(t, row_of_move(a), LOCK_UPDATE, LOCK_SKIP, &m->is_refused));
+    txn_free(t);
+}
+
+static void test_early_announcement(UNUSED void **state)
+{
+    struct sim *s = sim_new(1, NULL);
+    struct move m = {0};
+
+    lease_world_init(&m.leases, s, NULL, 0);
+    for (int i = 0; i < 2; i++)
+        lease_world_add(&m.leases, true, serve_move, &m);
+    assert_int_equal(sim_run_until(s, is_noticed, &m, 10 * 1000 * MS), SIM_DONE);
+    m.leases.nodes[1].deaf_until_us = sim_now_us(s) + 20 * MS;
+    lease_world_move(&m.leases, 0, 2);
+    (void)sim_run_us(s, 200 * MS);
+    sim_do(s, m.leases.nodes[2].machine, try_row, &m);
+    m.may_commit = true;
+    (void)sim_run_us(s, 200 * MS);
+    sim_free(s);
+    lease_world_free(&m.leases);
+    assert_true(m.is_refused);
+    assert_true(m.has_committed);
+}
+
+/* The heap refuses a key of this size before it reads a byte of it. */
+TXN_TEST(test_no_memory)
+{
+    const slice        huge = {"", SIZE_MAX - sizeof(struct lock)}, key = SLICE_LIT("k");
+    struct lock_table *t = lock_table_new(f->env);
+    struct lock_owner  first = {.id = 1}, second = {.id = 2};
+
+    assert_true(lock_adopt(t, &first, key, 1, LOCK_UPDATE, 0));
+    assert_false(lock_adopt(t, &second, key, 1, LOCK_UPDATE, 0));
+    assert_false(second.lost); /* its worker has seen the holder too */
+    assert_false(lock_adopt(t, &first, huge, 2, LOCK_UPDATE, 0));
+    assert_true(first.lost);
+    assert_false(lock_release_some(t, &first, 10));
+    lock_table_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -339,6 +437,10 @@ int main(void)
           test_simulated),
         T("the same on threads", test_threads),
         T("planted bugs of the fast path are noticed", test_planted),
+        T("a worker's lock follows a lease whose announcement overtakes its end",
+          test_early_announcement),
+        T("a worker's lock that finds no memory in the table is lost, and its owner knows",
+          test_no_memory),
     };
 
     return cmocka_run_group_tests_name("fast path", tests, NULL, NULL);
