@@ -25,8 +25,10 @@
 #define LINERA_KV_FAST_PATH_H
 
 #include "env/env.h"
+#include "kv/request.h"
 
 struct kv;
+struct kv_txn;
 
 /* On a worker, before its first transaction. Does not yield. */
 void           kv_worker_open(struct kv *kv);
@@ -34,6 +36,13 @@ void           kv_worker_open(struct kv *kv);
 void MAY_YIELD kv_worker_close(struct kv *kv);
 /* About ten times a second: give back idle snapshots, and have notices taken in. Does not yield. */
 void           kv_worker_upkeep(struct kv *kv);
+
+/* On a worker: kv_lock() with l->note. A trip that finds a version above l->read_ts also does the
+ * kv_refresh() of `reads` that would follow, from there to l->noted_ts. *proved_ts is that time if they
+ * are unchanged, else 0. */
+status MAY_YIELD kv_lock_and_refresh(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
+                                     const struct kv_span *reads, size_t count, hlc_ts *proved_ts)
+    MUST_CHECK;
 
 /* Planted bugs, for simulations that must notice them. */
 enum fast_bug {

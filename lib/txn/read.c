@@ -40,7 +40,9 @@ static status prove_reads_unchanged(struct txn *t, hlc_ts ts)
         return txn_concurrent_update(false);
     if (!t->snapshot_used)
         return STATUS_OK;
-    if (txn_tracks_reads(t))
+    if (ts == t->proved_ts)
+        changed = false;
+    else if (txn_tracks_reads(t))
         TRY_RETURN(kv_refresh(t->system->kv, t->id, t->reads.spans, t->reads.count, t->read_ts, ts,
                               &changed));
     if (!changed && t->loose_reads.count > 0)
@@ -326,8 +328,8 @@ void txn_unlock_since(struct txn *t, uint32_t mark)
         unlock_from(t, stage);
 }
 
-status txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lock *l,
-                         struct txn_row *out)
+static status lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lock *l,
+                            struct txn_row *out)
 {
     slice            key = q->key;
     struct arena    *a = q->arena;
@@ -352,6 +354,8 @@ status txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lo
     }
     q->hash = key_hash(key);
     q->read = q->note = stored;
+    q->may_advance = stored && !q->keeps_floor && t->isolation == TXN_SERIALIZABLE &&
+                     t->snapshot_used && txn_tracks_reads(t) && !speculates(t);
     if (txn_is_private(t, key)) {
         if (stored)
             return txn_get(t, key, a, &out->value, &out->found);
@@ -370,6 +374,16 @@ status txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lo
     if (!stored)
         give_own(t, &own, a, out);
     return STATUS_OK;
+}
+
+status txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lock *l,
+                         struct txn_row *out)
+{
+    status st = lock_and_give(t, q, l, out);
+
+    q->may_advance = false;
+    t->proved_ts = 0; /* further reads will follow */
+    return st;
 }
 
 status txn_get_for(struct txn *t, slice key, enum lock_strength strength, enum lock_wait wait,

@@ -121,13 +121,14 @@ struct txn {
     hlc_ts             read_ts;  /* 0: none taken yet */
     hlc_ts             limit_ts; /* top of the uncertainty interval; at least read_ts */
     hlc_ts             floor_ts; /* the commit must be at or above: newer than what it overwrites */
-    hlc_ts             commit_ts;    /* 0 until committed */
-    uint32_t           seq;          /* of the running statement, from 1 */
-    uint32_t           undone_stage; /* of locks, begun when some were last given back */
-    struct savepoint  *savepoint;    /* innermost */
-    struct savepoint  *released;     /* the last such one, whose memory the next takes; or NULL */
-    struct kv_txn      kv;
-    struct arena      *arena; /* buffer, savepoints, hooks */
+    hlc_ts   proved_ts; /* in txn_lock_and_give(): `reads` are unchanged up to here; 0: not known */
+    hlc_ts   commit_ts; /* 0 until committed */
+    uint32_t seq;       /* of the running statement, from 1 */
+    uint32_t undone_stage;          /* of locks, begun when some were last given back */
+    struct savepoint    *savepoint; /* innermost */
+    struct savepoint    *released;  /* the last such one, whose memory the next takes; or NULL */
+    struct kv_txn        kv;
+    struct arena        *arena; /* buffer, savepoints, hooks */
     struct mem_account  *account;
     size_t               charged;
     size_t               kept_by_caller; /* txn_charge_for() */
@@ -306,6 +307,7 @@ struct txn_lock_request {
     bool               takes_newer;               /* see txn_lock_key() */
     bool               only_here, asks_deletions; /* as in struct kv_lock */
     bool               keeps_floor; /* the commit need not follow the newest version */
+    bool               may_advance; /* a newer version moves the snapshot: set txn.proved_ts */
     enum lock_keep     keep;        /* see txn_get_for_if() */
 };
 /* Take the lock; out->granted is false when it was skipped. */

@@ -1,4 +1,6 @@
 #include "base/assert.h"
+#include "env/worker.h"
+#include "kv/fast_path.h"
 #include "kv/hash.h"
 #include "txn/speculate_internal.h"
 
@@ -23,7 +25,11 @@ status txn_ask_lock(struct txn *t, const struct txn_lock_request *q, struct kv_l
         out->timeout_us = 0;
     }
     t->asked_stage = t->kv.owner.stage;
-    st = kv_lock(t->system->kv, &t->kv, out);
+    if (on_worker() && q->may_advance)
+        st = kv_lock_and_refresh(t->system->kv, &t->kv, out, t->reads.spans, t->reads.count,
+                                 &t->proved_ts);
+    else
+        st = kv_lock(t->system->kv, &t->kv, out);
     t->system->stats.lock_waits += out->waited;
     if (st_ok(st) && out->granted && q->read && out->newest.found && !q->keeps_floor)
         t->floor_ts = MAX(t->floor_ts, out->newest.ts + 1);

@@ -2,13 +2,16 @@
 
 #include "env/home.h"
 #include "kv/gateway/gateway.h"
+#include "kv/gateway/relay.h"
 #include "rpc/distance.h"
 
-static struct kv_traffic count_traffic(const struct kv_txn *t)
+struct kv_traffic kv_traffic(const struct kv_txn *t)
 {
     struct kv_traffic traffic = {.reads = t->reads - MIN(t->reads, t->lendable)};
     uint64_t          spared = t->lendable + t->coverable;
 
+    if (on_worker())
+        return relay_traffic(t);
     for (const struct kv_contact *c = t->contacts; c != NULL; c = c->next) {
         traffic.requests += c->requests;
         if (c->requests > traffic.busiest_requests) {
@@ -19,16 +22,6 @@ static struct kv_traffic count_traffic(const struct kv_txn *t)
     traffic.requests -= MIN(traffic.requests, spared);
     traffic.busiest_requests -= MIN(traffic.busiest_requests, spared);
     return traffic;
-}
-
-HOME_ASK(struct kv_traffic, count_traffic, (const struct kv_txn *, t));
-
-struct kv_traffic kv_traffic(const struct kv_txn *t)
-{
-    if (!on_worker())
-        return count_traffic(t);
-    return t->relay.has_contacts ? count_traffic_at_home((const struct kv_txn *)t->relay.proxy)
-                                 : (struct kv_traffic){0};
 }
 
 enum peer_health kv_health(const struct kv *kv, uint64_t node_id)

@@ -16,7 +16,7 @@ enum {
     FAST_LOCKS_MAX = 512, /* further ones are cheap in batches, and would mostly meet marks */
 };
 
-/* The worker makes it, and the home frees it. */
+/* The worker makes it, and the side that ends it last frees it. */
 struct kv_proxy {
     struct kv_txn            txn;
     struct kv               *kv;
@@ -25,9 +25,11 @@ struct kv_proxy {
     _Atomic bool             is_over;
     /* The worker's. */
     bool                     needs_letter; /* it may have more than fast_end() can end */
+    bool                     is_ended;     /* by its commit: the home is done with it */
     uint64_t                 withdrawals;  /* for fast_end() */
     uint32_t                 snapshot;     /* that has `observed` */
     struct fast_observations observed;
+    struct kv_traffic        traffic;
 };
 
 static struct fast_lane *own_lane(const struct kv *kv)
@@ -47,6 +49,7 @@ struct shown {
     uint64_t                 sure_until_us;
     bool                     has_contacts;
     struct fast_observations observed;
+    struct kv_traffic        traffic;
 };
 
 struct trip {
@@ -123,6 +126,8 @@ static void arrive(struct env *home, void *arg)
     trip->shown.sure_until_us = locks_sure_until_us(trip->proxy->kv, t);
     trip->shown.has_contacts = t->contacts != NULL;
     show_observed(t, &trip->shown.observed);
+    if (t->contacts != NULL)
+        trip->shown.traffic = kv_traffic(t);
 }
 
 /* `how` is env_call_home() or env_ask_home(). `args` name the proxy in place of `t`. */
@@ -143,6 +148,12 @@ static void travel(struct kv_txn *t, void (*how)(env_fn *fn, void *arg), env_fn 
     t->relay.has_contacts = trip.shown.has_contacts;
     trip.proxy->snapshot = trip.shown.snapshot;
     trip.proxy->observed = trip.shown.observed;
+    trip.proxy->traffic = trip.shown.traffic;
+}
+
+struct kv_traffic relay_traffic(const struct kv_txn *t)
+{
+    return t->relay.proxy != NULL ? t->relay.proxy->traffic : (struct kv_traffic){0};
 }
 
 /* For lib/txn the home is another store, so it sends batches as it does between nodes. */
@@ -440,12 +451,34 @@ static status lock_and_note(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
     return STATUS_OK;
 }
 
-HOME_ARGS(status, lock_and_note, (struct kv *, kv), (struct kv_txn *, t), (struct kv_lock *, l));
-
-status relay_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
+/* A trip for the refresh would be made under the lock, while others wait for the row. The worker makes
+ * it after all if this attempt fails. */
+static status lock_and_refresh(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
+                               const struct kv_span *reads, size_t count, hlc_ts *proved_ts)
 {
-    struct lock_and_note_args x = {kv, NULL, l, STATUS_OK};
+    bool   changed = true;
+    status st;
 
+    TRY_RETURN(lock_and_note(kv, t, l));
+    if (count == 0 || !l->granted || l->read_ts == 0 || l->newest.ts <= l->read_ts ||
+        l->noted_ts == 0 || kv->switches.no_worker_locks)
+        return STATUS_OK;
+    st = kv_refresh(kv, t->owner.id, reads, count, l->read_ts, l->noted_ts, &changed);
+    if (st_ok(st) && !changed)
+        *proved_ts = l->noted_ts;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+HOME_ARGS(status, lock_and_refresh, (struct kv *, kv), (struct kv_txn *, t), (struct kv_lock *, l),
+          (const struct kv_span *, reads), (size_t, count), (hlc_ts *, proved_ts));
+
+status kv_lock_and_refresh(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
+                           const struct kv_span *reads, size_t count, hlc_ts *proved_ts)
+{
+    struct lock_and_refresh_args x = {kv, NULL, l, reads, count, proved_ts, STATUS_OK};
+
+    *proved_ts = 0;
     if (t->owner.lost)
         return locks_were_lost();
     if (locks_here(kv, t, l, LOCK_KEEP))
@@ -456,8 +489,15 @@ status relay_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
         return STATUS_OK;
     }
     x.t = proxy_of(kv, t);
-    request(t, lock_and_note_run, &x, &l->arena);
+    request(t, lock_and_refresh_run, &x, &l->arena);
     return x.result;
+}
+
+status relay_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
+{
+    hlc_ts proved_ts;
+
+    return kv_lock_and_refresh(kv, t, l, NULL, 0, &proved_ts);
 }
 
 HOME_ARGS(status, kv_note_read, (struct kv *, kv), (struct kv_txn *, t),
@@ -545,9 +585,12 @@ status relay_condense_locks(struct kv *kv, struct bulk *b, struct kv_txn *t)
 
 /* ---- the end ---- */
 
-/* The caller's batch would grow in the worker's heap. `b` is NULL for kv_commit(). */
+/* The caller's batch would grow in the worker's heap. `b` is NULL for kv_commit().
+ *
+ * The locks go at once, as at another store. Otherwise their next holder would wait for two more
+ * hand-overs. */
 static status commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_commit *c,
-                     const struct bulk_writes *w)
+                     const struct bulk_writes *w, bool *is_ended)
 {
     struct engine_batch *callers = c->batch, own;
     status               st;
@@ -557,18 +600,24 @@ static status commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_
     st = b != NULL ? bulk_commit(b, t, c, w) : kv_commit(kv, t, c);
     c->batch = callers;
     engine_batch_deinit(&own);
+    *is_ended = st_ok(st) && b == NULL && !c->keep_locks && !kv->switches.no_worker_locks &&
+                t->owner.hold_count <= RELEASED_AT_ONCE_MAX;
+    if (*is_ended)
+        kv_end(kv, t, false);
     return st;
 }
 
 HOME_ARGS(status, commit, (struct kv *, kv), (struct bulk *, b), (struct kv_txn *, t),
-          (struct kv_commit *, c), (const struct bulk_writes *, w));
+          (struct kv_commit *, c), (const struct bulk_writes *, w), (bool *, is_ended));
 
 status relay_bulk_commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_commit *c,
                          const struct bulk_writes *w)
 {
-    struct commit_args x = {kv, b, proxy_of(kv, t), c, w, STATUS_OK};
+    bool               is_ended = false;
+    struct commit_args x = {kv, b, proxy_of(kv, t), c, w, &is_ended, STATUS_OK};
 
     travel(t, env_call_home, commit_run, &x);
+    t->relay.proxy->is_ended = is_ended;
     return x.result;
 }
 
@@ -603,6 +652,10 @@ void relay_end(struct kv *kv, struct kv_txn *t, bool may_yield)
         travel(t, env_call_home, kv_end_run, &(struct kv_end_args){kv, &p->txn, true});
     t->relay = (struct kv_relay){0};
     t->owner.hold_count = t->global.count = 0;
+    if (p->is_ended) { /* the commit's trip has taken in its notices */
+        heap_free(p);
+        return;
+    }
     atomic_store_explicit(&p->is_over, true, memory_order_release);
     if (!p->needs_letter && p->lane != NULL && fast_end(p->lane, &p->txn.owner, p->withdrawals))
         return;

@@ -6,12 +6,13 @@
  *
  * Reads and locks try the fast path first (../fast_path.h).
  *
- * Each function is that of kv.h, batch.h, advisory.h, delegate.h or global.h with the prefix kv_. */
+ * Each function is that of kv.h, batch.h, advisory.h, delegate.h, outside.h or global.h with the prefix kv_. */
 #ifndef LINERA_KV_GATEWAY_RELAY_H
 #define LINERA_KV_GATEWAY_RELAY_H
 
 #include "env/worker.h"
 #include "kv/bulk.h"
+#include "kv/outside.h"
 
 status MAY_YIELD relay_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key,
                            uint64_t hash, struct arena *a, struct engine_value *out) MUST_CHECK;
@@ -32,6 +33,9 @@ void MAY_YIELD   relay_end_and_wait(struct kv *kv, struct kv_txn *const *txns, s
 
 /* A scan that needs no transaction, and no trip. False: the home must serve it. */
 bool MAY_YIELD relay_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan);
+
+/* As of the transaction's last trip. */
+struct kv_traffic relay_traffic(const struct kv_txn *t);
 
 bool     relay_leads_key(const struct kv *kv, slice key);
 bool     relay_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
