@@ -129,6 +129,8 @@ static void drop_front(struct shell *s, size_t size)
     memmove(s->buffer.data, s->buffer.data + size, s->buffer.size - size);
     s->buffer.size -= size;
     s->scan.at -= size;
+    if (s->scan.open == '$')
+        s->scan.tag_at -= size;
     s->scan.brackets = 0;
 }
 

@@ -12,17 +12,21 @@ static bool is_name_char(char c)
     return isalnum((unsigned char)c) || c == '_' || (unsigned char)c >= 0x80;
 }
 
+static bool begins_word(const char *t, size_t at)
+{
+    return at == 0 || !(is_name_char(t[at - 1]) || t[at - 1] == '$');
+}
+
 /* The tag of a dollar quote at `at`, with its dollars: its length, 0 when none begins there. */
 static size_t dollar_tag(const char *t, size_t at, size_t size)
 {
     size_t i = at + 1;
 
-    if (at > 0 && (is_name_char(t[at - 1]) || t[at - 1] == '$'))
+    if (!begins_word(t, at))
         return 0;
     while (i < size && is_name_char(t[i]))
         i++;
-    if (i == size || t[i] != '$' || (i > at + 1 && isdigit((unsigned char)t[at + 1])) ||
-        i + 1 - at >= sizeof((struct scan *)0)->tag)
+    if (i == size || t[i] != '$' || (i > at + 1 && isdigit((unsigned char)t[at + 1])))
         return 0;
     return i + 1 - at;
 }
@@ -30,14 +34,12 @@ static size_t dollar_tag(const char *t, size_t at, size_t size)
 /* E'...': the letter before the quote is a word of its own. */
 static bool has_escapes(const char *t, size_t at)
 {
-    return at > 0 && (t[at - 1] == 'e' || t[at - 1] == 'E') && (at < 2 || !is_name_char(t[at - 2]));
+    return at > 0 && (t[at - 1] == 'e' || t[at - 1] == 'E') && begins_word(t, at - 1);
 }
 
 /* What is open goes on, up to its end or the text's. */
 static void skip_open(struct scan *x, const char *t, size_t size)
 {
-    size_t tag = x->open == '$' ? strlen(x->tag) : 0;
-
     while (x->at < size && x->open != '\0') {
         const char *p = t + x->at;
         size_t      left = size - x->at;
@@ -58,8 +60,8 @@ static void skip_open(struct scan *x, const char *t, size_t size)
             }
             break;
         case '$':
-            if (left >= tag && memcmp(p, x->tag, tag) == 0) {
-                x->at += tag - 1;
+            if (left >= x->tag_size && memcmp(p, t + x->tag_at, x->tag_size) == 0) {
+                x->at += x->tag_size - 1;
                 x->open = '\0';
             }
             break;
@@ -97,8 +99,8 @@ static bool open_quote(struct scan *x, const char *t, size_t size)
     tag = c == '$' ? dollar_tag(t, x->at, size) : 0;
     if (tag == 0)
         return false;
-    memcpy(x->tag, t + x->at, tag);
-    x->tag[tag] = '\0';
+    x->tag_at = x->at;
+    x->tag_size = tag;
     x->open = '$';
     x->at += tag;
     return true;

@@ -49,9 +49,9 @@ struct scan {
     int    depth; /* of comments */
     int    brackets;
     enum { WORDS_NONE, WORDS_CREATE, WORDS_ROUTINE, WORDS_BEGIN, WORDS_OTHER } words; /* so far */
-    int  blocks;     /* BEGIN ATOMIC of a routine, and each CASE in it, that wait for their END */
-    char tag[64];    /* of $tag$ */
-    bool all_escape; /* every string has escapes; the caller sets it */
+    int    blocks; /* BEGIN ATOMIC of a routine, and each CASE in it, that wait for their END */
+    size_t tag_at, tag_size; /* of the open $tag$, in the text; it may have any length */
+    bool   all_escape;       /* every string has escapes; the caller sets it */
 };
 
 /* What is read at the moment. */

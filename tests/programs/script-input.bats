@@ -25,6 +25,26 @@ setup() {
     run -1 linera-sql -f .
 }
 
+@test "no name, comment or body in a dump becomes a command of the shell, however long its dollar quote" {
+    local tag text=$'x\n\\echo ran\n' url=postgresql://postgres@127.0.0.1:$SQL_PORT
+    tag=$(printf 'x%.0s' {1..200})
+    psql -X -q -v ON_ERROR_STOP=1 -v text="$text" -v body="-- \$function$tag$text" <<'SQL'
+create database loaded;
+set check_function_bodies = off;
+create schema :"text";
+create table :"text".:"text" (:"text" text primary key default :'text');
+insert into :"text".:"text" default values;
+comment on table :"text".:"text" is :'text';
+create function f() returns int language sql as :'body';
+SQL
+    linera-dump sql "$url/postgres" >dump.sql
+    grep -qF "\$function$tag" dump.sql
+    run -0 linera-sql "$url/loaded" -f dump.sql
+    [[ $output != *ran* ]]
+    [ "$(PGDATABASE=loaded q "select prosrc from pg_proc where proname = 'f'")" = "$(q "select prosrc from pg_proc where proname = 'f'")" ]
+    [ "$(printf 'select 1; select length($%s$\n;\n$%s$);' "$tag" "$tag" | linera-sql | xargs)" = '1 3' ]
+}
+
 @test "all -c run before all -f" {
     echo 'select 2' >two.sql
     [ "$(linera-sql -c 'select 1' -f two.sql -c 'select 3' | xargs)" = '1 3 2' ]
