@@ -87,6 +87,41 @@ start_with_guard() {
     q "create database whole template shop as of system time $open"
 }
 
+@test "a copy of the past has today's grants on built-in objects" {
+    start_node
+    q 'create role ann; create role bob login createdb'
+    q 'create database shop owner bob'
+    export PGDATABASE=shop
+    local granted
+    q 'grant select on pg_authid to bob; grant select (passwd) on pg_shadow to bob; grant execute on function pg_stat_reset() to bob'
+    as bob 'alter default privileges grant select on tables to ann'
+    granted=$(q 'select linera_hlc()')
+    q 'revoke all on pg_authid, pg_shadow from bob; revoke all on function pg_stat_reset(), md5(text) from bob, public'
+    as bob 'alter default privileges revoke select on tables from ann'
+    as bob "create database copied template shop as of system time $granted"
+    PGDATABASE=copied
+    is 42501 'select rolpassword from pg_authid' bob
+    is 42501 'select passwd from pg_shadow' bob
+    is 42501 'select pg_stat_reset()' bob
+    is 42501 'select md5(datname::text) from pg_database' bob
+    is t "create table t (); select has_table_privilege('ann', 't', 'select')" bob
+}
+
+@test "UNDROP links no table of another role, and brings nothing back after a PURGE" {
+    start_with_guard
+    q 'grant create on database postgres to bob'
+    as bob 'create schema s; create table s.parent (k text primary key); grant all on schema s to ann; grant references on s.parent to ann'
+    as ann 'create table child (k text references s.parent on delete cascade); create function s.who() returns text security definer return current_user'
+    as bob 'drop schema s cascade'
+    as ann "insert into child values ('hidden')"
+    run -0 as bob 'undrop schema s'
+    [[ $output == *'"child_k_fkey" on table "child" does not come back'* && $output != *hidden* ]]
+    is ann 'select s.who()' bob
+    q 'drop schema s cascade purge'
+    run -1 as bob 'undrop schema s'
+    is 3F000 'select s.who()' bob
+}
+
 @test "the ctid of a parent shows no key that only a child has" {
     start_with_guard
     as ann 'create table parent (a int); create table same (primary key (a)) inherits (parent); insert into same values (1);

@@ -206,6 +206,23 @@ static const struct acl *closed_acl(const struct ddl *d, uint32_t owner)
                       (struct acl_item){OID_ROLE_PUBLIC, owner, ACL_CONNECT});
 }
 
+/* Built-in objects reach beyond the copy: pg_authid has today's passwords in every database. So their
+ * grants are today's, and only the default privileges are those of that time. */
+static struct acl_entries past_entries(const struct ddl *d, struct acl_entries then,
+                                       struct acl_entries today)
+{
+    struct acl_entry *items = ARENA_ARRAY(d->a, struct acl_entry, then.count + today.count + 1);
+    size_t            count = 0;
+
+    for (size_t i = 0; i < today.count; i++)
+        if (today.items[i].target.creator == 0)
+            items[count++] = today.items[i];
+    for (size_t i = 0; i < then.count; i++)
+        if (then.items[i].target.creator != 0)
+            items[count++] = then.items[i];
+    return (struct acl_entries){count, items};
+}
+
 static void tell_closed(const struct ddl *d, const char *database)
 {
     SCOPED(buf) struct buf name = {.heap = arena_heap(d->a)};
@@ -253,7 +270,7 @@ static status copy_past(struct copying *k, const struct database_desc *template,
                           template->name, system_time_text(d->c, d->a, k->pin.ts));
     TRY_RETURN(template_check_right(d, then));
     database.oid = template->oid;
-    database.entries = then->entries;
+    database.entries = is_past ? past_entries(d, then->entries, template->entries) : then->entries;
     regions_inherit(&database, template);
     if (is_past)
         database.acl = closed_acl(d, database.owner_oid);
