@@ -49,13 +49,16 @@ static bool is_own_host(const struct control_plane *p, const char *host)
            (p->cluster != NULL && is_in_setting(a, p->cluster, name));
 }
 
-/* A browser names the page that sends a write, and adds the user's credentials by itself. */
+/* A browser names the page that sends a write, and adds the user's credentials by itself. Anybody on
+ * the network can forge a page at this node's http:// address. The reverse is a proxy that ends TLS. */
 static bool is_from_elsewhere(const struct http_request *r)
 {
     const char *at;
 
     if (r->method == HTTP_GET || r->origin == NULL)
         return false;
+    if (r->tls != NULL && !slice_starts_with(slice_cstr(r->origin), SLICE_LIT("https://")))
+        return true;
     at = strstr(r->origin, "://");
     return at == NULL || r->host == NULL || strcmp(at + 3, r->host) != 0;
 }
@@ -71,6 +74,16 @@ status guard_site(const struct control_plane *p, const struct http_request *r)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "pages of other sites may not change anything here");
     return STATUS_OK;
+}
+
+/* A GET has no Origin. The page cannot read the answer, but could time it, and have the node work with
+ * its user's rights. A link that the user has clicked is allowed. */
+static status check_initiator(const struct http_request *r)
+{
+    if (r->fetch_site == NULL || strcmp(r->fetch_site, "same-origin") == 0 ||
+        strcmp(r->fetch_site, "none") == 0 || (r->method == HTTP_GET && r->fetch_user != NULL))
+        return STATUS_OK;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "pages of other sites may not send requests here");
 }
 
 /* ---- the caller ---- */
@@ -104,6 +117,7 @@ status guard_caller(struct call *c)
     ASSERT(!c->operation->is_own_state || c->operation->method == HTTP_GET);
     if (privilege == FOR_ANYBODY)
         return STATUS_OK;
+    TRY_RETURN(check_initiator(c->request));
     if (privilege == FOR_NODE && tls != NULL && tls->peer.kind == TLS_NODE)
         return http_admit(c->request);
     caller = ARENA_NEW(c->arena, struct caller);

@@ -33,7 +33,7 @@ struct http_request {
     } arguments[HTTP_ARGUMENTS_MAX];
     struct buf  body;
     /* Headers; NULL: missing. */
-    const char *content_type, *requested_with;
+    const char *content_type, *requested_with, *fetch_site, *fetch_user;
     const char *host, *origin, *authorization, *idempotency_key, *last_event_id;
 
     const char             *peer;       /* as conn_peer() names it */

@@ -260,6 +260,8 @@ static status take_header(struct reading *r, slice name, slice line)
         {"Idempotency-Key", &r->request->idempotency_key},
         {"Content-Type", &r->request->content_type},
         {"X-Requested-With", &r->request->requested_with},
+        {"Sec-Fetch-Site", &r->request->fetch_site},
+        {"Sec-Fetch-User", &r->request->fetch_user},
         {"Last-Event-ID", &r->request->last_event_id},
         {"Content-Length", &r->content_length},
         {"Transfer-Encoding", &r->transfer_encoding},

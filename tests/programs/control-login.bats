@@ -85,6 +85,22 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     [ "$(code -H 'Host: other.example:443')" = 200 ]
 }
 
+@test "a page of another site gets only the open routes, and so does a plain page at the node's own address" {
+    start a --certs a/certs
+    local site own
+    own=$(address a http)
+    code() { curl -s --cacert a/certs/ca.crt -o /dev/null -w '%{http_code}' "$@"; }
+    [ "$(code -X DELETE -H "Origin: http://$own" "https://$own/api/v1/settings/range.replicas")" = 403 ]
+    [ "$(code -X DELETE -H "Origin: https://$own" "https://$own/api/v1/settings/range.replicas")" = 200 ]
+    [ "$(code -X DELETE -H "Origin: https://$own" "http://$own/api/v1/settings/range.replicas")" = 200 ]
+    for site in cross-site same-site; do
+        [ "$(code -H "Sec-Fetch-Site: $site" "http://$own/api/v1/nodes")" = 403 ]
+        [ "$(code -H "Sec-Fetch-Site: $site" -H 'Sec-Fetch-User: ?1' "http://$own/api/v1/nodes")" = 200 ]
+        [ "$(code -H "Sec-Fetch-Site: $site" "http://$own/")" = 200 ]
+    done
+    for site in same-origin none; do [ "$(code -H "Sec-Fetch-Site: $site" "http://$own/api/v1/nodes")" = 200 ]; done
+}
+
 @test "rules that would lock every superuser out need --force; they hold on loopback without certificates, and after a restart" {
     start a
     for rule in 'host all all all reject' 'host all all all scram-sha-256' 'hostssl all all all trust' 'host defaultdb all all trust'; do
