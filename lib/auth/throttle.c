@@ -55,6 +55,21 @@ uint64_t throttle_pair(const struct throttle *t, const char *peer, slice name)
     return hash_bytes(name.data, name.size, hash_u64(t->seed ^ peer_source(peer)));
 }
 
+/* A pair whose pause runs is passed over. Otherwise a guesser could end its pauses by failing once with
+ * many other names. */
+static void make_room(struct throttle *t)
+{
+    uint64_t       now_us = env_mono_us(t->env);
+    struct record *r = CONTAINER_OF(t->by_age.next, struct record, link);
+
+    for (size_t i = 0; i < THROTTLE_PAIRS_MAX && r->paused_until_us > now_us; i++) {
+        list_remove(&r->link);
+        list_push_back(&t->by_age, &r->link);
+        r = CONTAINER_OF(t->by_age.next, struct record, link);
+    }
+    forget(t, r);
+}
+
 static struct record *record_of(struct throttle *t, uint64_t pair)
 {
     struct record *r = umap_get(&t->by_pair, pair);
@@ -62,7 +77,7 @@ static struct record *record_of(struct throttle *t, uint64_t pair)
     if (r != NULL)
         return r;
     if (umap_count(&t->by_pair) == THROTTLE_PAIRS_MAX)
-        forget(t, CONTAINER_OF(t->by_age.next, struct record, link));
+        make_room(t);
     r = heap_must_alloc(env_heap(t->env), 1, sizeof *r);
     r->pair = pair;
     env_cond_init(&r->changed);

@@ -15,7 +15,7 @@ enum {
     THROTTLE_PAUSE_MIN_US = 100 * 1000,
     THROTTLE_PAUSE_MAX_US = 5 * 1000 * 1000,
     THROTTLE_MEMORY_US = 15 * 60 * 1000 * 1000, /* without a failure, until a pair is forgotten */
-    THROTTLE_PAIRS_MAX = 16384,                 /* the pair that failed longest ago makes room */
+    THROTTLE_PAIRS_MAX = 16384,                 /* the oldest pair without a pause makes room */
 };
 
 struct throttle;

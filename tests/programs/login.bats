@@ -42,8 +42,8 @@ scram() { "$BATS_TEST_DIRNAME/scram-client" "$(address a sql)" trusting/ca.crt "
     scram strangers
 }
 
-@test "failed attempts slow down their own address and role, and nobody else" {
-    strict_node
+@test "failed attempts slow down their own address and role, and nobody else, whichever workers take them" {
+    strict_node --workers 4
     scram throttle
 }
 

@@ -260,6 +260,34 @@ static void hang_up(struct env *env, void *arg)
     throttle_free(t);
 }
 
+static status guess_at_once(struct env *env, struct throttle *t, slice name)
+{
+    struct throttle_turn turn;
+
+    TRY_RETURN(throttle_take_turn(t, throttle_pair(t, "192.0.2.1", name), env_mono_us(env), &turn));
+    throttle_punish(t, &turn);
+    return STATUS_OK;
+}
+
+static void try_other_names(struct env *env, void *arg)
+{
+    struct throttle *t = throttle_new(env);
+
+    (void)arg;
+    for (int i = 0; i < THROTTLE_FREE_FAILURES + THROTTLE_TURNS; i++)
+        assert_st_ok(guess_at_once(env, t, SLICE_LIT("app")));
+    for (uint32_t i = 0; i < 2 * THROTTLE_PAIRS_MAX; i++)
+        assert_st_ok(guess_at_once(env, t, slice_make(&i, sizeof i)));
+    assert_st_code(guess_at_once(env, t, SLICE_LIT("app")), ST_TOO_MANY_CONNECTIONS);
+    throttle_free(t);
+}
+
+static void other_names(void **state)
+{
+    (void)state;
+    in_simulation(try_other_names);
+}
+
 static void turns(void **state)
 {
     (void)state;
@@ -295,6 +323,7 @@ int main(void)
         T("failures double the pause of their address and name, and of no other", throttling),
         T("clients with an old password do not delay the right one, and hanging up frees no turn",
           turns),
+        T("failures with many other names do not end a pause", other_names),
         T("a flood of connections displaces its own, the oldest first", lobby),
     };
 
