@@ -1,11 +1,13 @@
-/* Connections that other nodes have made to this one. */
+/* Connections that other nodes have made to this one. Each is in the lobby until it has passed the
+ * hello, so strangers displace each other and cannot keep a node out. */
 #include "rpc/rpc_internal.h"
 
 struct guest {
-    struct list    link; /* in rpc->guests */
-    struct channel channel;
-    bool           is_link; /* the peer's one connection of its class */
-    bool           is_errand;
+    struct list        link; /* in rpc->guests */
+    struct lobby_guest waiting;
+    struct channel     channel;
+    bool               is_link; /* the peer's one connection of its class */
+    bool               is_errand;
 };
 
 static void log_refused(struct rpc *r, const struct guest *g, status st)
@@ -65,6 +67,7 @@ static status guest_serve(struct rpc *r, struct guest *g)
     if (st_ok(st))
         st = g->is_errand ? errand_serve(ch, deadline_us)
                           : hello_answer(ch, deadline_us, &g->is_link);
+    lobby_leave(&r->lobby, &g->waiting);
     if (!st_ok(st))
         log_refused(r, g, st);
     if (!st_ok(st) || g->is_errand)
@@ -112,6 +115,9 @@ static void guest_start(struct rpc *r, struct conn *conn)
     struct guest *g = heap_must_alloc(env_heap(r->env), 1, sizeof *g);
     status        st;
 
+    if (r->lobby.count == RPC_LOBBY_MAX)
+        channel_stop(&CONTAINER_OF(lobby_evict(&r->lobby), struct guest, waiting)->channel);
+    lobby_enter(&r->lobby, &g->waiting, conn_peer(conn));
     channel_init(&g->channel, r, RPC_CLASS_KV, (struct stream){.conn = conn});
     list_push_back(&r->guests, &g->link);
     r->guest_count++;
@@ -119,6 +125,7 @@ static void guest_start(struct rpc *r, struct conn *conn)
     st = env_spawn(r->env, "rpc guest", guest_main, g, NULL);
     if (st_ok(st))
         return;
+    lobby_leave(&r->lobby, &g->waiting);
     log_refused(r, g, st);
     st_clear(st);
     channel_deinit(&g->channel);

@@ -84,6 +84,7 @@ static struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
     r->denied_limit.interval_us = DENIED_INTERVAL_US;
     umap_init(&r->nodes, env_heap(env));
     list_init(&r->guests);
+    lobby_init(&r->lobby, env_heap(env));
     list_init(&r->visits);
     list_init(&r->listeners);
     message_types_init(&r->types, env_heap(env));
@@ -99,6 +100,7 @@ static void rpc_free(struct rpc *r)
     while ((link = list_pop_front(&r->listeners)) != NULL)
         heap_free(CONTAINER_OF(link, struct state_listener, link));
     listener_close(r->listener);
+    lobby_deinit(&r->lobby);
     env_cond_deinit(&r->changed);
     message_types_deinit(&r->types);
     umap_deinit(&r->nodes);

@@ -6,6 +6,7 @@
 #ifndef LINERA_RPC_RPC_INTERNAL_H
 #define LINERA_RPC_RPC_INTERNAL_H
 
+#include "auth/lobby.h"
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/list.h"
@@ -27,6 +28,7 @@ enum {
     RPC_STRANGER_MESSAGE_MAX = 64 << 10, /* before the hello, and from peers that are no nodes */
     RPC_SERVED_MAX = 8192,               /* calls that one connection has under way here */
     RPC_GUESTS_MAX = 4096,
+    RPC_LOBBY_MAX = 1024, /* guests that have not passed the hello */
 };
 
 /*  kind       field          name                           help */
@@ -113,6 +115,7 @@ struct rpc {
     _Atomic uint64_t      farthest_us; /* rpc_farthest_us() */
     struct list           guests;
     size_t                guest_count;
+    struct lobby          lobby;
     struct list           visits;                 /* calls to addresses */
     struct channel       *loops[RPC_CLASS_COUNT]; /* to this node itself */
     struct handler        handlers[RPC_METHOD_MAX];

@@ -626,6 +626,49 @@ static void strangers_may_join(void **state)
     world_close(&w);
 }
 
+enum { SILENT_COUNT = 4200 }; /* more than a node takes */
+
+struct silence {
+    struct conn *conns[SILENT_COUNT];
+    size_t       count;
+};
+
+static void connect_silently(struct env *env, void *arg)
+{
+    for (struct silence *s = arg; s->count < SILENT_COUNT; s->count++)
+        assert_st_ok(env_connect(env, "n1", WORLD_PORT, 0, &s->conns[s->count]));
+}
+
+static bool has_connected(void *arg)
+{
+    return ((const struct silence *)arg)->count == SILENT_COUNT;
+}
+
+static void end_silence(struct env *env, void *arg)
+{
+    (void)env;
+    for (struct silence *s = arg; s->count > 0;)
+        conn_close(s->conns[--s->count]);
+}
+
+static void silent_strangers(void **state)
+{
+    struct world   w = {.s = sim_new(1, NULL)};
+    struct silence s = {0};
+
+    (void)state;
+    w.nodes[1].options.connect_timeout_us = 60 * SECOND_US;
+    world_add(&w, 1, 1);
+    world_add(&w, 0, 0);
+    world_add(&w, 0, 0);
+    sim_run_us(w.s, 10000);
+    assert_st_ok(env_spawn(sim_node_env(w.nodes[3].machine), "silent", connect_silently, &s, NULL));
+    assert_int_equal(sim_run_until(w.s, has_connected, &s, 30 * SECOND_US), SIM_DONE);
+    assert_int_equal(call_address(&w, 2, "n1", RPC_JOIN), ST_SUCCESS);
+    sim_do(w.s, w.nodes[3].machine, end_silence, &s);
+    world_close(&w);
+}
+
 static void set_address(struct env *env, void *arg)
 {
     struct world *w = arg;
@@ -1034,6 +1077,7 @@ int main(void)
         T("an expelled node is refused, and again when it restarts", expelled_nodes_are_refused),
         T("nodes of other clusters, with other ids or none are refused", strangers_are_refused),
         T("who is in no cluster may join one, and nothing else", strangers_may_join),
+        T("silent connections displace each other, and keep no node out", silent_strangers),
         T("a node is found at its new address, and not once it is forgotten", addresses_change),
         T("a clock from the future is refused and moves no other", far_clocks_are_refused),
         T("a flipped bit is never taken for an answer", bit_errors_are_noticed),
