@@ -139,7 +139,7 @@ static bool store_number(const char *text, uint64_t *out)
 
     errno = 0;
     *out = strtoull(text, &end, 10);
-    return errno == 0 && *end == '\0' && end != text && *text != '-';
+    return errno == 0 && *end == '\0' && end != text && strchr(text, '-') == NULL;
 }
 
 status cli_store(const struct cli_option *o, const char *value)
