@@ -24,6 +24,14 @@ load common
     [ -z "${failed:-}" ]
 }
 
+@test "each defence in docs/security.md names a test that exists" {
+    cd "$ROOT"
+    local defences file
+    defences=$(sed -n '/^## Defences and their tests/,$p' docs/security.md | grep '^| ' | grep -v '^| Input |')
+    run -1 grep -vE '\| [^|]*(\.bats|`tests/)[^|]* \|$' <<<"$defences"
+    while read -r file; do ls "tests/programs/$file"; done < <(grep -oE '`[a-z0-9_-]+\.bats' <<<"$defences" | tr -d '`' | sort -u)
+}
+
 @test "README's tour: the ready line has the fields it shows, psql and curl find what it says" {
     cd "$ROOT"
     start_node

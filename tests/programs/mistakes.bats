@@ -110,3 +110,19 @@ node() { timeout 30 linera-node --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0
     with_certs a/certs settings reset auth.rules
     fails 'a number up to 1000' as_admin a audit tail -n 10000
 }
+
+@test "when the place of backups refuses, its keys are in no error, log, store, page or debug zip" {
+    start a # it is no S3 server
+    printf '%s\n' "endpoint_url = http://$(address a http)" 'aws_access_key_id = marked-id' 'aws_secret_access_key = marked-secret' \
+        'aws_session_token = marked-token' >credentials
+    start b --log-level debug --backup-to s3://bucket/linera --backup-credentials credentials
+    fails 'the server answers 404' admin b backup list s3://bucket/linera
+    echo "$output" >said
+    fails 'cannot have a user' admin b backup create s3://marked-id:marked-secret@bucket/linera
+    echo "$output" >>said
+    fails 'the server answers 404' admin b restore s3://bucket/linera
+    echo "$output" >>said
+    admin b debug zip debug.zip
+    python3 -m zipfile -e debug.zip unpacked
+    run -1 grep -r marked- said b b.log unpacked
+}
