@@ -19,7 +19,4 @@ struct search_estimate estimate_search(struct level *lv, const struct rel *r,
 /* As guess_rows(), for a guess of the order 't'. Never yields. */
 double guess_search_rows(struct sql_context *c, const struct plan_guess *g, const datum *value);
 
-/* paths.c: the part of its relation's rows that `e` keeps. False: no inverted index serves it. */
-bool search_selectivity(struct level *lv, struct expr *e, double *out);
-
 #endif

@@ -6,8 +6,8 @@
 #include "base/assert.h"
 #include "sql/plan/bulk.h"
 #include "sql/plan/dependence.h"
+#include "sql/plan/index_match.h"
 #include "sql/plan/joins_internal.h"
-#include "sql/plan/searches.h"
 #include "sql/plan/trial.h"
 #include "sql/types/array.h"
 
