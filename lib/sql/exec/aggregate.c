@@ -861,7 +861,7 @@ static void note_memory(struct agg_op *o)
  * has rows with one hash; it is grouped in memory, as far as that goes. */
 static status stop_growing(struct agg_op *o)
 {
-    if (o->full || !spill_wanted(&o->op, table_size(o)))
+    if (o->full || !hash_spill_wanted(&o->op, table_size(o)))
         return STATUS_OK;
     o->full = o->table == NULL;
     if (o->table == NULL || !o->op.node->aggregate.may_spill || o->part.level >= PART_LEVELS_MAX)

@@ -372,7 +372,7 @@ static status try_swap(struct hash_op *o, struct swap *w, const struct join_tabl
     o->has_read_left = true;
     o->left.held = NULL;
     while (st_ok(st) && w->left->rows.rows <= rows_max &&
-           !spill_wanted(&o->op, 2 * join_table_size(w->left)))
+           !hash_spill_wanted(&o->op, 2 * join_table_size(w->left)))
         st = keep_batch(o, &o->left, w->left);
     if (st == STATUS_NO_DATA) {
         choose_sides(o, true);
@@ -507,7 +507,7 @@ static status build_part(struct hash_op *o)
     for (bool is_first = true; st_ok(st = keep_batch(o, o->build, t)); is_first = false) {
         differ = differ || hashes_differ(o->build, &first, is_first);
         if (differ && t->rows.rows >= ROWS_MIN && o->part.level < PART_LEVELS_MAX &&
-            spill_wanted(&o->op, join_table_size(t)))
+            hash_spill_wanted(&o->op, join_table_size(t)))
             return spill(o, t);
     }
     return st == STATUS_NO_DATA ? finish_table(o, t) : st;
@@ -545,7 +545,7 @@ static status fill(struct hash_op *o, struct join_table **t)
         bool was_swapped = is_swapped(o);
 
         TRY_RETURN(keep_batch(o, o->build, *t));
-        is_full = spill_wanted(&o->op, join_table_size(*t));
+        is_full = hash_spill_wanted(&o->op, join_table_size(*t));
         /* By fixed counts of rows, so that the outcome does not depend on the borders of batches. */
         for (; (*t)->rows.rows > w.at && !is_swapped(o); w.at *= 2)
             TRY_RETURN(try_swap(o, &w, *t, w.at / SWAP_RATIO));

@@ -1,6 +1,7 @@
 #include "sql/exec/hash_parts.h"
 
 #include "base/assert.h"
+#include "sql/plan/hash_memory.h"
 
 struct hash_parts {
     struct op              *op;
@@ -11,6 +12,19 @@ struct hash_parts {
     struct hash_part       *waiting; /* the last is taken first */
     size_t                  count, capacity;
 };
+
+bool hash_spill_wanted(const struct op *op, size_t held)
+{
+    return spill_wanted(op, held) && !hash_may_borrow(op->x->c, &op->x->account, held);
+}
+
+bool hash_cache_is_full(const struct op *op, size_t held)
+{
+    size_t work_mem = op->x->c->settings.work_mem;
+
+    return ((work_mem > 0 && held > work_mem) || spill_wanted(op, held)) &&
+           !hash_may_borrow(op->x->c, &op->x->account, held);
+}
 
 status hash_parts_new(struct op *op, const struct row_shape *side_0, const struct row_shape *side_1,
                       struct hash_parts **out)

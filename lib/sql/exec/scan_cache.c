@@ -1,6 +1,6 @@
 #include "sql/exec/scan_cache.h"
 
-#include "sql/exec/spill.h"
+#include "sql/exec/hash_parts.h"
 
 enum { KEYS_MAX = 4 }; /* the filter checks further equalities */
 
@@ -107,13 +107,6 @@ static void add_rows(struct scan_cache *c, const struct row_shape *shape, const 
     }
 }
 
-static bool is_too_large(const struct scan_cache *c)
-{
-    size_t size = arena_size(c->arena), size_max = c->op->x->c->settings.work_mem;
-
-    return (size_max > 0 && size > size_max) || spill_wanted(c->op, size);
-}
-
 /* NO_DATA: all rows are kept. OK: they do not fit. */
 static status fill(struct scan_cache *c)
 {
@@ -127,7 +120,7 @@ static status fill(struct scan_cache *c)
     row_shape_from_types(op->x, types, count, &shape);
     c->table = row_table_new(c->arena, shape.types, c->key_count);
     TRY_RETURN(op->class->rewind(op));
-    while (!is_too_large(c)) {
+    while (!hash_cache_is_full(c->op, arena_size(c->arena))) {
         const struct batch *b;
 
         TRY_RETURN(sql_check_interrupts(op->x->c));

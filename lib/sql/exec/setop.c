@@ -185,7 +185,7 @@ static status count_batch(struct hashed_set_op *o, size_t side, const struct bat
     for (size_t i = 0; i < batch_live_count(b); i++)
         TRY_RETURN(count_row(o, side, b, batch_live_row(b, i)));
     if (!o->full && side == 0 && o->part.level < PART_LEVELS_MAX &&
-        spill_wanted(op, arena_size(op->arena))) {
+        hash_spill_wanted(op, arena_size(op->arena))) {
         if (o->parts == NULL)
             TRY_RETURN(hash_parts_new(op, &o->shape, &o->shape, &o->parts));
         hash_parts_begin(o->parts, o->part.level);

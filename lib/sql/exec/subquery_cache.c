@@ -1,6 +1,6 @@
 #include "sql/exec/subquery_cache.h"
 
-#include "sql/exec/spill.h"
+#include "sql/exec/hash_parts.h"
 
 enum {
     RUNS_BEFORE_KEEPING = 16, /* a short statement pays nothing */
@@ -52,9 +52,10 @@ bool subquery_cache_is_complete(const struct subquery_cache *c)
     return c != NULL && c->is_complete;
 }
 
-static bool is_too_large(const struct subquery_cache *c, const struct arena *a)
+/* The results of single runs borrow no memory, because their keys may never come again. */
+static bool has_too_many_runs(const struct subquery_cache *c)
 {
-    size_t size = arena_size(a), size_max = c->root->x->c->settings.work_mem;
+    size_t size = arena_size(c->arena), size_max = c->root->x->c->settings.work_mem;
 
     return (size_max > 0 && size > size_max) || spill_wanted(c->root, size);
 }
@@ -80,7 +81,7 @@ static status read_groups(struct subquery_cache *c, struct op *op, const struct 
                           struct row_table *table)
 {
     TRY_RETURN(op_rewind(op));
-    while (!is_too_large(c, row_table_arena(table))) {
+    while (!hash_cache_is_full(c->root, arena_size(row_table_arena(table)))) {
         const struct batch *b;
 
         TRY_RETURN(op_next(op, &b));
@@ -184,7 +185,7 @@ static void keep_run(struct subquery_cache *c, const struct subquery_result *r)
 
     if (c->arena == NULL)
         c->arena = new_arena(c);
-    if (c->table == NULL || is_too_large(c, c->arena)) {
+    if (c->table == NULL || has_too_many_runs(c)) {
         arena_reset(c->arena);
         c->bytes_type = type_by_oid(OID_BYTEA);
         c->table = row_table_new(c->arena, &c->bytes_type, 1);

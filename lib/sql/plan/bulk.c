@@ -1,5 +1,7 @@
 #include "sql/plan/bulk.h"
 
+#include "sql/plan/hash_memory.h"
+
 #define SEEK_LOOKUPS  2.0  /* opening a cursor, in point reads */
 #define ENTRY_LOOKUPS 0.08 /* one of the first entries of a cursor, which come row by row */
 #define FIRST_ENTRIES 100.0
@@ -78,10 +80,10 @@ double cost_when_repeated(const struct plan_node *n)
 
 double hash_surcharge(const struct level *lv, double built, double probed)
 {
-    size_t work_mem = lv->p->c->settings.work_mem;
     double cost = in_bulk(lv, built) * BULK_BUILD;
+    size_t size_max = cost > 0 ? hash_memory_max(lv->p->c) : 0;
 
-    if (cost > 0 && work_mem > 0 && built * ROW_BYTES > (double)work_mem)
+    if (size_max > 0 && built * ROW_BYTES > (double)size_max)
         cost += (built + probed) * BULK_SPILL;
     return cost;
 }

@@ -152,7 +152,8 @@ SQL_TEST(errors_leave_nothing)
 }
 
 /* With an account that holds a fraction of the rows. */
-static status run_limited(struct sql_fixture *s, const char *text, size_t limit)
+/* Others hold `taken` bytes of the limit. */
+static status run_beside(struct sql_fixture *s, const char *text, size_t limit, size_t taken)
 {
     struct arena       *a = arena_new(env_heap(s->f->env), NULL);
     struct mem_account  account;
@@ -164,6 +165,7 @@ static status run_limited(struct sql_fixture *s, const char *text, size_t limit)
     status              st;
 
     mem_account_init(&account, NULL, "query", limit);
+    mem_account_charge(&account, taken);
     assert_st_ok(parse_statements(s->f->env, a, slice_cstr(text), &parsed));
     sql_begin(s, TXN_SERIALIZABLE);
     assert_st_ok(bind_statement(&s->context, a, parsed.statements[0].node, text, NULL, &q));
@@ -172,10 +174,49 @@ static status run_limited(struct sql_fixture *s, const char *text, size_t limit)
     while (st_ok(st))
         st = execution_next(x, 0, &b);
     execution_close(x);
-    assert_int_equal(account.used, 0);
+    assert_int_equal(account.used, taken);
     sql_rollback(s);
     arena_free(a);
     return st;
+}
+
+static status run_limited(struct sql_fixture *s, const char *text, size_t limit)
+{
+    return run_beside(s, text, limit, 0);
+}
+
+static bool spills(struct sql_fixture *s, const char *text, size_t limit, size_t taken)
+{
+    status st;
+
+    s->context.temp.size_max = 1;
+    st = run_beside(s, text, limit, taken);
+    if (st == STATUS_NO_DATA)
+        return false;
+    assert_string_equal(status_sqlstate(st), "53400");
+    st_clear(st);
+    return true;
+}
+
+#define WIDE_ROWS "(SELECT g, repeat('x', 2000) || g AS s FROM generate_series(1, 4000) g OFFSET 0)"
+
+SQL_TEST(borrowing)
+{
+    enum { MIB = 1 << 20 };
+    static const char *const list[] = {
+        "SELECT count(*) FROM (SELECT s FROM " WIDE_ROWS " a GROUP BY s) x",
+        "SELECT max(a.s || b.s) FROM " WIDE_ROWS " a FULL JOIN " WIDE_ROWS " b USING (g)",
+        "SELECT s FROM " WIDE_ROWS " a EXCEPT SELECT 'y'"};
+
+    s->context.settings.no_mergejoin = true;
+    for (size_t i = 0; i < ARRAY_LEN(list); i++) { /* each table has 8 MB */
+        work_mem(s, 4 * MIB);
+        assert_false(spills(s, list[i], 512 * MIB, 0));
+        assert_true(spills(s, list[i], 512 * MIB, 128 * MIB));
+        assert_true(spills(s, list[i], 80 * MIB, 0));
+        work_mem(s, 3 * MIB);
+        assert_true(spills(s, list[i], 512 * MIB, 0));
+    }
 }
 
 SQL_TEST(near_the_limit)
@@ -257,6 +298,7 @@ int main(void)
         T("temp_file_limit and a missing place fail the statement", file_limit),
         T("errors in the middle leave no file and no memory", errors_leave_nothing),
         T("a memory limit that comes near makes operators spill", near_the_limit),
+        T("a hash table borrows a part of the idle memory, unless work_mem was lowered", borrowing),
         T("a full disk fails the statement that fills it alone", full_disk),
     };
 
