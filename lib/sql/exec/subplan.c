@@ -621,13 +621,22 @@ static status set_args_at(void *batch, size_t position)
     return set_args(b->site, &row, b->arena);
 }
 
+/* In the inner side of a loop, the outer values may all be the loop's. */
+static bool differs_by_row(const struct expr *e)
+{
+    for (size_t i = 0; i < e->subquery.arg_count; i++)
+        if (e->subquery.args[i]->kind != EXPR_OUTER)
+            return true;
+    return false;
+}
+
 static status subplan_expect(struct subplan_site *site, const struct column *columns,
                              const uint16_t *selected, size_t count, struct arena *a)
 {
     const struct expr *e = site->expr;
     struct outer_batch b = {site, columns, selected, a};
 
-    if (count < 2 || e->subquery.arg_count == 0)
+    if (count < 2 || !differs_by_row(e))
         return STATUS_OK;
     TRY_RETURN(state_of(site->context->execution, e->subquery.plan_id, &site->state));
     if (subquery_cache_is_complete(site->state->cache))
