@@ -2,10 +2,17 @@
 
 #include <string.h>
 
+#include "base/hmap.h"
 #include "sql/eval/vector/loops.h"
 #include "sql/types/numeric_small.h"
 
-enum { FIRST_ROWS = 16 }; /* the first page grows from here */
+enum {
+    FIRST_ROWS = 16,    /* the first page grows from here */
+    SHARED_FROM = 4096, /* rows; the values of fewer stay in the processor's cache anyway */
+    SHARED_SIZE_MAX = 64,
+    RECENT_COUNT = 1024,
+    MISSES_MAX = 1024, /* then the column has too many different values */
+};
 
 static enum stored_form form_of(uint32_t type)
 {
@@ -133,14 +140,33 @@ static void append_ints(struct stored_column *c, size_t at, const struct vector 
     c->scale = v->scale;
 }
 
+/* Rows with equal values share a copy. That saves memory, and readers in any order a cache miss. */
+static slice keep_value(struct arena *a, struct stored_column *c, slice value)
+{
+    slice *recent;
+
+    if (c->recent == NULL || c->misses > MISSES_MAX || value.size > SHARED_SIZE_MAX)
+        return arena_copy(a, value);
+    recent = &c->recent[hash_bytes(value.data, value.size, 0) % RECENT_COUNT];
+    if (recent->data != NULL && slice_eq(*recent, value)) {
+        c->misses -= c->misses > 0;
+    } else {
+        c->misses++;
+        *recent = arena_copy(a, value);
+    }
+    return *recent;
+}
+
 static void append_datums(struct arena *a, struct stored_column *c, size_t at,
                           const struct vector *v, struct live_rows live)
 {
+    if (c->is_slice && c->recent == NULL && at >= SHARED_FROM)
+        c->recent = ARENA_ARRAY(a, slice, RECENT_COUNT);
     FOR_LIVE(live, row, {
         datum value = {0};
 
         if (!vector_is_null(v, row))
-            value = c->is_slice ? (datum){.s = arena_copy(a, v->datums[row].s)} : v->datums[row];
+            value = c->is_slice ? (datum){.s = keep_value(a, c, v->datums[row].s)} : v->datums[row];
         STORED(datum, c->pages, at) = value;
         at++;
     });

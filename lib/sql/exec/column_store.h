@@ -21,6 +21,8 @@ struct stored_column {
     int64_t          low, high; /* of integers that are not null; low > high: there is none */
     void           **pages;
     bool           **nulls; /* pages again; NULL: no row is null */
+    slice *recent; /* copies that later rows may share, by hash; NULL: there are few rows */
+    size_t misses; /* of `recent`, less its hits */
 };
 
 struct column_store {

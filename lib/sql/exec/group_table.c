@@ -320,15 +320,25 @@ static ALWAYS_INLINE uint32_t find_row(struct group_table *t, const struct vecto
     return group;
 }
 
-static void fetch_ahead(const struct group_table *t, const uint64_t *hashes, struct live_rows live)
+/* Fetch the record of the first group with each row's hash. Its state and its keys lie at its two ends. */
+static void fetch_ahead(const struct group_table *table, const uint64_t *hashes,
+                        struct live_rows live)
 {
-    size_t mask = t->slot_count - 1;
+    const struct group_table t = *table;
+    size_t                   mask = t.slot_count - 1;
 
-    FOR_LIVE(live, row, PREFETCH(&t->slots[hashes[row] & mask]));
+    FOR_LIVE(live, row, PREFETCH_LATER(&t.slots[hashes[row] & mask]));
     FOR_LIVE(live, row, {
-        uint32_t group = t->slots[hashes[row] & mask].group;
+        size_t      at = hashes[row] & mask;
+        const char *record;
 
-        PREFETCH(record_of(t, group - (group != 0)));
+        while (t.slots[at].hash != (uint32_t)hashes[row] && t.slots[at].group != 0)
+            at = (at + 1) & mask;
+        if (t.slots[at].group == 0)
+            continue;
+        record = record_of(&t, t.slots[at].group - 1);
+        PREFETCH_LATER(record);
+        PREFETCH_LATER(record + t.record_size - 1);
     });
 }
 
