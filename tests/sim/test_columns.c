@@ -256,6 +256,30 @@ static void dropped_rows_count_as_read(UNUSED void **state)
     close_world(&w);
 }
 
+/* As in PostgreSQL, a comparison may run before the conditions that stand in front of it. No condition
+ * that can fail runs before a policy. */
+static void order_of_conditions(UNUSED void **state)
+{
+    struct world w;
+
+    make_numbers(&w);
+    must(w.writer, "create role guest; grant select on n to guest;"
+                   "alter table n enable row level security; create policy p on n using (v <> 7)");
+    transpose(&w);
+    assert_string_equal(
+        must(w.reader, "select count(*) from n where 100 / (v - 7) > 0 and v between 8 and 9"),
+        "100");
+    assert_string_equal(
+        lab_sql(w.reader, "select count(*) from n where k / (k - 3007) > 0 and v = 7").sqlstate,
+        "22012");
+    must(w.reader, "set role guest");
+    assert_string_equal(
+        must(w.reader, "select count(*) from n where 100 / (v - 7) > 0 and v between 7 and 8"),
+        "50");
+    assert_true(stretch_rows(&w) > 9000);
+    close_world(&w);
+}
+
 static void open_cursor(UNUSED void **state)
 {
     struct world w;
@@ -295,6 +319,9 @@ int main(void)
         T("stretches give what single rows give, whatever was changed", random_changes),
         T("the bounds of a block bring back no old version, and hide no new one", hidden_versions),
         T("rows that a block's filter drops count as read", dropped_rows_count_as_read),
+        T("a block's filter hides no error of the rows that it keeps, and shows none of a hidden "
+          "row",
+          order_of_conditions),
         T("an open cursor keeps its rows through writes and compactions", open_cursor),
         T("rows that are scanned get into column blocks by themselves", scans_bring_columns),
     };
