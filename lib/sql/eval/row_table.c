@@ -91,8 +91,10 @@ static void grow(struct row_table *t)
     t->bucket_count *= 4;
     t->buckets = ARENA_ARRAY(t->a, struct row_entry *, t->bucket_count);
     t->tails = ARENA_ARRAY(t->a, struct row_entry *, t->bucket_count);
-    for (size_t i = 0; i < t->count; i++)
+    for (size_t i = 0; i < t->count; i++) {
+        mem_account_step(t->account, i);
         append_entry(t, t->entries[i]);
+    }
 }
 
 struct row_entry *row_table_add(struct row_table *t, uint64_t hash, struct kept_row row)
