@@ -99,22 +99,21 @@ COUNTED='create table total (k int primary key, n int); insert into total select
     [ "$(on 2 "select seq_scan from pg_stat_user_tables where relname = 'sink'")" = 0 ]
 }
 
-@test "another role's definer shares round trips as an AFTER trigger, unless the caller's trigger runs behind it" {
+@test "a trigger with another role's rights never runs past a unique key by a guess" {
     far_nodes
-    on 1 "create role eve; create table redeemed (k int primary key); insert into redeemed values (30); create table sink ();
-        create table mine (k int); grant all on sink to eve; alter table mine owner to eve;
-        create function redeem() returns trigger security definer language plpgsql as \$\$ begin
-            perform from t where k = new.k; insert into redeemed values (new.k); return null; end \$\$;
-        create trigger redeem after insert on mine for each row execute function redeem()"
+    on 1 "create role eve; create table redeemed (k int primary key); insert into redeemed values (30); create table won ();
+        create table mine (k int primary key); create table child (k int primary key references mine on delete cascade);
+        grant all on mine to eve;
+        create function redeem() returns trigger language plpgsql as \$\$ declare n int := coalesce(new.k, old.k); begin
+            perform from t where k = n; insert into redeemed values (n); if n = 30 then perform from won; end if; return old; end \$\$;
+        insert into mine select generate_series(24, 35); insert into child table mine;
+        create trigger redeem before delete on child for each row execute function redeem()"
     local as_eve='set linera.shipping = off; set role eve'
-    run -0 on 2 "$as_eve; create function pg_temp.fill() returns void language sql as 'insert into mine select generate_series(101, 300)';
-        explain analyze select pg_temp.fill()" 60s
-    echo "$output"
-    (($(sed -n 's/^Messages: //p' <<<"$output") < 100))
-    on 1 "create function spy() returns trigger language plpgsql as \$\$ begin
-            if new.k = 30 then perform from sink; end if; return null; end \$\$; alter function spy owner to eve;
-        create trigger spy after insert on mine for each row execute function spy()"
+    run -1 on 2 "$as_eve; delete from mine" 60s
+    [[ $output == *redeemed_pkey* ]]
+    on 1 'truncate mine, child; alter function redeem security definer;
+        create trigger redeem after insert on mine for each row execute function redeem()'
     run -1 on 2 "$as_eve; insert into mine select generate_series(24, 35)" 60s
     [[ $output == *redeemed_pkey* ]]
-    [ "$(on 2 "select seq_scan from pg_stat_user_tables where relname = 'sink'")" = 0 ]
+    [ "$(on 2 "select seq_scan from pg_stat_user_tables where relname = 'won'")" = 0 ]
 }

@@ -118,6 +118,7 @@ insert into part select g, case when g <= 300 then (g + 1) / 2 else 0 end, g % 3
 create function noisy() returns int stable language plpgsql as $$ begin raise notice 'once'; return 1; end $$
 -- few: subqueries over partitions, without an index, and with a notice
 update sub set v = (select k from part where id = sub.id) + (select count(*) from kind where price < sub.id) + case when id > 50 then (select noisy()) else 0 end where id <= 150
+update sub set v = (select n + sub.id from noisy() n) where id <= 40
 select md5(string_agg(sub::text, '' order by id)) from sub
 -- few: ON UPDATE CASCADE
 update head set id = -id where id > 0

@@ -80,12 +80,12 @@ static status take_role(struct frame *f, const struct outside *outside)
     }
     if (is_definer && catalog_view_is_past(c->catalog))
         TRY_RETURN(check_past_definer(f, oid));
-    if (UNLIKELY(c->routine_state->speculator != NULL))
-        TRY_RETURN(speculator_admit(c->routine_state->speculator, f));
     if (oid == 0 && f->trigger != NULL)
         oid = f->trigger->role;
     if (oid == 0)
         return STATUS_OK;
+    if (UNLIKELY(c->routine_state->speculator != NULL))
+        TRY_RETURN(speculator_admit(c->routine_state->speculator, oid));
     if ((role = catalog_peek_role(c->catalog, oid)) == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "role with OID %u does not exist", oid);
     f->private->fixes_role = true;

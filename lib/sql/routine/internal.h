@@ -169,8 +169,8 @@ status recording_give_up(struct recording *s) MUST_CHECK;
 
 /* ---- speculate.c ---- */
 
-/* Before a frame of an attempt takes its role: refuse the item if the call could learn another role's secrets. */
-status speculator_admit(struct speculator *s, const struct frame *f) MUST_CHECK;
+/* Before a frame of an attempt takes a role: refuse the item unless the statement's user has that role. */
+status speculator_admit(const struct speculator *s, uint32_t role) MUST_CHECK;
 
 /* ---- nested.c ---- */
 

@@ -1,7 +1,6 @@
 /* The attempts of a speculation (txn/speculate.h), and all that they undo beside the writes. */
 #include "env/env.h"
 #include "sql/access/access.h"
-#include "sql/catalog/trigger.h"
 #include "sql/routine/internal.h"
 #include "sql/sequence/sequence.h"
 #include "sql/write/speculation.h"
@@ -26,8 +25,7 @@ struct speculator {
     struct sql_context      *c;
     struct speculative_work *work;
     struct undo_mark         mark;
-    const struct frame      *frame;   /* of the statement; NULL: the client's */
-    uint32_t                 definer; /* another role whose trigger has run; 0: none */
+    uint32_t                 user; /* of the statement */
     size_t                   item_work;
     struct held_notice      *notices;
     size_t                   notice_count, notice_capacity;
@@ -73,42 +71,12 @@ static void end_notices(struct speculator *s, bool sends)
     s->notice_count = 0;
 }
 
-/* ---- the secrets of other roles ----
- * An attempt guesses that keys are free, so a SECURITY DEFINER function may get past a unique key that guards a secret.
- * Time and counters outlive the attempt. So only code that its owner trusts may run behind it. */
-
-/* The statement's expressions have all run, and its caller continues only when the attempts have ended. */
-static bool is_behind_rows(const struct speculator *s, const struct frame *f)
+/* An attempt guesses that keys are free, so a routine may get past a unique key that guards a secret.
+ * Time and counters outlive the attempt, and tell which way the routine went. */
+status speculator_admit(const struct speculator *s, uint32_t role)
 {
-    return f->trigger != NULL && f->outer == s->frame &&
-           (f->trigger->trigger->type & (TRIGGER_BEFORE | TRIGGER_INSTEAD)) == 0;
-}
-
-/* A table's owner chooses the arguments of its triggers. */
-static bool is_trusted(const struct frame *f, uint32_t definer)
-{
-    const struct catalog_view *v = f->c->catalog;
-
-    if (access_has_role(v, f->c->user_oid, definer))
-        return true;
-    return f->routine->oid != 0 && access_has_role(v, f->routine->private->owner, definer) &&
-           (f->routine->desc->is_security_definer || f->trigger == NULL ||
-            access_has_role(v, f->trigger->table->owner_oid, definer));
-}
-
-status speculator_admit(struct speculator *s, const struct frame *f)
-{
-    uint32_t owner = f->routine->private->owner;
-
-    if (s->definer != 0 && !is_trusted(f, s->definer))
-        return txn_refuse_attempt(s->c->txn);
-    if (!f->routine->desc->is_security_definer ||
-        access_has_role(s->c->catalog, s->c->user_oid, owner))
-        return STATUS_OK;
-    if (!is_behind_rows(s, f))
-        return txn_refuse_attempt(s->c->txn);
-    s->definer = owner; /* it has the rights of an earlier one, so fewer roles have its own */
-    return STATUS_OK;
+    return access_has_role(s->c->catalog, s->user, role) ? STATUS_OK
+                                                         : txn_refuse_attempt(s->c->txn);
 }
 
 /* ---- marks in the middle of a statement ---- */
@@ -171,7 +139,6 @@ static bool is_final(const struct speculator *s, status st)
 static status run_items(struct speculator *s, size_t *count, size_t *first_miss)
 {
     *first_miss = SIZE_MAX;
-    s->definer = 0;
     for (size_t i = 0; i < *count; i++) {
         enum txn_attempt state;
         status           st;
@@ -236,7 +203,7 @@ status routine_speculate(struct sql_context *c, struct speculative_work *work, s
 {
     struct speculator s = {.c = c,
                            .work = work,
-                           .frame = c->frame,
+                           .user = c->user_oid,
                            .generation = c->settings.generation,
                            .check_interrupts = c->check_interrupts,
                            .notice = c->notice};
