@@ -1,22 +1,19 @@
-/* Grouping: all rows in one group, groups that come sorted, groups in a hash table. Also DISTINCT,
- * which is grouping without aggregates.
+/* Grouping: all rows in one group, or groups in a hash table; aggregate_sorted.c has groups that come
+ * sorted. Also DISTINCT, which is grouping without aggregates.
  *
  * Grouping sets share one hash table. Each input row is added once for each set, with nulls for the
  * keys that the set lacks, and the number of the set as one more key.
  *
  * The input is read as typed vectors. A batch finds all its groups first. Then each aggregate that has a
  * kernel takes the whole batch, and the others take it row by row. */
+#include "sql/exec/aggregate_internal.h"
+
 #include <string.h>
 
 #include "base/assert.h"
 #include "sql/eval/vector/loops.h"
-#include "sql/exec/aggregate_kernels.h"
-#include "sql/exec/group_table.h"
-#include "sql/exec/hash_parts.h"
-#include "sql/exec/op_vectors.h"
 #include "sql/exec/sort_runs.h"
 #include "sql/bind/grouping_sets.h"
-#include "sql/func/aggregate/aggregate_hypothetical.h"
 #include "sql/types/order.h"
 
 /* With so few groups, a batch is parted by group once, and each aggregate adds up each part. */
@@ -28,83 +25,6 @@ struct held_rows {
     struct kept_row  *rows;
     size_t            count, capacity;
     struct sort_runs *runs; /* what did not fit in memory, sorted; NULL: all did */
-};
-
-/* An expression over the input. */
-struct input_expr {
-    struct eval        *eval;
-    struct vector_expr *typed; /* NULL until it is needed */
-};
-
-struct agg_call {
-    struct hypothetical_order    hypothetical; /* first: its function finds the call by it */
-    struct op                   *op;
-    const struct plan_aggregate *plan;
-    struct fn_call               call;
-    size_t                       arg_count, all_count; /* all: with those only sorted by */
-    size_t                       direct_count; /* the first ones, computed on the group's keys */
-    struct input_expr           *args;
-    struct input_expr            filter;
-    struct aggregate_input       input;
-    size_t                       held_offset; /* among the states of a group */
-    /* Of the input batch. */
-    struct live_rows             rows;   /* that it adds */
-    bool                        *passes; /* by row: FILTER lets it through */
-    struct vector               *vectors;
-    struct column               *columns; /* the same, if it has no kernel */
-    datum                       *values;
-    bool                        *nulls;
-    struct row_shape             shape;
-    struct plan_key             *order; /* by what held rows are sorted: ORDER BY, then all */
-    size_t                       order_count;
-    bool                         holds;
-    /* DISTINCT with a kernel: the pairs of a group and a value that were added. */
-    struct row_shape             seen_shape;
-    struct group_table          *seen;
-};
-
-struct agg_op {
-    struct op            op;
-    struct batch         raw;
-    size_t               group_count, call_count;
-    size_t               set_count; /* 0: no grouping sets */
-    struct input_expr   *groups;
-    struct row_shape     key_shape;
-    bool                *carried; /* as in the plan, for each key of key_shape */
-    struct agg_call     *calls;
-    size_t               state_size;   /* of all calls, for one group */
-    size_t               kernel_count; /* calls that have one */
-    bool                 adds_by_rows; /* some call has none */
-    bool                 is_typed;     /* kernels may be used */
-    bool                 has_effects;  /* its arguments or FILTERs do */
-    struct group_table  *table;
-    char                *current; /* plain and sorted: the states of the open group */
-    size_t               emit_at;
-    bool                 built, done;
-    struct arena        *held; /* rows that the current group holds */
-    /* The input batch. */
-    struct vector_batch  input;
-    const struct column *input_columns; /* NULL: its expressions are computed on vectors */
-    struct vector       *keys;
-    char               **row_states; /* by row: those of its group */
-    struct arena        *scratch;
-    /* Sorted. */
-    size_t               input_at;
-    bool                *starts; /* by position among the live rows: a group begins there */
-    struct arena        *sorted; /* groups of the batch being handed out */
-    struct batch         cut;    /* the input up to a row that fails */
-    size_t               failing_row;
-    status               failure; /* of that row */
-    /* Hashed: rows of groups for which the table has no room go to parts, each a smaller input. */
-    struct row_shape     input_shape;
-    struct hash_parts   *parts; /* NULL: all groups fit */
-    struct hash_part     part;  /* being grouped */
-    struct spill_reader *reader;
-    struct batch         part_batch;
-    /* No new groups; their rows go to parts. Plain: no new values for `seen`; they are held. */
-    bool                 full;
-    datum               *row_values;
-    bool                *row_nulls;
 };
 
 /* ---- opening ---- */
@@ -410,8 +330,7 @@ static void hold_row(struct agg_op *o, struct agg_call *g, char *states, size_t 
     held_add(a, held_of(g, states), row_keep(a, &g->shape, g->columns, row));
 }
 
-/* One input row goes to the aggregates that have no kernel. */
-static status add_row(struct agg_op *o, struct arena *state_arena, char *states, size_t row)
+status agg_add_row(struct agg_op *o, struct arena *state_arena, char *states, size_t row)
 {
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
@@ -448,8 +367,7 @@ static status sort_held(struct agg_op *o, struct agg_call *g, struct held_rows *
     return rows_sort(&o->op, g->order, g->order_count, h->rows, h->count);
 }
 
-/* Write what the current group holds to a temporary file when it is too much for memory. */
-static status spill_held(struct agg_op *o)
+status agg_spill_held(struct agg_op *o)
 {
     if (o->current == NULL || !spill_wanted(&o->op, arena_size(o->held)))
         return STATUS_OK;
@@ -525,8 +443,7 @@ static status feed_held(struct agg_op *o, struct agg_call *g, struct arena *a, v
     return STATUS_OK;
 }
 
-/* Its keys are in row `at` of the raw columns. */
-static status finish_group(struct agg_op *o, struct arena *a, char *states, size_t set, size_t at)
+status agg_finish_group(struct agg_op *o, struct arena *a, char *states, size_t set, size_t at)
 {
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
@@ -618,14 +535,14 @@ static status compute_call(struct agg_op *o, struct agg_call *g, struct live_row
     return STATUS_OK;
 }
 
-static status compute_calls(struct agg_op *o, struct live_rows live)
+status agg_compute_calls(struct agg_op *o, struct live_rows live)
 {
     for (size_t i = 0; i < o->call_count; i++)
         TRY_RETURN(compute_call(o, &o->calls[i], live));
     return STATUS_OK;
 }
 
-static status compute_keys(struct agg_op *o)
+status agg_compute_keys(struct agg_op *o)
 {
     for (size_t i = 0; i < o->group_count; i++)
         TRY_RETURN(
@@ -633,7 +550,7 @@ static status compute_keys(struct agg_op *o)
     return STATUS_OK;
 }
 
-static status compute_input(struct agg_op *o, const struct vector_batch *b)
+status agg_compute_input(struct agg_op *o, const struct vector_batch *b)
 {
     struct batch datums;
 
@@ -644,8 +561,8 @@ static status compute_input(struct agg_op *o, const struct vector_batch *b)
         TRY_RETURN(batch_of_vectors(b, o->scratch, &datums));
         o->input_columns = datums.columns;
     }
-    TRY_RETURN(compute_keys(o));
-    return compute_calls(o, b->live);
+    TRY_RETURN(agg_compute_keys(o));
+    return agg_compute_calls(o, b->live);
 }
 
 /* ---- adding a batch ---- */
@@ -692,7 +609,7 @@ static status add_to_current(struct agg_op *o)
         TRY_RETURN(aggregate_add_to_one(&g->input, o->current, rows, o->scratch));
     }
     if (o->adds_by_rows)
-        FOR_LIVE(o->input.live, row, TRY_RETURN(add_row(o, o->op.arena, o->current, row)));
+        FOR_LIVE(o->input.live, row, TRY_RETURN(agg_add_row(o, o->op.arena, o->current, row)));
     return STATUS_OK;
 }
 
@@ -748,7 +665,7 @@ static status add_to_groups(struct agg_op *o, const uint32_t *groups, struct liv
         TRY_RETURN(aggregate_add_to_each(&g->input, o->row_states, rows, o->scratch));
     }
     if (o->adds_by_rows)
-        FOR_LIVE(live, row, TRY_RETURN(add_row(o, o->op.arena, o->row_states[row], row)));
+        FOR_LIVE(live, row, TRY_RETURN(agg_add_row(o, o->op.arena, o->row_states[row], row)));
     return STATUS_OK;
 }
 
@@ -791,7 +708,7 @@ static status add_empty_sets(struct agg_op *o)
         uint32_t group;
 
         if (o->group_count == 0 ||
-            memchr(o->op.node->aggregate.sets + set * o->group_count, true, o->group_count) == NULL)
+            memchr(o->op.node->aggregate.sets + set * o->group_count, 1, o->group_count) == NULL)
             TRY_RETURN(group_table_add(o->table, keys_of_set(o, set, NULL), o->input.live,
                                        o->scratch, &group));
     }
@@ -876,7 +793,7 @@ static status stop_growing(struct agg_op *o)
 static status end_pass(struct agg_op *o)
 {
     TRY_RETURN(stop_growing(o));
-    TRY_RETURN(spill_held(o));
+    TRY_RETURN(agg_spill_held(o));
     TRY_RETURN(mem_account_check(&o->op.x->account));
     return sql_check_interrupts(o->op.x->c);
 }
@@ -901,7 +818,7 @@ static status add_for_each_set(struct agg_op *o)
 /* With grouping sets, a row from a part has its set in the last column. */
 static status take_batch(struct agg_op *o, const struct vector_batch *b, bool is_from_part)
 {
-    TRY_RETURN(compute_input(o, b));
+    TRY_RETURN(agg_compute_input(o, b));
     if (o->table == NULL)
         TRY_RETURN(add_to_current(o));
     else if (o->set_count == 0)
@@ -1018,7 +935,7 @@ static status next_hashed(struct agg_op *o, size_t *n)
         }
         if (o->set_count > 0)
             set = group_table_key(o->table, states, o->group_count, &null);
-        TRY_RETURN(finish_group(o, o->op.rows, states, (size_t)set.i, *n));
+        TRY_RETURN(agg_finish_group(o, o->op.rows, states, (size_t)set.i, *n));
     }
     return STATUS_OK;
 }
@@ -1028,263 +945,12 @@ static status next_plain(struct agg_op *o, size_t *n)
     if (o->done)
         return STATUS_OK;
     o->done = true;
-    TRY_RETURN(finish_group(o, o->op.arena, o->current, 0, 0));
+    TRY_RETURN(agg_finish_group(o, o->op.arena, o->current, 0, 0));
     *n = 1;
     return STATUS_OK;
 }
 
-/* ---- sorted ---- */
-
-/* The keys of the open group stand in the next row of the raw columns: `n` below. */
-
-static bool is_open_key(struct agg_op *o, size_t n, size_t key, datum value, bool null)
-{
-    const struct column *c = &o->raw.columns[key];
-
-    if (null || c->nulls[n])
-        return null == c->nulls[n];
-    return value_compare(&o->op.x->account, o->key_shape.types[key], c->values[n], value) == 0;
-}
-
-static void open_sorted_group(struct agg_op *o, size_t n, char *states, size_t row)
-{
-    for (size_t i = 0; i < o->group_count; i++) {
-        struct column *c = &o->raw.columns[i];
-
-        c->nulls[n] = vector_is_null(&o->keys[i], row);
-        if (o->keys[i].form == VECTOR_INTS && o->key_shape.types[i]->datum_kind == DATUM_INT) {
-            c->values[n].i = o->keys[i].ints[row];
-            continue;
-        }
-        c->values[n] = c->nulls[n] ? (datum){0} : vector_value(&o->keys[i], row, o->scratch);
-        if (o->key_shape.is_slice[i] && !c->nulls[n])
-            c->values[n].s = arena_copy(o->sorted, c->values[n].s);
-    }
-    o->current = states;
-}
-
-static status end_sorted_group(struct agg_op *o, size_t *n)
-{
-    TRY_RETURN(finish_group(o, o->sorted, o->current, 0, *n));
-    o->current = NULL;
-    ++*n;
-    return STATUS_OK;
-}
-
-static void mark_changes(struct agg_op *o, size_t key)
-{
-    struct live_rows   live = o->input.live;
-    const struct type *type = o->key_shape.types[key];
-    struct vector     *v = &o->keys[key];
-    bool               is_int = v->form == VECTOR_INTS ||
-                  (type->datum_kind == DATUM_INT && vector_to_ints(v, live, o->scratch));
-
-    if (is_int && v->nulls == NULL && live.selected == NULL) {
-        const int64_t *ints = v->ints;
-        bool          *starts = o->starts;
-
-        for (size_t i = 1; i < live.count; i++)
-            starts[i] |= ints[i] != ints[i - 1];
-        return;
-    }
-    if (!is_int)
-        vector_to_datums(v, live, o->scratch);
-    for (size_t i = 1; i < live.count; i++) {
-        size_t row = live_row(live, i), before = live_row(live, i - 1);
-
-        if (v->nulls != NULL && (v->nulls[row] || v->nulls[before]))
-            o->starts[i] |= v->nulls[row] != v->nulls[before];
-        else if (is_int)
-            o->starts[i] |= v->ints[row] != v->ints[before];
-        else if (!o->starts[i])
-            o->starts[i] =
-                value_compare(&o->op.x->account, type, v->datums[before], v->datums[row]) != 0;
-    }
-}
-
-static void find_starts(struct agg_op *o, size_t n)
-{
-    size_t first = live_row(o->input.live, 0);
-
-    o->starts = ARENA_ARRAY(o->scratch, bool, o->input.live.count);
-    o->starts[0] = o->current == NULL;
-    for (size_t i = 0; i < o->group_count; i++) {
-        bool null = vector_is_null(&o->keys[i], first);
-
-        if (!o->starts[0])
-            o->starts[0] = !is_open_key(
-                o, n, i, null ? (datum){0} : vector_value(&o->keys[i], first, o->scratch), null);
-        mark_changes(o, i);
-    }
-}
-
-/* The row that fails may begin a group: then the group before it is whole. */
-static status fail_sorted(struct agg_op *o, size_t *n)
-{
-    struct eval_row row = {.columns = o->cut.columns, .row = o->failing_row};
-    bool            is_same = true;
-
-    for (size_t i = 0; o->current != NULL && is_row_error(o->failure) && i < o->group_count; i++) {
-        datum value;
-        bool  null;
-
-        TRY_RETURN(eval_one(o->groups[i].eval, &row, o->scratch, &value, &null));
-        is_same = is_same && is_open_key(o, *n, i, value, null);
-    }
-    if (!is_same)
-        TRY_RETURN(end_sorted_group(o, n));
-    return status_copy(o->failure);
-}
-
-static status compute_cut(void *aggregate, const struct batch *b)
-{
-    struct agg_op *o = aggregate;
-
-    o->input.live = (struct live_rows){b->rows, batch_live_count(b), b->selected};
-    TRY_RETURN(compute_keys(o));
-    return o->has_effects ? STATUS_OK : compute_calls(o, o->input.live);
-}
-
-/* Compute the input on datums, up to a row that fails. */
-static status compute_before_failure(struct agg_op *o, const struct vector_batch *b)
-{
-    arena_reset(o->scratch);
-    TRY_RETURN(batch_of_vectors(b, o->scratch, &o->cut));
-    o->input = *b;
-    o->input_columns = o->cut.columns;
-    o->failure = compute_until_failure(&o->cut, compute_cut, o);
-    o->input.live.count = batch_live_count(&o->cut);
-    o->failing_row = live_row(b->live, st_ok(o->failure) ? 0 : o->input.live.count);
-    return STATUS_OK;
-}
-
-static status fetch_sorted(struct agg_op *o, size_t *n)
-{
-    struct vector_batch *b;
-    status               st;
-
-    if (!st_ok(o->failure))
-        return fail_sorted(o, n);
-    TRY_RETURN(spill_held(o));
-    o->input.live.count = o->input_at = 0;
-    st = op_next_vectors(o->op.left, &b);
-    o->done = st == STATUS_NO_DATA;
-    if (!st_ok(st))
-        return o->done ? STATUS_OK : st;
-    if (o->is_typed)
-        st = compute_input(o, b);
-    if (!o->is_typed || is_row_error(st)) {
-        st_clear(st);
-        st = compute_before_failure(o, b);
-    }
-    TRY_RETURN(st);
-    if (o->input.live.count == 0)
-        return fail_sorted(o, n);
-    find_starts(o, *n);
-    return sql_turn(o->op.x->c);
-}
-
-/* The next rows of the input, up to position `end`. */
-struct sorted_span {
-    size_t    end;
-    uint16_t *firsts; /* the rows that begin a group */
-    size_t    first_count;
-};
-
-/* Give the next rows the states of their groups, for at most `room` groups. Where a group ends is hard
- * to predict, so the loops do not branch on it. */
-static struct sorted_span assign_states(struct agg_op *o, size_t room)
-{
-    struct live_rows live = o->input.live;
-    const bool      *starts = o->starts;
-    uint16_t        *firsts = arena_alloc(o->scratch, (MIN(room, live.count) + 1) * sizeof *firsts);
-    size_t           at = o->input_at, end = at, count = 0, size = MAX(o->state_size, 8);
-    char           **states = o->row_states, *block;
-
-    for (room -= o->current != NULL; end < live.count && count + starts[end] <= room; end++) {
-        firsts[count] = (uint16_t)live_row(live, end);
-        count += starts[end];
-    }
-    block = arena_zalloc(o->sorted, count, size);
-    for (; at < end && !starts[at]; at++)
-        states[live_row(live, at)] = o->current;
-    for (size_t group = 0; at < end; at++) {
-        group += starts[at];
-        states[live_row(live, at)] = block + (group - 1) * size;
-    }
-    return (struct sorted_span){end, firsts, count};
-}
-
-static status add_sorted_by_kernels(struct agg_op *o, size_t end)
-{
-    struct live_rows live = o->input.live;
-    size_t           first = live_row(live, o->input_at), last = live_row(live, end - 1);
-
-    for (size_t i = 0; i < o->call_count; i++) {
-        struct agg_call *g = &o->calls[i];
-        struct live_rows rows = g->rows;
-
-        if (g->input.kernel == KERNEL_NONE)
-            continue;
-        if (end - o->input_at < live.count)
-            SELECT_LIVE(rows, g->rows, o->scratch, row, row >= first && row <= last);
-        g->call.arena = o->sorted;
-        TRY_RETURN(o->row_states[first] == o->row_states[last]
-                       ? aggregate_add_to_one(&g->input, o->row_states[first], rows, o->scratch)
-                       : aggregate_add_to_each(&g->input, o->row_states, rows, o->scratch));
-    }
-    return STATUS_OK;
-}
-
-static status begin_sorted_group(struct agg_op *o, size_t *n, size_t row)
-{
-    if (o->current != NULL)
-        TRY_RETURN(end_sorted_group(o, n));
-    open_sorted_group(o, *n, o->row_states[row], row);
-    return STATUS_OK;
-}
-
-/* Add the next rows of the input, and finish all their groups but the last. */
-static status add_sorted(struct agg_op *o, size_t *n)
-{
-    struct live_rows   live = o->input.live;
-    struct sorted_span s = assign_states(o, o->has_effects ? 1 : o->op.x->eval.batch_rows - *n);
-
-    TRY_RETURN(add_sorted_by_kernels(o, s.end));
-    if (!o->adds_by_rows) {
-        for (size_t i = 0; i < s.first_count; i++)
-            TRY_RETURN(begin_sorted_group(o, n, s.firsts[i]));
-        o->input_at = s.end;
-    }
-    for (; o->input_at < s.end; o->input_at++) {
-        uint16_t row = (uint16_t)live_row(live, o->input_at);
-
-        if (o->starts[o->input_at])
-            TRY_RETURN(begin_sorted_group(o, n, row));
-        if (o->has_effects)
-            TRY_RETURN(compute_calls(o, (struct live_rows){live.size, 1, &row}));
-        TRY_RETURN(add_row(o, o->sorted, o->current, row));
-    }
-    return STATUS_OK;
-}
-
-/* Read groups until a batch of them is finished; with effects, until one is. No group is open
- * between two calls, so that the arena of a batch's groups can be emptied by the next. */
-static status next_sorted(struct agg_op *o, size_t *n)
-{
-    for (;;) {
-        if (o->input_at == o->input.live.count && !o->done)
-            TRY_RETURN(fetch_sorted(o, n));
-        if (o->done)
-            return o->current != NULL ? end_sorted_group(o, n) : STATUS_OK;
-        if (o->current != NULL && o->starts[o->input_at]) {
-            TRY_RETURN(end_sorted_group(o, n));
-            if (*n == o->op.x->eval.batch_rows || o->has_effects)
-                return STATUS_OK;
-        }
-        TRY_RETURN(add_sorted(o, n));
-    }
-}
+/* ---- the operator ---- */
 
 static status agg_next(struct op *op, const struct batch **out)
 {
@@ -1296,7 +962,7 @@ static status agg_next(struct op *op, const struct batch **out)
     if (strategy == AGG_SORTED) {
         ASSERT(o->current == NULL);
         arena_reset(o->sorted);
-        st = next_sorted(o, &n);
+        st = agg_next_sorted(o, &n);
     } else {
         if (!o->built)
             TRY_RETURN(build_groups(o));

@@ -1,0 +1,109 @@
+/* lib/sql/exec/aggregate_internal.h: what aggregate.c and aggregate_sorted.c share. */
+#ifndef LINERA_SQL_EXEC_AGGREGATE_INTERNAL_H
+#define LINERA_SQL_EXEC_AGGREGATE_INTERNAL_H
+
+#include "sql/exec/aggregate_kernels.h"
+#include "sql/exec/group_table.h"
+#include "sql/exec/hash_parts.h"
+#include "sql/exec/op_vectors.h"
+#include "sql/func/aggregate/aggregate_hypothetical.h"
+
+/* An expression over the input. */
+struct input_expr {
+    struct eval        *eval;
+    struct vector_expr *typed; /* NULL until it is needed */
+};
+
+struct agg_call {
+    struct hypothetical_order    hypothetical; /* first: its function finds the call by it */
+    struct op                   *op;
+    const struct plan_aggregate *plan;
+    struct fn_call               call;
+    size_t                       arg_count, all_count; /* all: with those only sorted by */
+    size_t                       direct_count; /* the first ones, computed on the group's keys */
+    struct input_expr           *args;
+    struct input_expr            filter;
+    struct aggregate_input       input;
+    size_t                       held_offset; /* among the states of a group */
+    /* Of the input batch. */
+    struct live_rows             rows;   /* that it adds */
+    bool                        *passes; /* by row: FILTER lets it through */
+    struct vector               *vectors;
+    struct column               *columns; /* the same, if it has no kernel */
+    datum                       *values;
+    bool                        *nulls;
+    struct row_shape             shape;
+    struct plan_key             *order; /* by what held rows are sorted: ORDER BY, then all */
+    size_t                       order_count;
+    bool                         holds;
+    /* DISTINCT with a kernel: the pairs of a group and a value that were added. */
+    struct row_shape             seen_shape;
+    struct group_table          *seen;
+};
+
+struct agg_op {
+    struct op            op;
+    struct batch         raw;
+    size_t               group_count, call_count;
+    size_t               set_count; /* 0: no grouping sets */
+    struct input_expr   *groups;
+    struct row_shape     key_shape;
+    bool                *carried; /* as in the plan, for each key of key_shape */
+    struct agg_call     *calls;
+    size_t               state_size;   /* of all calls, for one group */
+    size_t               kernel_count; /* calls that have one */
+    bool                 adds_by_rows; /* some call has none */
+    bool                 is_typed;     /* kernels may be used */
+    bool                 has_effects;  /* its arguments or FILTERs do */
+    struct group_table  *table;
+    char                *current; /* plain and sorted: the states of the open group */
+    size_t               emit_at;
+    bool                 built, done;
+    struct arena        *held; /* rows that the current group holds */
+    /* The input batch. */
+    struct vector_batch  input;
+    const struct column *input_columns; /* NULL: its expressions are computed on vectors */
+    struct vector       *keys;
+    char               **row_states; /* by row: those of its group */
+    struct arena        *scratch;
+    /* Sorted. */
+    size_t               input_at;
+    bool                *starts; /* by position among the live rows: a group begins there */
+    struct arena        *sorted; /* groups of the batch being handed out */
+    struct batch         cut;    /* the input up to a row that fails */
+    size_t               failing_row;
+    status               failure; /* of that row */
+    /* Hashed: rows of groups for which the table has no room go to parts, each a smaller input. */
+    struct row_shape     input_shape;
+    struct hash_parts   *parts; /* NULL: all groups fit */
+    struct hash_part     part;  /* being grouped */
+    struct spill_reader *reader;
+    struct batch         part_batch;
+    /* No new groups; their rows go to parts. Plain: no new values for `seen`; they are held. */
+    bool                 full;
+    datum               *row_values;
+    bool                *row_nulls;
+};
+
+/* ---- aggregate.c ---- */
+
+/* Make `b` the input batch, and compute its keys and the arguments of all calls. */
+status agg_compute_input(struct agg_op *o, const struct vector_batch *b) MUST_CHECK;
+/* Its two halves, for the input batch as it is. */
+status agg_compute_keys(struct agg_op *o) MUST_CHECK;
+status agg_compute_calls(struct agg_op *o, struct live_rows live) MUST_CHECK;
+/* One input row goes to the aggregates that have no kernel. */
+status agg_add_row(struct agg_op *o, struct arena *state_arena, char *states, size_t row)
+    MUST_CHECK;
+/* Write what the current group holds to a temporary file when it is too much for memory. */
+status agg_spill_held(struct agg_op *o) MUST_CHECK;
+/* Put the group's results into row `at` of the raw columns, where its keys are. */
+status agg_finish_group(struct agg_op *o, struct arena *a, char *states, size_t set, size_t at)
+    MUST_CHECK;
+
+/* ---- aggregate_sorted.c ---- */
+
+/* Put the next groups into the raw columns, and count them in *n, also those before an error. */
+status agg_next_sorted(struct agg_op *o, size_t *n) MUST_CHECK;
+
+#endif
