@@ -42,6 +42,7 @@ static void read_all_accounts(struct client *c)
         "select id, sum(balance) from chaos_sums group by id",
         "select id + 0, sum(balance) from chaos_sums group by 1",
         "select id, balance from chaos_sums order by balance desc, id limit 9999",
+        "select id, balance from chaos_sums order by balance",
         "select a.id + 0, sum(2 * a.balance - b.balance) from chaos_sums a join chaos_sums b "
         "using (id) group by 1",
         "select l.id, sum(balance) from chaos_sums_list l left join chaos_sums using (id) group by "

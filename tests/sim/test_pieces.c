@@ -1,10 +1,9 @@
 /* Distributed queries on five whole nodes (docs/design/31-distributed-queries.md). The table t has
  * ROWS rows in RANGES ranges, whose leases are spread. */
-#include "tests/sim/cluster_seeds.h"
+#include "tests/sim/same_rows.h"
 
 #include "range/keys.h"
 #include "range/store.h"
-#include "simulation/lab.h"
 #include "sql/catalog/catalog.h"
 #include "sql/exec/pieces/buckets.h"
 #include "sql/session/session.h"
@@ -13,8 +12,6 @@
 
 enum { MS = 1000, SECOND_US = 1000 * MS, MACHINES = 5, ROWS = 600, RANGES = 6, FIRST_RANGE = 1000 };
 
-#define SUM        "select count(*) || ' ' || sum(k) from t"
-#define WHOLE_SUM  "600 179700"
 #define JOINED_SUM "select count(*) || ' ' || sum(b.k) from t a join t b on b.k = a.k * 7 % 600"
 
 #define BY_HASH    "set enable_hashjoin = on; set enable_nestloop = off"
@@ -30,11 +27,7 @@ struct world {
 
 static const char *must(struct world *w, size_t machine, const char *sql)
 {
-    struct lab_answer a = lab_sql(w->sessions[machine], sql);
-
-    if (strcmp(a.sqlstate, "00000") != 0)
-        fail_msg("%s: %s %s", sql, a.sqlstate, a.message);
-    return a.value;
+    return must_answer(w->sessions[machine], sql);
 }
 
 static const char *state_of(struct world *w, size_t machine, const char *sql)
@@ -125,17 +118,7 @@ static int open_world_with(void **state, unsigned workers)
         w->sessions[i] = lab_session(w->lab, i);
         force(w, i);
     }
-    must(w, 1,
-         "create type mood as enum ('a', 'b');"
-         "create table small (g int primary key, weight numeric);"
-         "insert into small select i, i / 3.0 from generate_series(0, 5) i;"
-         "create table t (k int primary key, m mood, g int, n numeric, f float8, s text, at "
-         "timestamptz);"
-         "insert into t select i, 'a', i % 7, nullif(i % 11, 0) * 10.0 ^ (i % 5 * 12 - 20), 1.0 / "
-         "(i + 1),"
-         " md5((i % 50)::text), timestamptz '2020-01-01 00:00Z' + i * interval '1 hour'"
-         " from generate_series(0, 599) i;"
-         "alter table t add late int default 3; analyze");
+    create_tables(w->sessions[1]);
     w->oid = (uint32_t)atol(must(w, 1, "select 't'::regclass::oid"));
     lab_run(w->lab, 1, find_storage_main, w);
     for (size_t i = 0; i < RANGES; i++) {
@@ -173,10 +156,7 @@ static int close_world(void **state)
 
 static const char *explain(struct world *w, size_t machine, const char *query)
 {
-    SCOPED(buf) struct buf sql = {0};
-
-    buf_printf(&sql, "explain (analyze, format json) %s", query);
-    return must(w, machine, buf_cstr(&sql));
+    return explain_query(w->sessions[machine], query);
 }
 
 /* The sum of the numbers that follow `label`. */
@@ -197,14 +177,9 @@ static long total_of(const char *plan, const char *label)
 /* The query gives the same rows in the same order as without pieces. */
 static void expect_same_rows(struct world *w, size_t machine, const char *query)
 {
-    SCOPED(buf) struct buf sql = {0}, plain = {0};
-
-    buf_printf(&sql, "select string_agg(q::text, ' ') from (%s offset 0) q", query);
-    must(w, machine, "set linera.distribution = off");
-    buf_append_cstr(&plain, must(w, machine, buf_cstr(&sql)));
-    must(w, machine, "set linera.distribution = forced");
-    assert_true(plain.size > 0);
-    assert_string_equal(must(w, machine, buf_cstr(&sql)), buf_cstr(&plain));
+    expect_same_either_way(
+        w->sessions[machine], query,
+        (struct way){"set linera.distribution = off", "set linera.distribution = forced"});
 }
 
 /* `work` is what EXPLAIN must say of the query; NULL: it stays at the gateway. */

@@ -378,7 +378,7 @@ status agg_spill_held(struct agg_op *o)
         if (h == NULL || h->count == 0)
             continue;
         if (h->runs == NULL)
-            TRY_RETURN(sort_runs_new(&o->op, &g->shape, g->order, g->order_count, &h->runs));
+            h->runs = sort_runs_new(&o->op, &g->shape, g->order, g->order_count);
         TRY_RETURN(sort_held(o, g, h));
         TRY_RETURN(sort_runs_add(h->runs, h->rows, h->count));
         h->rows = NULL;

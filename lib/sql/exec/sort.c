@@ -8,6 +8,7 @@
 #include "sql/exec/ahead.h"
 #include "sql/exec/family.h"
 #include "sql/exec/op_vectors.h"
+#include "sql/exec/parallel/parallel.h"
 #include "sql/exec/sort_runs.h"
 
 enum { TOP_SLACK = 64 }; /* rows that a small top gathers before it is sorted again */
@@ -21,7 +22,7 @@ struct sort_op {
     size_t            top; /* 0: all; else only so many of the first are wanted */
     bool              sorted;
     bool              has_bound; /* rows[top - 1] is the last of the top so far */
-    struct sort_runs *runs;      /* what did not fit; NULL: all did */
+    struct sort_runs *runs;      /* what did not fit, or other workers have sorted; or NULL */
 };
 
 static status sort_open(struct op *op)
@@ -102,13 +103,18 @@ static void note_memory(struct sort_op *o)
     s->memory_bytes = MAX(s->memory_bytes, arena_size(o->op.arena));
 }
 
+static void need_runs(struct sort_op *o)
+{
+    if (o->runs == NULL)
+        o->runs =
+            sort_runs_new(&o->op, &o->shape, o->op.node->sort.keys, o->op.node->sort.key_count);
+}
+
 /* Sort what has gathered, write it out and begin anew. */
 static status spill_run(struct sort_op *o)
 {
     note_memory(o);
-    if (o->runs == NULL)
-        TRY_RETURN(sort_runs_new(&o->op, &o->shape, o->op.node->sort.keys,
-                                 o->op.node->sort.key_count, &o->runs));
+    need_runs(o);
     TRY_RETURN(sort_rows(o));
     TRY_RETURN(sort_runs_add(o->runs, o->rows, o->count));
     arena_reset(o->op.arena);
@@ -199,7 +205,7 @@ static status sort_read(struct sort_op *o)
     return STATUS_OK;
 }
 
-static status sort_fill(struct sort_op *o)
+static status sort_input(struct sort_op *o)
 {
     status st;
 
@@ -224,6 +230,29 @@ static status sort_fill(struct sort_op *o)
         if (o->top > 0)
             o->count = MIN(o->count, o->top);
     }
+    return STATUS_OK;
+}
+
+/* The runs come in the order of the input, so equal rows keep theirs. */
+static status take_runs(struct sort_op *o)
+{
+    struct run_block b;
+    status           st;
+
+    need_runs(o);
+    while (st_ok(st = parallel_next_block(o->op.left, &b))) {
+        TRY_RETURN(sort_runs_add_block(o->runs, b));
+        TRY_RETURN(mem_account_check(&o->op.x->account));
+        TRY_RETURN(sql_check_interrupts(o->op.x->c));
+    }
+    return st == STATUS_NO_DATA ? sort_runs_start(o->runs) : st;
+}
+
+static status sort_fill(struct sort_op *o)
+{
+    if (o->top == 0)
+        TRY_RETURN(parallel_start_runs(o->op.left));
+    TRY_RETURN(parallel_gives_runs(o->op.left) ? take_runs(o) : sort_input(o));
     o->sorted = true;
     return STATUS_OK;
 }
@@ -235,22 +264,15 @@ static status sort_next(struct op *op, const struct batch **out)
 
     if (!o->sorted)
         TRY_RETURN(sort_fill(o));
-    while (o->runs != NULL && n < op->x->eval.batch_rows) {
-        struct kept_row r;
-        status          st = sort_runs_next(o->runs, op->rows, &r);
-
-        if (st == STATUS_NO_DATA)
-            break;
-        TRY_RETURN(st);
-        row_put(&r, o->shape.count, o->raw.columns, n++);
-    }
-    while (o->runs == NULL && n < op->x->eval.batch_rows && o->at < o->count)
-        row_put(&o->rows[o->at++], o->shape.count, o->raw.columns, n++);
-    if (n == 0)
-        return STATUS_NO_DATA;
-    o->raw.rows = n;
     *out = &o->raw;
-    return STATUS_OK;
+    if (o->runs != NULL)
+        return sort_runs_next_batch(o->runs, op->rows, &o->raw);
+    while (n < op->x->eval.batch_rows && o->at < o->count) {
+        rows_prefetch(o->rows, o->count, o->at);
+        row_put(&o->rows[o->at++], o->shape.count, o->raw.columns, n++);
+    }
+    o->raw.rows = n;
+    return n > 0 ? STATUS_OK : STATUS_NO_DATA;
 }
 
 static void sort_close(struct op *op)

@@ -1,27 +1,77 @@
-/* lib/sql/exec/sort_runs.h: the external half of sorting: runs of sorted rows in a temporary file,
- * merged into one order; for the files of this folder only. */
+/* lib/sql/exec/sort_runs.h: the second half of a large sort: runs of sorted rows, in memory or in a
+ * temporary file, merged into one order; for the files of this folder only. */
 #ifndef LINERA_SQL_EXEC_SORT_RUNS_H
 #define LINERA_SQL_EXEC_SORT_RUNS_H
 
+#include "sql/exec/sort_prefix.h"
 #include "sql/exec/spill.h"
+
+/* ---- runs as bytes, which any thread can make ---- */
+
+enum { PREFIX_KEYS_MAX = 2 };
+
+/* The rows of a run are flat (flat_row.h), and carry the prefixes of their keys, so that a merge seldom
+ * reads a value. The first prefix is the tag, and a second one ends the row. */
+struct run_format {
+    const struct row_shape *shape;
+    const struct plan_key  *keys;
+    size_t                  key_count;
+    enum prefix_kind        kinds[PREFIX_KEYS_MAX];
+    size_t prefix_count, exact_count; /* leading keys with prefixes; all but the last are exact */
+};
+
+/* The shape and the keys are borrowed. */
+struct run_format run_format_of(const struct row_shape *shape, const struct plan_key *keys,
+                                size_t key_count);
+
+/* Whole rows of a run. */
+struct run_block {
+    slice  bytes;
+    size_t row_size_max;
+    bool   begins_run; /* else it continues the run of the block before */
+};
+
+/* Pack the rows of a run from *at on into `a`, at least one and as many as suit a block.
+ * Advances *at. */
+status MAY_YIELD run_pack_block(const struct run_format *f, const struct kept_row *rows,
+                                size_t count, size_t *at, struct arena *a, struct run_block *out)
+    MUST_CHECK;
+
+/* ---- merging ---- */
 
 struct sort_runs;
 
-/* Rows have `shape`, and the order of the keys (both borrowed). On success *out is freed by
- * sort_runs_free(). */
-status sort_runs_new(struct op *op, const struct row_shape *shape, const struct plan_key *keys,
-                     size_t key_count, struct sort_runs **out) MUST_CHECK;
-void   sort_runs_free(struct sort_runs *r); /* Accepts NULL. */
+/* Rows have `shape`, and the order of the keys (both borrowed). Where keys are equal, the rows of a run
+ * come behind those of earlier runs. Errors of all calls: those of spill.h. */
+struct sort_runs *sort_runs_new(struct op *op, const struct row_shape *shape,
+                                const struct plan_key *keys, size_t key_count);
+void              sort_runs_free(struct sort_runs *r); /* Accepts NULL. */
 
-/* One run: rows in order, behind those of earlier runs where keys are equal. */
+/* Write one run to the file. */
 status sort_runs_add(struct sort_runs *r, const struct kept_row *rows, size_t count) MUST_CHECK;
+/* Copy the next block. The runs stay in memory until spill_wanted() says otherwise. */
+status sort_runs_add_block(struct sort_runs *r, struct run_block b) MUST_CHECK;
 /* All runs are there: merge them until the rest can be merged while they are read. */
 status sort_runs_start(struct sort_runs *r) MUST_CHECK;
 /* The next row of all, in `a`; NO_DATA behind the last. */
 status sort_runs_next(struct sort_runs *r, struct arena *a, struct kept_row *out) MUST_CHECK;
+/* The next rows into `b`, whose columns have room for a batch. Values lie in `a` or in `r`. NO_DATA:
+ * none is left. */
+status sort_runs_next_batch(struct sort_runs *r, struct arena *a, struct batch *b) MUST_CHECK;
 
 /* Sort rows in memory, stably, while others get their turns. */
 status MAY_YIELD rows_sort(struct op *op, const struct plan_key *keys, size_t key_count,
                            struct kept_row *rows, size_t count) MUST_CHECK;
+
+/* For a loop over sorted rows, which are scattered in memory. */
+static inline void rows_prefetch(const struct kept_row *rows, size_t count, size_t at)
+{
+    enum { AHEAD = 12 };
+
+    if (at + AHEAD < count) {
+        PREFETCH(rows[at + AHEAD].values);
+        PREFETCH(rows[at + AHEAD].nulls);
+    }
+}
 
 #endif

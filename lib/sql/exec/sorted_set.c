@@ -53,7 +53,7 @@ void sorted_set_free(struct sorted_set *s)
 static status spill_run(struct sorted_set *s)
 {
     if (s->runs == NULL)
-        TRY_RETURN(sort_runs_new(s->op, &s->shape, s->keys, KEY_COUNT, &s->runs));
+        s->runs = sort_runs_new(s->op, &s->shape, s->keys, KEY_COUNT);
     TRY_RETURN(rows_sort(s->op, s->keys, KEY_COUNT, s->rows, s->count));
     TRY_RETURN(sort_runs_add(s->runs, s->rows, s->count));
     arena_reset(s->arena);

@@ -9,10 +9,10 @@
 #include "base/codec.h"
 #include "base/list.h"
 #include "env/file.h"
+#include "sql/exec/flat_row.h"
 #include "storage/keyring.h"
 
-/* Large enough for the disk, small enough that a file of sixteen tapes fits a small work_mem. */
-enum { BLOCK_SIZE = 16 << 10, HELD_MIN = 64 << 10, HEAD_SIZE = 12 };
+enum { BLOCK_SIZE = SPILL_BLOCK_SIZE, HELD_MIN = 64 << 10 };
 
 struct spill_file {
     struct op          *op;
@@ -272,81 +272,34 @@ static status append(struct spill_tape *t, slice s)
     return STATUS_OK;
 }
 
-static enum datum_kind kind_of(const struct row_shape *s, size_t column)
-{
-    return s->types[column] != NULL ? s->types[column]->datum_kind : DATUM_SLICE;
-}
-
-static size_t value_size(enum datum_kind kind, datum v)
-{
-    switch (kind) {
-    case DATUM_BOOL:
-        return 1;
-    case DATUM_INT:
-    case DATUM_FLOAT:
-        return 8;
-    case DATUM_INTERVAL:
-    case DATUM_UUID:
-        return sizeof v;
-    case DATUM_SLICE:
-        return 4 + v.s.size;
-    }
-    UNREACHABLE();
-}
-
-static uint8_t *put_value(struct mem_account *account, uint8_t *at, enum datum_kind kind, datum v)
-{
-    switch (kind) {
-    case DATUM_BOOL:
-        *at = v.b;
-        break;
-    case DATUM_INT:
-    case DATUM_FLOAT:
-        memcpy(at, &v, 8);
-        break;
-    case DATUM_INTERVAL:
-    case DATUM_UUID:
-        memcpy(at, &v, sizeof v);
-        break;
-    case DATUM_SLICE:
-        put_u32le(at, (uint32_t)v.s.size);
-        if (UNLIKELY(v.s.size > BLOCK_SIZE))
-            mem_account_copy(account, at + 4, v.s.data, v.s.size);
-        else if (v.s.size > 0)
-            memcpy(at + 4, v.s.data, v.s.size);
-        break;
-    }
-    return at + value_size(kind, v);
-}
-
 /* A row that fits the open block is written there at once; others go through t->row. */
-status spill_write(struct spill_tape *t, uint64_t tag, const datum *values, const bool *nulls)
+static bool fits_block(const struct spill_tape *t, size_t size)
 {
-    size_t   count = t->shape->count, bitmap = (count + 7) / 8, size = HEAD_SIZE + bitmap;
-    uint8_t *start, *at;
-    bool     fits;
+    return t->buffer != NULL && size < BLOCK_SIZE - t->used;
+}
 
+char *spill_begin_row(struct spill_tape *t, size_t size)
+{
     ASSERT(t->buffer != NULL || t->bytes % BLOCK_SIZE == 0); /* not finished */
-    for (size_t i = 0; i < count; i++)
-        size += nulls[i] ? 0 : value_size(kind_of(t->shape, i), values[i]);
-    fits = t->buffer != NULL && size < BLOCK_SIZE - t->used;
-    start = fits ? t->buffer + t->used : (uint8_t *)buf_reserve(&t->row, size);
-    put_u32le(start, (uint32_t)(size - 4));
-    put_u64le(start + 4, tag);
-    at = start + HEAD_SIZE + bitmap;
-    for (size_t i = 0; i < count; i++) {
-        uint8_t *bits = &start[HEAD_SIZE + i / 8];
+    return fits_block(t, size) ? (char *)t->buffer + t->used : buf_reserve(&t->row, size);
+}
 
-        *bits = (uint8_t)((i % 8 > 0 ? *bits : 0) | nulls[i] << i % 8);
-        if (!nulls[i])
-            at = put_value(t->f->c->account, at, kind_of(t->shape, i), values[i]);
-    }
+status spill_end_row(struct spill_tape *t, size_t size)
+{
     t->rows++;
-    if (!fits)
-        return append(t, slice_make(start, size));
+    if (!fits_block(t, size))
+        return append(t, slice_make(t->row.data, size));
     t->used += size;
     t->bytes += size;
     return STATUS_OK;
+}
+
+status spill_write(struct spill_tape *t, uint64_t tag, const datum *values, const bool *nulls)
+{
+    size_t size = flat_row_measure(t->shape, values, nulls);
+
+    flat_row_write(t->shape, tag, values, nulls, t->f->c->account, spill_begin_row(t, size), size);
+    return spill_end_row(t, size);
 }
 
 status spill_write_row(struct spill_tape *t, const struct column *columns, size_t row)
@@ -362,6 +315,12 @@ status spill_write_row(struct spill_tape *t, const struct column *columns, size_
         nulls[i] = columns[i].nulls[row];
     }
     return spill_write(t, 0, t->gathered, nulls);
+}
+
+status spill_write_flat(struct spill_tape *t, slice rows)
+{
+    ASSERT(t->buffer != NULL || t->bytes % BLOCK_SIZE == 0); /* not finished */
+    return append(t, rows);
 }
 
 status spill_finish(struct spill_tape *t)
@@ -479,53 +438,50 @@ static status take(struct spill_reader *r, void *to, size_t size)
     return STATUS_OK;
 }
 
-static size_t take_value(const uint8_t *at, enum datum_kind kind, datum *out)
+/* Copy the next row into `a`, behind `before` bytes that are the caller's. */
+static status take_row(struct spill_reader *r, struct arena *a, size_t before, char **out)
 {
-    memset(out, 0, sizeof *out);
-    switch (kind) {
-    case DATUM_BOOL:
-        out->b = *at != 0;
-        return 1;
-    case DATUM_INT:
-    case DATUM_FLOAT:
-        memcpy(out, at, 8);
-        return 8;
-    case DATUM_INTERVAL:
-    case DATUM_UUID:
-        memcpy(out, at, sizeof *out);
-        return sizeof *out;
-    case DATUM_SLICE:
-        out->s = slice_make(at + 4, get_u32le(at));
-        return 4 + out->s.size;
-    }
-    UNREACHABLE();
-}
-
-status spill_read(struct spill_reader *r, struct arena *a, struct kept_row *out, uint64_t *tag)
-{
-    size_t   count = r->t->shape->count;
-    uint8_t  head[HEAD_SIZE], *body;
-    uint32_t size;
+    char head[FLAT_SIZE_BYTES], *row;
 
     if (r->at == r->t->bytes)
         return STATUS_NO_DATA;
     TRY_RETURN(take(r, head, sizeof head));
-    size = get_u32le(head) - 8;
-    if (tag != NULL)
-        *tag = get_u64le(head + 4);
-    out->values = arena_alloc(a, count * (sizeof(datum) + sizeof(bool)) + size + 1);
+    *out = arena_alloc(a, before + flat_row_size(head) + 1);
+    row = memcpy(*out + before, head, sizeof head);
+    return take(r, row + sizeof head, flat_row_size(head) - sizeof head);
+}
+
+status spill_read(struct spill_reader *r, struct arena *a, struct kept_row *out, uint64_t *tag)
+{
+    size_t count = r->t->shape->count, arrays = count * (sizeof(datum) + sizeof(bool));
+    char  *room;
+
+    TRY_RETURN(take_row(r, a, arrays, &room));
+    out->values = (void *)room;
     out->nulls = (bool *)(out->values + count);
-    body = (uint8_t *)(out->nulls + count);
-    TRY_RETURN(take(r, body, size));
-    for (size_t i = 0; i < count; i++)
-        out->nulls[i] = (body[i / 8] >> (i % 8)) & 1;
-    body += (count + 7) / 8;
-    for (size_t i = 0; i < count; i++) {
-        if (!out->nulls[i])
-            body += take_value(body, kind_of(r->t->shape, i), &out->values[i]);
-        else
-            memset(&out->values[i], 0, sizeof(datum));
+    flat_row_read(r->t->shape, room + arrays, *out);
+    if (tag != NULL)
+        *tag = flat_row_tag(room + arrays);
+    return STATUS_OK;
+}
+
+status spill_read_flat(struct spill_reader *r, struct arena *scratch, slice *out)
+{
+    size_t within = r->at % BLOCK_SIZE;
+    char  *row;
+
+    if (r->loaded == r->at / BLOCK_SIZE + 1 && r->at < r->t->bytes &&
+        within + FLAT_SIZE_BYTES <= BLOCK_SIZE) {
+        row = (char *)r->buffer + within;
+        *out = slice_make(row, flat_row_size(row));
+        if (within + out->size <= BLOCK_SIZE) {
+            r->at += out->size;
+            return STATUS_OK;
+        }
     }
+    arena_reset(scratch);
+    TRY_RETURN(take_row(r, scratch, 0, &row));
+    *out = slice_make(row, flat_row_size(row));
     return STATUS_OK;
 }
 

@@ -7,13 +7,14 @@
  * a crash too, frees its space. It is cut into blocks; those of a tape that is read up are used
  * again.
  *
- *     tape  = row row row ...      in the bytes of its blocks, one after the other
- *     row   = size:4 tag:8 nulls:(count + 7) / 8 value ...       size: of what follows
- *     value = 1, 8 or 16 bytes by the type's kind; text and its kin: size:4, bytes */
+ * A tape is flat rows (flat_row.h), one after the other in the bytes of its blocks. */
 #ifndef LINERA_SQL_EXEC_SPILL_H
 #define LINERA_SQL_EXEC_SPILL_H
 
 #include "sql/exec/op.h"
+
+/* Large enough for the disk, small enough that a file of sixteen tapes fits a small work_mem. */
+enum { SPILL_BLOCK_SIZE = 16 << 10 };
 
 struct spill_file;
 struct spill_tape;
@@ -38,6 +39,11 @@ status spill_write(struct spill_tape *t, uint64_t tag, const datum *values, cons
     MUST_CHECK;
 /* Append row `row` of columns, with the tag 0. */
 status   spill_write_row(struct spill_tape *t, const struct column *columns, size_t row) MUST_CHECK;
+/* spill_write() in two steps, between which the caller writes a flat row of that size. */
+char    *spill_begin_row(struct spill_tape *t, size_t size);
+status   spill_end_row(struct spill_tape *t, size_t size) MUST_CHECK;
+/* Append whole flat rows. spill_tape_rows() does not count them. */
+status   spill_write_flat(struct spill_tape *t, slice rows) MUST_CHECK;
 /* No more rows will be written: gives the buffer's memory back. */
 status   spill_finish(struct spill_tape *t) MUST_CHECK;
 /* Forget the rows; their space is used again. */
@@ -51,6 +57,9 @@ void   spill_read_close(struct spill_reader *r); /* Accepts NULL. */
 /* The next row, in `a`; NO_DATA behind the last. `tag` may be NULL. */
 status spill_read(struct spill_reader *r, struct arena *a, struct kept_row *out, uint64_t *tag)
     MUST_CHECK;
+/* The same as a flat row. The row lives until the next call. It is in the reader's buffer, or in
+ * `scratch`, which the call may reset. */
+status spill_read_flat(struct spill_reader *r, struct arena *scratch, slice *out) MUST_CHECK;
 /* As many rows as a batch holds into `b`, whose columns have room for them; NO_DATA: none left. */
 status spill_read_batch(struct spill_reader *r, struct arena *a, struct batch *b) MUST_CHECK;
 

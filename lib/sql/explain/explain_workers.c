@@ -21,6 +21,7 @@ static const char *parallel_work(const struct explain *x, const struct op_stats 
     static const char *const by_top[] = {[PIPELINE_ROWS] = "rows",
                                          [PIPELINE_PARTIALS] = "partial aggregates",
                                          [PIPELINE_FIRST] = "first rows of the sort",
+                                         [PIPELINE_RUNS] = "sorted runs",
                                          [PIPELINE_ENTRIES] = "index entries"};
 
     if (s == NULL || (s->workers == NULL && !s->in_pipeline) || is_hidden(x))

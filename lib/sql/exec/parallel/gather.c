@@ -171,7 +171,7 @@ static bool is_step(const struct gather *g, const struct op *op)
 }
 
 /* A step has one loop for all morsels. The last one counts its rows as it hands them on, unless they
- * are grouped. */
+ * are grouped or sorted. */
 static void count_portion(const struct gather *g, const struct portion *p)
 {
     const struct pipeline *pipeline = &g->o.job->pipeline;
@@ -179,7 +179,7 @@ static void count_portion(const struct gather *g, const struct portion *p)
 
     share->morsels += p->end - p->first;
     share->rows_read += p->counts[pipeline->scan_id].raw_rows;
-    share->rows_given += p->row_count;
+    share->rows_given += pipeline->top == PIPELINE_RUNS ? p->counts[0].rows : p->row_count;
     for (size_t id = 0; id < pipeline->node_count; id++) {
         const struct node_counts *n = &p->counts[id];
         struct op                *op = g->o.origins[id];
@@ -187,7 +187,7 @@ static void count_portion(const struct gather *g, const struct portion *p)
         op->raw_rows += n->raw_rows;
         op->stats.filtered += n->filtered;
         op->stats.joined_away += n->joined_away;
-        if (id == 0 && pipeline->top != PIPELINE_PARTIALS)
+        if (id == 0 && pipeline->top != PIPELINE_PARTIALS && pipeline->top != PIPELINE_RUNS)
             continue;
         op->stats.rows += n->rows;
         op->stats.total_us += n->total_us;

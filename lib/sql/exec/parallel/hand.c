@@ -3,6 +3,7 @@
 #include "sql/exec/hash_join.h"
 #include "sql/exec/join_filter.h"
 #include "sql/exec/op_vectors.h"
+#include "sql/exec/parallel/run_maker.h"
 #include "sql/exec/scan_spans.h"
 #include "sql/table/table_build.h"
 
@@ -48,6 +49,12 @@ static status feed_top(struct op *op, const struct vector_batch **vectors,
             TRY_RETURN(start_morsel(h, h->portion->end++));
     }
     return STATUS_NO_DATA;
+}
+
+static status give_runs(struct op *op, UNUSED const struct vector_batch **vectors,
+                        const struct batch **datums)
+{
+    return run_maker_next(CONTAINER_OF(op->x->c, struct hand, context)->runs, datums);
 }
 
 static status encode_row(struct hand *h, const struct batch *b, size_t row, struct arena *a)
@@ -142,6 +149,10 @@ status hand_open(struct hand *h, struct parallel_job *j, const struct time_zone 
         TRY_RETURN(op_new(h->x, p->last, &h->last));
     if (pipeline_reduces(p))
         h->x->root->left->next_vectors = feed_top;
+    if (p->top == PIPELINE_RUNS) {
+        h->x->root->next_vectors = give_runs;
+        h->runs = run_maker_new(j, h->x->root, h->last);
+    }
     if (p->top == PIPELINE_ENTRIES)
         TRY_RETURN(open_entries(h));
     if (p->top == PIPELINE_FIRST)
@@ -168,6 +179,8 @@ status hand_begin(struct hand *h, struct portion *p)
     if (h->last != h->x->root)
         TRY_RETURN(op_rewind(h->x->root));
     TRY_RETURN(start_morsel(h, p->first));
+    if (h->runs != NULL)
+        run_maker_rewind(h->runs);
     h->used_at_start = h->x->account.used;
     return STATUS_OK;
 }

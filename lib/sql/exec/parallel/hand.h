@@ -5,6 +5,8 @@
 
 #include "sql/exec/parallel/job.h"
 
+struct run_maker;
+
 struct hand {
     /* The caller sets `env`, `txn`, `account`, `time_zones` and `check_interrupts`, and perhaps `temp`. */
     struct sql_context context;
@@ -17,6 +19,7 @@ struct hand {
     struct portion      *portion; /* that runs; borrowed */
     size_t               used_at_start;
     bool                 has_read_all;
+    struct run_maker    *runs; /* of PIPELINE_RUNS; else NULL */
     /* Of PIPELINE_ENTRIES. */
     struct table        *table;
     struct table_row     row;

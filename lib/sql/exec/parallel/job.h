@@ -14,7 +14,7 @@
 #include "sql/exec/parallel/crew.h"
 #include "sql/exec/parallel/pipeline.h"
 
-enum { NO_MORSEL = UINT32_MAX };
+#define NO_MORSEL UINT32_MAX
 
 struct parallel_job {
     struct arena       *arena; /* of all this, on the owner's heap; no account pays */

@@ -5,8 +5,11 @@
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/parallel/gather.h"
 #include "sql/exec/parallel/morsels.h"
+#include "sql/exec/parallel/run_maker.h"
+#include "sql/exec/pieces/distribute.h"
 #include "sql/exec/pieces/stand_in.h"
 #include "sql/types/timezone.h"
+#include "txn/speculate.h"
 
 /* Costs are the planner's: about 1 for a row that is scanned. */
 enum {
@@ -17,6 +20,7 @@ enum {
     FORCED_MORSELS = 8,
     REPEATED_COST_MAX = 1000, /* of an inner side that is materialized again for each morsel */
     ROWS_PER_GROUP_MIN = 8,   /* with fewer, the merge of partials costs what they save */
+    SORTED_ROWS_MIN = 8192,   /* fewer are sorted in a millisecond */
     PORTION_SIZE = 16 << 20,  /* unless work_mem is more, or a limit of memory is near */
     PORTION_SIZE_MIN = 1 << 20,
     PORTIONS_PER_LIMIT = 16,
@@ -30,6 +34,7 @@ struct parallel {
     double                 cost;      /* of the steps */
     unsigned               helpers_max;
     bool                   is_forced;
+    bool                   may_give_runs;
     struct op             *origins[PIPELINE_NODES_MAX];
     struct parallel_job   *job;
     struct gather         *gather;
@@ -111,6 +116,11 @@ static bool find_top(struct parallel *p)
         /* A sorted group that precedes a failing row may be all that a LIMIT wants. */
         return (op->node->aggregate.strategy != AGG_SORTED || op_is_read_whole(op)) &&
                (p->is_forced || op->node->aggregate.group_count == 0 || has_few_groups(op));
+    }
+    if (p->may_give_runs && (p->is_forced || op->node->rows >= SORTED_ROWS_MIN)) {
+        p->source.top = PIPELINE_RUNS;
+        p->source.top_op = above;
+        return true;
     }
     if (above != NULL && above->node->kind == PLAN_SORT && above->node->sort.presorted == 0 &&
         sort_top(above) > 0) {
@@ -201,7 +211,8 @@ static status make_job(struct parallel *p, bool *is_possible)
     struct parallel_job *j = p->job = parallel_job_new(x->c->env);
 
     TRY_RETURN(pipeline_copy(&p->source, j->arena, &j->pipeline, p->origins, is_possible));
-    if (!*is_possible && p->source.top == PIPELINE_FIRST) { /* the order may need the catalog */
+    /* The order may need the catalog. */
+    if (!*is_possible && (p->source.top == PIPELINE_FIRST || p->source.top == PIPELINE_RUNS)) {
         p->source.top = PIPELINE_ROWS;
         TRY_RETURN(pipeline_copy(&p->source, j->arena, &j->pipeline, p->origins, is_possible));
     }
@@ -311,6 +322,25 @@ status parallel_start(struct op *op)
     return find_pipeline(&found) ? try_to_start(&found) : STATUS_OK;
 }
 
+/* As in op_next(), other nodes are considered first. */
+status parallel_start_runs(struct op *op)
+{
+    struct parallel found;
+
+    if (!op->may_distribute || !is_large_enough(op) || !statement_may_be_parallel(op->x) ||
+        txn_is_speculating(op->x->c->txn))
+        return STATUS_OK;
+    TRY_RETURN(distribute(op));
+    found = parallel_for(op);
+    found.may_give_runs = true;
+    return op->distributed == NULL && find_pipeline(&found) ? try_to_start(&found) : STATUS_OK;
+}
+
+bool parallel_gives_runs(const struct op *op)
+{
+    return op->parallel != NULL && op->parallel->source.top == PIPELINE_RUNS;
+}
+
 status parallel_start_entries(struct op *scan, const struct index_layout *ix)
 {
     struct parallel found = parallel_for(scan);
@@ -334,6 +364,15 @@ status parallel_next(struct op *op, const struct vector_batch **out)
         stand_in_report(p->merge, op);
     *out = b;
     return st;
+}
+
+status parallel_next_block(struct op *op, struct run_block *out)
+{
+    struct vector_batch *b;
+
+    TRY_RETURN(gather_next(op->parallel->gather, &b));
+    block_of_batch(b, op->rows, out);
+    return STATUS_OK;
 }
 
 /* A helper may still probe them. */

@@ -1,5 +1,5 @@
 /* lib/sql/exec/parallel/parallel.h: the hooks by which an operator gets its rows from several workers, in
- * place of its input; for op.c. As in pieces/distribute.h, the plan knows nothing of it. */
+ * place of its input; for op.c and sort.c. As in pieces/distribute.h, the plan knows nothing of it. */
 #ifndef LINERA_SQL_EXEC_PARALLEL_PARALLEL_H
 #define LINERA_SQL_EXEC_PARALLEL_PARALLEL_H
 
@@ -22,5 +22,17 @@ status MAY_YIELD parallel_next(struct op *op, const struct vector_batch **out) M
 /* Clear both fields, before the operator or any below it is rewound or closed. It does not wait for
  * other workers. */
 void             parallel_end(struct op *op);
+
+/* ---- sorted runs in place of rows ---- */
+
+struct run_block;
+
+/* Decide for the input of a sort that wants all rows. */
+status MAY_YIELD parallel_start_runs(struct op *op) MUST_CHECK;
+/* If so, op_next() must not be called before the next rewind. */
+bool             parallel_gives_runs(const struct op *op);
+/* The runs come in the order of the rows that they are made of. *out lives until the next call. NO_DATA:
+ * all runs have ended. */
+status MAY_YIELD parallel_next_block(struct op *op, struct run_block *out) MUST_CHECK;
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "range/keys.h"
 #include "sql/exec/join_filter.h"
+#include "sql/exec/parallel/run_maker.h"
 #include "sql/exec/pieces/given.h"
 #include "sql/exec/pieces/portable.h"
 #include "sql/func/aggregate/aggregate_halves.h"
@@ -564,6 +565,17 @@ static struct plan_node *copy_top(struct copier *k, const struct pipeline_source
     return n;
 }
 
+static struct plan_node *copy_top_of_runs(struct copier *k, const struct pipeline_source *s)
+{
+    struct plan_node *sort = copy_flat(k, s->top_op->node, PIPELINE_NODES_MAX),
+                     *n = node_of_blocks(k->a);
+
+    sort->sort.keys = copy_keys(k, sort->sort.keys, sort->sort.key_count);
+    k->out->sort = sort;
+    n->id = PIPELINE_NODES_MAX;
+    return n;
+}
+
 static struct plan_node *node_of_entries(struct arena *a)
 {
     uint32_t         *types = ARENA_ARRAY(a, uint32_t, ENTRY_COLUMNS);
@@ -591,6 +603,8 @@ status pipeline_copy(const struct pipeline_source *source, struct arena *a, stru
     *out = (struct pipeline){.top = source->top};
     if (pipeline_reduces(out))
         root = copy_top(&k, source);
+    else if (source->top == PIPELINE_RUNS)
+        root = copy_top_of_runs(&k, source);
     else if (source->top == PIPELINE_ENTRIES)
         root = node_of_entries(a);
     out->last = last = copy_tree(&k, source->last, true);

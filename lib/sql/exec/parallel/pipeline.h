@@ -29,14 +29,15 @@ struct pipeline_source {
 };
 
 struct pipeline {
-    /* Its root is the top, over a PLAN_GIVEN that stands for the last step; or that step itself. The ids
-     * of the steps and their inner sides count from 0, which is the last step. */
+    /* Its root is the top, or else the last step. A top that reduces reads a PLAN_GIVEN in place of that
+     * step. The ids of the steps and their inner sides count from 0, which is the last step. */
     struct plan               plan;
     const struct plan_node   *last;
     size_t                    node_count; /* with such an id */
     int                       scan_id;
     enum pipeline_top         top;
     size_t                    kept;                       /* PIPELINE_FIRST: how many */
+    const struct plan_node   *sort;                       /* PIPELINE_RUNS: keys and types */
     const struct join_table  *tables[PIPELINE_NODES_MAX]; /* by the id of a hash join */
     /* By id: what joins above the pipeline have handed down. Each lacks its `op`. */
     const struct join_filter *filters[PIPELINE_NODES_MAX];

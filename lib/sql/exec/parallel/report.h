@@ -10,6 +10,7 @@ enum pipeline_top {
     PIPELINE_ROWS,     /* nothing */
     PIPELINE_PARTIALS, /* they are grouped, with partials (aggregate_halves.h) */
     PIPELINE_FIRST,    /* only the first rows of a sort are kept */
+    PIPELINE_RUNS,     /* they are sorted, in runs that a sort merges */
     PIPELINE_ENTRIES,  /* each becomes its entry of a new index */
 };
 
