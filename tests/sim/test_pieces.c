@@ -2,10 +2,13 @@
  * ROWS rows in RANGES ranges, whose leases are spread. */
 #include "tests/sim/same_rows.h"
 
+#include "kv/kv.h"
 #include "range/keys.h"
+#include "range/pb.h"
 #include "range/store.h"
 #include "sql/catalog/catalog.h"
 #include "sql/exec/pieces/buckets.h"
+#include "sql/exec/pieces/call.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "sql/types/type.h"
@@ -627,6 +630,111 @@ static void no_room_for_buckets(void **state)
     assert_null(strstr(plan, PARTIALS));
 }
 
+/* Buckets of no join, which take all the room that a node has for buckets. Their ids are even. */
+struct ballast {
+    struct kv *kv; /* NULL: the node has none */
+    uint64_t   count;
+};
+
+static void fill_ballast_main(struct env *env, void *ballast)
+{
+    static const char zeros[1 << 20];
+    struct ballast   *b = ballast;
+
+    for (size_t size = sizeof zeros; size > 0;) {
+        SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+        Pieces__Rows                rows = PIECES__ROWS__INIT;
+        Pieces__Filling             m = PIECES__FILLING__INIT;
+        struct node_call call = {.node = kv_node_id(b->kv), .request = PIECES__REQUEST__INIT};
+
+        rows.data = pb_bytes(slice_make(zeros, size));
+        m.rows = &rows;
+        m.bucket = 2 * ++b->count;
+        call.request.filling = &m;
+        node_calls_make(env, b->kv, &call, 1, a);
+        if (!st_ok(call.st)) {
+            assert_int_equal(status_code(call.st), ST_OUT_OF_MEMORY);
+            size /= 16;
+        }
+        st_clear(call.st);
+    }
+}
+
+static void drop_ballast_main(struct env *env, void *ballast)
+{
+    const struct ballast *b = ballast;
+
+    for (uint64_t i = 1; i <= b->count; i++)
+        bucket_drop_soon(env, b->kv, kv_node_id(b->kv), 2 * i);
+}
+
+enum room { ROOM_NOWHERE, ROOM_AT_A_THIRD_NODE, ROOM_AT_ITS_NODE };
+
+/* The gateway deals the right side of the last join, and then sleeps in that of the first. Meanwhile a
+ * node with a bucket is killed, and the others lose their room. */
+static struct lab_answer lose_bucket(struct world *w, enum room room)
+{
+    struct ballast           ballast[MACHINES + 1] = {0};
+    size_t                   before[MACHINES + 1], victim = 0, third = 0;
+    const struct lab_answer *a;
+
+    must(w, 1,
+         "create or replace function nap(g int) returns bool stable language plpgsql as "
+         "'begin perform pg_sleep(3) where g = 0; return true; end';" BY_HASH);
+    lab_pass(w->lab, 100 * MS);
+    for (size_t i = 2; i <= MACHINES; i++)
+        before[i] = pool_of(w, i)->used;
+    lab_send(w->sessions[1], "select count(*) || ' ' || sum(b.k) from t a "
+                             "left join small s on s.g = a.k / 1000 and nap(s.g) "
+                             "left join t b on b.k = a.k * (s.g + 7) % 600");
+    lab_pass(w->lab, 300 * MS);
+    for (size_t i = 2; i <= MACHINES; i++) {
+        if (pool_of(w, i)->used > before[i]) {
+            third = victim;
+            victim = i;
+        }
+    }
+    assert_int_not_equal(third, 0);
+    lab_kill(w->lab, victim);
+    for (size_t i = 1; i <= MACHINES; i++) {
+        if (i == victim || (i == third && room == ROOM_AT_A_THIRD_NODE))
+            continue;
+        ballast[i].kv = sql_server_kv(node_sql(lab_node(w->lab, i)));
+        lab_run(w->lab, i, fill_ballast_main, &ballast[i]);
+    }
+    if (room == ROOM_AT_ITS_NODE)
+        lab_mend(w->lab);
+    assert_null(lab_receive(w->sessions[1]));
+    while ((a = lab_receive(w->sessions[1])) == NULL)
+        lab_pass(w->lab, 10 * MS);
+    assert_in_range(a->us, 3 * SECOND_US, 6 * SECOND_US - 1); /* it has run once */
+    for (size_t i = 1; i <= MACHINES; i++)
+        if (ballast[i].kv != NULL)
+            lab_run(w->lab, i, drop_ballast_main, &ballast[i]);
+    lab_pass(w->lab, 100 * MS);
+    for (size_t i = 2; i <= MACHINES; i++) /* the statement has left no bucket behind */
+        if (i != victim)
+            assert_in_range(pool_of(w, i)->used, 0, before[i]);
+    bring_back(w, victim);
+    return *a;
+}
+
+static void lost_bucket_and_little_room(void **state)
+{
+    assert_string_equal(lose_bucket(*state, ROOM_AT_A_THIRD_NODE).value, WHOLE_SUM);
+    assert_string_equal(lose_bucket(*state, ROOM_AT_ITS_NODE).value, WHOLE_SUM);
+}
+
+static void lost_bucket_and_no_room(void **state)
+{
+    struct world     *w = *state;
+    struct lab_answer a = lose_bucket(w, ROOM_NOWHERE);
+
+    assert_string_equal(a.sqlstate, "53200");
+    assert_non_null(strstr(a.message, "no node has room"));
+    assert_int_equal(total_of(explain(w, 1, JOINED_SUM), RECEIVED), ROWS);
+}
+
 static size_t memory_of_others(const struct world *w)
 {
     size_t used = 0;
@@ -689,6 +797,10 @@ int main(int argc, char **argv)
         T("pieces see a commit of a node whose clock is ahead", sees_what_was_acknowledged),
         T("a statement that waits for pieces can be cancelled", cancel),
         T("leases that move and ranges that split change no sum", moving_leases),
+        T("a lost bucket goes to the one node that has room, also if that has lost it",
+          lost_bucket_and_little_room),
+        T("a lost bucket for which no node has room fails its statement alone",
+          lost_bucket_and_no_room),
         T("a node that is killed changes no sum", lost_nodes),
         T("a bucket whose node is killed is made again", lost_buckets),
         T("a join runs at the gateway if the nodes have no room for buckets", no_room_for_buckets),

@@ -24,6 +24,7 @@ struct deal {
     struct kv           *kv;
     struct piece_report *report;
     struct bucket_list   list;
+    struct bucket_list   first;   /* the nodes to which the rows were dealt at first */
     struct buf           encoded; /* `list` */
     struct key_maker     keys;
     struct row_shape     shape;
@@ -251,6 +252,7 @@ status deal_start(struct op *join, const struct bucket_list *to, struct piece_re
                        .kv = txn_system_kv(txn_system_of(join->x->c->txn)),
                        .report = report,
                        .list = *to,
+                       .first = *to,
                        .encoded = {.heap = arena_heap(a)}};
     *out = NULL;
     TRY_RETURN(open_keys(d, a));
@@ -303,15 +305,19 @@ static status refill(struct deal *d, size_t at, uint64_t node)
     return deal_rows(d);
 }
 
+/* The node that has lost the bucket comes last. It may be down, but it may also have restarted or only
+ * forgotten the bucket, and then it has room. */
 static status refill_anywhere(struct deal *d, size_t at)
 {
     status st = refill(d, at, kv_node_id(d->kv));
 
-    for (size_t i = 0; i < d->list.count && d->is_refused; i++) {
-        if (i == at || d->list.places[i].node == kv_node_id(d->kv))
+    for (size_t i = 1; i <= d->first.count && d->is_refused; i++) {
+        uint64_t node = d->first.places[(at + i) % d->first.count].node;
+
+        if (node == kv_node_id(d->kv))
             continue;
         st_clear(st);
-        st = refill(d, at, d->list.places[i].node);
+        st = refill(d, at, node);
     }
     if (!d->is_refused)
         return st;

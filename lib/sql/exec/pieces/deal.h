@@ -43,8 +43,8 @@ void deal_end(struct deal *d);
 /* The bucket list, borrowed until deal_replace(). */
 slice deal_buckets(const struct deal *d);
 
-/* If it has a bucket with that id, make that one again, at this node or else at another. The right side
- * is read once more. OUT_OF_MEMORY and others: no node can take it. */
+/* If it has a bucket with that id, make that one again, at this node or else at any of those that
+ * deal_start() got. The right side is read once more. OUT_OF_MEMORY and others: no node can take it. */
 status MAY_YIELD deal_replace(struct deal *d, uint64_t lost_id) MUST_CHECK;
 
 #endif
