@@ -76,15 +76,6 @@ status connection_report(struct connection *c, status st)
     }
 }
 
-/* Whether `st`, which is then taken over, only says that the message is to run on another node. */
-static bool is_departure(struct connection *c, status st)
-{
-    if (st_ok(st) || !session_is_departing(c->session))
-        return false;
-    st_clear(st);
-    return true;
-}
-
 /* ---- extended messages ---- */
 
 /* In UTF-8, if that is not the client's encoding; then it lives until the next message. */
@@ -260,8 +251,6 @@ static status on_extended(struct connection *c, char type, slice body)
         return STATUS_OK;
     st = run_extended(c, type, body);
     arena_reset(c->scratch);
-    if (is_departure(c, st))
-        return STATUS_OK;
     if (!st_ok(st)) {
         c->skip_to_sync = true;
         session_note_error(c->session);
@@ -299,8 +288,6 @@ static status on_query(struct connection *c, slice body)
         st = session_simple_query(c->session, slice_cstr(text));
     else
         session_note_error(c->session);
-    if (is_departure(c, st))
-        return STATUS_OK;
     TRY_RETURN(connection_report(c, st));
     return connection_ready(c);
 }
@@ -319,7 +306,6 @@ static status on_message(struct connection *c, char type, slice body)
     case 'S':
         return on_sync(c, body);
     case 'H':
-        session_note_flush(c->session);
         return wire_flush(&c->wire);
     case 'X':
         return STATUS_NO_DATA;

@@ -12,7 +12,8 @@ enum {
     STREAK_MIN = 2, /* transactions in a row that would have gained, before one is shipped */
     STREAK_MAX = 256,
     CREDIT_MAX = 8,
-    PENALTY = 3, /* for a shipped transaction that has cost more than at home */
+    ESTIMATES_MAX = 4, /* in vain, of statements that begin alike; then only the hint counts */
+    PENALTY = 3,       /* for a shipped transaction that has cost more than at home */
     SCALE = 16,
     VERSION_OFFERS = 3,
     EPOCH_US = 4 * 1000 * 1000,
@@ -141,17 +142,6 @@ void placement_review(struct sql_session *s, uint64_t requests, bool has_writes)
         h->streak_wanted = STREAK_MIN;
 }
 
-/* Transactions that begin alike go there at once, until one of them has to ask a third node. */
-void placement_note_departure(struct sql_session *s, uint64_t node_id)
-{
-    struct hint *h = hint_at_hand(s);
-
-    if (s->travel->key == 0)
-        return;
-    h = h != NULL ? h : hint_add(s);
-    *h = (struct hint){.node_id = node_id, .streak_wanted = h->streak_wanted, .credit = 1};
-}
-
 static bool is_binder(const struct sql_session *s)
 {
     const struct binders *b = s->travel->binders;
@@ -237,12 +227,6 @@ bool placement_has_hint(const struct sql_session *s)
     return hint_at_hand(s) != NULL;
 }
 
-bool placement_allows_departure(struct sql_session *s)
-{
-    return settings_get_int(s->settings, SETTING_SHIP_LARGE_STATEMENTS) != 0 &&
-           !mode_is(s, "off") && !s->travel->was_bound && !is_binder(s) && is_free(s);
-}
-
 static bool is_name_part(char c)
 {
     return ascii_is_letter(c) || ascii_is_digit(c) || c == '_';
@@ -268,24 +252,71 @@ static uint64_t key_of(slice text, bool is_in_block)
            1;
 }
 
+static slice first_word(slice text)
+{
+    slice word = slice_make(ascii_skip_space(text).data, 0);
+
+    while (word.data + word.size < text.data + text.size && ascii_is_letter(word.data[word.size]))
+        word.size++;
+    return word;
+}
+
+static bool is_one_of(slice word, const char *const *words)
+{
+    while (*words != NULL && !ascii_eq_any_case(word, *words))
+        words++;
+    return *words != NULL;
+}
+
+static bool has_several(slice text)
+{
+    const char *semicolon = memchr(text.data, ';', text.size);
+
+    return semicolon != NULL &&
+           ascii_skip_space(slice_from(text, (size_t)(semicolon - text.data) + 1)).size > 0;
+}
+
+static const char *const reading_verbs[] = {"select", "values", "table", NULL};
+static const char *const writing_verbs[] = {"insert", "update", "delete", "merge", "with", NULL};
+static const char *const beginning_verbs[] = {"begin", "start", NULL};
+
 /* Other statements may commit more than once, or are over before they need a key. */
 static bool may_come_first(slice text)
 {
-    static const char *const verbs[] = {"select", "insert", "update", "delete",
-                                        "merge",  "with",   "values", "table"};
-    slice                    word = slice_make(ascii_skip_space(text).data, 0);
-    const char              *end = text.data + text.size, *semicolon;
+    slice verb = first_word(text);
 
-    while (word.data + word.size < end && ascii_is_letter(word.data[word.size]))
-        word.size++;
-    for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
-        if (ascii_eq_any_case(word, verbs[i]))
-            return true;
-    if (!ascii_eq_any_case(word, "begin") && !ascii_eq_any_case(word, "start"))
-        return false;
-    semicolon = memchr(text.data, ';', text.size);
-    return semicolon != NULL &&
-           ascii_skip_space(slice_make(semicolon + 1, (size_t)(end - semicolon) - 1)).size > 0;
+    return is_one_of(verb, reading_verbs) || is_one_of(verb, writing_verbs) ||
+           (is_one_of(verb, beginning_verbs) && has_several(text));
+}
+
+/* Good enough for a hint: a nested comment ends too early. */
+static slice behind_comments(slice text)
+{
+    for (;;) {
+        slice       mark, rest = ascii_skip_space(text);
+        const char *end;
+
+        if (slice_starts_with(rest, SLICE_LIT("--")))
+            mark = SLICE_LIT("\n");
+        else if (slice_starts_with(rest, SLICE_LIT("/*")))
+            mark = SLICE_LIT("*/");
+        else
+            return rest;
+        end = memmem(rest.data, rest.size, mark.data, mark.size);
+        if (end == NULL)
+            return rest;
+        text = slice_from(rest, (size_t)(end - rest.data) + mark.size);
+    }
+}
+
+/* Spares most texts the parser. */
+static bool may_begin_with_write(slice text)
+{
+    slice verb = first_word(behind_comments(text));
+
+    if (is_one_of(verb, beginning_verbs) || ascii_eq_any_case(verb, "set"))
+        return has_several(text);
+    return is_one_of(verb, writing_verbs) || ascii_eq_any_case(verb, "create");
 }
 
 uint64_t travel_choose_node(struct sql_session *s, slice text)
@@ -297,11 +328,12 @@ uint64_t travel_choose_node(struct sql_session *s, slice text)
     s->travel->key = 0;
     s->travel->ready_count = s->ready_count;
     s->travel->was_bound = s->travel->was_bound || travel_is_bound(s);
-    s->place.may_depart = !mode_is(s, "off") && !s->settings_changed &&
-                          !(is_in_block && placement_needs_one_answer(s));
     s->travel->was_in_block = is_in_block;
-    s->travel->leads_many = false;
-    if (!s->place.may_depart || text.size == 0 || (!is_in_block && !may_come_first(text)))
+    s->travel->may_estimate = false;
+    if (mode_is(s, "off") || s->settings_changed || (is_in_block && placement_needs_one_answer(s)))
+        return 0;
+    s->travel->may_estimate = text.size == 0 || may_begin_with_write(text);
+    if (text.size == 0 || (!is_in_block && !may_come_first(text)))
         return 0;
     s->travel->key = key_of(text, is_in_block);
     h = hint_at_hand(s);
@@ -314,8 +346,44 @@ uint64_t travel_choose_node(struct sql_session *s, slice text)
         node_id = peers_any(s->travel->peers);
     if (node_id == 0 || !is_free(s) || own_syntax_mentions_time(text)) /* any replica may answer */
         return 0;
-    s->place.may_depart = false;
+    s->travel->may_estimate = false;
     return node_id;
+}
+
+/* ---- estimates ---- */
+
+/* Some clients give each statement a comment of its own. */
+static uint64_t estimate_key(const struct sql_session *s, slice text)
+{
+    return key_of(behind_comments(text), s->travel->was_in_block);
+}
+
+bool placement_take_estimate(struct sql_session *s, slice text)
+{
+    struct umap *counts = &s->travel->estimates;
+    uint64_t     key = estimate_key(s, text);
+    uintptr_t    count = (uintptr_t)umap_get(counts, key);
+
+    if (count == ESTIMATES_MAX ||
+        settings_get_int(s->settings, SETTING_SHIP_LARGE_STATEMENTS) == 0 || s->travel->was_bound ||
+        is_binder(s) || !is_free(s))
+        return false;
+    if (umap_count(counts) == HINTS_MAX)
+        umap_reset(counts);
+    umap_put(counts, key, (void *)(count + 1));
+    return true;
+}
+
+/* Transactions that begin alike go there at once, until one of them has to ask a third node. */
+void placement_note_large(struct sql_session *s, slice text, uint64_t node_id)
+{
+    struct hint *h = hint_at_hand(s);
+
+    umap_remove(&s->travel->estimates, estimate_key(s, text));
+    if (s->travel->key == 0)
+        return;
+    h = h != NULL ? h : hint_add(s);
+    *h = (struct hint){.node_id = node_id, .streak_wanted = h->streak_wanted, .credit = 1};
 }
 
 slice travel_statement_text(struct sql_session *s, const char *name)

@@ -662,15 +662,48 @@ static status send_message(struct connection *c, uint64_t node_id, char type, sl
     return run_exchange(&x, is_done);
 }
 
+/* As travel_estimate(). A malformed message is left to the session. */
+static status estimate_message(struct connection *c, char type, slice body, uint64_t *node_id)
+{
+    struct first_message m = {.text = text_of(c, type, body)};
+    const char          *portal = NULL, *name = NULL;
+
+    if (m.text.size == 0)
+        return STATUS_OK;
+    if (type == 'B') {
+        st_clear(wire_take_cstr(&body, &portal));
+        st_clear(wire_take_cstr(&body, &name));
+        m.statement = hmap_get(&c->session->statements, slice_cstr(name));
+        m.values = body;
+        m.leads_pipeline = is_pipeline(c);
+    }
+    return travel_estimate(c->session, &m, node_id);
+}
+
+/* The statement of a Query or Bind has failed before it could run. Takes `st` over. */
+static status refuse(struct connection *c, char type, status st)
+{
+    session_note_error(c->session);
+    TRY_RETURN(connection_report(c, st));
+    c->skip_to_sync = type != 'Q';
+    return c->skip_to_sync ? STATUS_OK : connection_ready(c);
+}
+
 /* If the transaction of the message runs on another node, or should, send it there with those that have
  * arrived behind it. *is_done false: run the message here. */
 static status ship_message(struct connection *c, char type, slice body, bool *is_done)
 {
-    uint64_t node_id = is_away(c) ? 0 : choose_node(c, type, body);
+    struct travel *t = c->session->travel;
+    uint64_t       node_id = is_away(c) ? 0 : choose_node(c, type, body);
+    status         st = STATUS_OK;
 
-    if (type == 'B' && node_id == 0 && !is_away(c) && is_pipeline(c))
-        travel_expect_many(c->session);
-    return send_message(c, node_id, type, body, is_done);
+    if (t->may_estimate && !is_among(type, "PDC")) {
+        t->may_estimate = false;
+        if (is_among(type, "QB") && !c->skip_to_sync)
+            st = estimate_message(c, type, body, &node_id);
+    }
+    *is_done = !st_ok(st);
+    return *is_done ? refuse(c, type, st) : send_message(c, node_id, type, body, is_done);
 }
 
 /* A message could not be read, so the twin's transaction must fail. False: the connection, too. */
@@ -683,31 +716,18 @@ static bool abandon(struct connection *c)
     return true;
 }
 
-/* The message may turn out to begin a large statement, which departs. */
-static status run_at_home(struct connection *c, char type, slice body, status read)
-{
-    struct result_sink *sink = &c->sink.base;
-    size_t              mark = sink->mark(sink);
-    bool                is_done;
-
-    TRY_RETURN(connection_run(c, type, body, read));
-    if (!session_is_departing(c->session))
-        return STATUS_OK;
-    (void)sink->rewind(sink, mark); /* notices and tags, which the twin gives again */
-    TRY_RETURN(send_message(c, travel_depart(c->session), type, body, &is_done));
-    return is_done ? STATUS_OK : connection_run(c, type, body, STATUS_OK);
-}
-
 static status run_anywhere(struct connection *c, char type, slice body, status read)
 {
     bool is_done = false;
 
     if (st_ok(read)) {
         TRY_RETURN(ship_message(c, type, body, &is_done));
-    } else if (status_code(read) == ST_OUT_OF_MEMORY && !abandon(c)) {
-        return read;
+    } else if (status_code(read) == ST_OUT_OF_MEMORY) {
+        c->session->travel->may_estimate = false;
+        if (!abandon(c))
+            return read;
     }
-    return is_done ? STATUS_OK : run_at_home(c, type, body, read);
+    return is_done ? STATUS_OK : connection_run(c, type, body, read);
 }
 
 /* ---- while the client is silent ---- */

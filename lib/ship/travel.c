@@ -12,6 +12,7 @@ static struct travel *travel_open(void *ctx, struct sql_session *s)
     t->binders = base->binders;
     t->peers = &base->peers;
     umap_init(&t->hints, s->heap);
+    umap_init(&t->estimates, s->heap);
     buf_init(&t->news, s->heap);
     buf_init(&t->offer, s->heap);
     buf_init(&t->ticket.bytes, s->heap);
@@ -24,6 +25,7 @@ static void travel_close(struct sql_session *s)
 
     placement_free(s);
     umap_deinit(&t->hints);
+    umap_deinit(&t->estimates);
     buf_deinit(&t->news);
     buf_deinit(&t->offer);
     buf_deinit(&t->ticket.bytes);
@@ -98,6 +100,35 @@ void travel_introduce(const struct sql_session *s, struct buf *out)
         buf_put_sized(out, slice_cstr(texts[i]));
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
         buf_put_varint(out, numbers[i]);
+}
+
+/* A Parse holds tables. The twin might wait behind DDL that waits for these holds. */
+static status MAY_YIELD undo_parses(struct sql_session *s)
+{
+    int64_t        start_us = s->context.txn_start_us;
+    struct opening opening = transaction_opening(s);
+
+    transaction_rollback(s);
+    replay_reset(s);
+    if (!s->travel->was_in_block)
+        return STATUS_OK;
+    TRY_RETURN(transaction_open_block(s, &opening));
+    s->context.txn_start_us = start_us;
+    replay_note_opening(s, &opening);
+    return STATUS_OK;
+}
+
+bool travel_start_over(struct sql_session *s)
+{
+    status st = travel_may_travel(s) ? STATUS_OK : undo_parses(s);
+
+    if (st_ok(st))
+        return true;
+    st_clear(st);
+    transaction_rollback(s);
+    travel_be_away(s, 'T', 0);
+    travel_lose_twin(s, SLICE_EMPTY, 0);
+    return false;
 }
 
 void travel_begin_waiting(struct sql_session *s, slice text)
@@ -414,8 +445,6 @@ const struct session_hooks travel_hooks = {
     .before_binding = before_binding,
     .before_commit = before_commit,
     .commit_lost = commit_lost,
-    .find_departure = departure_find_first,
-    .consider_departure = departure_consider,
     .between_statements = between_statements,
     .note_setting = handover_note_setting,
     .note_run = handover_note_run,

@@ -48,19 +48,28 @@ status MAY_YIELD handover_unpack(struct sql_session *s, struct partner *p, slice
 /* ---- at home ---- */
 
 /* Whether the transaction could still run elsewhere: it has not begun, or with BEGIN alone. */
-bool               travel_may_travel(const struct sql_session *s);
+bool     travel_may_travel(const struct sql_session *s);
 /* The text of a prepared statement, borrowed; empty: there is none. */
-slice              travel_statement_text(struct sql_session *s, const char *name);
+slice    travel_statement_text(struct sql_session *s, const char *name);
 /* For a session that may travel: the node for a transaction that begins with `text`; 0: this one. */
-uint64_t           travel_choose_node(struct sql_session *s, slice text);
+uint64_t travel_choose_node(struct sql_session *s, slice text);
 /* Whether its twin should decline what would make the client depend on the twin's node. */
-bool               travel_is_cautious(const struct sql_session *s);
-/* The Bind that comes next is part of a pipeline. */
-void               travel_expect_many(struct sql_session *s);
-/* Must follow when session_is_departing(): the node for the message. 0: it is to run here again. */
-uint64_t MAY_YIELD travel_depart(struct sql_session *s);
+bool     travel_is_cautious(const struct sql_session *s);
 /* Append what travel_open_twin() needs. */
-void               travel_introduce(const struct sql_session *s, struct buf *out);
+void     travel_introduce(const struct sql_session *s, struct buf *out);
+
+/* The Query or Bind with which a transaction is about to run its first statement. All is borrowed. */
+struct first_message {
+    slice                  text;
+    const struct prepared *statement;      /* of a Bind; NULL: it is a Query */
+    slice                  values;         /* the Bind's body behind its two names */
+    bool                   leads_pipeline; /* the client does not wait for the Bind's result */
+};
+
+/* For a session that `may_estimate`. If the message begins a large write, *node_id is its leaseholder,
+ * and the session may travel; else it is 0. An error is the statement's, which must not run then. */
+status MAY_YIELD travel_estimate(struct sql_session *s, const struct first_message *m,
+                                 uint64_t *node_id) MUST_CHECK;
 
 /* Between these two the session waits for its twin, and counts as running `text`, which may be
  * empty. Interrupts cancel the fiber. */

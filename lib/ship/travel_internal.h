@@ -18,8 +18,10 @@ struct travel {
     uint64_t    ready_count; /* the session's, when that transaction began */
     bool        was_bound;   /* at some time, here or in a twin */
     uint64_t    lost_since_us;
-    bool        was_in_block; /* when may_depart was set */
-    bool        leads_many;   /* the client has sent further statements without waiting */
+    struct umap estimates; /* placement.c: by key, how many in a row have found nothing to ship */
+    /* The transaction may begin with a write, has run at most Parse, and its client has no answer yet. */
+    bool        may_estimate;
+    bool        was_in_block; /* when that was set */
 
     /* In a twin. */
     struct twin_host *host;
@@ -37,6 +39,9 @@ struct travel {
 
 /* Catch up with the catalog, so that the session's roles are known. Outside of a transaction. */
 status MAY_YIELD travel_learn_roles(struct sql_session *s) MUST_CHECK;
+/* For a session that `may_estimate`: return to no transaction, or to a block with BEGIN alone. False:
+ * the block is lost. */
+bool MAY_YIELD   travel_start_over(struct sql_session *s);
 
 /* ---- handover.c: what a twin notes for home ---- */
 
@@ -46,12 +51,6 @@ void handover_note_traffic(struct sql_session *s, uint64_t requests, bool has_wr
 void handover_note_run(struct sql_session *s, struct prepared *p, slice text,
                        const struct statement_run *run);
 bool handover_has_other_settings(const struct sql_session *s, const struct partner *p);
-
-/* ---- departure.c: members of struct session_hooks ---- */
-
-status MAY_YIELD departure_consider(struct sql_session *s, const struct planned *p, bool is_stored)
-    MUST_CHECK;
-size_t departure_find_first(struct sql_session *s, const struct parse_result *parsed);
 
 /* ---- placement.c ---- */
 
@@ -65,9 +64,10 @@ bool placement_has_hint(const struct sql_session *s);
 /* Whether the transaction may ship only if it ends with its first answer: the loss of its twin would
  * give 40001, which clients of READ COMMITTED do not expect. */
 bool placement_needs_one_answer(const struct sql_session *s);
-/* Whether it could be shipped although its first statement has been planned, and that it will be. */
-bool placement_allows_departure(struct sql_session *s);
-void placement_note_departure(struct sql_session *s, uint64_t node_id);
+/* Whether its first statement is to be estimated. That counts as in vain, unless the next call follows. */
+bool placement_take_estimate(struct sql_session *s, slice text);
+/* The estimate sends it to that node. */
+void placement_note_large(struct sql_session *s, slice text, uint64_t node_id);
 /* It has bound its session, here or in a twin. No session of the node ships the like by itself. */
 void placement_note_binder(struct sql_session *s);
 /* The anchor of its hint; NULL: it has no hint. */

@@ -111,6 +111,17 @@ start() {
     prints 3 "select string_agg(n::text, ' ' order by k) from c where k >= 10" '1 1 2 2'
 }
 
+@test "a prepared write is weighed with its values" {
+    start
+    on 1 'insert into c select generate_series(10, 3000), 0; analyze c'
+    client_of 2 /usr/bin/python3 -c "if True:
+        import psycopg
+        for last, form, node in (11, 't', 2), (3000, 't', 1), (11, 'b', 2), (3000, 'b', 1):
+            with psycopg.connect(autocommit=True) as c:
+                sql = f'update c set n = current_setting(%s)::int where k between %{form} and %{form} returning n'
+                assert c.execute(sql, ('linera.transaction_node', 10, last)).fetchone() == (node,), (last, form)"
+}
+
 @test "a shipped statement waits, times out and is cancelled under its client's process id" {
     start
     connect b 3

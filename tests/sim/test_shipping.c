@@ -93,7 +93,7 @@ struct scene {
     struct pg_client     *pg;
     const char           *sql; /* that the client waits for; NULL: none */
     bool                  is_extended, is_cut_off;
-    bool                  departs; /* transactions ship because their first statement is large */
+    bool                  is_large; /* transactions ship because their first write is large */
     bool                  calls_routines;
     struct control_node  *twin;
     bool                  has_committed[CASES]; /* as the client was told */
@@ -299,13 +299,13 @@ static uint64_t strike(struct scene *s, enum fault f)
 /* Choose the twin and the leaseholders of a case. */
 static void arrange(struct scene *s, enum fault f, int second_range)
 {
-    if (s->departs)
+    if (s->is_large)
         s->twin = &s->w->nodes[1 + sim_rand_below(s->sim, 2)];
     else
         find_twin(s);
     for (int range = 1; range <= second_range; range++)
         move_lease(s, range,
-                   s->departs           ? (int)(s->twin - s->w->nodes)
+                   s->is_large          ? (int)(s->twin - s->w->nodes)
                    : f == CUT_AND_DELAY ? (int)(third_node(s) - s->w->nodes)
                                         : 1 + (int)sim_rand_below(s->sim, 2));
     run(s, "SELECT FROM a, b"); /* the twin learns where they are */
@@ -315,7 +315,7 @@ static const struct form *choose_form(struct scene *s, int k)
 {
     size_t i;
 
-    if (s->departs)
+    if (s->is_large)
         return &large_forms[sim_rand_below(s->sim, ARRAY_LEN(large_forms))];
     if (!s->calls_routines)
         return &forms[sim_rand_below(s->sim, ARRAY_LEN(forms))];
@@ -337,14 +337,14 @@ static bool run_case(struct scene *s, int k, enum fault f, int second_range)
     uint64_t           over_us = 0;
     bool               is_true;
 
-    if (s->departs)
+    if (s->is_large)
         hang_up(s); /* a new session has no hints */
     run(s, "SET test.k = %d", k);
     arrange(s, f, second_range);
     while (form->steps[count] != NULL)
         count++;
     struck = count - 1 - (count > 1 && sim_rand_below(s->sim, 5) == 0);
-    if (s->departs && count > 1)
+    if (s->is_large && count > 1)
         struck = 1 + sim_rand_below(s->sim, count - 1);
     for (size_t i = 0; i < count && sqlstate == NULL; i++) {
         if (i == struck && f == CUT_AND_DELAY)
@@ -403,7 +403,7 @@ static bool scene_fails(uint64_t seed, uint32_t bug, enum load load)
     bool                is_true = true;
 
     scene_open(&s, seed, bug);
-    s.departs = load == LARGE;
+    s.is_large = load == LARGE;
     s.calls_routines = load == THROUGH_ROUTINES;
     if (seed % 2 == 0)
         insist(&s, "POST /api/v1/ranges/split\n{\"table\":\"b\"}");
@@ -563,7 +563,7 @@ static void late_first_request(void **state)
     control_world_free(s.w);
 }
 
-/* ---- large statements ---- */
+/* ---- large writes ---- */
 
 #define HERE       "current_setting('linera.transaction_node')::int"
 #define MARK_A     "UPDATE a SET n = n + " HERE " WHERE k = current_setting('test.k')::int; "
@@ -580,34 +580,41 @@ static int first_of(struct scene *s, const char *before, const char *sql, bool i
     return (int)strtol(pg_value(s->pg, 0, 0), NULL, 10);
 }
 
-static void large_statements(void **state)
+#define MARK_B "UPDATE b SET k = k RETURNING " HERE
+
+static void open_with_rows(struct scene *s, uint64_t seed)
+{
+    scene_open(s, seed, 0);
+    run(s, "INSERT INTO b SELECT generate_series(1, 3000); ANALYZE b");
+    move_lease(s, 1, 1);
+}
+
+static void large_writes(void **state)
 {
     static const struct {
         const char *before, *sql;
         int         node;
     } cases[] = {
-        {NULL, "SELECT max(" HERE ") FROM b", 1},
-        {NULL, "SELECT " HERE " FROM a WHERE k = 1", GATEWAY},
-        {NULL, "SELECT " HERE " FROM b", GATEWAY},
-        {NULL, "SELECT max(" HERE ") FROM b, pg_database", GATEWAY},
+        {NULL, "SELECT max(" HERE ") FROM b", GATEWAY},
+        {NULL, "WITH x AS (SELECT k FROM b) SELECT max(" HERE ") FROM x", GATEWAY},
+        {NULL, "UPDATE a SET n = n WHERE k = 1 RETURNING " HERE, GATEWAY},
+        {NULL, "UPDATE b SET k = k FROM pg_database WHERE datname = 'postgres' RETURNING " HERE,
+         GATEWAY},
         {NULL, "INSERT INTO b SELECT generate_series(1, 2) RETURNING " HERE, 1},
-        {"SET default_transaction_isolation = 'read committed'",
-         "UPDATE b SET k = k RETURNING " HERE, 1},
-        {"SET linera.shipping = off", "UPDATE b SET k = k RETURNING " HERE, GATEWAY},
-        {"BEGIN", "SELECT max(" HERE ") FROM b", GATEWAY},
-        {"BEGIN; SELECT 1", "UPDATE b SET k = k RETURNING " HERE, GATEWAY},
+        {NULL, "/* first */ WITH x AS (" MARK_B ") TABLE x", 1},
+        {"SET default_transaction_isolation = 'read committed'", MARK_B, 1},
+        {"SET linera.shipping = off", MARK_B, GATEWAY},
+        {"BEGIN; SELECT 1", MARK_B, GATEWAY},
         {"BEGIN ISOLATION LEVEL REPEATABLE READ",
          "UPDATE b SET k = k WHERE current_setting('transaction_isolation') ~ '^rep' "
          "RETURNING " HERE,
          1},
-        {"LISTEN news", "UPDATE b SET k = k RETURNING " HERE, GATEWAY},
+        {"LISTEN news", MARK_B, GATEWAY},
     };
     struct scene s;
 
     (void)state;
-    scene_open(&s, 1, 0);
-    run(&s, "INSERT INTO b SELECT generate_series(1, 3000); ANALYZE b");
-    move_lease(&s, 1, 1);
+    open_with_rows(&s, 1);
     for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++) {
         const char *before = cases[i / 2].before;
         /* READ COMMITTED leaves only if its Sync has arrived, and the network may deliver that late. */
@@ -634,8 +641,61 @@ static void large_statements(void **state)
     insist(&s, "POST /api/v1/ranges/split\n{\"table\":\"b\"}");
     move_lease(&s, 2, 2);
     run(&s, "SELECT FROM b LIMIT 1"); /* the gateway learns of it */
-    assert_int_equal(first_of(&s, NULL, "SELECT max(" HERE ") FROM b", false), 2);
-    assert_int_equal(first_of(&s, NULL, "SELECT max(" HERE ") FROM a, b", false), GATEWAY);
+    assert_int_equal(first_of(&s, NULL, MARK_B, false), 2);
+    assert_int_equal(
+        first_of(&s, NULL, "UPDATE b SET k = b.k FROM a WHERE a.k = 1 RETURNING " HERE, false),
+        GATEWAY);
+    control_world_free(s.w);
+}
+
+static void estimates_as_session(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    open_with_rows(&s, 2);
+    run(&s, "ANALYZE a; CREATE ROLE ann; CREATE SCHEMA ann AUTHORIZATION ann; SET ROLE ann;"
+            "CREATE TABLE ann.a AS SELECT generate_series(1, 3000) k; ANALYZE ann.a");
+    assert_int_equal(first_of(&s, NULL, "UPDATE a SET k = k RETURNING " HERE, false), GATEWAY);
+    assert_int_equal(first_of(&s, "SET ROLE ann", "UPDATE a SET k = k RETURNING " HERE, false), 1);
+    hang_up(&s);
+    begin_query(&s, "UPDATE b SET missing = 1", false);
+    assert_string_equal(end_query(&s), "42703");
+    control_world_free(s.w);
+}
+
+/* The time limits of a statement do not begin again behind its estimate. */
+static void estimates_do_not_wait(void **state)
+{
+    struct scene s, other;
+    uint64_t     began_us;
+
+    (void)state;
+    open_with_rows(&s, 1);
+    other = s;
+    other.pg = NULL;
+    run(&other, "BEGIN; LOCK TABLE b");
+    hang_up(&s);
+    run(&s, "SET lock_timeout = 1000");
+    began_us = sim_now_us(s.sim);
+    begin_query(&s, MARK_B, false);
+    assert_string_equal(end_query(&s), "55P03");
+    assert_in_range(sim_now_us(s.sim) - began_us, SECOND_US, 3 * SECOND_US / 2);
+    run(&other, "ROLLBACK");
+    hang_up(&other);
+
+    run(&s, "SET statement_timeout = 1000");
+    for (int node = 1; node < GATEWAY; node++)
+        sim_pause(s.w->nodes[node].machine, 5 * SECOND_US);
+    sim_run_us(s.sim, 2 * SECOND_US);
+    began_us = sim_now_us(s.sim);
+    begin_query(&s, MARK_B, false);
+    assert_string_equal(end_query(&s), "57014");
+    assert_in_range(sim_now_us(s.sim) - began_us, SECOND_US, 3 * SECOND_US / 2);
+    assert_int_equal(pg_state(s.pg), 'I');
+    sim_run_us(s.sim, 5 * SECOND_US);
+    run(&s, "RESET statement_timeout");
+    assert_int_equal(run(&s, "SELECT count(*) FROM b"), 3000);
     control_world_free(s.w);
 }
 
@@ -758,7 +818,10 @@ int main(void)
         T("a node that stops lets its twins finish what they were sent", orderly_stop),
         T("draining the node of a twin costs no error", drain),
         T("a commit whose twin is lost is reported truly, and runs once", commits),
-        T("a large first statement runs at the leaseholder of its tables", large_statements),
+        T("a large first write runs at the leaseholder of its tables", large_writes),
+        T("its estimate has the session's role and search path", estimates_as_session),
+        T("its estimate waits for no lock, and ends with the statement's time",
+          estimates_do_not_wait),
         T("a transaction that begins so is reported truly, and runs once", large_commits),
         T("what functions, triggers and procedures write is written once", routine_commits),
         T("a transaction that a late request has run again does not commit", late_first_request),

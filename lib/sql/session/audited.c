@@ -307,8 +307,6 @@ void audited_record(struct sql_session *s, const PgQuery__Node *node, slice text
     bool                        is_sql = true;
     unsigned                    classes;
 
-    if (session_is_departing(s))
-        return;
     if (node == NULL && !st_ok(st) && text.size > 0) {
         a = arena_new(s->heap, NULL);
         node = parse_again(s, a, text, &is_sql);

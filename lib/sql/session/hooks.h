@@ -3,10 +3,8 @@
 #ifndef LINERA_SQL_SESSION_HOOKS_H
 #define LINERA_SQL_SESSION_HOOKS_H
 
-#include "sql/parse/parse.h"
 #include "sql/session/session.h"
 
-struct planned;
 struct prepared;
 struct travel; /* that layer's state of one session */
 
@@ -16,13 +14,8 @@ struct session_place {
     char     away;          /* the transaction state of its twin; 0: this session is in charge */
     uint64_t idle_limit_us; /* while it is away */
     bool     is_lost;       /* the block has run on a node that is lost; ends with the block */
-    bool may_depart; /* nothing has run or been bound in the transaction; the session ends this */
-    uint64_t departs_for; /* the node that is to run the failing statement; 0: none */
-    uint64_t next_txn_id; /* for the next transaction, which resets it; 0: any */
+    uint64_t next_txn_id;   /* for the next transaction, which resets it; 0: any */
 };
-
-/* Statements before one that departs: their answers stay in the buffer. */
-enum { PRELUDE_MAX = 16 };
 
 struct session_hooks {
     /* When a session is made, and as the last step of its end. */
@@ -34,14 +27,6 @@ struct session_hooks {
     status (*MAY_YIELD before_commit)(struct sql_session *s);
     /* The result of a COMMIT in a lost block. */
     status (*MAY_YIELD commit_lost)(struct sql_session *s);
-
-    /* While it may depart: which statement of a query may, with at most PRELUDE_MAX before it. A
-     * rollback undoes those. SIZE_MAX: none. */
-    size_t (*find_departure)(struct sql_session *s, const struct parse_result *parsed);
-    /* While it may depart, before a plan gives its first row; `is_stored`: its rows fill a new table.
-     * If the plan is to run elsewhere, the result is an error and `departs_for` is set. */
-    status (*MAY_YIELD consider_departure)(struct sql_session *s, const struct planned *p,
-                                           bool is_stored);
 
     /* In a twin: between two statements of a simple query. */
     status (*MAY_YIELD between_statements)(struct sql_session *s);

@@ -165,7 +165,6 @@ static status run_captured(struct sql_session *s, const PgQuery__Node *node, sli
     s->held = NULL;
     s->message = SLICE_EMPTY;
     s->several = true;
-    s->place.may_depart = false;
     if (utility != NULL)
         s->calling_portal = utility;
     st = utility_run(s, node, text, true, &tag);

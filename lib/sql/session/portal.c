@@ -425,10 +425,6 @@ static status fill_portal(struct sql_session *s, struct portal *x, const struct 
         TRY_RETURN(prepared_revalidate(&s->context, x->run.statement));
     TRY_RETURN(portal_decode_params(s, x, v));
     TRY_RETURN(find_columns(s, x));
-    if (s->place.may_depart && x->run.planned != NULL) {
-        TRY_RETURN(runner_suit_plan(&x->run));
-        TRY_RETURN(s->server->hooks->consider_departure(s, x->run.planned, false));
-    }
     return decode_formats(x, v);
 }
 
@@ -454,7 +450,6 @@ static status bind(struct sql_session *s, const char *portal, struct prepared *p
     p->wants_keys |= portal[0] != '\0' && statement_is(p->node, STATEMENT_SELECT);
     hmap_put(&s->portals, slice_cstr(x->name), x);
     st = fill_portal(s, x, v);
-    s->place.may_depart = false;
     x->due_as = s->request_count + 1;
     x->unbound = !st_ok(st);
     if (st_ok(st) && portal_only_reads(x))

@@ -39,7 +39,6 @@ static status begin_routine(struct sql_session *s, bool *may_commit)
     static const PgQuery__Node query = {.node_case = PG_QUERY__NODE__NODE_SELECT_STMT,
                                         .select_stmt = &select};
 
-    s->place.may_depart = false;
     *may_commit = !transaction_is_block(s) && !past_is_default(&s->past);
     return past_is_default(&s->past) ? past_enter(s, &query, SLICE_LIT(""), NULL) : STATUS_OK;
 }

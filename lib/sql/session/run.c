@@ -62,8 +62,6 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
     struct statement_stats *stats = s->server->stats;
     struct statement_entry *e = p != NULL ? p->entry : NULL;
 
-    if (session_is_departing(s)) /* it counts when its twin has run it */
-        return;
     if (p != NULL) {
         run.plan_reused = p->plan_used && p->planned != NULL;
         p->plan_used = true;
@@ -107,8 +105,8 @@ static status statement_ended_at(struct sql_session *s, status st, uint64_t now_
     timing_end(s, st, now_us);
     s->log.text = (slice){0}; /* it is borrowed */
     s->state_change_us = sql_now_us(s->server->env);
-    s->has_paid = s->place.may_depart = false;
-    if (s->place.is_twin || session_is_departing(s))
+    s->has_paid = false;
+    if (s->place.is_twin)
         return st;
     s->server->statements_total++;
     if (!st_ok(st))
@@ -566,8 +564,6 @@ static status run_described(struct sql_session *s, struct portal *x, uint32_t ro
 
     if (!st_ok(st))
         audit_plan(s, p);
-    else if (s->place.may_depart)
-        st = s->server->hooks->consider_departure(s, x->run.planned, false);
     if (st_ok(st) && p->has_rows) {
         size_t                      count;
         const struct result_column *columns = planned_columns(x->run.planned, &count);
@@ -856,20 +852,6 @@ static slice text_behind(const struct parse_result *parsed, size_t position, sli
     return slice_from(text, (size_t)parsed->statements[position + 1].location);
 }
 
-/* The statements before one that may depart. They count when it is known that no twin runs them. */
-struct prelude {
-    size_t               count;
-    struct statement_run runs[PRELUDE_MAX];
-};
-
-static void note_prelude(struct sql_session *s, const struct parse_result *parsed,
-                         struct prelude *prelude)
-{
-    for (size_t i = 0; i < prelude->count; i++)
-        note_statement(s, NULL, parsed->statements[i].text, prelude->runs[i]);
-    prelude->count = 0;
-}
-
 /* A statement without a tree runs by its shape, and *shape gets a reference to that. If the shape
  * is unfit, the statement gets its tree. */
 static status run_one_of_several(struct sql_session *s, struct parse_statement *stmt,
@@ -900,9 +882,6 @@ static status run_one_of_several(struct sql_session *s, struct parse_statement *
 
 static status run_several(struct sql_session *s, const struct parse_result *parsed, slice text)
 {
-    size_t first = s->place.may_depart ? s->server->hooks->find_departure(s, parsed) : SIZE_MAX;
-    struct prelude prelude = {0};
-
     if (s->place.is_twin) /* for cause.rest: the rows of a COPY overwrite the message */
         text = arena_copy(s->scratch, text);
     for (size_t i = 0; i < parsed->count; i++) {
@@ -910,19 +889,13 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         struct prepared        *shape = NULL;
         status                  st;
 
-        s->place.may_depart = i == first;
         statement_started(s, stmt->text);
         s->cause.rest = text_behind(parsed, i, text);
         s->behind = (struct parse_result){parsed->count - i - 1, stmt + 1};
         st = run_one_of_several(s, stmt, &shape);
         s->behind = (struct parse_result){0};
         s->cause.rest = SLICE_EMPTY;
-        if (i < first && first < parsed->count && st_ok(st)) {
-            prelude.runs[prelude.count++] = measure(s, false, 0);
-        } else {
-            note_prelude(s, parsed, &prelude);
-            note_statement(s, shape, stmt->text, measure(s, !st_ok(st), 0));
-        }
+        note_statement(s, shape, stmt->text, measure(s, !st_ok(st), 0));
         timing_classify(s, shape != NULL ? shape->node : stmt->node);
         audit_statement(s, shape != NULL ? shape->node : stmt->node, stmt->text, st);
         prepared_unref(shape);
@@ -930,7 +903,6 @@ static status run_several(struct sql_session *s, const struct parse_result *pars
         if (st_ok(st) && s->place.is_twin && i + 1 < parsed->count)
             st = s->server->hooks->between_statements(s);
         if (!st_ok(st)) {
-            note_prelude(s, parsed, &prelude);
             st_clear(transaction_end_statement(s, true));
             return st;
         }

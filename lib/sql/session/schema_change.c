@@ -190,7 +190,7 @@ static status before_filling(struct sql_context *c, const struct planned *p)
 
     if (p->query->access != NULL && p->query->access->writes) /* in its WITH */
         s->audit.of_plans |= BIT(AUDIT_CLASS_WRITE);
-    return s->place.may_depart ? s->server->hooks->consider_departure(s, p, true) : STATUS_OK;
+    return STATUS_OK;
 }
 
 static bool borrows_descriptors(const struct sql_session *s)

@@ -506,20 +506,31 @@ static status context_setting_set(struct sql_context *c, slice name, slice value
 
 /* ---- settings that mean something here ---- */
 
+static void split_search_path(struct sql_session *s)
+{
+    heap_free(s->search_path_text);
+    s->search_path_text = heap_strdup(s->heap, settings_get(s->settings, SETTING_SEARCH_PATH));
+    s->search_path_count = split_identifiers(s->search_path_text, s->search_path, SEARCH_PATH_MAX);
+    for (size_t i = 0; i < s->search_path_count; i++) {
+        if (strcmp(s->search_path[i], "$user") == 0)
+            s->search_path[i] = s->identity.user;
+    }
+    s->search_path_changed = false;
+}
+
 void session_apply_search_path(struct sql_session *s)
 {
-    if (s->search_path_changed) {
-        heap_free(s->search_path_text);
-        s->search_path_text = heap_strdup(s->heap, settings_get(s->settings, SETTING_SEARCH_PATH));
-        s->search_path_count =
-            split_identifiers(s->search_path_text, s->search_path, SEARCH_PATH_MAX);
-        for (size_t i = 0; i < s->search_path_count; i++) {
-            if (strcmp(s->search_path[i], "$user") == 0)
-                s->search_path[i] = s->identity.user;
-        }
-        s->search_path_changed = false;
-    }
+    if (s->search_path_changed)
+        split_search_path(s);
     catalog_view_set_search_path(s->view, s->search_path, s->search_path_count);
+}
+
+void session_lend_search_path(struct sql_session *s, struct catalog_view *v)
+{
+    if (s->search_path_changed &&
+        s->view == NULL) /* the session's own view borrows the names too */
+        split_search_path(s);
+    catalog_view_set_search_path(v, s->search_path, s->search_path_count);
 }
 
 static status apply_date_style(struct sql_session *s, const char *value, const char **canonical)
@@ -805,7 +816,6 @@ void session_get_ready(struct sql_session *s)
     advisory_sweep(s);
     timing_leave(s);
     s->ready_count++;
-    s->place.may_depart = false;
     if (!s->settings_changed || s->place.away != 0)
         return;
     s->settings_changed = false;
@@ -1122,16 +1132,6 @@ uint32_t session_secret(const struct sql_session *s)
 status session_before_binding(struct sql_session *s)
 {
     return s->travel != NULL ? s->server->hooks->before_binding(s) : STATUS_OK;
-}
-
-void session_note_flush(struct sql_session *s)
-{
-    s->place.may_depart = false;
-}
-
-bool session_is_departing(const struct sql_session *s)
-{
-    return s->place.departs_for != 0;
 }
 
 char session_transaction_state(const struct sql_session *s)

@@ -182,12 +182,6 @@ void   session_close_portal(struct sql_session *s, const char *name);
  * then it rolls back what was implicit, or marks an explicit transaction as failed. */
 status session_sync(struct sql_session *s, bool failed) MUST_CHECK;
 
-/* Flush: the client gets its answers so far, and may rely on the tables that a Parse holds. */
-void session_note_flush(struct sql_session *s);
-/* Whether the query or Bind that has just failed is to run on another node (hooks.h). Its client
- * must not get that error. */
-bool session_is_departing(const struct sql_session *s);
-
 /* Before each ReadyForQuery, as PostgreSQL does: release the advisory locks of a transaction that
  * has ended, and tell the sink of reported settings (ParameterStatus) that have changed. */
 void session_get_ready(struct sql_session *s);

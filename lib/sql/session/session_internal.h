@@ -324,6 +324,8 @@ void MAY_YIELD   session_expect_wait(struct sql_context *c, uint64_t us);
 status MAY_YIELD peers_reset_counters(struct sql_session *s, uint32_t oid) MUST_CHECK;
 /* session.c: as the hook before_binding(). */
 status           session_before_binding(struct sql_session *s) MUST_CHECK;
+/* session.c: give another view the search path, borrowed until the session's next statement. */
+void             session_lend_search_path(struct sql_session *s, struct catalog_view *v);
 /* run.c: for pg_stat_activity. */
 void             session_show_text(struct sql_session *s, slice text);
 

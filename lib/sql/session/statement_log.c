@@ -190,7 +190,6 @@ void statement_log_end(struct sql_session *s, const PgQuery__Node *node, slice t
 
     if (UNLIKELY(status_code(st) == ST_DEADLOCK))
         session_count(s, COUNT_DEADLOCKS);
-    if ((was_slow || is_of_logged_kind(s, node)) && !session_is_departing(s) &&
-        log_is_on(env_log(s->server->env), LOG_INFO))
+    if ((was_slow || is_of_logged_kind(s, node)) && log_is_on(env_log(s->server->env), LOG_INFO))
         write_line(s, node, text, st, was_slow);
 }

@@ -354,10 +354,6 @@ void timing_end(struct sql_session *s, status st, uint64_t now_us)
 
     if (!is_in(s, TIMING_RUNNING))
         return;
-    if (UNLIKELY(session_is_departing(s))) { /* its twin counts it */
-        stop_recording(t);
-        return;
-    }
     t->end_us = now_us != 0 ? now_us : env_mono_us(s->server->env);
     t->until_end_us = t->recording->total_us;
     t->sqlstate[0] = '\0';

@@ -334,8 +334,6 @@ static status fail_block(struct sql_session *s)
 
 status transaction_end_statement(struct sql_session *s, bool failed)
 {
-    if (UNLIKELY(session_is_departing(s))) /* session_depart() ends it */
-        return STATUS_OK;
     switch (s->block) {
     case BLOCK_NONE:
     case BLOCK_FAILED:
