@@ -2,6 +2,7 @@
 #include "tests/sim/by_row_lab.h"
 
 #include "base/prng.h"
+#include "cluster/settings.h"
 #include "txn/txn.h"
 
 #define BY_ROW " LOCALITY REGIONAL BY ROW"
@@ -321,6 +322,13 @@ static unsigned trips(struct world *w, struct lab_session *s, const char *patter
     return a.round_trips;
 }
 
+/* A lease that moves within its region makes a statement wait, and the clock would count that. */
+static void keep_leases_main(UNUSED struct env *env, void *node)
+{
+    assert_st_ok(
+        cluster_change_setting(node_cluster(node), node_txns(node), "range.move_tenants", "0"));
+}
+
 static void home_needs_no_other_region(void **state)
 {
     static const char *const near[] = {
@@ -355,6 +363,7 @@ static void home_needs_no_other_region(void **state)
     must(w.in[A], "CREATE TABLE global (id int PRIMARY KEY, n int)" BY_ROW);
     must(w.in[A],
          "INSERT INTO global SELECT i, 0, chr(96 + i / 100) FROM generate_series(100, 399) i");
+    lab_run(w.lab, 1, keep_leases_main, lab_node(w.lab, 1));
     lab_pass(w.lab, 30 * SECOND_US);
     for (size_t i = 0; i < ARRAY_LEN(near); i++) {
         unsigned count = trips(&w, w.in[B], near[i]);
