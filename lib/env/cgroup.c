@@ -57,6 +57,11 @@ static uint64_t cores_in(const char *dir)
     return (n.first - 1) / n.second + 1;
 }
 
+static uint64_t tasks_in(const char *dir)
+{
+    return read_numbers(dir, "pids.max").first;
+}
+
 /* The limits of a group and of all above it. A container may see the path that its group has
  * outside, where nothing is mounted: its own limit then stands at the mount's top, the last one
  * looked at. */
@@ -134,4 +139,9 @@ uint64_t cgroup_memory_limit(const char *root)
 uint64_t cgroup_core_limit(const char *root)
 {
     return smallest_limit(root, "cpu", cores_in);
+}
+
+uint64_t cgroup_task_limit(const char *root)
+{
+    return smallest_limit(root, "pids", tasks_in);
 }

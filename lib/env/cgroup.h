@@ -11,5 +11,7 @@
 uint64_t cgroup_memory_limit(const char *root);
 /* The quota of CPU time in cores, rounded up. */
 uint64_t cgroup_core_limit(const char *root);
+/* Processes and threads together: systemd's TasksMax. */
+uint64_t cgroup_task_limit(const char *root);
 
 #endif

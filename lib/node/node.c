@@ -816,7 +816,8 @@ static status start_layers(struct node *n)
     if (n->former.node_id != 0)
         TRY_RETURN(env_spawn(n->env, "successor", damage_succeed, n, &n->successor));
     log_info(env_log(n->env), "node started", kv_str("store", n->options.store),
-             kv_u64("sql_port", node_sql_port(n)), kv_u64("http_port", node_http_port(n)));
+             kv_u64("sql_port", node_sql_port(n)), kv_u64("http_port", node_http_port(n)),
+             kv_u64("workers", MAX(n->worker_count, 1U)));
     return STATUS_OK;
 }
 

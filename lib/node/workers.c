@@ -33,6 +33,12 @@ struct node_worker {
     struct tls          *tls;
 };
 
+static status advise_fewer(status st)
+{
+    return status_hint(
+        st, "Lower --workers, or raise the limits of threads, open files and address space.");
+}
+
 /* ---- on the worker ---- */
 
 static void reporter_main(struct env *env, void *arg)
@@ -65,7 +71,7 @@ static status open_layers(struct env *env, struct node_worker *w)
     struct router     *router = NULL;
 
     env_cond_init(&w->behind);
-    TRY_RETURN(env_reserve_big_stack(env));
+    TRY_RETURN(advise_fewer(env_reserve_big_stack(env)));
     w->txns = txn_system_for_worker(env, n->txns);
     TRY_RETURN(history_open_for_worker(env, w->txns, n->history, &w->history));
     TRY_RETURN(zones_open_for_worker(env, w->txns, n->zones, &w->zones));
@@ -110,7 +116,7 @@ static status start_worker(struct node *n, struct node_worker *w)
     status st;
 
     w->node = n;
-    TRY_RETURN(worker_start(n->env, &w->env));
+    TRY_RETURN(advise_fewer(worker_start(n->env, &w->env)));
     n->worker_count++;
     snprintf(labels, sizeof labels, "worker=\"%u\"", worker_number(w->env));
     env_register_metrics(w->env, n->metrics, labels);

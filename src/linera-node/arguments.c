@@ -4,6 +4,7 @@
 
 #include "client/store_key.h"
 #include "config_file.h"
+#include "env/cpu.h"
 #include "env/worker.h"
 #include "trace/exporter.h"
 
@@ -168,6 +169,12 @@ bool arguments_read(int argc, char **argv, struct arguments *a, int *exit)
     }
     if (!accept_or_refuse(check(a), exit))
         return false;
+    if (a->workers == 0) {
+        struct worker_choice choice = env_choose_workers();
+
+        a->workers = choice.count;
+        a->workers_limit = choice.limit;
+    }
     if (!a->prints_config)
         return true;
     config_file_print(options);

@@ -23,10 +23,7 @@
 #include "client/credentials.h"
 #include "client/store_key.h"
 #include "control/refusals.h"
-#include "env/cpu.h"
 #include "env/env.h"
-#include "env/memory.h"
-#include "env/worker.h"
 #include "env/file.h"
 #include "key_wait.h"
 #include "log_output.h"
@@ -350,14 +347,6 @@ static status start_with_password(struct server *s, struct node_options *o)
     return st;
 }
 
-/* Each worker reserves address space for its heap and its stacks. */
-static uint64_t default_workers(const struct env *env)
-{
-    uint64_t gibibytes = MAX(env_memory_size() >> 30, UINT64_C(1));
-
-    return MIN(MIN((uint64_t)env_core_count(env), gibibytes), (uint64_t)WORKERS_MAX);
-}
-
 static status start(struct server *s)
 {
     const struct arguments *a = &s->args;
@@ -379,8 +368,7 @@ static status start(struct server *s)
                                  .sql_memory = a->sql_memory,
                                  .max_clock_offset_us = a->max_offset_us,
                                  .connections_max = a->connections,
-                                 .workers =
-                                     (unsigned)(a->workers != 0 ? a->workers : default_workers(s->env)),
+                                 .workers = (unsigned)a->workers,
                                  .traces = true,
                                  .otlp_endpoint = a->otlp_endpoint,
                                  .chaos = a->chaos,
@@ -409,6 +397,9 @@ static status start(struct server *s)
     keep_ports(s, &o);
     if (certificates_are_wanted(s->env, &o))
         report_use_certificates(a->certs, a->store);
+    if (a->workers_limit != NULL)
+        log_info(env_log(s->env), "a limit allows fewer workers than there are cores",
+                 kv_u64("workers", a->workers), kv_str("limit", a->workers_limit));
     TRY_RETURN(start_with_password(s, &o));
     note_ports(s);
     sodium_memzero(s->store_key, sizeof s->store_key); /* the store has what it needs of them */

@@ -104,6 +104,18 @@ readable_copy() {
     [[ "$output" == *"could not start the threads"* ]]
 }
 
+@test "under a limit of 20 threads a node starts with one worker, and more are refused with advice" {
+    [ "$EUID" -eq 0 ] || skip 'the limit is counted for each user: this needs one who has no other process'
+    limited() {
+        setpriv --reuid 54322 --regid 54322 --clear-groups bash -c 'ulimit -u 20; exec "$0" "$@"' "$node" \
+            --store mem: --sql 127.0.0.1:0 --http 127.0.0.1:0 "$@"
+    }
+    node=$(readable_copy linera-node)
+    limited --print-config | grep -x 'workers = 1'
+    run -1 limited --workers 16
+    [[ $output == *'could not start the thread'*--workers* ]]
+}
+
 @test "a sync of the log that fails ends the node, also when the reason is a full disk" {
     LD_PRELOAD=$BATS_FILE_TMPDIR/bad-disk.so BAD_DISK_SYNC=$BATS_TEST_TMPDIR/sync start_node "$STORE"
     q 'create table t (a int primary key); insert into t values (1)'

@@ -71,6 +71,9 @@ static void quotas(void **state)
     assert_true(cgroup_core_limit(root) == UINT64_MAX);
     put("/sys/fs/cgroup/user/cpu.max", "250000 100000\n");
     assert_int_equal(cgroup_core_limit(root), 3);
+    put("/sys/fs/cgroup/user/x/pids.max", "max\n");
+    put("/sys/fs/cgroup/user/pids.max", "20\n");
+    assert_int_equal(cgroup_task_limit(root), 20);
     put("/proc/self/cgroup", "3:cpuset:/b\n2:cpu,cpuacct:/a\n");
     put("/sys/fs/cgroup/cpu/a/cpu.cfs_period_us", "100000\n");
     put("/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "-1\n");
