@@ -3,6 +3,7 @@
 #ifndef LINERA_KV_DELEGATE_H
 #define LINERA_KV_DELEGATE_H
 
+#include "base/metrics.h"
 #include "kv/kv.h"
 
 /* ---- at the transaction's node ---- */
@@ -26,6 +27,13 @@ void                      kv_forget_place(struct kv *kv, slice key);
 hlc_ts kv_observed_at(const struct kv_txn *t, uint64_t node);
 /* The node has answered a read of the current snapshot, which began at `key`, with that time. */
 void   kv_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key, hlc_ts observed);
+
+/* The higher layer counts here for the whole node, from any thread. */
+struct delegation_counters {
+    struct metric_counter fragments, repeated_pieces;
+};
+
+struct delegation_counters *kv_delegation_counters(struct kv *kv);
 
 /* ---- at the leaseholder ---- */
 

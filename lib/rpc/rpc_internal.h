@@ -342,7 +342,7 @@ struct node {
     int64_t     clock_offset_us;
 
     struct round_trips trips;
-    uint64_t           heard_us; /* kept only while some node is far */
+    uint64_t           heard_us; /* by a ping; while some node is far, by any frame */
     char              *region;   /* may be NULL */
 };
 

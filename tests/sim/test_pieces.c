@@ -744,10 +744,10 @@ static size_t memory_of_others(const struct world *w)
     return used;
 }
 
-static void lost_gateway(void **state)
+/* Returns what the other nodes held before they got its buckets. */
+static size_t kill_gateway_of_join(struct world *w)
 {
-    struct world *w = *state;
-    size_t        held;
+    size_t held;
 
     lab_pass(w->lab, SECOND_US);
     held = memory_of_others(w);
@@ -761,10 +761,65 @@ static void lost_gateway(void **state)
     lab_kill(w->lab, 1);
     lab_pass(w->lab, SECOND_US);
     assert_true(memory_of_others(w) > held);
-    lab_pass(w->lab, 2 * (uint64_t)BUCKET_IDLE_US);
+    return held;
+}
+
+static void lost_gateway(void **state)
+{
+    struct world *w = *state;
+    size_t        held = kill_gateway_of_join(w);
+
+    lab_pass(w->lab, GATEWAY_SILENCE_US + SECOND_US);
     assert_in_range(memory_of_others(w), 0, held);
     lab_mend(w->lab);
-    lab_pass(w->lab, SECOND_US);
+    lab_pass(w->lab, 4 * SECOND_US);
+    w->sessions[1] = lab_session(w->lab, 1); /* the old one may still wait for its answer */
+    bring_back(w, 1);
+    held = kill_gateway_of_join(w);
+    lab_mend(w->lab);
+    lab_pass(w->lab, GATEWAY_SILENCE_US + SECOND_US);
+    assert_in_range(memory_of_others(w), 0, held);
+}
+
+static void functions(void **state)
+{
+    expect_same(
+        *state, 2,
+        "select max(concat(repeat(s, 2), translate(s, 'a', 'b'), regexp_replace(s, '1+', '2', 'g'),"
+        " regexp_like(s, 'a.'), regexp_count(s, 'a'), regexp_instr(s, 'b'), regexp_substr(s, 'c.'),"
+        " regexp_match(s, '(d)'), 'a' similar to s, ascii(s), chr(k + 1), bit_length(s),"
+        " overlay(s placing 'x' from 2), to_hex(k), encode(sha224(decode(s, 'hex')), 'base64'),"
+        " sha512(sha384(sha256(s::bytea))))),"
+        " max(concat(sin(f), cos(f), tan(f), asin(f), acos(f), atan(f), atan2(f, k), cbrt(f),"
+        " div(n, 2), gcd(k, g), lcm(k, g), log10(f), degrees(f), radians(f), scale(n), "
+        "trim_scale(n))),"
+        " max(concat(date_bin('1 day', at, '2000-01-01'), isfinite(at), make_date(2000, 1, g + 1),"
+        " make_time(g, 0, 0), make_timestamp(2000, 1, 1, g, 0, 0), make_interval(days => g)))"
+        " from t group by g",
+        PARTIALS);
+}
+
+/* A scan below the first rows of a sort counts all that it has given to the sorts of the pieces. */
+static void counts_below_a_top(void **state)
+{
+    const char *plan = explain(*state, 2, "select k from t order by s, k limit 3");
+
+    assert_non_null(strstr(plan, FIRST));
+    assert_int_equal(total_of(strstr(plan, "Seq Scan"), "\"Actual Rows\":"), ROWS);
+}
+
+static void little_memory(void **state)
+{
+    struct world       *w = *state;
+    struct mem_account *pool = pool_of(w, 2);
+    size_t              taken = pool->limit - pool->limit / 5;
+    const char         *plan;
+
+    mem_account_charge(pool, taken);
+    plan = explain(w, 2, SUM);
+    mem_account_release(pool, taken);
+    assert_null(strstr(plan, "Distributed"));
+    assert_non_null(strstr(explain(w, 2, SUM), PARTIALS));
 }
 
 static void workload(UNUSED void **state)
@@ -795,6 +850,9 @@ int main(int argc, char **argv)
         T("what pieces read counts as read by the transaction", counts_as_read),
         T("the keys that pieces look up count as read, and no others", lookups_count_as_read),
         T("pieces see a commit of a node whose clock is ahead", sees_what_was_acknowledged),
+        T("functions of texts, patterns, numbers and times give the same in pieces", functions),
+        T("EXPLAIN counts all rows of a scan below the first rows of a sort", counts_below_a_top),
+        T("a statement without the memory for a piece runs at its gateway", little_memory),
         T("a statement that waits for pieces can be cancelled", cancel),
         T("leases that move and ranges that split change no sum", moving_leases),
         T("a lost bucket goes to the one node that has room, also if that has lost it",

@@ -6,7 +6,10 @@
 #include "control/state.h"
 #include "env/file.h"
 #include "env/stall.h"
+#include "kv/delegate.h"
+#include "sql/exec/parallel/crew.h"
 #include "sql/session/workers.h"
+#include "sql/statement/background.h"
 #include "txn/txn.h"
 
 enum { STALLED_COMMIT_US = 5 * 1000 * 1000 };
@@ -114,17 +117,47 @@ status serve_ready(struct call *c)
     X(COUNTER, guard_timeouts, "sql_adaptive_lock_timeouts_total",                                 \
       "Waits after which a statement went on without its adaptive lock.")
 
+#define CREW_METRICS(X)                                                                            \
+    X(COUNTER, pipelines, "linera_sql_parallel_scans_total",                                       \
+      "Scans that were offered to other workers.")                                                 \
+    X(COUNTER, repeated_morsels, "linera_sql_parallel_morsels_repeated_total",                     \
+      "Parts of parallel scans whose result was dropped.")
+
+#define DELEGATION_METRICS(X)                                                                      \
+    X(COUNTER, fragments, "linera_sql_distributed_scans_total",                                    \
+      "Scans that this node has run in pieces at the leaseholders.")                               \
+    X(COUNTER, repeated_pieces, "linera_sql_distributed_pieces_repeated_total",                    \
+      "Pieces of these scans that ran again.")
+
 struct sql_metrics {
     SQL_METRICS(METRIC_FIELD)
+    CREW_METRICS(METRIC_FIELD)
+    DELEGATION_METRICS(METRIC_FIELD)
     TXN_METRICS(METRIC_FIELD)
 };
 
 #define X(...) METRIC_DESC(struct sql_metrics, __VA_ARGS__)
-static const struct metric_desc sql_descs[] = {SQL_METRICS(X) TXN_METRICS(X)};
+static const struct metric_desc sql_descs[] = {SQL_METRICS(X) TXN_METRICS(X) CREW_METRICS(X)
+                                                   DELEGATION_METRICS(X)};
 #undef X
 
 static const struct metric_desc statement_us_desc = {
     METRIC_HISTOGRAM, "linera_sql_statement_duration_us", "Time that a statement ran.", 0};
+
+static void copy_shared_work(const struct sql_server *sql, struct sql_metrics *copy)
+{
+    const struct crew_member         *crew = sql_server_background(sql)->crew;
+    const struct delegation_counters *delegations = kv_delegation_counters(sql_server_kv(sql));
+
+#define X(kind, field, ...) copy->field.value = metric_get(&delegations->field);
+    DELEGATION_METRICS(X)
+#undef X
+    if (crew == NULL)
+        return;
+#define X(kind, field, ...) copy->field.value = metric_get(&crew_counters(crew)->field);
+    CREW_METRICS(X)
+#undef X
+}
 
 /* The server counts in plain fields. A copy of them is registered while the page is printed. */
 static status print_metrics(struct call *c)
@@ -144,6 +177,7 @@ static status print_metrics(struct call *c)
 #define X(kind, field, ...) copy.field.value = txns.field;
         TXN_METRICS(X)
 #undef X
+        copy_shared_work(c->plane->sql, &copy);
         metrics_add(m, sql_descs, ARRAY_LEN(sql_descs), &copy, NULL);
         metrics_add(m, &statement_us_desc, 1, n.statement_us, NULL);
     }

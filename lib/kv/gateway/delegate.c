@@ -58,6 +58,11 @@ struct kv_place kv_locate_read(struct kv *kv, const struct kv_read *read, slice 
     return r != NULL ? (struct kv_place){follower, arena_copy(a, r->end)} : kv_locate(kv, key, a);
 }
 
+struct delegation_counters *kv_delegation_counters(struct kv *kv)
+{
+    return &kv->delegations;
+}
+
 bool kv_has_far_nodes(const struct kv *kv)
 {
     return on_worker() ? kv_has_far_nodes_at_home(kv) : rpc_farthest_us(kv->options.rpc) > 0;

@@ -13,6 +13,7 @@
 #include "env/worker.h"
 #include "kv/background.h"
 #include "kv/closed.h"
+#include "kv/delegate.h"
 #include "kv/kv.h"
 #include "kv/switches.h"
 #include "kv/to_gateway.h"
@@ -76,9 +77,10 @@ struct kv {
     struct catalog_leases *leases;   /* NULL: this node is alone */
     struct borrower       *borrower; /* NULL: this node has never asked for a loan */
 
-    struct borrower_metrics loan_metrics;
-    struct lock_metrics     lock_metrics;
-    struct metrics         *registry; /* that shows them; may be NULL */
+    struct borrower_metrics    loan_metrics;
+    struct delegation_counters delegations;
+    struct lock_metrics        lock_metrics;
+    struct metrics            *registry; /* that shows them; may be NULL */
 };
 
 /* Another store that the transaction has used. */

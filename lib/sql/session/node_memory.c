@@ -4,6 +4,7 @@
  * no room makes one *appeal*: the others give their caches back, and fail a statement that is larger.
  * A check cannot wait for that, so the statement overdraws until it can. The node has one
  * appeal at a time, so it never uses more than twice its limit. */
+#include "sql/exec/parallel/gather.h"
 #include "sql/session/workers_internal.h"
 
 enum {
@@ -67,6 +68,13 @@ void node_memory_share(struct sql_server *s)
     }
 }
 
+/* Both only save time, but plans are cheaper to lose. */
+static void give_back_here(struct sql_server *s, const struct mem_account *full, size_t used_max)
+{
+    spare_give_back(&s->account, full, used_max);
+    gathers_give_back(s->background.crew, full, used_max);
+}
+
 /* ---- answering an appeal ---- */
 
 static void answer(struct sql_server *s)
@@ -99,7 +107,7 @@ static void hear_appeal(void *server, slice data)
 
     memcpy(&a, data.data, sizeof a);
     count_foreign(s, used_by_others(s));
-    spare_give_back(&s->account, &s->account, a.used_max);
+    give_back_here(s, &s->account, a.used_max);
     is_short = s->account.used > a.used_max;
     count_foreign(s, before);
     if (s->home == NULL || !is_short || largest == NULL || largest->account.used <= a.size) {
@@ -199,7 +207,7 @@ void node_memory_give_back(struct mem_account *pool, const struct mem_account *f
 
     if (full == pool)
         node_memory_share(s);
-    spare_give_back(pool, full, used_max);
+    give_back_here(s, full, used_max);
     if (full == pool && pool->used > used_max && node_memory_own(s) <= used_max)
         appeal(s, used_max);
 }

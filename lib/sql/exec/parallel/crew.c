@@ -13,12 +13,14 @@ struct crew_member {
     size_t           holds;
     struct env_cond  released;
     unsigned         calls; /* under way; only the home touches it */
+    struct list      gathers;
 };
 
 struct crew {
-    unsigned           worker_count;
-    unsigned           called_last; /* the home's */
-    struct crew_member members[];   /* by worker_number() */
+    unsigned             worker_count;
+    unsigned             called_last; /* the home's */
+    struct crew_counters counters;
+    struct crew_member   members[]; /* by worker_number() */
 };
 
 /* ---- life ---- */
@@ -33,6 +35,7 @@ static struct crew_member *take_place(struct crew *c, const struct workplace *pl
     m->place = *place;
     m->number = number;
     env_cond_init(&m->released);
+    list_init(&m->gathers);
     atomic_store_explicit(&m->is_open, true, memory_order_release);
     return m;
 }
@@ -88,6 +91,16 @@ void crew_release(struct crew_member *m)
 {
     if (m != NULL && --m->holds == 0)
         env_broadcast(m->place.env, &m->released);
+}
+
+struct list *crew_gathers(struct crew_member *m)
+{
+    return &m->gathers;
+}
+
+struct crew_counters *crew_counters(const struct crew_member *m)
+{
+    return &m->crew->counters;
 }
 
 /* ---- errands ---- */

@@ -10,6 +10,7 @@
 #ifndef LINERA_SQL_EXEC_PARALLEL_CREW_H
 #define LINERA_SQL_EXEC_PARALLEL_CREW_H
 
+#include "base/metrics.h"
 #include "env/worker.h"
 
 struct crew_member;
@@ -40,6 +41,16 @@ bool                    crew_is_leaving(const struct crew_member *m);
 /* Keep the member from leaving, for a fiber that nobody joins. Both accept NULL. */
 void                    crew_hold(struct crew_member *m);
 void                    crew_release(struct crew_member *m);
+
+/* The open gathers of the member's thread (gather.h). */
+struct list *crew_gathers(struct crew_member *m);
+
+/* Of all members. */
+struct crew_counters {
+    struct metric_counter pipelines, repeated_morsels;
+};
+
+struct crew_counters *crew_counters(const struct crew_member *m);
 
 /* ---- errands: work for an idle worker, for which the sender does not wait ---- */
 

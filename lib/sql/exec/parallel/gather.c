@@ -17,6 +17,7 @@ enum morsel_state {
 
 struct gather {
     struct gather_options o;
+    struct list           link; /* in crew_gathers(), if there is a crew */
     struct hand           hand;
     uint8_t              *states;   /* enum morsel_state, by morsel */
     struct portion      **portions; /* by their first morsel */
@@ -24,6 +25,7 @@ struct gather {
     struct portion       *running;  /* of the hand; NULL: it has none */
     bool                  streams;  /* `running` begins at the head, and its rows are not kept */
     size_t                charged;  /* for job.held */
+    bool                  is_alone; /* it has given its memory back; only the head runs, here */
     unsigned              failures;
     uint64_t              own_us, own_morsels; /* how long morsels take */
     uint64_t              waits_since_us;      /* for the head; 0: it does not */
@@ -89,9 +91,12 @@ static uint32_t steer(struct gather *g)
     const struct sql_context *c = g->o.x->c;
     struct parallel_job      *j = g->o.job;
     struct shadow_time        time = txn_shadow_time(c->txn);
-    uint32_t                  window_end = find_window_end(g);
+    uint32_t                  window_end;
     unsigned                  invited = (unsigned)__builtin_popcountll(j->invited), worker;
 
+    if (g->is_alone)
+        return 0;
+    window_end = find_window_end(g);
     if (atomic_load_explicit(&j->window_end, memory_order_relaxed) != window_end)
         atomic_store_explicit(&j->window_end, window_end, memory_order_relaxed);
     if (atomic_load_explicit(&j->ts, memory_order_relaxed) != time.ts)
@@ -144,7 +149,7 @@ static status receive(struct gather *g, struct portion *p)
     status st = has_failed ? STATUS_OK : txn_adopt_reads(g->o.x->c->txn, &p->reads, &counts);
 
     g->failures += has_failed;
-    if (!st_ok(st) || !counts || !is_needed(g, p)) {
+    if (!st_ok(st) || !counts || g->is_alone || !is_needed(g, p)) {
         drop_portion(g, p, has_failed);
         return st;
     }
@@ -161,6 +166,51 @@ static status receive_all(struct gather *g)
     while ((link = list_pop_front(&g->o.job->delivered)) != NULL)
         TRY_RETURN(receive(g, CONTAINER_OF(link, struct portion, link)));
     return STATUS_OK;
+}
+
+/* Any check of memory may call this, so the head's portion and the hand's may be in use. Helpers stop at
+ * their next batch, and nobody pays for their memory until then. */
+static void continue_alone(struct gather *g)
+{
+    struct parallel_job *j = g->o.job;
+    struct list         *link;
+
+    g->is_alone = true;
+    atomic_store_explicit(&j->window_end, 0, memory_order_relaxed);
+    atomic_store_explicit(&j->ts, 0, memory_order_relaxed);
+    while ((link = list_pop_front(&j->delivered)) != NULL)
+        drop_portion(g, CONTAINER_OF(link, struct portion, link), false);
+    for (uint32_t at = g->head + 1; at < j->morsel_count; at++) {
+        struct portion *p = g->portions[at];
+
+        if (p == NULL)
+            continue;
+        g->portions[at] = NULL;
+        memset(&g->states[at], MORSEL_OPEN, p->end - at);
+        drop_portion(g, p, false);
+    }
+    charge(g, 0);
+}
+
+static bool is_paid_by(const struct gather *g, const struct mem_account *payer)
+{
+    const struct mem_account *a = &g->o.x->account;
+
+    while (a != NULL && a != payer)
+        a = a->parent;
+    return a != NULL;
+}
+
+void gathers_give_back(struct crew_member *m, const struct mem_account *full, size_t used_max)
+{
+    if (m == NULL)
+        return;
+    LIST_FOR_EACH (it, crew_gathers(m)) {
+        struct gather *g = CONTAINER_OF(it, struct gather, link);
+
+        if (full->used > used_max && g->charged > 0 && is_paid_by(g, full))
+            continue_alone(g);
+    }
 }
 
 static bool is_step(const struct gather *g, const struct op *op)
@@ -184,6 +234,8 @@ static void count_portion(const struct gather *g, const struct portion *p)
         const struct node_counts *n = &p->counts[id];
         struct op                *op = g->o.origins[id];
 
+        if (id == 0 && pipeline->top == PIPELINE_FIRST) /* those that the top has dropped */
+            op->stats.rows += n->rows - p->row_count;
         op->raw_rows += n->raw_rows;
         op->stats.filtered += n->filtered;
         op->stats.joined_away += n->joined_away;
@@ -330,7 +382,7 @@ static status advance(struct gather *g)
         return STATUS_OK;
     if (g->o.is_forced)
         (void)steer(g);
-    if (g->states[g->head] == MORSEL_HERE ||
+    if (g->is_alone || g->states[g->head] == MORSEL_HERE ||
         (!leaves_to_helpers(g, g->head) && parallel_job_take(j, g->head, j->morsel_count))) {
         begin_portion(g, g->head);
         return hand_begin(&g->hand, g->running);
@@ -390,6 +442,8 @@ status gather_open(struct arena *a, const struct gather_options *options, struct
     struct gather    *g = *out = ARENA_NEW(a, struct gather);
 
     g->o = *options;
+    if (x->c->crew != NULL)
+        list_push_back(crew_gathers(x->c->crew), &g->link);
     g->states = ARENA_ARRAY(a, uint8_t, options->job->morsel_count);
     g->portions = ARENA_ARRAY(a, struct portion *, options->job->morsel_count);
     g->hand.take_next = take_next;
@@ -411,6 +465,13 @@ void gather_close(struct gather *g)
 {
     if (g == NULL)
         return;
+    if (g->o.x->c->crew != NULL) {
+        struct crew_counters *counters = crew_counters(g->o.x->c->crew);
+
+        list_remove(&g->link);
+        metric_add(&counters->pipelines, 1);
+        metric_add(&counters->repeated_morsels, g->o.report->repeats);
+    }
     hand_close(&g->hand);
     portion_free(g->running);
     for (uint32_t at = g->head; at < g->o.job->morsel_count; at++)

@@ -5,7 +5,8 @@
  * 1. Exactly one portion is used for each morsel, whole or not at all.
  * 2. A helper's portion is used only after the transaction has adopted its reads.
  * 3. The client sees no error of a helper. The morsel runs again here, and fails here if it must.
- * 4. The owner needs no helper in order to finish, and never waits for one in order to end. */
+ * 4. The owner needs no helper in order to finish, and never waits for one in order to end.
+ * 5. No statement of the owner's thread fails for memory that helpers or waiting portions hold. */
 #ifndef LINERA_SQL_EXEC_PARALLEL_GATHER_H
 #define LINERA_SQL_EXEC_PARALLEL_GATHER_H
 
@@ -34,5 +35,8 @@ status MAY_YIELD gather_next(struct gather *g, struct vector_batch **out) MUST_C
 
 /* Whether the account, and all above it, could pay for a thread that works ahead. */
 bool account_has_room_for_job(const struct mem_account *a, size_t portion_size_max);
+/* Until `full` uses at most `used_max` bytes: have the gathers of this thread that it pays for drop what
+ * was computed ahead, and continue alone. Does not yield. Accepts NULL. */
+void gathers_give_back(struct crew_member *m, const struct mem_account *full, size_t used_max);
 
 #endif

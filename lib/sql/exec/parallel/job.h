@@ -31,7 +31,7 @@ struct parallel_job {
 
     _Atomic bool    *is_taken;   /* by morsel */
     _Atomic uint32_t window_end; /* helpers take morsels below it */
-    _Atomic hlc_ts   ts;         /* at which the statement reads; 0: it has ended */
+    _Atomic hlc_ts   ts;         /* at which the statement reads; 0: helpers are to stop */
     _Atomic size_t   held;       /* bytes, by helpers and by portions that are not used up */
 
     /* The owner's. */

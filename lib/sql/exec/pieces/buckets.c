@@ -5,9 +5,10 @@
 #include "base/hmap.h"
 #include "env/request.h"
 #include "range/pb.h"
+#include "rpc/absence.h"
 #include "sql/exec/pieces/probe.h"
 
-enum { SHARE = 4, UNLIMITED_SIZE_MAX = 1 << 30, ROWS_IN_A_TURN = 4096 };
+enum { SHARE = 4, UNLIMITED_SIZE_MAX = 1 << 30, ROWS_IN_A_TURN = 4096, SWEEP_US = 1000 * 1000 };
 
 struct entry {
     const char *row;  /* its sized key */
@@ -16,17 +17,19 @@ struct entry {
 };
 
 struct bucket {
-    uint64_t      id, used_us, row_count;
-    struct arena *arena;
-    slice        *chunks;
-    size_t        chunk_count, chunk_capacity;
-    struct entry *entries;
-    uint32_t     *slots; /* NULL: it is not complete */
-    size_t        slot_count;
+    uint64_t        id, used_us, row_count;
+    struct rpc_peer gateway;
+    struct arena   *arena;
+    slice          *chunks;
+    size_t          chunk_count, chunk_capacity;
+    struct entry   *entries;
+    uint32_t       *slots; /* NULL: it is not complete */
+    size_t          slot_count;
 };
 
 struct buckets {
     struct env        *env;
+    const struct rpc  *rpc;
     struct mem_account account;
     struct umap        by_id;
     struct fiber      *sweeper; /* NULL until the first bucket */
@@ -45,7 +48,13 @@ static status malformed(void)
 
 /* ---- life ---- */
 
-static void drop_unused_since(struct buckets *b, uint64_t since_us)
+static bool is_abandoned(const struct buckets *b, const struct bucket *k)
+{
+    return env_mono_us(b->env) - k->used_us >= BUCKET_IDLE_US ||
+           rpc_is_gone(b->rpc, &k->gateway, GATEWAY_SILENCE_US);
+}
+
+static void drop_buckets(struct buckets *b, bool drops_all)
 {
     uint64_t id;
     void    *each;
@@ -53,7 +62,7 @@ static void drop_unused_since(struct buckets *b, uint64_t since_us)
     for (size_t at = 0; umap_next(&b->by_id, &at, &id, &each);) {
         const struct bucket *k = each;
 
-        if (k->used_us <= since_us) {
+        if (drops_all || is_abandoned(b, k)) {
             (void)umap_remove(&b->by_id, id);
             arena_free(k->arena);
         }
@@ -65,25 +74,23 @@ static void sweep_main(struct env *env, void *buckets)
     struct buckets *b = buckets;
 
     while (!env_cancelled(env)) {
-        uint64_t before_us = env_mono_us(env);
-
         if (umap_count(&b->by_id) == 0) {
             st_clear(env_wait(env, &b->has_buckets, 0));
             continue;
         }
-        st_clear(env_sleep_us(env, BUCKET_IDLE_US));
-        drop_unused_since(b, before_us);
+        st_clear(env_sleep_us(env, SWEEP_US));
+        drop_buckets(b, false);
     }
 }
 
-struct buckets *buckets_new(struct env *env, struct mem_account *account)
+struct buckets *buckets_new(struct env *env, const struct rpc *rpc, struct mem_account *account)
 {
     struct buckets *b = heap_must_alloc(env_heap(env), 1, sizeof *b);
     size_t          limit = 0;
 
     for (const struct mem_account *a = account; a != NULL && limit == 0; a = a->parent)
         limit = a->limit / SHARE;
-    *b = (struct buckets){.env = env};
+    *b = (struct buckets){.env = env, .rpc = rpc};
     mem_account_init(&b->account, account, "joins of other nodes",
                      limit != 0 ? limit : UNLIMITED_SIZE_MAX);
     umap_init(&b->by_id, env_heap(env));
@@ -99,7 +106,7 @@ void buckets_free(struct buckets *b)
         fiber_cancel(b->sweeper);
         fiber_join(b->sweeper);
     }
-    drop_unused_since(b, UINT64_MAX);
+    drop_buckets(b, true);
     umap_deinit(&b->by_id);
     env_cond_deinit(&b->has_buckets);
     heap_free(b);
@@ -176,7 +183,7 @@ static status add_rows(struct buckets *b, struct bucket *k, const Pieces__Fillin
 }
 
 /* The bucket is out of the map meanwhile, so nobody can free it during a yield. */
-status buckets_fill(struct buckets *b, const Pieces__Filling *q)
+status buckets_fill(struct buckets *b, const struct rpc_peer *gateway, const Pieces__Filling *q)
 {
     struct bucket *k = umap_remove(&b->by_id, q->bucket);
     status         st;
@@ -185,7 +192,7 @@ status buckets_fill(struct buckets *b, const Pieces__Filling *q)
         struct arena *a = arena_new(env_heap(b->env), &b->account);
 
         k = ARENA_NEW(a, struct bucket);
-        *k = (struct bucket){.id = q->bucket, .arena = a};
+        *k = (struct bucket){.id = q->bucket, .gateway = *gateway, .arena = a};
     }
     st = q->drops ? STATUS_OK : add_rows(b, k, q);
     if (st_ok(st) && (env_cancelled(b->env) || umap_has(&b->by_id, k->id)))

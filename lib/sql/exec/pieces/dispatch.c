@@ -101,6 +101,7 @@ static void repeat(const struct dispatch *d, struct piece *p)
 {
     p->state = UNPLACED;
     d->options.report->retries++;
+    metric_add(&kv_delegation_counters(d->kv)->repeated_pieces, 1);
 }
 
 /* ---- starting pieces ---- */
@@ -368,7 +369,7 @@ static void count_partition(const struct dispatch *d, const struct piece *p)
     s->filtered += filtered;
 }
 
-/* The last step of rows that are not grouped counts them as it hands them on. */
+/* Unless its rows are grouped, the last step counts those that it hands on by itself. */
 static void count_piece(const struct dispatch *d, const struct piece *p)
 {
     const struct fragment_source *s = d->options.source;
@@ -383,6 +384,8 @@ static void count_piece(const struct dispatch *d, const struct piece *p)
         s->steps[i]->stats.filtered += p->answer->steps[i]->filtered;
         if (s->top == TOP_PARTIALS || i + 1 < s->step_count)
             s->steps[i]->stats.rows += p->answer->steps[i]->given;
+        else if (s->top == TOP_FIRST)
+            s->steps[i]->stats.rows += p->answer->steps[i]->given - p->answer->rows->count;
         if (s->steps[i]->node->kind == PLAN_NESTED_LOOP)
             count_lookups(s->steps[i]->right, p->answer->steps[i]);
     }
@@ -465,6 +468,7 @@ status dispatch_open(struct arena *a, const struct dispatch_options *options, st
     TRY_RETURN(txn_keep_view(x->c->txn, &d->view));
     options->report->gateway = d->here = kv_node_id(d->kv);
     env_cond_init(&d->call_ended);
+    metric_add(&kv_delegation_counters(d->kv)->fragments, 1);
     for (size_t i = options->span_count; i-- > 0;)
         if (slice_cmp(options->spans[i].span.start, options->spans[i].span.end) < 0)
             d->first = piece_new(d, options->spans[i], d->first);

@@ -239,7 +239,7 @@ status distribute(struct op *op)
     op->may_distribute = false;
     if (mode == USE_OFF || (mode == USE_AUTO && op->node->total < WORK_MIN) ||
         !statement_may_distribute(op->x) || !fragment_find(op, &source) ||
-        (mode == USE_AUTO && !fragment_is_worth_it(op, &source)))
+        !(mode == USE_AUTO ? fragment_is_worth_it(op, &source) : has_memory_for_a_piece(op)))
         return STATUS_OK;
     a = arena_new(arena_heap(op->arena), &op->x->account);
     op->distributed = ARENA_NEW(a, struct distributed);

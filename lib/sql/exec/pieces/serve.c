@@ -158,7 +158,7 @@ static status answer_probes(struct serving *v, const Pieces__Probes *m, struct m
 
 /* These calls are short, and running pieces wait for them. So they stay at the home, and do not count
  * as running. */
-static void serve_join(struct serving *v)
+static void serve_join(struct serving *v, const struct rpc_peer *from)
 {
     const Pieces__Request *q = v->request;
     struct mem_account     account;
@@ -166,13 +166,13 @@ static void serve_join(struct serving *v)
     take_place(v, &v->server->home);
     pieces__answer__init(v->answer);
     mem_account_init(&account, v->host.account, "query", 0);
-    v->st = q->filling != NULL ? buckets_fill(v->server->buckets, q->filling)
+    v->st = q->filling != NULL ? buckets_fill(v->server->buckets, from, q->filling)
                                : answer_probes(v, q->probes, &account);
 }
 
 /* ---- the server ---- */
 
-static status serve(void *ctx, UNUSED const struct rpc_peer *from, const ProtobufCMessage *request,
+static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
     struct piece_server *s = ctx;
@@ -188,7 +188,7 @@ static status serve(void *ctx, UNUSED const struct rpc_peer *from, const Protobu
     if (is_piece)
         serve_piece(&v);
     else
-        serve_join(&v);
+        serve_join(&v, from);
     fiber_set_priority(fiber_self(s->home.env), ENV_PRIORITY_IO);
     arena_adopt(a, v.results);
     if (st_ok(v.st))
@@ -201,8 +201,10 @@ struct piece_server *piece_server_start(const struct workplace *home, struct cre
 {
     struct piece_server *s = heap_must_alloc(env_heap(home->env), 1, sizeof *s);
 
-    *s = (struct piece_server){
-        .home = *home, .crew = crew, .kv = kv, .buckets = buckets_new(home->env, home->account)};
+    *s = (struct piece_server){.home = *home,
+                               .crew = crew,
+                               .kv = kv,
+                               .buckets = buckets_new(home->env, kv_rpc(kv), home->account)};
     rpc_on_call(kv_rpc(kv), RPC_PIECE, &pieces__request__descriptor, serve, s);
     return s;
 }

@@ -10,10 +10,10 @@ enum {
     DEALT_VALUES_MAX = 100000000, /* more would hardly find room */
 };
 
-static bool has_memory_to_spare(const struct mem_account *a)
+static bool has_memory_to_spare(const struct mem_account *a, size_t size)
 {
     for (; a != NULL; a = a->parent)
-        if (a->limit != 0 && a->used + MEMORY_ROOM_MIN > a->limit)
+        if (a->limit != 0 && a->used + size > a->limit)
             return false;
     return true;
 }
@@ -52,7 +52,12 @@ bool fragment_is_worth_it(const struct op *op, const struct fragment_source *f)
         return false;
     if (f->top == TOP_ROWS && (!f->is_read_whole || (op->node == scan && !drops_rows(scan))))
         return false;
-    return has_memory_to_spare(&op->x->account);
+    return has_memory_to_spare(&op->x->account, MEMORY_ROOM_MIN);
+}
+
+bool has_memory_for_a_piece(const struct op *op)
+{
+    return has_memory_to_spare(&op->x->account, PIECE_MEMORY);
 }
 
 bool partition_is_worth_it(const struct plan_node *family, const struct plan_node *scan,

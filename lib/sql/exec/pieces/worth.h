@@ -15,6 +15,8 @@ enum {
 
 /* From the plan alone. `op` is the top of the fragment. */
 bool fragment_is_worth_it(const struct op *op, const struct fragment_source *f);
+/* What linera.distribution = forced asks instead: a piece cannot spill. */
+bool has_memory_for_a_piece(const struct op *op);
 /* For each partition of a family scan, after so many others. */
 bool partition_is_worth_it(const struct plan_node *family, const struct plan_node *scan,
                            size_t count_before);

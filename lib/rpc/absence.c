@@ -1,0 +1,12 @@
+#include "rpc/absence.h"
+
+#include "rpc/rpc_internal.h"
+
+bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t silence_us)
+{
+    const struct node *n = umap_get(&r->nodes, peer->node_id);
+
+    if (n == NULL || peer->node_id == r->self.node_id)
+        return false;
+    return n->incarnation > peer->incarnation || env_mono_us(r->env) - n->heard_us > silence_us;
+}
