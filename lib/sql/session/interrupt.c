@@ -90,11 +90,21 @@ void session_watch_stop(struct sql_server *server)
 
 /* ---- around each call that may take long ---- */
 
+/* The shorter of the session's and the role's; 0: none. Sets s->deadline_kind. */
+static uint64_t choose_time_limit_us(struct sql_session *s)
+{
+    uint64_t timeout_ms = (uint64_t)settings_get_int(s->settings, SETTING_STATEMENT_TIMEOUT);
+    uint64_t limit_ms = s->usage->statement_time_ms;
+    bool     is_of_role = limit_ms > 0 && (timeout_ms == 0 || limit_ms < timeout_ms);
+
+    s->deadline_kind = is_of_role ? INTERRUPT_ROLE_TIME : INTERRUPT_TIMEOUT;
+    return (is_of_role ? limit_ms : timeout_ms) * 1000;
+}
+
 void interruptible_begin(struct sql_session *s)
 {
     struct sql_server *server = s->server;
-    uint64_t timeout_ms = (uint64_t)settings_get_int(s->settings, SETTING_STATEMENT_TIMEOUT);
-    uint64_t limit_ms = s->usage->statement_time_ms;
+    uint64_t           limit_us = choose_time_limit_us(s);
 
     s->running = true;
     s->checks = 0;
@@ -106,15 +116,20 @@ void interruptible_begin(struct sql_session *s)
     s->fiber = fiber_self(server->env);
     env_begin_request(server->env, s->context.user_oid, REQUEST_NORMAL);
     timing_enter(s);
-    s->deadline_us = 0;
-    s->deadline_kind = INTERRUPT_TIMEOUT;
-    if (limit_ms > 0 && (timeout_ms == 0 || limit_ms < timeout_ms)) {
-        timeout_ms = limit_ms;
-        s->deadline_kind = INTERRUPT_ROLE_TIME;
-    }
-    if (timeout_ms > 0)
-        s->deadline_us = env_deadline(server->env, timeout_ms * 1000);
+    s->deadline_us = limit_us > 0 ? env_deadline(server->env, limit_us) : 0;
     session_watch_by(server, s->deadline_us);
+}
+
+/* A statement reads its role's settings only when it begins its transaction, which is after its start. */
+void session_renew_deadline(struct sql_session *s)
+{
+    uint64_t limit_us;
+
+    if (!s->running || s->log.text.data == NULL || s->deadline_kind == INTERRUPT_RETRY_TIME)
+        return;
+    limit_us = choose_time_limit_us(s);
+    s->deadline_us = limit_us > 0 ? s->statement_mono_us + limit_us : 0;
+    session_watch_by(s->server, s->deadline_us);
 }
 
 static status interrupted(const struct sql_session *s, enum interrupt why)

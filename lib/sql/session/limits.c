@@ -18,15 +18,14 @@ static void share_memory(struct mem_account *a, struct shared_memory *own,
                          struct shared_memory *home)
 {
     enum { TOLD_FROM = 64 << 10 };
-    size_t others;
+    size_t used = a->used - own->foreign;
 
-    if (MAX(a->used, own->told) - MIN(a->used, own->told) >= TOLD_FROM ||
-        (a->used == 0 && own->told != 0)) {
-        atomic_fetch_add_explicit(&home->used, a->used - own->told, memory_order_relaxed);
-        own->told = a->used;
+    if (MAX(used, own->told) - MIN(used, own->told) >= TOLD_FROM || (used == 0 && own->told != 0)) {
+        atomic_fetch_add_explicit(&home->used, used - own->told, memory_order_relaxed);
+        own->told = used;
     }
-    others = atomic_load_explicit(&home->used, memory_order_relaxed) - own->told;
-    a->limit = own->limit == 0 ? 0 : own->limit - MIN(others, own->limit - 1);
+    own->foreign = atomic_load_explicit(&home->used, memory_order_relaxed) - own->told;
+    a->used = used + own->foreign;
 }
 
 static void share_role(struct role_usage *u)
@@ -37,7 +36,7 @@ static void share_role(struct role_usage *u)
 void limits_share(struct sql_session *s)
 {
     node_memory_share(s->server);
-    if (s->usage->memory.limit != 0 || s->usage->memory.told != 0)
+    if (s->usage->account.limit != 0 || s->usage->memory.told != 0)
         share_role(s->usage);
 }
 
@@ -156,7 +155,10 @@ void limits_follow(struct sql_session *s)
     settings_force(s->settings, SETTING_AUDIT, role_setting(role, SETTING_AUDIT));
     u->statements_per_second = follow_limit(s, role, SETTING_MAX_STATEMENTS_PER_SECOND);
     u->statement_time_ms = follow_limit(s, role, SETTING_MAX_STATEMENT_TIME);
-    u->account.limit = u->memory.limit = (size_t)follow_limit(s, role, SETTING_MAX_MEMORY) * 1024;
+    u->account.limit = (size_t)follow_limit(s, role, SETTING_MAX_MEMORY) * 1024;
+    if (s->server->shares_limits)
+        limits_share(s);
+    session_renew_deadline(s);
 }
 
 /* ---- statements ---- */

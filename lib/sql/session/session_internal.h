@@ -57,9 +57,9 @@ struct node_memory {
 
 /* One server's part in the memory of a role (workers.h). */
 struct shared_memory {
-    size_t         limit; /* 0: none */
-    size_t         told;  /* what this server has added to the home's `used` */
-    _Atomic size_t used;  /* by all servers; only the home's counts. It orders nothing */
+    size_t         foreign; /* what the other servers use; the account counts it as its own */
+    size_t         told;    /* what this server has added to the home's `used` */
+    _Atomic size_t used;    /* by all servers; only the home's counts. It orders nothing */
 };
 
 /* The limits of a role, and what its sessions on this node have used of them. 0: no limit. */
@@ -463,6 +463,8 @@ void   session_chosen_to_fail(struct mem_account *member);
  * takes `st` and returns it, or what stands behind it when the work was interrupted. */
 void   interruptible_begin(struct sql_session *s);
 status interruptible_end(struct sql_session *s, status st) MUST_CHECK;
+/* The role's limit of time has changed: apply it to the statement that runs, if there is one. */
+void   session_renew_deadline(struct sql_session *s);
 /* sql_check_interrupts() of a session. */
 status session_check_interrupts(struct sql_context *c) MUST_CHECK;
 /* End the running statement, if there is one. */
