@@ -198,7 +198,10 @@ paths:
           description: "Done."
           content:
             application/json:
-              schema: {type: object, required: [version, node], properties: {version: {type: integer}, node: {$ref: "#/components/schemas/Node"}}}
+              schema:
+                type: object
+                required: [version, node]
+                properties: {version: {type: integer}, node: {$ref: "#/components/schemas/NodeDetails"}}
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/latencies:
     get:
@@ -2933,6 +2936,12 @@ components:
         disk_available_bytes: {type: [integer, "null"]}
         started: {$ref: "#/components/schemas/Time"}
         uptime_us: {type: [integer, "null"]}
+    NodeDetails:
+      allOf:
+        - {$ref: "#/components/schemas/Node"}
+        - type: object
+          properties:
+            workers: {type: [integer, "null"], description: "Its threads that run SQL; null if it has not answered."}
     Latency:
       type: object
       properties:

@@ -7,7 +7,10 @@
 #include "kv/kv.h"
 #include "rpc/version.h"
 #include "txn/txn.h"
+#include "sql/exec/parallel/crew.h"
 #include "sql/session/workers.h"
+#include "sql/statement/background.h"
+#include "storage/engine.h"
 
 enum {
     PATIENCE_US = 750 * 1000,
@@ -77,6 +80,14 @@ static void describe_ranges(const struct control_plane *p, struct arena *a, size
     }
 }
 
+static uint64_t count_damage(const struct control_plane *p)
+{
+    struct engine_stats stats;
+
+    engine_stats(p->engine, &stats);
+    return stats.damage;
+}
+
 static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
                                 const Survey__Request *q)
 {
@@ -88,6 +99,9 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
     m->slice_us = longest.us;
     m->slice_cpu_us = longest.cpu_us;
     m->slice_fiber = arena_strdup(a, longest.fiber != NULL ? longest.fiber : "");
+    if (p->sql != NULL)
+        m->workers = MAX(crew_other_count(sql_server_background(p->sql)->crew), 1U);
+    m->damage = count_damage(p);
     if (q->hot_ranges > 0 && p->placement != NULL)
         describe_ranges(p, a, q->hot_ranges, m);
     if (q->test_disk && p->store != NULL)
@@ -143,6 +157,15 @@ static void ask(struct env *env, void *arg)
     if (st_ok(st))
         q->result->answer = (const Survey__Answer *)answer;
     st_clear(st);
+}
+
+const Survey__Answer *survey_node(const struct control_plane *p, struct arena *a, uint64_t node_id)
+{
+    const Survey__Request q = SURVEY__REQUEST__INIT;
+    struct node_survey    result = {.node_id = node_id};
+
+    ask(p->env, &(struct question){p, a, &q, &result});
+    return result.answer;
 }
 
 struct node_survey *survey_nodes(const struct control_plane *p, struct arena *a,

@@ -19,9 +19,12 @@ struct node_survey {
     const Survey__Answer *answer; /* NULL: the node has not answered in time */
 };
 
+/* Without ranges and disk; in `a`. NULL: the node has not answered in time. */
+const Survey__Answer *MAY_YIELD survey_node(const struct control_plane *p, struct arena *a,
+                                            uint64_t node_id);
 /* All nodes but those that have left, in order of id; in `a`. */
-struct node_survey *MAY_YIELD survey_nodes(const struct control_plane *p, struct arena *a,
-                                           const Survey__Request *q, size_t *count);
+struct node_survey *MAY_YIELD   survey_nodes(const struct control_plane *p, struct arena *a,
+                                             const Survey__Request *q, size_t *count);
 
 /* disk_test.c: write and sync a file beside the store's, for about two seconds at most. */
 Survey__Disk *MAY_YIELD disk_test(struct env *env, struct arena *a, const char *store);

@@ -93,16 +93,20 @@ static status put_block(void *ctx, const struct table_block *b)
     rows_number(r, b->count);
     key_or_null(r, b->least);
     key_or_null(r, b->greatest);
+    if (b->kind == TABLE_BLOCK_DATA && b->count > 0)
+        rows_text(r, b->has_columns ? "columns" : "rows");
+    else
+        rows_null(r);
     return rows_next(r);
 }
 
 status dump_sst_blocks(struct dump *d)
 {
-    static const struct heading columns[] = {{"kind", TABLE_TEXT},       {"level", TABLE_NUMBER},
-                                             {"offset", TABLE_NUMBER},   {"size", TABLE_NUMBER},
-                                             {"raw_size", TABLE_NUMBER}, {"entries", TABLE_NUMBER},
-                                             {"least", TABLE_TEXT},      {"greatest", TABLE_TEXT}};
-    struct table_walk           w = {.block = put_block};
+    static const struct heading columns[] = {
+        {"kind", TABLE_TEXT},   {"level", TABLE_NUMBER},    {"offset", TABLE_NUMBER},
+        {"size", TABLE_NUMBER}, {"raw_size", TABLE_NUMBER}, {"entries", TABLE_NUMBER},
+        {"least", TABLE_TEXT},  {"greatest", TABLE_TEXT},   {"layout", TABLE_TEXT}};
+    struct table_walk w = {.block = put_block};
 
     rows_columns(&d->rows, columns, ARRAY_LEN(columns));
     return walk_path(d, &w);
@@ -156,6 +160,13 @@ static status put_number(struct dump *d, const char *name, uint64_t value)
     return rows_next(&d->rows);
 }
 
+static uint64_t version_of(const struct table_footer *f)
+{
+    if (f->has_parts)
+        return f->has_columns ? TABLE_VERSION_COLUMNS : TABLE_VERSION_PARTS;
+    return f->seal.key_id != 0 ? TABLE_VERSION_SEALED : TABLE_VERSION;
+}
+
 static status put_properties(struct dump *d, const struct table_properties *p)
 {
     const struct {
@@ -196,6 +207,8 @@ status dump_sst_properties(struct dump *d)
     if (!st_ok(st))
         return dump_judge(d, st);
     st = put_properties(d, lsm_table_properties(t));
+    if (st_ok(st))
+        st = put_number(d, "version", version_of(lsm_table_footer(t)));
     lsm_table_close(t);
     return st;
 }

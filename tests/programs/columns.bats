@@ -28,6 +28,23 @@ sums() { [ "$(q "select count(*), sum(v), sum(k), count(distinct w) from $1 wher
     [ "$(q 'select v, right(w, 2) from t where k = 77777')" = '194.25|w2' ]
 }
 
+@test "linera-dump shows the version of a table and its column blocks, and doctor reports a damaged one" {
+    local table block
+    start_node "$STORE" "$SMALL"
+    load_table t
+    stop_node
+    table=$(find "$STORE" -name '*.sst' -printf '%s %p\n' | sort -n | tail -1 | cut -d' ' -f2-)
+    block=$(linera-dump sst "$table" --show blocks --format ndjson | jq -s 'map(select(.layout == "columns")) | .[length / 2 | floor].offset')
+    ((block > 0))
+    [ "$(linera-dump sst "$table" --show properties --format ndjson | jq -r 'select(.property == "version") | .value')" = 4 ]
+    printf damaged | dd of="$table" bs=1 seek=$((block + 9)) conv=notrunc status=none
+    start_node "$STORE" "$SMALL"
+    run -1 q 'select sum(v) from t'
+    [[ $output == *'checksum mismatch'* ]]
+    run -5 linera-admin doctor --http "http://127.0.0.1:$HTTP_PORT"
+    [[ $output == *table-damaged*'node 1 has met a damaged block'* ]]
+}
+
 @test "node.column_blocks = 0 keeps new tables in rows, and scans convert them when it is 1 again" {
     stays_in_rows() { q 'drop table if exists t' && load_table t && before=$(column_rows) && sums t && [ "$(column_rows)" = "$before" ]; }
     is_converted() { sums t && [ "$(column_rows)" -gt $((before + 90000)) ]; }

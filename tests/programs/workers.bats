@@ -2,6 +2,7 @@
 # A node with several workers, on real threads. LINERA_WORKERS=N runs other files with workers too.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 
 @test "a node has a worker for each core that it may use, up to a maximum" {
     workers() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -o 'worker="[0-9]*"' | sort -u | wc -l; }
@@ -55,4 +56,45 @@ END
     start_node "$BATS_TEST_TMPDIR/store" --workers 1
     # Each worker has a fifth of the node's million process ids.
     [ "$(q 'select count(distinct k), count(distinct pid / 200000) > 1, (select v from account) from log')" = '100|t|100' ]
+}
+
+metric() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="$1" '$1 == name { print $2 }'; }
+
+@test "a node tells its number of workers, and by default takes no more than its limits allow" {
+    default_under() { (ulimit "$@" && exec linera-node --print-config) | grep '^workers'; }
+    unset LINERA_WORKERS
+    start_node mem: --workers 3 --log-level info
+    until_true 60 grep -q 'node started.* workers=3' "$BATS_TEST_TMPDIR/node.err"
+    [ "$(linera-admin node show 1 --format json --http "http://127.0.0.1:$HTTP_PORT" | jq .node.workers)" = 3 ]
+    [[ $(linera-node --print-config | grep '^workers') == 'workers = '[1-9]* ]]
+    [ "$(default_under -n 39)" = 'workers = 1' ]
+}
+
+@test "a query that fits its role's memory alone also fits it with many helpers" {
+    start_node mem: --workers 8
+    q "create table t as select i k, 's' || i s from generate_series(1, 40000) i; analyze t;
+        create role app login; grant select on t to app; alter role app set linera.max_memory = '32MB'"
+    [ "$(PGUSER=app q "select sum(octet_length(repeat('x', 12000 + k % 2))) from t")" = 480020000 ]
+    [ "$(metric linera_sql_parallel_scans_total)" -gt 0 ]
+    [[ $(q 'explain (analyze, costs off, timing off) select k from t order by s limit 3') == *'on t (actual rows=40000 '*'first rows of the sort'* ]]
+}
+
+@test "the limits of a role hold on all workers: from the next statement on, and under their own size" {
+    start_node mem: --workers 2
+    q 'create role app login'
+    PYTHONPATH=$BATS_TEST_DIRNAME/../diff python3 - "$SQL_PORT" <<'END'
+import subprocess, sys, wire
+
+def alter(change):
+    subprocess.run(["psql", "-Xqc", "alter role app " + change], check=True)
+
+sessions = [wire.Client("127.0.0.1", int(sys.argv[1]), settings={"user": "app"}) for _ in range(4)]
+alter("set linera.max_memory = '32MB'")
+holds = "begin; declare c cursor for select repeat('x', 12000000 + i) from generate_series(1, 1) i; move 1 in c"
+errors = [r for s in sessions for r in s.query(holds) if r.state is not None]
+assert errors and all("is reached: 33554432 bytes" in e.message for e in errors), errors
+assert all(s.query("rollback")[-1].state is None for s in sessions)
+alter("set linera.max_statement_time = '20ms'")
+assert [s.query("select pg_sleep(20)")[-1].state for s in sessions] == ["57014"] * 4
+END
 }

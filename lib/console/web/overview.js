@@ -18,6 +18,7 @@ const HEADLINES = {
     'node-down': 'A node is down',
     'slow-disk': 'A disk is slow',
     'store-read-only': 'A disk is full',
+    'table-damaged': 'A table is damaged',
     'store-stopped': 'A store has stopped',
     'disk-nearly-full': 'A disk is nearly full',
     'under-replicated': 'Some data has too few copies',

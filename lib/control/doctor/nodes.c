@@ -254,14 +254,34 @@ bool doctor_has_old_superusers(const struct scene *s, struct finding *out)
     return true;
 }
 
+/* NULL: the node has not answered. */
+static const Survey__Answer *survey_of(const struct scene *s, const struct cluster_node *n)
+{
+    for (size_t i = 0; i < s->survey_count; i++)
+        if (s->surveys[i].node_id == n->id)
+            return s->surveys[i].answer;
+    return NULL;
+}
+
+bool doctor_has_met_damage(const struct scene *s, const struct cluster_node *n, struct finding *out)
+{
+    const Survey__Answer *m = survey_of(s, n);
+
+    if (m == NULL || m->damage == 0)
+        return false;
+    out->what = arena_printf(
+        s->a, "node %" PRIu64 " has met a damaged block in the tables of its store", n->id);
+    out->advice = "the errors XX001 and \"linera-dump store DIR --verify\" name the file, the "
+                  "block and its keys; restore those from a backup";
+    return true;
+}
+
 /* A worker that waits for the processor, or for its memory, uses little time of its own. */
 static bool names_stall(const struct scene *s, const struct cluster_node *n, bool by_computing,
                         struct finding *out)
 {
-    const Survey__Answer *m = NULL;
+    const Survey__Answer *m = survey_of(s, n);
 
-    for (size_t i = 0; i < s->survey_count; i++)
-        m = s->surveys[i].node_id == n->id ? s->surveys[i].answer : m;
     if (m == NULL || m->slice_us < STALL_US || by_computing != (m->slice_cpu_us >= STALL_US / 2))
         return false;
     out->what =

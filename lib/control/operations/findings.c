@@ -45,6 +45,7 @@ static const struct rule {
     {"node-down", "error", .of_node = doctor_is_down},
     {"store-stopped", "error", .of_store = doctor_has_stopped},
     {"store-read-only", "error", .of_store = doctor_is_read_only},
+    {"table-damaged", "error", .of_node = doctor_has_met_damage},
     {"flush-failed", "error", .of_store = doctor_cannot_flush},
     {"no-leader", "error", .of_range = doctor_has_no_leader},
     {"clock-skew", "error", .of_node = doctor_is_off_the_clock},

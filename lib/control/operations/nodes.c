@@ -6,6 +6,7 @@
 #include "control/decommission.h"
 #include "control/latency.h"
 #include "control/state.h"
+#include "control/survey.h"
 #include "rpc/distance.h"
 
 static void add_known_text(cJSON *o, const char *name, const char *text)
@@ -132,7 +133,7 @@ static uint64_t node_of(const struct call *c)
     return call_number(c, "node", 0);
 }
 
-status serve_node(struct call *c)
+static status answer_with_node(struct call *c)
 {
     size_t                     count;
     const struct cluster_node *nodes = state_list_nodes(c->plane, c->arena, &count);
@@ -144,6 +145,18 @@ status serve_node(struct call *c)
         }
     }
     return status_new(ST_UNDEFINED_OBJECT, "there is no node %" PRIu64, node_of(c));
+}
+
+/* Only the node itself knows its workers. */
+status serve_node(struct call *c)
+{
+    const Survey__Answer *m;
+
+    TRY_RETURN(answer_with_node(c));
+    m = survey_node(c->plane, c->arena, node_of(c));
+    http_add_number(cJSON_GetObjectItem(c->answer, "node"), "workers",
+                    m != NULL && m->workers > 0 ? m->workers : HTTP_UNKNOWN);
+    return STATUS_OK;
 }
 
 /* ---- changes ---- */
@@ -160,7 +173,7 @@ static status change_state(struct call *c, enum node_state state)
         TRY_RETURN(cluster_give_up_node(p->cluster, node_of(c)));
     else
         TRY_RETURN(cluster_change_node_state(p->cluster, p->txns, node_of(c), state));
-    return serve_node(c);
+    return answer_with_node(c);
 }
 
 status serve_node_drain(struct call *c)

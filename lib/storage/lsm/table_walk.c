@@ -232,6 +232,20 @@ static status walk_entry(struct walk *w, const struct block_cursor *c, uint64_t 
     return st;
 }
 
+static status show_data_block(const struct walk *w, const struct block_handle *h,
+                              const struct block *b, const struct span *s)
+{
+    const struct table_block shown = {.kind = TABLE_BLOCK_DATA,
+                                      .part = w->part,
+                                      .handle = *h,
+                                      .count = block_count(b),
+                                      .least = s->low.key,
+                                      .greatest = s->high.key,
+                                      .has_columns = b->has_columns};
+
+    return w->o->block != NULL ? w->o->block(w->o->ctx, &shown) : STATUS_OK;
+}
+
 static status walk_data(struct walk *w, const struct block_handle *h, const struct span *s)
 {
     struct block       *b;
@@ -247,7 +261,7 @@ static status walk_data(struct walk *w, const struct block_handle *h, const stru
         return show_block(w, TABLE_BLOCK_DATA, 0, h, 0, s);
     block_cursor_init(&c, w->heap);
     block_cursor_set(&c, b);
-    st = show_block(w, TABLE_BLOCK_DATA, 0, h, block_count(b), s);
+    st = show_data_block(w, h, b, s);
     if (st_ok(st) && b->has_columns &&
         (!lsm_table_footer(w->t)->has_columns || w->part != TABLE_NEWEST))
         st = tell_block(w, h->offset, s, "this part of the table cannot have column blocks");

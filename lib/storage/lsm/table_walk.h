@@ -36,6 +36,7 @@ struct table_block {
     struct block_handle   handle;
     uint64_t              count;           /* of entries, in data and index blocks */
     slice                 least, greatest; /* as in struct table_fault */
+    bool                  has_columns;     /* of a data block that could be read */
 };
 
 /* What is wanted. Everything handed to the functions is borrowed for the call; an error of theirs
