@@ -27,6 +27,7 @@ struct estimate {
     const struct parse_statement *statement;
     const PgQuery__Node          *query; /* the statement, or the query that fills its new table */
     bool                          is_large; /* whatever its plan */
+    struct sql_services           services; /* of its context */
     uint64_t                      node_id;  /* the result */
 };
 
@@ -263,6 +264,13 @@ static void take_after(struct sql_context *c, struct sql_session *s)
     session_lend_search_path(s, c->catalog);
 }
 
+/* A literal or a cast would run the check, which may call any function. The statement checks later. */
+static status skip_check(UNUSED struct sql_context *c, UNUSED const struct type *t, UNUSED datum v,
+                         UNUSED bool null)
+{
+    return STATUS_OK;
+}
+
 static status MAY_YIELD attempt(struct sql_context *c, UNUSED struct arena *a, void *estimate)
 {
     struct estimate       *e = estimate;
@@ -272,6 +280,9 @@ static status MAY_YIELD attempt(struct sql_context *c, UNUSED struct arena *a, v
     status                 st;
 
     e->node_id = 0;
+    e->services = *c->services;
+    e->services.check_domain = skip_check;
+    c->services = &e->services;
     take_after(c, e->session);
     p->text = e->statement->text;
     p->node = e->query;
@@ -301,6 +312,7 @@ static status MAY_YIELD estimate(struct estimate *e, struct arena *a)
     TRY_RETURN(statement_admit(s, e->statement->text));
     return background_run(&s->server->background,
                           &(struct background_options){.database_oid = s->context.database_oid,
+                                                       .read_only = true,
                                                        .lock_timeout_us = TXN_NO_WAIT_US},
                           attempt, e);
 }

@@ -79,6 +79,17 @@ start() {
     prints 3 "select string_agg(id::text, ' ' order by k) from c where k >= 10" '5 6 7'
 }
 
+@test "the check of a domain runs once, in the statement's own transaction" {
+    start
+    on 1 "create role app superuser; create table seen (k int);
+        create function note(int) returns bool language sql as 'insert into seen values (\$1) returning true';
+        create domain noted as int check (note(value)); create table lists (a noted[])"
+    say a 'set role app'
+    say a "insert into lists values ('{1}') returning 1" 1
+    say a "update lists set a = '{2}' where 1 / (cardinality(a) - 1) = 1" 22012
+    prints 1 'select array_agg(k) from seen' '{1}'
+}
+
 @test "a SET before a large statement is counted once and audited once" {
     start
     on 2 'create extension pg_stat_statements'
