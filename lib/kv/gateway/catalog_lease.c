@@ -415,7 +415,7 @@ static void review_locks(struct catalog_lease *l, uint64_t now_us)
     for (size_t at = 0; hmap_next(&l->locks, &at, &key, &value);) {
         struct leased_lock *k = value;
 
-        if (now_us - k->used_us >= idle_us) {
+        if (now_us >= k->used_us + idle_us) { /* a withdrawal may move used_us past now_us */
             withdraw(l, key, k);
             k->is_leaving = true;
         }
