@@ -220,7 +220,8 @@ static slice take_checked(const char **at)
     return slice_make(in.data, (size_t)size);
 }
 
-/* Returns the number of the partners. `from` is an entry's number, or 0. */
+/* Returns the number of the partners. `from` is an entry's number, or 0. It may yield at its end, and
+ * the bucket may be gone then. */
 static uint64_t answer_key(const struct bucket *k, slice key, uint32_t from, bool wants_one,
                            struct buf *rows, struct buf *found)
 {
@@ -258,7 +259,11 @@ status buckets_probe(struct buckets *b, const Pieces__Probes *q, struct buf *fou
     if (from > k->row_count || (from == 0 && q->from.len > 0))
         return malformed();
     k->used_us = env_mono_us(b->env);
-    while (total < FOUND_ROWS_MAX && found->size < FOUND_SIZE_MAX && take_sized(&keys, &key))
+    while (total < FOUND_ROWS_MAX && found->size < FOUND_SIZE_MAX && take_sized(&keys, &key)) {
+        k = umap_get(&b->by_id, q->bucket);
+        if (k == NULL || k->slots == NULL || from > k->row_count)
+            return no_such_bucket();
         total += answer_key(k, key, from, q->wants_one, &rows, found);
+    }
     return mem_account_check(found->account);
 }
