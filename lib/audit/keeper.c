@@ -4,6 +4,7 @@
 
 #include "audit/audit_internal.h"
 #include "env/request.h"
+#include "env/stop.h"
 
 enum {
     SYNC_PAUSE_US = 200 * 1000,
@@ -143,21 +144,13 @@ void keeper_wake(struct audit *a)
         env_broadcast(a->env, &a->changed);
 }
 
-static void end_fiber(struct fiber *f)
-{
-    if (f == NULL)
-        return;
-    fiber_cancel(f);
-    fiber_join(f);
-}
-
 void keeper_stop(struct audit *a)
 {
     uint64_t until_us;
     status   st = STATUS_OK;
 
     a->is_stopping = true;
-    end_fiber(a->syncer);
+    fiber_stop(a->syncer);
     if (a->synced.seq < a->head.seq)
         sync_written(a);
     env_broadcast(a->env, &a->changed);
@@ -165,5 +158,5 @@ void keeper_stop(struct audit *a)
     while (st_ok(st) && a->anchorer != NULL && a->anchored.seq < a->synced.seq)
         st = env_wait(a->env, &a->changed, until_us);
     st_clear(st);
-    end_fiber(a->anchorer);
+    fiber_stop(a->anchorer);
 }

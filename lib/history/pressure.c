@@ -8,6 +8,7 @@
 #include "cluster/membership.h"
 #include "env/file.h"
 #include "env/request.h"
+#include "env/stop.h"
 #include "kv/hash.h"
 #include "txn/pace.h"
 
@@ -448,14 +449,6 @@ status pressure_start(struct history_node *h)
     return env_spawn(h->env, "history reclaimer", reclaimer_main, h, &p->reclaimer);
 }
 
-static void MAY_YIELD stop_fiber(struct fiber *f)
-{
-    if (f == NULL)
-        return;
-    fiber_cancel(f);
-    fiber_join(f);
-}
-
 void pressure_stop(struct history_node *h)
 {
     struct pressure *p = h->pressure;
@@ -463,8 +456,8 @@ void pressure_stop(struct history_node *h)
     ASSERT(h->is_stopping);
     if (p == NULL)
         return;
-    stop_fiber(p->watcher);
-    stop_fiber(p->reclaimer);
+    fiber_stop(p->watcher);
+    fiber_stop(p->reclaimer);
     if (h->o.metrics != NULL)
         metrics_remove(h->o.metrics, &p->metrics);
     arena_free(p->work);
