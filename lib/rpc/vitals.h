@@ -7,7 +7,7 @@
 #include "rpc/rpc.h"
 
 struct rpc_vitals {
-    bool     is_known; /* false: no answer, or one of a release before 0.3.0 */
+    bool     is_known; /* false: no answer, or one of a release up to 0.2.0 */
     bool     clock_stopped;
     uint64_t sync_us;         /* env_disk_sync_us() */
     int64_t  clock_offset_us; /* its wall clock less this one, give or take half of: */

@@ -51,9 +51,9 @@ version() { linera-node --version | cut -d' ' -f2; }
 
 @test "the package of a development version sorts between its releases" {
     local package
-    package=$("$ROOT/scripts/debian-changelog" 0.3.0-dev | sed -n '1s/.*(\(.*\)).*/\1/p')
+    package=$("$ROOT/scripts/debian-changelog" 1.0-alpha | sed -n '1s/.*(\(.*\)).*/\1/p')
     dpkg --compare-versions 0.2.0 lt "$package"
-    dpkg --compare-versions "$package" lt 0.3.0
+    dpkg --compare-versions "$package" lt 1.0
 }
 
 @test "the package's build needs what packages.txt lists" {

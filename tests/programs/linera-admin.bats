@@ -380,19 +380,19 @@ END
 @test "releases have their numbers although the node that is asked, of 0.2.0, calls itself 0.1.0" {
     local port
     mkdir -p "$BATS_TEST_TMPDIR/api/v1" && cd "$BATS_TEST_TMPDIR"
-    jq -n '{nodes: [["0.1.0", 2], ["0.3.0", 3], ["0.1.0", 1]] | to_entries | map({node: (.key + 1), release: .value[0], program_version: .value[1]})}' \
+    jq -n '{nodes: [["0.1.0", 2], ["1.0-alpha", 3], ["0.1.0", 1]] | to_entries | map({node: (.key + 1), release: .value[0], program_version: .value[1]})}' \
         >api/v1/upgrade
     jq '{nodes: .nodes | map({id: .node, version: .release})}' api/v1/upgrade >api/v1/nodes
     echo '{"node": 1}' >api/v1/cluster
-    echo '{"findings": [{"severity": "warning", "rule": "version-mismatch", "node": 2, "what": "node 2 runs 0.3.0, node 1 runs 0.1.0", "advice": ""}]}' \
+    echo '{"findings": [{"severity": "warning", "rule": "version-mismatch", "node": 2, "what": "node 2 runs 1.0-alpha, node 1 runs 0.1.0", "advice": ""}]}' \
         >api/v1/findings
     mkfifo ready
     python3 -c 'import http.server as h; s = h.HTTPServer(("127.0.0.1", 0), h.SimpleHTTPRequestHandler); print(s.server_port, flush=True); s.serve_forever()' \
         >ready 2>/dev/null 3>&- &
     STARTED_NODES+=("$!")
     read -r port <ready
-    [ "$(linera-admin upgrade status --http "127.0.0.1:$port" -F ndjson | jq -r .release | xargs)" = '0.2.0 0.3.0 0.1.0' ]
-    [ "$(linera-admin version --http "127.0.0.1:$port" -F ndjson | jq -r 'select(.node) | .version' | xargs)" = '0.2.0 0.3.0 0.1.0' ]
+    [ "$(linera-admin upgrade status --http "127.0.0.1:$port" -F ndjson | jq -r .release | xargs)" = '0.2.0 1.0-alpha 0.1.0' ]
+    [ "$(linera-admin version --http "127.0.0.1:$port" -F ndjson | jq -r 'select(.node) | .version' | xargs)" = '0.2.0 1.0-alpha 0.1.0' ]
     run -5 linera-admin doctor --http "127.0.0.1:$port"
-    [[ $output == *'node 2 runs 0.3.0, node 1 runs 0.2.0'* ]]
+    [[ $output == *'node 2 runs 1.0-alpha, node 1 runs 0.2.0'* ]]
 }
