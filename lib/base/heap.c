@@ -5,10 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/checked.h"
 #include "base/heap_local.h"
+#include "base/heap_sparse.h"
 
 /* Every block carries its size, so that a heap knows what is in use without walking itself, and its
  * heap, so that heap_free() needs no argument. In sanitizer builds blocks are malloc's and linked,
@@ -343,6 +345,22 @@ void *heap_must_alloc(struct heap *h, size_t count, size_t size)
 
     if (!checked_mul(count, size, &total) || (p = heap_zalloc(h, total)) == NULL)
         out_of_memory(size);
+    return p;
+}
+
+void *heap_must_alloc_sparse(struct heap *h, size_t count, size_t size)
+{
+    size_t page = (size_t)getpagesize(), total, head, whole;
+    char  *p;
+
+    if (!checked_mul(count, size, &total) || (p = heap_alloc(h, total)) == NULL)
+        out_of_memory(size);
+    head = MIN((page - (uintptr_t)p % page) % page, total);
+    whole = (total - head) / page * page;
+    if (madvise(p + head, whole, MADV_DONTNEED) != 0) /* else these pages read as zeros */
+        whole = 0;
+    memset(p, 0, head);
+    memset(p + head + whole, 0, total - head - whole);
     return p;
 }
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/heap_sparse.h"
 #include "base/hmap.h"
 #include "base/version.h"
 #include "env/real_internal.h"
@@ -417,8 +418,8 @@ static void handle_signals(void)
     static const int signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL};
     struct sigaction action = {.sa_sigaction = on_crash,
                                .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER};
-    stack_t          stack = {.ss_sp = heap_must_alloc(NULL, 1, STACK_SIZE), .ss_size = STACK_SIZE};
-    void            *frame;
+    stack_t stack = {.ss_sp = heap_must_alloc_sparse(NULL, 1, STACK_SIZE), .ss_size = STACK_SIZE};
+    void   *frame;
 
     (void)backtrace(&frame, 1); /* the first call loads a library */
     sigaltstack(&stack, NULL);

@@ -10,6 +10,7 @@
 #include <signal.h>
 
 #include "base/assert.h"
+#include "base/heap_sparse.h"
 #include "env/real_internal.h"
 
 /* ---- the threads' side ---- */
@@ -291,7 +292,7 @@ int real_offload_init(struct real_env *r, const struct env_options *o)
     for (int q = 0; q < POST_QUEUE_COUNT; q++) {
         r->posts[q].capacity = o->post_max;
         r->posts[q].messages =
-            heap_must_alloc(r->base.heap, o->post_max, sizeof(struct post_message));
+            heap_must_alloc_sparse(r->base.heap, o->post_max, sizeof(struct post_message));
     }
     for (int i = ENV_LANE_LOG_SYNC; i < LANE_ALL_COUNT; i++) {
         int rc = lane_init(r, &r->lanes[i], threads[i], o->offload_max);

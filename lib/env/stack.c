@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/heap.h"
+#include "base/heap_sparse.h"
 
 #ifdef LINERA_TSAN
 #include <sanitizer/tsan_interface.h>
@@ -65,7 +66,7 @@ void stack_trim(const struct stack *s, size_t keep)
 void stack_pool_init(struct stack_pool *p, size_t stack_size)
 {
     *p = (struct stack_pool){.stack_size = stack_size};
-    p->free = heap_must_alloc(NULL, POOL_MAX, sizeof *p->free);
+    p->free = heap_must_alloc_sparse(NULL, POOL_MAX, sizeof *p->free);
 }
 
 void stack_pool_deinit(struct stack_pool *p)

@@ -71,6 +71,7 @@ struct node {
     struct http_server   *http;
     struct node_worker   *workers; /* workers.h; NULL: there are none */
     unsigned              worker_count;
+    struct fiber         *worker_news; /* workers.c */
 };
 
 static inline bool is_in_memory(const struct node *n)

@@ -15,7 +15,12 @@
 #include "sql/session/workers.h"
 #include "txn/workers.h"
 
-enum { REPORT_US = 100 * 1000 }; /* closed timestamps must hear of a transaction within 400 ms */
+enum {
+    REPORT_US = 100 * 1000, /* closed timestamps must hear of a transaction within 400 ms */
+    /* A worker that has had no transaction for a while wakes less often. */
+    IDLE_FROM_US = 1000 * 1000,
+    IDLE_REPORT_US = 500 * 1000,
+};
 
 /* The layers in the order in which they start. The struct lies in the home's heap, but only the
  * worker touches the layers. */
@@ -44,14 +49,27 @@ static status advise_fewer(status st)
 static void reporter_main(struct env *env, void *arg)
 {
     struct node_worker *w = arg;
+    uint64_t            idle_from_us = 0;
 
     while (!env_cancelled(env)) {
+        uint64_t now_us = env_mono_us(env);
+
         txn_system_report(w->txns);
         sql_server_report(w->sql);
         if (catalog_lacks_news(w->catalog))
             env_signal(env, &w->behind);
-        st_clear(env_sleep_us(env, REPORT_US));
+        st_clear(now_us < idle_from_us ? env_sleep_us(env, REPORT_US)
+                                       : txn_system_await_use(w->txns, now_us + IDLE_REPORT_US));
+        if (txn_system_is_in_use(w->txns))
+            idle_from_us = env_mono_us(env) + IDLE_FROM_US;
     }
+}
+
+static void hear_of_news(void *worker, UNUSED slice data)
+{
+    struct node_worker *w = worker;
+
+    env_signal(w->env, &w->behind);
 }
 
 /* A cache that is behind admits nobody without a quorum, so an idle worker catches up too. */
@@ -127,6 +145,22 @@ static status start_worker(struct node *n, struct node_worker *w)
     return st;
 }
 
+/* One look at the home, in place of one wake of each idle worker. */
+static void news_main(struct env *env, void *arg)
+{
+    struct node *n = arg;
+    uint64_t     told = 0;
+
+    while (!env_cancelled(env)) {
+        uint64_t news = catalog_news(n->catalog);
+
+        for (unsigned i = 0; news != told && i < n->worker_count; i++)
+            env_tell(n->workers[i].env, hear_of_news, &n->workers[i], SLICE_EMPTY);
+        told = news;
+        st_clear(env_sleep_us(env, REPORT_US));
+    }
+}
+
 status workers_start(struct node *n)
 {
     if (n->options.workers <= 1)
@@ -134,11 +168,12 @@ status workers_start(struct node *n)
     n->workers = heap_must_alloc(env_heap(n->env), n->options.workers, sizeof *n->workers);
     for (unsigned i = 0; i < n->options.workers; i++)
         TRY_RETURN(start_worker(n, &n->workers[i]));
-    return STATUS_OK;
+    return env_spawn_service(n->env, "news for workers", news_main, n, &n->worker_news);
 }
 
 void workers_close(struct node *n)
 {
+    fiber_stop(n->worker_news);
     for (unsigned i = 0; i < n->worker_count; i++)
         env_call(n->workers[i].env, close_main, &n->workers[i]);
 }

@@ -267,6 +267,8 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
     list_push_back(&s->active, &t->link);
     s->stats.begun++;
     s->stats.active++;
+    if (s->home != NULL)
+        env_signal(s->env, &s->has_begun);
     if (UNLIKELY(t->as_of) && s->home != NULL && t->read_ts < s->reported_read)
         txn_system_report(s);
     *out = t;

@@ -44,6 +44,8 @@ struct txn_system {
     struct list          workers; /* of the home's */
     struct follower      follower;
     hlc_ts               reported_read;
+    uint64_t             reported_begun;
+    struct env_cond      has_begun;
     struct txn_report    heard; /* only the home touches it */
 };
 

@@ -1,5 +1,6 @@
 #include "txn/workers.h"
 
+#include "base/heap_sparse.h"
 #include "kv/fast_path.h"
 #include "txn/snapshots.h"
 #include "txn/txn_internal.h"
@@ -106,6 +107,7 @@ static struct txn_report make_report(struct txn_system *s)
     hlc_ts now = hlc_peek(s->clock), oldest = txn_oldest_snapshot(s);
 
     s->reported_read = MIN(now, oldest);
+    s->reported_begun = s->stats.begun;
     return (struct txn_report){s->reported_read, txn_lowest_commit(s), s->stats};
 }
 
@@ -117,9 +119,19 @@ void txn_system_report(struct txn_system *s)
     kv_worker_upkeep(s->kv);
 }
 
+bool txn_system_is_in_use(const struct txn_system *s)
+{
+    return !list_empty(&s->active) || s->stats.begun != s->reported_begun;
+}
+
+status txn_system_await_use(struct txn_system *s, uint64_t deadline_us)
+{
+    return env_wait(s->env, &s->has_begun, deadline_us);
+}
+
 struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *home)
 {
-    struct txn_system *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
+    struct txn_system *s = heap_must_alloc_sparse(env_heap(env), 1, sizeof *s);
 
     s->env = env;
     s->home = home;
@@ -131,6 +143,7 @@ struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *hom
     list_init(&s->pool);
     list_init(&s->cursors);
     list_init(&s->workers);
+    env_cond_init(&s->has_begun);
     s->heard = make_report(s);
     follower_join(&s->follower, &home->workers);
     kv_worker_open(s->kv);

@@ -11,7 +11,11 @@ struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *hom
 
 /* Tell the home how far back the worker reads, and its counters. Until the next call, garbage
  * collection does not pass the time of this one. Also gives idle snapshots back. Does not yield. */
-void txn_system_report(struct txn_system *s);
+void             txn_system_report(struct txn_system *s);
+/* Whether a transaction is open, or has begun since the last report. */
+bool             txn_system_is_in_use(const struct txn_system *s);
+/* Wait for the next transaction of the worker, as env_wait() does. */
+status MAY_YIELD txn_system_await_use(struct txn_system *s, uint64_t deadline_us) MUST_CHECK;
 
 /* On any thread: have all others of the node call lessons_count_timeout(). */
 void txn_system_share_timeout(struct txn_system *s, uint64_t shape);

@@ -2,6 +2,7 @@
 #include "kv/store/fast_home.h"
 
 #include "base/assert.h"
+#include "base/heap_sparse.h"
 #include "kv/catalog_lease.h"
 #include "kv/load.h"
 #include "kv/lock/lock_span.h"
@@ -406,7 +407,7 @@ static struct fast_path *fast_new(struct kv_store *store)
     struct fast_path *f = heap_must_alloc(env_heap(store->env), 1, sizeof *f);
 
     f->store = store;
-    f->marks = heap_must_alloc(env_heap(store->env), 1, sizeof *f->marks);
+    f->marks = heap_must_alloc_sparse(env_heap(store->env), 1, sizeof *f->marks);
     f->marks->is_forgetful = fast_has_bug(f, FAST_BUG_OLD_VIEW);
     f->watcher =
         (struct lock_watcher){lock_concerns, lock_enter, lock_leave, lock_gather, before_span, f};

@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/heap_sparse.h"
 #include "kv/keymap.h"
 
 struct page {
@@ -54,7 +55,7 @@ struct tscache *tscache_new(struct heap *heap, hlc_ts low_water,
     c->low_water = low_water;
     c->point_mask = slots - 1;
     c->page_spans = options != NULL && options->page_spans != 0 ? options->page_spans : 8192;
-    c->points = heap_must_alloc(heap, slots, sizeof *c->points);
+    c->points = heap_must_alloc_sparse(heap, slots, sizeof *c->points);
     page_init(c, &c->current);
     page_init(c, &c->previous);
     return c;

@@ -265,14 +265,19 @@ status catalog_open_for_worker(struct env *env, struct txn_system *txns, struct 
     return STATUS_OK;
 }
 
+uint64_t catalog_news(struct catalog *c)
+{
+    return catalog_of_node(c)->news;
+}
+
 bool catalog_lacks_news(struct catalog *c)
 {
-    return catalog_of_node(c)->has_workers && catalog_of_node(c)->news != c->news_read;
+    return catalog_of_node(c)->has_workers && catalog_news(c) != c->news_read;
 }
 
 status catalog_follow_workers(struct catalog *c)
 {
-    uint64_t news = catalog_of_node(c)->news;
+    uint64_t news = catalog_news(c);
 
     if (!catalog_lacks_news(c))
         return STATUS_OK;
@@ -308,6 +313,7 @@ void catalog_close(struct catalog *c)
     }
     while (umap_next(&c->objects, &pos, &key, &o))
         object_unref(o);
+    arena_free(c->builtins);
     changes_free(c);
     counters_free(c);
     umap_deinit(&c->objects);

@@ -86,6 +86,9 @@ struct catalog {
     /* Earlier versions: past_internal.h. */
     struct list     snapshots;
     uint64_t        snapshot_count, snapshots_used_until_us;
+    /* virtual_install(): its objects; and the descriptors of relations, which workers share. */
+    struct arena   *builtins;
+    const struct table_desc *builtin_tables;
 };
 
 static inline struct catalog *catalog_of_node(struct catalog *c)

@@ -17,5 +17,7 @@ status MAY_YIELD catalog_open_for_worker(struct env *env, struct txn_system *txn
 status MAY_YIELD catalog_follow_workers(struct catalog *c) MUST_CHECK;
 /* Whether that has anything to do. */
 bool             catalog_lacks_news(struct catalog *c);
+/* A count that grows whenever caches of the node may have fallen behind. */
+uint64_t         catalog_news(struct catalog *c);
 
 #endif

@@ -23,11 +23,16 @@ struct named_type {
     char        name[NAME_ROOM], sql_name[SQL_NAME_ROOM];
 };
 
+struct made_types {
+    struct named_type own, array;
+};
+
+/* Each table has an entry, and few are ever used as types. */
 struct entry {
     struct type_origin origin;
     size_t             versions;
-    bool               is_made; /* and so, handed out */
-    struct named_type  own, array;
+    struct made_types *made; /* NULL until they are handed out */
+    char               name[NAME_ROOM];
 };
 
 struct user_types {
@@ -115,26 +120,45 @@ static struct type range_over(const struct type *over, const struct type_origin 
     return t;
 }
 
+static void set_names(struct heap *heap, struct made_types *m, slice name)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    buf_init(&text, heap);
+    snprintf(m->own.name, NAME_ROOM, "%.*s", SLICE_FMT(name));
+    reg_quote_identifier(name, &text);
+    snprintf(m->own.sql_name, SQL_NAME_ROOM, "%.*s", SLICE_FMT(buf_slice(&text)));
+    snprintf(m->array.sql_name, SQL_NAME_ROOM, "%.*s[]", SLICE_FMT(buf_slice(&text)));
+    buf_reset(&text);
+    buf_printf(&text, "_%.*s", SLICE_FMT(name));
+    snprintf(m->array.name, NAME_ROOM, "%.*s", SLICE_FMT(name_cut(buf_slice(&text))));
+}
+
 /* False: the descriptor of the type below has not been read. */
 static bool make(struct entry *e)
 {
     const struct type_origin *o = &e->origin;
     const struct type        *over = type_by_oid(o->over);
-    struct type              *t = &e->own.type, *array = &e->array.type;
+    struct made_types        *m;
+    struct type              *t, *array;
 
+    if (over == NULL && o->kind != TYPE_ENUM && o->kind != TYPE_COMPOSITE)
+        return false;
+    m = heap_must_alloc(heap_current(), 1, sizeof *m);
+    set_names(heap_current(), m, slice_cstr(e->name));
+    t = &m->own.type;
+    array = &m->array.type;
     if (o->kind == TYPE_ENUM) {
         *t = *o->model;
     } else if (o->kind == TYPE_COMPOSITE) {
         *t = *type_by_oid(OID_RECORD);
         t->category = 'C';
-    } else if (over == NULL) {
-        return false;
     } else {
         *t = o->kind == TYPE_DOMAIN ? domain_over(over, o) : range_over(over, o);
     }
     t->oid = o->oid;
-    t->name = e->own.name;
-    t->sql_name = e->own.sql_name;
+    t->name = m->own.name;
+    t->sql_name = m->own.sql_name;
     t->kind = o->kind;
     t->preferred = false;
     t->array_oid = o->oid + OID_ARRAY_OFFSET;
@@ -142,13 +166,13 @@ static bool make(struct entry *e)
 
     *array = *type_by_oid(OID_TEXT_ARRAY);
     array->oid = t->array_oid;
-    array->name = e->array.name;
-    array->sql_name = e->array.sql_name;
+    array->name = m->array.name;
+    array->sql_name = m->array.sql_name;
     array->element_oid = t->oid;
     array->align = t->align == 'd' ? 'd' : 'i';
     array->collation = t->collation;
     array->collatable = t->collatable;
-    e->is_made = true;
+    e->made = m;
     return true;
 }
 
@@ -160,11 +184,11 @@ static struct entry *entry_of(const struct user_types *r, uint32_t oid)
 /* From the bottom of a chain of domains, which may be longer than the stack allows to recurse. */
 static bool make_with_lower(const struct user_types *r, struct entry *e)
 {
-    while (!e->is_made) {
+    while (e->made == NULL) {
         struct entry *lowest = e, *below;
         size_t        steps = 0;
 
-        while ((below = entry_of(r, lowest->origin.over)) != NULL && !below->is_made) {
+        while ((below = entry_of(r, lowest->origin.over)) != NULL && below->made == NULL) {
             if (++steps > umap_count(&r->entries)) /* damaged descriptors form a circle */
                 return false;
             lowest = below;
@@ -182,24 +206,10 @@ const struct type *user_type_find(uint32_t oid)
 
     if (e == NULL || !make_with_lower(r, e))
         return NULL;
-    return oid == e->origin.oid ? &e->own.type : &e->array.type;
+    return oid == e->origin.oid ? &e->made->own.type : &e->made->array.type;
 }
 
 /* ---- the register ---- */
-
-static void set_names(struct heap *heap, struct entry *e, slice name)
-{
-    SCOPED(buf) struct buf text = {0};
-
-    buf_init(&text, heap);
-    snprintf(e->own.name, NAME_ROOM, "%.*s", SLICE_FMT(name));
-    reg_quote_identifier(name, &text);
-    snprintf(e->own.sql_name, SQL_NAME_ROOM, "%.*s", SLICE_FMT(buf_slice(&text)));
-    snprintf(e->array.sql_name, SQL_NAME_ROOM, "%.*s[]", SLICE_FMT(buf_slice(&text)));
-    buf_reset(&text);
-    buf_printf(&text, "_%.*s", SLICE_FMT(name));
-    snprintf(e->array.name, NAME_ROOM, "%.*s", SLICE_FMT(name_cut(buf_slice(&text))));
-}
 
 void user_type_announce(struct heap *heap, const struct type_origin *origin)
 {
@@ -212,11 +222,13 @@ void user_type_announce(struct heap *heap, const struct type_origin *origin)
     if (e == NULL) {
         e = heap_must_alloc(heap, 1, sizeof *e);
         e->origin = *origin;
-        e->origin.name = e->own.name;
+        e->origin.name = e->name;
         umap_put(&r->entries, origin->oid, e);
     }
     e->versions++;
-    set_names(heap, e, name_cut(slice_cstr(origin->name)));
+    snprintf(e->name, NAME_ROOM, "%.*s", SLICE_FMT(name_cut(slice_cstr(origin->name))));
+    if (e->made != NULL)
+        set_names(heap, e->made, slice_cstr(e->name));
 }
 
 void user_type_retract(struct heap *heap, uint32_t oid)
@@ -224,7 +236,7 @@ void user_type_retract(struct heap *heap, uint32_t oid)
     struct user_types *r = heap_local(heap);
     struct entry      *e = r != NULL ? umap_get(&r->entries, oid) : NULL;
 
-    if (e != NULL && --e->versions == 0 && !e->is_made)
+    if (e != NULL && --e->versions == 0 && e->made == NULL)
         heap_free(umap_remove(&r->entries, oid));
 }
 
@@ -249,8 +261,10 @@ void user_types_close(struct heap *heap)
     ASSERT(r != NULL);
     if (--r->users > 0)
         return;
-    for (size_t pos = 0; umap_next(&r->entries, &pos, &oid, &e);)
+    for (size_t pos = 0; umap_next(&r->entries, &pos, &oid, &e);) {
+        heap_free(((struct entry *)e)->made);
         heap_free(e);
+    }
     umap_deinit(&r->entries);
     heap_free(r);
     heap_set_local(heap, NULL);

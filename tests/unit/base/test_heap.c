@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compiler.h"
+#include "base/heap_sparse.h"
 #include "tests/common/test.h"
 
 struct resource {
@@ -83,12 +84,32 @@ static void owner_reuses_freed_blocks(void **state)
     heap_destroy(heap);
 }
 
+static void sparse_blocks_are_zeroed(void **state)
+{
+    struct heap *heap = heap_new();
+
+    (void)state;
+    heap_set_current(heap);
+    for (size_t size = 1; size < 2 << 20; size = size * 3 + 1) {
+        char *used = memset(heap_must_alloc(heap, 1, size), 1, size), *p;
+        char *neighbour = memset(heap_must_alloc(heap, 1, size), 2, size);
+
+        heap_free(used);
+        p = heap_must_alloc_sparse(heap, 1, size);
+        assert_true(p[0] == 0 && memcmp(p, p + 1, size - 1) == 0);
+        assert_null(memchr(neighbour, 0, size));
+    }
+    heap_set_current(NULL);
+    heap_destroy(heap);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         T("a dying heap closes what is attached to it, once", dying_heap_closes_what_is_attached),
         T("what is in use is counted until it is freed", use_is_counted_until_it_is_freed),
         T("blocks that the owner reuses are large enough", owner_reuses_freed_blocks),
+        T("a sparse block is zeroed, and nothing beside it", sparse_blocks_are_zeroed),
     };
 
     return cmocka_run_group_tests_name("base/heap", tests, NULL, NULL);

@@ -2,6 +2,7 @@
  * the predefined roles. sql/system makes the rows. */
 #include "sql/catalog/builtin/positions.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/stored/encode_named.h"
 #include "sql/types/type.h"
 
 static const struct virtual_column columns[] = {
@@ -79,11 +80,9 @@ static void describe_column(const struct virtual_column *from, size_t position,
     to->not_null = from->not_null;
 }
 
-static void install_table(struct catalog *c, size_t position)
+static void describe_table(struct arena *a, size_t position, struct table_desc *d)
 {
     const struct virtual_table *t = &tables[position];
-    struct arena               *a = arena_new(c->heap, NULL);
-    struct table_desc          *d = ARENA_NEW(a, struct table_desc);
 
     d->oid = t->oid;
     d->version = 1;
@@ -98,19 +97,40 @@ static void install_table(struct catalog *c, size_t position)
     for (size_t i = 0; i < d->column_count; i++)
         describe_column(&t->columns[i], i, &d->columns[i]);
     d->virtual_table = t;
-    catalog_install(c, OBJECT_TABLE, d->oid, object_wrap(a, OBJECT_TABLE, d->oid, d));
+}
+
+static const struct table_desc *describe_tables(struct arena *a)
+{
+    struct table_desc *all = ARENA_ARRAY(a, struct table_desc, ARRAY_LEN(tables));
+
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++)
+        describe_table(a, i, &all[i]);
+    return all;
+}
+
+static void retract_type(void *object)
+{
+    object_retract_type(object);
+}
+
+/* The objects share an arena. Each keeps one reference more, so that it ends only with the arena. */
+static void install(struct catalog *c, enum object_kind kind, uint32_t oid, const void *desc)
+{
+    struct object *o = object_wrap(c->builtins, kind, oid, desc);
+
+    arena_on_end(c->builtins, retract_type, o);
+    catalog_install(c, kind, oid, object_ref(o));
 }
 
 static void install_schema(struct catalog *c, uint32_t oid, const char *name, const char *comment)
 {
-    struct arena       *a = arena_new(c->heap, NULL);
-    struct schema_desc *d = ARENA_NEW(a, struct schema_desc);
+    struct schema_desc *d = ARENA_NEW(c->builtins, struct schema_desc);
 
     d->oid = oid;
     d->name = name;
     d->owner_oid = OID_ROLE_BOOTSTRAP;
     d->comment = comment;
-    catalog_install(c, OBJECT_SCHEMA, oid, object_wrap(a, OBJECT_SCHEMA, oid, d));
+    install(c, OBJECT_SCHEMA, oid, d);
 }
 
 /* The roles of PostgreSQL 15 that privileges are granted through; nobody logs in as one. */
@@ -138,8 +158,7 @@ static void install_roles(struct catalog *c)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(roles); i++) {
-        struct arena     *a = arena_new(c->heap, NULL);
-        struct role_desc *d = ARENA_NEW(a, struct role_desc);
+        struct role_desc *d = ARENA_NEW(c->builtins, struct role_desc);
 
         d->oid = roles[i].oid;
         d->name = roles[i].name;
@@ -149,16 +168,18 @@ static void install_roles(struct catalog *c)
             d->memberships = of_monitor;
             d->membership_count = ARRAY_LEN(of_monitor);
         }
-        catalog_install(c, OBJECT_ROLE, d->oid, object_wrap(a, OBJECT_ROLE, d->oid, d));
+        install(c, OBJECT_ROLE, d->oid, d);
     }
 }
 
 void virtual_install(struct catalog *c)
 {
+    c->builtins = arena_new(c->heap, NULL);
+    c->builtin_tables = c->home != NULL ? c->home->builtin_tables : describe_tables(c->builtins);
     install_roles(c);
     install_schema(c, OID_SCHEMA_PG_CATALOG, "pg_catalog", "system catalog schema");
     install_schema(c, OID_SCHEMA_INFORMATION, "information_schema", NULL);
     install_schema(c, OID_SCHEMA_LINERA, "linera_catalog", "views of the cluster");
     for (size_t i = 0; i < ARRAY_LEN(tables); i++)
-        install_table(c, i);
+        install(c, OBJECT_TABLE, tables[i].oid, &c->builtin_tables[i]);
 }
