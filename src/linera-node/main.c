@@ -24,6 +24,7 @@
 #include "client/store_key.h"
 #include "control/refusals.h"
 #include "env/env.h"
+#include "env/stop.h"
 #include "env/file.h"
 #include "key_wait.h"
 #include "log_output.h"
@@ -413,7 +414,7 @@ static void main_fiber(struct env *env, void *arg)
     struct fiber  *pleader = service_ask_for_time(env);
     status         st = start(s);
 
-    service_stop_asking(pleader);
+    fiber_stop(pleader);
     if (st_ok(st))
         return;
     if (s->restarts > 0 && status_code(st) != ST_CONFIG_ERROR) {

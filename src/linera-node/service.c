@@ -45,11 +45,3 @@ struct fiber *service_ask_for_time(struct env *env)
         st_clear(env_spawn(env, "service manager", keep_asking, NULL, &f));
     return f;
 }
-
-void service_stop_asking(struct fiber *f)
-{
-    if (f == NULL)
-        return;
-    fiber_cancel(f);
-    fiber_join(f);
-}

@@ -8,8 +8,7 @@
 void service_notify(const char *message);
 
 /* Keep extending the time for the start: a node may wait for the others for any length of time. A
- * worker that hangs stops asking. The result may be NULL. */
-struct fiber  *service_ask_for_time(struct env *env);
-void MAY_YIELD service_stop_asking(struct fiber *f);
+ * worker that hangs stops asking. The result, which may be NULL, is for fiber_stop(). */
+struct fiber *service_ask_for_time(struct env *env);
 
 #endif
