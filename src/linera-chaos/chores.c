@@ -173,11 +173,61 @@ const struct chore chores[CHORE_COUNT] = {
 
 /* ---- audits ---- */
 
+/* The check of an index names the file, but no node. */
+static bool is_damage_at(const cJSON *finding, const struct node *n)
+{
+    const char *problem = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "problem"));
+    const char *what = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "what"));
+
+    return problem != NULL && strcmp(problem, "damaged") == 0 &&
+           (cJSON_GetNumberValue(cJSON_GetObjectItem(finding, "node")) == n->id ||
+            (what != NULL && strstr(what, n->dir) != NULL));
+}
+
+/* Whether `range check` has found damage at the node, and no other difference. */
+static bool is_only_damage_at(const char *json, const struct node *n)
+{
+    cJSON       *document = cJSON_Parse(json);
+    const cJSON *finding;
+    int          expected = 0, others = 0;
+
+    cJSON_ArrayForEach(finding, cJSON_GetObjectItem(document, "findings"))
+    {
+        const char *problem = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "problem"));
+
+        if (is_damage_at(finding, n))
+            expected++;
+        else
+            others += problem == NULL || strcmp(problem, "unchecked") != 0;
+    }
+    cJSON_Delete(document);
+    return expected > 0 && others == 0;
+}
+
+/* The check may be the first to read bytes that a fault has changed. Then the node must rebuild its store, and the next try find nothing. */
+static status check_ranges(const struct site *s, const struct node *rotten)
+{
+    SCOPED(buf) struct buf findings = {0};
+    status                 st = site_admin(s, WORDS("range", "check"), &findings);
+
+    if (status_code(st) != ST_CORRUPT || !is_only_damage_at(buf_cstr(&findings), rotten))
+        return st;
+    st_clear(st);
+    return status_new(ST_WRONG_STATE, "node %d keeps a damaged file", rotten->id);
+}
+
 static status compare_replicas(const struct site *s, struct prng *dice)
 {
+    struct cluster c;
+    status         st;
+
     (void)dice;
     TRY_RETURN(await_jobs(s));
-    return site_admin(s, WORDS("range", "check"), NULL);
+    st = cluster_connect(&c, s->dir); /* a node's number changes with its store */
+    if (st_ok(st))
+        st = check_ranges(s, &c.nodes[s->rotten]);
+    cluster_disconnect(&c);
+    return st;
 }
 
 /* The workloads' tables last one lap. These rows must outlast all laps, so a file outside the database counts them. */

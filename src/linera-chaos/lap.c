@@ -318,7 +318,7 @@ static status prepare(struct lap *l)
         run_prepare(r, l->site->dir, l->workloads, l->site->is_upgrading ? USUAL : USUAL + 2));
     /* Damage may lie unnoticed for many laps, so only one node's files ever get it. */
     prng_init(&dice, p->seed);
-    r->nemesis.rotten = (int)prng_below(&dice, (uint64_t)r->cluster.count);
+    l->site->rotten = r->nemesis.rotten = (int)prng_below(&dice, (uint64_t)r->cluster.count);
     return STATUS_OK;
 }
 

@@ -16,6 +16,7 @@ struct site {
     int           count;
     const char   *build;        /* the release, and the beginning of linera-node's SHA-256 */
     bool          is_upgrading; /* some node has other programs, or the upgrade is not finalized */
+    int           rotten;       /* the position of the only node whose files the faults damage */
 };
 
 /* Start the cluster in `dir`, and end the faults that a soak has left there. If there is none, found one with `nodes` nodes, from the
