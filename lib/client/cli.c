@@ -108,6 +108,8 @@ static void print_help(const struct cli *c)
     for (const struct cli_option *o = c->options; o->name != NULL; o++) {
         char left[80], letter[8] = "    ";
 
+        if (o->text == NULL)
+            continue;
         if (o->letter != 0)
             snprintf(letter, sizeof letter, "-%c, ", o->letter);
         snprintf(left, sizeof left, "  %s--%s%s%s", letter, o->name, o->argument != NULL ? " " : "",

@@ -47,7 +47,7 @@ struct cli_option {
     char          letter; /* 0: none */
     enum cli_kind kind;
     const char   *argument; /* how --help calls it: "HOST:PORT" */
-    const char   *text;     /* one line for --help */
+    const char   *text;     /* one line for --help; NULL: accepted, but not offered */
     const char   *choices;  /* CLI_CHOICE: "table|tsv|csv" */
     void         *value; /* where the value goes, by kind; untouched when the option is not given */
 };

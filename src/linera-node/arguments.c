@@ -62,8 +62,7 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
         {"key-timeout", 0, CLI_DURATION, "TIME",
          "how long a key command may take, and is tried again (default 20s)", NULL,
          &a->key_timeout_us},
-        {"stores", 0, CLI_NUMBER, "N", "stores of this node; only 1 is supported", NULL,
-         &a->stores},
+        {"stores", 0, CLI_NUMBER, "N", NULL, NULL, &a->stores}, /* released, and always 1 */
         {"rpc", 0, CLI_TEXT, "HOST:PORT", "node to node (default " RPC_DEFAULT ")", NULL, &a->rpc},
         {"join", 0, CLI_TEXT, "HOST:PORT,...", "--rpc addresses of the cluster to join", NULL,
          &a->join},

@@ -187,7 +187,7 @@ void config_file_print(const struct cli_option *options)
     for (const struct cli_option *o = options; o->name != NULL; o++) {
         if (!belongs_in_file(o))
             continue;
-        printf("%s# %s\n", o > options ? "\n" : "", o->text);
+        printf("%s# %s\n", o > options ? "\n" : "", o->text != NULL ? o->text : "has no effect");
         print_option(o);
     }
 }
