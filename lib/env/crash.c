@@ -268,12 +268,30 @@ static bool is_record(const struct crash_record *r)
     return memcmp(r->magic, record_magic, sizeof record_magic) == 0 && r->version == CRASH_VERSION;
 }
 
+/* The file has no checksum, so a damaged text may lack its end. */
+static void end_texts(struct crash_record *r)
+{
+#define END(text) (r->text[sizeof r->text - 1] = '\0')
+    END(boot);
+    END(build);
+    END(fiber);
+    END(assertion);
+    END(task);
+    END(reports);
+    END(peers);
+    END(heavy);
+#undef END
+}
+
 /* False: there is none that this program can read. */
 static bool read_record(int fd, struct crash_record *out)
 {
+    ssize_t size;
+
     memset(out, 0, sizeof *out);
-    return pread(fd, out, sizeof *out, 0) >= (ssize_t)offsetof(struct crash_record, place) &&
-           is_record(out);
+    size = pread(fd, out, sizeof *out, 0);
+    end_texts(out);
+    return size >= (ssize_t)offsetof(struct crash_record, place) && is_record(out);
 }
 
 static status failure(const char *what, const char *path)
