@@ -4,6 +4,7 @@
 #include "sql/func/function.h"
 #include "sql/types/string.h"
 #include "sql/types/type.h"
+#include "tests/fuzz/take_until.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -33,18 +34,9 @@ static const struct {
     {1268, "st"},   /* parse_ident */
 };
 
-static slice take_line(slice *text)
-{
-    const char *end = text->size > 0 ? memchr(text->data, '\n', text->size) : NULL;
-    slice line = slice_make(text->data, end != NULL ? (size_t)(end - text->data) : text->size);
-
-    *text = slice_from(*text, line.size + 1);
-    return line;
-}
-
 static datum argument(char letter, slice input)
 {
-    slice pattern = take_line(&input), subject = take_line(&input);
+    slice pattern = take_until(&input, '\n'), subject = take_until(&input, '\n');
 
     switch (letter) {
     case 'p':

@@ -1,10 +1,16 @@
 /* The calls between nodes that only a whole node serves: well-formed and full of nonsense. The node
  * makes them to itself. It must answer each, commit afterwards, and stop with nothing left behind.
  * fuzz_peer has the calls of replication and transactions. */
+#include "audit/audit.pb-c.h"
+#include "backup/capture.pb-c.h"
 #include "base/assert.h"
+#include "cluster/events.pb-c.h"
 #include "cluster/store_keys.pb-c.h"
+#include "cluster/zones.pb-c.h"
+#include "control/remote.pb-c.h"
 #include "control/survey.pb-c.h"
 #include "env/sim.h"
+#include "history/erasure.pb-c.h"
 #include "kv/bulk.pb-c.h"
 #include "kv/catalog_lease.pb-c.h"
 #include "kv/clocks.pb-c.h"
@@ -18,6 +24,9 @@
 #include "rpc/rpc.h"
 #include "sql/catalog/head.pb-c.h"
 #include "sql/catalog/sequence.pb-c.h"
+#include "rpc/rpc.pb-c.h"
+#include "sql/exec/pieces/pieces.pb-c.h"
+#include "sql/notify/notify.pb-c.h"
 #include "sql/session/sessions.pb-c.h"
 #include "tests/common/any_message.h"
 #include "trace/trace.pb-c.h"
@@ -48,6 +57,16 @@ static const struct service {
     {RPC_HOT_INDEX, &linera__catalog__hot_index__descriptor, true},
     {RPC_TRACES, &linera__trace__query__descriptor, false},
     {RPC_SURVEY, &survey__request__descriptor, false},
+    {RPC_AUDIT, &audit__request__descriptor, false},
+    {RPC_BACKUP, &linera__capture__order__descriptor, false},
+    {RPC_CONSOLE, &linera__remote__request__descriptor, false},
+    {RPC_ERASE, &linera__erasure__question__descriptor, false},
+    {RPC_EVENTS, &linera__events__cursor__descriptor, false},
+    {RPC_NOTIFY, &notify__news__descriptor, true},
+    {RPC_PIECE, &pieces__request__descriptor, false},
+    {RPC_RANGE_COMMITS, &kv__range_numbers__descriptor, false},
+    {RPC_ROUND_TRIPS, &rpc__round_trips__descriptor, false},
+    {RPC_ZONES, &cluster__zone_question__descriptor, false},
 };
 
 struct world {
