@@ -239,6 +239,15 @@ static status commit_lost(struct sql_session *s)
 
 /* ---- the twin ---- */
 
+/* A dropped role keeps its limits and its classes of audit, and only home still knows them. */
+static status join_limits(struct sql_session *s)
+{
+    if (catalog_peek_role(s->view, s->identity.login_oid) == NULL)
+        return status_new(ST_INVALID_AUTHORIZATION, "role \"%s\" does not exist", s->user);
+    limits_join(s);
+    return STATUS_OK;
+}
+
 status travel_learn_roles(struct sql_session *s)
 {
     status st = transaction_begin_statement(s);
@@ -248,7 +257,7 @@ status travel_learn_roles(struct sql_session *s)
     if (st_ok(st)) {
         identity_follow(s);
         if (s->usage == &s->server->no_usage)
-            limits_join(s);
+            st = join_limits(s);
     }
     transaction_rollback(s);
     return st;
