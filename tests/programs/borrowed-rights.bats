@@ -48,27 +48,89 @@ start_with_guard() {
     is '{1}|(1,2)' 'table ann.u'
 }
 
-@test "a routine that has lost its owner comes back closed, and no longer SECURITY DEFINER" {
+# weak() fails for a superuser. The index has ids, so a copy computes it again.
+anns_objects() {
+    as ann "create schema ann; grant usage on schema ann to public;
+        create function weak(regclass) returns int immutable language plpgsql
+            as 'begin return 1 / (select (not rolsuper)::int from pg_roles where rolname = current_user); end';
+        create table t (c regclass); create index on t (weak(c)); insert into t values ('pg_class');
+        create view own as table t; create view hashes as select rolpassword from pg_authid;
+        create function who() returns text security definer return current_user"
+}
+
+# No code of ann's has more rights than she had, and a superuser can still use her objects.
+anns_are_harmless() {
+    local owner
+    owner=$(q "select nspowner::regrole from pg_namespace where nspname = 'ann'")
+    [[ $owner == lost_owner_* ]]
+    is f "select rolsuper or rolcanlogin or rolcreaterole or rolcreatedb or rolbypassrls from pg_roles where rolname = '$owner'"
+    is "$owner" "select distinct relowner::regrole from pg_class where relnamespace = 'ann'::regnamespace"
+    is '' 'reindex table ann.t'
+    is pg_class 'table ann.own'
+    is 42501 'table ann.hashes'
+    is "$owner" 'select ann.who()'
+    q "grant connect on database $PGDATABASE to bob"
+    is 42501 'select ann.who()' bob
+}
+
+@test "what has lost its owner comes back to a role without rights, by UNDROP, a copy or a backup" {
     cd "$BATS_TEST_TMPDIR"
     mkdir backups
     start_node "$PWD/store" --backup-to "$PWD/backups"
-    q 'create role ann login; create role bob login'
-    q 'create database shop owner bob'
+    q 'create role ann login; create role bob login; create role cem'
+    q 'create database shop'
+    q 'create database anns owner ann'
+    PGDATABASE=anns anns_objects
     export PGDATABASE=shop
-    as bob 'create schema s; grant all on schema s to ann; create table s.t (who text)'
-    as ann "create function s.who() returns text security definer return current_user;
-        create function s.sign() returns trigger security definer language plpgsql as 'begin new.who := current_user; return new; end'"
-    as bob 'create trigger sign before insert on s.t for each row execute function s.sign()'
+    q 'grant create on database shop to ann; create table cems (); alter table cems owner to cem'
+    anns_objects
+    local moment
+    moment=$(q 'select linera_hlc()')
     admin backup create "$PWD/backups/one" --database shop
-    q 'drop schema s cascade'
-    q 'drop role ann'
-    q 'undrop schema s' 2>&1 | grep 'function "sign" is no longer SECURITY DEFINER'
+    q 'drop database anns'
+    q 'drop owned by ann, cem cascade'
+    q 'drop role ann, cem'
+    admin restore "$PWD/backups/one" --database shop --table cems
+    q "create database copied template shop as of system time $moment"
+    q 'undrop schema ann' 2>&1 | grep 'the owner of table "t" has been dropped: it belongs to "lost_owner_'
+    q 'undrop database anns'
     admin restore "$PWD/backups/one" --into restored
-    for PGDATABASE in shop restored; do
-        is 42501 'select s.who()' bob
-        is bob 'insert into s.t default values returning who' bob
-        is '{postgres=X/postgres}' "select proacl from pg_proc where proname = 'who'"
+    for PGDATABASE in anns shop copied restored; do anns_are_harmless; done
+    for PGDATABASE in shop copied restored; do
+        is 2 "select count(distinct relowner) from pg_class where relname in ('cems', 'own') and relowner::regrole::text like 'lost%'"
     done
+
+    # One role stands for her wherever the cluster knows her OID, and an heir ends that.
+    local owner
+    owner=$(q "select datdba::regrole from pg_database where datname = 'anns'")
+    for PGDATABASE in anns shop copied; do
+        q "reassign owned by $owner to bob"
+        is bob 'select ann.who()' bob
+    done
+    q "drop role $owner"
+}
+
+@test "a lost owner's code gets no rights from her heir, from the owner of the schema, or from a role that took the name" {
+    start_node
+    q 'create role ann login; create role bob login'
+    q 'create database shop owner ann'
+    export PGDATABASE=shop
+    anns_objects
+    q 'create schema bob authorization bob'
+    as bob 'create table private (); grant all on schema bob to ann'
+    as ann 'create view bob.peek as table bob.private; create table p (k int) partition by list (k); create table p1 partition of p default'
+    local moment oid
+    moment=$(q 'select linera_hlc()')
+    oid=$(q "select 'ann'::regrole::oid")
+    as ann 'drop index t_weak_idx; drop view hashes; drop table p1'
+    as bob 'drop schema bob cascade'
+    q "reassign owned by ann to postgres; drop owned by ann; drop role ann; create role lost_owner_$oid in role bob; grant create on database shop to bob"
+    as bob 'undrop schema bob'
+    is 42501 'table bob.peek'
+    q "restore table ann.p to system time '$moment' as p_copy"
+    is 2 "select count(*) from pg_class where relowner = 'lost_owner_${oid}_1'::regrole"
+    q "create database copied template shop as of system time $moment"
+    PGDATABASE=copied anns_are_harmless
 }
 
 @test "a copy of the past does not bring back another role's SECURITY DEFINER function" {

@@ -132,7 +132,8 @@ works() {
 @test "UNDROP and RESTORE answer for a present that has moved on" {
     needs_psql_15
     start_node
-    psql -X -q <"$ROOT/tests/programs/sql/undo.sql" 2>&1 | sed -E "s/TIME '[0-9.]+'/TIME 'then'/" | diff -u "$ROOT/tests/programs/sql/undo.out" -
+    psql -X -q <"$ROOT/tests/programs/sql/undo.sql" 2>&1 | sed -E "s/TIME '[0-9.]+'/TIME 'then'/; s/lost_owner_[0-9]+/lost_owner_N/" |
+        diff -u "$ROOT/tests/programs/sql/undo.out" -
 }
 
 @test "the runbook undoes a DELETE without WHERE and a DROP TABLE" {

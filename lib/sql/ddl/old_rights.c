@@ -1,7 +1,6 @@
 /* Owners, grants and policies of the past, in the present. Roles are the present's: they are not
  * brought back, and a new role with an old name is another role. */
 #include "sql/catalog/policy.h"
-#include "sql/catalog/routine.h"
 #include "sql/ddl/undo.h"
 
 static bool is_gone(const struct ddl *d, uint32_t role)
@@ -56,27 +55,72 @@ const struct acl *rights_mend_list(const struct ddl *d, const struct acl *acl)
     return mend(d, &(struct heirs){0}, acl, 0);
 }
 
-/* Returns whether the object has lost its owner. */
-static bool mend_owned(const struct ddl *d, struct descriptor x, enum acl_kind kind,
-                       struct heirs *h, uint32_t *owner, const struct acl **acl, bool is_foreign)
+const char *rights_stand_in_name(struct arena *a, uint32_t gone)
 {
-    struct acl_item all = {d->c->user_oid, d->c->user_oid, acl_kind_privileges(kind)};
+    return arena_printf(a, "lost_owner_%u", gone);
+}
+
+static bool is_powerless(const struct role_desc *r)
+{
+    return !role_is_superuser(r) && !r->can_login && !r->create_role && !r->create_db &&
+           !r->bypass_rls && !r->replication && r->membership_count == 0;
+}
+
+static status create_stand_in(const struct ddl *d, const char *name, uint32_t *out)
+{
+    struct role_desc role = {.name = name, .inherit = true, .connection_limit = -1};
+
+    TRY_RETURN(catalog_new_oid(d->v, &role.oid));
+    *out = role.oid;
+    return catalog_put_role(d->v, &role);
+}
+
+/* The role that owns what `gone` has owned; it is held. Only its name ties it to `gone`, and anybody
+ * with CREATEROLE can take a name. So a role that has some power is passed over. */
+static status MAY_YIELD find_stand_in(const struct ddl *d, uint32_t gone, uint32_t *out)
+{
+    const char *first = rights_stand_in_name(d->a, gone);
+
+    for (unsigned n = 0;; n++) {
+        const char             *name = n == 0 ? first : arena_printf(d->a, "%s_%u", first, n);
+        const struct role_desc *role;
+
+        TRY_RETURN(catalog_claim_name(d->v, OBJECT_ROLE, 0, name, out));
+        if (*out == 0)
+            return create_stand_in(d, name, out);
+        TRY_RETURN(catalog_hold(d->v, OBJECT_ROLE, *out, false));
+        TRY_RETURN(catalog_role_by_oid(d->v, *out, &role));
+        if (role != NULL && is_powerless(role))
+            return STATUS_OK;
+        TRY_RETURN(sql_turn(d->c));
+    }
+}
+
+/* Indexes, views and SECURITY DEFINER routines run with their owner's rights. So no role that has
+ * rights may inherit them unasked. */
+static status MAY_YIELD mend_owned(const struct ddl *d, struct descriptor x, enum acl_kind kind,
+                                   struct heirs *h, uint32_t *owner, const struct acl **acl,
+                                   bool is_foreign)
+{
+    status warning;
 
     if (!is_gone(d, *owner)) {
         *acl = mend(d, h, *acl, *owner);
-        return false;
+        return STATUS_OK;
     }
-    ddl_warning(d, status_new(ST_SUCCESS,
-                              "the owner of %s %s: it belongs to \"%s\", and has no grants",
-                              descriptor_label(d, x),
-                              is_foreign ? "does not exist here" : "has been dropped", d->c->user));
-    *owner = d->c->user_oid;
+    TRY_RETURN(find_stand_in(d, *owner, owner));
+    warning =
+        status_new(ST_SUCCESS, "the owner of %s %s: it belongs to \"%s\", and has no grants",
+                   descriptor_label(d, x), is_foreign ? "does not exist here" : "has been dropped",
+                   catalog_peek_role(d->v, *owner)->name);
+    ddl_warning(d, status_hint(warning, "That role has no rights. If you trust the object, give it "
+                                        "an owner with REASSIGN OWNED."));
     /* Without a list these kinds are open to PUBLIC. */
     *acl = x.kind == OBJECT_SCHEMA || x.kind == OBJECT_DATABASE || x.kind == OBJECT_ROUTINE ||
                    *acl != NULL
-               ? acl_add(d->a, NULL, all)
+               ? acl_add(d->a, NULL, (struct acl_item){*owner, *owner, acl_kind_privileges(kind)})
                : NULL;
-    return true;
+    return STATUS_OK;
 }
 
 void rights_reset(struct table_desc *t, uint32_t owner)
@@ -114,20 +158,21 @@ void rights_mend_policy(const struct ddl *d, const char *table, struct policy_de
     mend_policy(d, table, p, false);
 }
 
-static const struct table_desc *mend_table(const struct ddl *d, struct descriptor x,
-                                           bool is_foreign)
+static status MAY_YIELD mend_table(const struct ddl *d, struct descriptor *x, bool is_foreign)
 {
-    struct table_desc *t = table_desc_copy(d->a, x.table, 0);
+    struct table_desc *t = table_desc_copy(d->a, x->table, 0);
     struct heirs       h = {0};
 
-    if (mend_owned(d, x, acl_kind_of(t), &h, &t->owner_oid, &t->acl, is_foreign))
+    TRY_RETURN(mend_owned(d, *x, acl_kind_of(t), &h, &t->owner_oid, &t->acl, is_foreign));
+    if (t->owner_oid != x->table->owner_oid)
         rights_reset(t, t->owner_oid);
     t->type_acl = mend(d, &(struct heirs){0}, t->type_acl, t->owner_oid);
     for (size_t i = 0; i < t->column_count; i++)
         t->columns[i].acl = mend(d, &h, t->columns[i].acl, t->owner_oid);
     for (size_t i = 0; i < t->policy_count; i++)
         mend_policy(d, t->name, &t->policies[i], is_foreign);
-    return t;
+    x->table = t;
+    return STATUS_OK;
 }
 
 static struct acl_entries mend_entries(const struct ddl *d, struct acl_entries old)
@@ -142,55 +187,36 @@ static struct acl_entries mend_entries(const struct ddl *d, struct acl_entries o
     return (struct acl_entries){count, items};
 }
 
-/* Its body would run with the rights of a role that has not written it. No grant is needed for that:
- * a trigger of another role's table may call it. */
-static void make_invoker(const struct ddl *d, struct descriptor x, struct named_desc *n)
-{
-    struct routine_desc *routine = routine_desc_copy(d->a, n->routine);
-
-    routine->is_security_definer = false;
-    n->routine = routine;
-    ddl_warning(d, status_hint(status_new(ST_SUCCESS, "%s is no longer SECURITY DEFINER",
-                                          descriptor_label(d, x)),
-                               "Give it an owner, then use ALTER ROUTINE ... SECURITY DEFINER."));
-}
-
-static const struct named_desc *mend_named(const struct ddl *d, struct descriptor x,
-                                           bool is_foreign)
-{
-    struct named_desc *n = ARENA_NEW(d->a, struct named_desc);
-    bool               is_routine = x.kind == OBJECT_ROUTINE;
-
-    *n = *x.named;
-    if (mend_owned(d, x, is_routine ? ACL_ON_FUNCTION : ACL_ON_TYPE, &(struct heirs){0},
-                   &n->owner_oid, &n->acl, is_foreign) &&
-        is_routine && n->routine->is_security_definer)
-        make_invoker(d, x, n);
-    return n;
-}
-
-void rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_foreign)
+status rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_foreign)
 {
     struct heirs h = {0};
 
-    if (x->kind == OBJECT_TABLE) {
-        x->table = mend_table(d, *x, is_foreign);
-    } else if (x->kind == OBJECT_SCHEMA) {
+    if (x->kind == OBJECT_TABLE)
+        return mend_table(d, x, is_foreign);
+    if (x->kind == OBJECT_SCHEMA) {
         struct schema_desc *s = ARENA_NEW(d->a, struct schema_desc);
 
         *s = *x->schema;
-        (void)mend_owned(d, *x, ACL_ON_SCHEMA, &h, &s->owner_oid, &s->acl, is_foreign);
         x->schema = s;
-    } else if (x->kind == OBJECT_DATABASE) {
+        return mend_owned(d, *x, ACL_ON_SCHEMA, &h, &s->owner_oid, &s->acl, is_foreign);
+    }
+    if (x->kind == OBJECT_DATABASE) {
         struct database_desc *b = ARENA_NEW(d->a, struct database_desc);
 
         *b = *x->database;
-        (void)mend_owned(d, *x, ACL_ON_DATABASE, &h, &b->owner_oid, &b->acl, is_foreign);
         b->entries = mend_entries(d, b->entries);
         x->database = b;
-    } else if (object_kind_is_named(x->kind)) {
-        x->named = mend_named(d, *x, is_foreign);
+        return mend_owned(d, *x, ACL_ON_DATABASE, &h, &b->owner_oid, &b->acl, is_foreign);
     }
+    if (object_kind_is_named(x->kind)) {
+        struct named_desc *n = ARENA_NEW(d->a, struct named_desc);
+
+        *n = *x->named;
+        x->named = n;
+        return mend_owned(d, *x, x->kind == OBJECT_ROUTINE ? ACL_ON_FUNCTION : ACL_ON_TYPE, &h,
+                          &n->owner_oid, &n->acl, is_foreign);
+    }
+    return STATUS_OK;
 }
 
 /* ---- rights that have been taken away ---- */

@@ -486,7 +486,8 @@ static const struct table_desc *old_member(const void *restore, uint32_t oid)
 }
 
 /* What stands for today's table if a member has been dropped. Only its owner gets in. */
-static const struct table_desc *without_policies(const struct ddl *d, const struct table_desc *then)
+static status MAY_YIELD without_policies(const struct ddl *d, const struct table_desc *then,
+                                         const struct table_desc **out)
 {
     struct table_desc *t = table_desc_copy(d->a, then, 0);
     struct descriptor  x = {OBJECT_TABLE, t->oid, {t}};
@@ -494,8 +495,9 @@ static const struct table_desc *without_policies(const struct ddl *d, const stru
     t->policy_count = 0;
     t->forces_row_security = false;
     rights_reset(t, t->owner_oid);
-    rights_drop_gone_roles(d, &x, false);
-    return x.table;
+    TRY_RETURN(rights_drop_gone_roles(d, &x, false));
+    *out = x.table;
+    return STATUS_OK;
 }
 
 /* It is there to be looked at: nobody else has a grant, and it has no foreign keys, rules or triggers. */
@@ -503,10 +505,14 @@ static status add_table(struct copying *c, const struct restore_member *m)
 {
     struct restore          *r = c->r;
     const struct ddl        *d = r->d;
-    const struct table_desc *now =
-        m->now != NULL ? copier_finished_table(d->a, m->now) : without_policies(d, m->then);
-    struct table_desc *t = draft_table(r, m, now);
+    const struct table_desc *now = NULL;
+    struct table_desc       *t;
 
+    if (m->now != NULL)
+        now = copier_finished_table(d->a, m->now);
+    else
+        TRY_RETURN(without_policies(d, m->then, &now));
+    t = draft_table(r, m, now);
     t->hierarchy = m->then->hierarchy;
     TRY_RETURN(hierarchy_keep(d, t, old_member, r));
     rights_reset(t, now->owner_oid);

@@ -191,6 +191,9 @@ static status narrow(const struct copying *k, struct descriptor *x, size_t *narr
     if (last == NULL)
         TRY_RETURN(catalog_last_version(k->past, x->oid, &last));
     TRY_RETURN(check_relation(k, *x, last));
+    /* REASSIGN OWNED has accepted the relation as it was then, not its earlier indexes or queries. */
+    if (catalog_peek_role(d->v, then->owner_oid) == NULL)
+        last = NULL;
     if (last == NULL)
         rights_reset(then, then->owner_oid);
     *narrowed += last == NULL || rights_narrow(d, then, last);
@@ -246,7 +249,7 @@ static status mend_rights(const struct copying *k, bool is_past)
             TRY_RETURN(narrow(k, x, &narrowed));
         if (is_past && x->kind == OBJECT_ROUTINE)
             TRY_RETURN(check_routine(k, *x));
-        rights_drop_gone_roles(d, x, false);
+        TRY_RETURN(rights_drop_gone_roles(d, x, false));
         TRY_RETURN(sql_turn(d->c));
     }
     if (narrowed > 0)

@@ -55,11 +55,15 @@ status MAY_YIELD era_confirm_extensions(const struct ddl *d, struct descriptor x
 
 /* ---- old_rights.c: no result allows more than its input; warnings say what has changed ---- */
 
-/* Make *x name only roles that exist. What has lost its owner is the current user's, without grants.
+/* Make *x name only roles that exist. What has lost its owner has no grants, and belongs to a role
+ * without rights: one for each lost owner, created when it is first needed.
  * `is_foreign`: it comes from a backup, so this cluster may never have had its roles. */
-void rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_foreign);
-/* The same for one policy of `table`, and for one list. */
-void rights_mend_policy(const struct ddl *d, const char *table, struct policy_desc *p);
+status MAY_YIELD rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_foreign)
+    MUST_CHECK;
+/* The name of that role, unless another one has taken it. */
+const char       *rights_stand_in_name(struct arena *a, uint32_t gone);
+/* As rights_drop_gone_roles(), for one policy of `table`, and for one list. */
+void              rights_mend_policy(const struct ddl *d, const char *table, struct policy_desc *p);
 const struct acl *rights_mend_list(const struct ddl *d, const struct acl *acl);
 /* Make `then` allow nothing that `now` does not. Returns whether that has changed it. */
 bool rights_narrow(const struct ddl *d, struct table_desc *then, const struct table_desc *now);

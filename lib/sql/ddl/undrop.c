@@ -498,7 +498,7 @@ static status put(struct undrop *u, const struct revival *r)
     struct database_desc database;
     struct named_desc    named;
 
-    rights_drop_gone_roles(d, &x, false);
+    TRY_RETURN(rights_drop_gone_roles(d, &x, false));
     if (x.kind == OBJECT_TABLE) {
         TRY_RETURN(draft_relation(u, r, &x));
     } else if (x.kind == OBJECT_SCHEMA) {

@@ -56,7 +56,9 @@ static status stage_open_items(struct stage *s)
 /* Expressions of indexes run as the owner. One that is missing here has no rights. */
 static status stage_table(struct stage *s, const struct table_desc *t)
 {
-    const struct role_desc nobody = {.oid = t->owner_oid, .name = "owner", .connection_limit = -1};
+    const struct role_desc nobody = {.oid = t->owner_oid,
+                                     .name = rights_stand_in_name(s->a, t->owner_oid),
+                                     .connection_limit = -1};
 
     note(s, REFERENCE_OBJECT, t->oid);
     TRY_RETURN(stage_open_items(s));

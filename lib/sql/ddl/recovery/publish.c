@@ -51,7 +51,7 @@ status publish_object(struct recovery *r, const struct ddl *d, const struct item
     struct umap held;
     status      st;
 
-    rights_drop_gone_roles(d, &x, true);
+    TRY_RETURN(rights_drop_gone_roles(d, &x, true));
     umap_init(&held, arena_heap(d->a));
     st = references_hold_roles(d->v, &held, x);
     umap_deinit(&held);
