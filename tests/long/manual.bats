@@ -9,16 +9,17 @@ load ../programs/manual
 setup() {
     cd "$BATS_TEST_TMPDIR" || return
     unset LINERA_URL LINERA_HTTP LINERA_CLUSTER
-    FAILED=()
+    FAILED=() HELPERS=() INSIDE=()
 }
 
 teardown() {
     [ ! -e served ] || xargs kill <served
+    [ ${#HELPERS[@]} -eq 0 ] || kill "${HELPERS[@]}"
     stop_postgres
     end_all
 }
 
-# block PAGE TEXT [SED...]: run the block of docs/PAGE.md that contains TEXT, after these replacements and the usual ones. A failure does not end the
+# block PAGE TEXT [SED...]: run the block of docs/PAGE.md (or README) that contains TEXT, after these replacements and the usual ones. A failure does not end the
 # test, so that one run names all blocks that are wrong: end each test with all_ran.
 block() {
     local edit edits=()
@@ -26,24 +27,39 @@ block() {
     for edit in "${@:3}" "s#/var/backups/linera|/var/lib/linera|/data#$BATS_TEST_TMPDIR/places#g; s#\bURL\b#$BATS_TEST_TMPDIR/places/main#" \
         "s/'(-10m|-10s|-10 min|-1h|20[0-9: -]+\+00)'/'${THEN:-}'/; s/(--as-of |as_of=)[^] ']+/\1${THEN:-}/" \
         's/(decommission|recover) [0-9 ]*[0-9]/& --yes/; :again; s/ \[(--|[A-Z])[^][]*\]//; t again' "s#examples/#$ROOT/&#" \
-        's/^linera-node (.*)/serve \1/; T; s/ (--(sql|rpc|http) [^ ]+|\.\.\.)//g; s/127.0.0.1:7432/"$(jq -r .rpc "$FOUNDER\/addresses.json")"/'; do
+        's/^(HOST=. )?linera-node (.*)/\1serve \2/; T; s/ (--(sql|rpc|http) [^ ]+|\.\.\.)//g; s/127.0.0.1:7432/"$(jq -r .rpc "$FOUNDER\/addresses.json")"/'; do
         edits+=(-e "$edit")
     done
     "$ROOT/scripts/manual/blocks" script "$1" "$2" >block.in
+    sed -i ':join; /\\$/{ N; s/\\\n *//; b join }' block.in
     sed -E "${edits[@]}" block.in >block.sh
-    bash -e -o pipefail block.sh </dev/null >block.out 2>&1 3>&- || { FAILED+=("$1: $2") && cat block.sh && tail -n 5 block.out; }
+    "${INSIDE[@]}" bash -e -o pipefail block.sh </dev/null >block.out 2>&1 3>&- || { FAILED+=("$1: $2") && cat block.sh && tail -n 5 block.out; }
 }
 
 all_ran() { [ ${#FAILED[@]} -eq 0 ] || { printf 'failed: %s\n' "${FAILED[@]}" && false; }; }
 
-# For the linera-node of a block: in the background, on free ports, until it is ready.
+# For the linera-node of a block: in the background, until it is ready. It listens on free ports, or with HOST=N on the usual ones of 10.0.0.N.
 serve() {
-    mkfifo ready
-    linera-node "$@" --sql 127.0.0.1:0 --rpc 127.0.0.1:0 --http 127.0.0.1:0 >ready 2>>served.log &
+    local ready=ready-$BASHPID at=(127.0.0.1:0 127.0.0.1:0 127.0.0.1:0)
+    [ -z "${HOST:-}" ] || at=("10.0.0.$HOST":{5432,7432,8432})
+    mkfifo "$ready"
+    linera-node "$@" --sql "${at[0]}" --rpc "${at[1]}" --http "${at[2]}" >"$ready" 2>>served.log &
     echo $! >>served
-    read -r _ <ready && rm ready
+    read -r _ <"$ready" || { tail -n 3 served.log && return 1; }
+    rm "$ready"
 }
 export -f serve
+
+# Later blocks run in a network of their own, which has the addresses 10.0.0.1 to 10.0.0.3 and no way out.
+private_network() {
+    unshare -rn true || skip "needs user and network namespaces"
+    mkfifo network
+    PATH=$PATH:/usr/sbin unshare -rn sh -ec 'ip link set lo up; for n in 1 2 3; do ip address add 10.0.0.$n dev lo; done; echo; exec sleep inf' \
+        >network 3>&- &
+    HELPERS+=($!) INSIDE=(nsenter --target $! --user --net --preserve-credentials)
+    read -r _ <network
+    export LINERA_URL=unused LINERA_HTTP=https://10.0.0.1:8432
+}
 
 # shop [OPTION...]: a cluster with the tables and roles that the pages speak of. THEN is a time at which all of them are there.
 shop() {
@@ -138,6 +154,7 @@ shop() {
 
 @test "the blocks about SQL, roles, monitoring and the console" {
     shop --nodes 1
+    block README '--store mem:'
     block functions 'CREATE TABLE item'
     block functions 'CREATE OPERATOR'
     block partitions 'CREATE TABLE reading'
@@ -149,10 +166,10 @@ shop() {
     block monitoring 'user create prometheus'
     block monitoring 'traceparent=' 's/^SET LOCAL.*/BEGIN; & COMMIT;/'
     block monitoring 'trace list'
+    block monitoring '--otlp-endpoint' "s#http://127.0.0.1:4318#$LINERA_HTTP --store mem:#"
     block console 'linera-admin console' 's/--chaos/& --user postgres/'
     block console 'init kv' 's/10min/1s/; s/init kv/& --keys 1000/'
     block console 'api/v1/sql' "s#http://127.0.0.1:8432#--fail $LINERA_HTTP#"
-    block deploy 'create-ca'
     block runbook 'pg_roles'
     block runbook 'upgrade finalize'
     block runbook 'linera-admin locks'
@@ -192,6 +209,70 @@ shop() {
     all_ran
 }
 
+@test "the runbook's blocks for three hosts, and for a stolen key" {
+    private_network
+    echo secret >password
+    local hosts='s#^linera-node --store /data (--rpc 10.0.0.(.))#HOST=\2 linera-node --store n\2 \1#'
+    block runbook '--rpc 10.0.0.1' "$hosts"
+    cp n1/certs/{join-token,ca.crt,client.admin.*} .
+    block runbook '--rpc 10.0.0.2' "$hosts"
+    PGPASSWORD=secret block runbook 'sslrootcert' 's/^linera-admin .*/until &; do [ $SECONDS -lt 120 ]; sleep 0.2; done/'
+    LINERA_CERTS=$PWD block runbook 'rotate --authority' 's#/data#n1#'
+    "${INSIDE[@]}" linera-admin --certs DIR cert list
+    all_ran
+}
+
+@test "the runbook's block for three nodes that start together" {
+    private_network
+    echo secret >password
+    linera-admin cert init admin --certs n1/certs
+    cp n1/certs/join-token .
+    block runbook '--expect 3' 's#^linera-node --store /data \.\.\.(.*)#for n in 1 2 3; do HOST=$n serve --store n$n \1 \& done; wait#'
+    "${INSIDE[@]}" curl -sf --noproxy '*' --cacert n1/certs/ca.crt "$LINERA_HTTP/ready?nodes=3"
+    all_ran
+}
+
+@test "the blocks for an authority that is made beforehand, by linera-admin or by openssl" {
+    private_network
+    block deploy 'create-ca'
+    HOST=1 "${INSIDE[@]}" bash -c 'serve --store n1 --certs certs --user admin' 3>&-
+    block deploy 'PGSSLMODE' 's/10.1.0.11/10.0.0.1/; s/^linera-sql .*/& -c "select 1"/; s/doctor$/& || [ $? -eq 5 ]/'
+    openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=ours -keyout ca.key -out ca.crt 2>/dev/null
+    block runbook 'openssl req' 's/10.0.0.1/10.0.0.2/'
+    install -D -m 600 -t own ca.crt node.crt node.key
+    HOST=2 "${INSIDE[@]}" bash -c 'serve --store n2 --certs own' 3>&-
+    "${INSIDE[@]}" curl -sf --noproxy '*' --cacert ca.crt https://10.0.0.2:8432/health
+    all_ran
+}
+
+@test "the runbook's block for the move to TLS" {
+    private_network
+    "${INSIDE[@]}" bash -ec 'HOST=1 serve --store n1 --insecure; HOST=2 serve --store n2 --insecure --join 10.0.0.1' 3>&-
+    mv served old
+    local restart='pid=$(sed -n \1p old); kill $pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done; HOST=\1 serve --store n\1 --insecure'
+    block runbook 'cert init' 's#/data/##g; s/127.0.0.1/10.0.0.1/' "s#^linera-node --store n(.) \.\.\.#$restart#"
+    [ ${#FAILED[@]} -eq 0 ] || cat old >>served
+    "${INSIDE[@]}" curl -sf --noproxy '*' --cacert n1/certs/ca.crt https://10.0.0.2:8432/health
+    all_ran
+}
+
+@test "the runbook's blocks for a key from Vault, and for a statement that has crashed a node" {
+    local port
+    local_cluster --nodes 1 -- --user postgres
+    unset "${!VAULT_@}"
+    export VAULT_TOKEN=test-token
+    mkfifo key-port
+    "$ROOT/tests/programs/key-server" >key-port 2>requests 3>&- &
+    HELPERS+=($!)
+    read -r port <key-port
+    PATH=$ROOT/examples:$PATH VAULT_ADDR=http://127.0.0.1:$port block runbook 'vault-store-key' 's#/etc/linera/##g; s#/data#n1#'
+    # Only a test build can be made to crash, so send what a crashing node sends.
+    curl -sf --noproxy '*' --json "{\"statement\": \"select 1\", \"node\": 1, \"time_ms\": $(date +%s)000}" "$LINERA_HTTP/api/v1/refusals"
+    block runbook 'statement allow' "s/5f1c9a03be77d210/$(linera-admin statement list | cut -f 1)/"
+    [ -z "$(linera-admin statement list)" ]
+    all_ran
+}
+
 @test "the blocks about regions" {
     shop --nodes 4 --regions eu-west-1,us-east-1,us-west-2,ap-south-1
     LINERA_URL=${LINERA_URL%/*}/defaultdb linera-sql -c 'drop database shop'
@@ -203,6 +284,7 @@ shop() {
     block regions 'LOCALITY GLOBAL'
     block regions 'zone check' 's/check/& --musts/'
     block regions 'node latency'
+    block regions 'example.com' "s#postgresql://.*#$LINERA_URL#"
     block regions '--locality' 's/--join \.\.\./--join 127.0.0.1:7432/; s#/var/lib/linera#joined#'
     linera-cluster stop
     rm -r "$LINERA_CLUSTER"
@@ -218,4 +300,6 @@ shop() {
     pages=$(pdfinfo manual/design.pdf | sed -n 's/^Pages: *//p')
     [[ $pages -ge 30 && $pages -le 50 ]]
     grep -q 'href="docs/tutorial.html"' manual/index.html
+    # A slide that is too full would take a second page.
+    [ "$(pdfinfo manual/slides.pdf | sed -n 's/^Pages: *//p')" -eq "$(grep -cE '^##? ' "$ROOT/docs/talk/slides.md")" ]
 }

@@ -18,6 +18,13 @@ man_page() { "$ROOT/scripts/manual/man-page" "$1"; }
     [[ ${#lines[@]} == 2 && ${lines[0]} == *'page.md:2: #b: no such heading' && ${lines[1]} == *'page.md:3: gone.md: no such file' ]]
 }
 
+@test "so is one in a web page" {
+    cd "$BATS_TEST_TMPDIR"
+    printf '%s\n' '<h1 id="a">A</h1><a href="page.html#a">good</a>' '<a href="#b">bad</a>' '<img src="gone.svg">' >page.html
+    run -1 "$ROOT/scripts/manual/links" page.html
+    [[ ${#lines[@]} == 2 && ${lines[0]} == *'page.html:2: #b: no such heading' && ${lines[1]} == *'page.html:3: gone.svg: no such file' ]]
+}
+
 @test "a transcript fails with another answer than the page shows, or with a failed command that shows none" {
     cd "$BATS_TEST_TMPDIR"
     printf '%s\n' '' '    $ x=42' "    \$ echo a \$x b" '    a ... b' >good.md
@@ -33,6 +40,10 @@ man_page() { "$ROOT/scripts/manual/man-page" "$1"; }
     local_cluster --nodes 1
     play docs/keys.md
     play docs/configuration.md
+}
+
+@test "examples/bank.py is the program that the tutorial shows" {
+    diff <("$ROOT/scripts/manual/blocks" script tutorial 'import psycopg') <(sed 1d "$ROOT/examples/bank.py" && echo)
 }
 
 @test "the man pages of sections 5 and 7 have every option, alert and section, and no Markdown" {
