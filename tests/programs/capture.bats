@@ -9,12 +9,12 @@ load capture
 @test "an incremental backup reads in proportion to the changes" {
     new_node "$PWD/store"
     make_big 200000
-    q 'analyze big' # or it happens by itself, and is counted
-    cost() { # blocks, entries that were passed over, and bytes written
-        local blocks entries bytes
+    await_statistics big 200000 # or its scan is counted
+    cost() { # blocks, entries that were passed over, bytes written, and begun seconds
+        local blocks entries bytes began=$SECONDS
         blocks=$(blocks_read) entries=$(entries_passed) bytes=$(metric linera_backup_bytes_total)
         create "$@" >/dev/null
-        echo $(($(blocks_read) - blocks)) $(($(entries_passed) - entries)) $(($(metric linera_backup_bytes_total) - bytes))
+        echo $(($(blocks_read) - blocks)) $(($(entries_passed) - entries)) $(($(metric linera_backup_bytes_total) - bytes)) $((SECONDS - began + 1))
     }
     read -ra full <<<"$(cost)"
     read -ra none <<<"$(cost --incremental)"
@@ -23,7 +23,7 @@ load capture
     echo "full: ${full[*]}; no change: ${none[*]}; 50 changes: ${few[*]}"
     [ "${full[0]}" -gt 1000 ]
     [ "${none[0]}" -lt $((full[0] / 10)) ]
-    [ "${few[0]}" -lt $((none[0] + 50 * 4)) ]
+    [ "${few[0]}" -lt $((none[0] + 50 * 4 + few[3] * 15)) ] # an idle node reads about 12 blocks a second
     [ "${few[1]}" -lt 10000 ]
     [ "${few[2]}" -lt $((none[2] + 50 * 300)) ]
 }

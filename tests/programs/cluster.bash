@@ -63,3 +63,7 @@ until_true() {
     shift
     until "$@"; do [ "$SECONDS" -lt "$end" ] || { echo "still not: $*" >&2; return 1; }; done
 }
+
+# await_statistics TABLE ROWS: the node takes them by itself after a large write. An ANALYZE by hand would race with that.
+await_statistics() { until_true 60 has_estimate "$@"; }
+has_estimate() { [ "$(q "select reltuples from pg_class where oid = '$1'::regclass")" = "$2" ]; }

@@ -82,6 +82,9 @@ teardown() { end_all; }
 
 q() { psql -X -q -At -v ON_ERROR_STOP=1 -c "$1"; }
 
+# The node's time on a processor so far, of all threads. The ticks of /proc/PID/stat are rounded twice, by up to 0.7 % of three seconds.
+cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"/task/*/schedstat; }
+
 needs_crash_handler() { [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer handles crashes itself"; }
 
 PG_BIN=${PGBIN:-/usr/lib/postgresql/15/bin}

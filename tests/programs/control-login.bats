@@ -160,7 +160,7 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     root_sql "select 'hidden', pg_sleep(60)" 2>/dev/null 3>&- &
     pages() {
         linera-admin operations --format json | jq -r '.operations[] | select(.privilege == "monitor" or .privilege == "role" and .method == "GET") | .path' |
-            sed 's/{setting}/auth.rules/; s/{range}/2/; s/{[a-z]*}/1/; $a/api/v1/ranges?limit=1' |
+            sed 's/{setting}/auth.rules/; s/{range}/2/; s/{[a-z]*}/1/; s/stream$/&?duration=0/; $a/api/v1/ranges?limit=1' |
             sed "s|^|https://$(address a http)|" | xargs curl -sS --cacert trusting/ca.crt "$@"
     }
     local admin=(--cert a/certs/client.postgres.crt --key a/certs/client.postgres.key) hex

@@ -27,12 +27,12 @@ answer() { psql -XAtq -v VERBOSITY=sqlstate -c "$1" 2>&1 | sed 's/^ERROR: *//'; 
 
 @test "texts that double with each level, and numbers with large exponents, obey the time limit" {
     start_node mem: --sql-memory 2GiB
-    local rows="'\"'::text" arrays="'\"'::text" numbers="repeat('1e131000,', 20000)"
+    local rows="'\"'::text" arrays="'\"'::text" numbers="repeat('1e131000,', 20000)" before
     for _ in {1..20}; do rows="row(row($rows))" arrays="array[row($arrays)]"; done
     for value in "$rows" "$arrays" "('[' || $numbers || '1]')::jsonb" "('{' || $numbers || '1}')::numeric[]" \
         "('\$[' || $numbers || '1]')::jsonpath"; do
-        SECONDS=0
+        before=$(cpu_us)
         [ "$(answer "set statement_timeout = 50; select length(($value)::text)")" = 57014 ]
-        [ "$SECONDS" -le 1 ]
+        [ $(($(cpu_us) - before)) -lt 1000000 ]
     done
 }

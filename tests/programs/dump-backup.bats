@@ -106,7 +106,8 @@ refused() { # CODE TEXT ARGUMENT...
     [ "$(stat -c %a scratch/*)" = 700 ]
     kill -KILL "$pid"
     soon has '' ls scratch
-    [[ $(ps -o stat= -p "$node") != [RSD]* ]]
+    has_ended() { [[ $(ps -o stat= -p "$node") != [RSD]* ]]; }
+    soon has_ended # a process closes its files before it ends
 }
 
 @test "a moment of the archive is read from S3" {

@@ -7,9 +7,6 @@ load common
 
 rss_kib() { awk '$1 == "VmRSS:" { print $2 }' "/proc/$NODE_PID/status"; }
 
-# Time on a processor so far, of all threads. The ticks of /proc/PID/stat are rounded twice, by up to 0.7 % of three seconds.
-cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"/task/*/schedstat; }
-
 # Microseconds that a process was ready to run while others had the processors; 0 on an idle machine. The result is in QUEUED.
 queued_us() {
     read -r _ QUEUED _ <"/proc/$1/schedstat" || QUEUED=0

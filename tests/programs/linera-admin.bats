@@ -221,9 +221,13 @@ teardown() {
 
 @test "linera-admin top draws rates every second until q, and prints a second of them into a pipe" {
     one_node
-    pgbench -n -f <(echo 'select 1') -T 3 >/dev/null 2>&1 3>&- &
+    pgbench -n -f <(echo 'select 1') -T 600 >/dev/null 2>&1 3>&- &
+    local load=$!
+    SESSIONS+=("$load")
+    has_begun() { curl -s "$LINERA_HTTP/api/v1/statements" | jq -e 'any(.statements[]; .calls > 100)' >/dev/null; }
+    until_true 60 has_begun
     [ "$(linera-admin top --format json | jq '.nodes[0].statements_per_second > 100')" = true ]
-    wait $!
+    kill "$load"
     run expect -c 'set timeout 10; spawn linera-admin top; expect "Statements/s"; expect "Statements/s"; send q; expect eof; exit [lindex [wait] 3]'
     [ "$status" -eq 0 ]
 }

@@ -317,10 +317,10 @@ end_of_background() {
 @test "a rate is kept, and the warm-up does not count" {
     node
     linera-bench init kv --keys 100
-    run_json kv --rate 200 --duration 1500ms --warmup 500ms
+    run_json kv --rate 10 --duration 3s --warmup 500ms # so few that idle clients catch up after a pause of the machine
     [ "$status" -eq 0 ]
-    [ "$(total count)" -ge 280 ]
-    [ "$(total count)" -le 301 ]
+    [ "$(total count)" -ge 28 ]
+    [ "$(total count)" -le 31 ]
 }
 
 @test "with a rate latency counts from when an operation was due" {

@@ -50,7 +50,7 @@ END
 
 @test "a level below serializable is told from it, and allowed what it may do" {
     node
-    linera-chaos workload write-skew --duration 500ms --isolation repeatable-read >"$history"
+    linera-chaos workload write-skew --operations 2000 --isolation repeatable-read >"$history"
     run linera-chaos check "$history"
     [ "$status" -eq 0 ]
     [[ "$output" == *'G2 write skew (allowed at this level): '* ]]

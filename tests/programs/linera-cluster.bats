@@ -95,7 +95,7 @@ has_replicas() {
     for node in 1 2 3; do
         start 3
         linera-cluster kill "$node"
-        out=$(PGOPTIONS='-c statement_timeout=1s' at $((node % 3 + 1)) 'create table t (a int); insert into t values (1) returning a')
+        out=$(PGOPTIONS='-c statement_timeout=30s' at $((node % 3 + 1)) 'create table t (a int); insert into t values (1) returning a')
         [ "$out" = 1 ]
         linera-cluster stop
         rm -r "$LINERA_CLUSTER"

@@ -261,8 +261,8 @@ api() { curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/$1"; }
     pgbench -n -M extended -S -t 2000 >/dev/null 2>&1
     has_no_session() { $memory | grep -x 'sql_sessions 0' >/dev/null; }
     until_true 30 has_no_session # pgbench does not wait for that
-    after=$($memory | awk '$1 == "sql_memory_bytes" { print $2 }')
-    [ "$after" -le "$before" ]
+    is_as_before() { [ "$($memory | awk '$1 == "sql_memory_bytes" { print $2 }')" -le "$before" ]; }
+    until_true 30 is_as_before # the automatic ANALYZE has memory while it runs
 }
 
 @test "an unknown page is a problem document with 404, a POST one with 405" {

@@ -3,9 +3,6 @@
 bats_require_minimum_version 1.5.0
 load common
 
-# The CPU time of the node so far, in microseconds.
-cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"/task/*/schedstat; }
-
 # cost FILE: the CPU time that the node takes for the script.
 cost() {
     local before

@@ -71,9 +71,10 @@ END
 @test "statement_timeout ends a single call that would take hours" {
     start_node mem:
     local call
+    # && takes a fraction of a second for these arrays, so it gets a batch of them.
     for call in "translate(repeat('a', 3000000), repeat('b', 1000000), '')" \
         "repeat('a', 3000000) like '%' || repeat('_', 1000000) || 'b'" \
-        "array_fill(1, array[1000000]) && array_fill(2, array[1000000])"; do
+        "case when g > 0 then array_fill(1, array[1000000]) end && array_fill(2, array[1000000]) from generate_series(1, 100000) g"; do
         PGOPTIONS="-c statement_timeout=200ms" run timeout 60 psql -X -v VERBOSITY=sqlstate -c "select $call"
         [[ $output == *57014* ]]
     done

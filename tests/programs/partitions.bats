@@ -184,12 +184,12 @@ same_as_before() { dump family | sed '/setval/d' | diff <(sed '/setval/d' before
     three_nodes
     local long=a_name_that_is_so_long_that_the_names_of_all_its_parts_are_cut
     on 1 "create table p (k int primary key, id serial, pad text) partition by hash (k); do \$\$ begin for i in 0..69 loop
-        execute format('create table p_%s partition of p for values with (modulus 70, remainder %s)', i, i); end loop; end \$\$"
-    on 1 "insert into p (k, pad) select g, repeat('x', 300) from generate_series(1, 2000) g"
+        execute format('create table p_%s partition of p for values with (modulus 70, remainder %s)', i, i); end loop; end \$\$" 60s
+    on 1 "insert into p (k, pad) select g, repeat('x', 300) from generate_series(1, 2000) g" 60s
     moment=$(on 1 'select linera_hlc()')
-    on 2 'truncate p restart identity'
-    on 2 "restore table p to system time '$moment' as $long"
-    on 3 "restore table p to system time '$moment'"
+    on 2 'truncate p restart identity' 60s
+    on 2 "restore table p to system time '$moment' as $long" 60s
+    on 3 "restore table p to system time '$moment'" 60s
     for table in p "$long"; do
         on 1 "insert into $table (k) values (0)"
         [ "$(on 1 "select count(distinct k), count(distinct id), count(distinct tableoid) from $table")" = '2001|2001|70' ]

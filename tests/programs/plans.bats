@@ -23,7 +23,8 @@ load cluster
 @test "a queue is read by its partial index, whether it was full or nearly empty at the last ANALYZE" {
     start_node
     q 'create table job (id int primary key, worker int, payload text); create index waiting on job (id) where worker is null'
-    q 'insert into job select generate_series(1, 5000); analyze'
+    q 'insert into job select generate_series(1, 5000)'
+    await_statistics job 5000
     [[ "$(q 'explain select min(id) from job where worker is null')" == *"using waiting"* ]]
     [[ "$(q 'explain select * from job where worker is null order by id limit 1 for update skip locked')" == *"using waiting"* ]]
     [[ "$(q 'explain select * from job where worker is null')" == "Seq Scan"* ]]
@@ -130,8 +131,7 @@ load cluster
     q "create extension citext; create extension pgcrypto; create table t (id int primary key, s text);
        create index on t ((s::citext)); create index on t (digest(s, 'md5'))"
     q 'insert into t select g, g from generate_series(1, 2000) g'
-    is_analyzed() { [ "$(q "select reltuples from pg_class where relname = 't'")" = 2000 ]; }
-    until_true 30 is_analyzed
+    await_statistics t 2000
 }
 
 @test "ANALYZE and enough changes take statistics, which outlive a restart" {
@@ -143,8 +143,7 @@ load cluster
     [ "$(q "select reltuples from pg_class where relname = 'u'")" = 2 ]
     # Nobody asks for these: the node takes them after the commit.
     q 'insert into t select g, g % 5 from generate_series(1, 3000) g'
-    has_statistics() { [ "$(q "select reltuples from pg_class where relname = 't'")" = 3000 ]; }
-    until_true 30 has_statistics
+    await_statistics t 3000
     [ "$(q "select most_common_vals, most_common_freqs from pg_stats where tablename = 't' and attname = 'k'")" = \
         '{0,1,2,3,4}|{0.2,0.2,0.2,0.2,0.2}' ]
     stop_node KILL

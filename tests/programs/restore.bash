@@ -19,11 +19,11 @@ dump() { pg_dump "$@" | comparable; }
 
 # refused TEXT ARGUMENT...: the restore does not start.
 refused() {
-    local jobs
-    jobs=$(q 'select count(*) from linera_catalog.jobs')
+    local jobs count="select count(*) from linera_catalog.jobs where kind <> 'statistics'"
+    jobs=$(q "$count")
     run admin restore "${@:2}"
     echo "$output"
-    [ "$status" -ne 0 ] && [[ $output == *"$1"* ]] && [ "$(q "select count(*) from linera_catalog.jobs where kind <> 'analyze'")" -le "$jobs" ]
+    [ "$status" -ne 0 ] && [[ $output == *"$1"* ]] && [ "$(q "$count")" -le "$jobs" ]
 }
 
 load_objects() { # DATABASE FILE...

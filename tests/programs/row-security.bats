@@ -43,7 +43,7 @@ notes() {
        insert into mail select i, i % 2, i / 2, case when i % 2 = 0 then 'secret' else i::text end from generate_series(1, 12000) i;
        create index on mail (tenant); create index on mail (address); grant select on mail to ann;
        alter table mail enable row level security; create policy own on mail using (tenant = 1)"
-    q analyze
+    await_statistics mail 12000
     [[ $(as_ann 'explain select * from mail where address = 7') == *mail_address_idx* ]]
     estimate() { "$1" "explain select * from mail where subject = '$2'" | head -1; }
     [ "$(estimate as_ann secret)" = "$(estimate as_ann absent)" ]
