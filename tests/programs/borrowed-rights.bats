@@ -69,8 +69,7 @@ anns_are_harmless() {
     is pg_class 'table ann.own'
     is 42501 'table ann.hashes'
     is "$owner" 'select ann.who()'
-    q "grant connect on database $PGDATABASE to bob"
-    is 42501 'select ann.who()' bob
+    is f "select has_function_privilege('bob', 'ann.who()', 'execute')"
 }
 
 @test "what has lost its owner comes back to a role without rights, by UNDROP, a copy or a backup" {
@@ -82,18 +81,19 @@ anns_are_harmless() {
     q 'create database anns owner ann'
     PGDATABASE=anns anns_objects
     export PGDATABASE=shop
-    q 'grant create on database shop to ann; create table cems (); alter table cems owner to cem'
+    q 'grant create on database shop to ann'
     anns_objects
+    q "create table cems as select 'pg_class'::regclass as c; alter table cems owner to cem; create index on cems (ann.weak(c))"
     local moment
     moment=$(q 'select linera_hlc()')
     admin backup create "$PWD/backups/one" --database shop
     q 'drop database anns'
     q 'drop owned by ann, cem cascade'
     q 'drop role ann, cem'
-    admin restore "$PWD/backups/one" --database shop --table cems
     q "create database copied template shop as of system time $moment"
     q 'undrop schema ann' 2>&1 | grep 'the owner of table "t" has been dropped: it belongs to "lost_owner_'
     q 'undrop database anns'
+    admin restore "$PWD/backups/one" --database shop --table cems
     admin restore "$PWD/backups/one" --into restored
     for PGDATABASE in anns shop copied restored; do anns_are_harmless; done
     for PGDATABASE in shop copied restored; do
@@ -105,7 +105,7 @@ anns_are_harmless() {
     owner=$(q "select datdba::regrole from pg_database where datname = 'anns'")
     for PGDATABASE in anns shop copied; do
         q "reassign owned by $owner to bob"
-        is bob 'select ann.who()' bob
+        is bob 'select ann.who()'
     done
     q "drop role $owner"
 }

@@ -1,6 +1,7 @@
 /* Owners, grants and policies of the past, in the present. Roles are the present's: they are not
  * brought back, and a new role with an old name is another role. */
 #include "sql/catalog/policy.h"
+#include "sql/catalog/routine.h"
 #include "sql/ddl/undo.h"
 
 static bool is_gone(const struct ddl *d, uint32_t role)
@@ -96,6 +97,14 @@ static status MAY_YIELD find_stand_in(const struct ddl *d, uint32_t gone, uint32
     }
 }
 
+/* Without a list these are open to PUBLIC. A routine that has only its caller's rights stays so: the
+ * indexes of other owners may need it, also during a copy. */
+static bool needs_closing(struct descriptor x)
+{
+    return x.kind == OBJECT_SCHEMA || x.kind == OBJECT_DATABASE ||
+           (x.kind == OBJECT_ROUTINE && x.named->routine->is_security_definer);
+}
+
 /* Indexes, views and SECURITY DEFINER routines run with their owner's rights. So no role that has
  * rights may inherit them unasked. */
 static status MAY_YIELD mend_owned(const struct ddl *d, struct descriptor x, enum acl_kind kind,
@@ -115,9 +124,7 @@ static status MAY_YIELD mend_owned(const struct ddl *d, struct descriptor x, enu
                    catalog_peek_role(d->v, *owner)->name);
     ddl_warning(d, status_hint(warning, "That role has no rights. If you trust the object, give it "
                                         "an owner with REASSIGN OWNED."));
-    /* Without a list these kinds are open to PUBLIC. */
-    *acl = x.kind == OBJECT_SCHEMA || x.kind == OBJECT_DATABASE || x.kind == OBJECT_ROUTINE ||
-                   *acl != NULL
+    *acl = *acl != NULL || needs_closing(x)
                ? acl_add(d->a, NULL, (struct acl_item){*owner, *owner, acl_kind_privileges(kind)})
                : NULL;
     return STATUS_OK;
