@@ -164,26 +164,30 @@ static void time_range(struct arena *a, const struct expr *e, int key, struct ex
         ends[1] = call_of(a, &time_high_function, type, e->call.args[1 - key]);
 }
 
+/* Towards the wider type the conversion is exact: the operator does the same. */
+static struct expr *widened_equality(struct level *lv, const struct expr *e, size_t narrow,
+                                     const struct function *widen, uint32_t wide_type)
+{
+    struct expr *sides[] = {e->call.args[0], e->call.args[1]};
+
+    sides[narrow] = call_of(lv->p->a, widen, wide_type, sides[narrow]);
+    return make_comparison(lv, sides[0], '=', sides[1]);
+}
+
 struct expr *equality_in_one_type(struct level *lv, struct expr *e)
 {
     enum { OP_FLOAT48_EQUAL = 1120, OP_FLOAT84_EQUAL = 1130, FN_FLOAT4_TO_FLOAT8 = 311 };
-    struct expr *sides[2];
-    size_t       narrow;
-    bool         are_floats;
+    size_t narrow;
 
     if (e->kind != EXPR_CALL || e->call.op == NULL || strcmp(e->call.op->name, "=") != 0)
         return e;
-    are_floats = e->call.op->oid == OP_FLOAT48_EQUAL || e->call.op->oid == OP_FLOAT84_EQUAL;
-    if (!are_floats && !compares_across_types(e->call.op))
+    if (e->call.op->oid == OP_FLOAT48_EQUAL || e->call.op->oid == OP_FLOAT84_EQUAL)
+        return widened_equality(lv, e, e->call.op->oid == OP_FLOAT84_EQUAL,
+                                function_by_oid(FN_FLOAT4_TO_FLOAT8), OID_FLOAT8);
+    if (!compares_across_types(e->call.op))
         return e;
-    memcpy(sides, e->call.args, sizeof sides);
-    /* Towards the wider type the conversion is exact: the operator does the same. */
-    narrow = are_floats ? e->call.op->oid == OP_FLOAT84_EQUAL
-                        : sides[1]->type == OID_DATE || sides[0]->type == OID_TIMESTAMPTZ;
-    sides[narrow] =
-        call_of(lv->p->a, are_floats ? function_by_oid(FN_FLOAT4_TO_FLOAT8) : &time_low_function,
-                are_floats ? OID_FLOAT8 : sides[1 - narrow]->type, sides[narrow]);
-    return make_comparison(lv, sides[0], '=', sides[1]);
+    narrow = e->call.args[1]->type == OID_DATE || e->call.args[0]->type == OID_TIMESTAMPTZ;
+    return widened_equality(lv, e, narrow, &time_low_function, e->call.args[1 - narrow]->type);
 }
 
 struct expr *comparison_of_dates(struct level *lv, struct expr *e)
