@@ -296,7 +296,7 @@ char *arena_strdup(struct arena *a, const char *s)
     return s == NULL ? NULL : arena_cstr(a, slice_cstr(s));
 }
 
-char *arena_vprintf(struct arena *a, const char *fmt, va_list args)
+PRINTF(2, 0) char *arena_vprintf(struct arena *a, const char *fmt, va_list args)
 {
     va_list again;
     int     size;

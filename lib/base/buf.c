@@ -159,7 +159,7 @@ void buf_append_large(struct buf *b, const void *data, size_t size)
     b->size += size;
 }
 
-void buf_vprintf(struct buf *b, const char *fmt, va_list args)
+PRINTF(2, 0) void buf_vprintf(struct buf *b, const char *fmt, va_list args)
 {
     va_list again;
     int     size;

@@ -31,7 +31,7 @@ static const struct {
 enum { TEXT_SIZE_MAX = 1 << 20 };
 
 /* The beginning of a text that quotes a value of many megabytes, in whole characters. */
-static char *text_cut(const char *fmt, va_list args)
+PRINTF(1, 0) static char *text_cut(const char *fmt, va_list args)
 {
     static const char dots[] = "...";
     char             *text = heap_must_alloc(heap_current(), 1, TEXT_SIZE_MAX + sizeof dots);
@@ -49,7 +49,7 @@ static char *text_cut(const char *fmt, va_list args)
 
 /* Errors outlive the arena of the statement that failed, so each field is a block of its own on the
  * running node's heap. */
-static char *text_vprintf(const char *fmt, va_list args)
+PRINTF(1, 0) static char *text_vprintf(const char *fmt, va_list args)
 {
     va_list again;
     int     size;
@@ -88,7 +88,7 @@ static void field_copy(const char **field, const char *text)
         field_set(field, heap_strdup(heap_current(), text));
 }
 
-status status_vnew(enum status_code code, const char *fmt, va_list args)
+PRINTF(2, 0) status status_vnew(enum status_code code, const char *fmt, va_list args)
 {
     struct status_object *st = heap_must_alloc(heap_current(), 1, sizeof *st);
 

@@ -5,7 +5,7 @@
 #include "base/hmap.h"
 #include "check/check.h"
 
-enum { CHECK_NOBODY = UINT32_MAX };
+#define CHECK_NOBODY UINT32_MAX
 
 status check_append(struct check *c) MUST_CHECK; /* and long-fork */
 status check_register(struct check *c) MUST_CHECK;

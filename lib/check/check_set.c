@@ -6,7 +6,7 @@
 #include "base/sort.h"
 #include "check/check_internal.h"
 
-enum { NEVER = UINT32_MAX };
+#define NEVER UINT32_MAX
 
 struct element {
     uint64_t key, value;

@@ -6,7 +6,7 @@
 #include "check/elle.h"
 #include "check/realtime.h"
 
-enum { ELLE_NONE = UINT32_MAX };
+#define ELLE_NONE UINT32_MAX
 
 struct elle_op {
     struct elle_op *next;

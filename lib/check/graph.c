@@ -2,7 +2,9 @@
 
 #include "base/assert.h"
 
-enum { NONE = UINT32_MAX, EFFORT_MAX = 400000000, EFFORT_MIN = 100000 };
+#define NONE UINT32_MAX
+
+enum { EFFORT_MAX = 400000000, EFFORT_MIN = 100000 };
 
 struct graph {
     struct arena      *arena;

@@ -14,7 +14,7 @@ enum history_outcome {
     HISTORY_UNKNOWN /* perhaps with one, then or later */
 };
 
-enum { HISTORY_OPEN = UINT32_MAX };
+#define HISTORY_OPEN UINT32_MAX
 
 /* An operation: its invocation and, if there was one, its completion. */
 struct history_op {

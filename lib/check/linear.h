@@ -20,7 +20,7 @@ enum linear_kind {
     LINEAR_CAS    /* from `expected` to `value`, which succeeded */
 };
 
-enum { LINEAR_NOBODY = UINT32_MAX };
+#define LINEAR_NOBODY UINT32_MAX
 
 /* Before the first write the register holds this value, which nothing writes. */
 #define LINEAR_EMPTY UINT64_MAX

@@ -10,7 +10,9 @@
 #include "base/sort.h"
 #include "check/linear.h"
 
-enum { NONE = UINT32_MAX, PLACES_MAX = 1 << 22 };
+#define NONE UINT32_MAX
+
+enum { PLACES_MAX = 1 << 22 };
 
 /* Invocations and completions in order of time, linked, so that those of operations taken can step
  * out and back in. Entry 0 is the list's head. */

@@ -15,7 +15,7 @@
 #include "base/assert.h"
 #include "base/sort.h"
 
-enum { NONE = UINT32_MAX };
+#define NONE UINT32_MAX
 
 /* One value: who wrote it, who replaced it by compare-and-set. */
 struct version {

@@ -212,7 +212,7 @@ status login_begin(struct login *l, struct login_attempt *t)
     struct finding f = {.attempt = t};
 
     if (on_worker()) {
-        SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
+        UNUSED SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
 
         return login_begin_at_home(l, t);
     }
@@ -288,7 +288,7 @@ status login_judge(struct login *l, struct login_attempt *t, bool proof_fits)
     struct throttle_turn turn;
 
     if (on_worker()) {
-        SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
+        UNUSED SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
 
         return login_judge_at_home(l, t, proof_fits);
     }
@@ -331,7 +331,7 @@ status login_judge_password(struct login *l, struct login_attempt *t, slice pass
     struct throttle_turn turn;
 
     if (on_worker()) {
-        SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
+        UNUSED SCOPED(home_loan) struct home_loan loan = home_lend(&t->arena);
 
         return login_judge_password_at_home(l, t, password);
     }
@@ -397,8 +397,8 @@ HOME_CALL(status, login_end, (struct login *, l), (const struct login_attempt *,
 status login_end(struct login *l, const struct login_attempt *t, status outcome)
 {
     if (on_worker()) {
-        struct login_attempt               copy = *t;
-        SCOPED(home_loan) struct home_loan loan = home_lend(&copy.arena);
+        struct login_attempt copy = *t;
+        UNUSED SCOPED(home_loan) struct home_loan loan = home_lend(&copy.arena);
 
         return login_end_at_home(l, &copy, outcome);
     }

@@ -119,7 +119,7 @@ status kv_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *s
     if (relay_scan_here(kv, read, scan))
         return STATUS_OK;
 
-    SCOPED(home_loan) struct home_loan loan = home_lend(&scan->arena);
+    UNUSED SCOPED(home_loan) struct home_loan loan = home_lend(&scan->arena);
 
     return kv_scan_here_at_home(kv, read, scan, moved);
 }

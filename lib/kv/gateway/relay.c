@@ -159,7 +159,7 @@ struct kv_traffic relay_traffic(const struct kv_txn *t)
 /* For lib/txn the home is another store, so it sends batches as it does between nodes. */
 static void request(struct kv_txn *t, env_fn *fn, void *args, struct arena **results)
 {
-    SCOPED(home_loan) struct home_loan loan = home_lend(results);
+    UNUSED SCOPED(home_loan) struct home_loan loan = home_lend(results);
 
     travel(t, env_call_home, fn, args);
     t->trips++;
@@ -372,8 +372,8 @@ HOME_ARGS(slice, save_observed, (const struct kv_txn *, t), (struct arena *, a))
 
 static slice fetch_observed(const struct kv_txn *t, struct arena *a)
 {
-    struct save_observed_args          x = {.t = &t->relay.proxy->txn, .a = a};
-    SCOPED(home_loan) struct home_loan loan = home_lend(&x.a);
+    struct save_observed_args x = {.t = &t->relay.proxy->txn, .a = a};
+    UNUSED SCOPED(home_loan) struct home_loan loan = home_lend(&x.a);
 
     env_ask_home(arrive, &(struct trip){t->relay.proxy, save_observed_run, &x, show(t)});
     return x.result;

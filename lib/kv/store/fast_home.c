@@ -86,7 +86,9 @@ static void adopt(struct fast_path *f, const struct notice *n, const struct noti
         return;
     l = (struct kv_lock){.key = key,
                          .strength = (enum lock_strength)n->strength,
-                         .lease = {k->lease.range_id, k->lease.term, k->lease.version}};
+                         .lease = {.range_id = k->lease.range_id,
+                                   .term = k->lease.term,
+                                   .version = k->lease.version}};
     if (lock_adopt(eval_locks(f->store->evaluator), o, key, n->hash, l.strength, k->holder.stage))
         gateway_note_fast_lock(f->store->gateway, o, &l);
 }
