@@ -127,6 +127,22 @@ void damage_succeed(struct env *env, void *arg)
     rebuild_succeed(env, n->options.store, n->cluster, n->txns, &n->former);
 }
 
+static void end_for_good(struct node *n, status reason)
+{
+    if (n->options.on_expelled == NULL)
+        _exit(1);
+    n->options.on_expelled(n->options.on_store_stopped_ctx, reason);
+}
+
+/* The open log would go on taking commits that no start can read. And a restart would found a new
+ * cluster in its place. */
+void damage_on_removed(struct node *n, status reason)
+{
+    log_error(env_log(n->env), "the directory of the store is gone, so the node ends",
+              kv_status(reason));
+    end_for_good(n, reason);
+}
+
 void damage_on_expelled(void *ctx, status reason)
 {
     struct node *n = ctx;
@@ -139,7 +155,5 @@ void damage_on_expelled(void *ctx, status reason)
         n->options.on_damaged(n->options.on_store_stopped_ctx);
         return;
     }
-    if (n->options.on_expelled == NULL)
-        _exit(1);
-    n->options.on_expelled(n->options.on_store_stopped_ctx, reason);
+    end_for_good(n, reason);
 }

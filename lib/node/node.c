@@ -72,11 +72,15 @@ enum {
 /* The engine logs a full disk only when a write fails, and its log may have room for long. */
 static void look_at_disk(struct node *n)
 {
-    bool was_full = n->disk_size > 0 && n->disk_free == 0;
+    bool   was_full = n->disk_size > 0 && n->disk_free == 0;
+    status st;
 
     if (is_in_memory(n))
         return;
-    st_clear(env_disk_room(n->env, n->options.store, &n->disk_free, &n->disk_size));
+    st = env_disk_room(n->env, n->options.store, &n->disk_free, &n->disk_size);
+    if (status_code(st) == ST_UNDEFINED_FILE && n->is_started)
+        damage_on_removed(n, st);
+    st_clear(st);
     if (was_full && n->disk_free > 0)
         log_info(env_log(n->env), "the disk has room again", kv_str("store", n->options.store));
     else if (!was_full && n->disk_size > 0 && n->disk_free == 0)

@@ -104,6 +104,7 @@ void MAY_YIELD damage_watch(struct node *n);
 void damage_on_store_stopped(void *ctx, status reason);
 bool damage_on_read(void *ctx, uint64_t range_id);
 void damage_on_expelled(void *ctx, status reason);
+void damage_on_removed(struct node *n, status reason);
 void damage_succeed(struct env *env, void *arg);
 
 #endif

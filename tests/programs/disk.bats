@@ -178,3 +178,13 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     [[ "$stderr" == *"its end is missing"*"$log"* ]]
     run -5 linera-dump store "$STORE" --verify
 }
+
+@test "a node ends when the directory of its store is removed" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    mv "$BATS_TEST_TMPDIR/store" "$BATS_TEST_TMPDIR/elsewhere" # rm -r would race with new files
+    timeout 60 tail -s 0.1 --pid "$NODE_PID" -f /dev/null
+    stop_node
+    [ "$NODE_EXIT" -eq 1 ]
+    grep -q 'the directory of the store is gone' "$BATS_TEST_TMPDIR/node.err"
+    [ ! -e "$BATS_TEST_TMPDIR/store" ]
+}
