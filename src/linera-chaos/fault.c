@@ -346,32 +346,46 @@ static bool choose_table(const char *dir, struct prng *dice, char *path, size_t 
     return seen > 0;
 }
 
+/* -1: errno says why. ENOENT also stands for a file that is empty or has become shorter. */
+static int flip_in_file(int fd, struct prng *dice)
+{
+    struct stat s;
+
+    if (fstat(fd, &s) != 0)
+        return -1;
+    for (int i = 0; i < FLIPS; i++) {
+        off_t   at = (off_t)prng_below(dice, (uint64_t)MAX(s.st_size, 1));
+        uint8_t byte;
+
+        errno = ENOENT;
+        if (pread(fd, &byte, 1, at) != 1)
+            return -1;
+        byte ^= (uint8_t)(1 + prng_below(dice, 255));
+        if (pwrite(fd, &byte, 1, at) != 1)
+            return -1;
+    }
+    return 0;
+}
+
 static status flip_bytes(const struct node *n, struct prng *dice)
 {
-    char        path[4400];
-    struct stat s;
-    int         fd;
-    bool        good = true;
+    char path[4400];
+    int  fd, error;
 
     if (n->dir == NULL)
         return status_new(ST_WRONG_STATE, "the store of node %d is not on this machine", n->id);
     if (!choose_table(n->dir, dice, path, sizeof path))
         return status_new(ST_WRONG_STATE, "node %d has no tables yet", n->id);
     fd = open(path, O_RDWR | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &s) != 0 || s.st_size == 0)
-        good = false;
-    for (int i = 0; i < FLIPS && good; i++) {
-        off_t   at = (off_t)prng_below(dice, (uint64_t)s.st_size);
-        uint8_t byte;
-
-        good = pread(fd, &byte, 1, at) == 1;
-        byte ^= (uint8_t)(1 + prng_below(dice, 255));
-        good = good && pwrite(fd, &byte, 1, at) == 1;
-    }
+    error = fd < 0 || flip_in_file(fd, dice) != 0 ? errno : 0;
     if (fd >= 0)
         close(fd);
-    return good ? STATUS_OK
-                : status_new(ST_IO_ERROR, "could not change \"%s\": %s", path, strerror(errno));
+    if (error == ENOENT)
+        return status_new(ST_WRONG_STATE, "node %d is just writing or removing \"%s\"; try again",
+                          n->id, path);
+    return error == 0
+               ? STATUS_OK
+               : status_new(ST_IO_ERROR, "could not change \"%s\": %s", path, strerror(error));
 }
 
 /* ---- all kinds ---- */
