@@ -31,6 +31,8 @@ static const struct option_def known[] = {
     {"pages_per_range", OPTION_INT, 1, 131072, BIT(METHOD_BRIN)},
     {"autosummarize", OPTION_BOOL, 0, 0, BIT(METHOD_BRIN)},
     {"n_distinct", OPTION_REAL, -1, DBL_MAX, BIT(OPTIONS_OF_COLUMN)},
+    /* PostgreSQL 15.20 gives it to each column, and an older pg_dump writes it. */
+    {"pg_attver", OPTION_INT, 0, UINT32_MAX, BIT(OPTIONS_OF_COLUMN)},
     {"n_distinct_inherited", OPTION_REAL, -1, DBL_MAX, BIT(OPTIONS_OF_COLUMN)},
     {"siglen", OPTION_INT, 1, 2024, BIT(OPTIONS_OF_SIGNATURE)},
     {"n_distinct_per_range", OPTION_REAL, -1, INT32_MAX, BIT(OPTIONS_OF_BLOOM)},
