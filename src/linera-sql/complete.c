@@ -395,7 +395,8 @@ char **complete_line(struct shell *s, const char *line, const char *text, int st
     if (p->names & VARIABLES)
         add_variables(s, &m, text);
     add_keywords(&m, p, text);
-    if (m.count == 1 && strchr(".(", m.items[1][strlen(m.items[1]) - 1]) != NULL)
+    if (m.count == 1 && m.items[1][0] != '\0' &&
+        strchr(".(", m.items[1][strlen(m.items[1]) - 1]) != NULL)
         rl_completion_suppress_append = 1;
     return finish(&m);
 }

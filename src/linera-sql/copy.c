@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "client/cli.h"
 #include "shell.h"
@@ -26,40 +25,32 @@ static void copy_deinit(struct copy *c)
     free(c->file);
 }
 
-/* The next token of `p`: a word, "name", 'text', bracket. NULL at the end; *end is behind it. */
-static const char *token(const char *p, const char **end)
+static const char *skip_blanks(const char *p)
 {
     while (isspace((unsigned char)*p))
         p++;
-    if (*p == '\0')
-        return NULL;
-    *end = p + 1;
-    if (*p == '\'' || *p == '"') {
-        while (**end != '\0' && (**end != *p || (*end)[1] == *p))
-            *end += **end == *p ? 2 : 1;
-        *end += **end != '\0';
-    } else if (isalnum((unsigned char)*p) || *p == '_') {
-        while (isalnum((unsigned char)**end) || **end == '_' || **end == '$')
-            ++*end;
-    }
     return p;
 }
 
-static bool is_word(const char *at, const char *end, const char *word)
+/* If *at has one of these words, move behind it. "stdin.csv" is none. */
+static bool take_keyword(const char **at, const char *choices)
 {
-    return at != NULL && (size_t)(end - at) == strlen(word) &&
-           strncasecmp(at, word, strlen(word)) == 0;
+    const char *p = skip_blanks(*at);
+    slice       word = slice_make(p, strcspn(p, " \t\r\n;('"));
+
+    if (!word_is_among(word, choices))
+        return false;
+    *at = p + word.size;
+    return true;
 }
 
-/* A file's name: 'with ''quotes''', or up to the next blank. *at moves behind it. */
+/* A file's name: 'with ''quotes''', or up to a blank or a semicolon. *at moves behind it. It is empty if
+ * its quote stays open. */
 static char *file_name(const char **at)
 {
-    const char *p = *at;
-    char       *name, *to;
+    const char *p = skip_blanks(*at);
+    char       *name = calloc(1, strlen(p) + 1), *to = name;
 
-    while (isspace((unsigned char)*p))
-        p++;
-    name = to = calloc(1, strlen(p) + 1);
     if (name == NULL)
         abort();
     if (*p == '\'') {
@@ -67,9 +58,12 @@ static char *file_name(const char **at)
             p += *p == '\'';
             *to++ = *p;
         }
-        p += *p == '\'';
+        if (*p == '\'')
+            p++;
+        else
+            name[0] = '\0';
     } else {
-        while (*p != '\0' && !isspace((unsigned char)*p))
+        while (*p != '\0' && *p != ';' && !isspace((unsigned char)*p))
             *to++ = *p++;
     }
     *at = p;
@@ -79,36 +73,30 @@ static char *file_name(const char **at)
 /* Behind FROM or TO. */
 static bool parse_file(struct copy *c, const char *p)
 {
-    const char *end = p, *t = token(p, &end);
-
-    c->program = is_word(t, end, "program");
-    if (c->program)
-        p = end;
-    if (is_word(t, end, "stdin") || is_word(t, end, "stdout") || is_word(t, end, "pstdin") ||
-        is_word(t, end, "pstdout")) {
-        c->own_stream = *t == 'p' || *t == 'P';
-        p = end;
-    } else if (t != NULL) {
-        if (c->program && (token(p, &end) == NULL || *token(p, &end) != '\''))
+    c->own_stream = take_keyword(&p, "pstdin|pstdout");
+    if (!c->own_stream && !take_keyword(&p, "stdin|stdout")) {
+        c->program = take_keyword(&p, "program");
+        if (c->program && *skip_blanks(p) != '\'')
             return false;
         c->file = file_name(&p);
     }
     c->after = strdup(p);
-    return t != NULL && (c->file == NULL || c->file[0] != '\0');
+    return c->file == NULL || c->file[0] != '\0';
 }
 
 static bool parse(struct copy *c, const char *args)
 {
-    const char *end = args, *t;
-    int         brackets = 0;
+    struct token t;
+    int          brackets = 0;
+    bool         follows_dot = false; /* then any word is a name */
 
-    for (const char *p = args; (t = token(p, &end)) != NULL; p = end) {
-        brackets += *t == '(';
-        brackets -= *t == ')';
-        c->from = is_word(t, end, "from");
-        if (brackets == 0 && (c->from || is_word(t, end, "to"))) {
-            c->before = strndup(args, (size_t)(t - args));
-            return parse_file(c, end);
+    for (const char *p = args; scan_token(&p, &t); follows_dot = t.text.data[0] == '.') {
+        brackets += t.text.data[0] == '(';
+        brackets -= t.text.data[0] == ')';
+        if (brackets == 0 && !follows_dot && word_is_among(t.text, "from|to")) {
+            c->from = word_is_among(t.text, "from");
+            c->before = strndup(args, (size_t)(t.text.data - args));
+            return parse_file(c, p);
         }
     }
     return false;
@@ -212,7 +200,8 @@ bool do_copy(struct shell *s, const char *name, const char **args)
     f = open_file(s, &c);
     if (f != NULL) {
         buf_init(&sql, NULL);
-        buf_printf(&sql, "COPY %s %s%s", c.before, c.from ? "FROM STDIN" : "TO STDOUT", c.after);
+        buf_printf(&sql, "COPY %s %s %s", c.before, c.from ? "FROM STDIN" : "TO STDOUT",
+                   skip_blanks(c.after));
         good = transaction_prepare(s, buf_cstr(&sql), &is_guarded) &&
                converse(s, &c, f, buf_cstr(&sql));
         if (is_guarded)

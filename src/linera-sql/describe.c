@@ -35,7 +35,9 @@ static void pattern_init(struct pattern *p, const char *text)
     buf_init(&p->schema, NULL);
     buf_init(&p->name, NULL);
     for (const char *at = text; at != NULL && *at != '\0'; at++) {
-        if (*at == '"') {
+        if (quoted && at[0] == '"' && at[1] == '"') {
+            put_pattern_char(&p->name, *at++, true);
+        } else if (*at == '"') {
             quoted = !quoted;
         } else if (*at == '.' && !quoted && !p->has_schema) {
             p->has_schema = true;
@@ -628,6 +630,10 @@ static char *table_argument(struct shell *s, const char *table)
     struct buf sql;
     PGresult  *r;
 
+    if (quoted == NULL) {
+        shell_error(s, "\\ranges: the name is not valid in the client's encoding");
+        return NULL;
+    }
     buf_init(&sql, NULL);
     buf_printf(&sql, "SELECT %s::regclass::oid", quoted);
     r = shell_query(s, buf_cstr(&sql));

@@ -98,7 +98,7 @@ static FILE *pager_open(void)
     for (size_t i = 0; i < ARRAY_LEN(names) && program == NULL; i++)
         program = getenv(names[i]);
     if (program == NULL)
-        program = "less";
+        program = "for p in less more cat; do command -v $p >/dev/null && exec $p; done";
     if (program[strspn(program, " \t")] == '\0')
         return NULL;
     setenv("LESS", "FRSX", 0);
