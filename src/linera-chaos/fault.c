@@ -65,7 +65,7 @@ static uint64_t everybody(const struct cluster *c)
 static status parse_ids(const struct cluster *c, slice text, uint64_t *out)
 {
     *out = 0;
-    while (text.size > 0) {
+    do {
         int id = 0, i;
 
         for (; text.size > 0 && text.data[0] >= '0' && text.data[0] <= '9' && id < 1000000;
@@ -79,7 +79,7 @@ static status parse_ids(const struct cluster *c, slice text, uint64_t *out)
                               c->count);
         *out |= NODE(i);
         text = slice_from(text, 1);
-    }
+    } while (text.size > 0);
     return STATUS_OK;
 }
 
@@ -193,7 +193,7 @@ static status parse_groups(const struct cluster *c, const char *text, struct fau
 {
     uint64_t group_of[CLUSTER_NODES_MAX] = {0}, all = 0;
 
-    while (*text != '\0') {
+    do {
         size_t   size = strcspn(text, "|");
         uint64_t group;
 
@@ -203,8 +203,8 @@ static status parse_groups(const struct cluster *c, const char *text, struct fau
         for (int i = 0; i < c->count; i++)
             group_of[i] |= HAS(group, i) ? group : 0;
         all |= group;
-        text += size + (text[size] == '|');
-    }
+        text += size;
+    } while (*text++ == '|');
     for (int i = 0; i < c->count; i++)
         f->deaf[i] = group_of[i] != 0 ? all & ~group_of[i] : 0;
     return STATUS_OK;
@@ -242,7 +242,10 @@ status fault_parse_partition(const struct cluster *c, const char *text, struct p
                           "a partition is groups like \"1|2,3\", a region, or one of %s",
                           FAULT_SHAPES);
     }
-    return STATUS_OK;
+    for (int i = 0; i < c->count; i++)
+        if (f->deaf[i] != 0)
+            return STATUS_OK;
+    return status_new(ST_INVALID_PARAMETER_VALUE, "\"%s\" cuts no node off in this cluster", text);
 }
 
 /* ---- the nodes' own faults ---- */
