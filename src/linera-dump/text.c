@@ -220,7 +220,7 @@ static const char *take_fraction(const char *at, uint64_t *us)
     return at;
 }
 
-/* "Z", "+02:00", "-0130": seconds east of UTC. */
+/* "Z", "+02:00", "-01:30": seconds east of UTC. */
 static bool take_offset(const char *at, long *seconds)
 {
     int  hours, minutes, used = 0;
@@ -234,6 +234,18 @@ static bool take_offset(const char *at, long *seconds)
         return false;
     *seconds = (sign == '-' ? -1L : 1L) * (hours * 3600L + minutes * 60L);
     return true;
+}
+
+/* timegm() takes February 30 as a day of March. False: it did so. A leap second is fine. */
+static bool seconds_of(struct tm given, time_t *out)
+{
+    struct tm same = given;
+
+    same.tm_sec = 0;
+    *out = timegm(&same) + given.tm_sec;
+    return given.tm_sec >= 0 && given.tm_sec <= 60 && same.tm_min == given.tm_min &&
+           same.tm_hour == given.tm_hour && same.tm_mday == given.tm_mday &&
+           same.tm_mon == given.tm_mon;
 }
 
 static bool parse_rfc3339(const char *text, hlc_ts *out)
@@ -255,10 +267,10 @@ static bool parse_rfc3339(const char *text, hlc_ts *out)
         return false;
     tm.tm_year -= 1900;
     tm.tm_mon -= 1;
-    seconds = timegm(&tm) - offset;
-    if (seconds < 0)
+    if (!seconds_of(tm, &seconds) || seconds < offset)
         return false;
-    *out = hlc_make((uint64_t)seconds * 1000000 + us, 0);
+    /* Timestamps end in the year 2112. */
+    *out = hlc_make(MIN((uint64_t)(seconds - offset) * 1000000 + us, HLC_WALL_MAX_US), 0);
     return true;
 }
 

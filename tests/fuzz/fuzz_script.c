@@ -5,6 +5,7 @@
 #include "src/linera-sql/words.c"
 
 #include "base/assert.h"
+#include "schema/diff.h"
 #include "schema/scan.h"
 #include "schema/script.h"
 
@@ -38,6 +39,17 @@ static void read_dump(char *text, size_t size)
     st_clear(st);
     script_deinit(&s);
     fclose(s.file);
+}
+
+/* As a side of linera-dump schema --diff. */
+static void read_definitions(char *text, size_t size)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    FILE                       *file = fmemopen(text, size, "r");
+
+    ASSERT(file != NULL);
+    st_clear(definitions_read(a, file, &(struct definitions){0}));
+    fclose(file);
 }
 
 static size_t next_backslash(struct sql_scan *s, slice text)
@@ -103,8 +115,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     ASSERT(copy != NULL);
     memcpy(copy, data, size);
-    if (size > 0)
+    if (size > 0) {
         read_dump(copy, size);
+        read_definitions(copy, size);
+    }
     text = slice_cstr(copy);
     compare_scanners(text);
     read_tokens(text);
