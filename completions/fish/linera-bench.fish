@@ -51,4 +51,4 @@ complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l sync -d 'com
 complete -c linera-bench -l scan-length -x -d 'rows of a scan, entries of a seek'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l cache -x -d 'memory for blocks'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l store-key -r -d 'encrypt the store'
-complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l memtable-size -x -d 'not supported'
+complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l memtable-size -x -d 'before a flush'
