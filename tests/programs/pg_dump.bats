@@ -191,3 +191,10 @@ SQL
     [ -z "$(q 'SET transaction_timeout = 0' 2>&1)" ]
     [[ $(psql -X -v VERBOSITY=sqlstate -c 'set transaction_timeout = 5' 2>&1) == *0A000 ]]
 }
+
+@test "the column option that an older pg_dump writes for PostgreSQL 15.20 is accepted" {
+    start_node
+    q 'create table t (id int); alter table only t alter column id set (pg_attver=30888880)'
+    run -1 q 'alter table t set (pg_attver=1)'
+    [[ $output == *'unrecognized parameter "pg_attver"'* ]]
+}
