@@ -161,6 +161,8 @@ shop() {
     block plpgsql 'CREATE TABLE account'
     block triggers 'CREATE TABLE note'
     block security 'CREATE ROLE app'
+    linera-sql -c 'create role lost_owner_16384; create role ann'
+    block security 'REASSIGN OWNED'
     block security 'audit tail'
     block security 'user create prometheus' 's/prometheus/watcher/g'
     block monitoring 'user create prometheus'
