@@ -32,6 +32,10 @@ DEBUG  ?= -g
 BASE   := -std=c17 -D_GNU_SOURCE $(DEBUG) -pipe -fvisibility=hidden -fno-omit-frame-pointer -fno-common -ffp-contract=off -fPIE
 WARN   := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
           -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wvla -Wformat=2 -Wconversion -Wno-sign-conversion
+# Unlike gcc, clang warns of casts in the macros of protobuf-c, and of fields that a nested initializer leaves zero.
+ifneq ($(findstring clang,$(CC)),)
+WARN   += -Wno-cast-qual -Wno-missing-field-initializers
+endif
 HARDEN := -fstack-protector-strong -fstack-clash-protection
 INC    := -I. -Ilib -I$(OUT)/gen/lib $(PKG_CFLAGS)
 

@@ -550,7 +550,7 @@ static status fill(struct hash_op *o, struct join_table **t)
         for (; (*t)->rows.rows > w.at && !is_swapped(o); w.at *= 2)
             TRY_RETURN(try_swap(o, &w, *t, w.at / SWAP_RATIO));
         if (is_full && w.at != SIZE_MAX && !is_swapped(o) &&
-            (*t)->rows.rows > o->op.node->right->rows)
+            (double)(*t)->rows.rows > o->op.node->right->rows)
             TRY_RETURN(try_swap(o, &w, *t, (*t)->rows.rows / 2));
         if (is_swapped(o) != was_swapped) {
             *t = w.left;

@@ -54,9 +54,9 @@ void parallel_settings_apply(struct sql_session *s, enum setting_id id, const ch
     struct sql_settings *o = &s->context.settings;
 
     if (id == SETTING_DISTRIBUTION)
-        o->distribution = use_mode_of(value);
+        o->distribution = (uint8_t)use_mode_of(value);
     else if (id == SETTING_VECTORS)
-        o->vectors = use_mode_of(value);
+        o->vectors = (uint8_t)use_mode_of(value);
     else if (id == SETTING_FORCE_PARALLEL_MODE)
         o->forces_parallel = strcmp(value, "off") != 0;
     else if (id == SETTING_MAX_PARALLEL_WORKERS)
