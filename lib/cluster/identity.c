@@ -1,6 +1,7 @@
 /* Three unversioned keys of the store: who it is, whom it knew, and which of their lives it has met. */
-#include "cluster/cluster_internal.h"
+#include "cluster/identity.h"
 
+#include "cluster/cluster_internal.h"
 #include "env/file.h"
 
 #define IDENTITY_KEY  SLICE_LIT("cluster-identity")
@@ -53,6 +54,16 @@ static status load(struct engine *e, ProtobufCAllocator *allocator, slice key,
     if (*out != NULL)
         return STATUS_OK;
     return status_new(ST_CORRUPT, "what the store says of its cluster cannot be read");
+}
+
+bool identity_is_missing(struct engine *e)
+{
+    struct engine_value v;
+    status              st = engine_get_meta(e, NULL, IDENTITY_KEY, &v);
+    bool                is_missing = st_ok(st) && !v.found;
+
+    st_clear(st);
+    return is_missing;
 }
 
 status cluster_keep_bound(struct env *env, struct engine *e, hlc_ts *bound, struct engine_batch *b)

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/version.h"
+#include "cluster/identity.h"
 #include "cluster/membership.h"
 #include "cluster/recovery.h"
 #include "cluster/repair.h"
@@ -248,8 +249,14 @@ static void tell_load(void *ctx, struct cluster_load *out)
     }
 }
 
+/* Whether the node has never had peers. A first start that was refused leaves such a store too. */
+static bool MAY_YIELD is_newcomer(const struct node *n)
+{
+    return n->former.node_id == 0 && identity_is_missing(n->engine);
+}
+
 /* Before any fiber serves a connection. */
-static status start_certificates(struct node *n)
+static status start_certificates(struct node *n, bool is_new)
 {
     struct rpc          *rpc = is_in_memory(n) ? NULL : n->rpc;
     struct certs_options o;
@@ -262,7 +269,7 @@ static status start_certificates(struct node *n)
     TRY_RETURN(certificates_options(n->env, &n->options, n->texts, &o));
     o.tls = n->tls = tls_new(n->env);
     o.rpc = rpc;
-    o.is_new = engine_identity(n->engine)->is_new && n->former.node_id == 0;
+    o.is_new = is_new;
     return certs_open(n->env, &o, &n->certs);
 }
 
@@ -387,9 +394,10 @@ static status start_replication(struct node *n)
                                     .on_apply_ctx = o->on_apply_ctx,
                                     .nodes = nodes_to_ask,
                                     .nodes_ctx = n};
+    bool                       is_new = is_newcomer(n); /* it may yield: before the port opens */
 
     TRY_RETURN(start_rpc(n));
-    TRY_RETURN(start_certificates(n));
+    TRY_RETURN(start_certificates(n, is_new));
     c.rpc = s.rpc = n->rpc;
     if (n->former.node_id == 0) { /* a store that replaces another never founds a cluster */
         c.founding = &n->control.founding;
@@ -415,7 +423,7 @@ static status start_alone(struct node *n)
                                 .ctx = n};
 
     TRY_RETURN(rpc_start(n->env, &(struct rpc_options){.clock = n->clock}, &n->rpc));
-    TRY_RETURN(start_certificates(n));
+    TRY_RETURN(start_certificates(n, true));
     c.rpc = n->rpc;
     TRY_RETURN(cluster_open(n->env, &c, &n->cluster));
     cluster_put_setting(n->cluster, "range.replicas", "1", 0);
@@ -1001,7 +1009,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     control_plane_deinit(&n->control);
     refusals_free(n->refusals);
     crash_unwatch();
-    log_info(env_log(n->env), "node stopped");
+    if (n->is_started)
+        log_info(env_log(n->env), "node stopped");
     heap_free(n);
 }
 

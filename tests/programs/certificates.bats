@@ -88,7 +88,11 @@ doctor_says() { admin "$1" doctor --format json | grep -q "$2"; }
     stop a
     rm -r a
     admin b join-token create >token
+    eventually doctor_says b 'add a node with --join and --token'
+    refused 'TLS is required' --store a --join "$(address c rpc)" --log-level info
+    [[ -e a/identity && $output != *'node stopped'* ]]
     join a c --token @token
+    [ -e a/certs/tls-only ] # the refused start has not made it a node that ran without TLS
     stop a
     touch a/damaged
     start a

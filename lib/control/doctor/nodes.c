@@ -153,11 +153,14 @@ bool doctor_is_down(const struct scene *s, const struct cluster_node *n, struct 
     if (s->has_gap || s->lacks_quorum)
         out->advice = "start it again, with its store: it may have commits that no other node has";
     else
-        out->advice =
-            arena_printf(s->a,
-                         "start it again; if it is lost for good%s: linera-admin node "
-                         "decommission %" PRIu64,
-                         can_be_spared(s, n) ? "" : ", add a node with --join, and then", n->id);
+        out->advice = arena_printf(s->a,
+                                   "start it again; if it is lost for good%s: linera-admin node "
+                                   "decommission %" PRIu64,
+                                   can_be_spared(s, n) ? ""
+                                   : s->plane->certs != NULL
+                                       ? ", add a node with --join and --token, and then"
+                                       : ", add a node with --join, and then",
+                                   n->id);
     return true;
 }
 

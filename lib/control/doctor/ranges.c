@@ -84,11 +84,11 @@ bool doctor_has_few_nodes(const struct scene *s, struct finding *out)
         arena_printf(s->a, "the data has %zu cop%s instead of %" PRIu64 ": there %s %zu node%s",
                      copies, copies == 1 ? "y" : "ies", s->replicas_wanted,
                      nodes == 1 ? "is" : "are", nodes, nodes == 1 ? "" : "s");
-    out->advice =
-        arena_printf(s->a,
-                     "add %" PRIu64 " with linera-node --join; if that is meant to be so: "
-                     "linera-admin settings set range.replicas %zu",
-                     s->replicas_wanted - nodes, copies);
+    out->advice = arena_printf(
+        s->a,
+        "add %" PRIu64 " with linera-node --join%s; if that is meant to be so: "
+        "linera-admin settings set range.replicas %zu",
+        s->replicas_wanted - nodes, s->plane->certs != NULL ? " and --token" : "", copies);
     return true;
 }
 
