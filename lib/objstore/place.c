@@ -124,10 +124,12 @@ static status outside(struct arena *a, const struct objstore_access *access, con
     const char *allowed = "";
 
     if (access->prefix_count == 0)
-        return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE,
-                                      "cannot use \"%s\": this node has no place for backups", url),
-                           "Start every node with --backup-to PREFIX, such as --backup-to %s.",
-                           url);
+        return status_hint(
+            status_new(ST_INSUFFICIENT_PRIVILEGE,
+                       "cannot use \"%s\": this node was started without --backup-to", url),
+            "Every node needs it, also one that is added later. Restart the node with --backup-to "
+            "PREFIX, such as --backup-to %s.",
+            url);
     for (size_t i = 0; i < access->prefix_count; i++)
         allowed = arena_printf(a, "%s%s%s", allowed, i > 0 ? ", " : "", access->prefixes[i]);
     return status_hint(

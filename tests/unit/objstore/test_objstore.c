@@ -196,6 +196,7 @@ static void urls_body(struct env *env, void *m)
         }
     }
     st = objstore_open(env, &(struct objstore_access){0}, "/var/b", NULL, &s);
+    assert_non_null(strstr(status_message(st), "started without --backup-to"));
     assert_non_null(strstr(status_fields(st)->hint, "--backup-to /var/b"));
     st_clear(st);
 }
