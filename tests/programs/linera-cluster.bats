@@ -109,10 +109,31 @@ has_replicas() {
     has_replicas 3
     run linera-cluster start --nodes 2
     [ "$status" -eq 1 ]
-    [[ "$output" == *'has 3 nodes; linera-admin node decommission'* ]]
+    [[ "$output" == *'has 3 nodes, not 2;'*'unset LINERA_CLUSTER'*'delete the directory'*'linera-admin node decommission'* ]]
+    [ "${lines[0]}" = "Directory: $LINERA_CLUSTER (from LINERA_CLUSTER)" ]
+    run -1 linera-cluster start --nodes 2 --dir "$LINERA_CLUSTER"
+    [[ $output != *LINERA_CLUSTER* ]]
     run linera-cluster start -- --log-level debug
     [ "$status" -eq 1 ]
     start 3 # as before
+}
+
+@test "an interrupted start says what runs, and the next start makes the rest as it was asked for" {
+    cd "$BATS_TEST_TMPDIR"
+    # The script takes the linera-node that is beside it. This one interrupts the script when node 2 starts.
+    cp -L "$(command -v linera-cluster)" .
+    cat >linera-node <<'END'
+#!/usr/bin/env bash
+[[ $2 != */n2 ]] || kill -INT "$STARTER"
+exec linera-node "$@"
+END
+    chmod +x linera-node
+    run -130 env --default-signal=INT bash -c 'STARTER=$$ exec ./linera-cluster start --regions a,b,c -- --log-level warn' 3>&-
+    [[ $output == *'interrupted with 2 of 3 nodes running'* ]]
+    linera-cluster start 3>&-
+    [ "$(linera-cluster status | grep -c ' up ')" = 3 ]
+    grep -qx region=c "$LINERA_CLUSTER/n3.command"
+    [ ! -e "$LINERA_CLUSTER/unfinished" ]
 }
 
 @test "a table is split by its values, and its ranges spread over the nodes" {
