@@ -12,6 +12,7 @@
 #include "chaos.h"
 #include "check/check.h"
 #include "env/worker.h"
+#include "seeds.h"
 #include "simulation/simulation.h"
 
 enum { JOBS_MAX = 1024, NODES_MIN = 1, NODES_USUAL = 3 };
@@ -155,8 +156,11 @@ static int run_all(struct batch *b)
     status st = STATUS_OK;
 
     fflush(stdout);
-    for (uint64_t seed = b->from; seed <= b->to && st_ok(st); seed++)
+    for (uint64_t seed = b->from; st_ok(st); seed++) {
         st = start(b, free_job(b), seed);
+        if (seed == b->to) /* which may be the largest number */
+            break;
+    }
     while (await_one(b))
         ;
     if (!st_ok(st))
@@ -194,18 +198,6 @@ static int refuse_fault(void)
     for (int f = 0; f < SIMULATION_FAULT_COUNT; f++)
         buf_printf(&names, "%s, ", simulation_fault_name((enum simulation_fault)f));
     return cli_usage_error(PROGRAM, "--faults is one of %snone", buf_cstr(&names));
-}
-
-static bool take_seeds(const char *text, struct batch *b)
-{
-    unsigned long long from, to;
-    int                end = 0;
-
-    if (sscanf(text, "%llu..%llu%n", &from, &to, &end) != 2 || text[end] != '\0' || from > to)
-        return false;
-    b->from = from;
-    b->to = to;
-    return true;
 }
 
 static status read_topology(struct batch *b)
@@ -262,7 +254,7 @@ int sim_main(int argc, char **argv)
     if (!cli_parse(&cli, argc, argv, &positional, &count, &code))
         return code;
     b.from = b.to = seed;
-    if (seeds != NULL && !take_seeds(seeds, &b))
+    if (seeds != NULL && !seeds_parse(seeds, &b.from, &b.to))
         return cli_usage_error(PROGRAM, "--seeds takes a range as 1..100, not \"%s\"", seeds);
     if (!take_faults(&b.faults, &b.options.faults))
         return refuse_fault();

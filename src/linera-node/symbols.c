@@ -31,7 +31,8 @@ static bool find_table(struct symbols *s)
     const ElfW(Shdr) * sections;
 
     if (s->size < sizeof *head || memcmp(head->e_ident, ELFMAG, SELFMAG) != 0 ||
-        !lies_within(s, head->e_shoff, (uint64_t)head->e_shnum * sizeof *sections))
+        !lies_within(s, head->e_shoff, (uint64_t)head->e_shnum * sizeof *sections) ||
+        head->e_shoff % _Alignof(ElfW(Shdr)) != 0)
         return false;
     sections = (const ElfW(Shdr) *)(const void *)(s->file + head->e_shoff);
     for (size_t i = 0; i < head->e_shnum; i++) {
@@ -40,8 +41,9 @@ static bool find_table(struct symbols *s)
         if (x->sh_type != SHT_SYMTAB || x->sh_link >= head->e_shnum)
             continue;
         names = &sections[x->sh_link];
-        if (!lies_within(s, x->sh_offset, x->sh_size) ||
-            !lies_within(s, names->sh_offset, names->sh_size))
+        if (!lies_within(s, x->sh_offset, x->sh_size) || x->sh_offset % _Alignof(ElfW(Sym)) != 0 ||
+            !lies_within(s, names->sh_offset, names->sh_size) || names->sh_size == 0 ||
+            s->file[names->sh_offset + names->sh_size - 1] != '\0')
             return false;
         s->list = (const ElfW(Sym) *)(const void *)(s->file + x->sh_offset);
         s->count = x->sh_size / sizeof *s->list;

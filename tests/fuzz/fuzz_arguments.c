@@ -1,8 +1,11 @@
-/* Any bytes as a command line with a word on each line, as the node's configuration file, and as
- * linera-bench --assert. A configuration that is accepted is printed as a file that means the same. */
+/* Any bytes as a command line with a word on each line, as the node's configuration file, as
+ * linera-bench --assert, and as linera-chaos sim --seeds. A configuration that is accepted is printed
+ * as a file that means the same. */
 #include "src/linera-bench/assertion.c"
+#include "src/linera-chaos/seeds.c"
 #include "src/linera-node/config_file.c"
 
+#include "tests/fuzz/capture.h"
 #include "tests/fuzz/memory_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -47,31 +50,6 @@ static struct values *values_new(struct arena *a)
     v->number = UINT64_MAX; /* not given */
     memcpy(v->options, options, sizeof options);
     return v;
-}
-
-/* The parsers print their errors and their help. */
-struct capture {
-    FILE  *out, *err;
-    char  *text;
-    size_t size;
-};
-
-static void capture_begin(struct capture *c)
-{
-    *c = (struct capture){.out = stdout, .err = stderr};
-    stdout = stderr = open_memstream(&c->text, &c->size);
-}
-
-static slice capture_end(struct capture *c, struct arena *a)
-{
-    slice text;
-
-    fclose(stdout);
-    stdout = c->out;
-    stderr = c->err;
-    text = slice_cstr(arena_strdup(a, c->text));
-    free(c->text);
-    return text;
 }
 
 static void parse_command_line(struct arena *a, char *text)
@@ -144,6 +122,28 @@ static void parse_assertion(struct arena *a, const char *text)
     ASSERT(!is_taken || (x.limit >= 0 && is_kind(&w, slice_cstr(x.operation))));
 }
 
+static const char *without_leading_zeros(const char *number)
+{
+    while (number[0] == '0' && ascii_is_digit(number[1]))
+        number++;
+    return number;
+}
+
+/* A range that is accepted is printed as the same text. */
+static void parse_seeds(struct arena *a, const char *text)
+{
+    uint64_t    from, to;
+    const char *dots = strstr(text, "..");
+
+    if (!seeds_parse(text, &from, &to))
+        return;
+    ASSERT(dots != NULL && from <= to);
+    ASSERT(slice_starts_with(slice_cstr(without_leading_zeros(text)),
+                             slice_cstr(arena_printf(a, "%llu..", (unsigned long long)from))));
+    ASSERT(strcmp(without_leading_zeros(dots + 2),
+                  arena_printf(a, "%llu", (unsigned long long)to)) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
@@ -153,5 +153,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     parse_number(arena_cstr(a, input));
     parse_configuration(a, input);
     parse_assertion(a, arena_cstr(a, input));
+    parse_seeds(a, arena_cstr(a, input));
     return 0;
 }

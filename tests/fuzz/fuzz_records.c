@@ -1,6 +1,6 @@
 /* Any bytes as the files in which a node records what has happened: a segment of the audit log, plain
- * and sealed, and the record of a crash. Any text in an audit entry gives one line of JSON that passes
- * its check. */
+ * and sealed, the record of a crash, and the files "peers" and "former". Any text in an audit entry
+ * gives one line of JSON that passes its check. */
 #include <cjson/cJSON.h>
 
 #include "audit/entry.h"
@@ -9,6 +9,7 @@
 #include "env/crash.h"
 #include "env/file.h"
 #include "env/sim.h"
+#include "node/rebuild.h"
 #include "storage/keyring.h"
 #include "tests/fuzz/memory_file.h"
 
@@ -60,12 +61,38 @@ static void read_segment(struct env *env, const struct keyring *keyring)
     segments_free(s);
 }
 
+/* ---- who a node was, and whom it joins ---- */
+
+/* Both files have one format. The addresses are all that follows the number and a blank. */
+static void read_former(struct env *env, slice input)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const char                 *text = arena_cstr(a, input), *peers;
+    struct former               former = {0};
+    status                      st;
+
+    must(env_mkdir(env, "/store"));
+    must(env_file_replace(env, "/store/peers", input));
+    must(env_file_replace(env, "/store/former", input));
+    peers = rebuild_peers(env, "/store", a);
+    st = rebuild_go_on(env, "/store", a, &former);
+    ASSERT(st_ok(st) == (former.node_id != 0) && st_ok(st) == (peers != NULL));
+    st_clear(st);
+    if (peers == NULL)
+        return;
+    text += strcspn(text, "0123456789");
+    text += strspn(text, "0123456789");
+    ASSERT(*text == ' ' && strcmp(text + 1, peers) == 0 && strcmp(peers, former.join) == 0);
+}
+
+/* ---- both in a simulated node ---- */
+
 struct world {
     slice input;
     bool  is_over;
 };
 
-static void read_log(struct env *env, void *arg)
+static void read_files(struct env *env, void *arg)
 {
     struct world   *w = arg;
     struct keyring *keyring = keyring_new_passing(env);
@@ -75,6 +102,7 @@ static void read_log(struct env *env, void *arg)
     read_segment(env, NULL);
     read_segment(env, keyring);
     keyring_free(keyring);
+    read_former(env, w->input);
     w->is_over = true;
 }
 
@@ -113,7 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct world w = {.input = slice_make(data, size)};
     struct sim  *sim = sim_new(1, NULL);
 
-    (void)sim_add_node(sim, "n1", read_log, &w);
+    (void)sim_add_node(sim, "n1", read_files, &w);
     (void)sim_run_until(sim, is_over, &w, PATIENCE_US);
     ASSERT(w.is_over);
     sim_free(sim);
