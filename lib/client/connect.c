@@ -99,7 +99,7 @@ void connect_words(const struct connect_target *t, struct connect_words *out)
         {"sslcert", unless_named(url, "sslcert", files->certificate)},
         {"sslkey", is_named(url, "sslcert") ? NULL : unless_named(url, "sslkey", files->key)},
         {"fallback_application_name", t->program},
-        {"connect_timeout", "10"},
+        {"connect_timeout", unless_named(url, "connect_timeout", "10")},
         {NULL, NULL},
     };
     _Static_assert(CONNECT_TIMEOUT_S == 10, "the text above says the same");

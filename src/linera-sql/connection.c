@@ -53,12 +53,23 @@ static PGconn *attempt(const struct shell *s, struct connect_target t)
     return conn;
 }
 
+static const char *advice_for(const PGconn *conn, status failure)
+{
+    if (PQconnectionNeedsPassword(conn))
+        return "; put it into ~/.pgpass or PGPASSWORD";
+    if (status_fields(failure)->hint == NULL)
+        return "";
+    if (strstr(status_message(failure), "timeout expired") != NULL)
+        return "; is a node running there, and is that its --sql port? its --http port does not "
+               "answer SQL clients";
+    return "; is a node running there? see --help for the URL";
+}
+
 enum cli_exit shell_connect(struct shell *s, const struct connect_target *t)
 {
     PGconn       *conn = attempt(s, *t);
     status        st;
     enum cli_exit code;
-    const char   *advice;
 
     if (PQstatus(conn) == CONNECTION_OK) {
         PQfinish(s->conn);
@@ -68,10 +79,7 @@ enum cli_exit shell_connect(struct shell *s, const struct connect_target *t)
     }
     st = connect_failure(conn);
     code = status_code(st) == ST_INVALID_AUTHORIZATION ? CLI_NOT_AUTHORISED : CLI_NO_CONNECTION;
-    advice = PQconnectionNeedsPassword(conn)   ? "; put it into ~/.pgpass or PGPASSWORD"
-             : status_fields(st)->hint != NULL ? "; is a node running there? see --help for the URL"
-                                               : "";
-    shell_error(s, PROGRAM ": %s%s", status_message(st), advice);
+    shell_error(s, PROGRAM ": %s%s", status_message(st), advice_for(conn, st));
     st_clear(st);
     PQfinish(conn);
     return code;

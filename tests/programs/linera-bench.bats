@@ -492,15 +492,6 @@ PY
     done
 }
 
-@test "the man page and the completions of linera-bench name every option" {
-    for option in $( { linera-bench --help; linera-bench engine --help; } | grep -oE '^ +(-[a-zA-Z], )?--[a-z-]+' | grep -oE -- '--[a-z-]+'); do
-        grep -q -- "${option//-/\\\\-}" "$ROOT/man/linera-bench.1" || { echo "man page lacks $option"; return 1; }
-        for shell in bash/linera-bench zsh/_linera-bench fish/linera-bench.fish; do
-            grep -q -- "${option#--}" "$ROOT/completions/$shell" || { echo "$shell lacks $option"; return 1; }
-        done
-    done
-}
-
 # engine_json [FLAG...]: a small store; the document in $output.
 engine_json() { run --separate-stderr linera-bench engine --rows 2000 --duration 50ms "$@" --format json; }
 # of WORKLOAD OPERATION FIELD

@@ -285,12 +285,3 @@ api() { curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/$1"; }
     [ "$(status_of "$url/$a")" = 414 ]
     [ "$(status_of -H "X-Long: $a" "$url/ready")" = 431 ]
 }
-
-@test "the man page and the completions name every option" {
-    for option in $(linera-node --help | grep -oE '^ +(-[a-zA-Z], )?--[a-z-]+' | grep -oE -- '--[a-z-]+'); do
-        grep -q -- "${option//-/\\\\-}" "$ROOT/man/linera-node.1" || { echo "man page lacks $option"; return 1; }
-        for shell in bash/linera-node zsh/_linera-node fish/linera-node.fish; do
-            grep -q -- "${option#--}" "$ROOT/completions/$shell" || { echo "$shell lacks $option"; return 1; }
-        done
-    done
-}

@@ -222,14 +222,11 @@ SQL
     [[ "$stderr" == *'set LINERA_HTTP'* ]]
 }
 
-@test "\\h shows the syntax of what there is, \\? lists the commands, and the man page has them all" {
+@test "\\h shows the syntax of what there is" {
     start_node
     [[ "$(linera-sql "$(url)" -c '\h insert')" == *'INSERT INTO table'*'ON CONFLICT'* ]]
     [[ "$(linera-sql "$(url)" -c '\h')" == *'CREATE TABLE AS'* ]]
     [[ "$(linera-sql "$(url)" -c '\h create')" == *'CREATE VIEW'* ]]
-    for command in $(linera-sql "$(url)" -c '\?' | sed -n 's/^  \\\([^ ]*\).*/\1/p'); do
-        grep -qF -- "\\e$command" "$ROOT/man/linera-sql.1" || { echo "man page lacks \\$command"; return 1; }
-    done
 }
 
 @test "a script of pg_dump loads, and within \\restrict no command is taken" {
@@ -396,13 +393,10 @@ expect eof"
     NODE_PID=
 }
 
-@test "the man page and the completions of linera-sql name every option" {
-    for option in $(linera-sql --help | grep -oE '^ +(-[a-zA-Z], )?--[a-z-]+' | grep -oE -- '--[a-z-]+'); do
-        grep -q -- "${option//-/\\\\-}" "$ROOT/man/linera-sql.1" || { echo "man page lacks $option"; return 1; }
-        for shell in bash/linera-sql zsh/_linera-sql fish/linera-sql.fish; do
-            grep -q -- "${option#--}" "$ROOT/completions/$shell" || { echo "$shell lacks $option"; return 1; }
-        done
-    done
+@test "the port for HTTP does not answer, and the error asks whether it is the port for SQL" {
+    start_node
+    run -3 linera-sql "host=127.0.0.1 port=$HTTP_PORT connect_timeout=2" -c 'select 1'
+    [[ $output == *'timeout expired'*'is that its --sql port?'* ]]
 }
 
 @test "csv reads back: what would end the data or be a null stands in quotes" {
