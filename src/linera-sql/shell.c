@@ -14,7 +14,7 @@ void message_put(const char *text)
     text_put(stderr, text, strlen(text), isatty(STDERR_FILENO));
 }
 
-static void say(struct shell *s, const char *fmt, va_list args)
+PRINTF(2, 0) static void say(struct shell *s, const char *fmt, va_list args)
 {
     struct buf text;
     char      *line;
