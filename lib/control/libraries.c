@@ -39,30 +39,34 @@ struct survey {
     size_t                       count, capacity;
 };
 
-struct old_index {
+struct suspect {
     struct survey           *survey;
     const struct table_desc *table;
     const struct index_desc *index;
-    const char              *versions;
+    struct index_verdict     verdict;
+    bool                     is_judged;
 };
 
-static status bind_old_index(struct sql_context *c, struct arena *a, void *arg)
+static status bind_suspect(struct sql_context *c, struct arena *a, void *arg)
 {
-    struct old_index *o = arg;
-    const char       *versions;
+    struct suspect      *o = arg;
+    struct index_verdict verdict;
 
-    TRY_RETURN(index_versions_assumed(c, a, o->table, o->index, &versions));
-    o->versions = versions != NULL ? arena_strdup(o->survey->a, versions) : NULL;
+    TRY_RETURN(index_versions_examine(c, a, o->table, o->index, &verdict));
+    if (verdict.versions != NULL)
+        verdict.versions = arena_strdup(o->survey->a, verdict.versions);
+    o->verdict = verdict;
+    o->is_judged = true;
     return STATUS_OK;
 }
 
 /* Fails only for lack of time: a table that was just dropped must not hide the others. */
-static status judge_old_index(void *arg)
+static status judge_suspect(void *arg)
 {
-    struct old_index           *o = arg;
+    struct suspect             *o = arg;
     const struct control_plane *p = o->survey->plane;
     struct background_options options = {.database_oid = o->table->database_oid, .read_only = true};
-    status st = background_run(sql_server_background(p->sql), &options, bind_old_index, o);
+    status st = background_run(sql_server_background(p->sql), &options, bind_suspect, o);
 
     if (env_cancelled(p->env))
         return st;
@@ -74,11 +78,15 @@ static void examine_index(struct survey *s, const struct table_desc *t, const st
 {
     struct changed_index   found = {.database = ""};
     SCOPED(buf) struct buf name = {0};
-    struct old_index       old = {s, t, x, x->versions};
+    struct suspect         suspect = {s, t, x, .verdict.versions = x->versions};
 
-    if (s->ranges_answer && index_versions_predate(x))
-        s->ranges_answer = patience_run(s->plane->env, judge_old_index, &old);
-    found.changes = library_changes(&s->context, s->a, old.versions, &found.is_unused);
+    if (s->ranges_answer && index_versions_hide_reasons(t, x))
+        s->ranges_answer = patience_run(s->plane->env, judge_suspect, &suspect);
+    found.changes = library_changes(&s->context, s->a, suspect.verdict.versions, &found.is_unused);
+    found.is_unused = suspect.is_judged ? suspect.verdict.is_unused : found.is_unused;
+    found.has_stale_collator = suspect.verdict.has_stale_collator;
+    if (found.changes == NULL && found.has_stale_collator)
+        found.changes = "a collator of ICU";
     if (found.changes == NULL)
         return;
     for (size_t i = 0; i < s->database_count; i++)

@@ -13,10 +13,11 @@ struct changed_index {
     const char *name, *database; /* the name has its schema, and is quoted for SQL */
     const char *changes;
     bool        is_unused; /* by queries */
+    bool        has_stale_collator;
 };
 
 /* The indexes that were built with other libraries. From the catalog's cache; those of an older
- * program are judged in transactions, and only if `ranges_answer`. */
+ * program or with a stored collation are judged in transactions, and only if `ranges_answer`. */
 struct changed_index *MAY_YIELD libraries_changed_indexes(const struct control_plane *p,
                                                           struct arena *a, bool ranges_answer,
                                                           size_t *count);

@@ -126,13 +126,21 @@ SQL
     unpack febc419-clean
     start_node "$BATS_TEST_TMPDIR/old/store"
     q "create table word (w text collate \"C\"); create index folded on word (lower(w)); insert into word values ('Ä'), ('Ö')"
+    q "create table names (n name, w text collate \"C\", plain text); create unique index of_name on names (upper(n));
+       create index partial on names (plain) where w ilike 'a%'; create index second on names (plain, upper(w));
+       create index same_length on names (length(w)); create index same_locale on names (upper(plain))"
     [ "$(q "select w from word where lower(w) = 'ä'")" = Ä ]
+    [ "$(outdated)" = '' ]
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [ "$(outdated)" = 'folded of_name partial' ]
+    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'public.second was built with other versions: built-in functions (1, not 3)'* ]]
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
     [[ $(q "$query") != *'Index Cond'* ]]
     q "delete from word where w = 'Ö'"
     linera-admin --http "127.0.0.1:$HTTP_PORT" range check --table word
-    q 'reindex index folded'
+    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'REINDEX INDEX sales.customers_lower'* ]] # febc419 has built it
+    q 'reindex index folded; reindex table names; reindex index sales.customers_lower'
+    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) != *REINDEX* ]]
     [[ $(q "$query") == *'Index Cond'* ]]
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
 }
@@ -327,9 +335,11 @@ create table post (author login references account (mail));
 insert into account values ('(1,a)', '(1,a)', '(1,a)'), ('(1,b)', '(1,A)', '(1,b)');
 SQL
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [ "$(outdated)" = account_alias_key ]
     [[ $(psql -X -v VERBOSITY=sqlstate -c 'reindex table account' 2>&1) == *23505 ]]
     q "update account set alias = id; reindex table account; alter table account add note text; insert into post values ('(1,a)')"
     [[ $(psql -X -v VERBOSITY=sqlstate -c "insert into account values ('(2,a)', '(1,B)')" 2>&1) == *23505 ]]
+    [ "$(outdated)" = '' ]
     linera-admin --http "127.0.0.1:$HTTP_PORT" range check --table account
     for statement in 'primary key' 'references account (alias)' ', exclude (l with =)'; do
         [[ $(psql -X -v VERBOSITY=sqlstate -c "create table later (l login $statement)" 2>&1) == *0A000 ]]

@@ -338,33 +338,12 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 
 /* ---- REINDEX ---- */
 
-static bool is_referenced(const struct ddl *d, const struct table_desc *t, uint32_t index_oid)
-{
-    const struct table_desc *parent = partition_parent(d->v, t);
-    size_t                   at = table_index_position(t, index_oid);
-
-    if (parent != NULL && at < t->index_count && t->indexes[at].parent_oid != 0 &&
-        is_referenced(d, parent, t->indexes[at].parent_oid))
-        return true;
-    for (size_t i = 0; i < t->inbound_count; i++) {
-        const struct table_desc *from = catalog_peek_table(d->v, t->inbound[i].table_oid);
-
-        for (size_t k = 0; from != NULL && k < from->constraint_count; k++)
-            if (from->constraints[k].kind == CONSTRAINT_FOREIGN &&
-                from->constraints[k].index_oid == index_oid)
-                return true;
-    }
-    return false;
-}
-
 static status rebuild(const struct ddl *d, struct table_desc *t, size_t position)
 {
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
     t->indexes[position].heeds_locale_c = !first_release_may_run(d->v);
-    /* Foreign keys and exclusion constraints search by bytes. */
-    if (t->indexes[position].enforces != CONSTRAINT_EXCLUSION &&
-        !is_referenced(d, t, t->indexes[position].oid))
+    if (!index_must_keep_bytes(d->v, t, &t->indexes[position]))
         t->indexes[position].collates_fields =
             gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
     TRY_RETURN(index_versions_record(d->c, d->a, t, &t->indexes[position]));

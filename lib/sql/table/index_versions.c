@@ -6,12 +6,16 @@
 #include <unicode/uversion.h>
 #include <xxhash.h>
 
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/first_release.h"
+#include "sql/catalog/partition.h"
 #include "sql/catalog/second_release.h"
 #include "sql/func/text/collated.h"
 #include "sql/table/corrected.h"
 #include "sql/table/table_internal.h"
 #include "sql/search/objects.h"
 #include "sql/types/timezone.h"
+#include "sql/types/user.h"
 
 #define ALL_ZONES "tzdata"
 #define ONE_ZONE  "time zone "
@@ -226,31 +230,20 @@ static bool computes(const struct index_desc *x)
     return x->predicate_text != NULL;
 }
 
-bool index_versions_predate(const struct index_desc *x)
+/* Whether an older program may have computed the expressions or the predicate for an entry. */
+static bool may_predate(const struct index_desc *x)
 {
     return computes(x) && (x->versions == NULL || strstr(x->versions, FUNCTIONS "=") == NULL);
 }
 
 static bool has_older_results(struct sql_context *c, const struct index_layout *ix)
 {
-    if (!index_versions_predate(ix->desc))
+    if (!may_predate(ix->desc))
         return false;
     for (size_t i = 0; i < ix->part_count; i++)
         if (expr_was_corrected(c, ix->parts[i].expression))
             return true;
     return expr_was_corrected(c, ix->predicate);
-}
-
-status index_versions_assumed(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                              const struct index_desc *x, const char **versions)
-{
-    struct index_layout ix = {0};
-
-    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
-    *versions = x->versions;
-    if (has_older_results(c, &ix))
-        *versions = arena_printf(a, "%s" FUNCTIONS "=2\n", x->versions != NULL ? x->versions : "");
-    return STATUS_OK;
 }
 
 status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
@@ -298,4 +291,91 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
                        ix->may_be_stale || n.count > 1 || strcmp(n.names[0], UNICODE) != 0 ||
                        index_is_inverted(ix->desc);
     ix->is_outdated |= n.has_stale_collator;
+}
+
+/* ---- what a REINDEX would change ---- */
+
+static bool is_referenced(const struct catalog_view *v, const struct table_desc *t,
+                          uint32_t index_oid)
+{
+    const struct table_desc *parent = partition_parent(v, t);
+    size_t                   at = table_index_position(t, index_oid);
+
+    if (parent != NULL && at < t->index_count && t->indexes[at].parent_oid != 0 &&
+        is_referenced(v, parent, t->indexes[at].parent_oid))
+        return true;
+    for (size_t i = 0; i < t->inbound_count; i++) {
+        const struct table_desc *from = catalog_peek_table(v, t->inbound[i].table_oid);
+
+        for (size_t k = 0; from != NULL && k < from->constraint_count; k++)
+            if (from->constraints[k].kind == CONSTRAINT_FOREIGN &&
+                from->constraints[k].index_oid == index_oid)
+                return true;
+    }
+    return false;
+}
+
+bool index_must_keep_bytes(const struct catalog_view *v, const struct table_desc *t,
+                           const struct index_desc *x)
+{
+    return x->enforces == CONSTRAINT_EXCLUSION || is_referenced(v, t, x->oid);
+}
+
+bool index_versions_hide_reasons(const struct table_desc *t, const struct index_desc *x)
+{
+    for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++) {
+        const struct column_desc *column = p->column != 0 ? &t->columns[p->column - 1] : NULL;
+
+        if (p->collation >= OID_FIRST_USER ||
+            (column != NULL && (column->collation >= OID_FIRST_USER ||
+                                (!x->collates_fields && type_oid_is_user(column->type)))))
+            return true;
+    }
+    return may_predate(x) || (computes(x) && !(x->heeds_locale_c && x->collates_fields)) ||
+           (x->versions != NULL && strstr(x->versions, ICU "=") != NULL);
+}
+
+static bool differs(const struct expr *x, const struct expr *y)
+{
+    return x == NULL || y == NULL ? x != y : !expr_equal(x, y);
+}
+
+/* An index serves a condition only if it has the expression that the query has bound. So bind it as
+ * `today` says, and compare. *is_unused: its first part or its predicate differs. */
+static status compare_with(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                           const struct index_layout *ix, const struct index_desc *today,
+                           bool *is_other, bool *is_unused)
+{
+    struct index_layout wanted = {0};
+
+    TRY_RETURN(index_layout_bind(c, a, t, today, &wanted));
+    *is_other = differs(ix->predicate, wanted.predicate);
+    *is_unused |= *is_other || differs(ix->parts[0].expression, wanted.parts[0].expression);
+    for (size_t i = 0; i < ix->part_count; i++)
+        *is_other |= differs(ix->parts[i].expression, wanted.parts[i].expression);
+    return STATUS_OK;
+}
+
+status index_versions_examine(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                              const struct index_desc *x, struct index_verdict *out)
+{
+    struct index_layout ix = {0};
+    struct index_desc  *today = ARENA_NEW(a, struct index_desc);
+    bool                folds_all_letters, keeps_bytes;
+
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    index_versions_judge(c, a, &ix);
+    *out = (struct index_verdict){x->versions, ix.is_outdated, needs_of(a, &ix).has_stale_collator};
+    *today = *x;
+    today->collates_fields |=
+        !second_release_may_run(c->catalog) && !index_must_keep_bytes(c->catalog, t, x);
+    TRY_RETURN(compare_with(c, a, t, &ix, today, &keeps_bytes, &out->is_unused));
+    *today = *x;
+    today->heeds_locale_c |= !first_release_may_run(c->catalog);
+    TRY_RETURN(compare_with(c, a, t, &ix, today, &folds_all_letters, &out->is_unused));
+    if (folds_all_letters || keeps_bytes || has_older_results(c, &ix))
+        out->versions =
+            arena_printf(a, "%s" FUNCTIONS "=%d\n", x->versions != NULL ? x->versions : "",
+                         folds_all_letters ? 1 : 2);
+    return STATUS_OK;
 }

@@ -12,13 +12,24 @@
 status MAY_YIELD index_versions_record(struct sql_context *c, struct arena *a,
                                        const struct table_desc *t, struct index_desc *x) MUST_CHECK;
 
-/* Whether an older program may have computed the expressions or the predicate for an entry. */
-bool index_versions_predate(const struct index_desc *x);
+/* Whether REINDEX leaves x->collates_fields alone: foreign keys and exclusion constraints search by
+ * bytes. */
+bool index_must_keep_bytes(const struct catalog_view *v, const struct table_desc *t,
+                           const struct index_desc *x);
 
-/* x->versions, with a line for the older program's functions if their results may differ. */
-status MAY_YIELD index_versions_assumed(struct sql_context *c, struct arena *a,
+/* Whether queries may do without the index for a reason that x->versions does not show. */
+bool index_versions_hide_reasons(const struct table_desc *t, const struct index_desc *x);
+
+struct index_verdict {
+    const char *versions;  /* x->versions, and a line for an older program that had other results */
+    bool        is_unused; /* by queries */
+    bool        has_stale_collator;
+};
+
+/* For the doctor: judge the index as the planner does. *out lives in `a`, or borrows from `x`. */
+status MAY_YIELD index_versions_examine(struct sql_context *c, struct arena *a,
                                         const struct table_desc *t, const struct index_desc *x,
-                                        const char **versions) MUST_CHECK;
+                                        struct index_verdict *out) MUST_CHECK;
 
 /* Set ix->may_be_stale and ix->is_outdated. The expressions are bound. */
 void MAY_YIELD index_versions_judge(struct sql_context *c, struct arena *a,
