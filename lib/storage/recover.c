@@ -254,7 +254,8 @@ static void warn_of_unproved_end(const struct recovery *r)
         log_end_read(s->env, s->dir, s->incarnation) < s->end)
         log_warn(env_log(s->env),
                  "the last log segment is short, and the file \"end\" does not confirm its end; if "
-                 "it was cut, commits are missing",
+                 "it was cut, commits are missing; this is expected once after an upgrade from "
+                 "0.1.0, which does not write that file",
                  kv_str("store", s->dir), kv_u64("segment", s->chain[s->chain_count - 1]->number));
 }
 
