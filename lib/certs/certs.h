@@ -66,6 +66,9 @@ struct certs_survey {
 };
 
 struct certs_survey MAY_YIELD certs_list(struct certs *c, struct arena *a);
+/* The nodes with these ids are neither asked nor listed. */
+struct certs_survey MAY_YIELD certs_list_without(struct certs *c, const uint64_t *absent,
+                                                 size_t absent_count, struct arena *a);
 /* Give every node a new key and certificate, from a new authority if `authority` is set.
  * WRONG_STATE: the operator keeps the authority's key. */
 status MAY_YIELD              certs_rotate(struct certs *c, bool authority, struct arena *a,

@@ -192,7 +192,17 @@ static void run_partners(struct round *r, struct partner *all, size_t count)
     env_cond_deinit(&r->done);
 }
 
-struct certs_survey exchange_with_all(struct certs *c, enum exchange_order order, struct arena *a)
+static bool is_listed(const uint64_t *ids, size_t count, uint64_t id)
+{
+    for (size_t i = 0; i < count; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
+
+static struct certs_survey exchange_with_members(struct certs *c, enum exchange_order order,
+                                                 const uint64_t *absent, size_t absent_count,
+                                                 struct arena *a)
 {
     struct round        r = {.certs = c, .arena = a, .order = order};
     struct certs_survey s = {0};
@@ -204,7 +214,7 @@ struct certs_survey exchange_with_all(struct certs *c, enum exchange_order order
     s.nodes = ARENA_ARRAY(a, struct node_certificate, cluster_node_count(c->cluster));
     partners = ARENA_ARRAY(a, struct partner, cluster_node_count(c->cluster));
     for (uint64_t id = 0; cluster_next_node(c->cluster, id, &n); id = n.id) {
-        if (n.state >= NODE_LOST)
+        if (n.state >= NODE_LOST || is_listed(absent, absent_count, n.id))
             continue;
         partners[s.count] = (struct partner){.round = &r,
                                              .host = arena_strdup(a, n.host),
@@ -215,4 +225,15 @@ struct certs_survey exchange_with_all(struct certs *c, enum exchange_order order
     }
     run_partners(&r, partners, s.count);
     return s;
+}
+
+struct certs_survey exchange_with_all(struct certs *c, enum exchange_order order, struct arena *a)
+{
+    return exchange_with_members(c, order, NULL, 0, a);
+}
+
+struct certs_survey certs_list_without(struct certs *c, const uint64_t *absent, size_t absent_count,
+                                       struct arena *a)
+{
+    return exchange_with_members(c, EXCHANGE_ONLY, absent, absent_count, a);
 }

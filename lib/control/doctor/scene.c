@@ -120,7 +120,8 @@ struct question {
         ABOUT_ENCRYPTION,
         ABOUT_ALL_LATENCIES,
         ABOUT_ALL_LOADS,
-        ABOUT_ALL_SESSIONS
+        ABOUT_ALL_SESSIONS,
+        ABOUT_ALL_CERTIFICATES
     } about;
     uint64_t deadline_us;
 };
@@ -181,6 +182,19 @@ static void ask_about_sessions(struct scene *s)
     s->waiters = wait_tree(s->a, &s->activity, &s->waiter_count);
 }
 
+/* A silent node that is at its address is asked: it may be silent because of its certificate. */
+static void ask_about_certificates(struct scene *s)
+{
+    uint64_t *absent = ARENA_ARRAY(s->a, uint64_t, s->node_count + 1);
+    size_t    count = 0;
+
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (is_silent(&s->nodes[i]) && s->found[i] == RPC_ABSENT)
+            absent[count++] = s->nodes[i].id;
+    }
+    s->certificates = certs_list_without(s->plane->certs, absent, count, s->a);
+}
+
 static void ask(struct env *env, void *arg)
 {
     const struct question *q = arg;
@@ -193,6 +207,8 @@ static void ask(struct env *env, void *arg)
         ask_about_loads(s);
     else if (q->about == ABOUT_ALL_SESSIONS)
         ask_about_sessions(s);
+    else if (q->about == ABOUT_ALL_CERTIFICATES)
+        ask_about_certificates(s);
     else if (q->about == ABOUT_ENCRYPTION)
         ask_about_encryption(q->scene, q->node, q->deadline_us);
     else
@@ -201,15 +217,17 @@ static void ask(struct env *env, void *arg)
 }
 
 /* All at once, so that a far or silent node takes no time from the others. */
-static void ask_nodes(struct scene *s)
+void scene_ask_nodes(struct scene *s)
 {
-    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 3);
+    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 4);
     uint64_t         deadline_us;
     size_t           count = 0;
 
     all[count++] = (struct question){s, .about = ABOUT_ALL_LATENCIES};
     all[count++] = (struct question){s, .about = ABOUT_ALL_LOADS};
     all[count++] = (struct question){s, .about = ABOUT_ALL_SESSIONS};
+    if (s->plane->certs != NULL)
+        all[count++] = (struct question){s, .about = ABOUT_ALL_CERTIFICATES};
     deadline_us = env_deadline(s->plane->env, QUESTIONS_US + 4 * rpc_farthest_us(s->plane->rpc));
     s->vitals = ARENA_ARRAY(s->a, struct rpc_vitals, s->node_count + 1);
     s->answers = ARENA_ARRAY(s->a, bool, s->node_count + 1);
@@ -285,13 +303,6 @@ status scene_find_nodes(struct scene *s)
     TRY_RETURN(look_around(s));
     look_for_silent(s);
     return STATUS_OK;
-}
-
-void scene_ask_nodes(struct scene *s)
-{
-    ask_nodes(s);
-    if (s->plane->certs != NULL)
-        s->certificates = certs_list(s->plane->certs, s->a);
 }
 
 void scene_read_ranges(struct scene *s)
