@@ -1,4 +1,4 @@
-/* lib/rpc/absence.h: whether the node that has left something here may still come back for it. */
+/* lib/rpc/absence.h: whether another node is worth waiting for. */
 #ifndef LINERA_RPC_ABSENCE_H
 #define LINERA_RPC_ABSENCE_H
 
@@ -7,5 +7,9 @@
 /* Whether that life of a node has ended, or has sent nothing for so long. Nodes ping each other
  * once a second. A hint; false for this node. */
 bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t silence_us);
+
+/* Whether there is no connection to or from the node, after one has broken or could not be made.
+ * A call would only wait for the next attempt. A hint; false for this node. */
+bool rpc_is_down(const struct rpc *r, uint64_t node_id);
 
 #endif

@@ -165,6 +165,15 @@ void guests_stop(struct rpc *r, uint64_t node_id, uint64_t incarnation)
     }
 }
 
+bool guests_have_node(const struct rpc *r, uint64_t node_id)
+{
+    LIST_FOR_EACH (it, &r->guests) {
+        if (CONTAINER_OF(it, struct guest, link)->channel.peer.node_id == node_id)
+            return true;
+    }
+    return false;
+}
+
 bool guests_stop_errands(struct rpc *r)
 {
     bool found = false;

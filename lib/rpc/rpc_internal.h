@@ -377,6 +377,7 @@ rpc_call_fn distance_serve;
 void acceptor_main(struct env *env, void *arg);
 /* End those of earlier lives of a node; node 0: all. */
 void guests_stop(struct rpc *r, uint64_t node_id, uint64_t incarnation);
+bool guests_have_node(const struct rpc *r, uint64_t node_id);
 /* False: no errand is being served. */
 bool guests_stop_errands(struct rpc *r);
 

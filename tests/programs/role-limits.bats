@@ -140,3 +140,20 @@ node_with_app() {
     [ "$(on 3 "set role other; select count(*) $of_app and pg_cancel_backend(pid)" 30s)" = 2 ]
     until_true 30 client_of 2 app 'select 1'
 }
+
+@test "while a node is down, a login hears nothing of it, and CONNECTION LIMIT holds on the others" {
+    local look='select count(*) from pg_stat_activity where pid = pg_backend_pid()'
+    export LINERA_CLUSTER
+    three_nodes
+    on 1 'create role app login connection limit 1; create role other login connection limit 9' 30s
+    client_of 2 app 'select pg_sleep(600)' >/dev/null 2>&1 3>&- &
+    until_true 30 client_of 1 answers "select count(*) from pg_stat_activity where usename = 'app' and state = 'active'" 1
+    linera-cluster kill 3
+    until_true 60 client_of 1 psql -X -U other -c 'select 1'
+    run -0 client_of 1 psql -X -At -U other -c 'select 1'
+    [ "$output" = 1 ]
+    run -0 client_of 1 psql -X -At -U other -c "$look"
+    [[ $output == *'could not reach the sessions and locks of node 3'* ]]
+    is_refused() { [[ $(client_of 1 app 'select 1' 2>&1) == *'FATAL:  too many connections for role "app"'* ]]; }
+    until_true 30 is_refused
+}

@@ -296,5 +296,7 @@ status limits_admit_connection(struct sql_session *s, const struct database_desc
     if (access_is_superuser(s->view, s->identity.login_oid) ||
         (of_role.limit < 0 && of_database.limit < 0))
         return STATUS_OK;
-    return take_seat(s, &of_role, &of_database);
+    TRY_RETURN(take_seat(s, &of_role, &of_database));
+    umap_reset(&s->silent_nodes); /* the first statement asks them again, and warns */
+    return STATUS_OK;
 }

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "env/home.h"
 #include "kv/kv.h"
+#include "rpc/absence.h"
 #include "rpc/version.h"
 #include "sql/access/access.h"
 #include "sql/catalog/counters.h"
@@ -211,14 +212,24 @@ status sql_server_ask_libraries(struct sql_server *server, uint64_t node_id, str
     return STATUS_OK;
 }
 
-/* Warn the client, and do not ask the node again in this statement. Takes `why` over. */
+/* False for the control plane, and for a client that is still logging in. */
+static bool is_for_statement(const struct sql_session *s)
+{
+    return s != NULL && s->open;
+}
+
+/* Do not ask the node again in this statement or login, and warn a statement's client. Takes `why`
+ * over. */
 static void give_up(struct sql_session *s, uint64_t node_id, status why)
 {
-    if (!env_cancelled(s->server->env)) {
+    bool is_cancelled = env_cancelled(s->server->env);
+
+    if (!is_cancelled)
+        umap_put(&s->silent_nodes, node_id, s);
+    if (!is_cancelled && is_for_statement(s)) {
         status st = status_new(ST_SUCCESS, "could not reach the sessions and locks of node %llu",
                                (unsigned long long)node_id);
 
-        umap_put(&s->silent_nodes, node_id, s);
         s->context.notice(&s->context, "WARNING",
                           status_detail(st, "The request failed: %s.", status_message(why)));
     }
@@ -338,12 +349,24 @@ struct survey {
     struct env_cond     done;
 };
 
+static bool is_down(const struct kv *kv, uint64_t node_id)
+{
+    return kv_rpc(kv) != NULL && rpc_is_down(kv_rpc(kv), node_id);
+}
+
+HOME_ASK(bool, is_down, (const struct kv *, kv), (uint64_t, node_id));
+
+/* A statement tries a node that is down too: its warning gives the reason of the failure. */
 static void call_main(struct env *env, void *arg)
 {
     struct call   *call = arg;
     struct survey *v = call->survey;
 
-    call->result = ask(v->server, call->node_id, &v->request, v->arena, &call->answer);
+    if (!is_for_statement(v->session) && HERE_OR_HOME(is_down)(kv_of(v->server), call->node_id))
+        call->result = status_new(ST_CONNECTION_REFUSED, "node %llu is down",
+                                  (unsigned long long)call->node_id);
+    else
+        call->result = ask(v->server, call->node_id, &v->request, v->arena, &call->answer);
     if (--v->pending == 0)
         env_signal(env, &v->done);
 }

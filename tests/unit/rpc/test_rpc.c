@@ -1,5 +1,6 @@
 #include "base/prng.h"
 #include "env/net.h"
+#include "rpc/absence.h"
 #include "rpc/rpc_internal.h"
 #include "tests/unit/rpc/rpc_world.h"
 
@@ -387,8 +388,11 @@ static void silent_peers_are_given_up(void **state)
     world_crash(&w.nodes[2], SIM_POWER_LOSS);
     sim_run_us(w.s, 3 * SECOND_US);
     assert_true(rpc_is_connected(w.nodes[1].rpc, 2));
+    assert_false(rpc_is_down(w.nodes[1].rpc, 2));
     sim_run_us(w.s, 4 * SECOND_US);
     assert_false(rpc_is_connected(w.nodes[1].rpc, 2));
+    assert_true(rpc_is_down(w.nodes[1].rpc, 2));
+    assert_false(rpc_is_down(w.nodes[1].rpc, 1));
     world_close(&w);
 }
 
