@@ -43,6 +43,19 @@ findings() {
     linera-admin range check --http "http://127.0.0.1:$HTTP_PORT"
 }
 
+@test "the doctor names an index whose collator has another version, and how to rebuild it" {
+    local query="set enable_seqscan = off; explain select from word where w = 'a'"
+    start_node
+    q "create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false, version = '1.0');
+       create table word (w text collate blind, n int); create index by_word on word (w); create index by_number on word (n)"
+    [[ $(q "$query") != *'Index Cond'* ]]
+    [ "$(findings index-outdated)" = 'index public.by_word was built with other versions, and no query uses it: a collator of ICU' ]
+    [[ $(linera-admin doctor --http "http://127.0.0.1:$HTTP_PORT") == *'REFRESH VERSION: REINDEX INDEX public.by_word'* ]]
+    q 'alter collation blind refresh version; reindex index by_word'
+    [ -z "$(findings index-outdated)" ]
+    [[ $(q "$query") == *'Index Cond'* ]]
+}
+
 @test "the doctor names a node that has another tz database" {
     start_node "$BATS_TEST_TMPDIR/one"
     local first=$HTTP_PORT rpc
@@ -84,17 +97,4 @@ findings() {
     [ "$(q "select id from line where to_tsvector('lingo', s) @@ 'walk'")" = 101 ]
     [ "$(q "select count(*) from line where owner > 0")" = 2 ]
     q "delete from owner where id = 1"
-}
-
-@test "the doctor names an index whose collator has another version, and how to rebuild it" {
-    local query="set enable_seqscan = off; explain select from word where w = 'a'"
-    start_node
-    q "create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false, version = '1.0');
-       create table word (w text collate blind, n int); create index by_word on word (w); create index by_number on word (n)"
-    [[ $(q "$query") != *'Index Cond'* ]]
-    [ "$(findings index-outdated)" = 'index public.by_word was built with other versions, and no query uses it: a collator of ICU' ]
-    [[ $(linera-admin doctor --http "http://127.0.0.1:$HTTP_PORT") == *'REFRESH VERSION: REINDEX INDEX public.by_word'* ]]
-    q 'alter collation blind refresh version; reindex index by_word'
-    [ -z "$(findings index-outdated)" ]
-    [[ $(q "$query") == *'Index Cond'* ]]
 }
