@@ -59,8 +59,11 @@ HARDEN  :=
 LDOPT   :=
 PKG_LIBS += -lmimalloc
 else ifeq ($(BUILD),coverage)
-OPT     := -O0 --coverage -fprofile-update=atomic -DLINERA_DEBUG
+# Even -Og removes a tenth of the lines before gcc counts them.
+OPT     := -O0 -g0 -DLINERA_DEBUG
+WARN    := -w
 LDOPT   := --coverage
+$(OUT)/lib/%.o: CFLAGS_ALL += --coverage
 PKG_LIBS += -lmimalloc
 else
 OPT     := -O1 -DLINERA_DEBUG
@@ -74,7 +77,7 @@ endif
 
 CFLAGS_ALL  := $(BASE) $(OPT) $(WARN) $(HARDEN) $(INC) $(CFLAGS)
 # Test builds link some 200 programs, which mold does in a fraction of the time.
-ifneq ($(and $(filter test san-quick,$(BUILD)),$(shell command -v mold)),)
+ifneq ($(and $(filter test san-quick coverage,$(BUILD)),$(shell command -v mold)),)
 LDOPT       += -fuse-ld=mold
 endif
 LDFLAGS_ALL := -pie -Wl,-z,relro,-z,now $(LDOPT) $(LDFLAGS)
@@ -266,15 +269,8 @@ manual:         ## the manual, the design and the slides as web pages and PDF, i
 	@scripts/manual/build build/manual
 .PHONY: manual
 
-# -fprofile-update=atomic: offload threads count as well, and lost updates make impossible numbers.
-coverage:       ## line coverage of lib/ by all tests; fails below 80 %
-	@command -v gcovr >/dev/null || { echo "coverage: no gcovr: apt-get install gcovr" >&2; exit 1; }
-	@$(MAKE) -s -j2 BUILD=coverage CC=gcc tests
-	@find build/coverage -name '*.gcda' -delete
-	@$(MAKE) -s BUILD=coverage CC=gcc unit | tail -1
-	@LINERA_BIN=build/coverage/bin bats $(filter-out %/footprint.bats,$(wildcard tests/programs/*.bats)) | tail -1
-	@gcovr --root . --filter 'lib/' --object-directory build/coverage --gcov-ignore-parse-errors \
-	    --exclude-unreachable-branches --txt build/coverage/report.txt --print-summary --fail-under-line 80
+coverage:       ## line coverage of lib/ by a part of the tests; fails unless it is above 80 %
+	@scripts/coverage
 
 FUZZ_BIN := $(FUZZ_SRC:tests/fuzz/%.c=build/fuzz/bin/%)
 FUZZ_SECONDS ?= 60
