@@ -99,15 +99,6 @@ status outage_add_gaps(const struct control_plane *p, struct arena *a, slice sta
     return STATUS_OK;
 }
 
-status outage_list_gaps(const struct control_plane *p, struct arena *a, struct gaps *out)
-{
-    struct absences absent = count_absences(p->cluster);
-
-    *out = (struct gaps){0};
-    return absent.silent + absent.lost > 0 ? outage_add_gaps(p, a, SLICE_EMPTY, SLICE_EMPTY, out)
-                                           : STATUS_OK;
-}
-
 bool outage_describe_gaps(struct arena *a, const struct gaps *gaps, const char **what,
                           const char **advice)
 {

@@ -24,11 +24,8 @@ struct gaps {
     size_t      count, capacity;
 };
 
-/* The first hundred gaps, in `a`. None if no node is silent or given up: a split that is under way
- * leaves a gap too. The errors are those of ranges_list(). */
-status MAY_YIELD outage_list_gaps(const struct control_plane *p, struct arena *a, struct gaps *out)
-    MUST_CHECK;
-/* Add those of [start, end), whatever the state of the nodes. An empty `end` is the end of all keys. */
+/* Add the gaps of [start, end), in `a`, up to a hundred in all. An empty `end` is the end of all keys. A
+ * split that is under way leaves a gap too. The errors are those of ranges_list(). */
 status MAY_YIELD outage_add_gaps(const struct control_plane *p, struct arena *a, slice start,
                                  slice end, struct gaps *out) MUST_CHECK;
 

@@ -41,7 +41,6 @@ void engine_runs_conceal(struct engine_runs *r);
 /* Write one more run. DISK_FULL, IO_ERROR: nothing was added. */
 status MAY_YIELD engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
     MUST_CHECK;
-uint64_t engine_runs_size(const struct engine_runs *r); /* bytes of files */
 
 /* The newest entry of `key` at or below `revision`. *out points into memory that is valid until the
  * next call, or until the caller yields. */

@@ -29,7 +29,6 @@ struct row_entry *row_table_next_equal(const struct row_table *t, const struct r
                                        const datum *values, const bool *nulls);
 /* Add behind the others of its key; the row belongs to the table's arena already. */
 struct row_entry *row_table_add(struct row_table *t, uint64_t hash, struct kept_row row);
-size_t            row_table_buckets(const struct row_table *t);
 size_t            row_table_count(const struct row_table *t);
 struct arena     *row_table_arena(const struct row_table *t);
 /* Entries in order of insertion. */

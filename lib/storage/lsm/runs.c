@@ -87,11 +87,6 @@ void engine_runs_conceal(struct engine_runs *r)
     r->is_concealed = true;
 }
 
-uint64_t engine_runs_size(const struct engine_runs *r)
-{
-    return r->size;
-}
-
 /* ---- writing ---- */
 
 /* Makes tables of entries; its steps run on another thread, or here when the entries are read from
