@@ -230,9 +230,12 @@ void crash_kill(void)
 void crash_start_again(void)
 {
     const struct crash_record *r = crash.record;
+    unsigned                   first_fd = crash.is_in_memory ? RECORD_FD + 1 : RECORD_FD;
 
     if (r == NULL || !crash.options.again)
         return;
+    /* A thread that misses a descriptor from now on is no crash to report: it waits for the end. */
+    (void)atomic_compare_exchange_strong(&crash.busy, &(pid_t){0}, gettid());
     if (wall_now_us() - r->started_us > STEADY_US)
         crash.restarts = 0;
     snprintf(crash.restarts_text, sizeof crash.restarts_text, RESTARTS_VARIABLE "=%u",
@@ -241,7 +244,9 @@ void crash_start_again(void)
         (void)dup2(crash.fd, RECORD_FD);
     if (crash.is_in_memory)
         (void)fcntl(RECORD_FD, F_SETFD, 0);
-    (void)close_range(crash.is_in_memory ? RECORD_FD + 1 : RECORD_FD, ~0u, 0);
+    /* Other threads use their descriptors until the exec. Linux before 5.11 cannot wait for it. */
+    if (close_range(first_fd, ~0u, CLOSE_RANGE_CLOEXEC) != 0)
+        (void)close_range(first_fd, ~0u, 0);
     unblock_signals();
     execve("/proc/self/exe", crash.argv, environ);
 }
