@@ -57,19 +57,25 @@ status rebuild_note_peers(struct env *env, const char *path, const struct cluste
     return STATUS_OK;
 }
 
-static bool can_miss(struct store *s, const struct range_desc *d, uint64_t self)
+bool rebuild_can_miss(const struct range_desc *d, uint64_t self, rebuild_answers_fn *answers,
+                      void *ctx)
 {
     size_t voters = 0, others = 0;
 
     for (size_t i = 0; i < d->replica_count; i++) {
-        if (d->replicas[i].type == REPLICA_NON_VOTER)
+        if (!replica_type_votes(d->replicas[i].type))
             continue;
-        if (d->replicas[i].type != REPLICA_VOTER) /* it is being changed */
+        if (d->replicas[i].type != REPLICA_VOTER) /* the configuration is joint */
             return false;
         voters++;
-        others += d->replicas[i].node_id != self && store_supports(s, d->replicas[i].node_id);
+        others += d->replicas[i].node_id != self && answers(ctx, d->replicas[i].node_id);
     }
     return others > voters / 2;
+}
+
+static bool is_supported(void *store, uint64_t node_id)
+{
+    return store_supports(store, node_id);
 }
 
 bool rebuild_is_safe(struct store *s, uint64_t self)
@@ -79,7 +85,7 @@ bool rebuild_is_safe(struct store *s, uint64_t self)
 
     buf_init(&position, NULL);
     while (store_next_range(s, &position, &info)) {
-        if (!can_miss(s, info.desc, self))
+        if (!rebuild_can_miss(info.desc, self, is_supported, s))
             return false;
     }
     return true;

@@ -15,17 +15,22 @@ struct cluster;
 struct engine;
 struct env;
 struct rpc;
+struct range_desc;
 struct store;
 struct txn_system;
 
 /* Write down what is known of the cluster, if that has changed since `written`, which is updated.
  */
-status         rebuild_note_peers(struct env *env, const char *path, const struct cluster *c,
-                                  struct buf *written) MUST_CHECK;
+status       rebuild_note_peers(struct env *env, const char *path, const struct cluster *c,
+                                struct buf *written) MUST_CHECK;
 /* The addresses that were written down, as for --join; NULL: none. */
-const char    *rebuild_peers(struct env *env, const char *path, struct arena *a);
+const char  *rebuild_peers(struct env *env, const char *path, struct arena *a);
 /* Whether every range here has a quorum of replicas on other nodes that answer. */
-bool           rebuild_is_safe(struct store *s, uint64_t self);
+bool         rebuild_is_safe(struct store *s, uint64_t self);
+/* The same for one range. */
+typedef bool rebuild_answers_fn(void *ctx, uint64_t node_id);
+bool rebuild_can_miss(const struct range_desc *d, uint64_t self, rebuild_answers_fn *answers,
+                      void *ctx);
 /* Hand the lease of a range to a node that serves clients. False: none has taken it. */
 bool MAY_YIELD rebuild_pass_lease(struct store *s, const struct rpc *r, const struct cluster *c,
                                   uint64_t range_id);

@@ -2,6 +2,7 @@
 #include "node/rebuild.h"
 
 #include "env/file.h"
+#include "range/descriptor.h"
 #include "tests/unit/env/sim_crashes.h"
 #include "tests/unit/env/sim_fixture.h"
 
@@ -108,12 +109,35 @@ static void needs_others(void **state)
     arena_free(a.arena);
 }
 
+static bool is_not(void *silent, uint64_t node_id)
+{
+    return node_id != *(uint64_t *)silent;
+}
+
+static void counts_only_voters(void **state)
+{
+    struct range_desc d = {.replica_count = 4};
+    uint64_t          silent = 4;
+
+    (void)state;
+    for (uint64_t i = 0; i < 4; i++)
+        d.replicas[i] =
+            (struct replica_desc){i + 1, i + 1, i < 3 ? REPLICA_VOTER : REPLICA_LEARNER};
+    assert_true(rebuild_can_miss(&d, 1, is_not, &silent));
+    silent = 3;
+    assert_false(rebuild_can_miss(&d, 1, is_not, &silent));
+    silent = 0;
+    d.replicas[3].type = REPLICA_INCOMING;
+    assert_false(rebuild_can_miss(&d, 1, is_not, &silent));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a rebuild that is cut short goes on at the next start", survives_crashes),
         T("a store that cannot be renamed is set aside within its directory", moves_inside),
         T("a node without others keeps its store", needs_others),
+        T("a learner neither holds a rebuild back nor stands in for a voter", counts_only_voters),
     };
 
     return cmocka_run_group_tests_name("node rebuild", tests, NULL, NULL);
