@@ -546,7 +546,12 @@ static status move_here(struct ranges *r, uint64_t range_id, const Cluster__Rang
         .add = &m->to, .remove = &m->from, .add_count = m->to != 0, .remove_count = m->from != 0};
     struct range_info          info;
     const struct replica_desc *from = NULL;
+    struct cluster_node        to;
 
+    /* Its learner would wait for a snapshot in vain, and hold other changes of the range back. */
+    if (cluster_node(r->cluster, m->to, &to) && to.state >= NODE_LOST)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "node %llu is %s, and takes no replica",
+                          (unsigned long long)m->to, node_state_name(to.state));
     placement_hold(r->placement, range_id, m->to);
     if (store_range(r->store, range_id, &info))
         from = range_desc_on_node(info.desc, m->from);

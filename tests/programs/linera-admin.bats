@@ -107,6 +107,8 @@ teardown() {
     until_true 20 has_nodes 4
     [ "$(linera-admin node decommission 3 --yes | cut -f 2)" = decommissioned ]
     [ "$(linera-admin range list --format csv --no-header | cut -d , -f 6 | sort -u)" = '1 2 4' ]
+    run ! linera-admin range move 1 --from 4 --to 3
+    [[ $output == *'node 3 is decommissioned, and takes no replica'* ]]
 }
 
 @test "linera-admin recover says what is left of ranges without a quorum, and does nothing until the lost nodes are named" {
