@@ -126,7 +126,7 @@ load restore
     [ "$(PGUSER=stays q 'select count(*) from kept')" = 0 ]
     refute q "select from kept as of system time '$time'"
     admin restore "$BACKUPS/all" --database postgres --into copy
-    [ "$(in_db copy "select tableowner, has_table_privilege('stays', 'orphan', 'select') from pg_tables where tablename = 'orphan'")" = 'postgres|f' ]
+    [ "$(in_db copy "select tableowner like 'lost_owner_%', has_table_privilege('stays', 'orphan', 'select') from pg_tables where tablename = 'orphan'")" = 't|f' ]
     [ "$(q "select count(*) from pg_roles where rolname in ('owner', 'reader')")" = 0 ]
 }
 
