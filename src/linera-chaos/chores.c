@@ -263,4 +263,35 @@ static status keep_rows(const struct site *s, struct prng *dice)
     return write_all(path, slice_cstr(arena_printf(a, "%" PRIu64 "\n", kept + KEPT_ROWS)), false);
 }
 
-const struct chore audits[AUDIT_COUNT] = {{"replicas", compare_replicas}, {"old-rows", keep_rows}};
+static status find_crash(const char *path)
+{
+    static const char *const signs[] = {": assertion failed: ", "linera-node: crashed: "};
+    SCOPED(buf) struct buf   log = {0};
+
+    TRY_RETURN(read_all(path, &log));
+    for (size_t i = 0; i < ARRAY_LEN(signs); i++) {
+        const char *at = memmem(buf_cstr(&log), log.size, signs[i], strlen(signs[i]));
+
+        if (at != NULL)
+            return status_new(ST_WRONG_STATE, "\"%s\" has \"%.*s\"; empty it before you resume",
+                              path, (int)strcspn(at, "\n"), at);
+    }
+    return STATUS_OK;
+}
+
+/* A node starts again by itself, so a crash would pass for one of the faults. */
+static status find_crashes(const struct site *s, struct prng *dice)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+
+    (void)dice;
+    for (int i = 1; i <= s->count; i++)
+        TRY_RETURN(find_crash(site_path(s, a, arena_printf(a, "n%d.log", i))));
+    return STATUS_OK;
+}
+
+const struct chore audits[AUDIT_COUNT] = {
+    {"replicas", compare_replicas},
+    {"old-rows", keep_rows},
+    {"crashes", find_crashes},
+};

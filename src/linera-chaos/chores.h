@@ -6,7 +6,7 @@
 #include "base/prng.h"
 #include "site.h"
 
-enum { CHORE_COUNT = 4, AUDIT_COUNT = 2 };
+enum { CHORE_COUNT = 4, AUDIT_COUNT = 3 };
 
 struct chore {
     const char *name;

@@ -23,8 +23,10 @@ signal_at_first_fault() { # SIGNAL
     run -130 signal_at_first_fault TERM
     [ "$(jq -s length soak/journal.ndjson)" = 1 ]
     echo 150 >soak/cluster/kept
+    echo 'linera-node: crashed: on purpose' >>soak/cluster/n2.log
     run -5 linera-chaos soak soak --lap 1s 3>&-
     [[ $output == *'lap 2: old-rows violated'* ]]
+    [[ $output == *'lap 2: crashes failed'*'on purpose'* ]]
     [ -s soak/lap-2/append.ndjson ]
 }
 
