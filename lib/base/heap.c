@@ -350,7 +350,7 @@ void *heap_must_alloc(struct heap *h, size_t count, size_t size)
 
 void *heap_must_alloc_sparse(struct heap *h, size_t count, size_t size)
 {
-    size_t page = (size_t)getpagesize(), total, head, whole;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), total, head, whole;
     char  *p;
 
     if (!checked_mul(count, size, &total) || (p = heap_alloc(h, total)) == NULL)
