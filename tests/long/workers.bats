@@ -35,6 +35,7 @@ is_blocked() { [[ $(on 1 'select count(*) from pg_stat_activity' 2>&1) == *'does
         mkfifo "$BATS_TEST_TMPDIR/ready$round"
         linera-node --store "$BATS_TEST_TMPDIR/store$round" --workers 8 --chaos --restart --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 \
             --user postgres --log-level warn >"$BATS_TEST_TMPDIR/ready$round" 2>"$BATS_TEST_TMPDIR/node.err" 3>&- &
+        # shellcheck disable=SC2034 # for stop_node
         NODE_PID=$!
         exec {ready}<"$BATS_TEST_TMPDIR/ready$round"
         read -r -t 60 READY <&"$ready"
