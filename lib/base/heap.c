@@ -357,7 +357,8 @@ void *heap_must_alloc_sparse(struct heap *h, size_t count, size_t size)
         out_of_memory(size);
     head = MIN((page - (uintptr_t)p % page) % page, total);
     whole = (total - head) / page * page;
-    if (madvise(p + head, whole, MADV_DONTNEED) != 0) /* else these pages read as zeros */
+    /* Pages that the system takes back read as zeros. The rest is cleared by hand. */
+    if (madvise(p + head, whole, MADV_DONTNEED) != 0)
         whole = 0;
     memset(p, 0, head);
     memset(p + head + whole, 0, total - head - whole);

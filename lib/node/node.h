@@ -77,8 +77,8 @@ struct node_options {
     /* Called when the store has stopped for good after a failed sync; NULL: the
      * process ends. `reason` is borrowed. */
     void (*on_store_stopped)(void *ctx, status reason);
-    /* Called when the cluster will not have this node any more: it is to be stopped at once; NULL:
-     * the process ends. `reason` is borrowed. Must not yield. */
+    /* Called when the cluster refuses this node for good, or its directory is gone: it is to be
+     * stopped at once; NULL: the process ends. `reason` is borrowed. Must not yield. */
     void (*on_expelled)(void *ctx, status reason);
     /* Called once when tables of the store are damaged: to be stopped, and started again. If the
      * other nodes have all that it has, that rebuilds it from them (rebuild.h). NULL: it goes on

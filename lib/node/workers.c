@@ -145,7 +145,7 @@ static status start_worker(struct node *n, struct node_worker *w)
     return st;
 }
 
-/* One look at the home, in place of one wake of each idle worker. */
+/* Wake the workers after a change of the catalog. An idle one looks too seldom by itself. */
 static void news_main(struct env *env, void *arg)
 {
     struct node *n = arg;
