@@ -53,15 +53,22 @@ static PGconn *attempt(const struct shell *s, struct connect_target t)
     return conn;
 }
 
+/* libpq names the first byte of an answer that it does not understand. */
+static bool is_answer_of_http(const char *message)
+{
+    return strstr(message, "negotiation: H") != NULL || strstr(message, "but received H") != NULL;
+}
+
 static const char *advice_for(const PGconn *conn, status failure)
 {
     if (PQconnectionNeedsPassword(conn))
         return "; put it into ~/.pgpass or PGPASSWORD";
+    if (is_answer_of_http(status_message(failure)))
+        return "; that is a port for HTTP: connect to the node's --sql port";
     if (status_fields(failure)->hint == NULL)
         return "";
     if (strstr(status_message(failure), "timeout expired") != NULL)
-        return "; is a node running there, and is that its --sql port? its --http port does not "
-               "answer SQL clients";
+        return "; is a node running there, and is that its --sql port?";
     return "; is a node running there? see --help for the URL";
 }
 

@@ -393,10 +393,12 @@ expect eof"
     NODE_PID=
 }
 
-@test "the port for HTTP does not answer, and the error asks whether it is the port for SQL" {
+@test "the port for HTTP refuses an SQL client without a wait, and the error names the port for SQL" {
     start_node
-    run -3 linera-sql "host=127.0.0.1 port=$HTTP_PORT connect_timeout=2" -c 'select 1'
-    [[ $output == *'timeout expired'*'is that its --sql port?'* ]]
+    for mode in prefer disable; do
+        run -3 linera-sql "host=127.0.0.1 port=$HTTP_PORT sslmode=$mode connect_timeout=0" -c 'select 1'
+        [[ $output == *"that is a port for HTTP: connect to the node's --sql port"* ]]
+    done
 }
 
 @test "csv reads back: what would end the data or be a null stands in quotes" {
