@@ -165,10 +165,9 @@ static void present_credentials(struct control *c, const char *url)
     }
 }
 
-static CURLcode perform(struct control *c, struct exchange *x)
+static void prepare(struct control *c, struct exchange *x)
 {
     SCOPED(buf) struct buf url = {0};
-    CURLcode               code;
 
     buf_printf(&url, "%s%s%s", scheme_for(c, x->address), x->address, x->path);
     buf_reset(&x->answer);
@@ -189,6 +188,13 @@ static CURLcode perform(struct control *c, struct exchange *x)
     curl_easy_setopt(c->curl, CURLOPT_PROXY, ""); /* nodes are near; a proxy would not know them */
     curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, c->error);
     present_credentials(c, buf_cstr(&url));
+}
+
+static CURLcode perform(struct control *c, struct exchange *x)
+{
+    CURLcode code;
+
+    prepare(c, x);
     code = curl_easy_perform(c->curl);
     curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &x->code);
     return code;
@@ -384,6 +390,66 @@ status control_stream(struct control *c, const char *path, uint64_t timeout_us, 
         st = read_answer(&x, NULL);
     buf_deinit(&x.answer);
     return st;
+}
+
+/* ---- one request to each of several nodes ---- */
+
+struct transfer {
+    struct control  control; /* borrows all but `curl` and `error` */
+    struct exchange exchange;
+    CURLcode        code;
+};
+
+static void run_transfers(CURLM *multi)
+{
+    int            running = 1, left;
+    const CURLMsg *m;
+
+    while (curl_multi_perform(multi, &running) == CURLM_OK && running > 0)
+        curl_multi_poll(multi, NULL, 0, CONNECT_TIMEOUT_MS, NULL);
+    while ((m = curl_multi_info_read(multi, &left)) != NULL) {
+        char *t;
+
+        curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &t);
+        ((struct transfer *)(void *)t)->code = m->data.result;
+    }
+}
+
+static void finish_transfer(struct transfer *t, struct control_reply *out)
+{
+    struct exchange *x = &t->exchange;
+
+    curl_easy_getinfo(t->control.curl, CURLINFO_RESPONSE_CODE, &x->code);
+    out->st = t->code != CURLE_OK ? failure(&t->control, x, t->code)
+              : x->code >= 300    ? read_answer(x, NULL)
+                                  : STATUS_OK;
+    out->text = x->answer;
+}
+
+void control_get_each(const struct control *c, const char *path, uint64_t timeout_us,
+                      struct control_reply *replies, size_t count)
+{
+    struct transfer *all = heap_must_alloc(NULL, count + 1, sizeof *all);
+    CURLM           *multi = curl_multi_init();
+
+    for (size_t i = 0; i < count; i++) {
+        struct transfer *t = &all[i];
+
+        *t = (struct transfer){
+            *c, {"GET", replies[i].address, path, .timeout_us = timeout_us}, CURLE_FAILED_INIT};
+        t->control.curl = curl_easy_init();
+        prepare(&t->control, &t->exchange);
+        curl_easy_setopt(t->control.curl, CURLOPT_PRIVATE, t);
+        curl_multi_add_handle(multi, t->control.curl);
+    }
+    run_transfers(multi);
+    for (size_t i = 0; i < count; i++) {
+        finish_transfer(&all[i], &replies[i]);
+        curl_multi_remove_handle(multi, all[i].control.curl);
+        curl_easy_cleanup(all[i].control.curl);
+    }
+    curl_multi_cleanup(multi);
+    heap_free(all);
 }
 
 static status get_from(struct control *c, struct exchange *x)

@@ -40,4 +40,14 @@ status control_stream(struct control *c, const char *path, uint64_t timeout_us, 
 status control_text(struct control *c, const char *address, const char *path, uint64_t timeout_us,
                     struct buf *out) MUST_CHECK;
 
+struct control_reply {
+    const char *address; /* set by the caller, who owns the others afterwards */
+    status      st;
+    struct buf  text;
+};
+
+/* As control_text() for each, side by side: silent nodes cost `timeout_us` once. */
+void control_get_each(const struct control *c, const char *path, uint64_t timeout_us,
+                      struct control_reply *replies, size_t count);
+
 #endif

@@ -137,21 +137,18 @@ static status name_gaps(struct admin *a, const struct losses *l)
 
 /* ---- whether it is lost ---- */
 
-/* From this machine, which may see more than the node that is asked. A process that stands still
- * takes connections, and answers nothing. One without a quorum may be unable to check the caller. */
-static bool answers(struct admin *a, const cJSON *node)
-{
-    enum { PATIENCE_US = 2 * 1000 * 1000 };
-    SCOPED(buf) struct buf text = {0};
-    status                 st =
-        control_text(a->control, text_of(node, "http"), "/api/v1/cluster", PATIENCE_US, &text);
-    enum status_code code = status_code(st);
-    cJSON           *document = cJSON_Parse(buf_cstr(&text));
-    bool             is_there = st_ok(st) ? number_of(document, "node") == number_of(node, "id")
-                                          : code == ST_TIMED_OUT || code == ST_CANNOT_CONNECT_NOW ||
-                                    code == ST_INSUFFICIENT_PRIVILEGE;
+enum { PATIENCE_US = 2 * 1000 * 1000 };
 
-    st_clear(st);
+/* A process that stands still takes connections, and answers nothing. One without a quorum may be
+ * unable to check the caller. */
+static bool is_reply_of(struct control_reply *reply, const cJSON *node)
+{
+    enum status_code code = status_code(reply->st);
+    cJSON           *document = cJSON_Parse(buf_cstr(&reply->text));
+    bool is_there = st_ok(reply->st) ? number_of(document, "node") == number_of(node, "id")
+                                     : code == ST_TIMED_OUT || code == ST_CANNOT_CONNECT_NOW ||
+                                           code == ST_INSUFFICIENT_PRIVILEGE;
+
     cJSON_Delete(document);
     return is_there;
 }
@@ -159,6 +156,39 @@ static bool answers(struct admin *a, const cJSON *node)
 static bool is_silent(const cJSON *node)
 {
     return !cJSON_IsTrue(cJSON_GetObjectItem(node, "live")) && !is_gone(node);
+}
+
+/* *out, an array for the caller: the silent nodes that this machine reaches. It may see more than
+ * the node that is asked. */
+static status find_cut_off(struct admin *a, uint64_t patience_us, cJSON **out)
+{
+    cJSON       *document;
+    const cJSON *node;
+    size_t       count = 0;
+
+    TRY_RETURN(ask(a, &document, "/api/v1/nodes"));
+    const cJSON          *nodes = cJSON_GetObjectItem(document, "nodes");
+    size_t                room = (size_t)cJSON_GetArraySize(nodes) + 1;
+    const cJSON         **silent = ARENA_ARRAY(a->arena, const cJSON *, room);
+    struct control_reply *replies = ARENA_ARRAY(a->arena, struct control_reply, room);
+
+    cJSON_ArrayForEach(node, nodes)
+    {
+        if (!is_silent(node) || text_of(node, "http") == NULL)
+            continue;
+        silent[count] = node;
+        replies[count++].address = text_of(node, "http");
+    }
+    control_get_each(a->control, "/api/v1/cluster", patience_us, replies, count);
+    *out = cJSON_CreateArray();
+    for (size_t i = 0; i < count; i++) {
+        if (is_reply_of(&replies[i], silent[i]))
+            cJSON_AddItemToArray(*out, cJSON_Duplicate(silent[i], true));
+        st_clear(replies[i].st);
+        buf_deinit(&replies[i].text);
+    }
+    cJSON_Delete(document);
+    return STATUS_OK;
 }
 
 static status refuse_node(const cJSON *node)
@@ -191,23 +221,19 @@ static void note_cut_off(struct admin *a, const cJSON *findings, const cJSON *no
     }
 }
 
+/* Less patient than check_lost(): the operator waits, and nothing is given up. */
 status correct_findings(struct admin *a, const cJSON *findings)
 {
-    const cJSON *f;
+    const cJSON *f, *node;
+    cJSON       *cut_off;
+    bool         is_any_down = false;
 
-    cJSON_ArrayForEach(f, findings)
-    {
-        cJSON       *document;
-        const cJSON *node;
-
-        if (!is_same(text_of(f, "rule"), "node-down"))
-            continue;
-        TRY_RETURN(ask(a, &document, "/api/v1/nodes/%.0f", number_of(f, "node")));
-        node = cJSON_GetObjectItem(document, "node");
-        if (text_of(node, "http") != NULL && answers(a, node))
-            note_cut_off(a, findings, node);
-        cJSON_Delete(document);
-    }
+    cJSON_ArrayForEach(f, findings) is_any_down |= is_same(text_of(f, "rule"), "node-down");
+    if (!is_any_down)
+        return STATUS_OK;
+    TRY_RETURN(find_cut_off(a, PATIENCE_US / 2, &cut_off));
+    cJSON_ArrayForEach(node, cut_off) note_cut_off(a, findings, node);
+    cJSON_Delete(cut_off);
     return STATUS_OK;
 }
 
@@ -234,18 +260,13 @@ static status check_findings(struct admin *a)
 /* Every known address is asked before anybody is given up. */
 static status check_lost(struct admin *a)
 {
-    cJSON       *document;
-    const cJSON *node;
-    status       st = check_findings(a);
+    cJSON *cut_off;
+    status st;
 
-    TRY_RETURN(st);
-    TRY_RETURN(ask(a, &document, "/api/v1/nodes"));
-    cJSON_ArrayForEach(node, cJSON_GetObjectItem(document, "nodes"))
-    {
-        if (st_ok(st) && is_silent(node) && text_of(node, "http") != NULL && answers(a, node))
-            st = refuse_node(node);
-    }
-    cJSON_Delete(document);
+    TRY_RETURN(check_findings(a));
+    TRY_RETURN(find_cut_off(a, PATIENCE_US, &cut_off));
+    st = cut_off->child != NULL ? refuse_node(cut_off->child) : STATUS_OK;
+    cJSON_Delete(cut_off);
     return st;
 }
 

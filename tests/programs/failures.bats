@@ -198,6 +198,22 @@ EOF
     [ "$(on 1 'select max(k) from t')" = 101 ]
 }
 
+@test "a node that only this machine reaches is not taken for lost" {
+    three_nodes
+    ask_node 1
+    http=$(cluster_file | jq -r '.nodes[] | select(.id == 3) | .http')
+    linera-cluster kill 2
+    linera-cluster kill 3
+    mkdir -p "$BATS_TEST_TMPDIR/third/api/v1"
+    echo '{"node": 3}' >"$BATS_TEST_TMPDIR/third/api/v1/cluster"
+    python3 -m http.server --directory "$BATS_TEST_TMPDIR/third" --bind "${http%:*}" "${http##*:}" >/dev/null 2>&1 3>&- &
+    SESSIONS+=($!)
+    tells_both() { [[ $(linera-admin doctor) == *"this machine reaches it at $http"* && $(says node-down) == 'node 2 '* ]]; }
+    until_true 30 tells_both
+    run -1 linera-admin recover 2 3 --yes
+    [[ $output == *'node 3 is cut off, not lost'* ]]
+}
+
 @test "a node that comes back after it was given up keeps what it has aside, and joins as a new one" {
     three_nodes
     ask_node 1
