@@ -174,14 +174,12 @@ const struct chore chores[CHORE_COUNT] = {
 /* ---- audits ---- */
 
 /* The check of an index names the file, but no node. */
-static bool is_damage_at(const cJSON *finding, const struct node *n)
+static bool concerns(const cJSON *finding, const struct node *n)
 {
-    const char *problem = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "problem"));
     const char *what = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "what"));
 
-    return problem != NULL && strcmp(problem, "damaged") == 0 &&
-           (cJSON_GetNumberValue(cJSON_GetObjectItem(finding, "node")) == n->id ||
-            (what != NULL && strstr(what, n->dir) != NULL));
+    return cJSON_GetNumberValue(cJSON_GetObjectItem(finding, "node")) == n->id ||
+           (what != NULL && strstr(what, n->dir) != NULL);
 }
 
 /* Whether `range check` has found damage at the node, and no other difference. */
@@ -195,7 +193,7 @@ static bool is_only_damage_at(const char *json, const struct node *n)
     {
         const char *problem = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "problem"));
 
-        if (is_damage_at(finding, n))
+        if (problem != NULL && strcmp(problem, "damaged") == 0 && concerns(finding, n))
             expected++;
         else
             others += problem == NULL || strcmp(problem, "unchecked") != 0;

@@ -350,7 +350,8 @@ static bool choose_table(const char *dir, struct prng *dice, char *path, size_t 
 }
 
 /* -1: errno says why. ENOENT also stands for a file that is empty or has become shorter. */
-static int flip_in_file(int fd, struct prng *dice)
+/* 1: done. 0: the file has ended early. -1: see errno. */
+static ssize_t flip_in_file(int fd, struct prng *dice)
 {
     struct stat s;
 
@@ -359,31 +360,33 @@ static int flip_in_file(int fd, struct prng *dice)
     for (int i = 0; i < FLIPS; i++) {
         off_t   at = (off_t)prng_below(dice, (uint64_t)MAX(s.st_size, 1));
         uint8_t byte;
+        ssize_t size = pread(fd, &byte, 1, at);
 
-        errno = ENOENT;
-        if (pread(fd, &byte, 1, at) != 1)
-            return -1;
+        if (size != 1)
+            return size;
         byte ^= (uint8_t)(1 + prng_below(dice, 255));
         if (pwrite(fd, &byte, 1, at) != 1)
             return -1;
     }
-    return 0;
+    return 1;
 }
 
 static status flip_bytes(const struct node *n, struct prng *dice)
 {
-    char path[4400];
-    int  fd, error;
+    char    path[4400];
+    int     fd, error;
+    ssize_t result;
 
     if (n->dir == NULL)
         return status_new(ST_WRONG_STATE, "the store of node %d is not on this machine", n->id);
     if (!choose_table(n->dir, dice, path, sizeof path))
         return status_new(ST_WRONG_STATE, "node %d has no tables yet", n->id);
     fd = open(path, O_RDWR | O_CLOEXEC);
-    error = fd < 0 || flip_in_file(fd, dice) != 0 ? errno : 0;
+    result = fd >= 0 ? flip_in_file(fd, dice) : -1;
+    error = result < 0 ? errno : 0;
     if (fd >= 0)
         close(fd);
-    if (error == ENOENT)
+    if (result == 0 || error == ENOENT)
         return status_new(ST_WRONG_STATE, "node %d is just writing or removing \"%s\"; try again",
                           n->id, path);
     return error == 0
