@@ -49,6 +49,9 @@ status backups_open(struct env *env, const struct backups_options *options, stru
 /* The jobs stay, for another node or the next start. Accepts NULL. */
 void MAY_YIELD backups_close(struct backups *b);
 
+/* That of the options; borrowed. */
+const struct objstore_access *backups_access(const struct backups *b);
+
 /* Open a place with this node's prefixes and credentials: see objstore_open(). */
 status MAY_YIELD backups_open_store(struct backups *b, const char *url, enum objstore_role role,
                                     struct objstore **out) MUST_CHECK;

@@ -1,6 +1,11 @@
 /* lib/backup/place.c: opening a URL. */
 #include "backup/backup_internal.h"
 
+const struct objstore_access *backups_access(const struct backups *b)
+{
+    return &b->access;
+}
+
 status backups_open_store(struct backups *b, const char *url, enum objstore_role role,
                           struct objstore **out)
 {

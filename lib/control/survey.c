@@ -1,5 +1,6 @@
 #include "control/survey.h"
 
+#include "backup/backup.h"
 #include "cluster/hot.h"
 #include "control/state.h"
 #include "env/slices.h"
@@ -88,6 +89,16 @@ static uint64_t count_damage(const struct control_plane *p)
     return stats.damage;
 }
 
+static void describe_backup_prefixes(const struct backups *b, struct arena *a, Survey__Answer *m)
+{
+    const struct objstore_access *access = backups_access(b);
+
+    m->n_backup_prefixes = access->prefix_count;
+    m->backup_prefixes = ARENA_ARRAY(a, char *, access->prefix_count + 1);
+    for (size_t i = 0; i < access->prefix_count; i++)
+        m->backup_prefixes[i] = arena_strdup(a, access->prefixes[i]);
+}
+
 static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
                                 const Survey__Request *q)
 {
@@ -101,6 +112,8 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
     m->slice_fiber = arena_strdup(a, longest.fiber != NULL ? longest.fiber : "");
     if (p->sql != NULL)
         m->workers = MAX(crew_other_count(sql_server_background(p->sql)->crew), 1U);
+    if (p->backups != NULL)
+        describe_backup_prefixes(p->backups, a, m);
     m->damage = count_damage(p);
     if (q->hot_ranges > 0 && p->placement != NULL)
         describe_ranges(p, a, q->hot_ranges, m);

@@ -45,6 +45,8 @@ struct objstore_options {
 
 /* Whether `prefix` can stand in an objstore_access. INVALID_PARAMETER_VALUE. */
 status objstore_check_prefix(const char *prefix) MUST_CHECK;
+/* Whether `url` is valid, and below a prefix. */
+bool   objstore_allows(const struct objstore_access *access, const char *url);
 
 /* Sends nothing and makes nothing. INVALID_PARAMETER_VALUE: a bad URL. INSUFFICIENT_PRIVILEGE: it
  * is not below a prefix. CONFIG_ERROR: S3 lacks credentials for the role. Only `allows_all` takes a

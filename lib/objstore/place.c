@@ -157,3 +157,14 @@ status objstore_place_find(struct arena *a, const struct objstore_access *access
     }
     return out->trusted_size > 0 ? STATUS_OK : outside(a, access, out->url);
 }
+
+bool objstore_allows(const struct objstore_access *access, const char *url)
+{
+    SCOPED(arena) struct arena *a = arena_new(heap_current(), NULL);
+    struct objstore_place       place;
+    status                      st = objstore_place_find(a, access, url, &place);
+    bool                        is_allowed = st_ok(st);
+
+    st_clear(st);
+    return is_allowed;
+}

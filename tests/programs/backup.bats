@@ -209,6 +209,15 @@ load backup-verbs
     [ -z "$(ls scratch)" ]
 }
 
+@test "the doctor names a node that may not write where the others do" {
+    new_node store
+    start_node "$PWD/second" --join "$(jq -r .rpc <<<"$READY")"
+    missing() { json '[.findings[] | select(.rule == "backup-to-missing").what] | join("; ")' doctor; }
+    soon has 'node 2 has no --backup-to, unlike node 1' missing
+    linera-admin backup schedule create nightly "$URL" --every 1d
+    soon has "node 2 has no --backup-to that allows $URL" missing
+}
+
 @test "other places, other roles and wrong words are refused" {
     new_node
     mkdir outside && ln -s ../outside backups/link

@@ -133,3 +133,53 @@ bool doctor_lacks_backups(const struct scene *s, struct finding *out)
                   "nightly URL --every 1d";
     return s->lack_of_backups != NULL;
 }
+
+/* A place that the cluster writes by itself, and the node may not; NULL: none. */
+static const char *find_forbidden_place(const struct scene *s, const Survey__Answer *m)
+{
+    const struct backup_survey  *b = &s->backups;
+    const struct objstore_access access = {.prefixes = (const char *const *)m->backup_prefixes,
+                                           .prefix_count = m->n_backup_prefixes};
+
+    for (size_t i = 0; i < b->schedule_count; i++) {
+        if (!b->schedules[i]->is_paused && !objstore_allows(&access, b->schedules[i]->plan->url))
+            return b->schedules[i]->plan->url;
+    }
+    for (size_t i = 0; i < b->place_count; i++) {
+        const struct place_state *x = &b->places[i];
+
+        if (x->archive != ARCHIVE_NONE && x->archive != ARCHIVE_PAUSED &&
+            !objstore_allows(&access, x->place.url))
+            return x->place.url;
+    }
+    return NULL;
+}
+
+/* 0: none. */
+static uint64_t find_node_with_prefix(const struct scene *s)
+{
+    for (size_t i = 0; i < s->survey_count; i++) {
+        if (s->surveys[i].answer != NULL && s->surveys[i].answer->n_backup_prefixes > 0)
+            return s->surveys[i].node_id;
+    }
+    return 0;
+}
+
+bool doctor_lacks_backup_prefix(const struct scene *s, const struct cluster_node *n,
+                                struct finding *out)
+{
+    const Survey__Answer *m = survey_of(s, n);
+
+    if (m == NULL || m->workers == 0)
+        return false;
+    const char *url = find_forbidden_place(s, m);
+    uint64_t    other = m->n_backup_prefixes == 0 ? find_node_with_prefix(s) : 0;
+
+    out->what =
+        url != NULL
+            ? arena_printf(s->a, "node %" PRIu64 " has no --backup-to that allows %s", n->id, url)
+            : arena_printf(s->a, "node %" PRIu64 " has no --backup-to, unlike node %" PRIu64, n->id,
+                           other);
+    out->advice = "any node may have to write a backup; restart it with the others' --backup-to";
+    return url != NULL || other != 0;
+}

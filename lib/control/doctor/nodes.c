@@ -257,15 +257,6 @@ bool doctor_has_old_superusers(const struct scene *s, struct finding *out)
     return true;
 }
 
-/* NULL: the node has not answered. */
-static const Survey__Answer *survey_of(const struct scene *s, const struct cluster_node *n)
-{
-    for (size_t i = 0; i < s->survey_count; i++)
-        if (s->surveys[i].node_id == n->id)
-            return s->surveys[i].answer;
-    return NULL;
-}
-
 bool doctor_has_met_damage(const struct scene *s, const struct cluster_node *n, struct finding *out)
 {
     const Survey__Answer *m = survey_of(s, n);

@@ -63,6 +63,7 @@ job_rule doctor_is_paused, doctor_has_failed, doctor_is_erasure_waiting, doctor_
 place_rule    doctor_has_stalled, doctor_lags, doctor_is_archive_paused, doctor_has_archive_gap;
 schedule_rule doctor_is_failing, doctor_is_late, doctor_is_schedule_paused;
 cluster_rule  doctor_lacks_backups;
+node_rule     doctor_lacks_backup_prefix;
 
 /* libraries.c */
 node_rule  doctor_has_other_libraries;

@@ -69,6 +69,15 @@ static inline const struct rpc_vitals *vitals_of(const struct scene        *s,
     return &s->vitals[n - s->nodes];
 }
 
+/* NULL: the node has not answered. */
+static inline const Survey__Answer *survey_of(const struct scene *s, const struct cluster_node *n)
+{
+    for (size_t i = 0; i < s->survey_count; i++)
+        if (s->surveys[i].node_id == n->id)
+            return s->surveys[i].answer;
+    return NULL;
+}
+
 static inline struct outage_nodes scene_nodes(const struct scene *s)
 {
     return (struct outage_nodes){s->nodes, s->found, s->node_count, s->self};
