@@ -12,11 +12,11 @@
 
 enum { SAMPLES = 60, PERIOD_MS_MIN = 500, TICK_US = 20000, CALM_TRIES = 4, USUAL = 3 };
 
-/* All laps have the first three, and only these are timed: some of the others wait on purpose. The others take turns in pairs. monotonic and
- * routines name a table alike, so they never meet. */
-static const char *const workload_names[] = {"append", "bank",       "register", "set",
-                                             "locks",  "ledger",     "routines", "long-fork",
-                                             "notify", "write-skew", "monotonic"};
+/* All laps have the first three, and only these are timed: some of the others wait on purpose. The others take turns in pairs of
+ * neighbours. monotonic and routines name a table alike, so they must not be neighbours. */
+static const char *const workload_names[] = {"append",    "bank",   "register",   "sums",
+                                             "set",       "locks",  "ledger",     "routines",
+                                             "long-fork", "notify", "write-skew", "monotonic"};
 
 struct timing {
     uint32_t ended_ms, latency_us;
@@ -294,11 +294,12 @@ static status prepare(struct lap *l)
 {
     const struct lap_plan *p = l->plan;
     struct run            *r = &l->run;
-    size_t                 pair = (p->number - 1) % ((ARRAY_LEN(workload_names) - USUAL) / 2);
+    size_t                 others = ARRAY_LEN(workload_names) - USUAL, turn = 2 * (p->number - 1);
     struct prng            dice;
 
     for (size_t i = 0; i < ARRAY_LEN(l->workloads); i++)
-        l->workloads[i] = workload_find(workload_names[i < USUAL ? i : i + 2 * pair]);
+        l->workloads[i] =
+            workload_find(workload_names[i < USUAL ? i : USUAL + (turn + i - USUAL) % others]);
     r->scenario = "mixed";
     r->options = RUN_LOAD_OPTIONS;
     r->options.seed = p->seed * 1000003 + p->number;
