@@ -23,17 +23,19 @@ static void describe(const struct work *w, struct buf *out)
 
 static bool start(struct client *c)
 {
-    return client_run(c,
-                      "set linera.distribution = %s; set force_parallel_mode = on;"
-                      "set enable_mergejoin = off; set enable_material = off",
-                      client_below(c, 3) == 0 ? "off" : "forced");
+    return client_run(c, "set linera.distribution = %s",
+                      client_below(c, 3) == 0 ? "off" : "forced") &&
+           client_run(c, "set force_parallel_mode = on") &&
+           client_run(c, "set enable_mergejoin = off") &&
+           client_run(c, "set enable_material = off");
 }
 
 static bool choose_joins(struct client *c)
 {
     bool looks_up = client_below(c, 2) == 0;
 
-    return client_run(c, "set enable_nestloop = %d; set enable_hashjoin = %d", looks_up, !looks_up);
+    return client_run(c, "set enable_nestloop = %d", looks_up) &&
+           client_run(c, "set enable_hashjoin = %d", !looks_up);
 }
 
 static void read_all_accounts(struct client *c)

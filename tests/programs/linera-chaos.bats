@@ -39,7 +39,8 @@ END
     node
     for model in append register bank set long-fork write-skew monotonic locks notify ledger routines sums; do
         [ $model = routines ] && operations=200 || operations=1000
-        linera-chaos workload $model --operations "$operations" --clients 4 | tee "$history" | linera-chaos check >"$BATS_TEST_TMPDIR/verdict"
+        # With an odd number of clients, the last reads use the extended protocol, so a statement that it refuses is an error.
+        linera-chaos workload $model --operations "$operations" --clients 5 | tee "$history" | linera-chaos check >"$BATS_TEST_TMPDIR/verdict"
         grep -q "^$model: [1-9]" "$BATS_TEST_TMPDIR/verdict"
         grep -q '^nothing violated$' "$BATS_TEST_TMPDIR/verdict"
         refute grep -q 'too old' "$history"
