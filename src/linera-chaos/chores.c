@@ -277,12 +277,10 @@ static status find_crash(const char *path)
     return STATUS_OK;
 }
 
-/* A node starts again by itself, so a crash would pass for one of the faults. */
-static status find_crashes(const struct site *s, struct prng *dice)
+status chores_find_crashes(const struct site *s)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
 
-    (void)dice;
     for (int i = 1; i <= s->count; i++)
         TRY_RETURN(find_crash(site_path(s, a, arena_printf(a, "n%d.log", i))));
     return STATUS_OK;
@@ -291,5 +289,4 @@ static status find_crashes(const struct site *s, struct prng *dice)
 const struct chore audits[AUDIT_COUNT] = {
     {"replicas", compare_replicas},
     {"old-rows", keep_rows},
-    {"crashes", find_crashes},
 };

@@ -6,7 +6,7 @@
 #include "base/prng.h"
 #include "site.h"
 
-enum { CHORE_COUNT = 4, AUDIT_COUNT = 3 };
+enum { CHORE_COUNT = 4, AUDIT_COUNT = 2 };
 
 struct chore {
     const char *name;
@@ -17,5 +17,8 @@ struct chore {
 extern const struct chore chores[CHORE_COUNT];
 /* For the end of a lap, when all is calm. */
 extern const struct chore audits[AUDIT_COUNT];
+
+/* Search the nodes' logs. A node starts again by itself, so a crash would pass for one of the faults. */
+status chores_find_crashes(const struct site *s);
 
 #endif

@@ -349,7 +349,6 @@ static bool choose_table(const char *dir, struct prng *dice, char *path, size_t 
     return seen > 0;
 }
 
-/* -1: errno says why. ENOENT also stands for a file that is empty or has become shorter. */
 /* 1: done. 0: the file has ended early. -1: see errno. */
 static ssize_t flip_in_file(int fd, struct prng *dice)
 {

@@ -11,6 +11,8 @@
 #include "judge.h"
 
 enum { SAMPLES = 60, PERIOD_MS_MIN = 500, TICK_US = 20000, CALM_TRIES = 4, USUAL = 3 };
+/* Damage may lie unnoticed for many laps, so only the second node's files ever get it, whatever the seed or the schedule's origin. */
+enum { ROTTEN = 1 };
 
 /* All laps have the first three, and only these are timed: some of the others wait on purpose. The others take turns in pairs of
  * neighbours. monotonic and routines name a table alike, so they must not be neighbours. */
@@ -295,7 +297,6 @@ static status prepare(struct lap *l)
     const struct lap_plan *p = l->plan;
     struct run            *r = &l->run;
     size_t                 others = ARRAY_LEN(workload_names) - USUAL, turn = 2 * (p->number - 1);
-    struct prng            dice;
 
     for (size_t i = 0; i < ARRAY_LEN(l->workloads); i++)
         l->workloads[i] =
@@ -317,9 +318,7 @@ static status prepare(struct lap *l)
     /* An older release lacks what the other workloads need. */
     TRY_RETURN(
         run_prepare(r, l->site->dir, l->workloads, l->site->is_upgrading ? USUAL : USUAL + 2));
-    /* Damage may lie unnoticed for many laps, so only one node's files ever get it. */
-    prng_init(&dice, p->seed);
-    l->site->rotten = r->nemesis.rotten = (int)prng_below(&dice, (uint64_t)r->cluster.count);
+    l->site->rotten = r->nemesis.rotten = ROTTEN;
     return STATUS_OK;
 }
 
@@ -347,6 +346,7 @@ static uint64_t run_and_check(struct lap *l)
 
     if (!st_ok(st)) {
         add_check(l, "recovery", st);
+        add_check(l, "crashes", chores_find_crashes(l->site));
         return 0;
     }
     st = perform(l, has_chores);
@@ -357,6 +357,7 @@ static uint64_t run_and_check(struct lap *l)
         check_chores(l, is_well);
     for (size_t i = 0; i < AUDIT_COUNT && is_well; i++)
         add_check(l, audits[i].name, do_in_calm(l, &audits[i]));
+    add_check(l, "crashes", chores_find_crashes(l->site));
     return operations;
 }
 

@@ -176,9 +176,12 @@ void report_page(struct buf *out, const struct journal *j)
     report_summary(out, j);
     buf_printf(out,
                "</span></h1>\n<p>%" PRIu64
-               " operations were judged. Ranges were split, merged or moved %" PRIu64
-               " times. After each round of faults the cluster was well within %.1f s.</p>\n",
-               j->operations, j->range_changes, (double)j->recovery_ms / 1000);
+               " operations were judged. Ranges were split, merged or moved %" PRIu64 " times.",
+               j->operations, j->range_changes);
+    if (j->lap_count > 0 && j->result == RESULT_PASSED)
+        buf_printf(out, " After each round of faults the cluster recovered within %.1f s.",
+                   (double)j->recovery_ms / 1000);
+    buf_append_cstr(out, "</p>\n");
     if (j->result != RESULT_PASSED)
         put_failures(out, j);
     buf_append_cstr(
