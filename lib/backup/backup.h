@@ -49,7 +49,7 @@ status backups_open(struct env *env, const struct backups_options *options, stru
 /* The jobs stay, for another node or the next start. Accepts NULL. */
 void MAY_YIELD backups_close(struct backups *b);
 
-/* That of the options; borrowed. */
+/* The prefixes and credentials of this node. They live as long as `b`. */
 const struct objstore_access *backups_access(const struct backups *b);
 
 /* Open a place with this node's prefixes and credentials: see objstore_open(). */

@@ -229,6 +229,12 @@ static bool is_about_certificates(const struct control *c, CURLcode code)
            code == CURLE_SSL_CACERT_BADFILE || strstr(c->error, " alert ") != NULL;
 }
 
+static status no_answer(const struct exchange *x)
+{
+    return status_new(ST_TIMED_OUT, "%s did not answer within %" PRIu64 " ms",
+                      without_password(x->address), x->timeout_us / 1000);
+}
+
 static status failure(struct control *c, const struct exchange *x, CURLcode code)
 {
     const char *address = without_password(x->address);
@@ -242,8 +248,7 @@ static status failure(struct control *c, const struct exchange *x, CURLcode code
     if (was_not_sent(c, code))
         return status_new(ST_CONNECTION_REFUSED, "%s: %s", address, curl_easy_strerror(code));
     if (code == CURLE_OPERATION_TIMEDOUT)
-        return status_new(ST_TIMED_OUT, "%s did not answer within %" PRIu64 " ms", address,
-                          x->timeout_us / 1000);
+        return no_answer(x);
     return status_new(ST_CONNECTION_FAILURE, "the connection to %s broke: %s", address,
                       curl_easy_strerror(code));
 }
@@ -418,11 +423,16 @@ static void run_transfers(CURLM *multi)
 static void finish_transfer(struct transfer *t, struct control_reply *out)
 {
     struct exchange *x = &t->exchange;
+    long             connections = 0;
 
     curl_easy_getinfo(t->control.curl, CURLINFO_RESPONSE_CODE, &x->code);
-    out->st = t->code != CURLE_OK ? failure(&t->control, x, t->code)
-              : x->code >= 300    ? read_answer(x, NULL)
-                                  : STATUS_OK;
+    curl_easy_getinfo(t->control.curl, CURLINFO_NUM_CONNECTS, &connections);
+    if (t->code == CURLE_OPERATION_TIMEDOUT && connections > 0)
+        out->st = no_answer(x);
+    else if (t->code != CURLE_OK)
+        out->st = failure(&t->control, x, t->code);
+    else
+        out->st = x->code >= 300 ? read_answer(x, NULL) : STATUS_OK;
     out->text = x->answer;
 }
 

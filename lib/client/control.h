@@ -41,12 +41,13 @@ status control_text(struct control *c, const char *address, const char *path, ui
                     struct buf *out) MUST_CHECK;
 
 struct control_reply {
-    const char *address; /* set by the caller, who owns the others afterwards */
+    const char *address; /* the caller sets it, and afterwards frees `st` and `text` */
     status      st;
     struct buf  text;
 };
 
-/* As control_text() for each, side by side: silent nodes cost `timeout_us` once. */
+/* As control_text() for each, side by side: silent nodes cost `timeout_us` once. TIMED_OUT means that
+ * something has taken the connection, also if it has left the handshake of TLS unanswered. */
 void control_get_each(const struct control *c, const char *path, uint64_t timeout_us,
                       struct control_reply *replies, size_t count);
 

@@ -232,7 +232,7 @@ static status read_request_line(struct reading *r)
     if (unread(r->wire).size == 0)
         TRY_RETURN(receive(r));
     if (unread(r->wire).data[0] == '\0') /* as from PostgreSQL's clients, which send no line end */
-        return malformed(r, "this is the port for HTTP; SQL clients need that of --sql");
+        return malformed(r, "this is the port for HTTP; connect SQL clients to the --sql port");
     TRY_RETURN(read_line(r, REQUEST_LINE_MAX, path_too_long, &line));
     if (line.size == 0) /* RFC 9112 §2.2: some clients end a body with one more line end */
         TRY_RETURN(read_line(r, REQUEST_LINE_MAX, path_too_long, &line));

@@ -140,14 +140,15 @@ static status name_gaps(struct admin *a, const struct losses *l)
 enum { PATIENCE_US = 2 * 1000 * 1000 };
 
 /* A process that stands still takes connections, and answers nothing. One without a quorum may be
- * unable to check the caller. */
+ * unable to check the caller, and one whose certificate has expired still runs. */
 static bool is_reply_of(struct control_reply *reply, const cJSON *node)
 {
     enum status_code code = status_code(reply->st);
     cJSON           *document = cJSON_Parse(buf_cstr(&reply->text));
-    bool is_there = st_ok(reply->st) ? number_of(document, "node") == number_of(node, "id")
-                                     : code == ST_TIMED_OUT || code == ST_CANNOT_CONNECT_NOW ||
-                                           code == ST_INSUFFICIENT_PRIVILEGE;
+    bool             is_there = st_ok(reply->st)
+                                    ? number_of(document, "node") == number_of(node, "id")
+                                    : code == ST_TIMED_OUT || code == ST_CANNOT_CONNECT_NOW ||
+                              code == ST_INSUFFICIENT_PRIVILEGE || code == ST_INVALID_AUTHORIZATION;
 
     cJSON_Delete(document);
     return is_there;
@@ -158,8 +159,7 @@ static bool is_silent(const cJSON *node)
     return !cJSON_IsTrue(cJSON_GetObjectItem(node, "live")) && !is_gone(node);
 }
 
-/* *out, an array for the caller: the silent nodes that this machine reaches. It may see more than
- * the node that is asked. */
+/* Find the silent nodes that this machine reaches; the asked node may not reach them. The caller frees *out. */
 static status find_cut_off(struct admin *a, uint64_t patience_us, cJSON **out)
 {
     cJSON       *document;

@@ -396,7 +396,7 @@ expect eof"
 @test "the port for HTTP refuses an SQL client without a wait, and the error names the port for SQL" {
     start_node
     for mode in prefer disable; do
-        run -3 linera-sql "host=127.0.0.1 port=$HTTP_PORT sslmode=$mode connect_timeout=0" -c 'select 1'
+        run -3 linera-sql "host=127.0.0.1 port=$HTTP_PORT sslmode=$mode" -c 'select 1'
         [[ $output == *"that is a port for HTTP: connect to the node's --sql port"* ]]
     done
 }

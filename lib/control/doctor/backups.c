@@ -134,7 +134,7 @@ bool doctor_lacks_backups(const struct scene *s, struct finding *out)
     return s->lack_of_backups != NULL;
 }
 
-/* A place that the cluster writes by itself, and the node may not; NULL: none. */
+/* The URL of an active schedule or archive that the node may not use; NULL if it may use all. */
 static const char *find_forbidden_place(const struct scene *s, const Survey__Answer *m)
 {
     const struct backup_survey  *b = &s->backups;
