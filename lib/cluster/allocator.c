@@ -254,6 +254,21 @@ static uint64_t least_useful(const struct allocator_input *in)
     return worst != NULL ? worst->id : 0;
 }
 
+bool allocator_may_add_voter(const struct allocator_input *in)
+{
+    size_t all = 0, live = 0;
+
+    for (size_t i = 0; i < in->range->replica_count; i++) {
+        const struct allocator_node *n = find_node(in, in->range->replicas[i].node_id);
+
+        if (in->range->replicas[i].type != REPLICA_VOTER)
+            continue;
+        all++;
+        live += n != NULL && n->live;
+    }
+    return live == all || live > (all + 1) / 2;
+}
+
 static bool fit_number(const struct allocator_input *in, struct allocator_decision *out)
 {
     size_t                       want = voters_wanted(in);
@@ -261,7 +276,8 @@ static bool fit_number(const struct allocator_input *in, struct allocator_decisi
     const struct allocator_node *home;
     uint64_t                     gone;
 
-    if (have < want && (home = allocator_best_home(in, 0, SIZE_MAX)) != NULL) {
+    if (have < want && allocator_may_add_voter(in) &&
+        (home = allocator_best_home(in, 0, SIZE_MAX)) != NULL) {
         *out = allocator_change_replicas(in, 0, home->id, "the range has too few replicas");
         return true;
     }

@@ -10,7 +10,8 @@
  *  3. A replica on a node that is dead or is to leave gets a substitute elsewhere, in one step:
  *     none is taken away before another is there.
  *  4. A range has as many voters as are wanted, as far as there are nodes; but an odd number, since
- *     an even one survives no more failures than one less.
+ *     an even one survives no more failures than one less. Beside a silent voter it gets no further
+ *     one that its quorum would need.
  * For a range with a zone rule, zone_fit.h takes the place of rules 3 and 4, and no improvement may
  * take the range further from that rule.
  * These are improvements (balance.c, docs/design/08-cluster.md):

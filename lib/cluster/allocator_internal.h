@@ -59,4 +59,7 @@ const struct allocator_node *allocator_best_home(const struct allocator_input *i
 /* The rules from 5 on, for a range that needs nothing. */
 void balance_decide(const struct allocator_input *in, struct allocator_decision *out);
 
+/* False: a voter is silent, and with one more the others would lack a quorum of their own. */
+bool allocator_may_add_voter(const struct allocator_input *in);
+
 #endif

@@ -335,6 +335,8 @@ static bool is_possible(const struct fit *f, const struct seat *from, const stru
 
     if (to == NULL)
         return from != NULL && may_drop(f, from, voters) && keeps_quorum(from, after);
+    if (to->votes && (from == NULL || !from->votes) && !allocator_may_add_voter(f->in))
+        return false;
     return after->count <= ZONE_REPLICAS_MAX && keeps_quorum(from, after) &&
            voters <= MAX(f->voters, count_seats(&f->now, true)) &&
            (from == NULL || (from->id != to->id && (to->votes || may_drop(f, from, voters))));

@@ -78,6 +78,14 @@ static void waits_for_silent(void **state)
     expect(&s, ALLOCATOR_CHANGE_REPLICAS, 3, 4);
     s.nodes[1].live = false;
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    scene_init(&s, 5, "123"); /* with four voters, the loss of the new one would end the quorum */
+    s.in.replicas_wanted = 5;
+    s.nodes[1].live = false;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    scene_init(&s, 5, "1234"); /* a fifth needs no larger quorum */
+    s.in.replicas_wanted = 5;
+    s.nodes[1].live = false;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 0, 5);
 }
 
 static void keeps_without_substitute(void **state)

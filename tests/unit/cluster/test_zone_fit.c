@@ -141,6 +141,20 @@ static void meets_goals(UNUSED void **state)
     assert_string_equal(settle(&s), "a:ABC");
 }
 
+/* Node 5 has come in the place of node 2, so five nodes seem to be there. */
+static void grows_without_risk(UNUSED void **state)
+{
+    SCOPED(scene) struct scene s;
+    struct allocator_decision  d;
+
+    scene_init(&s, "abcab", "132", "voters=5 survive=region");
+    s.nodes[1].live = false;
+    d = allocator_decide(&s.in);
+    assert_false(d.to != 0 && d.move.replica && !d.adds_non_voter && d.from != 2);
+    s.nodes[1].live = true;
+    assert_string_equal(settle(&s) + 2, "AABBC");
+}
+
 static void prefers_fewer_voters(UNUSED void **state)
 {
     SCOPED(scene) struct scene s;
@@ -291,6 +305,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("a range follows its rule from goal to goal, and back to none", meets_goals),
         T("a range rather has three voters than a majority in one region", prefers_fewer_voters),
+        T("beside a silent voter, a range does not come to depend on a new one",
+          grows_without_risk),
         T("repair never breaks a must", repairs_within_musts),
         T("repair lets a non-voter vote, and gives that up when the home is back",
           repairs_beyond_wishes),
