@@ -216,6 +216,11 @@ load backup-verbs
     soon has 'node 2 has no --backup-to, unlike node 1' missing
     linera-admin backup schedule create nightly "$URL" --every 1d
     soon has "node 2 has no --backup-to that allows $URL" missing
+    linera-admin backup schedule pause nightly
+    soon has 'node 2 has no --backup-to, unlike node 1' missing
+    end_node
+    start_node "$PWD/second" --backup-to "$PWD/elsewhere"
+    soon has '' missing
 }
 
 @test "other places, other roles and wrong words are refused" {
