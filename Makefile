@@ -342,7 +342,7 @@ release:        ## sources, package, debug symbols, list of parts and checksums 
 	@scripts/make-release $(VERSION) build/dist
 
 clean:          ## remove everything that was built
-	rm -rf build $(PROGRAMS:%=bin/%) linera_*.deb linera-*.tar.gz
+	rm -rf build $(PROGRAMS:%=bin/%) linera_*.{deb,parts,sha256} linera-*.{tar.gz,sha256}
 
 help:           ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:[^#]*##/\t/'

@@ -42,6 +42,7 @@ version() { linera-node --version | cut -d' ' -f2; }
     name=linera-$(version)
     cd "$BATS_TEST_TMPDIR"
     "$ROOT/scripts/make-dist" "$(version)" "$PWD"
+    sha256sum -c "$name.sha256"
     tar xf "$name.tar.gz"
     [[ ! -e $name/.git && ! -e $name/build && $(ls "$name/bin") == linera-cluster ]]
     [[ $(head -1 "$name/debian/changelog") == "linera ($(version | tr - '~')) "* ]]
