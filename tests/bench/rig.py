@@ -1,6 +1,7 @@
 """What the benchmarks of clusters share: servers on this machine, programs run against them, runs in turns, and verdicts.
 
-The programs come from $LINERA_BIN (default: bin). All servers have their default settings and sync their commits. Clients use no TLS."""
+The programs come from $LINERA_BIN (default: bin). All servers have their default settings, but for $LINERA_WORKERS, and sync their commits.
+Clients use no TLS."""
 import argparse
 import contextlib
 import json

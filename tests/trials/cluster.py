@@ -74,7 +74,8 @@ class Cluster:
         self.script = shutil.copy(SCRIPT, directory)
         self.environment = dict(os.environ, PATH=PROGRAMS + ":" + os.environ["PATH"])
         signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended by a signal"))  # and so the nodes are stopped
-        self.run("start", "--nodes", str(count), "--", "--user", "postgres", "--log-level", "info", *options)
+        workers = ["--workers", os.environ["LINERA_WORKERS"]] if "LINERA_WORKERS" in os.environ else []
+        self.run("start", "--nodes", str(count), "--", "--user", "postgres", "--log-level", "info", *workers, *options)
 
     def run(self, *arguments):
         subprocess.run([self.script, "--dir", self.directory, *arguments], env=self.environment, check=True,
