@@ -1,4 +1,5 @@
 # Four hours a night, until the soak has seven days. The cache carries the journal from night to night; each night has a new cluster.
+# A lap that has failed stays in the journal, and fails each later night. When its cause is fixed, delete the caches "soak-*".
 name: soak
 on:
   schedule:
@@ -19,7 +20,7 @@ jobs:
           path: build/soak/journal.ndjson
           key: soak-${{ github.run_id }}
           restore-keys: soak-
-      - run: bin/linera-chaos soak build/soak --duration 7d --faults 1000 --for 4h --seed ${{ github.run_number }}
+      - run: bin/linera-chaos soak build/soak --nodes 4 --duration 7d --faults 1000 --for 4h --seed ${{ github.run_number }}
       - if: always()
         uses: actions/cache/save@v4
         with:

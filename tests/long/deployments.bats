@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The deployments of examples/, with their start scripts in network namespaces.
+# The deployments of examples/, with their start scripts, and three hosts with TLS, in network namespaces.
 load ../programs/common
 
 deploys() {
@@ -16,3 +16,8 @@ setup() { export LINERA_BIN=${LINERA_BIN:-$ROOT/bin}; }
 @test "examples/helm is valid, and the pods of two releases form one cluster" { deploys helm; }
 
 @test "examples/compose is valid, and its services form a cluster" { deploys compose; }
+
+@test "three hosts form a cluster with one token, and their traffic shows no row and no secret" {
+    unshare --net true 2>/dev/null || skip 'network namespaces need root'
+    "$ROOT/tests/programs/three-hosts" 3>&-
+}

@@ -25,3 +25,10 @@ load ../programs/common
     "$ROOT/tests/diff/scripts-undone" 3>&-
     "$ROOT/tests/diff/access-undone" --all 3>&-
 }
+
+@test "every path to a row, and conditions that fail for hidden rows, answer alike with all queries in pieces" {
+    needs_postgres
+    export LINERA_DISTRIBUTE=1 LINERA_BIN=${LINERA_BIN:-bin}
+    "$ROOT/tests/diff/access" 3>&-
+    "$ROOT/tests/diff/hidden-rows" --seed 1 --rounds 10 3>&-
+}
