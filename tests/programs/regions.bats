@@ -185,6 +185,14 @@ alter database d set primary region ap => 22023
 END
 }
 
+@test "a table passes over the ids of a restricted one that another worker has just created" {
+    start_node "$BATS_TEST_TMPDIR/store" --locality region=ap --workers 2
+    q 'create database d primary region ap placement restricted'
+    # The outer session stays open, so the inner one gets the other worker.
+    psql -X -q -d d -v ON_ERROR_STOP=1 -c 'create table t (k int primary key)' -c '\! psql -X -q -c "create table kept (k int)"'
+    [ "$(q "select count(*), max(storage_id) - min(storage_id) > 32 from linera_catalog.gc_windows where table_name in ('t', 'kept')")" = '2|t' ]
+}
+
 @test "a backup of restricted rows needs its option, and a restore their region or its own" {
     local before job
     new_node --locality region=eu

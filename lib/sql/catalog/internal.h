@@ -135,7 +135,8 @@ struct catalog_view {
     bool            is_first; /* it makes the descriptors of a new store */
     uint64_t        job;      /* catalog_view_act_for() */
     bool            lets_writers_in;
-    uint64_t        head_version; /* what its commit makes of the catalog's */
+    bool            has_fresh_zones; /* storage_ids.c */
+    uint64_t        head_version;    /* what its commit makes of the catalog's */
     bool            head_is_complete;
     uint64_t        version;        /* 0: it sees what the catalog has */
     uint64_t        version_proved; /* the catalog's, at the statement's first look-up */

@@ -7,12 +7,19 @@
 #include "sql/catalog/internal.h"
 #include "sql/catalog/placement.h"
 
-/* NULL: all ids are alike. */
-static struct zones *zones_with_rules(const struct catalog_view *v)
+/* *out NULL: all ids are alike. The copy of the map may lack a table that another worker has just
+ * created, and with it the ids that its home has got. So each transaction refreshes it once. */
+static status MAY_YIELD find_zones_with_rules(struct catalog_view *v, struct zones **out)
 {
     struct zones *z = zones_of(v->catalog->txns);
 
-    return z != NULL && zone_map_is_complete(zones_map(z)) ? z : NULL;
+    if (z != NULL && !v->has_fresh_zones && !v->is_first &&
+        gate_is_open(v->catalog->txns, GATE_ZONES)) {
+        TRY_RETURN(zones_refresh(z));
+        v->has_fresh_zones = true;
+    }
+    *out = z != NULL && zone_map_is_complete(zones_map(z)) ? z : NULL;
+    return STATUS_OK;
 }
 
 /* The storages are at `base` + *first. The loop ends, because only drawn ids have rows. */
@@ -44,12 +51,14 @@ status storage_id_draw(struct catalog_view *v, struct table_desc *t)
 status storage_id_settle(struct catalog_view *v, struct table_desc *t)
 {
     SCOPED(arena) struct arena *a = NULL;
-    struct zones               *z = zones_with_rules(v);
+    struct zones               *z = NULL;
     uint32_t                    id = (uint32_t)t->storage_id;
     uint64_t                    base = t->storage_id - id;
     const char                 *rule;
 
-    if (z == NULL || t->kind != RELATION_TABLE)
+    if (t->kind == RELATION_TABLE)
+        TRY_RETURN(find_zones_with_rules(v, &z));
+    if (z == NULL)
         return STATUS_OK;
     a = arena_new(v->catalog->heap, NULL);
     rule = placement_rule(a, catalog_peek_database(v, t->database_oid), t, NULL, t->home_region);
@@ -66,8 +75,9 @@ status catalog_new_storage(struct catalog_view *v, struct table_desc *t)
 
 status storage_ids_for_copies(struct catalog_view *v, size_t count, uint32_t *first)
 {
-    struct zones *z = zones_with_rules(v);
+    struct zones *z;
 
+    TRY_RETURN(find_zones_with_rules(v, &z));
     TRY_RETURN(catalog_new_oids(v, count, first));
     return z != NULL && count > 0 ? find_suitable(v, z, NULL, 0, count, first) : STATUS_OK;
 }

@@ -118,7 +118,7 @@ void catalog_view_close(struct catalog_view *v)
     v->undone = NULL;
     v->notes = NULL;
     v->replaced_size = v->freed_size = 0;
-    v->hooked = v->proved = v->is_first = v->lets_writers_in = false;
+    v->hooked = v->proved = v->is_first = v->lets_writers_in = v->has_fresh_zones = false;
     v->on_news = NULL;
     v->job = 0;
     v->version = v->version_seen = 0;
