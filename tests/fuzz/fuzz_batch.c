@@ -5,6 +5,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+const unsigned fuzz_seeds = 500;
+
 static void check_item(const struct kv_item *item, uint32_t stage)
 {
     SCOPED(buf) struct buf bytes = {0};

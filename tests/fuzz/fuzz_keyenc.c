@@ -5,6 +5,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+const unsigned fuzz_seeds = 500;
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     slice                 key = slice_make(data, size), rest;

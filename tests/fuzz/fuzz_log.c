@@ -9,6 +9,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+const unsigned fuzz_seeds = 100;
+
 static const uint8_t               key[CIPHER_KEY_SIZE] = {1, 2, 3};
 static const struct log_generation generation = {.segment = 1, .seed = 0x5a000000};
 

@@ -1,9 +1,11 @@
-/* The normaliser takes any bytes: it refuses, or gives a text that scans to the end and normalises
- * to itself but for the parameters, and literals inside its input or its own buffer. */
+/* The normaliser takes any bytes: it refuses, or gives a key of the right size, and literals that are no
+ * longer than its input. */
 #include "base/assert.h"
 #include "sql/parse/normalise.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+const unsigned fuzz_seeds = 500;
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -6,6 +6,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+const unsigned fuzz_seeds = 200;
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct heap        *heap = heap_new();

@@ -1,8 +1,11 @@
 /* Any bytes as the text and as the binary form of each type: a value or an error, and what was
  * accepted prints and orders. The first byte chooses the type. */
+#include "base/assert.h"
 #include "sql/types/type.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+const unsigned fuzz_seeds = 100;
 
 static void use(struct arena *a, const struct type *t, datum v)
 {
@@ -14,7 +17,7 @@ static void use(struct arena *a, const struct type *t, datum v)
     st_clear(t->send(NULL, t, v, &out));
     if (t->compare == NULL)
         return;
-    t->compare(v, v);
+    ASSERT(t->compare(v, v) == 0);
     t->hash(v);
     t->key_encode(v, &out, &exact);
 }

@@ -97,7 +97,8 @@ static int is_visible(const struct dirent *e)
     return e->d_name[0] != '.';
 }
 
-static void run_directory(const char *kind, void (*run)(const char *path))
+/* Returns the number of files. */
+static int run_directory(const char *kind, void (*run)(const char *path))
 {
     struct dirent **entries;
     char            path[600];
@@ -113,13 +114,14 @@ static void run_directory(const char *kind, void (*run)(const char *path))
     }
     if (count >= 0)
         free(entries);
+    return MAX(count, 0);
 }
 
 static void replay_corpus(void **state)
 {
     (void)state;
     LLVMFuzzerTestOneInput((const uint8_t *)"", 0);
-    run_directory("corpus", run_file);
+    assert_true(run_directory("corpus", run_file) > 0);
 }
 
 static void replay_regressions(void **state)
