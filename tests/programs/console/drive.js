@@ -15,7 +15,7 @@ const WIDE = {width: 1280, height: 860},
 const AXE = readFileSync(new URL('node_modules/axe-core/axe.min.js', import.meta.url), 'utf8');
 
 const run = async (...words) => (await promisify(execFile)(words[0], words.slice(1))).stdout.trim();
-const sql = text => run('psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-c', text);
+const sql = (...texts) => run('psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', ...texts.flatMap(text => ['-c', text]));
 const button = (tab, name) => tab.getByRole('button', {name, exact: true});
 const browser = await launch(),
     clients = [];
@@ -148,8 +148,9 @@ const scenes = {
     },
 
     async 'details'() {
-        // A node keeps the plan of a statement that has cost enough before.
-        for (let i = 0; i < 2; i++) await sql('SELECT pg_sleep(0.5), count(*) FROM accounts a JOIN orders o ON o.account = a.id');
+        const slow = 'SELECT pg_sleep(0.5), count(*) FROM accounts a JOIN orders o ON o.account = a.id';
+
+        await sql(slow, slow); // a worker keeps the plan of a statement that has cost it enough before
         await sql('UPDATE accounts SET balance = balance + 1 WHERE id IN (2500, 3500, 4500) AND pg_sleep(0.4) IS NOT NULL');
         const tab = await logIn('postgres');
 
