@@ -60,6 +60,7 @@ struct server {
     unsigned             restarts;   /* in a row, after crashes */
     char                *ready_line; /* owned: the loop may end while it waits for a full pipe */
     atomic_bool          stopping;   /* a key command's thread looks at it */
+    bool                 is_partial; /* a node is being started or taken down, and `node` is NULL */
     int                  exit;
 };
 
@@ -334,16 +335,37 @@ static bool password_file_is_gone(const struct server *s)
     return true;
 }
 
+static status start_node(struct server *s, const struct node_options *o)
+{
+    status st;
+
+    s->is_partial = true;
+    st = node_start(s->env, o, &s->node);
+    s->is_partial = false;
+    return st;
+}
+
+/* Not for on_stop(): a signal that comes meanwhile must not stop the node twice. */
+static void take_node_down(struct server *s, uint64_t grace_us)
+{
+    struct node *n = s->node;
+
+    s->node = NULL;
+    s->is_partial = true;
+    node_stop(n, grace_us);
+    s->is_partial = false;
+}
+
 static status start_with_password(struct server *s, struct node_options *o)
 {
     SCOPED(buf) struct buf password = {0};
     status                 st;
 
     if (s->args.password_file == NULL || password_file_is_gone(s))
-        return node_start(s->env, o, &s->node);
+        return start_node(s, o);
     TRY_RETURN(credentials_read_secret(s->args.password_file, "--password-file", &password));
     o->password = buf_cstr(&password);
-    st = node_start(s->env, o, &s->node);
+    st = start_node(s, o);
     sodium_memzero(password.data, password.size);
     return st;
 }
@@ -425,7 +447,7 @@ static void main_fiber(struct env *env, void *arg)
     env_yield(
         env); /* a warning about a long slice must not follow the error, which is the last line */
     cli_fail(PROGRAM, st);
-    node_stop(s->node, 0);
+    take_node_down(s, 0);
     env_stop(env);
 }
 
@@ -433,12 +455,10 @@ static void main_fiber(struct env *env, void *arg)
 static void begin_anew(struct env *env, void *arg)
 {
     struct server *s = arg;
-    struct node   *damaged = s->node;
 
     if (s->stopping)
         return;
-    s->node = NULL; /* a signal must not stop it twice */
-    node_stop(damaged, STOP_GRACE_US);
+    take_node_down(s, STOP_GRACE_US);
     main_fiber(env, s);
 }
 
@@ -492,6 +512,9 @@ static int serve(struct server *s)
         env_run(s->env);
     else
         s->exit = cli_fail(PROGRAM, st);
+    /* A signal during a start or a rebuild has ended the loop, and workers may still use the env. */
+    if (s->is_partial || s->node != NULL)
+        _exit(cli_finish(PROGRAM, s->exit));
     log_free(log);
     env_free(s->env);
     log_output_deinit(&output);

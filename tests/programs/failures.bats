@@ -275,6 +275,27 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     jq -se 'map(select(.error != null and (.error | startswith("XX")))) | length == 0' "$BATS_TEST_TMPDIR/history"
 }
 
+@test "a node that is told to stop while it takes its damaged store down ends without a crash" {
+    three_nodes_with_tables
+    ask_node 1
+    local pid
+    pid=$(cluster_file | jq '.nodes[] | select(.id == 2) | .pid')
+    # A statement that is under way keeps the node from being down at once.
+    PGOPTIONS='' client_of 2 psql -X -c 'select pg_sleep(600)' >/dev/null 2>&1 3>&- &
+    SESSIONS+=($!)
+    is_sleeping() { [ "$(on 1 "select count(*) from pg_stat_activity where query = 'select pg_sleep(600)'")" = 1 ]; }
+    until_true 30 is_sleeping
+    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
+        -print | grep sst
+    meets_damage() {
+        grep -q 'the store is damaged; it is to be rebuilt' "$LINERA_CLUSTER/n2.log" || { linera-admin range lease 1 --to 2 && papers 1 && false; }
+    }
+    until_true 60 meets_damage
+    kill "$pid"
+    until_true 60 refute kill -0 "$pid"
+    refute grep 'assertion failed\|crashed' "$LINERA_CLUSTER/n2.log"
+}
+
 @test "damage that only a compaction meets is mended, too, once no other node is missing" {
     three_nodes_with_tables
     ask_node 1
