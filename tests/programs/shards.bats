@@ -117,7 +117,16 @@ SQL
     local statement
     statement=$(grep -ohm 1 'ALTER .*)' "$told.1")
     [ "$statement" = 'ALTER INDEX "My".event_pkey SET (shards = 8)' ]
-    [[ $(linera-admin doctor || true) == *"in database \"defaultdb\", run $statement"* ]]
+    is_advised() { # the finding ends soon after the load
+        local load found=false
+        load_all 3>&- &
+        load=$!
+        while ! $found && kill -0 "$load" 2>/dev/null; do
+            [[ $(linera-admin doctor || true) != *"in database \"defaultdb\", run $statement"* ]] || found=true
+        done
+        wait "$load" && $found
+    }
+    until_true 60 is_advised
     on 2 "$statement" 60s
     is_split() { load_all && linera-admin range list --table event | grep -q /shard; }
     until_true 60 is_split
