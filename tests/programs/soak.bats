@@ -15,7 +15,7 @@ lap() { # RESULT TEXT
     echo '{"hold_ms":200,"rest_ms":0,"faults":[{"kind":"partition","deaf":[[2,3],[1],[1]]},{"kind":"delay","nodes":[2],"ms":5}]}' >faults
     linera-chaos soak soak --schedule faults --lap 5s --clients 2 --ranges 0 --format json >result 3>&-
     [ "$(jq -c '[.result, .complete, .laps, .faults, .kinds.partition, .kinds.restart]' result)" = '["passed",true,1,2,1,1]' ]
-    [ "$(jq -r '.checks[].name' soak/journal.ndjson | xargs)" = 'recovery append bank register set locks schema backup regions keys replicas old-rows crashes' ]
+    [ "$(jq -r '.checks[].name' soak/journal.ndjson | xargs)" = 'recovery append bank register sums set schema backup regions keys replicas old-rows crashes' ]
     cmp faults soak/schedule.ndjson
     grep -q 'partition 1 | 2 3' soak/report.html
     [ "$(linera-cluster status --dir soak/cluster | grep -c down)" = 3 ]
