@@ -668,6 +668,15 @@ static void drop_ballast_main(struct env *env, void *ballast)
         bucket_drop_soon(env, b->kv, kv_node_id(b->kv), 2 * i);
 }
 
+/* Other work of the node may use the pool for a moment. A bucket that is left behind stays for BUCKET_IDLE_US. */
+static void await_no_bucket(const struct world *w, size_t machine, size_t used_before)
+{
+    for (int us = 0; pool_of(w, machine)->used > used_before; us += 100 * MS) {
+        assert_in_range(us, 0, BUCKET_IDLE_US / 10);
+        lab_pass(w->lab, 100 * MS);
+    }
+}
+
 enum room { ROOM_NOWHERE, ROOM_AT_A_THIRD_NODE, ROOM_AT_ITS_NODE };
 
 /* The gateway deals the right side of the last join, and then sleeps in that of the first. Meanwhile a
@@ -711,10 +720,9 @@ static struct lab_answer lose_bucket(struct world *w, enum room room)
     for (size_t i = 1; i <= MACHINES; i++)
         if (ballast[i].kv != NULL)
             lab_run(w->lab, i, drop_ballast_main, &ballast[i]);
-    lab_pass(w->lab, 100 * MS);
-    for (size_t i = 2; i <= MACHINES; i++) /* the statement has left no bucket behind */
+    for (size_t i = 2; i <= MACHINES; i++)
         if (i != victim)
-            assert_in_range(pool_of(w, i)->used, 0, before[i]);
+            await_no_bucket(w, i, before[i]);
     bring_back(w, victim);
     return *a;
 }
