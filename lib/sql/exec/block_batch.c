@@ -251,13 +251,16 @@ static bool has_dictionaries(const struct loading *l)
     return true;
 }
 
-/* The book's code for one of the block's. NO_DATA: the book is full. */
+/* The book's code for one of the block's. NO_DATA: the book is full, or the string is no value of the
+ * column's type. That is not damage: a dictionary also holds the strings of rows that this scan does
+ * not read, even of other tables. load_datums() then validates only the rows that are read. */
 static status translate(const struct loading *l, const struct segment *s, size_t own, uint32_t *out)
 {
     const struct block_column *c = column_in(l, s);
-    datum                      value;
+    datum                      value = {.s = column_string(s->block, c->field, own)};
 
-    TRY_RETURN(block_string_datum(c, column_string(s->block, c->field, own), &value));
+    if (!type_value_is_sound(c->type, value))
+        return STATUS_NO_DATA;
     return code_book_find(l->loader->book, value.s, out) ? STATUS_OK : STATUS_NO_DATA;
 }
 

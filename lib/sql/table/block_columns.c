@@ -459,7 +459,7 @@ static status damaged_value(const struct type *t)
     return status_new(ST_CORRUPT, "a stored value of type %s is damaged", t->sql_name);
 }
 
-status block_string_datum(const struct block_column *c, slice string, datum *out)
+static status string_datum(const struct block_column *c, slice string, datum *out)
 {
     if (c->type->datum_kind != DATUM_SLICE)
         return type_value_decode(c->type, &string, out);
@@ -474,11 +474,11 @@ static status field_datum(const struct column_block *b, const struct block_colum
     int64_t n = f->encoding == COLUMN_STRINGS ? (int64_t)pos : column_number(b, f, pos);
 
     if (f->encoding == COLUMN_DECIMALS)
-        return block_string_datum(c, column_decimal(f, n, arena_alloc(a, DECIMAL_ROOM)), out);
+        return string_datum(c, column_decimal(f, n, arena_alloc(a, DECIMAL_ROOM)), out);
     if (f->encoding != COLUMN_INTEGERS)
-        return block_string_datum(c, column_string(b, f, (size_t)n), out);
+        return string_datum(c, column_string(b, f, (size_t)n), out);
     if (c->type->datum_kind == DATUM_SLICE)
-        return block_string_datum(c, slice_make(b, 0), out);
+        return string_datum(c, slice_make(b, 0), out);
     *out = c->type->datum_kind == DATUM_BOOL ? (datum){.b = n != 0} : (datum){.i = n};
     return STATUS_OK;
 }

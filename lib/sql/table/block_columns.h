@@ -2,7 +2,10 @@
  *
  * The engine has found the block's fields without a schema. So a block is used column by column only
  * if its fields are delimited as the table's types say, and then each value is the one that
- * table_decode_entry() would give. The rows of any other block are put together and decoded. */
+ * table_decode_entry() would give. The rows of any other block are put together and decoded.
+ *
+ * A block may hold rows of several tables and indexes. Its bounds and dictionaries cover all of them, so
+ * only the value of a row that the scan reads may be reported as damaged. */
 #ifndef LINERA_SQL_TABLE_BLOCK_COLUMNS_H
 #define LINERA_SQL_TABLE_BLOCK_COLUMNS_H
 
@@ -73,9 +76,6 @@ status block_key_integers(const struct column_request *r, const struct column_bl
 status block_datums(const struct column_request *r, const struct column_block *b,
                     const struct block_column *c, struct row_places rows, struct arena *a,
                     datum *out, bool *nulls) MUST_CHECK;
-
-/* A string of an ORIGIN_FIELD as a datum. CORRUPT. */
-status block_string_datum(const struct block_column *c, slice string, datum *out) MUST_CHECK;
 
 /* The whole key and the value of one entry, in `a`. */
 void block_entry(const struct column_block *b, size_t pos, struct arena *a, slice *key,
