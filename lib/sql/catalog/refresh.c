@@ -122,6 +122,12 @@ static status refresh_in(struct catalog *c, struct txn *t, struct reading *r)
     install(c, r, txn_read_ts(t));
     if (h->version < from || noted != c->refreshed)
         snapshots_forget(c);
+    /* Changes that cancel out install nothing here. But a worker may hold the state between them, and
+     * refreshes only when this version rises. A full read cannot see a purge, so it assumes one. */
+    if (h->version != from)
+        c->version = ++c->version_last;
+    if (h->version != from && r->is_all)
+        c->version_lasting = c->version;
     if (h->version != from || noted != c->refreshed)
         c->head_since = txn_read_ts(t);
     c->head_version = h->version;

@@ -2,7 +2,10 @@
  *
  * A worker has a cache of its own, and is to it what a node is: head.h. But it has no lease. It
  * relies on its home's lease while it has followed the version that this has proved. The values of
- * sequences are the home's too. */
+ * sequences are the home's too.
+ *
+ * A worker's cache can be ahead of the home's. So the home's version rises with every change of the
+ * head, even if its descriptors stay the same. */
 #ifndef LINERA_SQL_CATALOG_WORKERS_H
 #define LINERA_SQL_CATALOG_WORKERS_H
 
