@@ -266,24 +266,31 @@ status compute_until_failure(struct batch *b, status (*compute)(void *ctx, const
     return st;
 }
 
+/* Must precede each op_class.rewind, wherever the last pass has stopped. */
+static void end_pass(struct op *op)
+{
+    st_clear(op->failure);
+    op->failure = STATUS_OK;
+    op->input_left = 0;
+    end_shared_work(op);
+    if (op->class->leave_arena != NULL)
+        op->class->leave_arena(op);
+    arena_reset(op->arena);
+}
+
 status op_rewind(struct op *op)
 {
     const struct plan_node *n = op->node;
 
     if (n->want != NULL && n->kind != PLAN_RECURSIVE_UNION) /* the top of a query level */
         subplans_renew(op->x, n->query);
-    st_clear(op->failure);
-    op->failure = STATUS_OK;
-    op->input_left = 0;
     op->stats.loops++;
     op->stats.in_loop = false;
-    end_shared_work(op);
-    if (op->class->leave_arena != NULL)
-        op->class->leave_arena(op);
-    arena_reset(op->arena);
+    end_pass(op);
     if (op->full_passes >= PASSES_BEFORE_CACHE && !op->cache_tried) {
         op->cache_tried = true;
         TRY_RETURN(scan_cache_new(op, &op->cache));
+        end_pass(op);
     }
     if (op->cache != NULL)
         TRY_RETURN(scan_cache_seek(op->cache, &op->from_cache));

@@ -9,7 +9,8 @@
 #include "sql/exec/op.h"
 
 /* Read all raw rows of `op`. The caller owns *out, which is NULL if the operator is no such scan or
- * its rows exceed work_mem. The operator must be rewound before it is read again. MAY_YIELD. */
+ * its rows exceed work_mem. This is a pass of its own, and may stop at any row: the caller ends it and
+ * rewinds the operator. MAY_YIELD. */
 status scan_cache_new(struct op *op, struct scan_cache **out) MUST_CHECK;
 /* Accepts NULL. */
 void   scan_cache_free(struct scan_cache *c);
