@@ -5,8 +5,10 @@
  * entry with the greatest one is the newest, and of equal ones that of the later run. The time of
  * the commit is known last, so ingestion gives one timestamp to all.
  *
- * Only engines with tables have runs. All of it belongs to the engine's worker. After a crash
- * nothing is left of runs that were not ingested. */
+ * Only engines with tables have runs. The engine's thread opens, writes, settles and ingests them. A
+ * maker on a worker (env/worker.h) reads and closes them on its own thread, but never during one of
+ * those calls. An iterator stays on the thread that opened it. After a crash nothing is left of runs
+ * that were not ingested. */
 #ifndef LINERA_STORAGE_RUNS_H
 #define LINERA_STORAGE_RUNS_H
 

@@ -6,7 +6,7 @@
  * What a rollback to a savepoint undoes stays in the runs; its statements are remembered as dead.
  * A node that has the only replicas ingests the runs at the commit, without passing the log.
  * Otherwise the commit reads them in order, and sends them in pieces (kv/bulk.h).
- * Runs belong to the engine, so the home of a worker does all that touches them (env/home.h). */
+ * Runs belong to the engine, so the home writes them (env/home.h). A worker reads them itself. */
 #include "base/assert.h"
 #include "base/sort.h"
 #include "env/home.h"
@@ -42,7 +42,6 @@ struct spilled {
 };
 
 HOME_ASK_VOID(engine_runs_conceal, (struct engine_runs *, r));
-HOME_ASK_VOID(engine_runs_close, (struct engine_runs *, r));
 HOME_ASK_VOID(engine_runs_iter_close, (struct engine_runs_iter *, it));
 HOME_CALL(status, engine_runs_write, (struct engine_runs *, r), (engine_run_fn *, next),
           (void *, ctx));
@@ -131,15 +130,12 @@ static status find_in_runs(struct txn *t, slice key, uint32_t seq, struct arena 
     return borrowed_value_keep(a, &out->value);
 }
 
-HOME_CALL(status, find_in_runs, (struct txn *, t), (slice, key), (uint32_t, seq),
-          (struct arena *, a), (struct own_write *, out));
-
 status txn_find_spilled(struct txn *t, slice key, uint32_t seq, struct arena *a,
                         struct own_write *out)
 {
     *out = (struct own_write){.is_one = false};
     if (UNLIKELY(t->spilled != NULL))
-        TRY_RETURN(HERE_OR_HOME(find_in_runs)(t, key, seq, a, out));
+        TRY_RETURN(find_in_runs(t, key, seq, a, out));
     if (!out->is_one && buffer_range_deleted(&t->buffer, key, seq))
         out->is_one = out->tombstone = true;
     return STATUS_OK;
@@ -221,19 +217,15 @@ out:
     return st;
 }
 
-HOME_CALL(status, spill_scan_next, (struct spill_scan *, s));
-
 status spill_scan_next(struct spill_scan *s)
 {
-    if (on_worker())
-        return spill_scan_next_at_home(s);
     return s->reverse ? settle_backward(s, s->key) : settle_forward(s, s->at);
 }
 
-static status open_scan(struct txn *t, slice start, slice end, bool reverse, uint32_t seq,
-                        slice from, struct spill_scan **out)
+status spill_scan_open(struct txn *t, slice start, slice end, bool reverse, uint32_t seq,
+                       slice from, struct spill_scan **out)
 {
-    struct heap                   *heap = env_heap(env_or_home(t->system->env));
+    struct heap                   *heap = env_heap(t->system->env);
     struct spill_scan             *s = heap_must_alloc(heap, 1, sizeof *s);
     const struct engine_run_entry *e;
     char                           last[TXN_KEY_SIZE_MAX + 1];
@@ -260,20 +252,11 @@ fail:
     return st;
 }
 
-HOME_CALL(status, open_scan, (struct txn *, t), (slice, start), (slice, end), (bool, reverse),
-          (uint32_t, seq), (slice, from), (struct spill_scan **, out));
-
-status spill_scan_open(struct txn *t, slice start, slice end, bool reverse, uint32_t seq,
-                       slice from, struct spill_scan **out)
-{
-    return HERE_OR_HOME(open_scan)(t, start, end, reverse, seq, from, out);
-}
-
 void spill_scan_close(struct spill_scan *s)
 {
     if (s == NULL)
         return;
-    HERE_OR_HOME(engine_runs_iter_close)(s->it);
+    engine_runs_iter_close(s->it);
     buf_deinit(&s->row);
     heap_free(s);
 }
@@ -447,7 +430,7 @@ void spill_free(struct txn *t)
 
     if (s == NULL)
         return;
-    HERE_OR_HOME(engine_runs_close)(s->runs);
+    engine_runs_close(s->runs);
     buf_deinit(&s->claim_start);
     buf_deinit(&s->claim_end);
     heap_free(s->dead);

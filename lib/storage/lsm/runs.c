@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "env/home.h"
 #include "storage/lsm/bloom.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/table_writer.h"
@@ -22,6 +23,7 @@ enum {
 
 struct engine_runs {
     struct lsm        *lsm;
+    struct lsm        *reader; /* of a maker on a worker; NULL before its first read */
     struct version_set set;
     uint64_t           size;
     struct buf         gap_start,
@@ -68,18 +70,44 @@ status lsm_runs_open(struct engine *e, struct engine_runs **out)
     return STATUS_OK;
 }
 
+/* What reads tables on the running thread. A worker's usual reader would keep its copies of the tables
+ * beyond the ingestion, which changes their timestamps. */
+static struct lsm *reader_of(struct engine_runs *r)
+{
+    if (!on_worker())
+        return r->lsm;
+    if (r->reader == NULL) {
+        r->reader = lsm_of(lsm_reader_new(running_worker, &r->lsm->base));
+        r->reader->base.env = running_worker;
+        r->reader->base.home = &r->lsm->base;
+        ASSERT(r->key.size == 0);
+        buf_init(&r->key, r->reader->heap);
+        buf_init(&r->value, r->reader->heap);
+    }
+    return r->reader;
+}
+
+static void free_runs(struct engine_runs *r)
+{
+    version_set_deinit(&r->set, file_gone);
+    lsm_joining_deinit(&r->joining);
+    buf_deinit(&r->gap_start);
+    buf_deinit(&r->gap_end);
+    heap_free(r);
+}
+
+HOME_ASK_VOID(free_runs, (struct engine_runs *, r));
+
 void engine_runs_close(struct engine_runs *r)
 {
     if (r == NULL)
         return;
     lsm_table_value_release(&r->held);
-    version_set_deinit(&r->set, file_gone);
-    lsm_joining_deinit(&r->joining);
     buf_deinit(&r->key);
     buf_deinit(&r->value);
-    buf_deinit(&r->gap_start);
-    buf_deinit(&r->gap_end);
-    heap_free(r);
+    if (r->reader != NULL)
+        lsm_reader_free(&r->reader->base);
+    HERE_OR_HOME(free_runs)(r);
 }
 
 void engine_runs_conceal(struct engine_runs *r)
@@ -291,30 +319,30 @@ status engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
 
 /* ---- one key ---- */
 
-static status look_in(struct engine_runs *r, struct version_table *vt, uint64_t hash,
+static status look_in(struct engine_runs *r, struct lsm *l, struct version_table *vt, uint64_t hash,
                       uint64_t revision)
 {
     struct lsm_table *t;
 
     if (vt->meta.ts_min > revision || !table_meta_covers(&vt->meta, buf_slice(&r->key)))
         return STATUS_OK;
-    TRY_RETURN(lsm_table_of(r->lsm, vt, &t));
+    TRY_RETURN(lsm_table_of(l, vt, &t));
     return lsm_table_get(t, buf_slice(&r->key), hash, revision, &r->held);
 }
 
 /* What comes first is the newest: revisions do not fall from run to run. */
-static status look(struct engine_runs *r, uint64_t revision)
+static status look(struct engine_runs *r, struct lsm *l, uint64_t revision)
 {
     const struct version *v = r->set.current;
     uint64_t              hash = bloom_hash(buf_slice(&r->key));
 
     for (size_t i = 0; i < v->levels[0].count && !r->held.found; i++)
-        TRY_RETURN(look_in(r, v->levels[0].tables[i], hash, revision));
+        TRY_RETURN(look_in(r, l, v->levels[0].tables[i], hash, revision));
     for (unsigned level = 1; level < LSM_LEVELS && !r->held.found; level++) {
         struct version_table *vt = version_find(v, level, buf_slice(&r->key));
 
         if (vt != NULL)
-            TRY_RETURN(look_in(r, vt, hash, revision));
+            TRY_RETURN(look_in(r, l, vt, hash, revision));
     }
     return STATUS_OK;
 }
@@ -322,6 +350,8 @@ static status look(struct engine_runs *r, uint64_t revision)
 status engine_runs_get(struct engine_runs *r, slice key, uint64_t revision, bool *found,
                        struct engine_run_entry *out)
 {
+    struct lsm *l = reader_of(r);
+
     lsm_table_value_release(&r->held);
     *found = r->held.found = false;
     if (is_in_gap(r, key))
@@ -329,7 +359,7 @@ status engine_runs_get(struct engine_runs *r, slice key, uint64_t revision, bool
     buf_reset(&r->key);
     buf_put_u8(&r->key, LSM_SPACE_DATA);
     buf_append_slice(&r->key, key);
-    TRY_RETURN(look(r, revision));
+    TRY_RETURN(look(r, l, revision));
     *found = r->held.found;
     if (*found) {
         lsm_table_value_load(&r->held, &r->value);
@@ -343,6 +373,7 @@ status engine_runs_get(struct engine_runs *r, slice key, uint64_t revision, bool
 
 struct engine_runs_iter {
     struct engine_runs     *runs;
+    struct lsm             *reader;
     struct lsm_state        state;
     struct lsm_cursor      *cursor;
     struct buf              bounds, key;
@@ -353,19 +384,21 @@ struct engine_runs_iter {
 status engine_runs_iter_open(struct engine_runs *r, slice start, slice end,
                              struct engine_runs_iter **out)
 {
-    struct engine_runs_iter *it = heap_must_alloc(r->lsm->heap, 1, sizeof *it);
+    struct lsm              *l = reader_of(r);
+    struct engine_runs_iter *it = heap_must_alloc(l->heap, 1, sizeof *it);
     struct lsm_interest      wanted = {.ts_max = HLC_TS_MAX};
     status                   st;
 
     it->runs = r;
+    it->reader = l;
     it->state.version = version_ref(r->set.current);
-    buf_init(&it->bounds, r->lsm->heap);
-    buf_init(&it->key, r->lsm->heap);
+    buf_init(&it->bounds, l->heap);
+    buf_init(&it->key, l->heap);
     it->span = lsm_span_of(&it->bounds, LSM_SPACE_DATA, start, end);
     wanted.start = it->span.start;
     wanted.end = it->span.end;
-    r->lsm->readers++;
-    st = lsm_state_cursor(r->lsm, &it->state, &wanted, &it->cursor);
+    l->readers++;
+    st = lsm_state_cursor(l, &it->state, &wanted, &it->cursor);
     if (st_ok(st))
         *out = it;
     else
@@ -373,14 +406,19 @@ status engine_runs_iter_open(struct engine_runs *r, slice start, slice end,
     return st;
 }
 
+HOME_ASK_VOID(version_unref, (struct version *, v));
+
 void engine_runs_iter_close(struct engine_runs_iter *it)
 {
     if (it == NULL)
         return;
     if (it->cursor != NULL)
         it->cursor->ops->close(it->cursor);
-    it->runs->lsm->readers--;
-    lsm_state_release(&it->state);
+    it->reader->readers--;
+    if (it->state.version == it->runs->set.current)
+        version_unref(it->state.version);
+    else /* the last reference may delete files */
+        HERE_OR_HOME(version_unref)(it->state.version);
     buf_deinit(&it->bounds);
     buf_deinit(&it->key);
     heap_free(it);
