@@ -8,9 +8,16 @@
 #include "kv/kv.h"
 #include "kv/lock/advisory_key.h"
 
-/* The latest env_mono_us() at which all locks of `t` are known to have been held; 0: nothing is
- * known at the moment. Asks in the background for a later one. Never yields. */
-uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t);
+/* A session may hold thousands of locks. On a worker, each function here makes at most one call to the
+ * store's thread for all of `txns`. */
+
+/* Set held_us[i] to the latest env_mono_us() at which all locks of txns[i] are known to have been held;
+ * 0: nothing is known at the moment. Asks in the background for a later one. Never yields. */
+void kv_locks_held_at(struct kv *kv, struct kv_txn *const *txns, size_t count, uint64_t *held_us);
+
+/* kv_confirm_locks() for each, up to the first error. That one is of txns[*failed]. */
+status MAY_YIELD kv_confirm_each(struct kv *kv, struct kv_txn *const *txns, size_t count,
+                                 enum kv_certainty certainty, size_t *failed) MUST_CHECK;
 
 /* kv_end() for each, and wait until the stores that answer have released the locks. */
 void MAY_YIELD kv_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count);

@@ -223,12 +223,10 @@ uint64_t locks_sure_until_us(struct kv *kv, const struct kv_txn *t)
     return until_us;
 }
 
-uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t)
+static uint64_t held_at(struct kv *kv, struct kv_txn *t)
 {
     uint64_t held_us = env_mono_us(kv->env);
 
-    if (on_worker())
-        return relay_locks_held_at(kv, t);
     if (t->owner.lost || !own_leases_hold(kv, t, 0))
         return 0;
     if (t->claims == NULL)
@@ -241,6 +239,26 @@ uint64_t kv_locks_held_at(struct kv *kv, struct kv_txn *t)
         held_us = MIN(held_us, g->held_us);
     }
     return held_us;
+}
+
+void kv_locks_held_at(struct kv *kv, struct kv_txn *const *txns, size_t count, uint64_t *held_us)
+{
+    if (on_worker()) {
+        relay_locks_held_at(kv, txns, count, held_us);
+        return;
+    }
+    for (size_t i = 0; i < count; i++)
+        held_us[i] = held_at(kv, txns[i]);
+}
+
+status kv_confirm_each(struct kv *kv, struct kv_txn *const *txns, size_t count,
+                       enum kv_certainty certainty, size_t *failed)
+{
+    if (on_worker())
+        return relay_confirm_each(kv, txns, count, certainty, failed);
+    for (*failed = 0; *failed < count; ++*failed)
+        TRY_RETURN(kv_confirm_locks(kv, txns[*failed], certainty));
+    return STATUS_OK;
 }
 
 /* For how long the locks in this store's table are safe by catalog_lease.h; 0: it does not apply. */

@@ -106,9 +106,8 @@ static void show_observed(const struct kv_txn *t, struct fast_observations *out)
     }
 }
 
-static void arrive(struct env *home, void *arg)
+static void update_proxy(const struct trip *trip)
 {
-    struct trip   *trip = arg;
     struct kv_txn *t = &trip->proxy->txn;
 
     fast_gather_lane(trip->proxy->lane);
@@ -117,7 +116,12 @@ static void arrive(struct env *home, void *arg)
     t->client = trip->shown.client;
     t->records_limit = trip->shown.records_limit;
     take_progress(t, &trip->shown);
-    trip->fn(home, trip->args);
+}
+
+static void report_proxy(struct trip *trip)
+{
+    struct kv_txn *t = &trip->proxy->txn;
+
     trip->shown = show(t);
     trip->shown.hold_count = t->owner.hold_count;
     trip->shown.claim_count = bulk_lock_count(t) - t->owner.hold_count;
@@ -130,25 +134,85 @@ static void arrive(struct env *home, void *arg)
         trip->shown.traffic = kv_traffic(t);
 }
 
+static void arrive(struct env *home, void *arg)
+{
+    struct trip *trip = arg;
+
+    update_proxy(trip);
+    trip->fn(home, trip->args);
+    report_proxy(trip);
+}
+
+static struct trip begin_trip(struct kv_txn *t, env_fn *fn, void *args)
+{
+    t->relay.proxy->needs_letter = true;
+    t->relay.trips_under_way++;
+    return (struct trip){t->relay.proxy, fn, args, show(t)};
+}
+
+static void end_trip(struct kv_txn *t, const struct trip *trip)
+{
+    t->relay.trips_under_way--;
+    take_progress(t, &trip->shown);
+    t->owner.hold_count = trip->shown.hold_count;
+    t->global.count = trip->shown.global_count;
+    t->relay.claim_count = trip->shown.claim_count;
+    t->relay.claims_size = trip->shown.claims_size;
+    t->relay.sure_until_us = trip->shown.sure_until_us;
+    t->relay.has_contacts = trip->shown.has_contacts;
+    trip->proxy->snapshot = trip->shown.snapshot;
+    trip->proxy->observed = trip->shown.observed;
+    trip->proxy->traffic = trip->shown.traffic;
+}
+
 /* `how` is env_call_home() or env_ask_home(). `args` name the proxy in place of `t`. */
 static void travel(struct kv_txn *t, void (*how)(env_fn *fn, void *arg), env_fn *fn, void *args)
 {
-    struct trip trip = {t->relay.proxy, fn, args, show(t)};
+    struct trip trip = begin_trip(t, fn, args);
 
-    t->relay.proxy->needs_letter = true;
-    t->relay.trips_under_way++;
     how(arrive, &trip);
-    t->relay.trips_under_way--;
-    take_progress(t, &trip.shown);
-    t->owner.hold_count = trip.shown.hold_count;
-    t->global.count = trip.shown.global_count;
-    t->relay.claim_count = trip.shown.claim_count;
-    t->relay.claims_size = trip.shown.claims_size;
-    t->relay.sure_until_us = trip.shown.sure_until_us;
-    t->relay.has_contacts = trip.shown.has_contacts;
-    trip.proxy->snapshot = trip.shown.snapshot;
-    trip.proxy->observed = trip.shown.observed;
-    trip.proxy->traffic = trip.shown.traffic;
+    end_trip(t, &trip);
+}
+
+/* One call for several transactions. */
+struct trip_batch {
+    struct trip *trips;
+    size_t       count;
+};
+
+static void arrive_batch(struct env *home, void *arg)
+{
+    const struct trip_batch *b = arg;
+
+    for (size_t i = 0; i < b->count; i++)
+        update_proxy(&b->trips[i]);
+    b->trips->fn(home, b->trips->args);
+    for (size_t i = 0; i < b->count; i++)
+        report_proxy(&b->trips[i]);
+}
+
+/* As travel(), for at least one transaction. `txns` points into `args`: during the call the array of the
+ * proxies replaces that of the transactions. */
+static void travel_batch(struct kv *kv, struct kv_txn *const **txns, size_t count,
+                         void (*how)(env_fn *fn, void *arg), env_fn *fn, void *args)
+{
+    struct heap          *heap = env_heap(running_worker);
+    struct kv_txn *const *own = *txns;
+    struct kv_txn       **proxies = heap_must_alloc(heap, count, sizeof *proxies);
+    struct trip_batch     b = {heap_must_alloc(heap, count, sizeof *b.trips), count};
+
+    ASSERT(count > 0);
+    for (size_t i = 0; i < count; i++) {
+        proxies[i] = proxy_of(kv, own[i]);
+        b.trips[i] = begin_trip(own[i], fn, args);
+    }
+    *txns = proxies;
+    how(arrive_batch, &b);
+    *txns = own;
+    for (size_t i = 0; i < count; i++)
+        end_trip(own[i], &b.trips[i]);
+    heap_free(b.trips);
+    heap_free(proxies);
 }
 
 struct kv_traffic relay_traffic(const struct kv_txn *t)
@@ -536,6 +600,22 @@ status relay_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty ce
     return x.result;
 }
 
+HOME_ARGS(status, kv_confirm_each, (struct kv *, kv), (struct kv_txn *const *, txns),
+          (size_t, count), (enum kv_certainty, certainty), (size_t *, failed));
+
+status relay_confirm_each(struct kv *kv, struct kv_txn *const *txns, size_t count,
+                          enum kv_certainty certainty, size_t *failed)
+{
+    struct kv_confirm_each_args x = {kv, txns, count, certainty, failed, STATUS_OK};
+    size_t                      sure = 0;
+
+    while (sure < count && !txns[sure]->owner.lost && is_sure(kv, txns[sure], certainty))
+        sure++;
+    if (sure < count)
+        travel_batch(kv, &x.txns, count, env_call_home, kv_confirm_each_run, &x);
+    return x.result;
+}
+
 HOME_ARGS_VOID(kv_undo_locks, (struct kv *, kv), (struct kv_txn *, t), (uint32_t, stage));
 
 void relay_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
@@ -552,14 +632,15 @@ bool relay_keeps_waiting(const struct kv *kv, const struct kv_txn *t)
     return t->relay.proxy != NULL && kv_keeps_waiting_at_home(kv, &t->relay.proxy->txn);
 }
 
-HOME_ARGS(uint64_t, kv_locks_held_at, (struct kv *, kv), (struct kv_txn *, t));
+HOME_ARGS_VOID(kv_locks_held_at, (struct kv *, kv), (struct kv_txn *const *, txns), (size_t, count),
+               (uint64_t *, held_us));
 
-uint64_t relay_locks_held_at(struct kv *kv, struct kv_txn *t)
+void relay_locks_held_at(struct kv *kv, struct kv_txn *const *txns, size_t count, uint64_t *held_us)
 {
-    struct kv_locks_held_at_args x = {kv, proxy_of(kv, t), 0};
+    struct kv_locks_held_at_args x = {kv, txns, count, held_us};
 
-    travel(t, env_ask_home, kv_locks_held_at_run, &x);
-    return x.result;
+    if (count > 0)
+        travel_batch(kv, &x.txns, count, env_ask_home, kv_locks_held_at_run, &x);
 }
 
 HOME_ARGS(bool, kv_lock_span, (struct kv *, kv), (struct kv_txn *, t), (slice, first),

@@ -37,15 +37,18 @@ bool MAY_YIELD relay_scan_here(struct kv *kv, const struct kv_read *read, struct
 /* As of the transaction's last trip. */
 struct kv_traffic relay_traffic(const struct kv_txn *t);
 
-bool     relay_leads_key(const struct kv *kv, slice key);
-bool     relay_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
-uint64_t relay_locks_held_at(struct kv *kv, struct kv_txn *t);
-void     relay_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global);
-void     relay_save_observed(const struct kv_txn *t, struct buf *out);
-void     relay_restore_observed(struct kv_txn *t, slice saved);
-hlc_ts   relay_observed_at(const struct kv_txn *t, uint64_t node);
-void     relay_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key,
-                             hlc_ts observed);
+bool   relay_leads_key(const struct kv *kv, slice key);
+bool   relay_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
+void   relay_locks_held_at(struct kv *kv, struct kv_txn *const *txns, size_t count,
+                           uint64_t *held_us);
+status relay_confirm_each(struct kv *kv, struct kv_txn *const *txns, size_t count,
+                          enum kv_certainty certainty, size_t *failed);
+void   relay_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global);
+void   relay_save_observed(const struct kv_txn *t, struct buf *out);
+void   relay_restore_observed(struct kv_txn *t, slice saved);
+hlc_ts relay_observed_at(const struct kv_txn *t, uint64_t node);
+void   relay_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key,
+                           hlc_ts observed);
 
 bool             relay_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last);
 /* As bulk_condense_locks() and bulk_commit(); the home calls w->next. */

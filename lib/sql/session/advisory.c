@@ -8,6 +8,7 @@
 
 enum {
     LOCK_COST = 512,           /* bytes, with the lock table's part */
+    BATCH_LOCKS = 256,         /* that are checked in one call to the store's thread */
     WATCH_US = 100 * 1000,     /* also for a client that has gone during a statement */
     UNPROVED_US = 1800 * 1000, /* a store keeps the locks of a silent node for two seconds */
 };
@@ -54,6 +55,17 @@ static struct advisory_lock *next_lock(const struct sql_session *s, size_t *at)
     return hmap_count(&s->advisory.by_key) > 0 && hmap_next(&s->advisory.by_key, at, &key, &l)
                ? l
                : NULL;
+}
+
+/* As next_lock(), for the holders of up to BATCH_LOCKS locks. Returns their number. */
+static size_t next_holders(const struct sql_session *s, size_t *at, struct kv_txn **out)
+{
+    struct advisory_lock *l;
+    size_t                count = 0;
+
+    while (count < BATCH_LOCKS && (l = next_lock(s, at)) != NULL)
+        out[count++] = &l->holder;
+    return count;
 }
 
 /* ---- releasing ---- */
@@ -179,26 +191,33 @@ static status end_session(struct sql_session *s)
     return status_new(ST_ADMIN_SHUTDOWN, "the session is ending");
 }
 
-static status confirm(struct sql_session *s, struct advisory_lock *l, enum kv_certainty certainty)
+static status confirm(struct sql_session *s, struct kv_txn *const *holders, size_t count,
+                      enum kv_certainty certainty)
 {
-    status st = kv_confirm_locks(kv_of(s), &l->holder, certainty);
+    size_t failed;
+    status st = kv_confirm_each(kv_of(s), holders, count, certainty, &failed);
 
     if (status_code(st) != ST_SERIALIZATION)
         return st;
     s->is_final = true;
-    if (l->count == 0)
+    if (CONTAINER_OF(holders[failed], struct advisory_lock, holder)->count == 0)
         return st;
     st_clear(st);
     return end_session(s);
 }
 
+static status confirm_all(struct sql_session *s, enum kv_certainty certainty)
+{
+    struct kv_txn *holders[BATCH_LOCKS];
+
+    for (size_t at = 0, count; (count = next_holders(s, &at, holders)) > 0;)
+        TRY_RETURN(confirm(s, holders, count, certainty));
+    return STATUS_OK;
+}
+
 status advisory_confirm(struct sql_session *s)
 {
-    struct advisory_lock *l;
-
-    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;)
-        TRY_RETURN(confirm(s, l, KV_LOCKS_RECENT));
-    return STATUS_OK;
+    return confirm_all(s, KV_LOCKS_RECENT);
 }
 
 /* The commit proves the locks of its own transaction only, so that takes each lock too. Its weaker
@@ -219,29 +238,39 @@ status advisory_fence(struct sql_session *s)
         if (txn_has_writes(s->txn) && !kv_is_alone(kv_of(s)))
             TRY_RETURN(fence(s, l, &is_taken_away));
         l->holder.owner.lost |= is_taken_away;
-        TRY_RETURN(confirm(s, l, KV_LOCKS_CURRENT));
     }
-    return STATUS_OK;
+    return confirm_all(s, KV_LOCKS_CURRENT);
+}
+
+/* Whether one of the locks belongs to the session and is lost, or may be. */
+static bool may_be_lost(struct sql_session *s, struct kv_txn *const *holders, size_t count)
+{
+    uint64_t held_us[BATCH_LOCKS], now_us = env_mono_us(s->server->env);
+
+    kv_locks_held_at(kv_of(s), holders, count, held_us);
+    for (size_t i = 0; i < count; i++) {
+        struct advisory_lock *l = CONTAINER_OF(holders[i], struct advisory_lock, holder);
+
+        l->held_us = MAX(l->held_us, held_us[i]);
+        if (l->count > 0 && (l->holder.owner.lost || l->held_us + UNPROVED_US < now_us))
+            return true;
+    }
+    return false;
 }
 
 uint64_t advisory_watch(struct sql_session *s)
 {
-    uint64_t              now_us;
-    struct advisory_lock *l;
+    struct kv_txn *holders[BATCH_LOCKS];
 
     if (LIKELY(hmap_count(&s->advisory.by_key) == 0) || s->terminated)
         return 0;
-    now_us = env_mono_us(s->server->env);
-    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
-        uint64_t held_us = kv_locks_held_at(kv_of(s), &l->holder);
-
-        l->held_us = MAX(l->held_us, held_us);
-        if (l->count > 0 && (l->holder.owner.lost || l->held_us + UNPROVED_US < now_us)) {
+    for (size_t at = 0, count; (count = next_holders(s, &at, holders)) > 0;) {
+        if (may_be_lost(s, holders, count)) {
             st_clear(end_session(s));
             return 0;
         }
     }
-    return now_us + WATCH_US;
+    return env_deadline(s->server->env, WATCH_US);
 }
 
 /* REPEATABLE READ keeps its snapshot, as in PostgreSQL. READ COMMITTED takes a new one anyway. */
@@ -352,7 +381,8 @@ static status unlock(const struct named_lock *n, unsigned flags, datum *out)
         return STATUS_OK;
     }
     s->is_final = s->context.touched_outside = true;
-    TRY_RETURN(confirm(s, l, KV_LOCKS_CURRENT)); /* true says that it was held up to here */
+    /* True says that it was held up to here. */
+    TRY_RETURN(confirm(s, &(struct kv_txn *){&l->holder}, 1, KV_LOCKS_CURRENT));
     l->count--;
     if (!is_used(l))
         release(s, &(struct kv_txn *){&l->holder}, 1);
