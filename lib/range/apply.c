@@ -2,13 +2,13 @@
  * only on the entry and the state, so all replicas skip an invalid one alike.
  *
  * Consecutive commands share one batch of the engine, which has the applied index of the last. */
+#include "range/knobs.h"
 #include "range/store_internal.h"
 #include "rpc/version.h"
 
 enum {
-    APPLY_BYTES_MAX = 256 << 10, /* of a batch; after it other fibers have a turn */
-    CUT_BYTES = 256 << 10,       /* applied between two attempts to shorten the log */
-    CUT_ENTRIES = 1024,          /* the same */
+    CUT_BYTES = 256 << 10, /* applied between two attempts to shorten the log */
+    CUT_ENTRIES = 1024,    /* the same */
 };
 
 /* A command of the batch that is being built. */
@@ -104,7 +104,7 @@ static status finish_commands(struct applier *a)
     report(a);
     engine_batch_reset(&a->batch);
     a->count = 0;
-    if (size >= APPLY_BYTES_MAX)
+    if (KNOB_REACHED(size, APPLY_BATCH_SIZE))
         env_yield(r->s->env);
     return STATUS_OK;
 }
@@ -480,8 +480,8 @@ static status apply_from_log(struct applier *a, uint64_t index)
     status             st = finish_commands(a);
 
     if (st_ok(st))
-        st = raft_log_read(r->s->log, r->range_id, index, r->apply_end, APPLY_BYTES_MAX, arena,
-                           &entries, &count);
+        st = raft_log_read(r->s->log, r->range_id, index, r->apply_end, KNOB(APPLY_BATCH_SIZE),
+                           arena, &entries, &count);
     for (size_t i = 0; st_ok(st) && i < count && entries[i].index == next_index(a); i++) {
         if (is_command(r, &entries[i]))
             st = apply_command(a, &entries[i]);
@@ -502,7 +502,7 @@ static status apply_next(struct applier *a)
     if (!is_command(a->r, e))
         return apply_alone(a, e);
     TRY_RETURN(apply_command(a, e));
-    return a->batch.ops.size >= APPLY_BYTES_MAX ? finish_commands(a) : STATUS_OK;
+    return KNOB_REACHED(a->batch.ops.size, APPLY_BATCH_SIZE) ? finish_commands(a) : STATUS_OK;
 }
 
 /* ---- the log's length ---- */
@@ -523,7 +523,7 @@ static void cut_log(struct replica *r)
 {
     uint64_t index = r->role == RAFT_LEADER ? needed_by_none(r) : MIN(r->compacted, r->applied);
 
-    if (r->log_bytes >= r->s->o.log_size_max && r->snapshots == 0)
+    if (KNOB_HIT(RAFT_LOG_SIZE_MAX, r->log_bytes >= r->s->o.log_size_max && r->snapshots == 0))
         index = r->applied;
     if (index > r->compacted)
         r->compacted = index;

@@ -20,6 +20,7 @@
  *
  * Parts whose last entry does not come are void with the first entry of the next term. */
 #include "range/keys.h"
+#include "range/knobs.h"
 #include "range/pace.h"
 #include "range/store_internal.h"
 
@@ -38,7 +39,7 @@ enum {
 
 bool parts_wanted(const struct store *s, slice batch)
 {
-    return batch.size > s->o.part_size;
+    return KNOB_HIT(RAFT_ENTRY_SIZE, batch.size > s->o.part_size);
 }
 
 /* The replica, while it can propose under the lease still. */

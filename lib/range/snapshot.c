@@ -23,12 +23,12 @@
 
 #include "range/erase_internal.h"
 #include "range/keys.h"
+#include "range/knobs.h"
 #include "range/pb.h"
 #include "range/threshold.h"
 #include "storage/ingest.h"
 
 enum {
-    CHUNK_SIZE = 256 << 10,
     FAR_CHUNK_MAX = 2 << 20,
     RESUME_US = 30 * 1000 * 1000,
     RESUME_PAUSE_US = 200 * 1000,
@@ -185,7 +185,7 @@ static size_t chunk_size(const struct outgoing *g)
 {
     uint64_t size = g->s->o.snapshot_rate / 1000 * rpc_distance_us(g->s->o.rpc, g->node_id) / 1000;
 
-    return MAX(MIN(size, (uint64_t)FAR_CHUNK_MAX), (uint64_t)CHUNK_SIZE);
+    return MAX(MIN(size, (uint64_t)FAR_CHUNK_MAX), (uint64_t)KNOB(SNAPSHOT_CHUNK_SIZE));
 }
 
 static status offer(struct outgoing *g)
@@ -295,7 +295,7 @@ static status send_span(struct outgoing *g, enum engine_iter_mode mode, slice st
             st = add_entry(&g->ops, mode, it);
         else if (env_yield_due(g->s->env))
             env_yield(g->s->env);
-        if (st_ok(st) && engine_batch_size(&g->ops) >= CHUNK_SIZE &&
+        if (st_ok(st) && KNOB_REACHED(engine_batch_size(&g->ops), SNAPSHOT_CHUNK_SIZE) &&
             engine_batch_size(&g->ops) >= chunk_size(g))
             st = send_chunk(g);
         if (st_ok(st))

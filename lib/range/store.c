@@ -3,13 +3,12 @@
 #include "range/store_internal.h"
 
 #include "range/keys.h"
+#include "range/knobs.h"
 
 enum {
     HEARTBEAT_US = 30 * 1000,
     SUPPORT_US = 200 * 1000,
     TICK_US = 10 * 1000,
-    PART_SIZE = 256 << 10,
-    LOG_SIZE_MAX = 64 << 20,
     SNAPSHOT_RATE = 16 << 20,
     HAND_OVER_US = 1000 * 1000,
     RATE_WINDOW_US = 1000 * 1000,
@@ -202,8 +201,8 @@ static void set_options(struct store *s, const struct store_options *o)
     s->o.heartbeat_us = o->heartbeat_us != 0 ? o->heartbeat_us : HEARTBEAT_US;
     s->o.support_us = o->support_us != 0 ? o->support_us : SUPPORT_US;
     s->o.tick_us = o->tick_us != 0 ? o->tick_us : TICK_US;
-    s->o.part_size = o->part_size != 0 ? o->part_size : PART_SIZE;
-    s->o.log_size_max = o->log_size_max != 0 ? o->log_size_max : LOG_SIZE_MAX;
+    s->o.part_size = o->part_size != 0 ? o->part_size : KNOB(RAFT_ENTRY_SIZE);
+    s->o.log_size_max = o->log_size_max != 0 ? o->log_size_max : KNOB(RAFT_LOG_SIZE_MAX);
     s->o.snapshot_rate = o->snapshot_rate != 0 ? o->snapshot_rate : SNAPSHOT_RATE;
 }
 

@@ -3,14 +3,12 @@
 #include "repository/writer.h"
 
 #include "base/assert.h"
+#include "repository/knobs.h"
 #include "repository/names.h"
 #include "repository/piece.h"
 #include "repository/task.h"
 
 enum {
-    BLOCK_SIZE = 1 << 20,
-    FILE_SIZE = 8 << 20,
-    INLINE_SIZE_MAX = 64 << 10,
     /* A temporary run is one section, and many small scans begin inside it. */
     TEMP_BLOCK_SIZE = 256 << 10,
     TEMP_EXTENT_SIZE = 64 << 10,
@@ -64,7 +62,7 @@ static struct piece_writer *new_writer(struct env *env, size_t block_size, size_
 struct piece_writer *piece_writer_new(struct env *env, struct objstore *store, uint64_t link_id,
                                       const struct link_data_key *key)
 {
-    struct piece_writer *w = new_writer(env, BLOCK_SIZE, BLOCK_SIZE);
+    struct piece_writer *w = new_writer(env, KNOB(BACKUP_BLOCK_SIZE), KNOB(BACKUP_BLOCK_SIZE));
 
     w->store = store;
     w->link = link_id;
@@ -121,7 +119,7 @@ static status store_file(void *arg)
 static status end_file(struct piece_writer *w)
 {
     TRY_RETURN(task_wait(&w->storer));
-    hand_over(&w->file, &w->storing, FILE_SIZE);
+    hand_over(&w->file, &w->storing, KNOB(BACKUP_FILE_SIZE));
     w->file_count++;
     return task_start(&w->storer, w->env, store_file, w);
 }
@@ -133,8 +131,8 @@ static status seal_block(void *arg)
     size_t               offset = w->file.size;
 
     /* Let the file grow in one step, unless this is a small piece. */
-    if (w->store != NULL && offset == 0 && w->sealing.size >= BLOCK_SIZE)
-        buf_expect(&w->file, FILE_SIZE + 2 * BLOCK_SIZE);
+    if (w->store != NULL && offset == 0 && KNOB_REACHED(w->sealing.size, BACKUP_BLOCK_SIZE))
+        buf_expect(&w->file, KNOB(BACKUP_FILE_SIZE) + 2 * KNOB(BACKUP_BLOCK_SIZE));
     else if (w->file.capacity - offset < w->sealing.size + SEAL_OVERHEAD)
         buf_expect(&w->file, offset + w->sealing.size + SEAL_OVERHEAD);
     TRY_RETURN(seal(w->env, &w->key, &place, buf_slice(&w->sealing), &w->file));
@@ -151,9 +149,9 @@ static status seal_block(void *arg)
 static status end_block(struct piece_writer *w)
 {
     TRY_RETURN(task_wait(&w->sealer));
-    if (w->store != NULL && w->file.size >= FILE_SIZE)
+    if (w->store != NULL && KNOB_REACHED(w->file.size, BACKUP_FILE_SIZE))
         TRY_RETURN(end_file(w));
-    hand_over(&w->filling, &w->sealing, BLOCK_SIZE);
+    hand_over(&w->filling, &w->sealing, KNOB(BACKUP_BLOCK_SIZE));
     w->extent_offset = 0;
     w->block_count++;
     TRY_RETURN(task_start(&w->sealer, w->env, seal_block, w));
@@ -292,7 +290,7 @@ status piece_add(struct piece_writer *w, slice key, hlc_ts ts, bool is_tombstone
 
     slice  suffix = slice_from(key, shared);
     size_t room = 4 * VARINT_SIZE_MAX + suffix.size + value.size;
-    if (UNLIKELY(room > BLOCK_SIZE) && !buf_try_reserve(&w->filling, room))
+    if (UNLIKELY(KNOB_EXCEEDED(room, BACKUP_BLOCK_SIZE)) && !buf_try_reserve(&w->filling, room))
         return STATUS_OOM;
     char *begin = buf_reserve(&w->filling, room), *at = begin;
     at += put_varint(at, shared);
@@ -325,8 +323,8 @@ status piece_describe(struct piece_writer *w, bool may_inline, struct arena *a, 
     if (w->filling.size > 0)
         TRY_RETURN(end_block(w));
     TRY_RETURN(task_wait(&w->sealer));
-    may_inline =
-        w->store == NULL || (may_inline && w->file_count == 0 && w->file.size <= INLINE_SIZE_MAX);
+    may_inline = w->store == NULL || (may_inline && w->file_count == 0 &&
+                                      !KNOB_EXCEEDED(w->file.size, BACKUP_INLINE_SIZE_MAX));
     if (w->file.size > 0 && !may_inline)
         TRY_RETURN(end_file(w));
     TRY_RETURN(task_wait(&w->storer));

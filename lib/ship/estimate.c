@@ -5,6 +5,7 @@
 #include "env/home.h"
 #include "pgwire/bind.h"
 #include "range/keys.h"
+#include "ship/knobs.h"
 #include "ship/travel_internal.h"
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
@@ -16,8 +17,7 @@
 #include "sql/types/user.h"
 
 enum {
-    COST_MIN = 2000, /* about 2,000 rows read or 500 written: far more than planning twice */
-    MANY = 8,        /* statements in one query */
+    MANY = 8,                /* statements in one query */
     INPUT_SIZE_MAX = 1 << 20 /* of a text or of values: more would take long to read twice */
 };
 
@@ -232,7 +232,8 @@ static status MAY_YIELD read_values(const struct estimate *e, struct runner *r)
 static bool is_large(const struct plan_node *root)
 {
     return !plan_is_fed_by(root, PLAN_VALUES_SCAN) &&
-           (root->total >= COST_MIN || plan_is_fed_by(root, PLAN_PROJECT_SET));
+           (KNOB_HIT(FORWARD_COST_MIN, root->total >= (double)KNOB(FORWARD_COST_MIN)) ||
+            plan_is_fed_by(root, PLAN_PROJECT_SET));
 }
 
 static status MAY_YIELD weigh(struct estimate *e, struct runner *r)

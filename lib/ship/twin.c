@@ -11,11 +11,11 @@
 #include "pgwire/connection.h"
 #include "range/pb.h"
 #include "rpc/message.h"
+#include "ship/knobs.h"
 #include "ship/ship.pb-c.h"
 #include "ship/travel_internal.h"
 
 enum {
-    OUTPUT_SIZE = 64 << 10, /* is handed over without waiting for more */
     /* Notices that may be missing. Time is not measured, because this node may be what stood still. */
     SILENCES_WITH_LOCKS = 4,
     SILENCES_MAX = 60,
@@ -106,7 +106,7 @@ static status ended(void)
 static void give_back(struct buf *b)
 {
     buf_reset(b);
-    if (b->capacity > 2 * OUTPUT_SIZE)
+    if (b->capacity > 2 * KNOB(FORWARD_OUTPUT_SIZE))
         buf_deinit(b);
 }
 
@@ -215,8 +215,9 @@ static status port_write(struct wire_port *port, slice bytes)
         TRY_RETURN(hand_over_output(t, true));
     }
     buf_append_slice(&t->output, bytes);
-    return t->output.size < OUTPUT_SIZE || t->has_committed ? STATUS_OK
-                                                            : hand_over_output(t, false);
+    return !KNOB_REACHED(t->output.size, FORWARD_OUTPUT_SIZE) || t->has_committed
+               ? STATUS_OK
+               : hand_over_output(t, false);
 }
 
 static status await_input(struct twin *t)

@@ -2,12 +2,12 @@
 
 #include "base/assert.h"
 #include "base/codec.h"
+#include "storage/knobs.h"
 
 enum {
     GAPS_MAX = 4096,
     LEARNERS_MAX = 16,      /* every write looks at each */
     WRITTEN_MAX = 64 << 10, /* bytes of keys that a learner keeps */
-    RUN_LEAST = 256,        /* a jump costs a seek in every source */
     EXTENSION_SHARE = 8,    /* a run next to a gap may be so many times shorter */
     RUN_MOST = 4096,        /* a long walk leaves its gap in parts */
     SPLITS_MAX = 3,
@@ -25,7 +25,7 @@ struct gap {
 
 void gaps_init(struct gaps *g, struct heap *heap)
 {
-    *g = (struct gaps){.heap = heap, .run_least = RUN_LEAST};
+    *g = (struct gaps){.heap = heap, .run_least = (unsigned)KNOB(TOMBSTONE_RUN_MIN)};
     list_init(&g->learners);
 }
 
@@ -377,7 +377,7 @@ static void count_run(struct gap_reader *r, slice key)
 {
     r->passed = r->in_run ? r->passed + 1 : 1;
     r->in_run = true;
-    if (r->passed == r->gaps->run_least)
+    if (KNOB_HIT(TOMBSTONE_RUN_MIN, r->passed == r->gaps->run_least))
         buf_put_sized(r->seeds, key);
 }
 

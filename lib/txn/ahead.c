@@ -5,10 +5,10 @@
  * the store itself. */
 #include "base/assert.h"
 #include "kv/hash.h"
+#include "txn/knobs.h"
 #include "txn/speculate_internal.h"
 
 enum {
-    GENERATION_SIZE = 2 << 20,
     WINDOW_MAX = KV_BATCH_ITEMS_MAX / 2,
     WINDOW_MIN = 4,
     WINDOW_SIZE = 512 << 10,  /* bytes of keys */
@@ -78,7 +78,7 @@ static void make_room(struct txn *t)
     struct batches   *b = batches_of(t);
     struct generation dropped = b->old;
 
-    if (arena_size(b->young.arena) < GENERATION_SIZE)
+    if (!KNOB_REACHED(arena_size(b->young.arena), PREFETCH_GENERATION_SIZE))
         return;
     if (dropped.arena == NULL)
         generation_init(&dropped, t);

@@ -10,12 +10,10 @@
 #include "kv/hash.h"
 #include "range/keys.h"
 #include "txn/batch_internal.h"
+#include "txn/knobs.h"
 #include "txn/stored_rows.h"
 
 enum {
-    BATCH_ROWS_FIRST = 32,
-    BATCH_ROWS_MAX = 1024,
-    BATCH_BYTES_MAX = 256 << 10,
     FAR_FACTOR = 4, /* another store gives so many batches at once */
     POOL_MAX = 256,
     POOL_ARENA_MAX = 512 << 10,
@@ -158,8 +156,8 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
         c->limit = moment->limit;
         c->moment = scan->moment;
     }
-    c->batch_rows =
-        scan->limit_hint != 0 ? MIN(scan->limit_hint, (uint64_t)BATCH_ROWS_MAX) : BATCH_ROWS_FIRST;
+    c->batch_rows = scan->limit_hint != 0 ? KNOB_CAP(scan->limit_hint, CURSOR_ROWS_MAX)
+                                          : KNOB(CURSOR_FIRST_ROWS);
     c->own = own_begin(c);
     if (UNLIKELY(t->spilled != NULL))
         spill_from(c, c->reverse ? c->end : c->start);
@@ -331,7 +329,8 @@ static size_t fetch_factor(const struct txn_cursor *c, slice from)
 {
     const struct txn *t = c->txn;
 
-    if (!t->can_batch || c->is_current || c->lock != LOCK_NONE || c->batch_rows < BATCH_ROWS_FIRST)
+    if (!t->can_batch || c->is_current || c->lock != LOCK_NONE ||
+        !KNOB_REACHED(c->batch_rows, CURSOR_FIRST_ROWS))
         return 1;
     return kv_leads_key(t->system->kv, from.size > 0 ? from : c->start) ? 1 : FAR_FACTOR;
 }
@@ -351,7 +350,7 @@ static status ask_store(struct txn_cursor *c)
         .end = c->reverse ? from : c->end,
         .reverse = c->reverse,
         .rows_max = c->batch_rows * factor,
-        .bytes_max = BATCH_BYTES_MAX * factor,
+        .bytes_max = KNOB(CURSOR_BYTES_MAX) * factor,
         .pins = c->pins,
         .stretch_rows_max = c->txn->buffer.range_deletes == NULL ? c->stretch_rows : 0,
         .arena = c->rows,
@@ -378,7 +377,9 @@ static status fetch(struct txn_cursor *c)
     c->done = c->scan.ended == KV_SCAN_DONE;
     if (!c->done)
         set_buf(&c->from, c->scan.resume);
-    c->batch_rows = MIN(2 * c->batch_rows, (size_t)BATCH_ROWS_MAX);
+    KNOB_HIT(CURSOR_BYTES_MAX,
+             !c->done && c->stretch_rows == 0 && c->scan.row_count < c->batch_rows);
+    c->batch_rows = KNOB_CAP(2 * c->batch_rows, CURSOR_ROWS_MAX);
     c->stretch_rows = stretch_rows_after(c->stretch_rows);
     return STATUS_OK;
 }
@@ -635,7 +636,7 @@ static void restart_at(struct txn_cursor *c, slice key)
     c->scan.row_count = c->fetched.row_count = 0;
     c->at = 0;
     c->done = false;
-    c->batch_rows = BATCH_ROWS_FIRST;
+    c->batch_rows = KNOB(CURSOR_FIRST_ROWS);
 }
 
 /* What to do with a row whose newest version is not the one the scan has shown. */
@@ -730,7 +731,7 @@ status txn_cursor_next_stretch(struct txn_cursor *c, bool keeps, struct txn_foun
 
     ASSERT(c->lock == LOCK_NONE && !c->reverse && !c->is_current);
     TRY_RETURN(txn_enter(c->txn));
-    if (c->stretch_rows == 0 && c->batch_rows > BATCH_ROWS_FIRST)
+    if (c->stretch_rows == 0 && KNOB_EXCEEDED(c->batch_rows, CURSOR_FIRST_ROWS))
         c->stretch_rows = c->batch_rows;
     c->keeps_batch = keeps;
     TRY_RETURN(next_merged(c, &row));

@@ -5,8 +5,9 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "txn/batch_internal.h"
+#include "txn/knobs.h"
 
-enum { QUEUE_MAX = KV_BATCH_ITEMS_MAX / 2, QUEUE_SIZE_MAX = 512 << 10, WINDOW_MIN = 16 };
+enum { QUEUE_MAX = KV_BATCH_ITEMS_MAX / 2, WINDOW_MIN = 16 };
 
 struct deferred *defer_lock(struct txn *t, struct keymap_node *n, enum lock_strength strength)
 {
@@ -26,7 +27,8 @@ status defer_make_room(struct txn *t)
 {
     const struct batches *b = t->batches;
 
-    return b->count >= QUEUE_MAX || b->size >= QUEUE_SIZE_MAX ? txn_settle(t) : STATUS_OK;
+    return b->count >= QUEUE_MAX || KNOB_REACHED(b->size, DEFERRED_LOCKS_SIZE_MAX) ? txn_settle(t)
+                                                                                   : STATUS_OK;
 }
 
 /* ---- settling ---- */

@@ -5,9 +5,10 @@
 
 #include "kv/delegate.h"
 #include "range/span.h"
+#include "txn/knobs.h"
 #include "txn/txn_internal.h"
 
-enum { WRITES_SIZE_MAX = 1 << 20, WRITES_MAX = 16384 }; /* in one warrant */
+enum { WRITES_SIZE_MAX = 1 << 20 }; /* in one warrant */
 
 static hlc_ts view_ts(const struct txn_cursor *view)
 {
@@ -56,7 +57,8 @@ static bool pack_writes(const struct txn_cursor *view, struct kv_span span, stru
          n != NULL && key_is_below(keymap_key(n), span.end); n = keymap_next(n)) {
         const struct revision *r = buffer_visible(n, view->seq);
 
-        if (++count > WRITES_MAX || (r != NULL && out->size + r->size > WRITES_SIZE_MAX))
+        if (KNOB_EXCEEDED(++count, DISTRIBUTED_WRITES_MAX) ||
+            (r != NULL && out->size + r->size > WRITES_SIZE_MAX))
             return false;
         if (r == NULL)
             continue;

@@ -1,9 +1,10 @@
 #include "txn/shadow.h"
 
 #include "range/span.h"
+#include "txn/knobs.h"
 #include "txn/txn_internal.h"
 
-enum { WRITES_SIZE_MAX = 1 << 20, WRITES_MAX = 4096 }; /* each shadow copies them */
+enum { WRITES_SIZE_MAX = 1 << 20 }; /* each shadow copies them */
 
 struct shadow_write {
     struct shadow_write *next;
@@ -35,7 +36,7 @@ bool txn_share_writes(const struct txn *t, struct kv_span span, struct arena *a,
         struct shadow_write   *w;
 
         writes->size += r != NULL ? keymap_key(n).size + r->size : 0;
-        if (++writes->count > WRITES_MAX || writes->size > WRITES_SIZE_MAX)
+        if (KNOB_EXCEEDED(++writes->count, PARALLEL_WRITES_MAX) || writes->size > WRITES_SIZE_MAX)
             return false;
         if (r == NULL)
             continue;

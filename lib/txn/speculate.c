@@ -3,12 +3,12 @@
 #include "base/assert.h"
 #include "kv/hash.h"
 #include "range/keys.h"
+#include "txn/knobs.h"
 
 enum {
     DIRECT_TRIPS =
         2, /* that an attempt pays before it turns void: all items may want the same row */
     ANSWERS_SIZE_MAX = 16 << 20,
-    LOCKS_MAX = 1 << 15,
     WINDOW = KV_BATCH_ITEMS_MAX / 2,
     WINDOW_SIZE = 512 << 10, /* bytes of keys */
 };
@@ -513,7 +513,7 @@ status speculate_lock(struct txn *t, const struct txn_lock_request *q, struct kv
 
     if (is_system_key(q->key))
         return lock_table(t, *q, out);
-    if (s->lock_count == LOCKS_MAX)
+    if (KNOB_REACHED(s->lock_count, SPECULATION_LOCKS_MAX))
         return stop(s, ATTEMPT_REFUSED);
     *out = (struct kv_lock){.key = q->key,
                             .hash = q->hash,

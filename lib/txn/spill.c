@@ -14,6 +14,7 @@
 #include "kv/bulk.h"
 #include "range/keys.h"
 #include "txn/batch.h"
+#include "txn/knobs.h"
 #include "txn/speculate_internal.h"
 #include "txn/written.h"
 
@@ -352,6 +353,7 @@ static status spill(struct txn *t)
         source.revision = source.node->value.ptr;
     if (t->buffer.live > 0) {
         TRY_RETURN(HERE_OR_HOME(engine_runs_write)(s->runs, next_entry, &source));
+        KNOB_HIT(WRITE_BUFFER_SIZE, true);
         s->run_count++;
     }
     forget_buffer(t);

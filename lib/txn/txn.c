@@ -14,6 +14,7 @@
 #include "txn/exempt.h"
 #include "txn/fresh.h"
 #include "txn/global.h"
+#include "txn/knobs.h"
 #include "txn/pace.h"
 #include "txn/snapshots.h"
 #include "txn/speculate_internal.h"
@@ -176,7 +177,7 @@ void txn_system_set_uncertainty(struct txn_system *s, bool on)
 
 void txn_system_set_buffer_size(struct txn_system *s, size_t size)
 {
-    s->buffer_size = size;
+    s->buffer_size = MIN(size, KNOB(WRITE_BUFFER_SIZE));
 }
 
 void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slice key), void *ctx)

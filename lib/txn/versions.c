@@ -2,9 +2,10 @@
 
 #include "base/assert.h"
 #include "kv/versions.h"
+#include "txn/knobs.h"
 #include "txn/txn_internal.h"
 
-enum { PAGE_ROWS = 1024, PAGE_SIZE = 1 << 20 };
+enum { PAGE_SIZE = 1 << 20 };
 
 struct reader {
     struct txn     *t;
@@ -22,11 +23,12 @@ static status read_page(const struct reader *r, struct kv_scan *scan, hlc_ts to,
     arena_reset(r->page);
     scan->changed_after = r->t->read_ts;
     scan->with_ts = true;
-    scan->rows_max = PAGE_ROWS;
+    scan->rows_max = KNOB(VERSION_PAGE_ROWS);
     scan->bytes_max = PAGE_SIZE;
     scan->arena = r->page;
     *early = (struct kv_row){0};
     TRY_RETURN(kv_scan(r->t->system->kv, &r->t->kv, &read, scan));
+    KNOB_HIT(VERSION_PAGE_ROWS, scan->row_count == scan->rows_max);
     for (size_t i = 0; i < scan->row_count; i++) {
         const struct kv_row *row = &scan->rows[i];
 

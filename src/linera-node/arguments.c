@@ -6,6 +6,7 @@
 #include "config_file.h"
 #include "env/cpu.h"
 #include "env/worker.h"
+#include "knobs.h"
 #include "trace/exporter.h"
 
 static const struct arguments defaults = {.store = STORE_DEFAULT,
@@ -166,7 +167,7 @@ bool arguments_read(int argc, char **argv, struct arguments *a, int *exit)
                                               "see docs/limits.md"));
         return false;
     }
-    if (!accept_or_refuse(check(a), exit))
+    if (!accept_or_refuse(check(a), exit) || !accept_or_refuse(knobs_read_environment(), exit))
         return false;
     if (a->workers == 0) {
         struct worker_choice choice = env_choose_workers();

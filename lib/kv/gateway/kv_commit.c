@@ -24,6 +24,7 @@
 #include "kv/gateway/kv_route.h"
 #include "kv/gateway/relay.h"
 #include "kv/hash.h"
+#include "kv/knobs.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 
@@ -31,11 +32,10 @@ enum {
     MS = 1000,
     COMMIT_US = 2000 * MS, /* for one attempt, and more for each MiB */
     COMMIT_MIB_US = 100 * MS,
-    CHECK_US = 500 * MS,    /* to ask whether locks are there still */
-    CUTS_MAX = 10,          /* times that bounds may change under one part */
-    PROOFS_MAX = 5,         /* times that the stamps of its locks may change */
-    YIELD_EVERY = 4096,     /* operations */
-    PIECE_SIZE = 512 << 10, /* of a write set that is sent in pieces */
+    CHECK_US = 500 * MS, /* to ask whether locks are there still */
+    CUTS_MAX = 10,       /* times that bounds may change under one part */
+    PROOFS_MAX = 5,      /* times that the stamps of its locks may change */
+    YIELD_EVERY = 4096,  /* operations */
 };
 
 enum { SYSTEM_ANCHOR = 0x34 };
@@ -205,8 +205,8 @@ static status send_piece(struct kv *kv, struct kv_txn *t, uint64_t node, slice b
     kv__writes__init(&m);
     m.offset = offset;
     m.total = batch.size;
-    m.piece =
-        pb_bytes(slice_make(batch.data + offset, MIN(batch.size - offset, (size_t)PIECE_SIZE)));
+    m.piece = pb_bytes(
+        slice_make(batch.data + offset, KNOB_CAP(batch.size - offset, COMMIT_MESSAGE_SIZE)));
     q.request.of_case = KV__REQUEST__OF_WRITES;
     q.request.writes = &m;
     return ask_node(kv, t, &q, node, COMMIT_US);
@@ -218,7 +218,9 @@ static status send_pieces(struct kv *kv, struct kv_txn *t, uint64_t node, slice 
 {
     status st = STATUS_OK;
 
-    for (size_t at = 0; st_ok(st) && batch.size > PIECE_SIZE && at < batch.size; at += PIECE_SIZE)
+    for (size_t at = 0;
+         st_ok(st) && KNOB_EXCEEDED(batch.size, COMMIT_MESSAGE_SIZE) && at < batch.size;
+         at += KNOB(COMMIT_MESSAGE_SIZE))
         st = send_piece(kv, t, node, batch, at);
     if (status_code(st) != ST_OUTCOME_UNKNOWN)
         return st;
@@ -228,7 +230,7 @@ static status send_pieces(struct kv *kv, struct kv_txn *t, uint64_t node, slice 
 
 static void put_writes(struct ask *q, slice batch)
 {
-    bool     in_pieces = batch.size > PIECE_SIZE;
+    bool     in_pieces = KNOB_EXCEEDED(batch.size, COMMIT_MESSAGE_SIZE);
     uint64_t sent = in_pieces ? batch.size : 0;
 
     if (in_pieces)

@@ -10,11 +10,11 @@
 #include "base/assert.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/kv_parallel.h"
+#include "kv/knobs.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 
 enum {
-    WRITES_SIZE_MAX = 512 << 10, /* parts stay in memory, and a share is one message */
     STAGE_US = 2000 * 1000,
     PROOFS_MAX = 5, /* times that the stamps of the locks may change */
 };
@@ -521,7 +521,7 @@ status commit_in_parallel(struct kv *kv, struct kv_txn *t, struct kv_commit *c, 
     TRY_RETURN(hlc_now(kv->options.clock, &k.begun));
     TRY_RETURN(c->encode(c->encode_arg, 0, c->batch));
     batch = engine_batch_encoded(c->batch);
-    *declined = batch.size > WRITES_SIZE_MAX || !has_only_points(batch);
+    *declined = KNOB_EXCEEDED(batch.size, PARALLEL_COMMIT_SIZE_MAX) || !has_only_points(batch);
     if (!*declined)
         st = coordinate(&k, batch, declined);
     engine_batch_reset(c->batch);

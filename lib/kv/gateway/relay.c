@@ -9,12 +9,8 @@
 #include "kv/delegate.h"
 #include "kv/gateway/claims.h"
 #include "kv/hash.h"
+#include "kv/knobs.h"
 #include "kv/to_fast_path.h"
-
-enum {
-    RELEASED_AT_ONCE_MAX = 1000, /* more locks are released in a fiber, which yields */
-    FAST_LOCKS_MAX = 512, /* further ones are cheap in batches, and would mostly meet marks */
-};
 
 /* The worker makes it, and the side that ends it last frees it. */
 struct kv_proxy {
@@ -281,7 +277,7 @@ static bool MAY_YIELD locks_here(struct kv *kv, struct kv_txn *t, struct kv_lock
     uint64_t         until_us;
 
     if (own_lane(kv) == NULL || t->owner.lost || t->has_ended || t->relay.trips_under_way > 0 ||
-        t->owner.hold_count >= FAST_LOCKS_MAX)
+        KNOB_REACHED(t->owner.hold_count, WORKER_LOCKS_MAX))
         return false;
     p = CONTAINER_OF(proxy_of(kv, t), struct kv_proxy, txn);
     p->needs_letter |= !is_leased_descriptor(l->key);
@@ -682,7 +678,7 @@ static status commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_
     c->batch = callers;
     engine_batch_deinit(&own);
     *is_ended = st_ok(st) && b == NULL && !c->keep_locks && !kv->switches.no_worker_locks &&
-                t->owner.hold_count <= RELEASED_AT_ONCE_MAX;
+                !KNOB_EXCEEDED(t->owner.hold_count, RELEASED_LOCKS_MAX);
     if (*is_ended)
         kv_end(kv, t, false);
     return st;
@@ -729,7 +725,7 @@ void relay_end(struct kv *kv, struct kv_txn *t, bool may_yield)
         travel(t, env_ask_home, kv_end_run, &(struct kv_end_args){kv, &p->txn, false});
         return;
     }
-    if (may_yield && t->owner.hold_count > RELEASED_AT_ONCE_MAX)
+    if (may_yield && KNOB_EXCEEDED(t->owner.hold_count, RELEASED_LOCKS_MAX))
         travel(t, env_call_home, kv_end_run, &(struct kv_end_args){kv, &p->txn, true});
     t->relay = (struct kv_relay){0};
     t->owner.hold_count = t->global.count = 0;

@@ -1,10 +1,9 @@
 /* The items of a batch at their leaseholder: in order, up to the first that cannot be served. */
 #include "kv/batch_codec.h"
 #include "kv/hash.h"
+#include "kv/knobs.h"
 #include "kv/store/deletions.h"
 #include "kv/store/kv_store.h"
-
-enum { ANSWER_SIZE = 2 << 20 }; /* bytes after which it ends */
 
 /* ---- one item ---- */
 
@@ -150,7 +149,8 @@ static status serve_items(struct served_batch *s)
     slice    rest = pb_slice(s->q->batch->items);
     uint32_t stage = s->q->batch->stage;
 
-    while (rest.size > 0 && s->results.size < ANSWER_SIZE && !env_cancelled(s->store->env)) {
+    while (rest.size > 0 && !KNOB_REACHED(s->results.size, BATCH_RESPONSE_SIZE) &&
+           !env_cancelled(s->store->env)) {
         struct kv_item  item;
         struct lease_id lease = {0};
 

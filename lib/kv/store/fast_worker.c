@@ -5,15 +5,15 @@
 #include "env/request.h"
 #include "kv/borrowed_value.h"
 #include "kv/catalog_lease.h"
+#include "kv/knobs.h"
 #include "kv/store/fast_internal.h"
 #include "kv/store/scan_rows.h"
 
 enum {
     NOTICES_SIZE = 128 << 10,
-    KEY_SIZE_MAX = 1024,   /* in a notice */
-    MISSES_PER_WISH = 8,   /* by marks */
-    LARGE_SCAN_ROWS = 512, /* of a batch: worth a snapshot of its own */
-    SCANS_MAX = 32,        /* such snapshots that a worker keeps */
+    KEY_SIZE_MAX = 1024, /* in a notice */
+    MISSES_PER_WISH = 8, /* by marks */
+    SCANS_MAX = 32,      /* such snapshots that a worker keeps */
     UPKEEP_US = 50 * 1000,
     GIVE_BACK_SIZE = 16 << 20,
 };
@@ -494,7 +494,7 @@ bool fast_scan(struct fast_lane *lane, const struct fast_borrower *b, const stru
     use = find_scan(lane, read, scan);
     if (use == NULL && scan_view(lane, b, read, scan))
         return true;
-    if (use == NULL && scan_rows_wanted(scan) >= LARGE_SCAN_ROWS)
+    if (use == NULL && KNOB_REACHED(scan_rows_wanted(scan), WORKER_SNAPSHOT_ROWS_MIN))
         use = borrow_scan(lane, read, scan);
     return use != NULL && scan_lent(lane, use, read, scan);
 }

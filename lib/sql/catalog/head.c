@@ -3,8 +3,7 @@
 #include "cluster/version.h"
 #include "rpc/message.h"
 #include "sql/catalog/head.h"
-
-enum { CHANGED_MAX = 128 }; /* a node that has missed more reads all descriptors */
+#include "sql/knobs.h"
 
 status head_decode(struct arena *a, slice value, catalog_head **out)
 {
@@ -69,7 +68,7 @@ static void add_changes(struct catalog_view *v, struct arena *a, catalog_head *h
     while (umap_next(&v->overlay, &pos, &key, &change))
         all[count++] = key;
     h->version += umap_count(&v->overlay);
-    h->n_changed = MIN(count, (size_t)CHANGED_MAX);
+    h->n_changed = KNOB_CAP(count, CATALOG_LOG_LENGTH);
     h->changed = all + count - h->n_changed;
 }
 

@@ -7,11 +7,11 @@
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/online.h"
 #include "sql/ddl/shards.h"
+#include "sql/knobs.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/statement/kind.h"
 
 /* A smaller table is changed within the transaction: that takes less than a job's commits. */
-enum { ONLINE_FROM_SIZE = 1 << 20 };
 /* Each step writes the text again, with the record of the job. */
 enum { TEXT_SIZE_MAX = 64 << 10 };
 
@@ -82,7 +82,7 @@ static status check_worth(const struct ddl *d, const PgQuery__Node *n)
     prefix = online_prefix(d->a, t->storage_id, 0);
     TRY_RETURN(
         txn_system_span_size(catalog_view_txns(d->v), prefix, key_prefix_end(d->a, prefix), &size));
-    return size >= ONLINE_FROM_SIZE ? STATUS_OK : STATUS_NO_DATA;
+    return KNOB_REACHED(size, ONLINE_CHANGE_SIZE_MIN) ? STATUS_OK : STATUS_NO_DATA;
 }
 
 static status run_for_job(const struct ddl *d, const PgQuery__Node *node,

@@ -4,6 +4,7 @@
 #include "sql/catalog/placement.h"
 #include "sql/ddl/online.h"
 #include "sql/exec/parallel/index_fill.h"
+#include "sql/knobs.h"
 #include "sql/table/table_ahead.h"
 
 /* The sizes of pieces. One that passes the log delays the commits of others while it is applied. */
@@ -30,7 +31,7 @@ struct work {
 
 static uint64_t rows_max(const struct online *o, uint64_t usual)
 {
-    return o->change->has_tiny_pieces ? TRIAL_ROWS : usual;
+    return o->change->has_tiny_pieces ? TRIAL_ROWS : KNOB_CAP(usual, ONLINE_STEP_ROWS);
 }
 
 static void end_piece(struct work *w, enum online_stage next)

@@ -3,10 +3,11 @@
 #include "base/assert.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/eval/row_table.h"
+#include "sql/knobs.h"
 #include "sql/types/array.h"
 
 /* Fewer are compared one by one, as in PostgreSQL. */
-enum { HASHED_ELEMENTS_MIN = 9, ELEMENTS_PER_SLICE = 4096 };
+enum { ELEMENTS_PER_SLICE = 4096 };
 
 struct element_table {
     struct row_table *rows; /* NULL: too few elements for one */
@@ -79,7 +80,7 @@ bool eval_in_is_hashed(const struct eval_context *ec, const struct expr *x)
         return false;
     if (right->kind != EXPR_ARRAY)
         return is_fixed_array(ec, right);
-    if (right->list.count < HASHED_ELEMENTS_MIN)
+    if (!KNOB_REACHED(right->list.count, HASHED_IN_LIST_MIN))
         return false;
     for (size_t i = 0; i < right->list.count; i++) {
         if (!is_fixed_element(ec, right->list.args[i]) || right->list.args[i]->type == right->type)
@@ -144,7 +145,7 @@ static status add_packed(struct eval *e, const struct eval_row *row, struct elem
     if (null)
         return STATUS_OK;
     TRY_RETURN(array_open(v.s, &view));
-    if (view.count < HASHED_ELEMENTS_MIN)
+    if (!KNOB_REACHED(view.count, HASHED_IN_LIST_MIN))
         return STATUS_OK;
     t->rows = new_rows(e);
     for (size_t i = 1; array_next(&view, &v, &null); i++) {

@@ -2,8 +2,9 @@
  * into a table by these values when the first row asks, so that a row tries only those that can hold. */
 #include "sql/eval/eval_internal.h"
 #include "sql/eval/row_table.h"
+#include "sql/knobs.h"
 
-enum { HASHED_ARMS_MIN = 32, KEY_PARTS_MAX = 8 };
+enum { KEY_PARTS_MAX = 8 };
 
 struct arm_table {
     size_t part_count; /* of the key: so many equalities begin each arm */
@@ -120,7 +121,8 @@ void eval_hash_or(struct eval *e)
 {
     size_t count = 0;
 
-    while (e->arg_count >= HASHED_ARMS_MIN && count < KEY_PARTS_MAX && all_compare_alike(e, count))
+    while (KNOB_REACHED(e->arg_count, HASHED_OR_ARMS_MIN) && count < KEY_PARTS_MAX &&
+           all_compare_alike(e, count))
         count++;
     if (count == 0)
         return;

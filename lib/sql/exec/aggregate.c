@@ -14,10 +14,11 @@
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/sort_runs.h"
 #include "sql/bind/grouping_sets.h"
+#include "sql/knobs.h"
 #include "sql/types/order.h"
 
 /* With so few groups, a batch is parted by group once, and each aggregate adds up each part. */
-enum { FEW_GROUPS = 16, ROWS_PER_PART_MIN = 16 };
+enum { FEW_GROUPS = 16 };
 
 /* Rows of one group for an aggregate with DISTINCT or ORDER BY: kept until the group is finished.
  */
@@ -621,7 +622,8 @@ static struct live_rows *part_by_group(struct agg_op *o, const uint32_t *groups,
     uint16_t         *rows, *ends[FEW_GROUPS];
     struct live_rows *parts;
 
-    if (count > FEW_GROUPS || o->kernel_count < 2 || live.count < count * ROWS_PER_PART_MIN)
+    if (count > FEW_GROUPS || o->kernel_count < 2 ||
+        !KNOB_HIT(GROUP_PARTITION_ROWS_MIN, live.count >= count * KNOB(GROUP_PARTITION_ROWS_MIN)))
         return NULL;
     rows = arena_alloc(o->scratch, count * live.count * sizeof *rows);
     for (size_t i = 0; i < FEW_GROUPS; i++)

@@ -1,8 +1,9 @@
 #include "sql/exec/code_book.h"
 
 #include "base/hmap.h"
+#include "sql/knobs.h"
 
-enum { CODES_MAX = 512, SLOTS = 4 * CODES_MAX, BYTES_MAX = 64 << 10 };
+enum { CODES_MAX = 512, SLOTS = 4 * CODES_MAX };
 
 struct code_book {
     struct arena     *arena;
@@ -28,7 +29,8 @@ bool code_book_find(struct code_book *b, slice string, uint32_t *code)
     while (b->slots[slot] != 0 && !slice_eq(b->values[b->slots[slot] - 1].s, string))
         slot = (slot + 1) % SLOTS;
     if (b->slots[slot] == 0) {
-        b->is_full = b->count == CODES_MAX || string.size >= BYTES_MAX - b->bytes;
+        b->is_full =
+            b->count == CODES_MAX || KNOB_REACHED(b->bytes + string.size, CODE_BOOK_SIZE_MAX);
         if (b->is_full)
             return false;
         b->bytes += string.size;

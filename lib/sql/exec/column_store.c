@@ -4,11 +4,11 @@
 
 #include "base/hmap.h"
 #include "sql/eval/vector/loops.h"
+#include "sql/knobs.h"
 #include "sql/types/numeric_small.h"
 
 enum {
-    FIRST_ROWS = 16,    /* the first page grows from here */
-    SHARED_FROM = 4096, /* rows; the values of fewer stay in the processor's cache anyway */
+    FIRST_ROWS = 16, /* the first page grows from here */
     SHARED_SIZE_MAX = 64,
     RECENT_COUNT = 1024,
     MISSES_MAX = 1024, /* then the column has too many different values */
@@ -160,7 +160,7 @@ static slice keep_value(struct arena *a, struct stored_column *c, slice value)
 static void append_datums(struct arena *a, struct stored_column *c, size_t at,
                           const struct vector *v, struct live_rows live)
 {
-    if (c->is_slice && c->recent == NULL && at >= SHARED_FROM)
+    if (c->is_slice && c->recent == NULL && KNOB_REACHED(at, SHARED_VALUES_ROWS_MIN))
         c->recent = ARENA_ARRAY(a, slice, RECENT_COUNT);
     FOR_LIVE(live, row, {
         datum value = {0};

@@ -3,11 +3,12 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/exec/spill.h"
+#include "sql/knobs.h"
 #include "sql/types/type.h"
 #include "txn/nest.h"
 #include "txn/txn.h"
 
-enum { PAGE_SIZE = 128 << 10, GIVEN_MAX = 256 };
+enum { GIVEN_MAX = 256 };
 
 struct page {
     uint64_t           first; /* position of its first row */
@@ -100,7 +101,7 @@ static status page_with_room(struct cursor_rows *r, struct page **out)
     uint64_t     first = last != NULL ? last->first + last->count : 0;
 
     *out = last;
-    if (last != NULL && !last->is_full && arena_size(last->arena) < PAGE_SIZE)
+    if (last != NULL && !last->is_full && !KNOB_REACHED(arena_size(last->arena), CURSOR_PAGE_SIZE))
         return STATUS_OK;
     if (last != NULL && !last->is_full)
         TRY_RETURN(finish_page(r, last));

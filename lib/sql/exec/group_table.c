@@ -16,6 +16,7 @@
 #include "base/hmap.h"
 #include "sql/eval/vector/kernels.h"
 #include "sql/eval/vector/loops.h"
+#include "sql/knobs.h"
 #include "sql/types/numeric_small.h"
 #include "sql/types/order.h"
 
@@ -25,7 +26,6 @@ enum {
     SLOTS_CACHED = 16384, /* more are fetched ahead */
     PAGE_SIZE_MAX = 2048, /* unless one record is larger */
     GROUPS_MAX = 1 << 30,
-    ARRAY_ROWS_MIN = 16,
     ARRAY_SIZE_MAX = 16384,
     ARRAY_SIZE_PER_ROW = 32, /* so much of it may be cleared for each row of a batch */
 };
@@ -486,7 +486,7 @@ status group_table_add(struct group_table *t, struct vector *keys, struct live_r
     if (t->count >= GROUPS_MAX)
         return status_new(ST_LIMIT_EXCEEDED, "hash table has %zu groups, maximum is %d", t->count,
                           GROUPS_MAX);
-    if (t->uses_arrays && live.count >= ARRAY_ROWS_MIN &&
+    if (t->uses_arrays && KNOB_REACHED(live.count, GROUP_ARRAY_ROWS_MIN) &&
         (prepare_array(t, keys, live, a, true) || prepare_array(t, keys, live, a, false)))
         add_by_array(t, keys, live, a, groups);
     else

@@ -9,11 +9,10 @@
 #include "base/assert.h"
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/hash_join_internal.h"
+#include "sql/knobs.h"
 
 enum {
-    FILTER_COST_MIN = 2000,    /* of a probe side that is worth a filter */
     FILTER_SIZE_MAX = 1 << 20, /* of a bitmap that is larger than a Bloom filter would be */
-    SWAP_ROWS_MIN = 8192,      /* a smaller table is never the wrong one */
     SWAP_RATIO = 4, /* by which the right rows exceed their estimate, and the left rows */
     TAKE_OVER_READ_RATIO =
         8, /* by which a scan may exceed its estimate when it replaces look-ups */
@@ -264,7 +263,9 @@ static bool wants_filters(const struct hash_op *o)
 {
     return !o->probe->keeps_unmatched && !o->takes_over && o->parts == NULL &&
            st_ok(o->right_failure) && o->op.x->eval.effects == 0 &&
-           o->probe->input->node->total >= FILTER_COST_MIN && !o->op.x->c->settings.no_join_filters;
+           KNOB_HIT(JOIN_FILTER_COST_MIN,
+                    o->probe->input->node->total >= (double)KNOB(JOIN_FILTER_COST_MIN)) &&
+           !o->op.x->c->settings.no_join_filters;
 }
 
 static void push_filters(struct hash_op *o, const struct join_key *keys, struct arena *a)
@@ -357,7 +358,7 @@ static size_t first_swap_point(const struct hash_op *o)
         o->op.x->c->settings.no_adaptive_joins)
         return SIZE_MAX;
     rows = MAX(SWAP_RATIO * n->right->rows, n->left->rows);
-    return (size_t)MIN(MAX(rows, (double)SWAP_ROWS_MIN), (double)STORE_ROWS_MAX);
+    return (size_t)MIN(MAX(rows, (double)KNOB(JOIN_SWAP_ROWS_MIN)), (double)STORE_ROWS_MAX);
 }
 
 /* Read left rows ahead. If they end within `rows_max`, they become the table, and the right rows so far
@@ -374,7 +375,7 @@ static status try_swap(struct hash_op *o, struct swap *w, const struct join_tabl
     while (st_ok(st) && w->left->rows.rows <= rows_max &&
            !hash_spill_wanted(&o->op, 2 * join_table_size(w->left)))
         st = keep_batch(o, &o->left, w->left);
-    if (st == STATUS_NO_DATA) {
+    if (KNOB_HIT(JOIN_SWAP_ROWS_MIN, st == STATUS_NO_DATA)) {
         choose_sides(o, true);
         hold(&o->right, right);
         o->op.stats.swapped = true;

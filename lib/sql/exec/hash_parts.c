@@ -1,6 +1,7 @@
 #include "sql/exec/hash_parts.h"
 
 #include "base/assert.h"
+#include "sql/knobs.h"
 #include "sql/plan/hash_memory.h"
 
 struct hash_parts {
@@ -15,6 +16,8 @@ struct hash_parts {
 
 bool hash_spill_wanted(const struct op *op, size_t held)
 {
+    if (op->x->c->temp.dir != NULL && KNOB_CHANCE(HASH_SPILL_CHANCE))
+        return true;
     return spill_wanted(op, held) && !hash_may_borrow(op->x->c, &op->x->account, held);
 }
 
@@ -22,6 +25,8 @@ bool hash_cache_is_full(const struct op *op, size_t held)
 {
     size_t work_mem = op->x->c->settings.work_mem;
 
+    if (KNOB_CHANCE(CACHE_FULL_CHANCE))
+        return true;
     return ((work_mem > 0 && held > work_mem) || spill_wanted(op, held)) &&
            !hash_may_borrow(op->x->c, &op->x->account, held);
 }

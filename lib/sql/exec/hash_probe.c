@@ -10,10 +10,10 @@
 
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/hash_join_internal.h"
+#include "sql/knobs.h"
 
 enum {
-    FIRST_PAIRS = 16,         /* of a row that one partner settles; they are judged before more */
-    DICTIONARY_ROWS_MAX = 256 /* a column of a table with so few rows is handed on as codes */
+    FIRST_PAIRS = 16, /* of a row that one partner settles; they are judged before more */
 };
 
 struct late_column {
@@ -73,7 +73,7 @@ static status load_built(struct vector_loader *loader, struct live_rows live, st
     const struct stored_column *c = &s->columns[column];
 
     if (c->form == STORED_DATUMS && c->nulls == NULL && s->rows > 0 &&
-        s->rows <= DICTIONARY_ROWS_MAX)
+        !KNOB_EXCEEDED(s->rows, JOIN_DICTIONARY_ROWS_MAX))
         *out = codes_of(o, column, live);
     else
         *out = column_store_gather(s, column, o->p.partners, live, o->p.may_lack, o->op.rows);

@@ -14,22 +14,12 @@
 #include "sql/exec/pieces/distribute.h"
 #include "sql/exec/pieces/given.h"
 #include "sql/exec/scan_cache.h"
+#include "sql/knobs.h"
 #include "sql/types/order.h"
 #include "txn/usage.h"
 #include "txn/speculate.h"
 
-/* A cache costs about two passes. Only complete passes count, so that filling it reads no row that
- * the statement would not have read. */
-enum { PASSES_BEFORE_CACHE = 3 };
-
 enum { WIDE_OUTPUTS = 64 }; /* a chain of such operators takes long to make */
-
-/* Fewer rows do not repay the preparation of kernels. The tables of tests are tiny. */
-#ifdef LINERA_DEBUG
-enum { VECTOR_ROWS_MIN = 4 };
-#else
-enum { VECTOR_ROWS_MIN = 32 };
-#endif
 
 /* Rows in one of the two kinds of batches. */
 struct either_batch {
@@ -287,7 +277,8 @@ status op_rewind(struct op *op)
     op->stats.loops++;
     op->stats.in_loop = false;
     end_pass(op);
-    if (op->full_passes >= PASSES_BEFORE_CACHE && !op->cache_tried) {
+    /* Only complete passes count, so the cache reads no row that the statement would not have read. */
+    if (!op->cache_tried && KNOB_REACHED(op->full_passes, SCAN_CACHE_PASSES)) {
         op->cache_tried = true;
         TRY_RETURN(scan_cache_new(op, &op->cache));
         end_pass(op);
@@ -419,7 +410,7 @@ bool execution_uses_vectors(struct execution *x, size_t rows)
 {
     enum use_mode mode = x->c->settings.vectors;
 
-    return mode == USE_AUTO ? rows >= VECTOR_ROWS_MIN : mode == USE_FORCED && rows > 1;
+    return mode == USE_AUTO ? KNOB_REACHED(rows, VECTOR_ROWS_MIN) : mode == USE_FORCED && rows > 1;
 }
 
 static struct op_vectors *vectors_of(struct op *op)

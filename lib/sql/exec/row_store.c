@@ -5,9 +5,10 @@
 #include "base/assert.h"
 #include "base/list.h"
 #include "sql/exec/spill.h"
+#include "sql/knobs.h"
 
 /* A page has this many bytes of datums, and about as many of what they point to at the most. */
-enum { PAGE_BYTES = 15 << 10, RECENT_COUNT = 4 };
+enum { RECENT_COUNT = 4 };
 
 /* On its tape a page is one row of these. */
 enum { PART_VALUES, PART_NULLS, PART_SLICES, PART_COUNT };
@@ -188,7 +189,7 @@ static status page_write(struct row_store *s, struct page *p)
 static status make_room(struct row_store *s)
 {
     while (s->resident_count >= s->resident_min &&
-           spill_wanted(s->op, s->resident_bytes + 8 * PAGE_BYTES)) {
+           spill_wanted(s->op, s->resident_bytes + 8 * KNOB(ROW_STORE_PAGE_SIZE))) {
         struct page *p = CONTAINER_OF(s->resident.prev, struct page, link);
 
         if (p->tape == NULL)
@@ -296,7 +297,7 @@ static status add_page(struct row_store *s)
     HEAP_GROW(s->heap, s->pages, s->end, s->capacity);
     s->pages[s->end++] = p = heap_must_alloc(s->heap, 1, sizeof *p);
     *p = (struct page){.first = s->row_count,
-                       .capacity = PAGE_BYTES / sizeof(datum) / s->shape->count + 1};
+                       .capacity = KNOB(ROW_STORE_PAGE_SIZE) / sizeof(datum) / s->shape->count + 1};
     page_enter(s, p);
     return STATUS_OK;
 }
@@ -308,7 +309,8 @@ status row_store_add(struct row_store *s, const struct column *columns, size_t a
     datum       *values;
     bool        *nulls;
 
-    if (p == NULL || p->count == p->capacity || p->slice_bytes > PAGE_BYTES || p->tape != NULL) {
+    if (p == NULL || p->count == p->capacity ||
+        KNOB_EXCEEDED(p->slice_bytes, ROW_STORE_PAGE_SIZE) || p->tape != NULL) {
         TRY_RETURN(add_page(s));
         p = s->pages[s->end - 1];
     }

@@ -10,6 +10,7 @@
 #include "sql/exec/key_spans.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/scan_spans.h"
+#include "sql/knobs.h"
 #include "sql/table/table_shards.h"
 #include "sql/exec/spill.h"
 #include "sql/table/term_search.h"
@@ -19,13 +20,8 @@
 #include "txn/stretches.h"
 
 enum {
-    FIRST_BATCH_ROWS = 16,
-    WIDE_ROW = 256,         /* bytes */
-    FOUND_KEYS_MAX = 50000, /* a scan of the table needs no memory */
     EXPECTED_SCANS_MAX = 256,
-    KEY_COST = 16, /* of finding a key, in comparisons */
-    /* So many combinations of lists are read one by one. More are walked. */
-    COMBINATIONS_MAX = 1024,
+    KEY_COST = 16,                /* of finding a key, in comparisons */
     FAR_COMBINATIONS_MAX = 65536, /* a walk pays a round trip for each seek */
     WALK_STEPS = 8,               /* entries that a walk steps over before it seeks */
 };
@@ -182,8 +178,8 @@ static void begin_walk(struct scan_op *o, struct key_spans *spans)
 
 static bool is_worth_a_walk(struct scan_op *o, const struct key_spans *spans)
 {
-    return spans->count > COMBINATIONS_MAX && !o->op.x->c->settings.no_list_walks &&
-           spans->count > 2 * (double)spans->value_count &&
+    return KNOB_EXCEEDED(spans->count, SCAN_COMBINATIONS_MAX) &&
+           !o->op.x->c->settings.no_list_walks && spans->count > 2 * (double)spans->value_count &&
            (spans->count > FAR_COMBINATIONS_MAX || !table_is_far(o->table));
 }
 
@@ -219,7 +215,7 @@ static status scan_rewind(struct op *op)
     o->spans = NULL;
     o->walk = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
-    o->batch_rows = FIRST_BATCH_ROWS;
+    o->batch_rows = KNOB(SCAN_FIRST_ROWS);
     o->limit_hint = 0;
     o->has_spans = o->has_given = o->takes_stretches = false;
     o->spans_expected = o->rows_expected = 0;
@@ -233,7 +229,7 @@ void scan_expect_limit(struct op *op, uint64_t rows)
 {
     struct scan_op *o = (struct scan_op *)op;
 
-    if (rows == 0 || rows >= FIRST_BATCH_ROWS ||
+    if (rows == 0 || KNOB_REACHED(rows, SCAN_FIRST_ROWS) ||
         (op->filter != NULL && op->node->scan.index->desc->predicate_text == NULL))
         return;
     o->batch_rows = o->limit_hint = rows;
@@ -272,8 +268,8 @@ static status run_finder(struct scan_op *o, struct op *finder, bool *is_found)
             else
                 add_span(o, key, SLICE_EMPTY, key.size);
         }
-        if (is_found == NULL &&
-            (o->span_count > FOUND_KEYS_MAX || spill_wanted(&o->op, arena_size(o->op.arena)))) {
+        if (is_found == NULL && (KNOB_EXCEEDED(o->span_count, SCAN_FOUND_KEYS_MAX) ||
+                                 spill_wanted(&o->op, arena_size(o->op.arena)))) {
             o->by_points = false;
             o->span_count = 0;
             return STATUS_OK;
@@ -684,9 +680,9 @@ status scan_expect(struct op *op, bool rows)
     TRY_RETURN(compute_spans(o));
     if (reads_nothing(o) || (rows && !fetches_rows(o)))
         return STATUS_NO_DATA;
-    TRY_RETURN(expect_reads(o, 0, MIN(read_count(o), (size_t)FIRST_BATCH_ROWS), rows));
+    TRY_RETURN(expect_reads(o, 0, MIN(read_count(o), KNOB(SCAN_FIRST_ROWS)), rows));
     /* A join cannot wait to see which of its points the first division lacks. */
-    for (size_t at = 0; o->by_points && !rows && at < MIN(o->span_count, (size_t)FIRST_BATCH_ROWS);
+    for (size_t at = 0; o->by_points && !rows && at < KNOB_CAP(o->span_count, SCAN_FIRST_ROWS);
          at++)
         for (size_t i = 1; i < o->lanes.divisions.count; i++)
             txn_expect_get(o->txn, point_key(o, span_at(o, at), i));
@@ -930,8 +926,8 @@ static status reach_cursor(struct scan_op *o, size_t count)
 
 static bool is_worth_keeping(const struct scan_op *o, slice value, size_t *more)
 {
-    return value.size >= WIDE_ROW && !o->index->may_be_stale &&
-           txn_cursor_keeps_rows(o->cursor, more) && *more >= FIRST_BATCH_ROWS;
+    return KNOB_REACHED(value.size, SCAN_WIDE_ROW_SIZE) && !o->index->may_be_stale &&
+           txn_cursor_keeps_rows(o->cursor, more) && KNOB_REACHED(*more, SCAN_FIRST_ROWS);
 }
 
 /* Wide rows are not copied: the batch ends where the cursor would give up their memory. */
@@ -1062,8 +1058,9 @@ static bool should_take_stretches(const struct scan_op *o)
 {
     struct column_request request = request_of(o);
 
-    if ((!o->has_given && o->batch_rows <= FIRST_BATCH_ROWS) || o->by_points || o->walk != NULL ||
-        o->search != NULL || o->op.is_loose || (o->cursor == NULL && o->span_at == o->span_count))
+    if ((!o->has_given && !KNOB_EXCEEDED(o->batch_rows, SCAN_FIRST_ROWS)) || o->by_points ||
+        o->walk != NULL || o->search != NULL || o->op.is_loose ||
+        (o->cursor == NULL && o->span_at == o->span_count))
         return false;
     return !(o->op.node->scan.merges_shards && lanes_count(o->lanes) > 1) && !fetches_rows(o) &&
            !o->index->may_be_stale && block_columns_serve(&request) &&

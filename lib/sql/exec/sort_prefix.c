@@ -8,12 +8,12 @@
 
 #include "base/sort.h"
 #include "sql/exec/sort_runs.h"
+#include "sql/knobs.h"
 #include "sql/types/numeric.h"
 #include "sql/types/order.h"
 #include "sql/types/string.h"
 
 enum {
-    RADIX_ROWS_MIN = 48, /* fewer are compared */
     RADIX_KEYS_MAX = 4,
     RADIX_BYTES_MAX = 64, /* of a text */
     STEPS_PER_CHECK = 1 << 14,
@@ -216,7 +216,8 @@ static void sort_from_key(struct sorting *s, struct kept_row *rows, struct sort_
 {
     if (count < 2 || key == s->key_count)
         return;
-    if (count < RADIX_ROWS_MIN || key >= RADIX_KEYS_MAX || s->kinds[key] == PREFIX_NONE ||
+    if (!KNOB_REACHED(count, RADIX_SORT_ROWS_MIN) || key >= RADIX_KEYS_MAX ||
+        s->kinds[key] == PREFIX_NONE ||
         known >= (s->kinds[key] == PREFIX_NUMERIC ? 1 : RADIX_BYTES_MAX)) {
         s->first_key = key;
         sort_stable(s->heap, rows, count, sizeof *rows, compare_in_turns, s);
@@ -244,7 +245,7 @@ status rows_sort(struct op *op, const struct plan_key *keys, size_t key_count,
         .op = op, .heap = arena_heap(op->arena), .keys = keys, .key_count = key_count};
     struct sort_prefix *prefixes = NULL;
 
-    if (count >= RADIX_ROWS_MIN && count <= UINT32_MAX && key_count > 0 &&
+    if (KNOB_REACHED(count, RADIX_SORT_ROWS_MIN) && count <= UINT32_MAX && key_count > 0 &&
         prefix_kind_of(keys) != PREFIX_NONE)
         prefixes = heap_alloc(s.heap, 2 * count * sizeof *prefixes);
     for (size_t i = 0; prefixes != NULL && i < MIN(key_count, (size_t)RADIX_KEYS_MAX); i++)

@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "env/file.h"
 #include "sql/exec/flat_row.h"
+#include "sql/knobs.h"
 #include "storage/keyring.h"
 
 enum { BLOCK_SIZE = SPILL_BLOCK_SIZE, HELD_MIN = 64 << 10 };
@@ -69,7 +70,7 @@ bool spill_wanted(const struct op *op, size_t held)
 
     if (c->temp.dir == NULL)
         return false;
-    if (c->settings.work_mem > 0 && held > c->settings.work_mem)
+    if ((c->settings.work_mem > 0 && held > c->settings.work_mem) || KNOB_CHANCE(SPILL_CHANCE))
         return true;
     return held > HELD_MIN && room_is_short(&op->x->account);
 }

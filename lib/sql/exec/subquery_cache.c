@@ -1,10 +1,10 @@
 #include "sql/exec/subquery_cache.h"
 
 #include "sql/exec/hash_parts.h"
+#include "sql/knobs.h"
 
 enum {
-    RUNS_BEFORE_KEEPING = 16, /* a short statement pays nothing */
-    KEY_SIZE_MAX = 1024,      /* bytes; results for longer keys are not kept */
+    KEY_SIZE_MAX = 1024, /* bytes; results for longer keys are not kept */
 };
 
 struct subquery_cache {
@@ -209,9 +209,12 @@ status subquery_cache_find(struct subquery_cache *c, struct arena *a, struct sub
     buf_reset(&c->key);
     if (c->root->x->eval.changes_settings) /* they may change what stable functions give */
         return STATUS_OK;
-    if (c->plan->grouped != NULL && !c->has_tried_grouping && c->runs >= c->plan->runs_max)
+    if (c->plan->grouped != NULL && !c->has_tried_grouping &&
+        (c->runs >= c->plan->runs_max || KNOB_CHANCE(SUBQUERY_GROUPING_CHANCE)))
         TRY_RETURN(try_grouping(c));
-    e = c->is_complete ? find_group(c) : c->runs >= RUNS_BEFORE_KEEPING ? find_run(c) : NULL;
+    e = c->is_complete                               ? find_group(c)
+        : KNOB_REACHED(c->runs, SUBQUERY_CACHE_RUNS) ? find_run(c)
+                                                     : NULL;
     at = c->is_complete ? c->plan->key_count : 1;
     *is_found = e != NULL || c->knows_empty;
     if (e != NULL)

@@ -6,6 +6,7 @@
 #include "env/env.h"
 #include "sql/bind/authorize.h"
 #include "sql/bind/collate.h"
+#include "sql/knobs.h"
 #include "sql/plan/check.h"
 #include "sql/plan/past_policy.h"
 #include "sql/plan/planner_internal.h"
@@ -435,6 +436,7 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
     }
     p->plan->batch_rows =
         choose_batch_rows(p->plan, bound_bytes + p->copied_nodes * sizeof(struct expr));
+    p->plan->batch_rows = KNOB_CAP(p->plan->batch_rows, PLAN_BATCH_ROWS);
     *out = p->plan;
     return STATUS_OK;
 }

@@ -6,12 +6,12 @@
  * A large array is kept unpacked beside its packed value, which is made again when all of it is read. */
 #include "sql/bind/expr.h"
 #include "sql/func/text/text.h"
+#include "sql/knobs.h"
 #include "sql/plpgsql/run.h"
 #include "sql/types/array_edit.h"
 
 enum {
-    UNPACKED_FROM = 256, /* bytes */
-    SEARCHES_MAX = 2,    /* a value that is replaced after so few is not worth unpacking */
+    SEARCHES_MAX = 2, /* a value that is replaced after so few is not worth unpacking */
     GARBAGE_SIZE = 64 << 10,
     PIECES_MAX = 16,
 };
@@ -61,7 +61,8 @@ static status unpack_if_large(struct pl_run *r, struct pl_cell *cell)
     slice            packed;
     status           st;
 
-    if (cell->array != NULL || cell->value.null || cell->value.datum.s.size < UNPACKED_FROM)
+    if (cell->array != NULL || cell->value.null ||
+        !KNOB_REACHED(cell->value.datum.s.size, EXPANDED_ARRAY_SIZE_MIN))
         return STATUS_OK;
     a = arena_new(arena_heap(r->scratch), arena_account(r->scratch));
     array = ARENA_NEW(a, struct pl_array);

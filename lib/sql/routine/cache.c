@@ -1,9 +1,8 @@
 /* Compiled routines of one context. Any change of the catalog empties the cache: a body may rest on the
  * type of any column. Running calls keep their own references. */
 #include "env/env.h"
+#include "sql/knobs.h"
 #include "sql/routine/internal.h"
-
-enum { CACHED_MAX = 2048 };
 
 void routine_unref(struct routine *r)
 {
@@ -40,7 +39,7 @@ struct routine_cache *cache_of(struct sql_context *c)
         umap_init(&cache->routines, env_heap(c->env));
         umap_init(&cache->conversions, env_heap(c->env));
     }
-    if (UNLIKELY(cache->version != version || cache->count > CACHED_MAX))
+    if (UNLIKELY(cache->version != version || KNOB_EXCEEDED(cache->count, ROUTINE_CACHE_MAX)))
         cache_empty(cache);
     cache->version = version;
     return cache;

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/list.h"
+#include "sql/knobs.h"
 #include "sql/statement/prepared.h"
 
 struct cached {
@@ -84,7 +85,8 @@ void plan_cache_add(struct plan_cache *c, slice key, struct prepared *p)
 
     if (entry != NULL)
         drop(c, entry);
-    while (hmap_count(&c->by_key) >= c->count_max)
+    while (hmap_count(&c->by_key) >= c->count_max ||
+           (hmap_count(&c->by_key) > 0 && KNOB_CHANCE(PLAN_EVICTION_CHANCE)))
         drop(c, CONTAINER_OF(c->by_use.next, struct cached, link));
     entry = heap_must_alloc(c->heap, 1, sizeof *entry);
     entry->key = heap_must_alloc(c->heap, 1, key.size + 1);

@@ -12,6 +12,7 @@
 #include "sql/facts.h"
 #include "sql/catalog/types.h"
 #include "sql/exec/exec.h"
+#include "sql/knobs.h"
 #include "sql/statement/statement_stats.h"
 #include "txn/txn.h"
 
@@ -243,7 +244,8 @@ status prepared_suit(struct sql_context *c, struct prepared *p, const struct pla
     struct planned *before = p->planned;
     status          st;
 
-    if (!plan_depends_on_values(before->plan) || plan_suits(c, before->plan, values, a))
+    if (!plan_depends_on_values(before->plan) ||
+        (plan_suits(c, before->plan, values, a) && !KNOB_CHANCE(REPLAN_CHANCE)))
         return STATUS_OK;
     for (size_t i = 0; i < p->other_count; i++) {
         struct planned *other = p->others[i];

@@ -4,8 +4,9 @@
 
 #include "base/codec.h"
 #include "base/sort.h"
+#include "sql/knobs.h"
 
-enum { RADIX_FROM = 64, RADIX_DEPTH_MAX = 8, OFFLOAD_FROM = 8192, PREFETCH_AHEAD = 16 };
+enum { RADIX_DEPTH_MAX = 8, OFFLOAD_FROM = 8192, PREFETCH_AHEAD = 16 };
 
 struct batch_entry {
     uint32_t key_size, value_size;
@@ -102,7 +103,7 @@ static void sort_items(struct batch_item *items, struct batch_item *spare, size_
     for (size_t first = 0, end; first < count; first = end) {
         for (end = first + 1; end < count && items[end].digits == items[first].digits;)
             end++;
-        if (end - first < RADIX_FROM || depth == RADIX_DEPTH_MAX) {
+        if (!KNOB_REACHED(end - first, INDEX_RADIX_ENTRIES_MIN) || depth == RADIX_DEPTH_MAX) {
             sort_stable(NULL, items + first, end - first, sizeof *items, compare_items, NULL);
             continue;
         }

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "sql/knobs.h"
 #include "sql/table/entry_batch.h"
 #include "sql/table/table_internal.h"
 #include "sql/table/table_shards.h"
@@ -18,7 +19,6 @@ enum {
     SPAN_BATCH_ROWS = 4, /* most spans of an interval's query are empty */
     STREAMS_MAX = 256,   /* that read from cursors, in one search */
     ALL_OF_MAX = 16,     /* of terms that a row needs, so many are enough to look at */
-    GATHER_FROM = 32,    /* a union of so many terms is gathered */
     CONFIRMED_MAX = 2,   /* seeks that a stream may waste */
     ROW_COST = 10,       /* entries that cost as much as reading and testing a row */
     ASKED_MIN = 6,       /* times that a stream is moved before its cost is judged */
@@ -311,7 +311,7 @@ static struct spans spans_of_union(struct term_search *s, const struct term_quer
         ARENA_GROW(s->arena, spans.items, spans.count, spans.capacity);
         spans.items[spans.count++] = (struct term_span){q->children[i]->start, q->children[i]->end};
     }
-    return has_span || spans.count >= GATHER_FROM ? spans : (struct spans){0};
+    return has_span || KNOB_REACHED(spans.count, TERM_UNION_MIN) ? spans : (struct spans){0};
 }
 
 static void add_child(struct stream *m, struct stream *child)

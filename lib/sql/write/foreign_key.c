@@ -1,12 +1,11 @@
 /* Foreign keys. A change notes events, which run when the statement ends (events.c). Rows that point somewhere
  * find their parent (foreign_key_parents.c). Rows that went away or changed their key find those that point at
  * them (foreign_key_actions.c). */
+#include "sql/knobs.h"
 #include "sql/table/disclose.h"
 #include "sql/table/table_ahead.h"
 #include "sql/write/foreign_key_internal.h"
 #include "txn/speculate.h"
-
-enum { EVENTS_KEPT = 1000 };
 
 /* ---- the two sides ---- */
 
@@ -231,7 +230,8 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
         (slice_eq(old->key, row->key) || !may_escape(t, k)))
         return STATUS_OK;
     /* A large statement looks at once: what it finds is locked, and need not be remembered. */
-    if (t->session->event_count >= EVENTS_KEPT && !constraint_is_deferred(t->session->c, k)) {
+    if (KNOB_REACHED(t->session->event_count, FOREIGN_KEY_EVENTS_MAX) &&
+        !constraint_is_deferred(t->session->c, k)) {
         bool found;
 
         if (txn_has_travelled(t->session->c->txn) && !points_at_itself(t, k)) {

@@ -1,11 +1,11 @@
 /* When the inserts of row triggers are recorded, and when they must run. */
+#include "sql/knobs.h"
 #include "sql/routine_calls.h"
 #include "sql/write/trigger.h"
 #include "sql/write/write_internal.h"
 
 enum {
-    CALLS_MIN = 4, /* fewer are not worth a batch */
-    ROWS_MAX = 1024,
+    CALLS_MIN = 4,  /* fewer are not worth a batch */
     MISSES_MAX = 2, /* batches that have ended with fewer calls */
 };
 
@@ -92,7 +92,7 @@ status batch_call(struct write_session *s, const struct trigger_call *call,
     if (w->named != NULL && b->own.count == 0)
         footprint_add_statement(s->c->catalog, s->a, &b->own, w->named->plan->layout->desc,
                                 w->query);
-    if (b->row_count >= ROWS_MAX)
+    if (KNOB_REACHED(b->row_count, TRIGGER_BATCH_ROWS))
         TRY_RETURN(batch_run_inserts(s, STATUS_OK));
     TRY_RETURN(s->c->routines->call_series(s->c, call, series, b, a, result));
     w->calls += series->done;

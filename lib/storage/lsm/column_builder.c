@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hmap.h"
+#include "storage/knobs.h"
 #include "storage/lsm/row_fields.h"
 
 enum {
@@ -60,7 +61,7 @@ bool column_builder_takes(const struct lsm_entry *e)
 
 bool column_builder_is_full(const struct column_builder *b)
 {
-    return b->count == COLUMN_BLOCK_ROWS_MAX || b->bytes.size >= b->bytes_target;
+    return KNOB_REACHED(b->count, COLUMN_BLOCK_ROWS) || b->bytes.size >= b->bytes_target;
 }
 
 void column_builder_add(struct column_builder *b, const struct lsm_entry *e)

@@ -2,11 +2,11 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "env/request.h"
+#include "storage/knobs.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/merge.h"
 
 enum {
-    PIECE_SIZE = 256 << 10,
     RETRY_US = 1000 * 1000,
     REST_STEP_US = 250 * 1000,
     REST_TABLES = 2, /* of level 0 are worth merging at rest */
@@ -126,8 +126,8 @@ static status next_piece(struct compaction *c, struct input *in, struct lsm_tabl
             in->seal = lsm_table_seal(t);
             in->scan = lsm_table_scan_open(t, in->part);
         }
-        TRY_RETURN(lsm_table_scan_next(in->scan, PIECE_SIZE, out));
-        if (out->count > 0)
+        TRY_RETURN(lsm_table_scan_next(in->scan, (uint32_t)KNOB(COMPACTION_READ_SIZE), out));
+        if (KNOB_HIT(COMPACTION_READ_SIZE, out->count > 0))
             return STATUS_OK;
         lsm_table_piece_free(out);
         lsm_table_scan_close(in->scan);

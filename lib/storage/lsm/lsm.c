@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "env/request.h"
+#include "storage/knobs.h"
 #include "storage/lsm/bloom.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/store_files.h"
@@ -15,7 +16,6 @@
 #define SCRUB_INTERVAL_US (UINT64_C(24) * 3600 * 1000 * 1000)
 
 enum {
-    MEMTABLE_SIZE_DEFAULT = 32 << 20,
     CACHE_SIZE_DEFAULT = 128 << 20,
     COMPACTIONS_DEFAULT = 2,
     EDIT_ROOM = 64 << 10, /* of the ballast, for each attempt at an edit */
@@ -271,7 +271,7 @@ static void group_applied(struct engine *e)
 {
     struct lsm *l = lsm_of(e);
 
-    if (memtable_size(l->memtable) >= l->memtable_size)
+    if (KNOB_HIT(MEMTABLE_SIZE, memtable_size(l->memtable) >= l->memtable_size))
         lsm_rotate(l);
 }
 
@@ -854,7 +854,7 @@ static struct lsm *lsm_new(struct env *env, const struct engine_options *o)
     l->heap = heap;
     l->path = heap_strdup(heap, o->path);
     l->manifest_size = o->manifest_size;
-    l->memtable_size = o->memtable_size != 0 ? o->memtable_size : MEMTABLE_SIZE_DEFAULT;
+    l->memtable_size = o->memtable_size != 0 ? o->memtable_size : KNOB(MEMTABLE_SIZE);
     l->memtable = memtable_new(heap);
     list_init(&l->waiting);
     version_set_init(&l->set, heap, delete_table, l);

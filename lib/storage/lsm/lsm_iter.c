@@ -1,5 +1,6 @@
 /* Iterators of the LSM engine: one cursor over all sources, and what the mode asks for on top. */
 #include "base/assert.h"
+#include "storage/knobs.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/merge_cursor.h"
 
@@ -28,7 +29,6 @@ struct lsm_iter {
 enum {
     YIELD_EVERY = 4096,
     PRESENT_US = 1000 * 1000,
-    STEPS_MAX = 16, /* over versions of one key: then a seek is faster */
 };
 
 static struct lsm_iter *iter_of(struct engine_iter *it)
@@ -248,8 +248,9 @@ static status skip_versions(struct lsm_iter *it, hlc_ts ts)
     unsigned steps = 0;
 
     do
-        TRY_RETURN(++steps == STEPS_MAX ? seek(it, buf_slice(&it->key), ts, false)
-                                        : step(it, false));
+        TRY_RETURN(KNOB_HIT(VERSION_STEPS_MAX, ++steps == KNOB(VERSION_STEPS_MAX))
+                       ? seek(it, buf_slice(&it->key), ts, false)
+                       : step(it, false));
     while (is_at_key(it) && (ts == 0 || it->at->entry.ts > ts));
     return STATUS_OK;
 }
@@ -509,7 +510,7 @@ static void consider(struct lsm_iter *it, struct best *best)
 static status find_best(struct lsm_iter *it, struct best *best)
 {
     note_key(it);
-    for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
+    for (unsigned steps = 0; !KNOB_REACHED(steps, VERSION_STEPS_MAX); steps++) {
         consider(it, best);
         TRY_RETURN(step(it, true));
         if (!is_at_key(it))

@@ -12,10 +12,10 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "storage/knobs.h"
 #include "storage/lsm/manifest_internal.h"
 
 enum {
-    REWRITE_SIZE = 4 << 20,
     REWRITE_RETRY_SIZE = 1 << 20, /* how much more is written before a full disk is tried again */
     AHEAD_SIZE = 64 << 10,        /* room taken at once, so that a full disk has some for edits */
     STATE_EDIT_SIZE = 64 << 10,   /* of one edit of a rewritten manifest */
@@ -343,7 +343,7 @@ static status make_room(struct manifest *m)
 
     if (m->must_rewrite)
         return rewrite(m);
-    if (m->size < m->rewrite_at)
+    if (!KNOB_HIT(MANIFEST_REWRITE_SIZE, m->size >= m->rewrite_at))
         return STATUS_OK;
     st = rewrite(m);
     if (status_code(st) != ST_DISK_FULL)
@@ -426,7 +426,7 @@ static struct manifest *manifest_new(struct env *env, const struct manifest_opti
     m->dir = heap_strdup(env_heap(env), o->dir);
     memcpy(m->incarnation, o->incarnation, sizeof m->incarnation);
     m->keyring = o->keyring;
-    m->rewrite_size = o->rewrite_size != 0 ? o->rewrite_size : REWRITE_SIZE;
+    m->rewrite_size = o->rewrite_size != 0 ? o->rewrite_size : KNOB(MANIFEST_REWRITE_SIZE);
     env_mutex_init(&m->lock);
     buf_init(&m->unproved, env_heap(env));
     return m;

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/heap.h"
+#include "storage/knobs.h"
 
 enum { OUTPUT_SIZE = 1 << 20 }; /* what is worth a write */
 
@@ -539,7 +540,7 @@ static bool is_cut_due(struct merge *m, slice key)
 
     if (m->writer == NULL)
         return false;
-    if (!overlaps && size < m->options.table_size)
+    if (!overlaps && !KNOB_HIT(TABLE_SIZE, size >= m->options.table_size))
         return false;
     if (!overlaps)
         pick_cutter_restart(m->options.pick, &m->cutter, key);

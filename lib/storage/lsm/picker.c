@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "storage/knobs.h"
 #include "storage/lsm/picker_internal.h"
 
 enum {
@@ -19,8 +20,8 @@ void picker_init(struct picker *p, struct heap *heap, const struct picker_option
     struct picker_options *o = &p->options;
 
     *p = (struct picker){.heap = heap, .options = *options};
-    o->table_size = o->table_size != 0 ? o->table_size : 32 << 20;
-    o->base_size_min = o->base_size_min != 0 ? o->base_size_min : 64 << 20;
+    o->table_size = o->table_size != 0 ? o->table_size : KNOB(TABLE_SIZE);
+    o->base_size_min = o->base_size_min != 0 ? o->base_size_min : KNOB(BASE_LEVEL_SIZE);
     o->level0_least = o->level0_least != 0 ? o->level0_least : 6;
     o->level0_most = o->level0_most != 0 ? o->level0_most : 10;
     o->multiplier = o->multiplier != 0 ? o->multiplier : 10;
@@ -48,7 +49,8 @@ unsigned picker_targets(const struct picker *p, const struct version *v,
         size = MAX(size, v->levels[i].size);
     memset(targets, 0, LSM_LEVELS * sizeof *targets);
     targets[level] = UINT64_MAX;
-    while (level > 1 && size / p->options.multiplier >= p->options.base_size_min) {
+    while (level > 1 &&
+           KNOB_HIT(BASE_LEVEL_SIZE, size / p->options.multiplier >= p->options.base_size_min)) {
         size /= p->options.multiplier;
         targets[--level] = size;
     }

@@ -5,6 +5,7 @@
  * and so is not picked again. */
 #include "base/log.h"
 #include "env/request.h"
+#include "storage/knobs.h"
 #include "storage/lsm/lsm_internal.h"
 
 enum {
@@ -19,7 +20,6 @@ enum {
     SCAN_WASTE_LEAST = 32,
     SCAN_WASTE_SHARE = 5,
     LOOSE_DIVISOR = 8192, /* of the size of a memtable, likewise */
-    LONG_SCAN_ROWS = 512, /* of a batch; the scans of short transactions do not count */
     TOMBSTONES_PER_SEED = 1024,
     SEEDS_MAX = 64, /* of a table */
 };
@@ -215,7 +215,8 @@ static bool is_worth_settling(struct lsm *l, const struct buf *start, const stru
 
     if (lsm_has_written(l))
         lsm_note_writes(l);
-    return waste * (lsm_is_at_rest(l) ? REWRITES_AT_REST : REWRITES_UNDER_LOAD) >= cost;
+    return waste * (lsm_is_at_rest(l) ? REWRITES_AT_REST : REWRITES_UNDER_LOAD) >= cost ||
+           KNOB_CHANCE(EARLY_COMPACTION_CHANCE);
 }
 
 /* Waste that is not worth a compaction fades; meanwhile the store may come to rest. */
@@ -279,7 +280,7 @@ void lsm_note_loose_rows(struct lsm *l, struct lsm_span s, uint64_t shown, uint6
 {
     struct loose_span *place;
 
-    if (shown < LONG_SCAN_ROWS)
+    if (!KNOB_REACHED(shown, COLUMN_SCAN_ROWS_MIN))
         return;
     if (l->base.home != NULL) {
         lsm_note_at_home(l, lsm_note_loose_rows, s, shown, loose);

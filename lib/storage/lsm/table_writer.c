@@ -1,5 +1,6 @@
 #include "storage/lsm/table_writer.h"
 
+#include "storage/knobs.h"
 #include "storage/lsm/column_builder.h"
 
 enum {
@@ -114,7 +115,7 @@ struct table_writer *table_writer_new(const struct table_options *options)
 
     w->options = *options;
     if (w->options.block_size == 0)
-        w->options.block_size = BLOCK_SIZE_USUAL;
+        w->options.block_size = (uint32_t)KNOB_CAP((size_t)BLOCK_SIZE_USUAL, DATA_BLOCK_SIZE);
     if (w->options.bits_per_key == 0)
         w->options.bits_per_key = BLOOM_BITS_USUAL;
     ASSERT(w->options.block_size >= BLOCK_SIZE_LEAST);

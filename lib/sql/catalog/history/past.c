@@ -3,10 +3,10 @@
 #include "range/keys.h"
 #include "sql/catalog/head.h"
 #include "sql/catalog/stored/encode_named.h"
+#include "sql/knobs.h"
 #include "txn/past.h"
 
 enum {
-    SPARE_SNAPSHOTS_MAX = 8,
     SPARE_OBJECTS_MAX = 50000, /* in all snapshots that no view uses */
     IN_USE_US = 10 * 1000 * 1000,
 };
@@ -72,7 +72,8 @@ static void trim(struct catalog *c)
         if (s->references > 0)
             continue;
         objects += umap_count(&s->objects);
-        if (!s->is_usable || ++count > SPARE_SNAPSHOTS_MAX || objects > SPARE_OBJECTS_MAX)
+        if (!s->is_usable || KNOB_EXCEEDED(++count, CATALOG_SNAPSHOTS_MAX) ||
+            objects > SPARE_OBJECTS_MAX)
             snapshot_free(s);
     }
 }

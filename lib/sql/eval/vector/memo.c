@@ -6,13 +6,12 @@
 
 #include "sql/eval/eval_internal.h"
 #include "sql/eval/vector/loops.h"
+#include "sql/knobs.h"
 #include "sql/types/numeric_small.h"
 #include "sql/types/user.h"
 
 enum {
-    ENTRIES_MAX = 4096,  /* eleven years of dates */
-    INT_ROWS_MIN = 1024, /* fewer integers do not repay the entries */
-    TRIAL_ROWS = 8192,   /* after so many, a memo that misses half of them gives up */
+    ENTRIES_MAX = 4096, /* eleven years of dates */
     RESULTS_SIZE_MAX = 1 << 20,
 };
 
@@ -277,9 +276,10 @@ status memo_compute(struct memo *m, const struct vector *column, struct live_row
 
     *is_done = false;
     m->offered += live.count;
-    m->has_given_up |= m->rows >= TRIAL_ROWS && m->misses * 2 > m->rows;
-    if (m->has_given_up || (keys.form != VECTOR_CODES &&
-                            (m->offered < INT_ROWS_MIN || !vector_to_ints(&keys, live, a))))
+    m->has_given_up |= KNOB_REACHED(m->rows, MEMO_TRIAL_ROWS) && m->misses * 2 > m->rows;
+    if (m->has_given_up ||
+        (keys.form != VECTOR_CODES &&
+         (!KNOB_REACHED(m->offered, MEMO_ROWS_MIN) || !vector_to_ints(&keys, live, a))))
         return STATUS_OK;
     domain = keys.form == VECTOR_CODES ? keys.dictionary->id : keys.scale;
     if (keys.form != m->key_form || domain != m->key_domain)

@@ -8,19 +8,18 @@
 #include "sql/exec/parallel/run_maker.h"
 #include "sql/exec/pieces/distribute.h"
 #include "sql/exec/pieces/stand_in.h"
+#include "sql/knobs.h"
 #include "sql/types/timezone.h"
 #include "txn/speculate.h"
 
 /* Costs are the planner's: about 1 for a row that is scanned. */
 enum {
-    COST_MIN = 30000, /* less is done before a second thread has begun */
     MORSEL_COST = 32768,
     MORSELS_PER_THREAD_MIN = 8,
     MORSELS_MAX = 1024,
     FORCED_MORSELS = 8,
     REPEATED_COST_MAX = 1000, /* of an inner side that is materialized again for each morsel */
     ROWS_PER_GROUP_MIN = 8,   /* with fewer, the merge of partials costs what they save */
-    SORTED_ROWS_MIN = 8192,   /* fewer are sorted in a millisecond */
     PORTION_SIZE = 16 << 20,  /* unless work_mem is more, or a limit of memory is near */
     PORTION_SIZE_MIN = 1 << 20,
     PORTIONS_PER_LIMIT = 16,
@@ -117,7 +116,9 @@ static bool find_top(struct parallel *p)
         return (op->node->aggregate.strategy != AGG_SORTED || op_is_read_whole(op)) &&
                (p->is_forced || op->node->aggregate.group_count == 0 || has_few_groups(op));
     }
-    if (p->may_give_runs && (p->is_forced || op->node->rows >= SORTED_ROWS_MIN)) {
+    if (p->may_give_runs &&
+        (p->is_forced || KNOB_HIT(PARALLEL_SORT_ROWS_MIN,
+                                  op->node->rows >= (double)KNOB(PARALLEL_SORT_ROWS_MIN)))) {
         p->source.top = PIPELINE_RUNS;
         p->source.top_op = above;
         return true;
@@ -142,7 +143,7 @@ static bool find_pipeline(struct parallel *p)
     if (!find_top(p) || !keep_groups_whole(p, p->source.last))
         return false;
     p->cost = MAX(p->source.last->node->total - built_cost, p->source.scan->node->total);
-    return p->is_forced || p->cost >= COST_MIN;
+    return p->is_forced || KNOB_HIT(PARALLEL_COST_MIN, p->cost >= (double)KNOB(PARALLEL_COST_MIN));
 }
 
 /* ---- the job ---- */
@@ -279,7 +280,8 @@ static bool is_large_enough(const struct op *op)
 {
     const struct sql_context *c = op->x->c;
 
-    return (c->settings.forces_parallel || (op->node->total >= COST_MIN && c->crew != NULL)) &&
+    return (c->settings.forces_parallel ||
+            (op->node->total >= (double)KNOB(PARALLEL_COST_MIN) && c->crew != NULL)) &&
            c->settings.helpers_max > 0;
 }
 

@@ -11,6 +11,7 @@
 #include "sql/exec/pieces/steps.h"
 #include "sql/exec/pieces/worth.h"
 #include "sql/exec/scan_spans.h"
+#include "sql/knobs.h"
 #include "txn/delegate.h"
 #include "txn/past.h"
 
@@ -237,7 +238,8 @@ status distribute(struct op *op)
     status                 st;
 
     op->may_distribute = false;
-    if (mode == USE_OFF || (mode == USE_AUTO && op->node->total < WORK_MIN) ||
+    if (mode == USE_OFF ||
+        (mode == USE_AUTO && op->node->total < (double)KNOB(DISTRIBUTED_COST_MIN)) ||
         !statement_may_distribute(op->x) || !fragment_find(op, &source) ||
         !(mode == USE_AUTO ? fragment_is_worth_it(op, &source) : has_memory_for_a_piece(op)))
         return STATUS_OK;

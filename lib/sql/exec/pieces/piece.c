@@ -5,8 +5,7 @@
 #include "range/pb.h"
 #include "sql/exec/block_batch.h"
 #include "sql/exec/pieces/fragment.h"
-
-enum { OUTPUT_SIZE = 1 << 20 }; /* a piece that has given so many bytes reads no further */
+#include "sql/knobs.h"
 
 struct piece {
     struct sql_context     context;
@@ -43,7 +42,8 @@ static bool has_had_enough(const struct piece *p)
     const Pieces__Request *q = p->request;
 
     return (q->rows_max != 0 && p->answer->rows_read >= q->rows_max) ||
-           p->output.size >= OUTPUT_SIZE || p->account.used > p->memory_at_start + q->memory_max ||
+           KNOB_REACHED(p->output.size, DISTRIBUTED_OUTPUT_SIZE) ||
+           p->account.used > p->memory_at_start + q->memory_max ||
            env_mono_us(p->context.env) >= p->until_us;
 }
 
@@ -134,7 +134,8 @@ static status read_batch(struct piece *p, struct op *op, bool copies, struct bat
     bool   keeps = false;
     size_t size = 0;
 
-    while (b->rows < op->x->eval.batch_rows && rows_left(p) > 0 && size < OUTPUT_SIZE) {
+    while (b->rows < op->x->eval.batch_rows && rows_left(p) > 0 &&
+           !KNOB_REACHED(size, DISTRIBUTED_OUTPUT_SIZE)) {
         struct txn_found e = {0};
         status           st;
 

@@ -2,6 +2,7 @@
 
 #include "kv/delegate.h"
 #include "sql/exec/pieces/inputs.h"
+#include "sql/knobs.h"
 
 enum {
     MEMORY_ROOM_MIN = 4 * PIECE_MEMORY, /* a statement with less must be able to spill */
@@ -48,7 +49,8 @@ bool fragment_is_worth_it(const struct op *op, const struct fragment_source *f)
     const struct plan_node *scan = f->steps[0]->node;
     double                  sent = f->top == TOP_FIRST ? (double)f->kept : op->node->rows;
 
-    if (work_of(f) < WORK_MIN || 2 * sent > work_of(f) || is_global(scan))
+    if (!KNOB_HIT(DISTRIBUTED_COST_MIN, work_of(f) >= (double)KNOB(DISTRIBUTED_COST_MIN)) ||
+        2 * sent > work_of(f) || is_global(scan))
         return false;
     if (f->top == TOP_ROWS && (!f->is_read_whole || (op->node == scan && !drops_rows(scan))))
         return false;

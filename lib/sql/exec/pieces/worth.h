@@ -7,11 +7,7 @@
 
 struct kv;
 
-enum {
-    WORK_MIN =
-        20000, /* the planner's cost of about 15,000 rows; fewer come in a few messages anyway */
-    PIECE_MEMORY = 16 << 20,
-};
+enum { PIECE_MEMORY = 16 << 20 };
 
 /* From the plan alone. `op` is the top of the fragment. */
 bool fragment_is_worth_it(const struct op *op, const struct fragment_source *f);

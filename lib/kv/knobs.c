@@ -1,0 +1,3 @@
+#include "kv/knobs.h"
+
+KV_KNOBS(KNOB_DEFINE)

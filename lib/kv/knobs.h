@@ -1,0 +1,24 @@
+/* lib/kv/knobs.h: the thresholds of this layer that tests randomize (base/knob.h). */
+#ifndef LINERA_KV_KNOBS_H
+#define LINERA_KV_KNOBS_H
+
+#include "base/knob.h"
+
+/* X(name, default, least, most) */
+#define KV_KNOBS(X)                                                                                \
+    /* A larger write set is sent in several messages. */                                          \
+    X(COMMIT_MESSAGE_SIZE, 512 << 10, 512, 16 << 10)                                               \
+    /* A parallel commit keeps its writes in memory, and sends one message to each store. */       \
+    X(PARALLEL_COMMIT_SIZE_MAX, 512 << 10, 128, 8192)                                              \
+    /* Locks that a worker takes itself. Further ones are cheaper in batches. */                   \
+    X(WORKER_LOCKS_MAX, 512, 1, 16)                                                                \
+    /* More locks are released in a fiber, which yields. */                                        \
+    X(RELEASED_LOCKS_MAX, 1000, 1, 32)                                                             \
+    /* The bytes after which a store leaves the rest of a batch unanswered. */                     \
+    X(BATCH_RESPONSE_SIZE, 2 << 20, 64, 4096)                                                      \
+    /* A worker's scan of so many rows gets a snapshot of its own. */                              \
+    X(WORKER_SNAPSHOT_ROWS_MIN, 512, 2, 32)
+
+KV_KNOBS(KNOB_DECLARE)
+
+#endif

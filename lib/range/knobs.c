@@ -1,0 +1,3 @@
+#include "range/knobs.h"
+
+RANGE_KNOBS(KNOB_DEFINE)

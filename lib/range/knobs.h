@@ -1,0 +1,20 @@
+/* lib/range/knobs.h: the thresholds of this layer that tests randomize (base/knob.h). */
+#ifndef LINERA_RANGE_KNOBS_H
+#define LINERA_RANGE_KNOBS_H
+
+#include "base/knob.h"
+
+/* X(name, default, least, most) */
+#define RANGE_KNOBS(X)                                                                             \
+    /* By default, a larger batch takes several entries of the log. */                             \
+    X(RAFT_ENTRY_SIZE, 256 << 10, 1024, 32 << 10)                                                  \
+    /* By default, a follower that lags by more needs a snapshot. */                               \
+    X(RAFT_LOG_SIZE_MAX, 64 << 20, 64 << 10, 1 << 20)                                              \
+    /* Bytes of the log that are applied between two yields. */                                    \
+    X(APPLY_BATCH_SIZE, 256 << 10, 256, 16 << 10)                                                  \
+    /* One message of a snapshot to a near node. */                                                \
+    X(SNAPSHOT_CHUNK_SIZE, 256 << 10, 1024, 32 << 10)
+
+RANGE_KNOBS(KNOB_DECLARE)
+
+#endif

@@ -1,0 +1,3 @@
+#include "repository/knobs.h"
+
+REPOSITORY_KNOBS(KNOB_DEFINE)

@@ -1,0 +1,18 @@
+/* lib/repository/knobs.h: the thresholds of this layer that tests randomize (base/knob.h). */
+#ifndef LINERA_REPOSITORY_KNOBS_H
+#define LINERA_REPOSITORY_KNOBS_H
+
+#include "base/knob.h"
+
+/* X(name, default, least, most) */
+#define REPOSITORY_KNOBS(X)                                                                        \
+    /* The unit of compression and encryption. */                                                  \
+    X(BACKUP_BLOCK_SIZE, 1 << 20, 512, 16 << 10)                                                   \
+    /* The size at which a backup starts another object. */                                        \
+    X(BACKUP_FILE_SIZE, 8 << 20, 4 << 10, 64 << 10)                                                \
+    /* Less data is stored in the manifest instead of an object. */                                \
+    X(BACKUP_INLINE_SIZE_MAX, 64 << 10, 64, 4096)
+
+REPOSITORY_KNOBS(KNOB_DECLARE)
+
+#endif

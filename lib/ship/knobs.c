@@ -1,0 +1,3 @@
+#include "ship/knobs.h"
+
+SHIP_KNOBS(KNOB_DEFINE)

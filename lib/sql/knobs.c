@@ -1,0 +1,3 @@
+#include "sql/knobs.h"
+
+SQL_KNOBS(KNOB_DEFINE)

@@ -1,0 +1,96 @@
+/* lib/sql/knobs.h: the thresholds of this layer that tests randomize (base/knob.h). */
+#ifndef LINERA_SQL_KNOBS_H
+#define LINERA_SQL_KNOBS_H
+
+#include "base/knob.h"
+
+/* X(name, default, least, most) */
+#define SQL_KNOBS(X)                                                                               \
+    /* Rows that an operator returns at a time, at most. */                                        \
+    X(PLAN_BATCH_ROWS, 1024, 2, 32)                                                                \
+    /* Fewer rows do not repay the preparation of vectorized kernels. */                           \
+    X(VECTOR_ROWS_MIN, 32, 2, 8)                                                                   \
+    /* Complete passes of a scan before it is cached. A cache costs about two. */                  \
+    X(SCAN_CACHE_PASSES, 3, 1, 2)                                                                  \
+    /* Runs of a correlated subquery before its results are cached. */                             \
+    X(SUBQUERY_CACHE_RUNS, 16, 1, 4)                                                               \
+    /* A correlated subquery is computed for all keys earlier than planned. */                     \
+    X(SUBQUERY_GROUPING_CHANCE, 0, 1, 8)                                                           \
+    /* A scan cache or subquery cache gives up while it is filled. */                              \
+    X(CACHE_FULL_CHANCE, 0, 2, 16)                                                                 \
+    /* A hash table spills although it fits in memory. */                                          \
+    X(HASH_SPILL_CHANCE, 0, 8, 64)                                                                 \
+    /* The same for sorts and materialized rows. */                                                \
+    X(SPILL_CHANCE, 0, 4, 64)                                                                      \
+    /* The first batch of a scan. Later ones grow, and read column blocks directly. */             \
+    X(SCAN_FIRST_ROWS, 16, 2, 8)                                                                   \
+    /* A scan borrows rows of this size instead of copying them. */                                \
+    X(SCAN_WIDE_ROW_SIZE, 256, 4, 64)                                                              \
+    /* If combined indexes find more keys, the whole table is scanned. */                          \
+    X(SCAN_FOUND_KEYS_MAX, 50000, 1, 32)                                                           \
+    /* Combinations of IN lists that are read one by one. More use a skip scan. */                 \
+    X(SCAN_COMBINATIONS_MAX, 1024, 1, 8)                                                           \
+    /* Bytes of dictionary strings for one column of a scan. */                                    \
+    X(CODE_BOOK_SIZE_MAX, 64 << 10, 16, 1024)                                                      \
+    /* From this row on, a hash table shares equal strings. */                                     \
+    X(SHARED_VALUES_ROWS_MIN, 4096, 1, 32)                                                         \
+    /* The unit in which the rows of a scrollable or held cursor spill. */                         \
+    X(CURSOR_PAGE_SIZE, 128 << 10, 256, 8192)                                                      \
+    /* The unit in which the rows of a window spill. */                                            \
+    X(ROW_STORE_PAGE_SIZE, 15 << 10, 128, 2048)                                                    \
+    /* A batch of this size may find its groups in an array. */                                    \
+    X(GROUP_ARRAY_ROWS_MIN, 16, 1, 4)                                                              \
+    /* Rows per group for which a batch is partitioned before it is aggregated. */                 \
+    X(GROUP_PARTITION_ROWS_MIN, 16, 1, 2)                                                          \
+    /* The cost of a probe side that is worth a runtime filter. */                                 \
+    X(JOIN_FILTER_COST_MIN, 2000, 1, 16)                                                           \
+    /* A hash join never swaps its sides for a smaller table. */                                   \
+    X(JOIN_SWAP_ROWS_MIN, 8192, 2, 32)                                                             \
+    /* A hash table with so few rows returns its columns as dictionary codes. */                   \
+    X(JOIN_DICTIONARY_ROWS_MAX, 256, 1, 8)                                                         \
+    /* Fewer rows are sorted by comparisons. */                                                    \
+    X(RADIX_SORT_ROWS_MIN, 48, 2, 8)                                                               \
+    /* A cheaper pipeline ends before a second thread has started. */                              \
+    X(PARALLEL_COST_MIN, 30000, 4, 256)                                                            \
+    /* Fewer rows are sorted on one thread. */                                                     \
+    X(PARALLEL_SORT_ROWS_MIN, 8192, 2, 32)                                                         \
+    /* Cheaper work is not pushed down to other nodes. */                                          \
+    X(DISTRIBUTED_COST_MIN, 20000, 4, 256)                                                         \
+    /* A remote fragment stops after so many bytes, and is resumed by another call. */             \
+    X(DISTRIBUTED_OUTPUT_SIZE, 1 << 20, 64, 4096)                                                  \
+    /* Elements from which an IN list is hashed. */                                                \
+    X(HASHED_IN_LIST_MIN, 9, 1, 3)                                                                 \
+    /* Equalities from which an OR is hashed. */                                                   \
+    X(HASHED_OR_ARMS_MIN, 32, 2, 3)                                                                \
+    /* Rows after which an expression of one integer column is memoized. */                        \
+    X(MEMO_ROWS_MIN, 1024, 1, 16)                                                                  \
+    /* After so many rows, a memo that misses half of them gives up. */                            \
+    X(MEMO_TRIAL_ROWS, 8192, 4, 64)                                                                \
+    /* An index build sorts fewer entries by comparisons. */                                       \
+    X(INDEX_RADIX_ENTRIES_MIN, 64, 2, 8)                                                           \
+    /* A union of so many terms of an inverted index is materialized. */                           \
+    X(TERM_UNION_MIN, 32, 2, 4)                                                                    \
+    /* Rows that batched triggers insert at a time. */                                             \
+    X(TRIGGER_BATCH_ROWS, 1024, 2, 16)                                                             \
+    /* With so many pending checks, further rows are checked immediately. */                       \
+    X(FOREIGN_KEY_EVENTS_MAX, 1000, 1, 16)                                                         \
+    /* The schema of a table of this size is changed online, by a job. */                          \
+    X(ONLINE_CHANGE_SIZE_MIN, 1 << 20, 64, 8192)                                                   \
+    /* Rows in one step of such a job, at most. */                                                 \
+    X(ONLINE_STEP_ROWS, 4 << 20, 16, 512)                                                          \
+    /* The plan cache evicts an entry although it is not full. */                                  \
+    X(PLAN_EVICTION_CHANCE, 0, 2, 8)                                                               \
+    /* A prepared statement is planned again although its plan suits the parameters. */            \
+    X(REPLAN_CHANCE, 0, 2, 16)                                                                     \
+    /* Compiled routines that a session keeps. */                                                  \
+    X(ROUTINE_CACHE_MAX, 2048, 1, 8)                                                               \
+    /* PL/pgSQL changes an array of this size in place. */                                         \
+    X(EXPANDED_ARRAY_SIZE_MIN, 256, 1, 64)                                                         \
+    /* A cache that has missed more changes reads all descriptors. */                              \
+    X(CATALOG_LOG_LENGTH, 128, 1, 8)                                                               \
+    /* Unused historical catalogs that stay cached. */                                             \
+    X(CATALOG_SNAPSHOTS_MAX, 8, 1, 2)
+
+SQL_KNOBS(KNOB_DECLARE)
+
+#endif

@@ -1,0 +1,3 @@
+#include "storage/knobs.h"
+
+STORAGE_KNOBS(KNOB_DEFINE)

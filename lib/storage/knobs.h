@@ -1,0 +1,34 @@
+/* lib/storage/knobs.h: the thresholds of this layer that tests randomize (base/knob.h). */
+#ifndef LINERA_STORAGE_KNOBS_H
+#define LINERA_STORAGE_KNOBS_H
+
+#include "base/knob.h"
+
+/* X(name, default, least, most) */
+#define STORAGE_KNOBS(X)                                                                           \
+    /* The default size at which a memtable is flushed. */                                         \
+    X(MEMTABLE_SIZE, 32 << 20, 64 << 10, 1 << 20)                                                  \
+    /* The default size at which a compaction starts another table file. */                        \
+    X(TABLE_SIZE, 32 << 20, 16 << 10, 512 << 10)                                                   \
+    /* The default for the least size of the base level. */                                        \
+    X(BASE_LEVEL_SIZE, 64 << 20, 4 << 10, 256 << 10)                                               \
+    /* Caps the default size of data and index blocks. */                                          \
+    X(DATA_BLOCK_SIZE, 32 << 10, 1024, 4096)                                                       \
+    /* Rows in a column block. The default is the limit of the format. */                          \
+    X(COLUMN_BLOCK_ROWS, 1024, 32, 128)                                                            \
+    /* Shorter scans do not count toward converting rows to column blocks. */                      \
+    X(COLUMN_SCAN_ROWS_MIN, 512, 2, 16)                                                            \
+    /* A span that scans have read is compacted or converted, whatever that costs. */              \
+    X(EARLY_COMPACTION_CHANCE, 0, 1, 4)                                                            \
+    /* Versions of one key that an iterator steps over before it seeks. */                         \
+    X(VERSION_STEPS_MAX, 16, 1, 4)                                                                 \
+    /* Bytes that a compaction reads from a table at a time. */                                    \
+    X(COMPACTION_READ_SIZE, 256 << 10, 1024, 16 << 10)                                             \
+    /* Scans learn to jump over so many deleted keys. A jump seeks in every source. */             \
+    X(TOMBSTONE_RUN_MIN, 256, 8, 32)                                                               \
+    /* The default size at which the manifest is rewritten. */                                     \
+    X(MANIFEST_REWRITE_SIZE, 4 << 20, 4 << 10, 64 << 10)
+
+STORAGE_KNOBS(KNOB_DECLARE)
+
+#endif

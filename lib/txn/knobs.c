@@ -1,0 +1,3 @@
+#include "txn/knobs.h"
+
+TXN_KNOBS(KNOB_DEFINE)

@@ -1,0 +1,32 @@
+/* lib/txn/knobs.h: the thresholds of this layer that tests randomize (base/knob.h). */
+#ifndef LINERA_TXN_KNOBS_H
+#define LINERA_TXN_KNOBS_H
+
+#include "base/knob.h"
+
+/* X(name, default, least, most) */
+#define TXN_KNOBS(X)                                                                               \
+    /* Caps the configured size at which the writes of a transaction spill. */                     \
+    X(WRITE_BUFFER_SIZE, 1 << 30, 4 << 10, 256 << 10)                                              \
+    /* The first request of a cursor. Each further one doubles. */                                 \
+    X(CURSOR_FIRST_ROWS, 32, 1, 8)                                                                 \
+    /* Its largest request, which must exceed the first. */                                        \
+    X(CURSOR_ROWS_MAX, 1024, 33, 128)                                                              \
+    /* The bytes at which a response ends early. */                                                \
+    X(CURSOR_BYTES_MAX, 256 << 10, 128, 8192)                                                      \
+    /* Prefetched rows are dropped in generations of this size. */                                 \
+    X(PREFETCH_GENERATION_SIZE, 2 << 20, 4 << 10, 64 << 10)                                        \
+    /* Bytes of deferred locks that are requested together. */                                     \
+    X(DEFERRED_LOCKS_SIZE_MAX, 512 << 10, 64, 4096)                                                \
+    /* With more uncommitted writes in its span, a scan is not parallel. */                        \
+    X(PARALLEL_WRITES_MAX, 4096, 1, 16)                                                            \
+    /* The same for a distributed scan. */                                                         \
+    X(DISTRIBUTED_WRITES_MAX, 16384, 1, 16)                                                        \
+    /* A speculative attempt gives up at so many locks. */                                         \
+    X(SPECULATION_LOCKS_MAX, 1 << 15, 2, 32)                                                       \
+    /* Row versions that a backup or a change query reads at a time. */                            \
+    X(VERSION_PAGE_ROWS, 1024, 2, 32)
+
+TXN_KNOBS(KNOB_DECLARE)
+
+#endif
