@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/knob.h"
+#include "base/prng.h"
 #include "check/check.h"
 #include "simulation/backup.h"
 #include "simulation/eager.h"
@@ -317,21 +319,40 @@ void simulation_deinit(struct simulation *s)
     arena_free(s->arena);
 }
 
+/* By a generator of its own, so that a seed has the same workload and faults with any number of workers. */
+static struct simulation_options choose_configuration(struct simulation_options o)
+{
+    static const unsigned workers[] = {1, 2, 2, 2, 3, 4};
+    struct prng           p;
+
+    prng_init(&p, ~o.seed);
+    o.default_knobs |= prng_below(&p, 4) == 0 || knobs_first() == NULL;
+    if (o.workers == 0)
+        o.workers = workers[prng_below(&p, ARRAY_LEN(workers))];
+    return o;
+}
+
 void simulation_run(const struct simulation_options *options, struct buf *report,
                     struct buf *history, struct simulation_result *out)
 {
-    struct simulation s;
+    struct simulation_options o = choose_configuration(*options);
+    struct simulation         s;
 
-    simulation_init(&s, options, report, out);
+    knobs_randomize(o.default_knobs ? 0 : o.seed);
+    simulation_init(&s, &o, report, out);
     stores_tend(&s);
     clients_start(&s);
     s.shelf = sim_add_node(s.sim, "shelf", shelf_main, NULL);
     nemesis_start(&s);
     if (run(&s))
         judge(&s);
+    if (out->failed)
+        buf_printf(report, "workers: %u; knobs: %s\n", o.workers,
+                   o.default_knobs ? "default" : "by the seed");
     sum_up(&s);
     if (history != NULL)
         buf_append_slice(history, buf_slice(&s.history));
     clients_free(&s);
     simulation_deinit(&s);
+    knobs_randomize(0);
 }

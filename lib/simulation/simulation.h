@@ -128,8 +128,9 @@ struct simulation_options {
     bool                   awaits_old_copy;
     /* Borrowed. It decides the number of nodes. NULL: all are near, and have no locality. */
     const struct topology *topology;
-    unsigned               workers; /* of each node; see node_options */
-    bool                   traces;  /* see node_options; the same seed then gives another run */
+    unsigned               workers; /* of each node. simulation_run() takes 1 to 4 by the seed */
+    bool default_knobs; /* else most seeds of simulation_run() randomize them (base/knob.h) */
+    bool traces;        /* see node_options; the same seed then gives another run */
 };
 
 struct simulation_result {

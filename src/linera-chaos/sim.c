@@ -95,7 +95,7 @@ static void tell_replay(const struct batch *b, uint64_t seed)
 
     shell_put_word(&line, program_invocation_name);
     buf_printf(&line, " sim --seed %llu", (unsigned long long)seed);
-    if (b->options.workers > 1)
+    if (b->options.workers != 0)
         buf_printf(&line, " --workers %u", b->options.workers);
     if (o->topology != NULL) {
         buf_append_cstr(&line, " --topology ");
@@ -223,13 +223,14 @@ int sim_main(int argc, char **argv)
 {
     static struct batch     b;
     uint64_t                seed = 1, nodes = NOT_GIVEN, minutes = NOT_GIVEN, seconds = NOT_GIVEN;
-    uint64_t                workers = 1;
+    uint64_t                workers = NOT_GIVEN;
     const char             *seeds = NULL;
     const struct cli_option table[] = {
         {"seed", 0, CLI_NUMBER, "N", "the same seed is the same run; default 1", NULL, &seed},
         {"seeds", 0, CLI_TEXT, "A..B", "one after the other", NULL, &seeds},
         {"nodes", 'n', CLI_NUMBER, "N", "default 3; for backup: as the seed has it", NULL, &nodes},
-        {"workers", 0, CLI_NUMBER, "N", "of each node; default 1", NULL, &workers},
+        {"workers", 0, CLI_NUMBER, "N", "of each node; default: 1 to 4, by the seed", NULL,
+         &workers},
         {"topology", 0, CLI_TEXT, "FILE", "regions, their nodes, and the distances between them",
          NULL, &b.topology_path},
         {"minutes", 0, CLI_NUMBER, "M",
@@ -267,9 +268,9 @@ int sim_main(int argc, char **argv)
         b.jobs < 1 || b.jobs > JOBS_MAX)
         return cli_usage_error(PROGRAM, "--nodes is from %d to %d, --jobs from 1 to %d", NODES_MIN,
                                SIMULATION_LOCAL_NODES_MAX, JOBS_MAX);
-    if (workers < 1 || workers > WORKERS_MAX)
+    if (workers != NOT_GIVEN && (workers < 1 || workers > WORKERS_MAX))
         return cli_usage_error(PROGRAM, "--workers is from 1 to %d", WORKERS_MAX);
-    b.options.workers = (unsigned)workers;
+    b.options.workers = workers != NOT_GIVEN ? (unsigned)workers : 0;
     if (minutes != NOT_GIVEN && seconds != NOT_GIVEN)
         return cli_usage_error(PROGRAM, "give --minutes or --seconds, not both");
     if (b.trace != NULL && b.to > b.from)

@@ -37,6 +37,8 @@ static bool fails(uint64_t seed, uint32_t bug)
 {
     SCOPED(buf) struct buf          report = {0};
     const struct simulation_options o = {.seed = seed,
+                                         .workers = 1,
+                                         .default_knobs = true,
                                          .faults = planted_now->faults,
                                          .nodes = planted_now->nodes,
                                          .bugs = planted_now->is_own ? 0 : bug,
@@ -70,6 +72,8 @@ static bool fails_in_regions(uint64_t seed, uint32_t bug)
     SCOPED(buf) struct buf          report = {0};
     struct topology                 topology;
     const struct simulation_options o = {.seed = seed,
+                                         .workers = 1,
+                                         .default_knobs = true,
                                          .faults = FAULT(PLACEMENT) | FAULT(REGION_CUT),
                                          .workload = "register",
                                          .loan_bugs = bug,
@@ -102,6 +106,7 @@ static bool fails_with_workers(uint64_t seed, uint32_t bug)
     const struct simulation_options o = {.seed = seed,
                                          .nodes = 3,
                                          .workers = 2,
+                                         .default_knobs = true,
                                          .load_us = 6 * 1000 * 1000,
                                          .faults = FAULT(LEASE),
                                          .workload = "register",
