@@ -2,16 +2,19 @@
 
 cluster_file() { linera-cluster status --dir "$LINERA_CLUSTER" --format json; } # numbers of nodes as they are now
 
+# field_of N NAME: pid, dir, sql, rpc or http of the node with id N. jq takes longer to start than most statements run.
+field_of() { [[ $(cluster_file) =~ \{\"id\":$1(,[^\}]*)?,\"$2\":\"?([^\",\}]*) ]] && echo "${BASH_REMATCH[2]}"; }
+
 # client_of N COMMAND...: a program that is a client of node N.
 client_of() {
     local address
-    address=$(jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .sql' <(cluster_file))
+    address=$(field_of "$1" sql) || { echo "the cluster has no node $1" >&2; return 1; }
     shift
     PGHOST=${address%:*} PGPORT=${address#*:} PGUSER=postgres PGDATABASE=defaultdb "$@"
 }
 
-# SQL on node $1 of the cluster; whoever does not answer within 5 s does not serve.
-on() { PGOPTIONS="-c statement_timeout=${3:-5s}" client_of "$1" q "$2"; }
+# on N SQL [TIMEOUT]: the default timeout only catches hangs. `make check-release` shortens it for the tests of failover.
+on() { PGOPTIONS="-c statement_timeout=${3:-${LINERA_STATEMENT_TIMEOUT:-60s}}" client_of "$1" q "$2"; }
 
 three_nodes() {
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
@@ -55,13 +58,6 @@ await_replicas() {
     until [ "$(curl -s "http://$http/api/v1/ranges" | jq -c '[.ranges[].replicas | map("\(.node) \(.type)") | sort] | unique')" = "[$ids]" ]; do
         read -rt 0.1 <> <(:) || true
     done
-}
-
-# until_true SECONDS COMMAND...: for what a cluster does by itself, in its own time.
-until_true() {
-    local end=$((SECONDS + $1))
-    shift
-    until "$@"; do [ "$SECONDS" -lt "$end" ] || { echo "still not: $*" >&2; return 1; }; done
 }
 
 # await_statistics TABLE ROWS: the node takes them by itself after a large write. An ANALYZE by hand would race with that.

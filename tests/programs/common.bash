@@ -3,7 +3,9 @@
 ROOT=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)
 # LINERA_BIN: the programs of another build, such as build/san-thread/bin; from here on a whole path, if it is set.
 [[ -z ${LINERA_BIN:-} || $LINERA_BIN == /* ]] || LINERA_BIN=$ROOT/$LINERA_BIN
-PATH=${LINERA_BIN:-$ROOT/bin}:$PATH
+PG_BIN=${PGBIN:-/usr/lib/postgresql/15/bin}
+# Debian's /usr/bin/psql is a Perl wrapper that costs several times as much as psql itself.
+PATH=${LINERA_BIN:-$ROOT/bin}:$PG_BIN:$PATH
 export PGCONNECT_TIMEOUT=10
 
 # Four ports that were free a moment ago, for programs that cannot choose their own.
@@ -23,8 +25,9 @@ start_node() {
     NODE_PID=$!
     STARTED_NODES+=("$NODE_PID")
     read -r -t 20 READY <"$fifo" || { cat "$BATS_TEST_TMPDIR/node.err" >&2; return 1; }
-    SQL_PORT=$(jq -r '.sql | split(":") | last' <<<"$READY")
-    HTTP_PORT=$(jq -r '.http | split(":") | last' <<<"$READY")
+    [[ $READY =~ \"sql\":\"[^\"]*:([0-9]+)\".*\"http\":\"[^\"]*:([0-9]+)\" ]] || { echo "not a ready line: $READY" >&2; return 1; }
+    # shellcheck disable=SC2034 # the tests read it
+    SQL_PORT=${BASH_REMATCH[1]} HTTP_PORT=${BASH_REMATCH[2]}
     export PGHOST=127.0.0.1 PGPORT=$SQL_PORT PGUSER=postgres PGDATABASE=postgres
 }
 
@@ -87,9 +90,23 @@ cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"
 
 needs_crash_handler() { [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer handles crashes itself"; }
 
-PG_BIN=${PGBIN:-/usr/lib/postgresql/15/bin}
 needs_postgres() { [ -x "$PG_BIN/postgres" ] || skip "PostgreSQL 15 is not installed"; }
 needs_psql_15() { [[ $(psql --version) == *' 15.'* ]] || skip "the client programs are not those of PostgreSQL 15"; }
+
+# until_true SECONDS COMMAND...: poll, with pauses that grow from 10 to 200 ms. The deadline only catches hangs.
+until_true() {
+    # shellcheck disable=SC2034 # on() reads it: one attempt must not use up the deadline
+    local poll_end=$((SECONDS + $1)) poll_pause=101 LINERA_STATEMENT_TIMEOUT=5s
+    shift
+    until "$@"; do
+        [ "$SECONDS" -lt "$poll_end" ] || { echo "still not: $*" >&2; return 1; }
+        sleep "0.${poll_pause#1}"
+        poll_pause=$((poll_pause + (poll_pause < 120)))
+    done
+}
+
+# has_exited PID: unlike with kill -0, a zombie counts.
+has_exited() { ! grep -qsE '^State:\s+[^ZX[:space:]]' "/proc/$1"/task/*/status; }
 
 # refute COMMAND...: "! COMMAND" fails a test only as its last line.
 refute() { ! "$@"; }

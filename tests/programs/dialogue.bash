@@ -1,7 +1,5 @@
 # Sessions that stay open while a test does other things, for bats files that have a cluster (cluster.bash).
 
-field_of() { cluster_file | jq -r --argjson id "$1" ".nodes[] | select(.id == \$id) | .$2"; }
-
 # connect NAME NODE: a session that stays open; $NAME has the descriptors of its input and output.
 connect() {
     local address to from path

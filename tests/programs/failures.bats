@@ -88,7 +88,7 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     until_true 15 finds clock-stopped
     [[ "$(says clock-stopped)" == 'node 2 refuses statements: '* ]]
     [[ "$(says clock-skew)" == 'the clock of node 2 is '*' ms ahead of that of node 1; more than 250 ms stops a node: '*chronyc* ]]
-    run ! on 2 'select 1'
+    run ! on 2 'select 1' 5s
     [[ $output == *'the clock has stopped after a forward jump'* ]]
     [ "$(on 3 'insert into t values (101) returning k')" = 101 ]
     linera-chaos heal
@@ -292,7 +292,7 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     }
     until_true 60 meets_damage
     kill "$pid"
-    until_true 60 refute kill -0 "$pid"
+    until_true 60 has_exited "$pid"
     refute grep 'assertion failed\|crashed' "$LINERA_CLUSTER/n2.log"
 }
 

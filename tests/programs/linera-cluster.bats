@@ -21,13 +21,6 @@ at() {
     psql -X -q -At -v ON_ERROR_STOP=1 -h "${address%:*}" -p "${address##*:}" -c "$2"
 }
 
-# until_true SECONDS COMMAND...: for what a cluster does by itself, in its own time.
-until_true() {
-    local end=$((SECONDS + $1))
-    shift
-    until "$@"; do [ "$SECONDS" -lt "$end" ] || { echo "still not: $*" >&2; return 1; }; done
-}
-
 # All nodes see that range 1 has COUNT replicas.
 has_replicas() {
     local address
@@ -239,4 +232,15 @@ has_leaders() { [ "$(leaders "$1")" = "$2" ]; }
     until_true 60 has_leaders plain '6 4'
     has_leaders whole '1 1'
     [ "$(at 4 'select sum(k) from keyed')" = 5050 ]
+}
+
+@test "restart and stop return although nothing reaps the nodes, as in a container without init" {
+    python3 - 3>&- <<'END'
+import ctypes, subprocess
+PR_SET_CHILD_SUBREAPER = 36
+assert ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0
+for command in "start --nodes 1", "restart 1", "stop":
+    subprocess.run(["linera-cluster", *command.split()], check=True, timeout=60)
+END
+    [[ $(linera-cluster status) == *down* ]]
 }

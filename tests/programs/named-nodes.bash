@@ -10,9 +10,8 @@ teardown() {
     return "$failed"
 }
 
-eventually() { until_true 30 paced "$@"; }
-paced() { "$@" || { sleep 0.05; false; }; }
-address() { jq -r ".$2" "$1/addresses.json"; }
+eventually() { until_true 30 "$@"; }
+address() { [[ $(<"$1/addresses.json") =~ \"$2\":\"?([^\",\}]*) ]] && echo "${BASH_REMATCH[1]}"; }
 
 # launch NAME FLAG...: a node that has run before keeps its port for other nodes.
 launch() {

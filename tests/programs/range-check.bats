@@ -16,7 +16,6 @@ one_node() {
     LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
 }
 
-field_of() { cluster_file | jq -r --argjson id "$1" ".nodes[] | select(.id == \$id) | .$2"; }
 
 # plant DIR KEY [VALUE]
 plant() {
