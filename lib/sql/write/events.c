@@ -14,18 +14,47 @@ enum {
     SPOOLED_MAX = 16, /* an event that stands for more firings speculates by itself */
 };
 
+static struct fk_event *link_copy(const struct fk_event *e, struct fk_event **place)
+{
+    struct write_session *s = e->target->session;
+    struct fk_event      *copy = ARENA_NEW(s->a, struct fk_event);
+
+    *copy = *e;
+    copy->next = *place;
+    *place = copy;
+    if (s->events_tail == place)
+        s->events_tail = &copy->next;
+    s->event_count++;
+    return copy;
+}
+
 struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind)
 {
-    struct write_session *s = t->session;
-    struct fk_event      *e = ARENA_NEW(s->a, struct fk_event);
+    return link_copy(&(struct fk_event){.kind = kind, .target = t, .depth = t->session->depth},
+                     t->session->events_tail);
+}
 
-    e->kind = kind;
-    e->target = t;
-    e->depth = s->depth;
-    s->event_count++;
-    *s->events_tail = e;
-    s->events_tail = &e->next;
-    return e;
+/* If `e` stands for spooled firings from `position` on, move those to a new event after it. */
+static void split_spooled(struct fk_event *e, uint64_t position)
+{
+    struct trigger_event *rest;
+
+    if (e->kind != FK_TRIGGER || e->trigger->spooled_first + e->trigger->spooled_count <= position)
+        return;
+    rest = ARENA_NEW(e->target->session->a, struct trigger_event);
+    *rest = *e->trigger;
+    e->trigger->spooled_count = position - e->trigger->spooled_first;
+    rest->spooled_first = position;
+    rest->spooled_count -= e->trigger->spooled_count;
+    link_copy(e, &e->next)->trigger = rest;
+}
+
+struct fk_event *fk_event_insert(const struct fk_event *e, struct fk_event **place,
+                                 uint64_t spool_position)
+{
+    if (place != &e->target->session->events)
+        split_spooled(CONTAINER_OF(place, struct fk_event, next), spool_position);
+    return link_copy(e, place);
 }
 
 /* ---- what a round sees ---- */

@@ -133,19 +133,30 @@ static void describe_child(struct fk_event *e, struct arena *a, const struct con
     e->new_values = take_values(a, l, row, k->columns, k->column_count, &e->new_nulls);
 }
 
+/* A child whose parent is looked up in a batch. If the parent is missing, the check takes the place in
+ * the queue that it would have had: before the triggers of its own row and of later rows. */
+struct unchecked {
+    struct fk_event   event;
+    struct fk_event **place;
+    uint64_t          spool_position;
+    struct unchecked *previous_miss;
+};
+
 static void add_unchecked(struct write_target *t, const struct constraint_desc *k,
                           const struct table_row *row)
 {
     struct write_session *s = t->session;
-    struct fk_event      *e;
+    struct unchecked     *u;
 
     if (s->unchecked_arena == NULL)
         s->unchecked_arena = arena_new(arena_heap(s->a), arena_account(s->a));
-    e = ARENA_NEW(s->unchecked_arena, struct fk_event);
-    *e = (struct fk_event){.kind = FK_CHILD, .target = t, .depth = s->depth};
-    describe_child(e, s->unchecked_arena, k, row);
-    *(s->unchecked == NULL ? &s->unchecked : s->unchecked_tail) = e;
-    s->unchecked_tail = &e->next;
+    u = ARENA_NEW(s->unchecked_arena, struct unchecked);
+    *u = (struct unchecked){.event = {.kind = FK_CHILD, .target = t, .depth = s->depth},
+                            .place = s->events_tail,
+                            .spool_position = s->spool_count};
+    describe_child(&u->event, s->unchecked_arena, k, row);
+    *(s->unchecked == NULL ? &s->unchecked : s->unchecked_tail) = &u->event;
+    s->unchecked_tail = &u->event.next;
     s->unchecked_count++;
 }
 
@@ -177,11 +188,12 @@ static status has_parent(struct write_target *t, const struct constraint_desc *k
 }
 
 /* Queue a copy of the event for the end of the statement. */
-static void keep_event(struct write_session *s, const struct fk_event *e)
+static void keep_event(struct write_session *s, const struct unchecked *u)
 {
+    const struct fk_event        *e = &u->event;
     const struct table_layout    *l = e->target->plan->layout;
     const struct constraint_desc *k = e->constraint;
-    struct fk_event              *kept = fk_event_new(e->target, FK_CHILD);
+    struct fk_event              *kept = fk_event_insert(e, u->place, u->spool_position);
     struct table_row              row;
 
     table_row_init(l, s->unchecked_arena, &row);
@@ -191,13 +203,13 @@ static void keep_event(struct write_session *s, const struct fk_event *e)
         row.nulls[k->columns[i] - 1] = false;
     }
     describe_child(kept, s->a, k, &row);
-    kept->depth = e->depth;
 }
 
 status fk_check_unchecked(struct write_session *s)
 {
     struct fk_event  *unexpected = s->unchecked;
     struct txn_moment moment = s->moment;
+    struct unchecked *miss = NULL;
 
     for (struct fk_event *e = s->unchecked; e != NULL; e = e->next) {
         const struct table_desc *parent;
@@ -206,9 +218,13 @@ status fk_check_unchecked(struct write_session *s)
         if (e == unexpected)
             TRY_RETURN(fk_expect(s, e, &unexpected));
         TRY_RETURN(fk_look_for_parent(s, e, &parent, &found));
-        if (!found)
-            keep_event(s, e);
+        if (found)
+            continue;
+        CONTAINER_OF(e, struct unchecked, event)->previous_miss = miss;
+        miss = CONTAINER_OF(e, struct unchecked, event);
     }
+    for (; miss != NULL; miss = miss->previous_miss)
+        keep_event(s, miss);
     s->moment = moment; /* this may run amid actions, whose searches for children are expected */
     s->unchecked = NULL;
     s->unchecked_count = 0;

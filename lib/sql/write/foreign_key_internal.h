@@ -55,8 +55,12 @@ bool   fk_key_changed(const struct table_layout *l, const struct table_row *old,
 status fk_child_violation(struct write_session *s, const struct fk_event *e,
                           const struct table_layout *child, const struct table_desc *parent)
     MUST_CHECK;
-status fk_parent_violation(struct write_session *s, const struct fk_event *e) MUST_CHECK;
-status fk_check_unchecked(struct write_session *s) MUST_CHECK;
+status           fk_parent_violation(struct write_session *s, const struct fk_event *e) MUST_CHECK;
+status           fk_check_unchecked(struct write_session *s) MUST_CHECK;
+/* Queue a copy of `e` where the queue ended when its events_tail was `place` and its spool_count was
+ * `spool_position`. Insert several events from the last to the first. */
+struct fk_event *fk_event_insert(const struct fk_event *e, struct fk_event **place,
+                                 uint64_t spool_position);
 
 /* ---- foreign_key_parents.c ---- */
 
