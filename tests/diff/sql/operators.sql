@@ -86,7 +86,7 @@ ALTER OPERATOR === (text, text) SET (JOIN = NONE);
 ALTER OPERATOR === (text, text) SET (NEGATOR = !==);
 ALTER OPERATOR === (text, int) SET (JOIN = NONE);
 ALTER OPERATOR === (text, text) OWNER TO CURRENT_USER;
-SELECT oid::regoperator::text, oid::regoper::text, oprkind, oprresult::regtype::text, oprcode::text, oprcom::regoperator::text,
+/* since 15.20 */ SELECT oid::regoperator::text, oid::regoper::text, oprkind, oprresult::regtype::text, oprcode::text, oprcom::regoperator::text,
        oprnegate::regoperator::text, oprrest::text, oprjoin::text, oprcanhash, pg_operator_is_visible(oid), obj_description(oid, 'pg_operator')
 FROM pg_operator WHERE oprnamespace <> 'pg_catalog'::regnamespace;
 SELECT '===(text,text)'::regoperator::text, 'tricks.##'::regoper::text, to_regoperator('===(int,int)');

@@ -20,8 +20,8 @@ select lonely('a');
 select pg_temp.lonely('a')::text;
 
 -- XPath's namespace nodes, and a text node beyond 10 MB.
-select xpath('/a/namespace::x', '<a xmlns:x="u"/>'), cardinality(xpath('//namespace::*', '<a xmlns:x="u"/>'));
-select * from xmltable('/a' passing '<a xmlns:x="u"/>' columns plain text path 'namespace::x', marked xml path 'namespace::x');
+/* since 15.20 */ select xpath('/a/namespace::x', '<a xmlns:x="u"/>'), cardinality(xpath('//namespace::*', '<a xmlns:x="u"/>'));
+/* since 15.20 */ select * from xmltable('/a' passing '<a xmlns:x="u"/>' columns plain text path 'namespace::x', marked xml path 'namespace::x');
 select xpath('string-length(/a)', xmlparse(document '<a>' || repeat('xxxxxxxxxx', 1000100) || '</a>'));
 select xpath('/a/text() | /a/@b | /', '<?xml version="1.0" encoding="ISO-8859-1"?><a b="é">é</a>');
 

@@ -45,7 +45,7 @@ SELECT * FROM XMLTABLE('/a' PASSING '<!DOCTYPE a [<!ENTITY e "inner">]><a>&e;</a
 -- stored definitions
 CREATE VIEW built AS SELECT xmlelement(name e, xmlattributes(id AS "a b"), body) e, xmlforest(id) f, xmlserialize(content body AS text) s, xmlroot(body, version '1.0') r, body IS DOCUMENT d FROM docs;
 SELECT * FROM built;
-SELECT pg_get_viewdef('built'), pg_get_viewdef('items');
+/* since 15.20 */ SELECT pg_get_viewdef('built'), pg_get_viewdef('items');
 CREATE INDEX ON docs (((xpath('/shop/@name', body))[1]::text)) WHERE id = 1;
 ALTER TABLE docs ADD CHECK (id > 1 OR body IS DOCUMENT);
 UPDATE docs SET body = 'plain' WHERE id = 1;
