@@ -313,9 +313,47 @@ static void scans_bring_columns(UNUSED void **state)
     close_world(&w);
 }
 
+/* Tables of a few rows share a block, and so their dictionaries and bounds. */
+static void tables_share_blocks(UNUSED void **state)
+{
+    static const char *const values[] = {"i % 3 * 1.25",
+                                         "'word ' || i % 3",
+                                         "to_jsonb(i % 3)",
+                                         "array[i % 3, null]",
+                                         "(i % 3)::bit(5)",
+                                         "int4range(i % 3, 9)",
+                                         "'10.0.0.1'::inet + i % 3",
+                                         "to_tsvector('w' || i % 3)",
+                                         "sha256(int4send(i % 3))",
+                                         "nullif(i % 3, 1) / 7.0",
+                                         "point(i % 3, 1)",
+                                         "timetz '1:00+2' + i % 3 * interval '1 s'",
+                                         "(i % 3)::int2",
+                                         "i % 3 * 1000000000000",
+                                         "date '2020-01-01' + i % 3",
+                                         "i % 3 = 0"};
+    struct world             w;
+    char                     sql[200];
+
+    open_world(&w, 1);
+    for (size_t i = 0; i < ARRAY_LEN(values); i++) {
+        snprintf(sql, sizeof sql, "create table t%zu as select %s v from generate_series(1, 300) i",
+                 i, values[i]);
+        must(w.writer, sql);
+    }
+    transpose(&w);
+    for (size_t i = 0; i < ARRAY_LEN(values); i++) {
+        snprintf(sql, sizeof sql, "select md5(string_agg(v::text, '')) from t%zu", i);
+        compare(&w, sql);
+    }
+    assert_true(stretch_rows(&w) > 1000);
+    close_world(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T("tables of different types that share a block are read correctly", tables_share_blocks),
         T("stretches give what single rows give, whatever was changed", random_changes),
         T("the bounds of a block bring back no old version, and hide no new one", hidden_versions),
         T("rows that a block's filter drops count as read", dropped_rows_count_as_read),
