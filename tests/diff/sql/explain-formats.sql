@@ -1,4 +1,7 @@
 -- The layout of EXPLAIN's documents, for plans that both servers choose.
+-- The harness may have changed these two, and SETTINGS would list them.
+set linera.distribution = auto;
+set linera.shipping = auto;
 create table shelf (n int, label text);
 explain (format yaml, costs off) select * from shelf where label > '<a&"b">' order by n, label desc;
 explain (format xml, costs off) select * from shelf where label > '<a&"b">' order by n, label desc;

@@ -104,7 +104,7 @@ insert into cell values (1, '1'), (2, '2'), (3, 'word'), (4, '4');
 create index on cell (content);
 select n from cell c where n < 3 and exists (select from cell where content::int = c.n);
 select n from cell c where n < 3 and not exists (select from cell where content::int = c.n);
-select n from cell c where exists (select from cell where content::int = c.n) limit 2;
+/* default knobs */ select n from cell c where exists (select from cell where content::int = c.n) limit 2;
 select n from cell c where exists (select from cell where content::int = c.n);
 select n from cell c where not exists (select from cell where content::int = c.n);
 select n, exists (select from cell where content::int = c.n) from cell c where n < 3;
