@@ -354,7 +354,7 @@ static bool may_pass(const struct step *k, status st)
 {
     if (status_code(st) == ST_WRONG_STATE && link_has_all_pieces(k->c->link))
         return false; /* the parent is gone */
-    return job_error_may_pass(st) &&
+    return (job_error_may_pass(st) || objstore_error_is_temporary(st)) &&
            (k->c->failing_us == 0 || env_wall_us(k->b->env) < k->c->failing_us + PATIENCE_US);
 }
 

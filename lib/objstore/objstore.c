@@ -68,6 +68,22 @@ bool objstore_is_directory(const struct objstore *s)
 
 /* ---- retries ---- */
 
+bool objstore_error_is_temporary(status st)
+{
+    switch (status_code(st)) {
+    case ST_CONNECTION_FAILURE:
+    case ST_CONNECTION_REFUSED:
+    case ST_INSUFFICIENT_PRIVILEGE:
+    case ST_INSUFFICIENT_RESOURCES:
+    case ST_CONFIG_ERROR:
+    case ST_IO_ERROR:
+    case ST_WRONG_STATE:
+        return true;
+    default:
+        return false;
+    }
+}
+
 struct retry {
     uint64_t deadline_us, pause_us; /* 0 until a try has failed */
 };

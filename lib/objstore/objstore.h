@@ -61,6 +61,10 @@ const char      *objstore_url(const struct objstore *s);
 /* Another node may see other objects under the same URL. */
 bool             objstore_is_directory(const struct objstore *s);
 
+/* Whether a call that failed with `st` can succeed later: the place is unreachable, or it refuses until
+ * credentials are renewed or a policy or mount is repaired. `st` is borrowed. */
+bool objstore_error_is_temporary(status st);
+
 /* DUPLICATE_FILE: the name has other bytes. The same bytes are no error. */
 status MAY_YIELD objstore_put(struct objstore *s, const char *name, slice data) MUST_CHECK;
 /* Append up to `size` bytes from `offset`; fewer only at the object's end. UNDEFINED_FILE. */
