@@ -263,7 +263,7 @@ static status open_source(struct stepping *x)
     recover_source_close(x->source);
     x->source = NULL;
     if (status_code(st) == ST_CANCELLED ||
-        (status_code(st) != ST_CONNECTION_FAILURE && x->progress->witness == x->job->node))
+        (!objstore_error_is_temporary(st) && x->progress->witness == x->job->node))
         return st;
     if (status_code(st) != ST_CONNECTION_FAILURE)
         x->job->node = next_node(x->b->cluster);
@@ -413,9 +413,10 @@ status recover_step(void *ctx, struct job_step *step)
 
     if (st_ok(st) && x.has_ended)
         backups_tell_end(b->cluster, step->id, RECOVER_JOB_KIND, x.end_state);
-    if (status_code(st) == ST_CONNECTION_FAILURE && x.source != NULL && x.source->is_away) {
+    if (objstore_error_is_temporary(st) && x.source != NULL && x.source->is_away) {
         struct absence n = {&x, st};
 
+        x.source->is_away = false;
         st = background_run(b->background, &o, note_absence, &n);
         st_clear(n.why);
     }

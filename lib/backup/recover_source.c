@@ -27,7 +27,7 @@ static status scan(void *arg, slice start, slice end, copier_pair_fn *fn, void *
     struct visit           v = {fn, fn_arg, false};
     status                 st = moment_scan(s->moment, start, end, visit_pair, &v);
 
-    s->is_away = !v.has_failed && status_code(st) == ST_CONNECTION_FAILURE;
+    s->is_away = !v.has_failed && objstore_error_is_temporary(st);
     return st;
 }
 
