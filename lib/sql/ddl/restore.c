@@ -626,7 +626,7 @@ static status hold_member(const struct restore *r, struct restore_member *m)
                                    &m->now));
     if (m->now != NULL)
         return access_check_past_owner(d->v, d->c->user_oid, m->now, false);
-    if (m == r->members)
+    if (restore_is_root(r, m))
         return status_new(ST_UNDEFINED_TABLE, "table \"%s\" has been dropped", m->then->name);
     return check_dropped_member(r, m->then);
 }
@@ -636,7 +636,8 @@ status restore_publish(struct restore *r)
     const struct ddl *d = r->d;
     bool              is_in_place = r->plan->schema_oid == 0;
 
-    TRY_RETURN(hold_member(r, &r->members[0]));
+    for (size_t i = 0; i < r->root_count; i++)
+        TRY_RETURN(hold_member(r, &r->members[i]));
     if (is_in_place)
         TRY_RETURN(restore_undrop_members(r));
     for (size_t i = 0; i < r->count; i++)

@@ -2,7 +2,8 @@
  * descriptor names (restore_job.c). Its last step makes descriptors name it (restore.c). Until then
  * no table is touched, so a failed job has only that storage to remove.
  *
- * A restore covers the table and all that was below it at that time: its *members*. */
+ * A restore covers the named tables and all that was below them at that time: its *members*. A member
+ * that was below no other is a *root*. */
 #ifndef LINERA_SQL_DDL_RESTORE_H
 #define LINERA_SQL_DDL_RESTORE_H
 
@@ -21,8 +22,8 @@ struct restore {
     const struct ddl      *d;
     restore_plan          *plan;
     struct era             era;
-    struct restore_member *members; /* the named table, then level by level */
-    size_t                 count;
+    struct restore_member *members; /* the roots, then level by level */
+    size_t                 count, root_count;
     struct umap            positions;    /* OID -> 1 + its position in `members` */
     bool                   is_rehearsal; /* the rows are not there, and the caller rolls back */
     bool                   has_misfit;   /* the error is about something that an old table needs */
@@ -34,6 +35,11 @@ static inline struct restore_member *restore_find(const struct restore *r, uint3
     uintptr_t position = (uintptr_t)umap_get(&r->positions, oid);
 
     return position != 0 ? &r->members[position - 1] : NULL;
+}
+
+static inline bool restore_is_root(const struct restore *r, const struct restore_member *m)
+{
+    return m < r->members + r->root_count;
 }
 
 /* Check the current user's rights, and put the descriptors. */
@@ -50,7 +56,7 @@ status MAY_YIELD restore_release_children(struct restore *r) MUST_CHECK;
 status MAY_YIELD restore_link(struct restore *r, struct restore_member *m, struct table_desc *t)
     MUST_CHECK;
 /* All members are put. Partitions that rejoin get the triggers and the place of their parents.
- * CHECK_VIOLATION: the named table is a partition, and an old row is outside of today's bound. */
+ * CHECK_VIOLATION: a root is a partition, and an old row is outside of today's bound. */
 status MAY_YIELD restore_settle_partitions(const struct restore *r) MUST_CHECK;
 
 /* ---- restore_keys.c: foreign keys of a restore in place ---- */

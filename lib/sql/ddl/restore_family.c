@@ -18,7 +18,8 @@ status restore_undrop_members(struct restore *r)
 {
     const struct ddl *d = r->d;
 
-    for (const struct restore_member *m = r->members + 1; m < r->members + r->count; m++) {
+    for (const struct restore_member *m = r->members + r->root_count; m < r->members + r->count;
+         m++) {
         const struct table_desc *now;
 
         TRY_RETURN(catalog_hold_by_oid(d->v, m->then->oid, HOLD_CHANGE, &now));
@@ -115,7 +116,7 @@ static status fit_parent(struct restore *r, const struct restore_member *m, stru
     status                   reason;
 
     TRY_RETURN(hierarchy_hold(r->d->v, oid, HOLD_READ, &p));
-    if (m != r->members && (m->then->hierarchy.is_partition || table_is_partitioned(p)))
+    if (!restore_is_root(r, m) && (m->then->hierarchy.is_partition || table_is_partitioned(p)))
         return refuse_parent(r, t, p, status_new(ST_WRONG_STATE, "it had another parent"));
     if (table_is_partitioned(p) && !table_is_partitioned(t) && t->hierarchy.child_count > 0)
         return refuse_parent(r, t, p, status_new(ST_WRONG_STATE, "it had children"));
@@ -145,7 +146,7 @@ status restore_link(struct restore *r, struct restore_member *m, struct table_de
     size_t    count = 0;
 
     t->hierarchy = *old;
-    if (m == r->members) {
+    if (restore_is_root(r, m)) {
         t->hierarchy.is_partition = today->is_partition;
         t->hierarchy.bound = today->bound;
     }
@@ -193,10 +194,10 @@ static bool has_old_bound(const struct table_desc *then, const struct table_desc
            slice_eq(then->hierarchy.bound, t->hierarchy.bound);
 }
 
-static status prove_bound(const struct restore *r)
+static status prove_bound(const struct restore *r, const struct table_desc *then)
 {
     const struct ddl        *d = r->d;
-    const struct table_desc *then = r->members[0].then, *t = catalog_peek_table(d->v, then->oid);
+    const struct table_desc *t = catalog_peek_table(d->v, then->oid);
     const struct table_desc *p = partition_parent(d->v, t), *offender = NULL;
     const char              *text;
 
@@ -218,5 +219,7 @@ status restore_settle_partitions(const struct restore *r)
     for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
         if (m->rejoins && m->then->hierarchy.is_partition)
             TRY_RETURN(rejoin(r->d, m->then->oid));
-    return prove_bound(r);
+    for (size_t i = 0; i < r->root_count; i++)
+        TRY_RETURN(prove_bound(r, r->members[i].then));
+    return STATUS_OK;
 }

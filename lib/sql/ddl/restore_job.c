@@ -88,6 +88,8 @@ static status add_member(struct restore *r, uint32_t oid, size_t *capacity)
 {
     struct restore_member m = {0};
 
+    if (restore_find(r, oid) != NULL)
+        return STATUS_OK;
     TRY_RETURN(read_table(r, oid, &m.then));
     ARENA_GROW(r->d->a, r->members, r->count, *capacity);
     r->members[r->count++] = m;
@@ -95,20 +97,43 @@ static status add_member(struct restore *r, uint32_t oid, size_t *capacity)
     return STATUS_OK;
 }
 
-/* They depend only on the past, so each call lists the same in the plan. */
-static status read_members(struct restore *r, uint32_t oid)
+static status collect_members(struct restore *r, const uint32_t *oids, size_t count)
 {
-    restore_plan *plan = r->plan;
-    size_t        capacity = 0;
+    size_t capacity = 0;
 
-    TRY_RETURN(add_member(r, oid, &capacity));
+    r->count = 0;
+    umap_reset(&r->positions);
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(add_member(r, oids[i], &capacity));
     for (size_t i = 0; i < r->count; i++) {
         const struct hierarchy *h = &r->members[i].then->hierarchy;
 
         for (size_t k = 0; k < h->child_count; k++)
-            if (restore_find(r, h->children[k]) == NULL)
-                TRY_RETURN(add_member(r, h->children[k], &capacity));
+            TRY_RETURN(add_member(r, h->children[k], &capacity));
     }
+    return STATUS_OK;
+}
+
+static bool is_below_member(const struct restore *r, const struct table_desc *then)
+{
+    for (size_t i = 0; i < then->hierarchy.parent_count; i++)
+        if (restore_find(r, then->hierarchy.parents[i]) != NULL)
+            return true;
+    return false;
+}
+
+/* They depend only on the past, so a call with the plan's own list gives that list again. */
+static status read_members(struct restore *r, const uint32_t *oids, size_t count)
+{
+    restore_plan *plan = r->plan;
+    uint32_t     *roots = ARENA_ARRAY(r->d->a, uint32_t, count);
+
+    TRY_RETURN(collect_members(r, oids, count));
+    r->root_count = 0;
+    for (size_t i = 0; i < r->count; i++)
+        if (!is_below_member(r, r->members[i].then))
+            roots[r->root_count++] = r->members[i].then->oid;
+    TRY_RETURN(collect_members(r, roots, r->root_count));
     plan->n_table_oids = plan->n_old_storage_ids = r->count;
     plan->table_oids = ARENA_ARRAY(r->d->a, uint32_t, r->count);
     plan->old_storage_ids = ARENA_ARRAY(r->d->a, uint64_t, r->count);
@@ -156,7 +181,7 @@ static status survey_member(struct restore *r, const struct table_desc *then, ui
     return STATUS_OK;
 }
 
-static status make_job(struct restore *r, uint32_t oid)
+static status make_job(struct restore *r, const uint32_t *oids, size_t count)
 {
     const struct ddl *d = r->d;
     job_record       *job;
@@ -164,7 +189,11 @@ static status make_job(struct restore *r, uint32_t oid)
     uint32_t          storage;
 
     TRY_RETURN(open_past(r));
-    TRY_RETURN(read_members(r, oid));
+    TRY_RETURN(read_members(r, oids, count));
+    if (r->root_count > 1)
+        r->plan->list_role_oid = d->c->user_oid;
+    else
+        r->plan->role_oid = d->c->user_oid;
     for (size_t i = 0; i < r->count; i++)
         TRY_RETURN(survey_member(r, r->members[i].then, &rows));
     TRY_RETURN(storage_ids_for_copies(d->v, r->count, &storage));
@@ -174,7 +203,7 @@ static status make_job(struct restore *r, uint32_t oid)
         job_new(d->c->env, catalog_view_txns(d->v), d->a, RESTORE_JOB_KIND, describe(r), &job));
     TRY_RETURN(pin(r, job, FIRST_PIN_US));
     job->database_oid = r->members[0].then->database_oid;
-    job->table_oid = oid;
+    job->table_oid = r->members[0].then->oid;
     job->process_id = d->c->process_id;
     job->total = rows;
     job->phase = arena_strdup(d->a, "copying rows");
@@ -206,7 +235,9 @@ status ddl_restore(const struct ddl *d, const struct own_syntax *s)
 {
     restore_plan              plan;
     struct restore            r = {.d = d, .plan = &plan};
-    const struct table_desc  *t;
+    size_t                    count = s->names->n_items - (s->new_name != NULL);
+    uint32_t                 *oids = ARENA_ARRAY(d->a, uint32_t, count);
+    const struct table_desc  *t = NULL;
     const struct schema_desc *schema = NULL;
     status                    st;
 
@@ -215,16 +246,20 @@ status ddl_restore(const struct ddl *d, const struct own_syntax *s)
                           "RESTORE TABLE cannot run inside a transaction block");
     linera__restore__restore__init(&plan);
     TRY_RETURN(ddl_past_time(d, s->time, &plan.time));
-    TRY_RETURN(find_table(d, s->name, &t));
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(find_table(d, s->names->items[i]->range_var, &t));
+        oids[i] = t->oid;
+        TRY_RETURN(sql_turn(d->c));
+    }
+    ASSERT(t != NULL);
     if (s->new_name != NULL && given(s->new_name->schemaname))
         TRY_RETURN(lasting_target_schema(d, s->new_name, &schema));
     if (s->new_name != NULL) {
         plan.schema_oid = schema != NULL ? schema->oid : t->schema_oid;
         plan.name = s->new_name->relname;
     }
-    plan.role_oid = d->c->user_oid;
     plan.has_tiny_pieces = d->hooks->tiny_jobs;
-    st = make_job(&r, t->oid);
+    st = make_job(&r, oids, count);
     close_past(&r);
     return st;
 }
@@ -310,8 +345,9 @@ static status publish_as_user(struct restore *r)
 {
     const struct ddl *d = r->d;
     size_t            mark = catalog_change_mark(d->v);
-    struct actor      system = ddl_act_as(d, r->plan->role_oid);
-    status            st = restore_publish(r);
+    struct actor      system =
+        ddl_act_as(d, r->root_count > 1 ? r->plan->list_role_oid : r->plan->role_oid);
+    status st = restore_publish(r);
 
     if (st_ok(st))
         st = row_types_follow(d, mark);
@@ -355,8 +391,10 @@ static status advance(struct restore *r, struct job_step *step)
 {
     TRY_RETURN(catalog_view_prove(r->d->v));
     TRY_RETURN(open_past(r));
-    if (r->plan->has_rows || r->plan->n_table_oids == 0)
-        TRY_RETURN(read_members(r, step->job->table_oid));
+    if (r->plan->n_table_oids == 0)
+        TRY_RETURN(read_members(r, &step->job->table_oid, 1));
+    else if (r->plan->has_rows)
+        TRY_RETURN(read_members(r, r->plan->table_oids, r->plan->n_table_oids));
     TRY_RETURN(pin(r, step->job, JOB_PIN_US));
     return r->plan->has_rows ? publish(r, step) : copy_pieces(r, step);
 }

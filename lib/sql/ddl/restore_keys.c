@@ -144,10 +144,13 @@ static status keep_inbound(const struct restore *r, const struct table_desc *t)
 
 /* ---- keys of the tables above a partition ---- */
 
-static status copy_keys_of_parent(const struct restore *r, const struct table_desc *p)
+static status copy_keys_of_parent(const struct restore *r, const struct restore_member *root)
 {
-    uint32_t oid = r->members[0].then->oid;
+    const struct table_desc *p = partition_parent(r->d->v, root->now);
+    uint32_t                 oid = root->then->oid;
 
+    if (p == NULL)
+        return STATUS_OK;
     for (const struct constraint_desc *k = p->constraints; k < p->constraints + p->constraint_count;
          k++) {
         if (k->kind != CONSTRAINT_FOREIGN)
@@ -158,10 +161,10 @@ static status copy_keys_of_parent(const struct restore *r, const struct table_de
     return STATUS_OK;
 }
 
-static status prove_keys_above(const struct restore *r)
+static status prove_keys_above(const struct restore *r, const struct restore_member *root)
 {
     const struct ddl        *d = r->d;
-    const struct table_desc *t = catalog_peek_table(d->v, r->members[0].then->oid), *ref;
+    const struct table_desc *t = catalog_peek_table(d->v, root->then->oid), *ref;
 
     for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
          k++) {
@@ -182,21 +185,21 @@ static status prove_keys_above(const struct restore *r)
 status restore_link_keys(const struct restore *r)
 {
     const struct restore_member *end = r->members + r->count;
-    const struct table_desc     *parent = partition_parent(r->d->v, r->members[0].now);
 
     /* A detached partition has kept its copies as keys of its own. They come first, so that the keys of
      * its parent adopt them. */
     for (size_t i = r->count; i-- > 0;)
         if (r->members[i].rejoins)
             TRY_RETURN(link_todays_keys(r, &r->members[i]));
-    if (parent != NULL)
-        TRY_RETURN(copy_keys_of_parent(r, parent));
+    for (size_t i = 0; i < r->root_count; i++)
+        TRY_RETURN(copy_keys_of_parent(r, &r->members[i]));
     for (const struct restore_member *m = r->members; m < end; m++)
         if (!m->rejoins)
             TRY_RETURN(link_todays_keys(r, m));
     for (const struct restore_member *m = r->members; m < end; m++)
         TRY_RETURN(keep_inbound(r, catalog_peek_table(r->d->v, m->then->oid)));
-    TRY_RETURN(prove_keys_above(r));
+    for (size_t i = 0; i < r->root_count; i++)
+        TRY_RETURN(prove_keys_above(r, &r->members[i]));
     for (const struct restore_member *m = r->members; m < end; m++)
         TRY_RETURN(link_old_keys(r, m->then));
     return STATUS_OK;

@@ -24,6 +24,7 @@ struct found {
     struct own_syntax *own;
     struct token       word; /* the first of its new words */
     slice              time; /* the text of its expression; empty: it has none */
+    bool               has_new_name;
     bool               has_no_actions, missing_ok; /* ALTER TABLE [IF EXISTS] t PURGE */
 };
 
@@ -219,6 +220,7 @@ static status read_name(struct reader *r, bool may_be_qualified)
 static status read_own_statement(struct reader *r, enum own_kind kind)
 {
     struct found *f = add_found(r, kind, r->t);
+    bool          is_list = false;
     const char   *from;
 
     advance(r);
@@ -235,6 +237,10 @@ static status read_own_statement(struct reader *r, enum own_kind kind)
     if (kind == OWN_RESTORE) {
         slice time;
 
+        for (; token_is_symbol(&r->t, ','); is_list = true) {
+            advance(r);
+            TRY_RETURN(read_name(r, true));
+        }
         from = r->t.start;
         if (!accept(r, "to system time"))
             return unexpected(r, &r->t);
@@ -244,6 +250,11 @@ static status read_own_statement(struct reader *r, enum own_kind kind)
     }
     from = r->t.start;
     if (kind != OWN_PURGE_DROPPED && accept(r, "as")) {
+        if (is_list)
+            return status_hint(
+                status_new(ST_SYNTAX_ERROR, "RESTORE TABLE ... AS takes only one table"),
+                "Restore each copy with a statement of its own, to the same time.");
+        f->has_new_name = true;
         mask(r, from, ",");
         TRY_RETURN(read_name(r, f->own->object == OBJECT(TABLE)));
     }
@@ -720,15 +731,16 @@ static void unmask_bare_alter(struct arena *a, const struct found *f, PgQuery__N
     n->alter_table_stmt = stmt;
 }
 
-static void unmask_own_statement(struct arena *a, struct own_syntax *own, PgQuery__Node *n)
+static void unmask_own_statement(struct arena *a, const struct found *f, PgQuery__Node *n)
 {
     PgQuery__List *names = ARENA_NEW(a, PgQuery__List);
 
     pg_query__list__init(names);
     names->items = n->lock_stmt->relations;
     names->n_items = n->lock_stmt->n_relations;
-    own->name = names->items[0]->range_var;
-    own->new_name = names->n_items > 1 ? names->items[1]->range_var : NULL;
+    f->own->names = names;
+    f->own->name = names->items[0]->range_var;
+    f->own->new_name = f->has_new_name ? names->items[1]->range_var : NULL;
     n->node_case = NODE(LIST);
     n->list = names;
 }
@@ -747,7 +759,7 @@ static status complete(struct reader *r, const struct found *f, PgQuery__Node *n
     if (f->has_no_actions)
         unmask_bare_alter(r->a, f, n);
     if (is_statement)
-        unmask_own_statement(r->a, f->own, n);
+        unmask_own_statement(r->a, f, n);
     else if (!takes_clause(n, f->own->kind))
         return unexpected(r, &f->word);
     if (f->own->kind == OWN_PLACEMENT && n->node_case == NODE(ALTER_TABLE_STMT))

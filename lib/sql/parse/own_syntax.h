@@ -25,7 +25,7 @@ enum own_kind {
     OWN_PLACEMENT,
     /* Statements. The node is a list of their names. */
     OWN_UNDROP,        /* UNDROP object name [AS new_name] */
-    OWN_RESTORE,       /* RESTORE TABLE name TO SYSTEM TIME time [AS new_name] */
+    OWN_RESTORE,       /* RESTORE TABLE name [, ...] TO SYSTEM TIME time [AS new_name] */
     OWN_PURGE_DROPPED, /* PURGE object name */
 };
 
@@ -53,6 +53,7 @@ struct own_syntax {
     PgQuery__ObjectType  object; /* of statements: OBJECT_TABLE, OBJECT_SCHEMA or OBJECT_DATABASE */
     /* Of statements. A schema or a database has only `relname`. `new_name` may be NULL. */
     const PgQuery__RangeVar *name, *new_name;
+    const PgQuery__List     *names; /* all of them, in the order of the text */
     /* The numbers of the parameters that `time` has, and the highest one of the whole statement. */
     size_t                   time_param_count, param_count;
     size_t                  *time_params;
