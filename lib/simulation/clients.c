@@ -193,6 +193,15 @@ void client_hang_up(struct client *c)
     disconnect(fiber_client(c));
 }
 
+bool client_fail_over(struct client *c)
+{
+    size_t count = client_simulation(c)->member_count;
+
+    client_hang_up(c);
+    return connect_to(fiber_client(c),
+                      (c->target + 1 + client_below(c, MAX(count, (size_t)2) - 1)) % count);
+}
+
 void client_expect(struct client *c, const char *sqlstates)
 {
     fiber_client(c)->expected = sqlstates;

@@ -34,6 +34,11 @@ void        schema_linger(struct client *c);
 void schema_use_past(struct client *c);
 void schema_copy_database(struct client *c);
 
+/* ---- schema_repeat.c ---- */
+
+/* Make a private table, write to it and change it. Statements whose node dies are repeated elsewhere. */
+void schema_work_alone(struct client *c);
+
 /* ---- schema_verify.c ---- */
 
 /* When clients have ended: whether all jobs end, and the stored keys are exactly those of the

@@ -244,7 +244,9 @@ static void operate(struct client *c)
     size_t      count = one == other ? 1 : 2;
     uint64_t    dice = client_below(c, 11);
 
-    if (dice == 0) {
+    if (client_number(c) == 0) {
+        schema_work_alone(c);
+    } else if (dice == 0) {
         race_dependents(c);
     } else if (dice == 10) {
         schema_use_past(c);

@@ -188,6 +188,8 @@ struct env        *client_env(struct client *c);
 /* As pg_set_copy_rows(). */
 void               client_set_copy_rows(struct client *c, slice rows);
 void               client_hang_up(struct client *c);
+/* Hang up, and try once to connect to another node. */
+bool MAY_YIELD     client_fail_over(struct client *c);
 /* The SQLSTATEs that the rest of the operation may get, beside those of conflicts and faults. Any
  * other fails the simulation. `sqlstates` is borrowed. */
 void               client_expect(struct client *c, const char *sqlstates);
