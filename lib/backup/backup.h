@@ -119,6 +119,7 @@ struct recover_request {
     const char           *url;
     struct moment_request moment; /* its database and table say what is restored */
     const char           *into;   /* the new name of that database or table; NULL: the old one */
+    bool                  is_isolated;       /* see struct recovery_request */
     bool                  without_placement; /* regions, localities and zone rules are left out */
     const char           *role;              /* who asks, for the record of DDL; may be NULL */
 };

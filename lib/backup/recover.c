@@ -168,6 +168,7 @@ static status start(struct starting *x, struct arena *a, const struct recover_re
     x->order.table = or_empty(a, q->moment.table);
     x->order.into = or_empty(a, q->into);
     x->order.without_placement = q->without_placement;
+    x->order.is_isolated = q->is_isolated;
     x->order.role = or_empty(a, q->role);
     st = recover_source_open(b, store, &x->order, &x->source);
     if (status_code(st) == ST_UNDEFINED_TABLE || status_code(st) == ST_UNDEFINED_DATABASE)

@@ -41,9 +41,9 @@ status recover_source_open(struct backups *b, struct objstore *store, const reco
 {
     struct recover_source  *s = *out = heap_must_alloc(env_heap(b->env), 1, sizeof *s);
     struct moment_options   options = {.temp_dir = b->background->temp_dir};
-    struct recovery_request request = {or_null(order->database), or_null(order->table),
-                                       .into = or_null(order->into),
-                                       .without_placement = order->without_placement};
+    struct recovery_request request = {
+        or_null(order->database), or_null(order->table), .into = or_null(order->into),
+        .is_isolated = order->is_isolated, .without_placement = order->without_placement};
 
     *s = (struct recover_source){.store = store};
     TRY_RETURN(moment_open(b->env, store, pb_slice(order->ticket), &options, &s->moment));

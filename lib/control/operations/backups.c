@@ -391,6 +391,7 @@ static status restore(struct visit *v)
         .url = call_text(c, "url"),
         .moment = {.database = call_text(c, "database"), .table = call_text(c, "table")},
         .into = call_text(c, "into"),
+        .is_isolated = call_flag(c, "isolated"),
         .without_placement = call_flag(c, "without_placement"),
         .role = c->role};
     uint64_t job_id;

@@ -35,6 +35,11 @@ struct table_desc *copier_finished_table(struct arena *a, const struct table_des
 struct type;
 bool type_holds_ids(const struct type *t);
 bool table_holds_ids(const struct table_desc *t);
+/* Whether it is regproc, regprocedure, regoper, regoperator, aclitem, or an array of one. Unlike other
+ * types that hold ids these can be partition keys, whose values must stay within their bounds. */
+bool type_names_code_or_grants(uint32_t type);
+/* Warn if `t` has such a key: a copy leaves its ids as they are. */
+void copier_warn_of_partition_key(struct sql_context *c, const struct table_desc *t);
 
 /* Copy the objects with their data. Statistics must have their tables among them. The descriptors are
  * borrowed. copies[i], in `a`, is the new OID of objects[i]; `copies` may be NULL. */

@@ -2,6 +2,7 @@
 #include "base/codec.h"
 #include "env/env.h"
 #include "range/keys.h"
+#include "sql/catalog/partition.h"
 #include "sql/copier/internal.h"
 #include "sql/table/table_feed.h"
 
@@ -114,6 +115,41 @@ bool table_holds_ids(const struct table_desc *t)
     return holds;
 }
 
+void copier_warn_of_partition_key(struct sql_context *c, const struct table_desc *t)
+{
+    const struct partitioning *p = &t->hierarchy.partitioning;
+
+    for (size_t i = 0; i < p->part_count && c->notice != NULL; i++)
+        if (type_holds_ids(type_by_oid(p->parts[i].type)))
+            c->notice(c, "WARNING",
+                      status_new(ST_SUCCESS,
+                                 "the partition key of table \"%s\" keeps its old OIDs, which may "
+                                 "name other objects here",
+                                 t->name));
+}
+
+/* Mark the columns of `t` that are in the partition key of an ancestor. */
+static void mark_partition_keys(struct references *r, const struct table_desc *t, bool *is_key)
+{
+    const struct table_desc *above = t;
+
+    for (int depth = 0; above->hierarchy.is_partition && depth < HIERARCHY_DEPTH_MAX; depth++) {
+        struct descriptor parent = r->find(r, above->hierarchy.parents[0]);
+
+        if (parent.kind != OBJECT_TABLE)
+            return;
+        above = parent.table;
+        for (size_t i = 0; i < above->hierarchy.partitioning.part_count; i++) {
+            int16_t                   number = above->hierarchy.partitioning.parts[i].column;
+            const struct column_desc *c =
+                number != 0 ? table_column_by_name(t, above->columns[number - 1].name) : NULL;
+
+            if (c != NULL)
+                is_key[c->number - 1] = true;
+        }
+    }
+}
+
 struct translation {
     struct sql_context         *c;
     struct references          *r;
@@ -123,6 +159,7 @@ struct translation {
     const struct table_layout  *layout;
     struct table_layout         old_layout; /* the same, but its types take old ids */
     struct table_row            row;
+    bool                       *is_partition_key; /* by column number - 1 */
     slice                       old_prefix;
     struct buf                  key;
     table_row_fn               *put;
@@ -146,7 +183,7 @@ static status translate_row(void *arg, slice key, slice value)
                                   value, NULL, &x->row));
     (void)take_varint(&rest, &known);
     for (size_t i = 0; i < MIN(known, l->column_count); i++)
-        if (!x->row.nulls[i])
+        if (!x->row.nulls[i] && !x->is_partition_key[i])
             TRY_RETURN(value_walk(x->c, x->r, x->scratch, l->types[i], &x->row.values[i]));
     st = x->put(x->put_arg, &x->row, x->scratch);
     if (st == STATUS_NO_DATA) {
@@ -180,6 +217,8 @@ static status translate_rows(struct translation *x, const struct table_desc *fro
     struct table               *table;
     status                      st;
 
+    x->is_partition_key = ARENA_ARRAY(a, bool, from->column_count + 1);
+    mark_partition_keys(x->r, from, x->is_partition_key);
     x->old_prefix = index_prefix(a, from->storage_id, from->indexes[0].key_id);
     TRY_RETURN(table_layout_new(x->c, a, to, &x->layout));
     TRY_RETURN(table_open(x->c, a, x->layout, &table));

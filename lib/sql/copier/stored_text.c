@@ -38,6 +38,18 @@ static void put_id(const struct rewriting *x, enum reference_kind kind, slice te
                references_visit(x->r, kind, (uint32_t)strtoul(digits, NULL, 10)));
 }
 
+/* grantee=letters/grantor */
+static void put_aclitem(const struct rewriting *x, slice text, struct buf *out)
+{
+    const char *item = arena_cstr(x->a, text);
+    size_t      grantee_end = strcspn(item, "=");
+    size_t      grantor = MIN(grantee_end + strcspn(item + grantee_end, "/") + 1, text.size);
+
+    put_id(x, REFERENCE_ROLE_VALUE, slice_make(item, grantee_end), out);
+    buf_append(out, item + grantee_end, grantor - grantee_end);
+    put_id(x, REFERENCE_ROLE_VALUE, slice_from(text, grantor), out);
+}
+
 static slice number_of_name(const struct rewriting *x, slice text)
 {
     uint32_t oid = x->r->find_name != NULL && text.size > 0 && !ascii_is_digit(text.data[0])
@@ -135,6 +147,8 @@ static void put_constant(const struct rewriting *x, uint32_t type, slice text, u
         buf_append_slice(out, text);
     else if (type == OID_REGCLASS)
         put_id(x, REFERENCE_OBJECT, number_of_name(x, text), out);
+    else if (type == OID_ACLITEM)
+        put_aclitem(x, text, out);
     else if (type_is_reference(type, &kind))
         put_id(x, kind, text, out);
     else if (element_of(type) != 0)

@@ -8,13 +8,30 @@
 #include "sql/types/record.h"
 #include "sql/types/user.h"
 
+/* The start of an aclitem that has the OIDs of its two roles: sql/system/aclitem.h. */
+enum { ACLITEM_TAG = 1, ACLITEM_ROLES_END = 9 };
+
+static bool names_code(uint32_t type)
+{
+    return type == OID_REGPROC || type == OID_REGPROCEDURE || type == OID_REGOPER ||
+           type == OID_REGOPERATOR;
+}
+
+bool type_names_code_or_grants(uint32_t type)
+{
+    uint32_t element = type_element_oid(type) != 0 ? type_element_oid(type) : type;
+
+    return names_code(element) || element == OID_ACLITEM;
+}
+
 bool type_is_reference(uint32_t type, enum reference_kind *kind)
 {
     *kind = type == OID_REGNAMESPACE ? REFERENCE_SCHEMA
             : type == OID_REGROLE    ? REFERENCE_ROLE_VALUE
                                      : REFERENCE_OBJECT;
     return *kind != REFERENCE_OBJECT || type == OID_REGCLASS || type == OID_REGTYPE ||
-           type == OID_REGCOLLATION || type == OID_REGCONFIG || type == OID_REGDICTIONARY;
+           type == OID_REGCOLLATION || type == OID_REGCONFIG || type == OID_REGDICTIONARY ||
+           names_code(type);
 }
 
 bool type_holds_ids(const struct type *t)
@@ -27,6 +44,7 @@ bool type_holds_ids(const struct type *t)
         return false;
     inner = t->element_oid != 0 ? t->element_oid : t->subtype_oid;
     return type_is_record(t->oid) || type_oid_is_user(inner) ||
+           type_names_code_or_grants(inner != 0 ? inner : t->oid) ||
            type_is_reference(inner != 0 ? inner : t->oid, &kind);
 }
 
@@ -141,6 +159,17 @@ static status move_range(struct moving *m)
     return STATUS_OK;
 }
 
+static slice walk_aclitem(struct references *r, struct arena *a, slice v)
+{
+    if (v.size < ACLITEM_ROLES_END || v.data[0] != ACLITEM_TAG)
+        return v;
+    char *copy = memcpy(arena_alloc(a, v.size), v.data, v.size);
+
+    for (char *p = copy + 1; p < copy + ACLITEM_ROLES_END; p += sizeof(uint32_t))
+        put_u32be(p, references_visit(r, REFERENCE_ROLE_VALUE, get_u32be(p)));
+    return slice_make(copy, v.size);
+}
+
 status value_walk(struct sql_context *c, struct references *r, struct arena *a,
                   const struct type *t, datum *v)
 {
@@ -152,6 +181,10 @@ status value_walk(struct sql_context *c, struct references *r, struct arena *a,
         return STATUS_OK;
     if (type_is_reference(m.container->oid, &kind)) {
         v->i = references_visit(r, kind, (uint32_t)v->i);
+        return STATUS_OK;
+    }
+    if (m.container->oid == OID_ACLITEM) {
+        v->s = walk_aclitem(r, a, v->s);
         return STATUS_OK;
     }
     TRY_RETURN(sql_check_stack(c));

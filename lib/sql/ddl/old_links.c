@@ -1,4 +1,5 @@
 /* How a table of the past finds its place among others: names and foreign keys. */
+#include "sql/catalog/trigger.h"
 #include "sql/ddl/undo.h"
 #include "sql/ddl/hierarchy.h"
 
@@ -228,4 +229,17 @@ status foreign_key_prove(const struct ddl *d, uint32_t child, uint32_t key)
 
     txn_step_within_statement(d->c->txn);
     return k->validated ? verify_constraint(d, t, k, NULL) : STATUS_OK;
+}
+
+void copy_warn_of_actions(const struct ddl *d, const struct table_desc *t, const char *remedy)
+{
+    bool acts = t->rule_count > 0;
+
+    for (size_t i = 0; i < t->trigger_count; i++)
+        acts |= t->triggers[i].parent_oid == 0;
+    if (acts)
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "table \"%s\" keeps its triggers and rules, so a write to it may "
+                                  "change other tables: %s",
+                                  t->name, remedy));
 }

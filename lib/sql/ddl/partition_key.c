@@ -85,7 +85,8 @@ static status check_support(const struct ddl *d, enum partition_strategy strateg
     const struct type *type = type_base(type_by_oid(part->type));
     struct collation   c;
 
-    if (type_holds_ids(type) || (strategy == PARTITION_HASH && !partition_can_hash(type)))
+    if ((type_holds_ids(type) && !type_names_code_or_grants(type->oid)) ||
+        (strategy == PARTITION_HASH && !partition_can_hash(type)))
         return ddl_unsupported("a %spartition key of type %s is not supported",
                                strategy == PARTITION_HASH ? "hash " : "",
                                catalog_type_format(d->v, d->a, part->type, -1));

@@ -84,8 +84,10 @@ status MAY_YIELD claim_index_names(const struct ddl *d, struct table_desc *t,
                                    const struct table_desc *own) MUST_CHECK;
 
 /* The name of an index or a sequence in a copy of its table: "orders_pkey" becomes "before_pkey". */
-const char      *part_name_for_copy(struct arena *a, const char *table, const char *copy,
-                                    const char *name);
+const char *part_name_for_copy(struct arena *a, const char *table, const char *copy,
+                               const char *name);
+/* Warn if a table that comes back under another name has triggers or rules of its own. */
+void copy_warn_of_actions(const struct ddl *d, const struct table_desc *t, const char *remedy);
 /* The table has been put with texts that call it `old_name`. */
 status MAY_YIELD table_follow_name(const struct ddl *d, uint32_t oid, const char *old_name)
     MUST_CHECK;

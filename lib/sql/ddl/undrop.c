@@ -617,21 +617,43 @@ static int merit_of(const struct ddl *d, const struct dropped *x)
                                                                         : 3;
 }
 
+static bool has_name(const journal_dropped *x, enum object_kind kind, const char *schema,
+                     const char *name)
+{
+    return x->kind == kind && !x->is_materialized && ddl_equal(x->name, name) &&
+           (schema == NULL || ddl_equal(x->schema, schema));
+}
+
+/* Only committed drops can be undone. An older object of that name is not what the user means. */
+static status refuse_own_drop(const struct ddl *d, enum object_kind kind, const char *schema,
+                              const char *name)
+{
+    for (const struct journal_note *n = journal_own_notes(d->v); n != NULL; n = n->before)
+        for (size_t i = 0; i < n->record->n_dropped; i++)
+            if (has_name(n->record->dropped[i], kind, schema, name))
+                return status_hint(
+                    status_new(kind == OBJECT_TABLE ? ST_UNDEFINED_TABLE : ST_UNDEFINED_SCHEMA,
+                               "the DROP of \"%s\" is not committed: use ROLLBACK to undo it",
+                               name),
+                    "To make way for an older object of this name, rename the newer one instead of "
+                    "dropping it.");
+    return STATUS_OK;
+}
+
 /* Among equals the one that *best has stays, and else the newest wins. `schema` NULL: it has none. */
-static void search(const struct undrop *u, enum object_kind kind, const char *schema,
-                   const char *name, const struct dropped **best)
+static status search(const struct undrop *u, enum object_kind kind, const char *schema,
+                     const char *name, const struct dropped **best)
 {
     for (size_t i = 0; i < u->drops.count; i++) {
         const struct dropped *x = &u->drops.items[i];
 
-        if (x->object->kind == kind && !x->object->is_materialized &&
-            ddl_equal(x->object->name, name) &&
-            (schema == NULL || ddl_equal(x->object->schema, schema)) &&
+        if (has_name(x->object, kind, schema, name) &&
             (kind == OBJECT_DATABASE ||
              x->entry->record->database_oid == catalog_view_database(u->d->v)) &&
             (*best == NULL || merit_of(u->d, x) > merit_of(u->d, *best)))
             *best = x;
     }
+    return refuse_own_drop(u->d, kind, schema, name);
 }
 
 static status find_dropped(const struct undrop *u, const struct own_syntax *s,
@@ -650,9 +672,10 @@ static status find_dropped(const struct undrop *u, const struct own_syntax *s,
     if (kind == OBJECT_TABLE)
         TRY_RETURN(ddl_schema_name(d, s->name, &schema));
     if (kind != OBJECT_TABLE || schema != NULL)
-        search(u, kind, schema, s->name->relname, out);
+        TRY_RETURN(search(u, kind, schema, s->name->relname, out));
     for (size_t i = 0; kind == OBJECT_TABLE && schema == NULL && i < count; i++)
-        search(u, kind, ddl_equal(path[i], "$user") ? d->c->user : path[i], s->name->relname, out);
+        TRY_RETURN(search(u, kind, ddl_equal(path[i], "$user") ? d->c->user : path[i],
+                          s->name->relname, out));
     if (*out == NULL)
         return status_hint(status_new(kind == OBJECT_TABLE    ? ST_UNDEFINED_TABLE
                                       : kind == OBJECT_SCHEMA ? ST_UNDEFINED_SCHEMA
@@ -708,7 +731,11 @@ static status run(struct undrop *u, const struct own_syntax *s)
     u->name = (s->new_name != NULL ? s->new_name : s->name)->relname;
     if (x->object->kind == OBJECT_TABLE)
         TRY_RETURN(choose_table_schema(u, s->new_name));
-    return bring_back(u);
+    TRY_RETURN(bring_back(u));
+    if (x->object->kind == OBJECT_TABLE && s->new_name != NULL)
+        copy_warn_of_actions(u->d, catalog_peek_table(u->d->v, x->object->oid),
+                             "drop or disable them first");
+    return STATUS_OK;
 }
 
 static void undrop_init(struct undrop *u, const struct ddl *d)

@@ -36,6 +36,9 @@ struct journal_note {
     struct journal_note *before;
 };
 
+/* Those of the view's transaction, the newest first; NULL: it has none. */
+const struct journal_note *journal_own_notes(const struct catalog_view *v);
+
 /* For journal_note(): remove some records that have left the window, at most once a minute unless many
  * are left. It fails only when it is cancelled. */
 status MAY_YIELD journal_sweep(struct catalog *c) MUST_CHECK;

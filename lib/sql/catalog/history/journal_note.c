@@ -319,6 +319,11 @@ static status keep(const struct noting *n)
     return journal_sweep(v->catalog);
 }
 
+const struct journal_note *journal_own_notes(const struct catalog_view *v)
+{
+    return v->notes;
+}
+
 status journal_note_name(struct sql_context *c, const char *command, const char *name)
 {
     struct noting n = {.v = c->catalog, .a = c->catalog->arena};

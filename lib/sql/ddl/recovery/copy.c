@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "sql/catalog/placement.h"
 #include "sql/ddl/recovery/internal.h"
+#include "sql/ddl/routine_body.h"
 
 /* A table costs a piece so many of its bytes, so that a piece of empty tables ends too. */
 enum { TABLE_COST = 16 << 10 };
@@ -39,6 +40,15 @@ static void note(void *arg, enum reference_kind kind, uint32_t id)
     s->open[s->count++] = it;
 }
 
+/* The function of an index may use others by name. */
+static void note_mentioned(struct stage *s, const struct routine_desc *routine)
+{
+    for (const struct item *it = s->r->items; it < s->r->items + s->r->item_count; it++)
+        if (it->use == ITEM_BROUGHT && reference_to(it->new.kind) == REFERENCE_OBJECT &&
+            !has_rows(it->new) && routine_body_mentions(routine, descriptor_name(it->new)))
+            note(s, REFERENCE_OBJECT, it->new.oid);
+}
+
 static status stage_open_items(struct stage *s)
 {
     while (s->count > 0) {
@@ -48,6 +58,8 @@ static status stage_open_items(struct stage *s)
             continue;
         TRY_RETURN(catalog_adopt(s->c.catalog, x, ADOPT_NEW));
         TRY_RETURN(source_list_ids(s->r, x, false, note, s));
+        if (x.kind == OBJECT_ROUTINE && x.named->routine->result_type != OID_TRIGGER)
+            note_mentioned(s, x.named->routine);
         TRY_RETURN(sql_turn(&s->c));
     }
     return STATUS_OK;

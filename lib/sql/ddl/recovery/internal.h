@@ -35,7 +35,7 @@ struct recovery {
     struct arena        *a;
     struct copier_source source;
     enum recovery_scope  scope;
-    bool                 without_placement;
+    bool                 without_placement, is_isolated;
     const char          *subject;
     struct item         *items; /* roles, databases, schemas, then the rest */
     size_t               item_count;
@@ -56,9 +56,10 @@ struct recovery {
     struct umap       by_new;     /* reference_key() -> struct item *, unless it is unused */
     uint32_t          first_id;   /* 0: there is no plan */
     uint64_t          fingerprint;
-    bool              keeps_unknown_ids; /* while rows are copied */
-    bool              notes_roles;       /* sets `is_mentioned` */
-    bool              stores_roles;      /* a column is a regrole */
+    bool              keeps_unknown_ids;     /* while rows are copied */
+    bool              notes_roles;           /* sets `is_mentioned` */
+    bool              stores_roles;          /* a column is a regrole or an aclitem */
+    bool              stores_code_or_grants; /* see type_names_code_or_grants() */
 };
 
 /* ---- source.c ---- */
@@ -115,6 +116,9 @@ uint32_t         plan_new_id(struct recovery *r, enum reference_kind kind, uint3
 status MAY_YIELD needs_find(struct recovery *r, const struct ddl *d) MUST_CHECK;
 /* DATATYPE_MISMATCH: an existing object cannot stand for the old one. */
 status           needs_check_fit(const struct recovery *r, const struct ddl *d) MUST_CHECK;
+
+/* Warn of the missing routines that the bodies of brought routines call. */
+status MAY_YIELD needs_warn_of_callees(const struct recovery *r, const struct ddl *d) MUST_CHECK;
 
 /* ---- publish.c ---- */
 

@@ -6,6 +6,7 @@
 #include "sql/catalog/routine.h"
 #include "sql/catalog/rule.h"
 #include "sql/ddl/recovery/internal.h"
+#include "sql/ddl/routine_body.h"
 
 enum { EXTENSION_OIDS = 1000, DOMAINS_MAX = 1000 };
 
@@ -143,6 +144,36 @@ status needs_find(struct recovery *r, const struct ddl *d)
                                   "cannot restore %s: it needs %s, which does not exist",
                                   r->subject, descriptor_label(d, s.missing->old)),
                        "Restore that first, or restore the whole database under another name.");
+}
+
+status needs_warn_of_callees(const struct recovery *r, const struct ddl *d)
+{
+    const struct item **callers = ARENA_ARRAY(d->a, const struct item *, r->item_count);
+    bool               *is_told = ARENA_ARRAY(d->a, bool, r->item_count);
+    size_t              count = 0;
+
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++)
+        if (it->old.kind == OBJECT_ROUTINE && it->use == ITEM_BROUGHT)
+            callers[count++] = it;
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < r->item_count; k++) {
+            const struct item *it = &r->items[k];
+
+            TRY_RETURN(sql_turn(d->c));
+            if (it->old.kind != OBJECT_ROUTINE || it->use != ITEM_UNUSED || it->match != 0 ||
+                is_told[k] ||
+                !routine_body_calls(callers[i]->old.named->routine, it->old.named->name))
+                continue;
+            is_told[k] = true;
+            callers[count++] = it;
+            ddl_warning(
+                d,
+                status_new(ST_SUCCESS,
+                           "%s calls %s, which is not restored: create it before you use the table",
+                           descriptor_label(d, callers[i]->old), descriptor_label(d, it->old)));
+        }
+    }
+    return STATUS_OK;
 }
 
 /* ---- fitting: `old` has the new ids ---- */

@@ -46,8 +46,12 @@ static uint32_t translate(struct references *references, enum reference_kind kin
 
     if (role != NULL && r->notes_roles)
         role->is_mentioned = true;
-    r->stores_roles |= kind == REFERENCE_OBJECT &&
-                       (id == OID_REGROLE || id == type_by_oid(OID_REGROLE)->array_oid);
+    if (kind == REFERENCE_OBJECT && !type_oid_is_user(id)) {
+        uint32_t element = type_element_oid(id) != 0 ? type_element_oid(id) : id;
+
+        r->stores_roles |= element == OID_REGROLE || element == OID_ACLITEM;
+        r->stores_code_or_grants |= type_names_code_or_grants(id);
+    }
     return plan_new_id(r, kind, id);
 }
 
@@ -70,7 +74,7 @@ static void reset(struct recovery *r, uint32_t first_id)
 {
     r->references = (struct references){translate, find, find_name};
     r->first_id = first_id;
-    r->stores_roles = false;
+    r->stores_roles = r->stores_code_or_grants = false;
     arena_reset(r->plan_arena);
     umap_reset(&r->ids);
     umap_reset(&r->by_new);
@@ -202,6 +206,9 @@ static uint64_t fingerprint(const struct recovery *r)
     for (const struct item *it = r->items; it < r->items + r->item_count; it++)
         if (it->old.kind == OBJECT_ROLE ? r->stores_roles : it->use != ITEM_UNUSED)
             sum = hash_u64(sum ^ ((uint64_t)it->old.oid << 32 | it->match));
+    /* Release 1.0-alpha does these differently, so it must not share such a job with this one. */
+    if (r->stores_code_or_grants || r->is_isolated)
+        sum = hash_u64(sum);
     return sum | 1;
 }
 

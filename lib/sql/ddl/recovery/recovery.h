@@ -16,6 +16,7 @@ struct recovery_request {
     const char *database, *table, *into;           /* `table` and its `into` as SQL writes them */
     uint32_t    only_database_oid, only_table_oid; /* the backup has no other rows */
     bool        without_placement; /* regions, localities and zone rules are left out */
+    bool        is_isolated; /* so are a table's triggers, rules, grants and outward foreign keys */
 };
 
 /* What must be stored between transactions; zero at first. */

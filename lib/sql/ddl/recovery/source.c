@@ -501,6 +501,15 @@ static int by_storage(const void *x, const void *y, void *ctx)
                             &(*(struct item *const *)y)->old.table->storage_id, ctx);
 }
 
+static void isolate(struct recovery *r, struct item *it)
+{
+    struct table_desc *t = table_desc_copy(r->a, it->old.table, 0);
+
+    t->trigger_count = t->rule_count = 0;
+    rights_reset(t, t->owner_oid);
+    it->old.table = t;
+}
+
 static status survey(struct recovery *r)
 {
     struct defining x = {.r = r};
@@ -511,6 +520,8 @@ static status survey(struct recovery *r)
         if (it->old.kind == OBJECT_TABLE)
             finish_table(r, it);
         it->is_own = r->table != NULL && is_own(r, it->old);
+        if (r->is_isolated && it->is_own && it->old.kind == OBJECT_TABLE)
+            isolate(r, it);
         if (has_rows(it->old) && (r->table == NULL || it->is_own))
             r->tables[r->table_count++] = it;
         if (reference_to(it->old.kind) != REFERENCE_OBJECT)
@@ -535,6 +546,10 @@ static status read_source(struct recovery *r, const struct recovery_request *q)
     TRY_RETURN(index_items(r));
     TRY_RETURN(keep_lasting(r, 0));
     TRY_RETURN(choose_scope(r, q));
+    if (r->is_isolated && r->scope != SCOPE_TABLE)
+        return status_hint(
+            status_new(ST_INVALID_PARAMETER_VALUE, "only a table can be restored with --isolated"),
+            "Name the table with --table.");
     if (q->into != NULL)
         TRY_RETURN(choose_new_name(r, q->into));
     r->subject = describe(r, q->into);
@@ -552,6 +567,7 @@ status recovery_open(struct env *env, const struct copier_source *source,
     *r = (struct recovery){.env = env,
                            .a = a,
                            .source = *source,
+                           .is_isolated = request->is_isolated,
                            .without_placement = request->without_placement,
                            .plan_arena = arena_new(heap, NULL)};
     umap_init(&r->by_old, heap);

@@ -257,9 +257,10 @@ static status link_parent(const struct recovery *r, const struct ddl *d, const s
 {
     struct constraint_desc key = it->new.table->constraints[position];
     uint32_t               old_parent = it->old.table->constraints[position].ref_table_oid;
-    status                 misfit = is_copy(r)
-                                        ? status_new(ST_WRONG_STATE, "the table has another name now")
-                                        : find_columns(d, item_by_old(r, REFERENCE_OBJECT, old_parent), &key);
+    status misfit = r->is_isolated ? status_new(ST_WRONG_STATE, "the table is isolated")
+                    : is_copy(r)
+                        ? status_new(ST_WRONG_STATE, "the table has another name now")
+                        : find_columns(d, item_by_old(r, REFERENCE_OBJECT, old_parent), &key);
     status st = st_ok(misfit) ? link_and_prove(d, it->new.oid, key, &misfit) : STATUS_OK;
 
     if (st_ok(st) && !st_ok(misfit))
@@ -297,12 +298,40 @@ static status link_parents(const struct recovery *r, const struct ddl *d, const 
     return STATUS_OK;
 }
 
+/* ---- the last step ---- */
+
+static bool grants_to_others(const struct acl *acl, uint32_t owner)
+{
+    for (size_t i = 0; acl != NULL && i < acl->count; i++)
+        if (acl->items[i].grantee != owner)
+            return true;
+    return false;
+}
+
+static void warn_of_copy(const struct ddl *d, const struct table_desc *t)
+{
+    static const char remedy[] = "--isolated leaves them out";
+    bool              has_grants = grants_to_others(t->acl, t->owner_oid);
+
+    for (size_t i = 0; i < t->column_count; i++)
+        has_grants |= grants_to_others(t->columns[i].acl, t->owner_oid);
+    copy_warn_of_actions(d, t, remedy);
+    if (has_grants)
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "table \"%s\" has the grants of the backup, including any that "
+                                  "were revoked since: %s",
+                                  t->name, remedy));
+}
+
 status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
 {
     for (size_t i = 0; i < r->table_count; i++)
         TRY_RETURN(table_follow_name(d, r->tables[i]->new.oid, r->tables[i]->new.table->name));
     if (is_rehearsal)
         return STATUS_OK;
+    TRY_RETURN(needs_warn_of_callees(r, d));
+    for (size_t i = 0; (is_copy(r) || r->into_database != NULL) && i < r->table_count; i++)
+        warn_of_copy(d, catalog_peek_table(d->v, r->tables[i]->new.oid));
     TRY_RETURN(link_parents(r, d, r->table));
     for (size_t i = 0; i < r->table_count; i++)
         if (r->tables[i] != r->table)

@@ -1,0 +1,13 @@
+/* lib/sql/ddl/routine_body.h: what the body of a routine may use. A body that is a string resolves its
+ * names when it runs, so the catalog records no dependencies for it. */
+#ifndef LINERA_SQL_DDL_ROUTINE_BODY_H
+#define LINERA_SQL_DDL_ROUTINE_BODY_H
+
+#include "sql/catalog/routine.h"
+
+/* Whether the name or operator stands in the body, in any letter case. Strings and comments count. */
+bool routine_body_mentions(const struct routine_desc *r, const char *name);
+/* The same for a name that a parenthesis follows. */
+bool routine_body_calls(const struct routine_desc *r, const char *name);
+
+#endif
