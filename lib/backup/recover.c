@@ -12,6 +12,7 @@
 #include "cluster/membership.h"
 #include "cluster/version.h"
 #include "hlc/time_text.h"
+#include "jobs/supersede.h"
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/message.h"
@@ -101,15 +102,20 @@ struct starting {
     job_record             job; /* without its texts */
 };
 
+/* The start of a job's description. */
+static const char *describe_target(struct arena *a, const struct recover_source *s)
+{
+    return arena_printf(a, "restore %s from ", recovery_subject(s->recovery));
+}
+
 static status make_job(struct sql_context *c, struct arena *a, void *arg)
 {
     struct starting     *x = arg;
     struct recovery_plan plan;
     recover_progress     progress;
     job_record          *job;
-    const char          *text =
-        arena_printf(a, "restore %s from %s /* %s */", recovery_subject(x->source->recovery),
-                     x->order.url, hlc_to_text(a, moment_time(x->source->moment)));
+    const char *text = arena_printf(a, "%s%s /* %s */", describe_target(a, x->source), x->order.url,
+                                    hlc_to_text(a, moment_time(x->source->moment)));
 
     TRY_RETURN(recovery_begin(x->source->recovery, c, a, &plan));
     TRY_RETURN(job_new(c->env, x->b->txns, a, RECOVER_JOB_KIND, slice_cstr(text), &job));
@@ -298,6 +304,11 @@ static status copy_piece(struct stepping *x)
     return STATUS_OK;
 }
 
+static bool has_target(const void *target, const job_record *earlier)
+{
+    return slice_starts_with(slice_cstr(earlier->description), slice_cstr(target));
+}
+
 static status publish_all(struct stepping *x)
 {
     struct recovery_plan     plan = plan_of(x->progress);
@@ -309,6 +320,9 @@ static status publish_all(struct stepping *x)
     if (recovery_is_of_cluster(x->source->recovery))
         TRY_RETURN(recover_extras(x->b, x->c, x->a, x->source, x->progress));
     TRY_RETURN(txn_delete(x->c->txn, order_key(x->a, x->job->id)));
+    /* An earlier attempt would bring the objects back once more if they are dropped or renamed. */
+    TRY_RETURN(
+        job_supersede(x->c->env, x->b->txns, x->job, has_target, describe_target(x->a, x->source)));
     x->job->warnings = warnings.texts;
     x->job->n_warnings = warnings.count;
     x->progress->is_published = true;

@@ -1,6 +1,7 @@
 #include "jobs/job.h"
 
 #include "base/assert.h"
+#include "jobs/supersede.h"
 #include "range/keys.h"
 #include "kv/kv.h"
 #include "range/pb.h"
@@ -163,7 +164,7 @@ void job_end(job_record *j)
 struct request {
     struct env    *env;
     struct arena  *a;
-    uint64_t       id;
+    uint64_t       id, successor;
     bool           all;
     enum job_order order;
     bool           may_have_ended;
@@ -279,4 +280,39 @@ status job_cancel_unless_ended(struct env *env, struct txn_system *s, uint64_t i
         s, carry_out,
         &(struct request){
             .env = env, .a = a, .id = id, .order = JOB_CANCEL, .may_have_ended = true, .jobs = &j});
+}
+
+/* ---- supersede.h ---- */
+
+static status fail_for_successor(struct txn *t, struct request *r)
+{
+    job_record *j;
+    status      st = job_lock(t, r->id, LOCK_WAIT, r->a, &j);
+
+    if (st == STATUS_NO_DATA)
+        return STATUS_OK;
+    TRY_RETURN(st);
+    st = status_new(ST_WRONG_STATE, "job %llu was superseded by job %llu",
+                    (unsigned long long)r->id, (unsigned long long)r->successor);
+    job_revert(j, st, r->a);
+    st_clear(st);
+    return job_write(r->env, t, r->a, j);
+}
+
+status job_supersede(struct env *env, struct txn_system *s, const job_record *later,
+                     job_overlap_fn *overlaps, const void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct request              r = {.env = env, .a = a, .successor = later->id};
+    job_record                **jobs;
+    size_t                      count;
+
+    TRY_RETURN(job_list(s, false, a, &jobs, &count));
+    for (size_t i = 0; i < count; i++) {
+        r.id = jobs[i]->id;
+        if (r.id < later->id && jobs[i]->state != JOB_REVERTING &&
+            strcmp(jobs[i]->kind, later->kind) == 0 && overlaps(arg, jobs[i]))
+            TRY_RETURN(transact(s, fail_for_successor, &r));
+    }
+    return STATUS_OK;
 }

@@ -638,6 +638,7 @@ status restore_publish(struct restore *r)
 
     for (size_t i = 0; i < r->root_count; i++)
         TRY_RETURN(hold_member(r, &r->members[i]));
+    TRY_RETURN(restore_guard_check(r));
     if (is_in_place)
         TRY_RETURN(restore_undrop_members(r));
     for (size_t i = 0; i < r->count; i++)

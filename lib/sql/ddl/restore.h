@@ -45,6 +45,14 @@ static inline bool restore_is_root(const struct restore *r, const struct restore
 /* Check the current user's rights, and put the descriptors. */
 status MAY_YIELD restore_publish(struct restore *r) MUST_CHECK;
 
+/* ---- restore_guard.c: a job never undoes a later restore or schema change ---- */
+
+/* For the statement: fail the earlier jobs that have a target in common with `job`, and note the present
+ * definitions of the members in the plan. */
+status MAY_YIELD restore_guard_begin(struct restore *r, const job_record *job) MUST_CHECK;
+/* For the last step. WRONG_STATE: those definitions have changed. */
+status MAY_YIELD restore_guard_check(struct restore *r) MUST_CHECK;
+
 /* ---- restore_family.c: parents and children of a restore in place, in the order of use ---- */
 
 /* Bring back the members that have been dropped. */

@@ -201,6 +201,7 @@ static status make_job(struct restore *r, const uint32_t *oids, size_t count)
     TRY_RETURN(rehearse(r));
     TRY_RETURN(
         job_new(d->c->env, catalog_view_txns(d->v), d->a, RESTORE_JOB_KIND, describe(r), &job));
+    TRY_RETURN(restore_guard_begin(r, job));
     TRY_RETURN(pin(r, job, FIRST_PIN_US));
     job->database_oid = r->members[0].then->database_oid;
     job->table_oid = r->members[0].then->oid;

@@ -1,0 +1,98 @@
+/* A restore does not lock its tables while it copies, and its job may outlive its client. So the later
+ * operation wins: a restore supersedes earlier ones, and fails if DDL has changed what it would replace. */
+#include "sql/ddl/restore.h"
+
+#include "history/erasure.h"
+#include "jobs/supersede.h"
+#include "range/pb.h"
+#include "rpc/message.h"
+
+static bool has_same_target(const void *restore, const job_record *earlier)
+{
+    const struct restore *r = restore;
+    ProtobufCMessage     *m;
+    status                st =
+        message_from_row(&linera__restore__restore__descriptor, pb_slice(earlier->checkpoint),
+                         "the checkpoint of a restore", r->d->a, &m);
+    const restore_plan *plan = st_ok(st) ? (const restore_plan *)m : NULL;
+
+    st_clear(st);
+    if (plan == NULL || plan->schema_oid != r->plan->schema_oid)
+        return false;
+    if (plan->schema_oid != 0)
+        return ddl_equal(plan->name, r->plan->name);
+    for (size_t i = 0; i < plan->n_table_oids; i++)
+        if (restore_find(r, plan->table_oids[i]) != NULL)
+            return true;
+    return false;
+}
+
+/* Only of what a restore replaces: a new name, owner, grant or trigger survives it. */
+static uint64_t hash_definition(struct heap *heap, const struct table_desc *now, uint64_t seed)
+{
+    SCOPED(arena) struct arena *a = arena_new(heap, NULL);
+    SCOPED(buf) struct buf      stored = {.heap = heap};
+    const struct table_desc    *t = copier_finished_table(a, now);
+    struct table_desc           replaced = {.kind = t->kind,
+                                            .name = "",
+                                            .storage_id = t->storage_id,
+                                            .column_count = t->column_count,
+                                            .columns = t->columns,
+                                            .index_count = t->index_count,
+                                            .indexes = t->indexes,
+                                            .constraint_count = t->constraint_count,
+                                            .constraints = t->constraints,
+                                            .replica_identity = t->replica_identity,
+                                            .replica_index_oid = t->replica_index_oid,
+                                            .cluster_index_oid = t->cluster_index_oid,
+                                            .hierarchy = t->hierarchy};
+
+    rights_reset(&replaced, 0);
+    object_encode(OBJECT_TABLE, t->oid, 1, &replaced, &stored);
+    return hash_bytes(stored.data, stored.size, seed);
+}
+
+static status take_fingerprint(const struct restore *r, enum table_hold hold, uint64_t *out)
+{
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const struct table_desc *now;
+
+        TRY_RETURN(catalog_hold_by_oid(r->d->v, r->members[i].then->oid, hold, &now));
+        if (now != NULL) /* the held version may hide indexes that are younger than the snapshot */
+            hash =
+                hash_definition(arena_heap(r->d->a), catalog_peek_table(r->d->v, now->oid), hash);
+        TRY_RETURN(sql_turn(r->d->c));
+    }
+    *out = hash | 1;
+    return STATUS_OK;
+}
+
+status restore_guard_begin(struct restore *r, const job_record *job)
+{
+    TRY_RETURN(job_supersede(r->d->c->env, catalog_view_txns(r->d->v), job, has_same_target, r));
+    return r->plan->schema_oid == 0 ? take_fingerprint(r, HOLD_READ, &r->plan->fingerprint)
+                                    : STATUS_OK;
+}
+
+status restore_guard_check(struct restore *r)
+{
+    uint64_t fingerprint;
+
+    if (r->plan->fingerprint == 0)
+        return STATUS_OK;
+    TRY_RETURN(take_fingerprint(r, HOLD_CHANGE, &fingerprint));
+    if (fingerprint == r->plan->fingerprint)
+        return STATUS_OK;
+    /* A PURGE has an error of its own. */
+    TRY_RETURN(erasure_check_copy(catalog_view_txns(r->d->v), r->plan->old_storage_ids, r->count,
+                                  r->plan->time));
+    r->has_misfit = true;
+    return status_hint(
+        status_new(ST_WRONG_STATE,
+                   "table \"%s\"%s was altered, truncated or restored after this restore began",
+                   r->members[0].now->name,
+                   r->count > 1 ? " or a table that is restored with it" : ""),
+        "Run RESTORE TABLE again to undo that change too.");
+}
