@@ -338,7 +338,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 
 /* ---- REINDEX ---- */
 
-static status rebuild(const struct ddl *d, struct table_desc *t, size_t position)
+status index_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
 {
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
@@ -356,7 +356,7 @@ static status rebuild_all(const struct ddl *d, const struct table_desc *before)
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
     for (size_t i = 1; i < t->index_count; i++)
-        TRY_RETURN(rebuild(d, t, i));
+        TRY_RETURN(index_rebuild(d, t, i));
     return STATUS_OK;
 }
 
@@ -374,7 +374,7 @@ static status rebuild_below(const struct ddl *d, const struct table_desc *t, uin
         if (oid == 0)
             TRY_RETURN(rebuild_all(d, one));
         else if (x != NULL && x != one->indexes)
-            TRY_RETURN(rebuild(d, table_desc_copy(d->a, one, 0), (size_t)(x - one->indexes)));
+            TRY_RETURN(index_rebuild(d, table_desc_copy(d->a, one, 0), (size_t)(x - one->indexes)));
     }
     return STATUS_OK;
 }

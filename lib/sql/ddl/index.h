@@ -51,6 +51,9 @@ status ddl_check_tablespace(const char *name) MUST_CHECK;
 /* Give a new index its entries. Here and in index_prove(), its expressions run as the table's owner. */
 status MAY_YIELD index_fill(const struct ddl *d, const struct table_desc *t, size_t position)
     MUST_CHECK;
+/* REINDEX of one secondary index of the draft, which is put. */
+status MAY_YIELD index_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
+    MUST_CHECK;
 /* Check the rows against a filled index that a constraint searches. Such an index takes any rows, so
  * filling it proves nothing. Other indexes pass. */
 status MAY_YIELD index_prove(const struct ddl *d, const struct table_desc *t, size_t position)

@@ -9,6 +9,7 @@
 #include "sql/ddl/alter.h"
 #include "sql/ddl/drop_readers.h"
 #include "sql/ddl/named.h"
+#include "sql/ddl/rederive.h"
 #include "sql/ddl/rule.h"
 #include "sql/ddl/view.h"
 #include "sql/system/statistics_object.h"
@@ -149,6 +150,17 @@ static uint32_t *old_sequences(const struct restore *r, const struct table_desc 
         *count += k == *count && oids[k] != 0;
     }
     return oids;
+}
+
+/* `oids` are the tables that have got the rows of the members. */
+static status rederive_members(struct restore *r, const uint32_t *oids)
+{
+    unsigned flags = r->is_rehearsal ? REDERIVE_REHEARSE : 0;
+
+    for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
+        if (m->now == NULL || m->now->next_key_id != m->then->next_key_id) /* perhaps a REINDEX */
+            flags |= REDERIVE_DISTRUST_INDEXES;
+    return rederive_tables(r->d, old_catalog_of_era(&r->era), oids, r->count, flags);
 }
 
 /* ---- in place: sequences ---- */
@@ -575,7 +587,7 @@ static status copy_all(struct copying *c)
                                   (struct copier_filled){r->plan->storage_id, r->count}, &copies));
     for (size_t i = 0; i < r->count; i++)
         TRY_RETURN(table_follow_name(d, copies[i], r->members[i].then->name));
-    return STATUS_OK;
+    return rederive_members(r, copies);
 }
 
 static status add_beside(struct restore *r)
@@ -648,5 +660,8 @@ status restore_publish(struct restore *r)
                                   r->plan->time));
     /* The rows of the job's earlier steps, and all that the holds have waited for. */
     txn_step(d->c->txn);
-    return is_in_place ? with_as_hint(replace_all(r)) : add_beside(r);
+    if (!is_in_place)
+        return add_beside(r);
+    TRY_RETURN(with_as_hint(replace_all(r)));
+    return rederive_members(r, r->plan->table_oids);
 }

@@ -8,6 +8,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/storage_ids.h"
 #include "sql/ddl/named.h"
+#include "sql/ddl/rederive.h"
 #include "sql/types/hlc_value.h"
 #include "sql/ddl/hierarchy.h"
 
@@ -576,6 +577,25 @@ static status confirm_journal(const struct undrop *u)
     return st;
 }
 
+/* The tables of each DROP have the definitions of its time. A restore replaces the rows of the first. */
+static status rederive_revivals(const struct undrop *u)
+{
+    uint32_t *oids = ARENA_ARRAY(u->d->a, uint32_t, u->count);
+    uint64_t  position;
+    void     *value;
+
+    for (size_t at = 0; umap_next(&u->deletions, &at, &position, &value);) {
+        struct deletion *from = value;
+        size_t           count = 0;
+
+        for (size_t i = u->is_for_restore ? 1 : 0; i < u->count; i++)
+            if (u->revivals[i]->deletion == from && u->revivals[i]->was.kind == OBJECT_TABLE)
+                oids[count++] = u->revivals[i]->was.oid;
+        TRY_RETURN(rederive_tables(u->d, old_catalog_of_era(&from->era), oids, count, 0));
+    }
+    return STATUS_OK;
+}
+
 static status bring_back(struct undrop *u)
 {
     const struct ddl *d = u->d;
@@ -597,7 +617,8 @@ static status bring_back(struct undrop *u)
     }
     TRY_RETURN(follow_new_name(u));
     TRY_RETURN(undrop_around(u));
-    return confirm_journal(u);
+    TRY_RETURN(confirm_journal(u));
+    return is_whole ? STATUS_OK : rederive_revivals(u);
 }
 
 /* ---- the statement ---- */

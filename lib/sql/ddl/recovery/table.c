@@ -2,6 +2,7 @@
  * partitions and children come with it. */
 #include "sql/ddl/recovery/internal.h"
 #include "sql/ddl/hierarchy.h"
+#include "sql/ddl/rederive.h"
 
 /* ---- names ---- */
 
@@ -323,6 +324,35 @@ static void warn_of_copy(const struct ddl *d, const struct table_desc *t)
                                   t->name, remedy));
 }
 
+static status find_in_backup(const struct ddl *d, void *recovery, struct descriptor now,
+                             struct descriptor *out)
+{
+    struct recovery       *r = recovery;
+    SCOPED(buf) struct buf stored = {.heap = arena_heap(d->a)};
+    slice                  rewritten;
+
+    *out = (struct descriptor){0};
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++) {
+        if (it->old.kind != now.kind ||
+            (it->use == ITEM_BROUGHT ? it->new.oid : it->match) != now.oid)
+            continue;
+        object_encode(it->old.kind, it->old.oid, 1, it->old.any, &stored);
+        TRY_RETURN(references_rewrite(&r->references, d->a, buf_slice(&stored), &rewritten));
+        return foreign_decode(d->a, rewritten, out);
+    }
+    return STATUS_OK;
+}
+
+static status rederive_own(struct recovery *r, const struct ddl *d)
+{
+    uint32_t *oids = ARENA_ARRAY(d->a, uint32_t, r->table_count);
+
+    for (size_t i = 0; i < r->table_count; i++)
+        oids[i] = r->tables[i]->new.oid;
+    return rederive_tables(d, (struct old_catalog){find_in_backup, r}, oids, r->table_count,
+                           REDERIVE_DISTRUST_INDEXES);
+}
+
 status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
 {
     for (size_t i = 0; i < r->table_count; i++)
@@ -332,6 +362,7 @@ status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
     TRY_RETURN(needs_warn_of_callees(r, d));
     for (size_t i = 0; (is_copy(r) || r->into_database != NULL) && i < r->table_count; i++)
         warn_of_copy(d, catalog_peek_table(d->v, r->tables[i]->new.oid));
+    TRY_RETURN(rederive_own(r, d));
     TRY_RETURN(link_parents(r, d, r->table));
     for (size_t i = 0; i < r->table_count; i++)
         if (r->tables[i] != r->table)

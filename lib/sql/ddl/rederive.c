@@ -1,0 +1,280 @@
+#include "sql/ddl/rederive.h"
+
+#include "jobs/runner.h"
+#include "sql/bind/partition_bound.h"
+#include "sql/catalog/storage_ids.h"
+#include "sql/catalog/types.h"
+#include "sql/ddl/drift.h"
+#include "sql/ddl/hierarchy.h"
+#include "sql/ddl/index.h"
+#include "sql/types/keywords.h"
+
+struct rederiving {
+    const struct ddl   *d;
+    struct drift_survey survey;
+    bool                is_rehearsal;
+    enum drift          rebuilds_from;
+};
+
+static status find_in_era(const struct ddl *d, void *era, struct descriptor now,
+                          struct descriptor *out)
+{
+    return era_get(d, era, now.kind, now.oid, out);
+}
+
+struct old_catalog old_catalog_of_era(struct era *e)
+{
+    return (struct old_catalog){find_in_era, e};
+}
+
+/* Whether an expression or a constraint has failed, rather than the cluster. */
+static bool is_about_rows(status st)
+{
+    return !st_ok(st) && !job_error_may_pass(st) && strchr("5X", status_sqlstate(st)[0]) == NULL;
+}
+
+static const struct table_desc *pin_parent(const struct ddl *d, const struct table_desc *t)
+{
+    return t->hierarchy.is_partition ? hierarchy_pin(d->v, t->hierarchy.parents[0]) : NULL;
+}
+
+static status drift_of_parts(struct rederiving *r, const struct table_desc *t,
+                             const struct index_part *parts, size_t count, enum drift *drift)
+{
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(drift_of_text(&r->survey, t, parts[i].expression_text, drift));
+        TRY_RETURN(drift_of_object(&r->survey, parts[i].exclusion_operator, drift));
+    }
+    return STATUS_OK;
+}
+
+/* ---- generated columns ---- */
+
+static status rewrite(const struct ddl *d, const struct table_desc *before, struct expr **computed)
+{
+    struct table_desc *t = table_desc_copy(d->a, before, 0);
+    uint32_t           storage;
+
+    TRY_RETURN(catalog_new_oid(d->v, &storage));
+    t->storage_id = storage;
+    TRY_RETURN(storage_id_settle(d->v, t));
+    for (size_t i = 0; i < t->column_count; i++)
+        t->columns[i].missing_text = NULL;
+    TRY_RETURN(catalog_put_table(d->v, t));
+    TRY_RETURN(rewrite_table(d, before, t, computed));
+    for (size_t i = 1; i < t->index_count; i++)
+        TRY_RETURN(index_prove(d, t, i));
+    return STATUS_OK;
+}
+
+static status recompute_columns(struct rederiving *r, const struct table_desc *t,
+                                bool *is_rewritten)
+{
+    const struct ddl *d = r->d;
+    struct expr     **computed = ARENA_ARRAY(d->a, struct expr *, t->column_count + 1);
+
+    for (size_t i = 0; i < t->column_count; i++) {
+        const struct column_desc *c = &t->columns[i];
+        enum drift                drift = DRIFT_IMPOSSIBLE;
+
+        if (c->generated_stored && !c->dropped)
+            TRY_RETURN(drift_of_text(&r->survey, t, c->default_text, &drift));
+        if (drift != DRIFT_FOUND)
+            continue;
+        ddl_notice(
+            d,
+            status_new(
+                ST_SUCCESS,
+                "recomputing column \"%s\" of table \"%s\": a definition that it uses has changed",
+                c->name, t->name));
+        TRY_RETURN(
+            bind_expression_text(d->c, d->a, c->default_text, t, c->type, c->typmod, &computed[i]));
+        *is_rewritten = !r->is_rehearsal;
+    }
+    return *is_rewritten ? rewrite(d, t, computed) : STATUS_OK;
+}
+
+/* A generated column may be on either side of a key. */
+static status prove_keys(const struct ddl *d, const struct table_desc *t)
+{
+    for (size_t i = 0; i < t->constraint_count; i++)
+        if (t->constraints[i].kind == CONSTRAINT_FOREIGN)
+            TRY_RETURN(foreign_key_prove(d, t->oid, t->constraints[i].oid));
+    for (; t != NULL; t = pin_parent(d, t))
+        for (size_t i = 0; i < t->inbound_count; i++)
+            TRY_RETURN(foreign_key_prove(d, t->inbound[i].table_oid, t->inbound[i].constraint_oid));
+    return STATUS_OK;
+}
+
+/* ---- indexes ---- */
+
+/* No definition has changed. So a function that cannot run, for example because it reads a table that
+ * is restored next, must not keep the rows from coming back. */
+static status rebuild_if_possible(const struct ddl *d, struct table_desc *t, size_t position)
+{
+    txn_savepoint_id start;
+
+    TRY_RETURN(txn_savepoint(d->c->txn, &start));
+    status st = index_rebuild(d, t, position);
+
+    if (is_about_rows(st) && status_code(st) != ST_UNIQUE_VIOLATION &&
+        status_code(st) != ST_EXCLUSION_VIOLATION) {
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "index \"%s\" keeps its old entries: REINDEX fails with SQLSTATE "
+                                  "%s, so run it when the cause is removed",
+                                  t->indexes[position].name, status_sqlstate(st)));
+        st_clear(st);
+        st = txn_rollback_to(d->c->txn, start);
+    }
+    return st_ok(st) ? txn_release(d->c->txn, start) : st;
+}
+
+static status rebuild_indexes(struct rederiving *r, const struct table_desc *t)
+{
+    const struct ddl *d = r->d;
+
+    for (size_t i = 1; i < t->index_count; i++) {
+        const struct index_desc *x = &t->indexes[i];
+        enum drift               drift = DRIFT_IMPOSSIBLE;
+
+        TRY_RETURN(drift_of_parts(r, t, x->parts, x->part_count, &drift));
+        TRY_RETURN(drift_of_text(&r->survey, t, x->predicate_text, &drift));
+        if (drift == DRIFT_FOUND)
+            ddl_notice(d,
+                       status_new(ST_SUCCESS,
+                                  "rebuilding index \"%s\": a definition that it uses has changed",
+                                  x->name));
+        if (drift < r->rebuilds_from || r->is_rehearsal)
+            continue;
+        struct table_desc *draft = table_desc_copy(d->a, catalog_pin_table(d->v, t->oid), 0);
+
+        TRY_RETURN(drift == DRIFT_FOUND ? index_rebuild(d, draft, i)
+                                        : rebuild_if_possible(d, draft, i));
+    }
+    return STATUS_OK;
+}
+
+/* ---- conditions ---- */
+
+static status validate_checks(struct rederiving *r, const struct table_desc *t)
+{
+    for (size_t i = 0; i < t->constraint_count; i++) {
+        const struct constraint_desc *k = &t->constraints[i];
+        enum drift                    drift = DRIFT_IMPOSSIBLE;
+
+        if (k->kind == CONSTRAINT_CHECK && k->validated)
+            TRY_RETURN(drift_of_text(&r->survey, t, k->check_text, &drift));
+        if (drift == DRIFT_FOUND)
+            TRY_RETURN(verify_constraint(r->d, t, k, NULL));
+    }
+    return STATUS_OK;
+}
+
+/* Reading a value from its text checks each domain in it, at any depth. */
+static status validate_domains(struct rederiving *r, const struct table_desc *t,
+                               const struct column_desc *c)
+{
+    const struct ddl      *d = r->d;
+    SCOPED(buf) struct buf name = {.heap = arena_heap(d->a)};
+    enum drift             drift = DRIFT_IMPOSSIBLE;
+
+    if (!c->dropped && type_oid_is_user(c->type))
+        TRY_RETURN(drift_of_object(&r->survey, c->type, &drift));
+    if (drift != DRIFT_FOUND)
+        return STATUS_OK;
+    uint32_t element = user_type_element(c->type);
+
+    reg_quote_identifier(slice_cstr(c->name), &name);
+    struct constraint_desc k = {
+        .kind = CONSTRAINT_CHECK,
+        .name = c->name,
+        .check_text = arena_printf(d->a, "pg_catalog.num_nulls(%s::pg_catalog.text::\"%s\"%s) >= 0",
+                                   buf_cstr(&name), stored_object_name(d->a, element),
+                                   element != c->type ? "[]" : "")};
+
+    return verify_constraint(d, t, &k, NULL);
+}
+
+static status validate_bounds(struct rederiving *r, const struct table_desc *t)
+{
+    const struct ddl *d = r->d;
+
+    for (const struct table_desc *below = t, *p; (p = pin_parent(d, below)) != NULL; below = p) {
+        const struct partitioning *key = &p->hierarchy.partitioning;
+        const struct table_desc   *offender = NULL;
+        const char                *text = NULL;
+        enum drift                 drift = DRIFT_IMPOSSIBLE;
+
+        TRY_RETURN(drift_of_parts(r, p, key->parts, key->part_count, &drift));
+        if (drift == DRIFT_FOUND)
+            TRY_RETURN(partition_bound_condition(d->c, d->a, p, below->hierarchy.bound, &text));
+        if (text != NULL)
+            TRY_RETURN(verify_condition(d, p, t, text, false, &offender));
+        if (offender != NULL)
+            return status_new(ST_CHECK_VIOLATION,
+                              "partition constraint of relation \"%s\" is violated by some old row",
+                              t->name);
+    }
+    return STATUS_OK;
+}
+
+/* ---- tables ---- */
+
+static status rederive(struct rederiving *r, const struct table_desc *t, bool *is_rewritten)
+{
+    if (!r->is_rehearsal) {
+        TRY_RETURN(validate_bounds(r, t));
+        for (size_t i = 0; i < t->column_count; i++)
+            TRY_RETURN(validate_domains(r, t, &t->columns[i]));
+    }
+    TRY_RETURN(recompute_columns(r, t, is_rewritten));
+    if (*is_rewritten) /* that has run all checks and filled all indexes */
+        return STATUS_OK;
+    if (!r->is_rehearsal)
+        TRY_RETURN(validate_checks(r, t));
+    return rebuild_indexes(r, t);
+}
+
+static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t count)
+{
+    const struct ddl *d = r->d;
+    bool             *is_rewritten = ARENA_ARRAY(d->a, bool, count + 1);
+
+    txn_step_within_statement(d->c->txn);
+    for (size_t i = 0; i < count; i++) {
+        const struct table_desc *t = catalog_pin_table(d->v, oids[i]);
+
+        if (t->kind != RELATION_TABLE || table_is_partitioned(t))
+            continue;
+        struct actor user = ddl_act_for(d, t);
+        status       st = rederive(r, t, &is_rewritten[i]);
+
+        ddl_act_again(d, user);
+        TRY_RETURN(st);
+        TRY_RETURN(sql_turn(d->c));
+    }
+    for (size_t i = 0; i < count; i++)
+        if (is_rewritten[i])
+            TRY_RETURN(prove_keys(d, catalog_pin_table(d->v, oids[i])));
+    return STATUS_OK;
+}
+
+status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32_t *oids,
+                       size_t count, unsigned flags)
+{
+    struct rederiving r = {
+        .d = d,
+        .survey = {.d = d, .old = old},
+        .is_rehearsal = (flags & REDERIVE_REHEARSE) != 0,
+        .rebuilds_from = (flags & REDERIVE_DISTRUST_INDEXES) != 0 ? DRIFT_NONE : DRIFT_UNKNOWN};
+
+    umap_init(&r.survey.verdicts, arena_heap(d->a));
+    status st = rederive_all(&r, oids, count);
+
+    umap_deinit(&r.survey.verdicts);
+    if (!is_about_rows(st))
+        return st;
+    return status_hint(status_wrap(st, "the old rows do not fit today's definitions"),
+                       "Give the functions and types that the table uses their old definitions "
+                       "first, or bring back the whole database under another name.");
+}
