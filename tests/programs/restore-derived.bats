@@ -1,0 +1,137 @@
+#!/usr/bin/env bats
+# Old rows come back under definitions that have changed since. Each test takes every route back.
+bats_require_minimum_version 1.5.0
+load common
+load past
+load restore
+
+setup() {
+    new_node
+    export PGOPTIONS='-c enable_seqscan=off'
+}
+
+define() { echo "create or replace function $1(i int) returns int immutable language plpgsql as \$\$begin return $2; end\$\$"; }
+
+# remember SQL: makes the tables t and dropped, for which @ stands. Takes a backup, notes $THEN, and drops the second.
+remember() {
+    q "${1//@/t}; ${1//@/dropped}"
+    admin backup create "$BACKUPS/b"
+    THEN=$(now)
+    q 'drop table dropped'
+}
+
+# every_route_gives 'SQL => answer': for each table @ that has come back.
+every_route_gives() {
+    local table
+    admin restore "$BACKUPS/b" --table t --into from_backup
+    q "restore table t to system time $THEN as beside"
+    q "restore table t to system time $THEN"
+    q 'undrop table dropped'
+    for table in from_backup beside t dropped; do echo "${1//@/$table}"; done | answers
+    admin range check
+}
+
+every_route_fails() { # SQLSTATE
+    run ! admin restore "$BACKUPS/b" --table t --into from_backup
+    [[ $output == *"do not fit today's definitions"* ]]
+    answers <<<"restore table t to system time $THEN as beside ;; restore table t to system time $THEN ;; undrop table dropped => $1 $1 $1"
+}
+
+@test "indexes follow a function that they call directly, through another, or through an operator" {
+    q "$(define f i); $(define g 'F(i)'); create function h(int) returns int immutable return f(\$1); create operator ### (function = f, rightarg = int)"
+    remember 'create table @ as select generate_series(1, 9) a; create unique index on @ (f(a)); create index on @ (g(a));
+        create index on @ ((### (a + 1))); create index on @ (a) where h(a) < 0'
+    q "$(define f -i); reindex table t; select * from t where g(a) = 2"
+    every_route_gives 'select a from @ where g(a) = -2 ;; select a from @ where ### (a + 1) = -4 ;; select a from @ where h(a) < 0 and a = 4 ;; insert into @ values (5) => 2 3 4 23505'
+    # These three bring the old function too.
+    admin restore "$BACKUPS/b" --database postgres --into whole
+    answers <<END
+select a, g(a) from t where g(a) = -2 ;; select a, g(a) from t as of system time $THEN where g(a) = 2 => 2|-2 2|2
+create database past template postgres as of system time $THEN ;; \c past ;; select a, g(a) from t where g(a) = 2 => 2|2
+\c whole ;; select a, g(a) from t where g(a) = 2 => 2|2
+END
+}
+
+@test "indexes follow casts, and tables that a function reads" {
+    q "create type size as enum ('s'); create function weight(size) returns int immutable return 1; create cast (size as int) with function weight;
+        create table factor as select 1 n; $(define scaled '(select i * n from factor)')"
+    remember "create table @ as select 1 a, 's'::size s; create index on @ ((s::int)); create index on @ (scaled(a))"
+    q 'update factor set n = 5; create or replace function weight(size) returns int immutable return 2'
+    every_route_gives 'select a from @ where s::int = 2 ;; select a from @ where scaled(a) = 5 => 1 1'
+}
+
+@test "indexes follow dictionaries and labels, or the restore is refused" {
+    local one='select a from @ where' queries
+    q "create text search dictionary words (template = simple); create text search configuration conf (copy = simple);
+        alter text search configuration conf alter mapping for asciiword with words;
+        create type mood as enum ('sad'); create function label(mood) returns text immutable return \$1::text"
+    remember "create table @ as select 1 a, 'the' w, 'conf'::regconfig c, 'sad'::mood m; create index on @ (length(to_tsvector('conf', w)));
+        create index on @ (length(to_tsvector(c, w))); create index on @ (label(m))"
+    q "alter text search dictionary words (stopwords = english); alter type mood rename value 'sad' to 'blue'"
+    refused 'lacks a label' "$BACKUPS/b" --table t --into from_backup
+    queries="$one length(to_tsvector('conf', w)) = 0 ;; $one length(to_tsvector(c, w)) = 0 ;; $one label(m) = 'blue' => 1 1 1"
+    answers <<END
+restore table t to system time $THEN ;; ${queries//@/t}
+undrop table dropped ;; ${queries//@/dropped}
+END
+    admin range check
+}
+
+@test "a restore to a time between a change and its REINDEX keeps the index right" {
+    q "$(define f i); create table t as select 1 a; create index on t (f(a)); $(define f -i)"
+    answers <<<"reindex table t ;; restore table t to system time $(now) ;; select a from t where f(a) = -1 => 1"
+}
+
+@test "generated columns are computed again, and the past keeps the old values" {
+    q "$(define f i)"
+    remember 'create table @ (a int, b int generated always as (f(a)) stored primary key); create index on @ (a) include (b); insert into @ values (1), (2)'
+    q "$(define f '10 * i')"
+    every_route_gives 'select a from @ where b = 20 ;; select b from @ where a = 1 => 2 10'
+    answers <<<"select sum(b) from dropped as of system time $THEN => 3"
+}
+
+@test "a generated column that would break a foreign key is refused" {
+    q "$(define f i)"
+    remember 'create table @ (a int primary key, b int generated always as (f(a)) stored references @); insert into @ values (1)'
+    q "$(define f -i)"
+    answers <<<"restore table t to system time $THEN ;; undrop table dropped => 23503 23503"
+}
+
+# refused_until_defined_again SQLSTATE SQL: the rows 1 and 2 fit only while f is the identity.
+refused_until_defined_again() {
+    q "$(define f i); create domain positive as int check (f(value) > 0); create type box_of as (p positive)"
+    remember "$2; insert into @ values (1), (2)"
+    q "delete from t; $(define f 0)"
+    every_route_fails "$1"
+    q "$(define f 'i + 0')"
+    every_route_gives 'select count(*) from @ => 2'
+}
+
+@test "rows that have become duplicates are refused" {
+    refused_until_defined_again 23505 'create table @ (a int); create unique index on @ (f(a))'
+}
+
+@test "rows that have come to exclude each other are refused" {
+    refused_until_defined_again 23P01 'create table @ (a int, exclude (f(a) with =))'
+}
+
+@test "checks are validated" { refused_until_defined_again 23514 'create table @ (a int check (f(a) > 0))'; }
+
+@test "domains are validated" { refused_until_defined_again 23514 'create table @ (a positive)'; }
+
+@test "domains inside arrays and records are validated" {
+    refused_until_defined_again 23514 "create table @ (a int, \"B b\" box_of[] default array[row(1)::box_of])"
+}
+
+@test "partition bounds are validated" {
+    refused_until_defined_again 23514 'create table @ (a int) partition by list (f(a));
+        create table @_a partition of @ for values in (1, 2) partition by hash (a); create table @_b partition of @_a for values with (modulus 1, remainder 0)'
+}
+
+@test "without a change, functions that cannot run keep no rows from coming back" {
+    q "create table factor as select 1 n; $(define f '(select i * n from factor)'); create table t (a int check (f(a) > 0));
+        create index on t (f(a)); insert into t values (1)"
+    q 'drop table t, factor'
+    [[ $(q 'undrop table t' 2>&1) == *'keeps its old entries'* ]]
+    answers <<<'undrop table factor ;; select a from t where f(a) = 1 => 1'
+}
