@@ -1226,6 +1226,7 @@ paths:
                 database: {type: string, description: "Only this database."}
                 table: {type: string, description: "Only this table of that database."}
                 into: {type: string, description: "A new name for that database or table."}
+                isolated: {type: boolean, description: "Leave out a table's triggers, rules, grants and foreign keys to other tables."}
                 without_placement: {type: boolean, description: "Leave out regions, localities and zone rules."}
                 key: {type: string, format: password, description: "The key of encrypted backups, in 64 hexadecimal digits."}
       responses:

@@ -152,7 +152,7 @@ function __linera_admin_words
         case 'recover/*-'; set found '--dry-run --yes'
         case 'events/*-'; set found '--follow --watch --interval'
         case 'restore/*--key'; set found ':files'
-        case 'restore/*-'; set found '--as-of --backup --database --table --into --without-placement --key --detach'
+        case 'restore/*-'; set found '--as-of --backup --database --table --into --isolated --without-placement --key --detach'
         case 'locks/*-'; set found '--watch --interval'
         case 'console/'; set found ':user list'
         case 'trace/'; set found ':trace list'
