@@ -230,7 +230,9 @@ static void list_dropped(const struct noting *n)
     n->record->dropped = ARENA_ARRAY(n->a, journal_dropped *, n->count);
     for (const struct difference *d = n->all; d < n->all + n->count; d++) {
         if (has_removed(d, OBJECT_DATABASE)) {
-            add_dropped(n, d->before);
+            /* One that was replaced is the automatic database, which had nothing to bring back. */
+            if (view_find_name(n->v, OBJECT_DATABASE, 0, object_name(d->before)) == 0)
+                add_dropped(n, d->before);
             return;
         }
     }
