@@ -133,5 +133,16 @@ refused_until_defined_again() {
         create index on t (f(a)); insert into t values (1)"
     q 'drop table t, factor'
     [[ $(q 'undrop table t' 2>&1) == *'keeps its old entries'* ]]
+    q "restore table t to system time $(now)"
+    admin job show "$(q "select id from linera_catalog.jobs where kind = 'restore'")" --format json | grep -F 'keeps its old entries'
     answers <<<'undrop table factor ;; select a from t where f(a) = 1 => 1'
+}
+
+@test "the notices of an index's function reach neither a job nor its record" {
+    in_db postgres "create function f(regclass) returns int immutable language plpgsql as \$\$begin raise notice 'chatter'; return 1; end\$\$;
+        create table t as select 'pg_class'::regclass r; create index on t (f(r))"
+    q 'create unique index concurrently on t (r) where f(r) = 1'
+    admin backup create "$BACKUPS/b"
+    run -0 admin restore "$BACKUPS/b" --table t --into copy
+    [[ $output != *chatter* ]]
 }

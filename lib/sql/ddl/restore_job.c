@@ -13,6 +13,7 @@
 #include "sql/ddl/named.h"
 #include "sql/ddl/online.h"
 #include "sql/catalog/placement.h"
+#include "sql/ddl/recovery/recovery.h"
 #include "sql/ddl/restore.h"
 #include "sql/statement/system_time.h"
 
@@ -416,9 +417,26 @@ static status revert(const struct restore *r, job_record *job)
     return history_unpin(catalog_view_txns(r->d->v), pin_holder(r->d, job));
 }
 
+/* A step has no client, so its warnings go to the job's record. */
+struct stepping {
+    struct sql_context       c;
+    struct ddl               d;
+    struct recovery_warnings warnings;
+};
+
+static void keep_warning(struct sql_context *c, const char *severity, status st)
+{
+    struct stepping *x = CONTAINER_OF(c, struct stepping, c);
+
+    if (c->frame == NULL && ddl_equal(severity, "WARNING")) /* not those of functions */
+        recovery_warn(&x->warnings, x->d.a, status_message(st));
+    st_clear(st);
+}
+
 status restore_step(const struct ddl *d, struct job_step *step)
 {
-    struct restore    r = {.d = d};
+    struct stepping  *x = ARENA_NEW(d->a, struct stepping);
+    struct restore    r = {.d = &x->d};
     ProtobufCMessage *m;
     status            st;
 
@@ -426,8 +444,15 @@ status restore_step(const struct ddl *d, struct job_step *step)
                                 pb_slice(step->job->checkpoint), "the checkpoint of a restore",
                                 d->a, &m));
     r.plan = (restore_plan *)m;
+    *x = (struct stepping){.c = *d->c, .d = *d};
+    x->c.notice = keep_warning;
+    x->d.c = &x->c;
     st = step->job->state == JOB_REVERTING ? revert(&r, step->job) : advance(&r, step);
     close_past(&r);
+    if (step->job->state == JOB_SUCCEEDED) {
+        step->job->warnings = x->warnings.texts;
+        step->job->n_warnings = x->warnings.count;
+    }
     step->job->checkpoint = pb_bytes(message_pack(m, d->a));
     return st;
 }

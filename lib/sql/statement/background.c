@@ -30,14 +30,19 @@ struct work {
 
 /* ---- transactions ---- */
 
+/* Jobs run functions in copies of their context, so this one must not look for its container. */
+static void drop_notice(UNUSED struct sql_context *c, UNUSED const char *severity, status st)
+{
+    st_clear(st);
+}
+
 static void take_notice(struct sql_context *c, const char *severity, status st)
 {
     struct work *w = CONTAINER_OF(c, struct work, context);
 
     (void)severity;
-    if (w->options->refuses_warnings && st_ok(w->warning) &&
-        (status_code(st) == ST_PRIVILEGE_NOT_GRANTED ||
-         status_code(st) == ST_PRIVILEGE_NOT_REVOKED))
+    if (st_ok(w->warning) && (status_code(st) == ST_PRIVILEGE_NOT_GRANTED ||
+                              status_code(st) == ST_PRIVILEGE_NOT_REVOKED))
         w->warning = status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", status_message(st));
     st_clear(st);
 }
@@ -75,7 +80,7 @@ static void attempt_init(struct work *w)
         .user_oid = OID_ROLE_BOOTSTRAP,
         .session_user_oid = OID_ROLE_BOOTSTRAP,
         .check_interrupts = check_interrupts,
-        .notice = take_notice,
+        .notice = w->options->refuses_warnings ? take_notice : drop_notice,
         .sequences = sequence_session_new(heap),
         .sequence_next = sequence_next,
         .sequence_current = sequence_current,

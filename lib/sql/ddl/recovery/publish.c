@@ -32,7 +32,8 @@ static void take_notice(struct sql_context *c, const char *severity, status st)
     struct publishing *p = CONTAINER_OF(c, struct publishing, c);
 
     (void)severity;
-    recovery_warn(p->warnings, p->a, status_message(st));
+    if (c->frame == NULL) /* a function's messages may hold values of rows */
+        recovery_warn(p->warnings, p->a, status_message(st));
     st_clear(st);
 }
 
