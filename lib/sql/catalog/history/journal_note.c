@@ -230,7 +230,9 @@ static void list_dropped(const struct noting *n)
     n->record->dropped = ARENA_ARRAY(n->a, journal_dropped *, n->count);
     for (const struct difference *d = n->all; d < n->all + n->count; d++) {
         if (has_removed(d, OBJECT_DATABASE)) {
-            add_dropped(n, d->before);
+            /* One that was replaced is the automatic database, which had nothing to bring back. */
+            if (view_find_name(n->v, OBJECT_DATABASE, 0, object_name(d->before)) == 0)
+                add_dropped(n, d->before);
             return;
         }
     }
@@ -317,6 +319,11 @@ static status keep(const struct noting *n)
     *note = (struct journal_note){n->record, v->changes[v->change_count - 1]->at, v->notes};
     v->notes = note;
     return journal_sweep(v->catalog);
+}
+
+const struct journal_note *journal_own_notes(const struct catalog_view *v)
+{
+    return v->notes;
 }
 
 status journal_note_name(struct sql_context *c, const char *command, const char *name)

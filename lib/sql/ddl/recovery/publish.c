@@ -32,7 +32,8 @@ static void take_notice(struct sql_context *c, const char *severity, status st)
     struct publishing *p = CONTAINER_OF(c, struct publishing, c);
 
     (void)severity;
-    recovery_warn(p->warnings, p->a, status_message(st));
+    if (c->frame == NULL) /* a function's messages may hold values of rows */
+        recovery_warn(p->warnings, p->a, status_message(st));
     st_clear(st);
 }
 
@@ -203,6 +204,8 @@ static status publish(struct recovery *r, const struct ddl *d, const struct reco
         TRY_RETURN(check_types(it->new));
         if (is_rehearsal && has_rows(it->new))
             TRY_RETURN(check_placement(d, it->new.table));
+        if (has_rows(it->new))
+            copier_warn_of_partition_key(d->c, it->new.table);
         if (it->statistics.size > 0)
             TRY_RETURN(publish_statistics(r, d, it));
         TRY_RETURN(sql_turn(d->c));
