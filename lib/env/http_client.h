@@ -14,9 +14,6 @@ struct env_http_request {
     const char *const *headers;      /* "Name: value", ended by NULL */
     slice              body;
     const char        *ca_file; /* the only authorities to trust; NULL: the system's */
-    /* AWS's signature, version 4: "aws:amz:REGION:SERVICE". libcurl 7 signs the query as it stands,
-     * so sort and escape it, and give each name a "=". */
-    const char        *signature, *key_id, *secret;
     size_t             answer_size_max;
     unsigned           stall_s; /* without a connection, or with next to no progress */
 };

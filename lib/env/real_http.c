@@ -186,11 +186,6 @@ static void set_request(struct transfer *t, struct curl_slist *headers)
         SET(SEEKFUNCTION, on_seek);
         SET(SEEKDATA, t);
     }
-    if (r->signature != NULL) {
-        SET(AWS_SIGV4, r->signature);
-        SET(USERNAME, r->key_id);
-        SET(PASSWORD, r->secret);
-    }
 }
 
 static bool is_wanted(struct transfer *t)

@@ -8,15 +8,22 @@
 #include "env/http_client.h"
 #include "objstore/objstore_internal.h"
 #include "objstore/s3_answer.h"
-#include "objstore/s3_settings.h"
+#include "objstore/s3_signature.h"
 
-enum { STALL_S = 20, ERROR_SIZE_MAX = 64 << 10, PAGE_SIZE_MAX = 8 << 20, HEADERS_MAX = 6 };
+enum {
+    STALL_S = 20,
+    ERROR_SIZE_MAX = 64 << 10,
+    PAGE_SIZE_MAX = 8 << 20,
+    HEADERS_MAX = 3,
+    UNSORTED_LISTS_MAX = 3, /* a single one may be a damaged response */
+};
 
 struct s3 {
     struct s3_settings settings;         /* in the store's arena, like all texts here */
     const char        *bucket_url;       /* without a "/" at the end */
     const char        *key_prefix;       /* empty, or with a "/" at the end */
     bool               lacks_conditions; /* the server has refused If-None-Match */
+    unsigned           unsorted_lists;   /* in a row */
 };
 
 /* One request and its answer. */
@@ -26,6 +33,7 @@ struct call {
     const char             *verb, *name; /* for errors */
     const char             *headers[HEADERS_MAX];
     size_t                  header_count;
+    const char             *secret; /* that signed the request */
     struct env_http_request request;
     struct env_http_answer  answer;
 };
@@ -63,7 +71,8 @@ static void add_header(struct call *c, const char *line)
     "Check the keys, and that they may put, get and list here; those of retention must also "      \
     "delete."
 
-/* The first row that fits counts. A row without a code fits any in its span of HTTP's statuses. */
+/* The first row that fits counts. A row without a code fits any in its span of HTTP's statuses.
+ * A code also fits its subcodes: KMS fits KMS.DisabledException. */
 static const struct refusal {
     const char      *code;
     int              from, to;
@@ -85,6 +94,13 @@ static const struct refusal {
     {"ExpiredToken", 400, 403, ST_INSUFFICIENT_PRIVILEGE, "Renew the session token."},
     {"InvalidToken", 400, 403, ST_INSUFFICIENT_PRIVILEGE, HINT_KEYS},
     {"InvalidTokenId", 400, 403, ST_INSUFFICIENT_PRIVILEGE, HINT_KEYS},
+    {"TokenRefreshRequired", 400, 403, ST_INSUFFICIENT_PRIVILEGE, "Renew the session token."},
+    {"KMS.ThrottlingException", 400, 499, ST_CONNECTION_FAILURE, NULL},
+    {"KMS", 400, 499, ST_IO_ERROR,
+     "Check that the bucket's KMS key is enabled, and that the credentials have "
+     "kms:GenerateDataKey and kms:Decrypt on it."},
+    {"SecondLevelDomainForbidden", 403, 403, ST_CONFIG_ERROR,
+     "Set addressing_style = virtual with the credentials."},
     {"InvalidObjectState", 403, 403, ST_WRONG_STATE,
      "Bring the object back from its archival storage class."},
     {NULL, 401, 401, ST_INSUFFICIENT_PRIVILEGE, HINT_KEYS},
@@ -97,6 +113,14 @@ static const struct refusal {
     {NULL, 500, 599, ST_CONNECTION_FAILURE, NULL},
     {NULL, 200, 299, ST_CONNECTION_FAILURE, NULL}, /* success, but not with what was asked for */
 };
+
+static bool code_fits(slice code, const char *wanted)
+{
+    size_t size = strlen(wanted);
+
+    return slice_starts_with(code, slice_cstr(wanted)) &&
+           (code.size == size || code.data[size] == '.');
+}
 
 static status in_call(const struct call *c, status st)
 {
@@ -120,7 +144,7 @@ static bool MAY_YIELD renew_keys(const struct call *c)
         now->secret = arena_strdup(s->arena, found.secret);
         now->token = arena_strdup(s->arena, found.token);
     }
-    return now->secret != c->request.secret;
+    return now->secret != c->secret;
 }
 
 /* The error for an answer that the caller cannot use. */
@@ -136,7 +160,7 @@ static status MAY_YIELD refused(const struct call *c)
 
     for (size_t i = ARRAY_LEN(refusals); i-- > 0;)
         if (http >= refusals[i].from && http <= refusals[i].to &&
-            (refusals[i].code == NULL || slice_eq_cstr(code, refusals[i].code)))
+            (refusals[i].code == NULL || code_fits(code, refusals[i].code)))
             r = refusals[i];
     if (r.meaning == ST_INSUFFICIENT_PRIVILEGE && renew_keys(c))
         r.meaning = ST_CONNECTION_FAILURE;
@@ -152,14 +176,11 @@ static status MAY_YIELD send_request(struct call *c)
     const struct s3_settings *settings = &((struct s3 *)c->s->state)->settings;
 
     /* The signature covers Content-MD5, and so the body. */
-    add_header(c, "x-amz-content-sha256: UNSIGNED-PAYLOAD");
-    if (settings->token != NULL)
-        add_header(c, arena_printf(c->a, "x-amz-security-token: %s", settings->token));
-    c->request.headers = c->headers;
+    c->request.headers = s3_sign(c->a, settings,
+                                 &(struct s3_request){c->request.method, c->request.url, c->headers,
+                                                      "UNSIGNED-PAYLOAD", env_wall_us(c->s->env)});
     c->request.ca_file = settings->ca_file;
-    c->request.signature = arena_printf(c->a, "aws:amz:%s:s3", settings->region);
-    c->request.key_id = settings->key_id;
-    c->request.secret = settings->secret;
+    c->secret = settings->secret;
     return in_call(c, env_http(c->s->env, &c->request, &c->answer));
 }
 
@@ -171,7 +192,7 @@ static status s3_get(struct objstore *s, const char *name, uint64_t offset, size
     slice                    body;
 
     add_header(&c,
-               arena_printf(c.a, "Range: bytes=%" PRIu64 "-%" PRIu64, offset, offset + asked - 1));
+               arena_printf(c.a, "range: bytes=%" PRIu64 "-%" PRIu64, offset, offset + asked - 1));
     c.request.answer_size_max += size;
     TRY_RETURN(send_request(&c));
     body = buf_slice(&c.answer.body);
@@ -206,9 +227,9 @@ static status MAY_YIELD upload(struct objstore *s, const char *name, const struc
 {
     SCOPED(call) struct call c = call_begin(s, "write", "PUT", name);
 
-    add_header(&c, arena_printf(c.a, "Content-MD5: %s", d->text));
+    add_header(&c, arena_printf(c.a, "content-md5: %s", d->text));
     if (if_missing)
-        add_header(&c, "If-None-Match: *");
+        add_header(&c, "if-none-match: *");
     c.request.body = d->data;
     TRY_RETURN(send_request(&c));
     return c.answer.code == 200 && ascii_trim(buf_slice(&c.answer.body)).size == 0 ? STATUS_OK
@@ -252,16 +273,6 @@ static status s3_remove(struct objstore *s, const char *name)
 
 /* ---- lists ---- */
 
-static void append_escaped(struct buf *out, const char *text)
-{
-    for (const char *c = text; *c != '\0'; c++) {
-        if (ascii_is_letter(*c) || ascii_is_digit(*c) || strchr("-._~", *c) != NULL)
-            buf_put_u8(out, (uint8_t)*c);
-        else
-            buf_printf(out, "%%%02X", (uint8_t)*c);
-    }
-}
-
 /* The parameters are in the order that the signature needs. */
 static const char *page_url(const struct call *c, struct objstore_listing *l, struct buf *token)
 {
@@ -271,18 +282,18 @@ static const char *page_url(const struct call *c, struct objstore_listing *l, st
     buf_printf(&url, "%s/?", s3->bucket_url);
     if (token->size > 0) {
         buf_append_cstr(&url, "continuation-token=");
-        append_escaped(&url, buf_cstr(token));
+        s3_append_escaped(&url, buf_slice(token));
         buf_put_u8(&url, '&');
     }
     buf_append_cstr(&url, "list-type=2&prefix=");
-    append_escaped(&url, s3->key_prefix);
-    append_escaped(&url, l->folder);
+    s3_append_escaped(&url, slice_cstr(s3->key_prefix));
+    s3_append_escaped(&url, slice_cstr(l->folder));
     /* Some servers refuse a start outside the prefix. */
     if (token->size == 0 && l->after.size > 0 &&
         slice_starts_with(buf_slice(&l->after), slice_cstr(l->folder))) {
         buf_append_cstr(&url, "&start-after=");
-        append_escaped(&url, s3->key_prefix);
-        append_escaped(&url, buf_cstr(&l->after));
+        s3_append_escaped(&url, slice_cstr(s3->key_prefix));
+        s3_append_escaped(&url, buf_slice(&l->after));
     }
     return arena_cstr(c->a, buf_slice(&url));
 }
@@ -310,8 +321,18 @@ static bool keep_own(const struct s3 *s3, struct s3_page *page, struct buf *last
     return true;
 }
 
+static status unsorted_list(struct s3 *s3)
+{
+    if (++s3->unsorted_lists < UNSORTED_LISTS_MAX)
+        return status_new(ST_CONNECTION_FAILURE, "the server's list is not in order");
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "the server does not list objects in order"),
+        "Use a server or a type of bucket that sorts its lists by key.");
+}
+
 static status s3_list(struct objstore *s, struct objstore_listing *l)
 {
+    struct s3             *s3 = s->state;
     SCOPED(buf) struct buf token = {.heap = env_heap(s->env)};
     SCOPED(buf) struct buf last = {.heap = env_heap(s->env)};
 
@@ -324,10 +345,10 @@ static status s3_list(struct objstore *s, struct objstore_listing *l)
         TRY_RETURN(send_request(&c));
         if (c.answer.code != 200 || !s3_read_page(c.a, buf_slice(&c.answer.body), &page))
             return refused(&c);
-        if (!keep_own(s->state, &page, &last) ||
+        if (!keep_own(s3, &page, &last) ||
             (page.next != NULL && slice_eq_cstr(buf_slice(&token), page.next)))
-            return in_call(&c,
-                           status_new(ST_CONNECTION_FAILURE, "the server's list is not in order"));
+            return in_call(&c, unsorted_list(s3));
+        s3->unsorted_lists = 0;
         for (size_t i = 0; i < page.count; i++)
             if (!objstore_listing_add(l, &page.entries[i]))
                 return STATUS_OK;
@@ -344,15 +365,19 @@ static const char *bucket_url(struct arena *a, const struct s3_settings *setting
 {
     const char *domain =
         strncmp(settings->region, "cn-", 3) == 0 ? "amazonaws.com.cn" : "amazonaws.com";
+    const char *endpoint = settings->endpoint != NULL
+                               ? settings->endpoint
+                               : arena_printf(a, "https://s3.%s.%s", settings->region, domain);
+    slice       scheme = slice_make(endpoint, strcspn(endpoint, "/") + strlen("//"));
+    slice       host = slice_cstr(endpoint + scheme.size);
+    bool        is_virtual = strcmp(settings->addressing_style, "virtual") == 0;
 
-    if (settings->endpoint != NULL) {
-        bool has_slash = settings->endpoint[strlen(settings->endpoint) - 1] == '/';
-
-        return arena_printf(a, "%s%s%s", settings->endpoint, has_slash ? "" : "/", bucket);
-    }
-    if (bucket[strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789-")] == '\0')
-        return arena_printf(a, "https://%s.s3.%s.%s", bucket, settings->region, domain);
-    return arena_printf(a, "https://s3.%s.%s/%s", settings->region, domain, bucket);
+    if (strcmp(settings->addressing_style, "auto") == 0 && settings->endpoint == NULL)
+        is_virtual = bucket[strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789-")] == '\0';
+    host.size -= host.data[host.size - 1] == '/';
+    if (is_virtual)
+        return arena_printf(a, "%.*s%s.%.*s", SLICE_FMT(scheme), bucket, SLICE_FMT(host));
+    return arena_printf(a, "%.*s%.*s/%s", SLICE_FMT(scheme), SLICE_FMT(host), bucket);
 }
 
 static status s3_open(struct objstore *s)

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/ascii.h"
+#include "base/utf8.h"
 
 enum { CODE_SIZE_MAX = 64, TOKEN_SIZE_MAX = 4096, DIGITS_MAX = 18 };
 
@@ -90,22 +91,46 @@ static bool read_entry(struct arena *a, slice xml, struct objstore_entry *out)
            read_time(written, &out->written_us);
 }
 
+/* Take "&amp;", "&#43;" or "&#x2B;" off *text, and return its character; 0: none begins there. */
+static uint32_t take_reference(slice *text)
+{
+    static const char *const entities[] = {"&&amp;", "<&lt;", ">&gt;", "\"&quot;", "'&apos;"};
+    int                      base = slice_starts_with(*text, SLICE_LIT("&#x")) ? 16 : 10, code = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(entities); i++)
+        if (slice_starts_with(*text, slice_cstr(entities[i] + 1))) {
+            *text = slice_from(*text, strlen(entities[i] + 1));
+            return (uint32_t)entities[i][0];
+        }
+    if (!slice_starts_with(*text, SLICE_LIT("&#")))
+        return 0;
+    for (size_t i = base == 16 ? 3 : 2; i < text->size && code <= 0x10ffff; i++) {
+        int digit = ascii_hex_value(text->data[i]);
+
+        if (text->data[i] == ';' && code > 0 && (code < 0xd800 || code > 0xdfff)) {
+            *text = slice_from(*text, i + 1);
+            return (uint32_t)code;
+        }
+        if (digit < 0 || digit >= base)
+            break;
+        code = code * base + digit;
+    }
+    return 0;
+}
+
 static const char *unescape(struct arena *a, slice text)
 {
-    static const char *const entities[] = {"&&amp;",  "<&lt;",   ">&gt;", "\"&quot;",
-                                           "'&apos;", "\"&#34;", "'&#39;"};
-    char                    *plain = arena_zalloc(a, 1, text.size + 1);
+    char *plain = arena_zalloc(a, 1, text.size + 1);
 
-    for (char *to = plain; text.size > 0; to++) {
-        size_t size = 1;
+    for (char *to = plain; text.size > 0;) {
+        uint32_t code = take_reference(&text);
 
-        *to = text.data[0];
-        for (size_t i = 0; i < ARRAY_LEN(entities); i++)
-            if (slice_starts_with(text, slice_cstr(entities[i] + 1))) {
-                *to = entities[i][0];
-                size = strlen(entities[i] + 1);
-            }
-        text = slice_from(text, size);
+        if (code != 0) {
+            to += utf8_put(to, code);
+        } else {
+            *to++ = text.data[0];
+            text = slice_from(text, 1);
+        }
     }
     return plain;
 }
@@ -151,7 +176,7 @@ slice s3_read_error_code(slice xml)
     if (!element(xml, "Error", &xml) || !element(xml, "Code", &code) || code.size > CODE_SIZE_MAX)
         return SLICE_EMPTY;
     for (size_t i = 0; i < code.size; i++)
-        if (!ascii_is_letter(code.data[i]) && !ascii_is_digit(code.data[i]))
+        if (!ascii_is_letter(code.data[i]) && !ascii_is_digit(code.data[i]) && code.data[i] != '.')
             return SLICE_EMPTY;
     return code;
 }

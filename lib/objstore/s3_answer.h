@@ -13,8 +13,8 @@ struct s3_page {
 
 /* An answer to ListObjectsV2, into `a`. False: it is incomplete or malformed. */
 bool  s3_read_page(struct arena *a, slice xml, struct s3_page *out) MUST_CHECK;
-/* The code of an error, such as NoSuchKey: a few letters and digits of `xml`, or empty. The server's
- * message is left out on purpose: it may repeat credentials. */
+/* The code of an error, such as NoSuchKey: a few letters, digits and dots of `xml`, or empty. The
+ * server's message is left out on purpose: it may repeat credentials. */
 slice s3_read_error_code(slice xml);
 /* Whether a Content-Range and `got` bytes are all that a request for `size` from `offset` must get. */
 bool  s3_range_is_whole(slice content_range, uint64_t offset, size_t size, size_t got);

@@ -19,6 +19,8 @@ static const struct setting {
     {"region", "REGION", "AWS_DEFAULT_REGION", offsetof(struct s3_settings, region), false},
     {"endpoint_url", "ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", offsetof(struct s3_settings, endpoint),
      false},
+    {"addressing_style", "S3_ADDRESSING_STYLE", NULL,
+     offsetof(struct s3_settings, addressing_style), false},
     {"ca_bundle", "CA_BUNDLE", NULL, offsetof(struct s3_settings, ca_file), false},
 };
 
@@ -69,6 +71,12 @@ static status complete(struct s3_settings *s, enum objstore_role role)
             s->region, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_")] != '\0')
         return status_new(ST_CONFIG_ERROR,
                           "the region of S3 may have only letters, digits, - and _");
+    if (s->addressing_style == NULL)
+        s->addressing_style = "auto";
+    if (strcmp(s->addressing_style, "auto") != 0 && strcmp(s->addressing_style, "path") != 0 &&
+        strcmp(s->addressing_style, "virtual") != 0)
+        return status_new(ST_CONFIG_ERROR,
+                          "the addressing style of S3 must be auto, path or virtual");
     if (s->endpoint != NULL && !is_endpoint(s->endpoint))
         return status_new(ST_CONFIG_ERROR, "the endpoint of S3 must be https://host[:port] or "
                                            "http://host[:port], without a user or a query");

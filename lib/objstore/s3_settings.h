@@ -6,6 +6,7 @@
 
 struct s3_settings {
     const char *key_id, *secret, *region;
+    const char *addressing_style;           /* "auto", "path" or "virtual" */
     const char *token, *endpoint, *ca_file; /* may be NULL */
 };
 

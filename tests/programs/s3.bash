@@ -1,4 +1,4 @@
-# MinIO on a free port of loopback, behind s3-proxy. Load it after common.
+# An S3 server on a free port of loopback, behind s3-proxy. Load it after common.
 #
 #     setup_file()    { start_s3; }
 #     setup()         { needs_s3; }
@@ -11,6 +11,7 @@
 #     S3_ENDPOINT     the proxy, which both files name
 #     S3_LOG          the proxy's line for each request
 #
+# The server is MinIO. It is s3-mock if MinIO is missing, or with S3_SERVER=mock.
 # MINIO_BIN names the directory of minio and mc. Otherwise they are in PATH, or where scripts/deps puts them.
 
 find_minio() {
@@ -22,9 +23,8 @@ find_minio() {
     return 1
 }
 
-# Skips the test without MinIO, and ends the fault of the test before.
+# Ends the fault of the test before.
 needs_s3() {
-    find_minio || skip "MinIO is not installed"
     [ -z "${S3_ENDPOINT:-}" ] || { s3_fault none && : >"$S3_LOG"; }
 }
 
@@ -33,8 +33,13 @@ s3_mc() {
     MINIO_UPDATE=off MC_HOST_s3=http://admin:admin-secret@127.0.0.1:$S3_PORT "$MINIO_BIN/mc" --config-dir "$S3_DIR/mc" --quiet "$@"
 }
 
-# s3_fault KIND [COUNT [METHOD]]: see s3-proxy.
-s3_fault() { curl -sf --noproxy '*' -X POST "$S3_ENDPOINT/_fault/$1/${2:-0}/${3:-}"; }
+# s3_write KEY, s3_read KEY: an object from standard input or to standard output, around the proxy.
+s3_write() { if [ "$S3_KIND" = minio ]; then s3_mc pipe "s3/backups/$1" >/dev/null; else mock_object "$1" -X PUT --data-binary @-; fi; }
+s3_read() { if [ "$S3_KIND" = minio ]; then s3_mc cat "s3/backups/$1"; else mock_object "$1"; fi; }
+mock_object() { curl -sf --noproxy '*' "${@:2}" "http://127.0.0.1:$S3_PORT/_object/$(jq -Rr @uri <<<"$1")"; }
+
+# s3_fault KIND [COUNT [METHOD [PASSED]]]: see s3-proxy.
+s3_fault() { curl -sf --noproxy '*' -X POST "$S3_ENDPOINT/_fault/$1/${2:-0}/${3:-}/${4:-0}"; }
 
 # The writer's keys as AWS_* variables, for programs that read backups themselves.
 s3_export() {
@@ -66,32 +71,39 @@ add_s3_user() { # NAME ACTIONS
         s3_mc admin policy attach s3 "$1" --user "$1"
 } >/dev/null
 
-# start_s3_proxy [CERTIFICATE KEY]: one more proxy; sets S3_PROXY_PORT.
-# shellcheck disable=SC2120 # tests pass the arguments
-start_s3_proxy() {
+# start_s3_script VARIABLE SCRIPT [ARGUMENT...]: sets the variable to the port that the script prints.
+start_s3_script() {
     local fifo
     fifo=$(mktemp -d -p "$S3_DIR")/port
     mkfifo "$fifo"
-    "$ROOT/tests/programs/s3-proxy" "$S3_PORT" "$S3_LOG" "$@" >"$fifo" 2>>"$S3_DIR/proxy.err" 3>&- &
+    "$ROOT/tests/programs/$2" "${@:3}" >"$fifo" 2>>"$S3_DIR/$2.err" 3>&- &
     echo $! >>"$S3_DIR/pids"
-    read -r -t 20 S3_PROXY_PORT <"$fifo"
+    read -r -t 20 "${1?}" <"$fifo"
 }
 
-# Does nothing without MinIO: needs_s3 then skips each test by name.
+# start_s3_proxy [CERTIFICATE KEY]: one more proxy; sets S3_PROXY_PORT.
+# shellcheck disable=SC2120 # tests pass the arguments
+start_s3_proxy() { start_s3_script S3_PROXY_PORT s3-proxy "$S3_PORT" "$S3_LOG" "$@"; }
+
 start_s3() {
     local rights='"s3:PutObject", "s3:GetObject", "s3:ListBucket"'
-    find_minio || return 0
     S3_DIR=$(mktemp -d "$BATS_FILE_TMPDIR/s3.XXXXXX")
     S3_LOG=$S3_DIR/requests S3_CREDENTIALS=$S3_DIR/credentials S3_WRITER_ONLY=$S3_DIR/writer-only
-    start_minio
-    s3_mc mb s3/backups >/dev/null
-    add_s3_user writer "$rights"
-    add_s3_user retention "$rights"', "s3:DeleteObject"'
+    if [ "${S3_SERVER:-}" != mock ] && find_minio; then
+        S3_KIND=minio
+        start_minio
+        s3_mc mb s3/backups >/dev/null
+        add_s3_user writer "$rights"
+        add_s3_user retention "$rights"', "s3:DeleteObject"'
+    else
+        S3_KIND=mock
+        start_s3_script S3_PORT s3-mock
+    fi
     start_s3_proxy
     S3_ENDPOINT=http://127.0.0.1:$S3_PROXY_PORT
     printf '[default]\nendpoint_url = %s\naws_access_key_id = writer\naws_secret_access_key = writer-secret\n' "$S3_ENDPOINT" >"$S3_WRITER_ONLY"
     printf '[retention]\naws_access_key_id = retention\naws_secret_access_key = retention-secret\n' | cat "$S3_WRITER_ONLY" - >"$S3_CREDENTIALS"
-    export MINIO_BIN S3_DIR S3_PORT S3_LOG S3_ENDPOINT S3_CREDENTIALS S3_WRITER_ONLY
+    export MINIO_BIN S3_KIND S3_DIR S3_PORT S3_LOG S3_ENDPOINT S3_CREDENTIALS S3_WRITER_ONLY
 }
 
 stop_s3() {

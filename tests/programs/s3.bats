@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The places of backups: lib/objstore against MinIO and a proxy that spoils requests, and the node's options.
+# The places of backups: lib/objstore against an S3 server and a proxy that spoils requests, and the node's options.
 bats_require_minimum_version 1.5.0
 load common
 load s3
@@ -32,7 +32,7 @@ store() { "$CLIENT" "${CREDENTIALS:-$S3_CREDENTIALS}" "$URL" "$@"; }
     needs_client
     sed "s|$S3_ENDPOINT|http://127.0.0.1:$S3_PORT/|" "$S3_CREDENTIALS" >direct
     CREDENTIALS=direct store fill
-    echo x | s3_mc pipe "s3/backups/$BATS_TEST_NUMBER/Not ours & <odd>" >/dev/null
+    echo x | s3_write "$BATS_TEST_NUMBER/Not ours & <odd>"
     store list >names
     [ "$(wc -l <names)" -eq 1040 ]
     grep -q continuation-token "$S3_LOG"
@@ -45,7 +45,7 @@ store() { "$CLIENT" "${CREDENTIALS:-$S3_CREDENTIALS}" "$URL" "$@"; }
         s3_fault "$fault" 2
         store put "$fault" data
         grep -q "^PUT $fault " "$S3_LOG"
-        s3_mc cat "s3/backups/$BATS_TEST_NUMBER/$fault" | cmp - data
+        s3_read "$BATS_TEST_NUMBER/$fault" | cmp - data
     done
 }
 

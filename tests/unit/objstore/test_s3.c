@@ -6,7 +6,7 @@
 
 #include "env/file.h"
 #include "objstore/s3_answer.h"
-#include "objstore/s3_settings.h"
+#include "objstore/s3_signature.h"
 #include "tests/unit/objstore/contract.h"
 
 static const char PAGE[] =
@@ -16,7 +16,7 @@ static const char PAGE[] =
     "Contents>"
     "<Contents><Size>0</Size><Key>b</Key><LastModified>2026-12-28T17:00:00Z</LastModified></"
     "Contents>"
-    "<NextContinuationToken>x&amp;y</NextContinuationToken></ListBucketResult>";
+    "<NextContinuationToken>x&amp;y&#43;&#xe9;&#;</NextContinuationToken></ListBucketResult>";
 
 static void pages_are_whole(void **state)
 {
@@ -28,7 +28,7 @@ static void pages_are_whole(void **state)
     assert_string_equal(page.entries[1].name, "b");
     assert_int_equal(page.entries[0].size, 5);
     assert_int_equal(page.entries[0].written_us, 86401000000);
-    assert_string_equal(page.next, "x&y");
+    assert_string_equal(page.next, "x&y+é&#;");
     for (size_t i = 0; i < sizeof PAGE - 1; i++) {
         char *spoiled = arena_strdup(a, PAGE);
 
@@ -60,6 +60,7 @@ static void roles_have_their_own_keys(void **state)
                                          KEYS "endpoint_url = http://a:secret@host",
                                          KEYS "endpoint_url = ftp://secret",
                                          KEYS "region = secret/",
+                                         KEYS "addressing_style = secret",
                                          KEYS "aws_session_token = secret\rx"};
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct s3_settings          s;
@@ -82,6 +83,40 @@ static void roles_have_their_own_keys(void **state)
         assert_int_equal(status_code(st), ST_CONFIG_ERROR);
         assert_null(strstr(status_message(st), "secret"));
         st_clear(st);
+    }
+}
+
+/* The example keys and requests of the S3 API reference. */
+static void signatures_match_aws(void **state)
+{
+    static const struct {
+        const char *url, *headers[2], *signature;
+    } cases[] = {
+        {"https://examplebucket.s3.amazonaws.com/test.txt",
+         {"range: bytes=0-9"},
+         "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"},
+        {"https://examplebucket.s3.amazonaws.com:443/test%2etxt",
+         {"range: bytes=0-9"},
+         "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"},
+        {"https://examplebucket.s3.amazonaws.com/?max-keys=2&prefix=J",
+         {NULL},
+         "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"},
+    };
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct s3_settings          s = {.key_id = "example",
+                                     .secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
+                                     .region = "us-east-1"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct s3_request r = {"GET", cases[i].url, cases[i].headers,
+                               "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
+                               UINT64_C(1369353600000000)};
+        const char      **header = s3_sign(a, &s, &r);
+
+        while (header[1] != NULL)
+            header++;
+        assert_string_equal(strrchr(*header, '=') + 1, cases[i].signature);
     }
 }
 
@@ -174,6 +209,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         T("a page that is cut or spoiled never passes for a shorter list", pages_are_whole),
+        T("signatures equal the examples of AWS", signatures_match_aws),
         T("a range that is short or shifted is noticed", ranges_are_whole),
         T("each role has its own keys, and bad settings are refused without being quoted",
           roles_have_their_own_keys),
