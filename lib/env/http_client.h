@@ -23,6 +23,7 @@ struct env_http_answer {
     struct buf body;
     bool       has_length;        /* else a broken connection may have cut the body unseen */
     char       content_range[80]; /* the header's value, or empty */
+    uint64_t   retry_after_s;     /* of the header Retry-After; 0: none */
 };
 
 /* OK for any complete answer. The caller ends out->body with buf_deinit(), also after an error.

@@ -218,6 +218,7 @@ static void transfer_job(void *arg)
     struct http_handle *h = t->handle;
     struct curl_slist  *headers = NULL;
     long                code = 0;
+    curl_off_t          retry_after = 0;
 
     pthread_once(&load_once, load);
     if (!curl.is_loaded)
@@ -243,6 +244,8 @@ static void transfer_job(void *arg)
     (void)curl.easy_getinfo(h->easy, CURLINFO_RESPONSE_CODE, &code);
     t->answer->code = (int)code;
     t->answer->has_length = announced_size(t) >= 0;
+    (void)curl.easy_getinfo(h->easy, CURLINFO_RETRY_AFTER, &retry_after);
+    t->answer->retry_after_s = (uint64_t)MAX(retry_after, (curl_off_t)0);
     curl.easy_reset(h->easy);
     curl.slist_free_all(headers);
 }
