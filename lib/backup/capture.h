@@ -64,6 +64,7 @@ struct capture {
     uint64_t               rate_due_us; /* when the bytes read so far are paid for */
     struct capture_metrics metrics;
     struct fiber          *gauger;
+    bool                   has_archive; /* at the last places_read() */
 };
 
 /* ---- capture_plan.c ---- */
@@ -151,6 +152,9 @@ status MAY_YIELD place_lock(struct txn *t, const char *url, const header_record 
 status MAY_YIELD place_write(struct txn *t, const header_record *scope, const place_record *p,
                              struct arena *a) MUST_CHECK;
 status MAY_YIELD places_read_all(struct txn *t, struct arena *a, place_record ***out, size_t *count)
+    MUST_CHECK;
+/* The same in a transaction of its own. An error leaves *out and *count alone. */
+status MAY_YIELD places_read(struct backups *b, struct arena *a, place_record ***out, size_t *count)
     MUST_CHECK;
 /* Whether the place's last backup has that key, and the repository has all that it needs. */
 status MAY_YIELD place_has_backup(struct backups *b, const place_record *p, struct objstore *store,

@@ -2,7 +2,7 @@
 #include "backup/capture.h"
 
 #include "backup/contents.pb-c.h"
-#include "cluster/membership.h"
+#include "cluster/stopping.h"
 #include "kv/closed.h"
 #include "txn/past.h"
 
@@ -13,6 +13,7 @@
 
 enum {
     INTERVAL_US = 2 * 1000 * 1000,
+    STOPPING_INTERVAL_US = 200 * 1000,
     /* A segment ends so long ago, or for the sake of a running transaction up to the second. */
     TRAIL_US = 1000 * 1000,
     TRAIL_US_MAX = 5 * 1000 * 1000,
@@ -206,7 +207,7 @@ status archive_start(struct backups *b, const struct archive_request *request, u
 
     if (interval_us < INTERVAL_US_MIN || interval_us > INTERVAL_US_MAX)
         return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "the interval of an archive must be between 100ms and 30m");
+                          "the interval of an archive must be between 100ms and 30min");
     TRY_RETURN(capture_check_request(b, request->url, &request->key, &store));
     c = checkpoint_new(b, a, objstore_url(store),
                        pb_bytes(slice_make(&request->key, sizeof request->key)));
@@ -282,11 +283,19 @@ static status check_base(struct step *k)
     return place_drop_last(k->b, p, k->a);
 }
 
+/* A node that is stopping waits for its last commits to be archived: see flush.h. */
+static uint64_t current_interval_us(const struct step *k)
+{
+    if (cluster_take_census(k->b->cluster).stopping == 0)
+        return k->c->interval_us;
+    return MIN(k->c->interval_us, (uint64_t)STOPPING_INTERVAL_US);
+}
+
 /* Leaves the checkpoint without a link if none is due. */
 static status begin_segment(struct step *k)
 {
     const chain_record *chain = k->c->chain;
-    hlc_ts              due = chain->to + span_of(k->c->interval_us), to;
+    hlc_ts              due = chain->to + span_of(current_interval_us(k)), to;
     link_record        *l;
 
     TRY_RETURN(choose_end(k, &to));

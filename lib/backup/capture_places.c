@@ -210,7 +210,7 @@ static void set_gauges(struct backups *b, place_record *const *places, size_t co
     metric_set(&b->capture->metrics.lag_us, (int64_t)lag_us);
 }
 
-static status read_places(struct backups *b, struct arena *a, place_record ***out, size_t *count)
+status places_read(struct backups *b, struct arena *a, place_record ***out, size_t *count)
 {
     struct txn *t;
     status      st;
@@ -218,7 +218,11 @@ static status read_places(struct backups *b, struct arena *a, place_record ***ou
     TRY_RETURN(begin_reading(b, &t));
     st = places_read_all(t, a, out, count);
     txn_free(t);
-    return st;
+    TRY_RETURN(st);
+    b->capture->has_archive = false;
+    for (size_t i = 0; i < *count; i++)
+        b->capture->has_archive |= (*out)[i]->archive_job != 0;
+    return STATUS_OK;
 }
 
 status backup_list_places(struct backups *b, struct arena *a, struct backup_place **out,
@@ -227,7 +231,7 @@ status backup_list_places(struct backups *b, struct arena *a, struct backup_plac
     place_record **places;
     size_t         all;
 
-    TRY_RETURN(read_places(b, a, &places, &all));
+    TRY_RETURN(places_read(b, a, &places, &all));
     set_gauges(b, places, all);
     *out = ARENA_ARRAY(a, struct backup_place, all + 1);
     *count = 0;
@@ -258,7 +262,7 @@ status backup_note_forgotten(struct backups *b, const char *url,
     place_record              **places;
     size_t                      all;
 
-    TRY_RETURN(read_places(b, a, &places, &all));
+    TRY_RETURN(places_read(b, a, &places, &all));
     for (size_t i = 0; i < all; i++) {
         const place_record *p = places[i];
 
@@ -281,7 +285,7 @@ void places_gauge(struct env *env, void *backups)
     for (st_clear(env_sleep_us(env, GAUGE_US)); !env_cancelled(env);
          st_clear(env_sleep_us(env, GAUGE_US))) {
         struct arena *a = arena_new(env_heap(env), NULL);
-        status        st = read_places(backups, a, &places, &count);
+        status        st = places_read(backups, a, &places, &count);
 
         arena_free(st_ok(st) ? known : a);
         known = st_ok(st) ? a : known;

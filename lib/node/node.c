@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "audit/audit.h"
-#include "backup/backup.h"
+#include "backup/flush.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -951,6 +951,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     n->pgwire = NULL; /* the upkeep goes on */
     end_sql_requests(n, deadline_us);
     shipper_stop(n->shipper, deadline_us);
+    if (grace_us > 0)
+        backups_flush_archives(n->backups);
     workers_close(n);
     piece_server_stop(n->pieces);
     http_server_stop(n->http);

@@ -1,0 +1,11 @@
+/* lib/backup/flush.h: the archive at an orderly shutdown. */
+#ifndef LINERA_BACKUP_FLUSH_H
+#define LINERA_BACKUP_FLUSH_H
+
+#include "backup/backup.h"
+
+/* Wait until every archive has all commits acknowledged so far, for at most 15 seconds. Logs a warning
+ * for each that may not. Call it after cluster_set_draining(), when no client can commit. Accepts NULL. */
+void MAY_YIELD backups_flush_archives(struct backups *b);
+
+#endif

@@ -1,0 +1,56 @@
+#!/usr/bin/env bats
+# An orderly shutdown archives the last commits, or warns.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load backup-verbs
+
+restored_rows() {
+    new_node
+    linera-admin restore "$URL" >&2
+    [ "$(PGDATABASE=$1 q 'select count(*) from t')" = "$2" ]
+}
+
+start_archiving_cluster() {
+    export LINERA_CLUSTER=$PWD/cluster
+    eval "$(linera-cluster start --nodes 3 -- --backup-to "$PWD/backups")"
+    linera-admin backup archive "$URL" --interval 30min
+    linera-sql -c 'create table t as select generate_series(1, 30) a'
+}
+
+@test "a lone node archives its last commits to every URL, whatever the interval" {
+    new_node store
+    linera-admin backup archive "$URL"
+    linera-admin backup archive "$URL-rare" --interval 30min
+    q 'create table t as select generate_series(1, 30) a'
+    end_node
+    refute grep 'may lack' node.err
+    restored_rows postgres 30
+    URL=$URL-rare restored_rows postgres 30
+}
+
+@test "nodes that stop together archive the last commits" {
+    start_archiving_cluster
+    linera-cluster stop
+    restored_rows defaultdb 30
+}
+
+@test "a node that does not run the archive waits for it too" {
+    start_archiving_cluster
+    owner=$(json '.jobs[] | select(.kind == "archive").node' job list)
+    linera-cluster restart $((owner % 3 + 1))
+    for node in 1 2 3; do linera-cluster kill "$node"; done
+    restored_rows defaultdb 30
+}
+
+@test "a paused or stalled archive is named in a warning, and the node still stops" {
+    new_node
+    linera-admin backup archive "$URL-paused"
+    linera-admin job pause "$(json '.jobs[] | select(.kind == "archive").id' job list)"
+    linera-admin backup archive "$URL"
+    soon has full kinds
+    mv "$URL" away
+    end_node
+    grep "may lack the last commits.*$URL-paused.*it is paused" node.err
+    [ "$(grep -c 'may lack the last commits' node.err)" = 2 ]
+}
