@@ -53,9 +53,57 @@ static void keep(struct forget_decision *d, const char *reason)
     d->is_kept = true;
 }
 
+/* The search for the backup from which the archive restores one moment. */
+struct base_search {
+    const struct survey      *survey;
+    const struct link_header *newest; /* of the cluster */
+    hlc_ts                    moment;
+    bool                      is_archived;
+    const struct backup      *base;
+};
+
+static void consider_base(struct base_search *q, const struct backup *b)
+{
+    while (b != NULL && b->header.to > q->moment)
+        b = b->parent;
+    if (b != NULL && b->is_whole && (q->base == NULL || b->header.to > q->base->header.to))
+        q->base = b;
+}
+
+/* Only a backup that a segment ties to the archive can serve. */
+static status search_segment(void *search, const struct objstore_entry *e)
+{
+    struct base_search *q = search;
+    struct segment      g = {0};
+
+    if (!name_parse_segment(e->name, &g.name) || g.name.cluster != q->newest->cluster)
+        return task_pause(q->survey->env);
+    consider_base(q, survey_first_base(q->survey, &g));
+    consider_base(q, survey_backup(q->survey, g.name.base));
+    q->is_archived |= g.name.from <= q->moment && q->moment <= g.name.to;
+    /* Later segments name later backups. */
+    const struct backup *named = survey_backup(q->survey, g.name.base);
+    if (g.name.from > q->moment &&
+        (!q->is_archived || (named != NULL && named->header.to > q->moment)))
+        return STATUS_NO_DATA;
+    return task_pause(q->survey->env);
+}
+
+/* The first moments of the window are restored from a backup that lies before it. */
+static status keep_base_of_window(const struct survey *s, const struct link_header *newest,
+                                  uint64_t start_us, struct forget_decision *d)
+{
+    struct base_search q = {.survey = s, .newest = newest, .moment = hlc_make(start_us, 0)};
+
+    TRY_RETURN(objstore_list(s->store, FOLDER_ARCHIVE, NULL, search_segment, &q));
+    if (q.is_archived && q.base != NULL)
+        keep(&d[q.base - s->backups], "needed by the archive");
+    return STATUS_OK;
+}
+
 /* A backup that is not whole uses up no rule: it must not push out one that can be restored. */
-static void apply_rules(const struct survey *s, const struct retention *r, size_t newest,
-                        struct forget_decision *d)
+static status apply_rules(const struct survey *s, const struct retention *r, size_t newest,
+                          struct forget_decision *d)
 {
     uint32_t left[RULES] = {r->last, r->hourly, r->daily, r->weekly, r->monthly, r->yearly};
     uint64_t last_period[RULES] = {0}, newest_us = 0;
@@ -88,6 +136,10 @@ static void apply_rules(const struct survey *s, const struct retention *r, size_
             keep(&d[i], "newest");
         is_first = false;
     }
+    if (r->within_us == 0 || r->within_us >= newest_us ||
+        !scope_is_cluster(&d[newest].backup.scope))
+        return STATUS_OK;
+    return keep_base_of_window(s, &d[newest].backup, newest_us - r->within_us, d);
 }
 
 static status decide_by_rules(const struct survey *s, const struct forget_request *q,
@@ -97,7 +149,7 @@ static status decide_by_rules(const struct survey *s, const struct forget_reques
         if (q->only_like != NULL && !is_same_group(&d[i].backup, q->only_like))
             keep(&d[i], "another cluster or scope");
         else if (d[i].reason == NULL)
-            apply_rules(s, &q->keep, i, d);
+            TRY_RETURN(apply_rules(s, &q->keep, i, d));
         if (d[i].is_kept && s->backups[i].parent != NULL)
             keep(&d[s->backups[i].parent - s->backups],
                  arena_printf(a, "needed by " ID_FORMAT, d[i].backup.id));

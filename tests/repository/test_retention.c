@@ -161,6 +161,27 @@ REPO_TEST(segments)
     assert_null(repo_object(r, ""));
 }
 
+REPO_TEST(window)
+{
+    struct forget_request q = {.keep.within_us = UINT64_C(15) * 1000000};
+
+    repo_full(r, 1, 10, "a=1");
+    repo_segment(r, 0x11, 0, 0, 10, 20, "a=2");
+    repo_full(r, 2, 20, "a=2");
+    repo_segment(r, 0x12, 0x11, 2, 20, 30, "b=3");
+    repo_increment(r, 3, 2, 20, 30, "b=3");
+    repo_full(r, 4, 32, "a=2 b=3"); /* no segment names it */
+    repo_segment(r, 0x13, 0x12, 3, 30, 40, "");
+    repo_full(r, 5, 50, "a=2 b=3");
+    repo_segment(r, 0x14, 0x13, 5, 40, 50, "");
+    assert_string_equal(forget(r, q),
+                        "2:needed by 0000000000000003 3:needed by the archive 5:within");
+    (void)prune(r, false);
+    assert_string_equal(repo_read(r, (struct moment_request){.as_of = AT(35)}), "a=2 b=3");
+    repo_full(r, 6, 90, "a=6"); /* the archive has ended */
+    assert_string_equal(forget(r, q), "6:within");
+}
+
 static void clean_up(struct env *env, void *arg)
 {
     struct repo        *r = arg;
@@ -209,6 +230,7 @@ int main(void)
         T("a backup that cannot be restored does not push out one that can", broken_chain),
         T("an unreadable manifest stops forgetting and pruning until it is named", unreadable),
         T("the files of a running backup stay, and those of an abandoned one go", unfinished),
+        T("every archived moment of --keep-within stays restorable", window),
         T("segments go when no backup can use them", segments),
         T("after an interruption all that is listed restores, and the next run ends the work",
           interrupted),
