@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/compiler.h"
 #include "base/hmap.h"
+#include "base/spreadsheet.h"
 #include "client/table_internal.h"
 
 /* In the order of enum table_format. */
@@ -74,18 +75,32 @@ static void put_plain(const struct table_style *s, const char *text)
 
 /* ---- formats for programs ---- */
 
+/* A spreadsheet also removes quotes from a cell of tsv, before it looks for a formula. */
+static bool needs_guard(const struct table_style *s, const char *text, enum table_kind kind)
+{
+    if (!s->guards_formulas || (kind == TABLE_NUMBER && strcmp(text, "-Infinity") != 0))
+        return false;
+    return spreadsheet_would_run(slice_cstr(text)) ||
+           (s->format == TABLE_FORMAT_TSV && text[0] == '"');
+}
+
 /* COPY reads it back: what it would take for the end of the data, or for a null, is quoted. */
-static void put_csv(const struct table_style *s, const char *text, bool is_null)
+static void put_csv(const struct table_style *s, const char *text, enum table_kind kind,
+                    bool is_null)
 {
     const char *null = s->null != NULL ? s->null : "";
     const char *quote;
+    bool        is_guarded = needs_guard(s, text, kind);
+    bool        is_marked =
+        is_guarded || (s->guards_formulas && kind == TABLE_TEXT &&
+                       (spreadsheet_may_convert(slice_cstr(text)) || strpbrk(text, ";\t") != NULL));
 
-    if (is_null ||
-        (strpbrk(text, ",\"\r\n") == NULL && strcmp(text, "\\.") != 0 && strcmp(text, null) != 0)) {
+    if (is_null || (!is_marked && strpbrk(text, ",\"\r\n") == NULL && strcmp(text, "\\.") != 0 &&
+                    strcmp(text, null) != 0)) {
         put_plain(s, text);
         return;
     }
-    fputc('"', s->out);
+    fputs(is_guarded ? "\"'" : "\"", s->out);
     while ((quote = strchr(text, '"')) != NULL) {
         text_put(s->out, text, (size_t)(quote - text), s->terminal);
         fputs("\"\"", s->out);
@@ -96,8 +111,10 @@ static void put_csv(const struct table_style *s, const char *text, bool is_null)
 }
 
 /* Tabs, line ends and backslashes as COPY writes them, nulls as \N. */
-static void put_tsv(const struct table_style *s, const char *text)
+static void put_tsv(const struct table_style *s, const char *text, enum table_kind kind)
 {
+    if (needs_guard(s, text, kind))
+        fputc('\'', s->out);
     for (; *text != '\0'; text++) {
         const char *found = strchr("\t\n\r\\", *text);
         size_t      n = control_size(text, strnlen(text, 2));
@@ -169,13 +186,14 @@ static void put_cell(const struct table *t, const struct table_style *s, int row
 
     switch (s->format) {
     case TABLE_FORMAT_CSV:
-        put_csv(s, table_cell(t, s, row, column), t->cell(t->source, row, column) == NULL);
+        put_csv(s, table_cell(t, s, row, column), t->kind(t->source, column),
+                t->cell(t->source, row, column) == NULL);
         break;
     case TABLE_FORMAT_TSV:
         if (t->cell(t->source, row, column) == NULL)
             fputs(s->null != NULL ? s->null : "\\N", out);
         else
-            put_tsv(s, t->cell(t->source, row, column));
+            put_tsv(s, t->cell(t->source, row, column), t->kind(t->source, column));
         break;
     case TABLE_FORMAT_MARKDOWN:
         put_markdown(s, table_cell(t, s, row, column));
@@ -195,10 +213,10 @@ static void put_name(const struct table_style *s, const char *name)
 
     switch (s->format) {
     case TABLE_FORMAT_CSV:
-        put_csv(s, name, false);
+        put_csv(s, name, TABLE_TEXT, false);
         break;
     case TABLE_FORMAT_TSV:
-        put_tsv(s, name);
+        put_tsv(s, name, TABLE_TEXT);
         break;
     case TABLE_FORMAT_MARKDOWN:
         put_markdown(s, name);

@@ -53,14 +53,15 @@ struct table_style {
     bool              bare;      /* nothing but the rows: no names, no count */
     bool              uncounted; /* no count of rows */
     bool              expanded;  /* one column a line, where the format knows a way */
-    enum table_frame  frame;
-    const char       *null;      /* in the place of nulls; NULL: the format's own way */
-    const char       *title;     /* above the rows; NULL: none */
-    const char       *footers;   /* whole lines below the rows; NULL: none */
-    const char       *separator; /* unaligned; NULL: "|" */
-    int               width_max; /* table, vertical: wrap values to fit into it; 0: no limit */
-    FILE             *out;
-    bool              terminal; /* `out` is one: control characters are shown, not sent */
+    bool guards_formulas;        /* csv, tsv: mark texts that a spreadsheet would run or convert */
+    enum table_frame frame;
+    const char      *null;      /* in the place of nulls; NULL: the format's own way */
+    const char      *title;     /* above the rows; NULL: none */
+    const char      *footers;   /* whole lines below the rows; NULL: none */
+    const char      *separator; /* unaligned; NULL: "|" */
+    int              width_max; /* table, vertical: wrap values to fit into it; 0: no limit */
+    FILE            *out;
+    bool             terminal; /* `out` is one: control characters are shown, not sent */
 
     /* A long result is printed in parts, none of which but the last may be empty. */
     long long rows_before;

@@ -110,13 +110,10 @@ bool csv_needs_quotes(slice text)
     return false;
 }
 
-bool csv_needs_guard(slice text)
+bool csv_export_quotes(slice text, bool has_guards)
 {
-    size_t i = 0;
-
-    while (i < text.size && (text.data[i] == '\'' || text.data[i] == ' '))
-        i++;
-    return i < text.size && text.data[i] != '\0' && strchr("=+-@\t\r\n", text.data[i]) != NULL;
+    return csv_needs_quotes(text) ||
+           (has_guards && (spreadsheet_would_run(text) || spreadsheet_may_convert(text)));
 }
 
 /* ---- COPY's text format ---- */

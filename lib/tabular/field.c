@@ -402,6 +402,11 @@ static status choose_mark(struct field *f, const struct evidence *others, bool p
         side = others->proofs[1] == NULL ? 0 : -1;
         f->mark_proof = NULL;
     }
+    /* Columns can have different sources, as coordinates and prices do. So another column does not
+     * prove a thousands separator, except for the quoted "1,234" of a comma-separated file. */
+    if (f->mark_proof != NULL &&
+        (side == 1 ? has(f, FACT_EITHER_POINT) : has(f, FACT_EITHER_COMMA) && !point_is_usual))
+        side = -1;
     if (side < 0)
         return undecided(
             f, &f->examples[has(f, FACT_EITHER_COMMA) ? FACT_EITHER_COMMA : FACT_EITHER_POINT],
@@ -473,6 +478,8 @@ static const char *write_number(struct field *f, struct buf *out)
     struct number *n = &v->number;
 
     if (v->kind == VALUE_SPECIAL) {
+        remark(f, REMARK_CODE_AS_NUMBER,
+               f->given == NULL && !slice_eq_cstr(v->text, number_special(v->text)));
         buf_append_cstr(out, number_special(v->text));
         return NULL;
     }
@@ -486,6 +493,8 @@ static const char *write_number(struct field *f, struct buf *out)
         return "is not a whole number";
     remark(f, REMARK_GROUPS, n->group != 0 && f->type->role != ROLE_MONEY);
     remark(f, REMARK_ACCOUNTING, n->is_accounting);
+    remark(f, REMARK_CODE_AS_NUMBER,
+           f->given == NULL && v->cell->kind != CELL_NUMBER && (n->has_exponent || n->sign == '+'));
     remark(f, REMARK_ZEROS, has_leading_zero(n));
     remark(f, REMARK_ROUNDED, loses_digits(f->type, n));
     remark(f, REMARK_SHORTENED,
@@ -522,11 +531,23 @@ static const char *check_date(struct field *f, enum role role, const struct date
         return "has a time, which a date would lose";
     if (role == ROLE_TIMESTAMP && has_other_digit_than_zero(d->zone))
         return "has a time zone, which a timestamp would lose";
+    remark(f, REMARK_CENTURY, d->has_short_year && f->type->inner == ROLE_TEXT);
     remark(f, REMARK_UTC, role == ROLE_TIMESTAMP && d->zone.size > 0);
     remark(f, REMARK_NO_ZONE, role == ROLE_TIMESTAMPTZ && d->zone.size == 0);
     remark(f, REMARK_ROUNDED,
            has_other_digit_than_zero(slice_from(d->fraction, (size_t)f->type->digits)));
     return NULL;
+}
+
+/* 2023.1.2 may be a version. Other forms need an order of day and month, which the user gives or the
+ * report names. */
+static bool could_be_code(const struct field *f, const struct date *d)
+{
+    bool has_order = f->options->date_order != ORDER_UNKNOWN || f->order != ORDER_UNKNOWN ||
+                     has(f, FACT_DMY) || has(f, FACT_MDY);
+
+    return f->given == NULL && !d->is_iso && !d->has_time && !d->has_month_name &&
+           (d->fixed == ORDER_YMD || !has_order);
 }
 
 static const char *write_date(struct field *f, struct buf *out)
@@ -542,6 +563,7 @@ static const char *write_date(struct field *f, struct buf *out)
     const char *fault = check_date(f, role, d);
     if (fault != NULL)
         return fault;
+    remark(f, REMARK_CODE_AS_DATE, could_be_code(f, d));
     if (d->is_iso)
         buf_append_slice(out, v->text);
     else
@@ -733,6 +755,9 @@ void field_tell(const struct field *f, struct buf *notes)
             arena_printf(f->arena, "has times without a zone, which are read in %s",
                          f->options->time_zone != NULL ? f->options->time_zone : "the session's"),
         [REMARK_UTC] = "keeps times in UTC without their zone",
+        [REMARK_CENTURY] = "has years of two digits, which are read as 1969 to 2068",
+        [REMARK_CODE_AS_NUMBER] = "is read as numbers (--type COLUMN=text keeps the spelling)",
+        [REMARK_CODE_AS_DATE] = "is read as dates (--type COLUMN=text keeps the spelling)",
     };
 
     tell_reading(f, notes);

@@ -5,11 +5,12 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "tabular/field.h"
 #include "tabular/text.h"
 
-enum { SAMPLE_ROWS = 1000, TITLE_ROWS_MAX = 100, VOTING_ROWS = 200 };
+enum { SAMPLE_ROWS = 1000, TITLE_ROWS_MAX = 100, VOTING_ROWS = 200, NUMBERED_COLUMNS_MIN = 3 };
 
 struct shape {
     size_t start;
@@ -250,12 +251,14 @@ static bool is_title(const struct trial *t, size_t position)
 /* ---- the header ---- */
 
 struct vote {
-    size_t known;          /* cells that name a column of the table */
-    size_t typed, periods; /* cells that are values; those of them that are years or dates */
-    size_t above_typed;    /* texts on top of columns of numbers or dates */
-    size_t lone_periods;   /* years or dates on top of other numbers */
-    size_t keys;           /* addresses and UUIDs on top of more of them */
-    size_t gaps;           /* missing values on top of columns of numbers or dates */
+    size_t known;           /* cells that name a column of the table */
+    size_t typed, periods;  /* cells that are values; those of them that are years or dates */
+    size_t above_typed;     /* texts on top of columns of numbers or dates */
+    size_t lone_periods;    /* years or dates on top of other numbers */
+    size_t keys;            /* addresses and UUIDs on top of more of them */
+    size_t gaps;            /* missing values on top of columns of numbers or dates */
+    size_t misfits;         /* values on top of columns that have none of their form */
+    bool   numbers_columns; /* shop,1,2,3 or 0,1,2 */
     size_t bare_below, needless_quotes;
     bool   has_second_header;
 };
@@ -263,7 +266,7 @@ struct vote {
 bool names_target(const struct import_options *o, struct arena *scratch, slice name)
 {
     bool is_guarded =
-        o->has_guards && slice_starts_with(name, SLICE_LIT("'")) && csv_needs_guard(name);
+        o->has_guards && slice_starts_with(name, SLICE_LIT("'")) && spreadsheet_would_run(name);
     const char *key = name_key(scratch, slice_from(name, is_guarded));
 
     for (size_t i = 0; i < o->target_count; i++)
@@ -293,7 +296,43 @@ static bool is_key(slice text)
            (at != NULL && memchr(at, '.', text.size - (size_t)(at - text.data)) != NULL);
 }
 
+enum form { FORM_TEXT = 1, FORM_INTEGER = 2, FORM_FRACTION = 4, FORM_DATE = 8, FORM_OTHER = 16 };
+
+/* 0: the cell is empty. */
+static unsigned form_of(slice text, enum look look)
+{
+    struct number n;
+
+    text = text_trim(text);
+    if (look < LOOK_TYPED)
+        return look == LOOK_TEXT ? FORM_TEXT : 0;
+    if (number_read(text, '.', &n) || number_read(text, ',', &n))
+        return n.has_mark ? FORM_FRACTION : FORM_INTEGER;
+    return look == LOOK_PERIOD ? FORM_DATE : FORM_OTHER;
+}
+
+/* Whether the cells count from 1 after some labels, or from 0 as pandas names columns. */
+static bool numbers_columns(const struct record *r)
+{
+    size_t labels = 0;
+
+    while (labels < r->count && look_of(r->cells[labels].text) < LOOK_TYPED)
+        labels++;
+    if (r->count < labels + NUMBERED_COLUMNS_MIN)
+        return false;
+    size_t next = labels > 0 && !slice_eq_cstr(text_trim(r->cells[labels].text), "0");
+    for (size_t c = labels; c < r->count; c++) {
+        char number[24];
+
+        snprintf(number, sizeof number, "%zu", next++);
+        if (!slice_eq_cstr(text_trim(r->cells[c].text), number))
+            return false;
+    }
+    return true;
+}
+
 struct tally {
+    unsigned  forms; /* a set of enum form */
     unsigned  typed, periods, texts, keys;
     enum look first; /* of the row behind the candidate */
 };
@@ -309,9 +348,11 @@ static void tally_rows(struct sniffer *s, size_t from, struct tally *columns, st
             enum look look = look_of(s->record.cells[c].text);
 
             v->bare_below += s->record.cells[c].kind != CELL_QUOTED && t->rows[i].filled > 0;
-            v->needless_quotes += s->record.cells[c].kind == CELL_QUOTED &&
-                                  !csv_needs_quotes(s->record.cells[c].text) &&
-                                  !csv_needs_guard(s->record.cells[c].text);
+            v->needless_quotes +=
+                s->record.cells[c].kind == CELL_QUOTED &&
+                !csv_export_quotes(s->record.cells[c].text, s->options->has_guards) &&
+                !spreadsheet_would_run(s->record.cells[c].text);
+            columns[c].forms |= form_of(s->record.cells[c].text, look);
             columns[c].typed += look >= LOOK_TYPED;
             columns[c].periods += look == LOOK_PERIOD;
             columns[c].texts += look == LOOK_TEXT;
@@ -346,10 +387,13 @@ static struct vote vote_on(struct sniffer *s, size_t position)
     v.has_second_header = is_second_header(columns, t->width);
     if (split_at(s, &t->dialect, t->rows[position].start) != SPLIT_DONE)
         return v;
+    v.numbers_columns = numbers_columns(&s->record);
     for (size_t c = 0; c < s->record.count; c++) {
         enum look look = look_of(s->record.cells[c].text);
 
         v.typed += look >= LOOK_TYPED;
+        v.misfits += look >= LOOK_TYPED && columns[c].forms != 0 &&
+                     (columns[c].forms & form_of(s->record.cells[c].text, look)) == 0;
         v.periods += look == LOOK_PERIOD;
         v.lone_periods += look == LOOK_PERIOD && columns[c].typed > 0 && columns[c].periods == 0;
         v.above_typed += look == LOOK_TEXT && columns[c].typed > columns[c].texts;
@@ -378,6 +422,10 @@ static enum header_choice judge(const struct sniffer *s, const struct shape *row
                                                                        : HEADER_PRESENT;
     if (v->above_typed > 0)
         return v->periods == v->typed ? HEADER_PRESENT : HEADER_FIND;
+    /* The header of an existing table would name one of its columns. */
+    if ((v->misfits == v->typed || v->numbers_columns) &&
+        (!s->options->table_exists || v->known > 0))
+        return HEADER_FIND;
     return could_be_periods ? HEADER_FIND : HEADER_ABSENT;
 }
 

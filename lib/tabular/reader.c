@@ -35,7 +35,7 @@ struct reader {
     struct layout layout;
     slice         header; /* as written; empty: a row that equals it may be data */
     struct buf    titles; /* notes */
-    struct tally  empty, comments, headers, padded, nulls;
+    struct tally  empty, comments, headers, padded, nulls, multiline, unquoted;
     bool          has_escapes;
 
     enum place place;
@@ -179,7 +179,7 @@ static status split_csv(struct reader *r)
 static void remove_guards(struct record *row)
 {
     for (struct cell *c = row->cells; c < row->cells + row->count; c++)
-        if (slice_starts_with(c->text, SLICE_LIT("'")) && csv_needs_guard(c->text))
+        if (slice_starts_with(c->text, SLICE_LIT("'")) && spreadsheet_would_run(c->text))
             c->text = slice_from(c->text, 1);
 }
 
@@ -295,6 +295,22 @@ static void read_empty_as_null(struct reader *r, struct record *row)
     }
 }
 
+/* Quotes may have been meant as text. Two stray ones join all rows between them. */
+static void count_guessed_quotes(struct reader *r, const struct record *row)
+{
+    const struct csv_dialect *d = &r->layout.dialect;
+    bool                      has_quotes = false;
+
+    if (r->options->has_quoting || r->layout.is_exact || d->quoting == QUOTING_COPY)
+        return;
+    for (size_t i = 0; d->separator == '\t' && i < row->count; i++)
+        has_quotes |= row->cells[i].kind == CELL_QUOTED;
+    if (r->line - row->line > (row->size > row->raw.size ? 1u : 0u))
+        count_in(&r->multiline, row);
+    else if (has_quotes)
+        count_in(&r->unquoted, row);
+}
+
 static status next_csv(struct reader *r)
 {
     do
@@ -302,6 +318,7 @@ static status next_csv(struct reader *r)
     while (is_passed_over(r, &r->record));
     if (r->record.fault == NULL)
         r->record.fault = check_row(r, &r->record);
+    count_guessed_quotes(r, &r->record);
     if (r->layout.quotes_all)
         read_empty_as_null(r, &r->record);
     if (r->options->has_guards)
@@ -340,7 +357,7 @@ static status take_header(struct reader *r, slice *names)
 
         names[i] = arena_copy(r->arena, r->layout.is_exact ? name : text_trim(name));
         /* An export would have written this text without quotes, if it were a value. */
-        is_telling |= r->layout.is_exact && !csv_needs_quotes(name);
+        is_telling |= r->layout.is_exact && !csv_export_quotes(name, r->options->has_guards);
     }
     if (is_telling)
         r->header = arena_copy(r->arena, row->raw);
@@ -383,6 +400,10 @@ static status open_csv(struct reader *r)
     if (r->layout.width == 0 && o.format == FILE_CSV && o.header != HEADER_ABSENT)
         return status_new(ST_BAD_COPY_FILE, "the file is empty, without even a header");
     pass_titles(r, r->layout.start);
+    if (!r->layout.has_header && o.header == HEADER_FIND)
+        buf_printf(&r->titles,
+                   "line %" PRIu64 " is read as data; --header reads it as column names\n",
+                   r->line);
 
     slice *names = ARENA_ARRAY(r->arena, slice, r->layout.width);
     r->heading = (struct heading){
@@ -713,5 +734,8 @@ void reader_tell(const struct reader *r, struct buf *notes)
     tell_tally(&r->nulls,
                "\"\" read as NULL, because all cells have quotes (--quoting double keeps them)",
                notes);
+    tell_tally(&r->multiline,
+               "rows whose quotes span several lines (--quoting none reads quotes as text)", notes);
+    tell_tally(&r->unquoted, "rows whose quotes are removed (--quoting none keeps them)", notes);
     tell_tally(&r->padded, "short rows filled with NULL", notes);
 }

@@ -8,6 +8,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/spreadsheet.h"
 
 enum { RECORD_CELLS_MAX = 1600 }; /* as many as a table has columns */
 
@@ -74,9 +75,8 @@ enum split csv_split(const struct csv_dialect *d, slice text, bool at_end, struc
 /* Whether a reader could take this text for something else, unless it stands in quotes. */
 bool csv_needs_quotes(slice text);
 
-/* Whether a spreadsheet would run this text as a formula, or would once apostrophes are taken from
- * its front. Guarding both with one more apostrophe can be undone. */
-bool csv_needs_guard(slice text);
+/* Whether an export, with or without --escape-formulas, puts this text in quotes. */
+bool csv_export_quotes(slice text, bool has_guards);
 
 /* Append one value in COPY's text format. */
 void copy_text_put(struct buf *out, slice value);

@@ -38,7 +38,7 @@ void writer_csv_header(const struct writer *w, struct buf *out)
     for (size_t i = 0; i < w->count; i++) {
         slice name = slice_cstr(w->columns[i].name);
 
-        put_quoted(name, w->guards_formulas && csv_needs_guard(name), out);
+        put_quoted(name, w->guards_formulas && spreadsheet_would_run(name), out);
         buf_put_u8(out, i + 1 < w->count ? ',' : '\n');
     }
 }
@@ -51,8 +51,10 @@ static void put_csv_value(const struct writer *w, const struct written_column *c
 
     if (kind == AS_BOOLEAN)
         buf_append_slice(out, boolean_word(text));
-    else if (w->guards_formulas && !is_finite && csv_needs_guard(text))
+    else if (w->guards_formulas && !is_finite && spreadsheet_would_run(text))
         put_quoted(text, true, out);
+    else if (w->guards_formulas && c->is_text && spreadsheet_may_convert(text))
+        put_quoted(text, false, out);
     else
         writer_csv_cell(text, out);
 }

@@ -12,6 +12,7 @@ struct written_column {
     const char     *name;
     enum written_as kind;     /* of the elements, for an array */
     bool            is_array; /* with commas between its elements */
+    bool            is_text;  /* a spreadsheet should not convert its values */
 };
 
 struct writer {

@@ -64,6 +64,9 @@ static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
         {"wide", 0, CLI_FLAG, NULL, "let tables be wider than the terminal", NULL, &s->print.wide},
         {"nested", 0, CLI_FLAG, NULL, "json, ndjson: nest json, arrays and composites", NULL,
          &s->print.nested},
+        {"escape-formulas", 0, CLI_FLAG, NULL,
+         "csv, tsv: put ' before what a spreadsheet would run", NULL,
+         &s->print.style.guards_formulas},
         {"quiet", 'q', CLI_FLAG, NULL, "print no greeting and no confirmations", NULL, &a->quiet},
         {0},
     };

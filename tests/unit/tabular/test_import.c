@@ -277,6 +277,36 @@ static void dates(void **state)
     CHECK(examples);
 }
 
+static void guesses(void **state)
+{
+    static const struct example examples[] = {
+        REFUSED("team,2031\nRed,won\nBlue,lost\n", "--header or --no-header", AS_IS),
+        REFUSED("probe,10,50\nA,0.5,1.5\nB,2.5,3.5\n", "--header or --no-header", AS_IS),
+        REFUSED("pupil,2024-03-04\nAnn,true\nBo,false\n", "--header or --no-header", AS_IS),
+        REFUSED("week,1,2,3\nAnn,8,2,6\n", "--header or --no-header", AS_IS),
+        REFUSED("0,1,2\n8,2,6\n", "--header or --no-header", AS_IS),
+        READ("1,2,3\n4,5,6.5\n", "column1 bigint,column2 bigint,column3 numeric/1|2|3/4|5|6.5/",
+             .says = "line 1 is read as data"),
+        READ("a,b\n1,\"x\n2,y\"", "a bigint,b text/1|x\\n2,y/", .says = "span several lines"),
+        READ("a\tb\n1\t\"x\n2\ty\"\n", "a bigint,b text/1|x\\n2\\ty/", .says = "from line 2"),
+        READ("a\tb\n1\t\"x\"\n", "a bigint,b text/1|x/", .says = "quotes are removed"),
+        READ("n\n77\n4E2\n", "n numeric/77/4e2/", .says = "keeps the spelling): line 3"),
+        READ("n\n+49\n", "n bigint/49/", .says = "keeps the spelling): line 2"),
+        READ("n\n1\nNan\n", "n numeric/1/NaN/", .says = "keeps the spelling): line 3"),
+        READ("v\n2021.3.4\n", "v date/2021-03-04/", .says = "is read as dates"),
+        READ("v\n1.1.2000\n", "v date/2000-01-01/", .says = "is read as dates"),
+        READ("d\n24/12/48\n", "d date/2048-12-24/", WITH(.date_order = ORDER_DMY),
+             .says = "1969 to 2068"),
+        REFUSED("lat;fee\n52.520;3,75\n", "\"52.520\" can have a decimal mark", AS_IS),
+        REFUSED("lat\tfee\n52,520\t3.75\n", "\"52,520\" can have a decimal mark", AS_IS),
+        READ("n,fee\n\"52,520\",3.75\n", "n bigint,fee numeric/52520|3.75/",
+             .says = "as another column"),
+    };
+
+    (void)state;
+    CHECK(examples);
+}
+
 static const struct target people[] = {
     {.name = "id", .type = "int", .role = ROLE_INTEGER, .digits = DIGITS_ANY},
     {.name = "größe_cm", .type = "num", .role = ROLE_NUMERIC, .digits = 1},
@@ -539,6 +569,7 @@ static void export_random_table(struct prng *p, struct arena *a, bool is_csv,
         columns[i].name = arena_printf(a, "%s%c%s", random_text(p, a), "xyz"[i], random_text(p, a));
         if (prng_below(p, 8) == 0)
             columns[i].name = arena_printf(a, "%zu", 2020 + i);
+        columns[i].is_text = true;
         targets[i] = (struct target){.name = columns[i].name, .type = "text"};
         buf_printf(expected, "%s text%c", columns[i].name, i + 1 < count ? ',' : '/');
     }
@@ -621,6 +652,7 @@ int main(void)
         T("quotes, ragged rows and odd names lose nothing in silence", cells),
         T("numbers keep their digits, and one with two readings is refused", numbers),
         T("dates are read in the order that the file proves, or refused", dates),
+        T("a guess that changes a value is reported, and an ambiguous file is refused", guesses),
         T("columns of a table are found by name, and refuse what they would lose", existing_table),
         T("JSON and JSON Lines are read exactly", json),
         T("an encoding is found or asked for, never mistaken", encodings),
