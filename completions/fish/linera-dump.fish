@@ -1,5 +1,9 @@
 complete -c linera-dump -n '__fish_is_nth_token 1' -f -a 'import sql schema restore csv ndjson backup log sst manifest range store'
 complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -l url -x -d 'where to connect'
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -s h -l host -x -d 'host of the node'
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -s p -l port -x -d 'its port for SQL'
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -s U -l username -x -d 'log in as this role'
+complete -c linera-dump -n '__fish_seen_subcommand_from sql schema' -l with-children -d 'partitions and child tables too'
 complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -s d -l database -x -d 'the database'
 complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema csv ndjson' -s t -l table -x -d 'the table'
 complete -c linera-dump -n '__fish_seen_subcommand_from sql csv ndjson' -l where -x -d 'only these rows'
@@ -45,5 +49,5 @@ complete -c linera-dump -l store-key -r -d 'key of an encrypted store'
 complete -c linera-dump -l values -d 'print values too'
 complete -c linera-dump -s F -l format -x -a 'table csv tsv json ndjson markdown vertical unaligned html' -d 'how to print'
 complete -c linera-dump -l no-header -d 'leave column names out'
-complete -c linera-dump -s h -l help -d help
+complete -c linera-dump -l help -d help
 complete -c linera-dump -l version -d version

@@ -244,6 +244,10 @@ static bool take_letters(struct parse *p, const char *letters)
     for (; *letters != '\0'; letters++) {
         const struct cli_option *o = find_letter(p->c, *letters);
 
+        if (o == NULL && *letters == 'h') {
+            cli_usage_error(p->c->program, "-h asks for help, and takes no host or other value");
+            return false;
+        }
         if (o == NULL) {
             cli_usage_error(p->c->program, "unknown option -%c", *letters);
             return false;
@@ -256,14 +260,15 @@ static bool take_letters(struct parse *p, const char *letters)
     return true;
 }
 
-/* A program may give -h another meaning, as psql's host. Without a value it still asks for help. */
+/* A program may give -h another meaning, as psql's host. Without a value it still asks for help.
+ * With one it never does: a script would take the help for its result. */
 static bool asks_for_help(const struct parse *p)
 {
     const char *word = p->argv[p->at];
     bool        has_value = p->at + 1 < p->argc && p->argv[p->at + 1][0] != '-';
 
     if (strcmp(word, "-h") == 0)
-        return !has_value || find_letter(p->c, 'h') == NULL;
+        return !has_value;
     return strcmp(word, "--help") == 0;
 }
 

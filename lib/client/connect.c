@@ -149,6 +149,28 @@ static bool is_in_founders_database(PGconn *conn)
     return found;
 }
 
+static bool has_user_relations(PGconn *conn)
+{
+    SCOPED(buf) struct buf query = {0};
+
+    buf_printf(&query,
+               "SELECT FROM pg_catalog.pg_class WHERE oid >= %d AND relpersistence <> 't' LIMIT 1",
+               OID_FIRST_USER);
+    PGresult *r = PQexec(conn, buf_cstr(&query));
+    bool      found = PQntuples(r) == 1;
+
+    PQclear(r);
+    return found;
+}
+
+void connect_explain_default(const char *program, const PGconn *conn)
+{
+    fprintf(stderr,
+            "%s: this is database \"%s\"; psql and pg_dump default to \"%s\", which has tables of "
+            "its own; -d chooses the database\n",
+            program, PQdb(conn), PQuser(conn));
+}
+
 /* The target may borrow from the buffers afterwards. */
 static void prefer_nearest(struct connect_target *t, struct buf *hosts, struct buf *ports)
 {
@@ -180,6 +202,8 @@ PGconn *connect_attempt(const struct connect_target *t)
     conn = connect_once(&fallback);
     if (names_database(t) || !(lacks_database(conn) || is_in_founders_database(conn)))
         return conn;
+    if (t->differs_from_psql != NULL && PQstatus(conn) == CONNECTION_OK)
+        *t->differs_from_psql = has_user_relations(conn);
     PQfinish(conn);
     fallback.database = DATABASE_DEFAULT;
     return connect_once(&fallback);

@@ -17,7 +17,9 @@ struct connect_target {
     const char *program;
     const char *url; /* NULL: LINERA_URL, unless `host` or `port` names another server */
     const char *host, *port, *user, *database, *password; /* each overrides its part of the URL */
-    bool nearest; /* connect_attempt() tries the nearest of several hosts first (nearest.h) */
+    bool  nearest; /* connect_attempt() tries the nearest of several hosts first (nearest.h) */
+    /* May be NULL. Set if connect_attempt() chooses defaultdb although psql's default has tables. */
+    bool *differs_from_psql;
 };
 
 /* Arguments for PQconnectdbParams() and PQconnectStartParams(), with expand_dbname 1. The values
@@ -34,6 +36,9 @@ void connect_words(const struct connect_target *t, struct connect_words *out);
  * a failed connection (PQstatus(), connect_failure()), or NULL without memory; the caller ends it
  * with PQfinish(). */
 PGconn *connect_attempt(const struct connect_target *t);
+
+/* Name both databases on standard error, for a connection that `differs_from_psql`. */
+void connect_explain_default(const char *program, const PGconn *conn);
 
 /* As connect_attempt(), with `flag` as the URL. On success *out belongs to the caller; on error
  * *out is NULL. The code of the error leads cli_fail() to the exit code that fits. */

@@ -61,9 +61,9 @@ int main(int argc, char **argv)
         if (strcmp(argv[1], verbs[i].name) == 0)
             return cli_finish(PROGRAM, verbs[i].run(argc - 1, argv + 1));
     }
-    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0)
+    if (strcmp(argv[1], "--help") == 0 || (strcmp(argv[1], "-h") == 0 && argc == 2))
         return print_help();
-    if (argv[1][0] == '-' && !cli_parse(&cli, 2, argv, &positional, &count, &code))
+    if (argv[1][0] == '-' && !cli_parse(&cli, argc, argv, &positional, &count, &code))
         return code; /* --version, or an option without a verb */
     return refuse(argv[1]);
 }

@@ -140,6 +140,19 @@ static const char *path_of(const struct export_run *e, const struct relation *r)
                         e->format == FILE_CSV ? "csv" : "ndjson");
 }
 
+static status warn_of_policies(PGconn *conn, const struct relation *r, const char *name)
+{
+    PGresult *result;
+
+    TRY_RETURN(server_query(conn, "SELECT WHERE pg_catalog.row_security_active($1::pg_catalog.oid)",
+                            r->oid, &result));
+    if (PQntuples(result) > 0)
+        fprintf(stderr, PROGRAM ": %s may be incomplete: row-level security applies to this role\n",
+                name);
+    PQclear(result);
+    return STATUS_OK;
+}
+
 static status add_task(struct export_run *e, PGconn *conn, const struct relation *r)
 {
     const struct transfer_options *o = e->options;
@@ -172,7 +185,7 @@ static status add_task(struct export_run *e, PGconn *conn, const struct relation
         t.partial = arena_printf(e->arena, "%s.partial", t.path);
     }
     e->tasks[e->task_count++] = t;
-    return STATUS_OK;
+    return warn_of_policies(conn, r, t.table);
 }
 
 static status make_tasks(struct export_run *e, PGconn *conn)

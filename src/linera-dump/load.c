@@ -33,6 +33,14 @@ static struct load *load_of(struct import_sink *sink)
 
 /* ---- COPY ---- */
 
+/* An error that a trigger or function raises on purpose, unless its class blames the server. */
+static bool is_raised(const char *sqlstate, const char *context)
+{
+    return strncmp(sqlstate, "P0", 2) == 0 ||
+           (context != NULL && memmem(context, strcspn(context, "\n"), " at RAISE", 9) != NULL &&
+            strstr("08 40 53 57 58 XX", (char[]){sqlstate[0], sqlstate[1], '\0'}) == NULL);
+}
+
 /* The context is: COPY table, line 7, column price: "text". */
 static struct refusal read_refusal(struct load *l, const PGresult *result, struct buf *text)
 {
@@ -44,13 +52,14 @@ static struct refusal read_refusal(struct load *l, const PGresult *result, struc
 
     if (sqlstate == NULL)
         return r;
+    bool is_refused_by_routine = is_raised(sqlstate, context);
     buf_printf(text, "COPY %s, line ", l->table->name);
     if (context != NULL && (context = strstr(context, buf_cstr(text))) != NULL)
         r.row = strtoull(context + text->size, &rest, 10);
     bool is_in_value = rest != NULL && strncmp(rest, ", column ", 9) == 0;
     /* Bad data and constraints; limits of a key or row; the syntax of types like tsquery. */
-    if (strncmp(sqlstate, "22", 2) != 0 && strncmp(sqlstate, "23", 2) != 0 &&
-        !(r.row > 0 && strncmp(sqlstate, "54", 2) == 0) &&
+    if (!is_refused_by_routine && strncmp(sqlstate, "22", 2) != 0 &&
+        strncmp(sqlstate, "23", 2) != 0 && !(r.row > 0 && strncmp(sqlstate, "54", 2) == 0) &&
         !(is_in_value && strncmp(sqlstate, "42", 2) == 0))
         return r;
     buf_reset(text);
@@ -90,6 +99,7 @@ static status copy_end(struct load *l, const char *cause, struct buf *text, stru
     l->is_copying = false;
     PQputCopyEnd(l->conn, cause);
     PGresult *result = PQgetResult(l->conn);
+    l->stored += strtoull(PQcmdTuples(result), NULL, 10);
     *out = read_refusal(l, result, text);
     status st = out->reason != NULL ? STATUS_OK : connect_result(l->conn, result);
     for (; result != NULL;
@@ -304,7 +314,7 @@ static status begin(struct import_sink *sink, const struct target *columns, size
     struct load *l = load_of(sink);
 
     make_statements(l, columns, count);
-    l->rows = l->rejected = 0;
+    l->rows = l->rejected = l->stored = 0;
     l->window = BATCH_ROWS;
     if (l->rejects != NULL) {
         rewind(l->rejects);
@@ -356,5 +366,9 @@ void load_deinit(struct load *l)
 
 status load_finish(struct load *l)
 {
-    return l->rejects != NULL ? send_batch(l) : end_statement(l);
+    TRY_RETURN(l->rejects != NULL ? send_batch(l) : end_statement(l));
+    if (!l->is_dry && l->stored < l->rows)
+        fprintf(stderr, PROGRAM ": rows that a trigger skipped or redirected: %" PRIu64 "\n",
+                l->rows - l->stored);
+    return STATUS_OK;
 }

@@ -259,6 +259,8 @@ static int run_transfer(unsigned verb, struct transfer_options *x, const char **
                                "--backup-id, --key and --backup-credentials need --backup");
     if (x->backup.url != NULL && (x->url != NULL || x->diff))
         return cli_usage_error(PROGRAM, "--url and --diff do not go with --backup");
+    if (x->backup.url != NULL && (x->host != NULL || x->port != NULL || x->user != NULL))
+        return cli_usage_error(PROGRAM, "--host, --port and --username do not go with --backup");
     if (x->backup.url != NULL)
         x->as_of = NULL; /* it chooses the moment of the backup */
     if (x->diff)
@@ -293,11 +295,23 @@ static const struct verb_option verb_options[] = {
      {"url", 0, CLI_TEXT, "URL", "where to connect; default LINERA_URL, then the PG* variables",
       NULL, &given.transfer.url}},
     {FOR_SERVER,
+     {"host", 'h', CLI_TEXT, "HOST", "the node's host; default 127.0.0.1", NULL,
+      &given.transfer.host}},
+    {FOR_SERVER,
+     {"port", 'p', CLI_TEXT, "PORT", "its port for SQL; default 5432", NULL, &given.transfer.port}},
+    {FOR_SERVER,
+     {"username", 'U', CLI_TEXT, "ROLE", "log in as this role; default your user name", NULL,
+      &given.transfer.user}},
+    {FOR_SERVER,
      {"database", 'd', CLI_TEXT, "NAME", "the database", NULL, &given.transfer.database}},
     {FOR_IMPORT | FOR_EXPORT,
      {"table", 't', CLI_LIST, "TABLE",
       "import: the table, default the file's name; else the tables, default all", NULL,
       &given.transfer.tables}},
+    {FOR_SQL | FOR_SCHEMA,
+     {"with-children", 0, CLI_FLAG, NULL,
+      "sql, schema: the partitions and child tables of --table too", NULL,
+      &given.transfer.with_children}},
     {FOR_ROWS,
      {"where", 0, CLI_TEXT, "CONDITION", "sql, csv, ndjson: only these rows of each table", NULL,
       &given.transfer.where}},

@@ -8,16 +8,24 @@
 
 status server_connect(const struct transfer_options *o, PGconn **out)
 {
+    static atomic_flag    has_explained = ATOMIC_FLAG_INIT;
+    bool                  differs_from_psql = false;
     bool                  is_url = o->database != NULL && connect_is_url(o->database);
     struct connect_target target = {.program = PROGRAM,
                                     .url = is_url ? o->database : o->url,
-                                    .database = is_url ? NULL : o->database};
+                                    .database = is_url ? NULL : o->database,
+                                    .host = o->host,
+                                    .port = o->port,
+                                    .user = o->user,
+                                    .differs_from_psql = &differs_from_psql};
 
     *out = connect_attempt(&target);
     if (*out == NULL)
         return STATUS_OOM;
     if (PQstatus(*out) != CONNECTION_OK)
         return connect_failure(*out);
+    if (differs_from_psql && !atomic_flag_test_and_set(&has_explained))
+        connect_explain_default(PROGRAM, *out);
     /* With YMD the server refuses 01/02/2024 within a range or an array, and does not guess. */
     return connect_query(
         *out,
@@ -298,7 +306,7 @@ status relation_columns(PGconn *conn, struct arena *a, const struct relation *r,
         t->has_sequence = is_true(result, i, AT_SEQUENCE);
         out->written[i] = (struct written_column){
             t->name, known_type(PQgetvalue(result, i, is_array ? AT_ELEMENT : AT_BUILT_IN)).kind,
-            is_array};
+            is_array, t->role == ROLE_TEXT};
     }
     PQclear(result);
     return STATUS_OK;

@@ -67,19 +67,35 @@ static const char *chosen_tables(const struct snapshot *s)
     return arena_printf(s->arena, "{%s}", buf_cstr(&list));
 }
 
+/* The tables of the array $1, and all below them. */
+#define FAMILY                                                                                     \
+    "WITH RECURSIVE family (oid) AS (SELECT unnest($1::oid[]) UNION SELECT inhrelid FROM "         \
+    "pg_inherits JOIN family ON oid = inhparent) "
+
+static status note_missing_children(PGconn *conn, const char *tables, struct buf *notes)
+{
+    PGresult *result;
+
+    TRY_RETURN(server_query(
+        conn,
+        FAMILY "SELECT string_agg(name, ', ' ORDER BY name) FROM (SELECT oid::regclass::text AS "
+               "name FROM family WHERE oid <> ALL ($1::oid[])) missing",
+        tables, &result));
+    if (!PQgetisnull(result, 0, 0))
+        buf_printf(notes,
+                   "these partitions or child tables are left out, with their rows: %s; "
+                   "--with-children includes them\n",
+                   PQgetvalue(result, 0, 0));
+    PQclear(result);
+    return STATUS_OK;
+}
+
 /* Replace the array of OIDs by one that has the tables below them too. */
 static status add_children(struct snapshot *s, PGconn *conn, const char **tables)
 {
     PGresult *result;
 
-    TRY_RETURN(connect_query(
-        conn,
-        arena_printf(s->arena,
-                     "WITH RECURSIVE family (oid) AS (SELECT unnest('%s'::oid[]) UNION SELECT "
-                     "inhrelid FROM pg_inherits JOIN family ON oid = inhparent) "
-                     "SELECT array_agg(oid) FROM family",
-                     *tables),
-        &result));
+    TRY_RETURN(server_query(conn, FAMILY "SELECT array_agg(oid) FROM family", *tables, &result));
     *tables = arena_strdup(s->arena, PQgetvalue(result, 0, 0));
     PQclear(result);
     return STATUS_OK;
@@ -95,13 +111,15 @@ static status survey(struct snapshot *s, PGconn *conn, bool *is_same)
 
     /* Names and times in the options are read with the user's own settings. */
     TRY_RETURN(connect_query(conn, "SET TimeZone = 'UTC'; " EMPTY_PATH, NULL));
-    if (o->with_children)
+    if (o->with_children && request.tables != NULL)
         TRY_RETURN(add_children(s, conn, &request.tables));
     status st = schema_read(conn, s->arena, &request, &r->schema);
     *is_same = slice_eq(buf_slice(&old.before), buf_slice(&r->schema.before)) &&
                slice_eq(buf_slice(&old.after), buf_slice(&r->schema.after));
     schema_deinit(&old);
     TRY_RETURN(st);
+    if (request.tables != NULL)
+        TRY_RETURN(note_missing_children(conn, request.tables, &r->schema.notes));
     return connect_query(conn, "RESET TimeZone; RESET search_path", NULL);
 }
 

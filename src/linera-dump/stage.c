@@ -157,9 +157,10 @@ status stage_begin(struct stage *s, const struct transfer_options *o, bool with_
     s->options.url = url_of(&s->node, x.database);
     s->options.database = NULL;
     s->options.backup_time = x.time;
-    s->options.with_children = x.only_table != NULL && o->tables.count == 0;
-    if (s->options.with_children)
+    if (x.only_table != NULL && o->tables.count == 0) {
         s->options.tables = (struct cli_list){{x.only_table}, 1};
+        s->options.with_children = true;
+    }
     if (o->roles && x.founder != NULL) {
         s->options.prelude = founder_statements(a, x.founder);
         *job_count = x.founder->can_login ? *job_count : 1;

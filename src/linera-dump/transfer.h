@@ -15,7 +15,7 @@
 
 /* The command line, as it was given. */
 struct transfer_options {
-    const char     *url, *database;
+    const char     *url, *host, *port, *user, *database;
     struct cli_list tables;
     bool            escape_formulas, no_header;
 
@@ -26,10 +26,9 @@ struct transfer_options {
     bool            header, pad_rows, keep_empty_rows, dry_run;
 
     const char *where, *as_of, *output, *jobs, *target;
-    bool        roles, diff;
+    bool        roles, diff, with_children;
 
     struct backup_options backup;
-    bool        with_children; /* set by stage_begin(): the one table stands for all below it too */
     const char *prelude; /* set by stage_begin(): statements for the first connection, or NULL */
     const char *backup_time; /* likewise: the moment that was restored, or NULL */
 };
@@ -175,6 +174,7 @@ struct load {
     struct entry *entries;
     size_t        entry_count, entry_capacity, window;
     uint64_t      statement_size;
+    uint64_t      stored; /* rows, as the server counts them */
     bool          is_copying, shows_progress;
 };
 

@@ -34,8 +34,10 @@ static void connected(struct shell *s)
 }
 
 /* Asks for a password if the node wants one that nothing else supplies. */
-static PGconn *attempt(const struct shell *s, struct connect_target t)
+static PGconn *attempt(const struct shell *s, struct connect_target t, bool *differs_from_psql)
 {
+    t.differs_from_psql = differs_from_psql;
+
     SCOPED(buf) struct buf prompt = {0};
     PGconn                *conn = connect_attempt(&t);
     char                  *password;
@@ -74,13 +76,15 @@ static const char *advice_for(const PGconn *conn, status failure)
 
 enum cli_exit shell_connect(struct shell *s, const struct connect_target *t)
 {
-    PGconn       *conn = attempt(s, *t);
+    bool          differs_from_psql = false;
+    PGconn       *conn = attempt(s, *t, &differs_from_psql);
     status        st;
     enum cli_exit code;
 
     if (PQstatus(conn) == CONNECTION_OK) {
         PQfinish(s->conn);
         s->conn = conn;
+        s->differs_from_psql = differs_from_psql;
         connected(s);
         return CLI_DONE;
     }

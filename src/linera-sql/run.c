@@ -199,6 +199,17 @@ static bool confirm_rows(struct shell *s, PGresult *r)
     return true;
 }
 
+/* A missing table, schema, function or type may be in the database that psql opens. */
+static void suggest_other_database(struct shell *s, const PGresult *error)
+{
+    const char *state = PQresultErrorField(error, PG_DIAG_SQLSTATE);
+
+    if (!s->differs_from_psql || state == NULL || strstr("42P01 3F000 42883 42704", state) == NULL)
+        return;
+    connect_explain_default(PROGRAM, s->conn);
+    s->differs_from_psql = false;
+}
+
 static bool show(struct shell *s, PGresult *r)
 {
     switch (PQresultStatus(r)) {
@@ -223,6 +234,7 @@ static bool show(struct shell *s, PGresult *r)
         if (s->input != NULL && s->input->name != NULL)
             fprintf(stderr, "%s:%d: ", s->input->name, s->input->line);
         message_put(PQresultErrorMessage(r));
+        suggest_other_database(s, r);
         return false;
     }
 }

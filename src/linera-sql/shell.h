@@ -76,13 +76,14 @@ struct go_options {
 };
 
 struct shell {
-    PGconn           *conn;
-    PGcancel         *cancel;
-    bool              interactive;
-    bool              stop_on_error;
-    bool              single_transaction;
-    bool              never_asks; /* for a password */
-    bool              timing;
+    PGconn   *conn;
+    bool      differs_from_psql; /* see struct connect_target; false once that was explained */
+    PGcancel *cancel;
+    bool      interactive;
+    bool      stop_on_error;
+    bool      single_transaction;
+    bool      never_asks; /* for a password */
+    bool      timing;
     struct printing   print;
     FILE             *out;       /* \o */
     bool              out_pipe;  /* it is a program's input */

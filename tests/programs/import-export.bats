@@ -170,6 +170,38 @@ SQL
 4,a=b" ]
 }
 
+@test "--escape-formulas quotes texts that look like values, and linera-sql has it too" {
+    q "create table t (s1 text); insert into t values ('0042'), ('3/4'), ('TRUE'), ('s1'), (''); create table copy (like t)"
+    linera-dump csv -t t --escape-formulas >t.csv
+    refute grep -v '^"' t.csv
+    linera-dump import t.csv -t copy --escape-formulas
+    [ -z "$(q 'table t except table copy')" ]
+    linera-dump csv -t t | grep -x 0042
+    query="select '=A1' as \"@a\", -1 as n, '0042' as s"
+    [ "$(linera-sql -F csv -c "$query")" = $'@a,n,s\n=A1,-1,0042' ]
+    [ "$(linera-sql -F csv --escape-formulas -c "$query")" = $'"\'@a",n,s\n"\'=A1",-1,"0042"' ]
+    [ "$(linera-sql --escape-formulas -c "$query")" = $'\'=A1\t-1\t0042' ]
+}
+
+@test "a row that a trigger refuses is a bad row, and rows that it skips are counted" {
+    q "create table t (n int); create function judge() returns trigger language plpgsql as \$\$ begin
+           if new.n = 2 then raise 'two'; end if;
+           if new.n = 3 then raise 'three' using errcode = 'U0003'; end if;
+           assert new.n <> 4;
+           if new.n = 5 and tg_when = 'AFTER' then raise insufficient_privilege; end if;
+           if new.n = 6 then return null; end if;
+           return new; end \$\$;
+       create trigger early before insert on t for each row execute function judge();
+       create trigger late after insert on t for each row execute function judge()"
+    { echo n; seq 7; } >t.csv
+    dump import t.csv
+    [[ $status -eq 1 && $stderr == *'line 3: two'* ]]
+    dump import t.csv --rejects bad.csv
+    [[ $status -eq 0 && $stderr == *'a trigger skipped or redirected: 1'* ]]
+    [ "$(cut -d, -f1 bad.csv | xargs)" = 'line 3 4 5 6' ]
+    [ "$(q 'table t order by 1' | xargs)" = '1 7' ]
+}
+
 @test "all tables are of one moment, with any number of jobs, also of the past" {
     q "create table a as select i, repeat('x', 100) from generate_series(1, 5000) i; create table b as select 1 as i; create table c as select 1 as i"
     q 'analyze'

@@ -1,0 +1,68 @@
+#!/usr/bin/env bats
+# A dump that holds less than its user expects says so.
+# bats file_tags=fast
+bats_require_minimum_version 1.5.0
+load common
+
+setup() { unset LINERA_URL; }
+dump() { run -0 --separate-stderr linera-dump "$@"; }
+
+@test "--table names the partitions and children that it leaves out, and --with-children adds them" {
+    start_node
+    q "create table p (k int, s text) partition by list (k); create table mid partition of p for values in (1) partition by list (s);
+       create table leaf partition of mid default; insert into p values (1, 'in leaf');
+       create table base (k int); create table heir () inherits (base)"
+    dump sql -t p -t base
+    [[ $stderr == *'partitions or child tables'*'public.heir, public.leaf, public.mid; --with-children'* ]]
+    dump schema -t p -t mid
+    [[ $stderr == *': public.leaf;'* ]]
+    dump sql -t p -t mid -t leaf
+    [ -z "$stderr" ]
+    dump sql -t p --with-children
+    [ -z "$stderr" ]
+    linera-dump restore -d defaultdb <<<"$output"
+    [ "$(PGDATABASE=defaultdb q 'table p')" = '1|in leaf' ]
+}
+
+@test "an export warns when policies hide rows" {
+    start_node
+    q 'create table t as select 1 a; alter table t enable row level security; create role ann login; grant select on t to ann'
+    dump csv -t t -U ann
+    [[ $stderr == *'"public"."t"'*'row-level security'* ]]
+    dump csv -t t
+    [ -z "$stderr" ]
+}
+
+@test "-h HOST is the host or a usage error, never help with exit code 0" {
+    start_node
+    q 'create table t as select 1 a'
+    unset PGHOST PGUSER
+    dump sql -h 127.0.0.1 -p "$SQL_PORT" -U postgres
+    [[ $output == *'COPY public.t'* ]]
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    run -2 linera-admin doctor -h 127.0.0.1
+    run -2 linera-bench run kv -h 127.0.0.1
+    run -2 linera-chaos -h 127.0.0.1 check
+    run -2 linera-dump store . -h 127.0.0.1
+    for program in linera-{dump,admin,bench,chaos}; do
+        run -0 "$program" -h
+        [[ $output == Usage:* ]]
+    done
+}
+
+@test "programs that default to defaultdb name psql's default database once that has tables" {
+    start_node mem: --user ann
+    export PGUSER=ann
+    unset PGDATABASE
+    dump sql
+    [ -z "$stderr" ]
+    q 'create table t (a int)'
+    linera-sql -c 'create table a (a int); create table b (b int)'
+    dump sql --jobs 2
+    [[ ${#stderr_lines[@]} -eq 1 && $stderr == *'"defaultdb"'*'"ann"'* ]]
+    run -1 linera-sql -c 'table t'
+    [[ $output == *'"defaultdb"'*'"ann"'* ]]
+    [ "$(linera-sql -c 'select 1' 2>&1)" = 1 ]
+    dump sql defaultdb
+    [ -z "$stderr" ]
+}
