@@ -1,10 +1,17 @@
 #include "objstore/s3_settings.h"
 
+#include <cjson/cJSON.h>
+
 #include "base/ascii.h"
 #include "env/file.h"
+#include "env/secret_command.h"
 #include "env/system_file.h"
 
-enum { FILE_SIZE_MAX = 256 << 10 };
+enum {
+    FILE_SIZE_MAX = 256 << 10,
+    OUTPUT_SIZE_MAX = 16 << 10,
+    PROCESS_TIMEOUT_US = 10 * 1000 * 1000
+};
 
 /* Each role has its own keys. The other settings are shared. */
 static const struct setting {
@@ -16,6 +23,7 @@ static const struct setting {
     {"aws_secret_access_key", "SECRET_ACCESS_KEY", NULL, offsetof(struct s3_settings, secret),
      true},
     {"aws_session_token", "SESSION_TOKEN", NULL, offsetof(struct s3_settings, token), true},
+    {"credential_process", NULL, NULL, offsetof(struct s3_settings, process), true},
     {"region", "REGION", "AWS_DEFAULT_REGION", offsetof(struct s3_settings, region), false},
     {"endpoint_url", "ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", offsetof(struct s3_settings, endpoint),
      false},
@@ -47,7 +55,7 @@ static bool is_endpoint(const char *text)
 
 static status complete(struct s3_settings *s, enum objstore_role role)
 {
-    if (s->key_id == NULL || s->secret == NULL) {
+    if ((s->key_id == NULL || s->secret == NULL) && s->process == NULL) {
         if (role == OBJSTORE_RETENTION)
             return status_hint(
                 status_new(ST_CONFIG_ERROR,
@@ -125,7 +133,10 @@ status s3_settings_parse(struct arena *a, slice text, enum objstore_role role,
 
 static status read_variables(struct arena *a, enum objstore_role role, struct s3_settings *out)
 {
+    *out = (struct s3_settings){0};
     for (const struct setting *s = settings; s < settings + ARRAY_LEN(settings); s++) {
+        if (s->variable == NULL)
+            continue;
         const char *start = s->is_key && role == OBJSTORE_RETENTION ? "LINERA_RETENTION_" : "AWS_";
         const char *value = system_variable(arena_printf(a, "%s%s", start, s->variable));
 
@@ -134,6 +145,35 @@ static status read_variables(struct arena *a, enum objstore_role role, struct s3
         *value_of(out, s) = arena_strdup(a, value);
     }
     return complete(out, role);
+}
+
+static const char *text_member(struct arena *a, const cJSON *object, const char *name)
+{
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(object, name));
+
+    return text != NULL && text[0] != '\0' ? arena_strdup(a, text) : NULL;
+}
+
+/* Expiration is not needed: the command runs again when the server refuses the keys. */
+static status MAY_YIELD run_process(struct env *env, struct arena *a, enum objstore_role role,
+                                    struct s3_settings *s)
+{
+    struct secret_command how = {.noun = "key for S3", .timeout_us = PROCESS_TIMEOUT_US};
+    char                 *output = arena_alloc(a, OUTPUT_SIZE_MAX);
+    size_t                size;
+    cJSON                *keys;
+
+    TRY_RETURN(secret_command_await(env, &how, s->process, output, OUTPUT_SIZE_MAX, &size));
+    keys = size <= OUTPUT_SIZE_MAX ? cJSON_ParseWithLength(output, size) : NULL;
+    s->key_id = text_member(a, keys, "AccessKeyId");
+    s->secret = text_member(a, keys, "SecretAccessKey");
+    s->token = text_member(a, keys, "SessionToken");
+    cJSON_Delete(keys);
+    if (s->key_id == NULL || s->secret == NULL)
+        return status_new(
+            ST_CONFIG_ERROR,
+            "credential_process must print a JSON object with AccessKeyId and SecretAccessKey");
+    return complete(s, role);
 }
 
 status s3_settings_read(struct env *env, struct arena *a, const char *file, enum objstore_role role,
@@ -148,8 +188,11 @@ status s3_settings_read(struct env *env, struct arena *a, const char *file, enum
     before = env_set_file_lane(env, ENV_LANE_IO);
     st = env_file_read_all(env, file, FILE_SIZE_MAX, a, &text);
     env_set_file_lane(env, before);
-    if (st_ok(st))
-        return s3_settings_parse(a, text, role, out);
+    if (st_ok(st)) {
+        TRY_RETURN(s3_settings_parse(a, text, role, out));
+        return out->key_id != NULL && out->secret != NULL ? STATUS_OK
+                                                          : run_process(env, a, role, out);
+    }
     /* UNDEFINED_FILE would say that an object is missing. */
     refusal = status_new(ST_CONFIG_ERROR, "could not read the credentials for S3: %s",
                          status_message(st));

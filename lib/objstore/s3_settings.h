@@ -8,13 +8,14 @@ struct s3_settings {
     const char *key_id, *secret, *region;
     const char *addressing_style;           /* "auto", "path" or "virtual" */
     const char *token, *endpoint, *ca_file; /* may be NULL */
+    const char *process;                    /* prints the keys if none are given; may be NULL */
 };
 
 /* From `file`, or with NULL from the environment. Texts are in `a`. CONFIG_ERROR, which quotes no
  * value. */
 status MAY_YIELD s3_settings_read(struct env *env, struct arena *a, const char *file,
                                   enum objstore_role role, struct s3_settings *out) MUST_CHECK;
-/* The same from the content of a file. */
+/* The same from the content of a file. It runs no command, so the keys may be NULL. */
 status           s3_settings_parse(struct arena *a, slice text, enum objstore_role role,
                                    struct s3_settings *out) MUST_CHECK;
 

@@ -28,7 +28,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     st =
         s3_settings_parse(a, text, size % 2 == 0 ? OBJSTORE_WRITER : OBJSTORE_RETENTION, &settings);
     if (st_ok(st)) {
-        ASSERT(strpbrk(settings.key_id, "\r\n") == NULL);
+        ASSERT(settings.key_id != NULL ? strpbrk(settings.key_id, "\r\n") == NULL
+                                       : settings.process != NULL);
         ASSERT(settings.token == NULL || strpbrk(settings.token, "\r\n") == NULL);
         ASSERT(settings.endpoint == NULL || strpbrk(settings.endpoint, "@\r\n") == NULL);
     }

@@ -116,6 +116,23 @@ store() { "$CLIENT" "${CREDENTIALS:-$S3_CREDENTIALS}" "$URL" "$@"; }
     grep -q '^PUT 403 ' "$S3_LOG"
 }
 
+@test "credential_process prints the keys, and runs again when they are refused" {
+    needs_client
+    echo '{"Version": 1, "AccessKeyId": "writer", "SecretAccessKey": "expired"}' >current
+    sed s/expired/writer-secret/ current >next
+    printf 'endpoint_url = %s\ncredential_process = cat current && cp next current\n' "$S3_ENDPOINT" >keys
+    CREDENTIALS=keys store put x keys
+    [ "$(cut -d' ' -f2 "$S3_LOG" | xargs)" = '403 200' ]
+    CREDENTIALS=keys run -1 store remove x
+    [[ $output == "CONFIG_ERROR: the credentials that may delete"* ]]
+    echo writer-secret >current
+    CREDENTIALS=keys run -1 store get x
+    [[ $output == CONFIG_ERROR:*JSON* && $output != *writer* ]]
+    rm current
+    CREDENTIALS=keys run -1 store get x
+    [[ $output == *'ended with 1' ]]
+}
+
 @test "a request to a server that does not answer can be cancelled" {
     needs_client
     s3_fault stall
