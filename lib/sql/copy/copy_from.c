@@ -365,11 +365,17 @@ static status insert_all(struct source *f, uint64_t *rows)
     runner_deinit(&r);
     if (st_ok(st) || (!f->given && f->feed.failed_line == 0))
         return st;
+    const char *of_routines = arena_strdup(c->arena, status_fields(st)->context);
+
+    st = status_context(st, "%s", "");
     /* PostgreSQL enters rows into indexes in bulk, when it has forgotten their text. The text of an
      * earlier line is gone here too. */
     if (!c->options.binary && status_code(st) != ST_UNIQUE_VIOLATION && f->feed.failed_line == 0)
         st = with_text(st, "", f->line);
-    return in_line(f, st);
+    st = in_line(f, st);
+    if (of_routines == NULL || status_fields(st)->context == NULL)
+        return st;
+    return status_context(st, "%s\n%s", of_routines, status_fields(st)->context);
 }
 
 status copy_from(struct copy *c, slice text, uint64_t *rows)
