@@ -42,6 +42,21 @@ refused() { # CODE TEXT ARGUMENT...
     refused 4 'no key was given' schema every --backup "$URL"
 }
 
+@test "constants that name operators, functions and collations are dumped under any search path, after their objects" {
+    new_node
+    q "create type mood as enum ('ok'); create function alike(mood, mood) returns bool return true; create collation plain from \"C\";
+       create operator ~=~ (function = alike, leftarg = mood, rightarg = mood); create table t (o regoper default '~=~');
+       create view a as select '~=~'::regoper o, '~=~(mood,mood)'::regoperator s, '{~=~}'::regoper[] l, 'plain'::regcollation c;
+       create view a0 as select 'alike'::regproc p; alter collation plain rename to simple"
+    run -1 q 'drop operator ~=~ (mood, mood)'
+    create
+    same sql postgres
+    linera-dump sql postgres --backup "$URL" | linera-dump restore -d defaultdb
+    [ "$(PGDATABASE=defaultdb q 'select * from a, a0')" = '~=~|~=~(mood,mood)|{~=~}|simple|alike' ]
+    q "create view overloaded as select '551'::regoper o, '1397'::regproc p"
+    [ "$(q 'table overloaded')" = 'pg_catalog.+|pg_catalog.abs' ]
+}
+
 @test "--table, --where, views and --as-of read what they need, and no other rows" {
     new_node
     make_shop

@@ -65,6 +65,24 @@ static bool has_point(const struct buf *b)
     return memchr(b->data, '.', b->size) != NULL || memchr(b->data, 'e', b->size) != NULL;
 }
 
+/* A stored text depends on the function, operator or collation that a constant names. */
+static void put_dependency(struct deparse *d, const struct expr *e)
+{
+    enum object_kind kind;
+
+    if (e->type == OID_REGPROC || e->type == OID_REGPROCEDURE)
+        kind = OBJECT_ROUTINE;
+    else if (e->type == OID_REGOPER || e->type == OID_REGOPERATOR)
+        kind = OBJECT_OPERATOR;
+    else if (e->type == OID_REGCOLLATION)
+        kind = OBJECT_COLLATION;
+    else
+        return;
+    const struct named_desc *n = catalog_peek_named(d->c->catalog, (uint32_t)e->constant.value.i);
+    if (n != NULL && n->kind == kind)
+        buf_printf(d->out, "/*%s*/", stored_object_name(d->a, n->oid));
+}
+
 /* Prints the value, and tells whether it would be read as one of its type without a label. */
 static bool put_value(struct deparse *d, const struct expr *e)
 {
@@ -91,6 +109,8 @@ static bool put_value(struct deparse *d, const struct expr *e)
     }
     if (!d->qualify || !ts_put_stored_constant(d->c, d->a, e->type, e->constant.value.i, d->out))
         put_literal(d, buf_slice(&text));
+    if (d->qualify && d->c->catalog != NULL)
+        put_dependency(d, e);
     return e->type == OID_UNKNOWN;
 }
 

@@ -280,7 +280,7 @@ static bool is_second_function(uint32_t oid, struct novelty *n)
     return !second_release_lacks_function(oid) || found(n, "function", function_by_oid(oid)->name);
 }
 
-/* Values of regproc and regprocedure are printed as names. */
+/* A value of regproc or regprocedure must name a function that the release has. */
 static bool is_second_constant(const struct expr *e, struct novelty *n)
 {
     const struct type *t = type_by_oid(type_base_oid(e->type));

@@ -549,11 +549,11 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
     }
 }
 
-static bool may_be_renamed(uint32_t type, uint32_t oid)
+/* A name would not do if it can change, depends on the search path, or is overloaded. */
+static bool is_stored_as_number(uint32_t type, uint32_t oid)
 {
-    return type == OID_REGCLASS || type == OID_REGNAMESPACE || type == OID_REGROLE ||
-           ((type == OID_REGTYPE || type == OID_REGPROC || type == OID_REGPROCEDURE) &&
-            type_oid_is_user(oid));
+    return (type != OID_REGTYPE && type != OID_REGPROCEDURE && type != OID_REGCOLLATION) ||
+           type_oid_is_user(oid);
 }
 
 status reg_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
@@ -565,7 +565,7 @@ status reg_output(struct sql_context *c, const struct type *t, datum v, struct b
         buf_append_cstr(out, t->oid == OID_REGOPER || t->oid == OID_REGOPERATOR ? "0" : "-");
         return STATUS_OK;
     }
-    if (c == NULL || !c->settings.is_for_storage || !may_be_renamed(t->oid, (uint32_t)v.i))
+    if (c == NULL || !c->settings.is_for_storage || !is_stored_as_number(t->oid, (uint32_t)v.i))
         TRY_RETURN(output_name(c, t->oid, (uint32_t)v.i, out, &found));
     return found ? STATUS_OK : oid_output(c, t, v, out);
 }

@@ -8,6 +8,24 @@ static status accept_any(UNUSED struct sql_context *c, UNUSED const struct type 
     return STATUS_OK;
 }
 
+/* Releases up to 1.0-alpha stored these names without a schema that was on the search path. A dump has
+ * an empty path, so try the default one. Takes `failure`. */
+static status retry_in_public(struct sql_context *c, struct arena *a, const struct type *t,
+                              slice text, status failure, datum *out)
+{
+    if (t->oid != OID_REGOPER && t->oid != OID_REGOPERATOR && t->oid != OID_REGCOLLATION)
+        return failure;
+    status st =
+        t->input(c, a, t, slice_cstr(arena_printf(a, "public.%.*s", SLICE_FMT(text))), -1, out);
+
+    if (!st_ok(st)) {
+        st_clear(st);
+        return failure;
+    }
+    st_clear(failure);
+    return STATUS_OK;
+}
+
 status stored_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                     int32_t typmod, datum *out)
 {
@@ -23,5 +41,5 @@ status stored_input(struct sql_context *c, struct arena *a, const struct type *t
     status st = t->input(c, a, t, text, typmod, out);
 
     c->services = services;
-    return st;
+    return st_ok(st) ? st : retry_in_public(c, a, t, text, st, out);
 }
