@@ -72,21 +72,32 @@ static const char *chosen_tables(const struct snapshot *s)
     "WITH RECURSIVE family (oid) AS (SELECT unnest($1::oid[]) UNION SELECT inhrelid FROM "         \
     "pg_inherits JOIN family ON oid = inhparent) "
 
-static status note_missing_children(PGconn *conn, const char *tables, struct buf *notes)
-{
-    PGresult *result;
+/* What the user may expect with --table. Each query returns the names for the array $1. */
+static const struct omission {
+    const char *query, *what, *advice;
+} omissions[] = {
+    {FAMILY "SELECT oid::regclass::text FROM family WHERE oid <> ALL ($1::oid[]) ORDER BY 1",
+     "partitions or child tables are left out, with their rows", "--with-children includes them"},
+    {"SELECT DISTINCT tgfoid::regprocedure::text FROM pg_trigger WHERE tgrelid = ANY ($1::oid[]) "
+     "AND tgfoid >= 16384 AND NOT tgisinternal ORDER BY 1",
+     "trigger functions are left out", "the target needs them, and the functions that they call"},
+};
 
-    TRY_RETURN(server_query(
-        conn,
-        FAMILY "SELECT string_agg(name, ', ' ORDER BY name) FROM (SELECT oid::regclass::text AS "
-               "name FROM family WHERE oid <> ALL ($1::oid[])) missing",
-        tables, &result));
-    if (!PQgetisnull(result, 0, 0))
-        buf_printf(notes,
-                   "these partitions or child tables are left out, with their rows: %s; "
-                   "--with-children includes them\n",
-                   PQgetvalue(result, 0, 0));
+static status note_omission(PGconn *conn, const struct omission *o, const char *tables,
+                            struct buf *notes)
+{
+    SCOPED(buf) struct buf names = {0};
+    PGresult              *result;
+
+    TRY_RETURN(server_query(conn, o->query, tables, &result));
+    for (int i = 0; i < PQntuples(result); i++)
+        buf_printf(&names, "%s%s", i > 0 ? ", " : "", PQgetvalue(result, i, 0));
     PQclear(result);
+    for (size_t i = 0; i < names.size; i++)
+        if ((uint8_t)names.data[i] < ' ') /* a terminal would obey it */
+            names.data[i] = '?';
+    if (names.size > 0)
+        buf_printf(notes, "these %s: %s; %s\n", o->what, buf_cstr(&names), o->advice);
     return STATUS_OK;
 }
 
@@ -118,8 +129,8 @@ static status survey(struct snapshot *s, PGconn *conn, bool *is_same)
                slice_eq(buf_slice(&old.after), buf_slice(&r->schema.after));
     schema_deinit(&old);
     TRY_RETURN(st);
-    if (request.tables != NULL)
-        TRY_RETURN(note_missing_children(conn, request.tables, &r->schema.notes));
+    for (size_t i = 0; request.tables != NULL && i < ARRAY_LEN(omissions); i++)
+        TRY_RETURN(note_omission(conn, &omissions[i], request.tables, &r->schema.notes));
     return connect_query(conn, "RESET TimeZone; RESET search_path", NULL);
 }
 

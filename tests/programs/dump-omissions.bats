@@ -11,9 +11,10 @@ dump() { run -0 --separate-stderr linera-dump "$@"; }
     start_node
     q "create table p (k int, s text) partition by list (k); create table mid partition of p for values in (1) partition by list (s);
        create table leaf partition of mid default; insert into p values (1, 'in leaf');
-       create table base (k int); create table heir () inherits (base)"
+       create table base (k int); create table heir () inherits (base);
+       create function f() returns trigger language plpgsql as 'begin return new; end'; create trigger f after insert on base execute function f()"
     dump sql -t p -t base
-    [[ $stderr == *'partitions or child tables'*'public.heir, public.leaf, public.mid; --with-children'* ]]
+    [[ $stderr == *'partitions or child tables'*'public.heir, public.leaf, public.mid; --with-children'*'left out: public.f();'* ]]
     dump schema -t p -t mid
     [[ $stderr == *': public.leaf;'* ]]
     dump sql -t p -t mid -t leaf
