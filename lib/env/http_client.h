@@ -14,9 +14,6 @@ struct env_http_request {
     const char *const *headers;      /* "Name: value", ended by NULL */
     slice              body;
     const char        *ca_file; /* the only authorities to trust; NULL: the system's */
-    /* AWS's signature, version 4: "aws:amz:REGION:SERVICE". libcurl 7 signs the query as it stands,
-     * so sort and escape it, and give each name a "=". */
-    const char        *signature, *key_id, *secret;
     size_t             answer_size_max;
     unsigned           stall_s; /* without a connection, or with next to no progress */
 };
@@ -26,6 +23,7 @@ struct env_http_answer {
     struct buf body;
     bool       has_length;        /* else a broken connection may have cut the body unseen */
     char       content_range[80]; /* the header's value, or empty */
+    uint64_t   retry_after_s;     /* of the header Retry-After; 0: none */
 };
 
 /* OK for any complete answer. The caller ends out->body with buf_deinit(), also after an error.

@@ -67,19 +67,46 @@ static const char *chosen_tables(const struct snapshot *s)
     return arena_printf(s->arena, "{%s}", buf_cstr(&list));
 }
 
+/* The tables of the array $1, and all below them. */
+#define FAMILY                                                                                     \
+    "WITH RECURSIVE family (oid) AS (SELECT unnest($1::oid[]) UNION SELECT inhrelid FROM "         \
+    "pg_inherits JOIN family ON oid = inhparent) "
+
+/* What the user may expect with --table. Each query returns the names for the array $1. */
+static const struct omission {
+    const char *query, *what, *advice;
+} omissions[] = {
+    {FAMILY "SELECT oid::regclass::text FROM family WHERE oid <> ALL ($1::oid[]) ORDER BY 1",
+     "partitions or child tables are left out, with their rows", "--with-children includes them"},
+    {"SELECT DISTINCT tgfoid::regprocedure::text FROM pg_trigger WHERE tgrelid = ANY ($1::oid[]) "
+     "AND tgfoid >= 16384 AND NOT tgisinternal ORDER BY 1",
+     "trigger functions are left out", "the target needs them, and the functions that they call"},
+};
+
+static status note_omission(PGconn *conn, const struct omission *o, const char *tables,
+                            struct buf *notes)
+{
+    SCOPED(buf) struct buf names = {0};
+    PGresult              *result;
+
+    TRY_RETURN(server_query(conn, o->query, tables, &result));
+    for (int i = 0; i < PQntuples(result); i++)
+        buf_printf(&names, "%s%s", i > 0 ? ", " : "", PQgetvalue(result, i, 0));
+    PQclear(result);
+    for (size_t i = 0; i < names.size; i++)
+        if ((uint8_t)names.data[i] < ' ') /* a terminal would obey it */
+            names.data[i] = '?';
+    if (names.size > 0)
+        buf_printf(notes, "these %s: %s; %s\n", o->what, buf_cstr(&names), o->advice);
+    return STATUS_OK;
+}
+
 /* Replace the array of OIDs by one that has the tables below them too. */
 static status add_children(struct snapshot *s, PGconn *conn, const char **tables)
 {
     PGresult *result;
 
-    TRY_RETURN(connect_query(
-        conn,
-        arena_printf(s->arena,
-                     "WITH RECURSIVE family (oid) AS (SELECT unnest('%s'::oid[]) UNION SELECT "
-                     "inhrelid FROM pg_inherits JOIN family ON oid = inhparent) "
-                     "SELECT array_agg(oid) FROM family",
-                     *tables),
-        &result));
+    TRY_RETURN(server_query(conn, FAMILY "SELECT array_agg(oid) FROM family", *tables, &result));
     *tables = arena_strdup(s->arena, PQgetvalue(result, 0, 0));
     PQclear(result);
     return STATUS_OK;
@@ -95,13 +122,15 @@ static status survey(struct snapshot *s, PGconn *conn, bool *is_same)
 
     /* Names and times in the options are read with the user's own settings. */
     TRY_RETURN(connect_query(conn, "SET TimeZone = 'UTC'; " EMPTY_PATH, NULL));
-    if (o->with_children)
+    if (o->with_children && request.tables != NULL)
         TRY_RETURN(add_children(s, conn, &request.tables));
     status st = schema_read(conn, s->arena, &request, &r->schema);
     *is_same = slice_eq(buf_slice(&old.before), buf_slice(&r->schema.before)) &&
                slice_eq(buf_slice(&old.after), buf_slice(&r->schema.after));
     schema_deinit(&old);
     TRY_RETURN(st);
+    for (size_t i = 0; request.tables != NULL && i < ARRAY_LEN(omissions); i++)
+        TRY_RETURN(note_omission(conn, &omissions[i], request.tables, &r->schema.notes));
     return connect_query(conn, "RESET TimeZone; RESET search_path", NULL);
 }
 
