@@ -301,12 +301,20 @@ static status read_headers(struct reading *r, bool are_trailers)
     }
 }
 
+/* Load balancers and hand-written health checks often send these without a Host. */
+static bool is_probe(const struct http_request *q)
+{
+    return q->method == HTTP_GET &&
+           (strcmp(q->path, "/health") == 0 || strcmp(q->path, "/ready") == 0 ||
+            strcmp(q->path, "/metrics") == 0);
+}
+
 /* RFC 9112 §3.2. */
 static status settle_host(const struct reading *r)
 {
     const char **host = &r->request->host;
 
-    if (*host == NULL && !r->is_old)
+    if (*host == NULL && !r->is_old && !is_probe(r->request))
         return malformed(r, "the header Host is missing");
     if (r->authority != NULL)
         *host = r->authority;
