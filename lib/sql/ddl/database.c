@@ -4,6 +4,7 @@
 #include "cluster/version.h"
 #include "env/env.h"
 #include "sql/facts.h"
+#include "sql/catalog/automatic.h"
 #include "sql/catalog/builtin/virtual.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/statistics.h"
@@ -112,6 +113,7 @@ status ddl_create_schema(const struct ddl *d, const PgQuery__CreateSchemaStmt *s
     TRY_RETURN(ddl_check(d, ACL_ON_DATABASE, schema.database_oid, ACL_CREATE));
     TRY_RETURN(role_check_member(d, schema.owner_oid));
     TRY_RETURN(role_hold(d, schema.owner_oid));
+    TRY_RETURN(catalog_hold(d->v, OBJECT_DATABASE, schema.database_oid, false));
     schema.name = given(s->schemaname)
                       ? s->schemaname
                       : arena_strdup(d->a, catalog_peek_role(d->v, schema.owner_oid)->name);
@@ -289,29 +291,18 @@ status database_need_create(const struct ddl *d, const char *to)
                : status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to %s database", to);
 }
 
-status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
+/* Wait for the transactions that are creating something in the database, and keep new ones out. */
+static status hold_with_schemas(const struct ddl *d, uint32_t database)
 {
-    const PgQuery__CreatedbStmt *s = n->createdb_stmt;
-    const PgQuery__Node         *time = own_syntax_of(n) != NULL ? own_syntax_of(n)->time : NULL;
-    struct database_desc         database = {.name = s->dbname, .owner_oid = d->c->user_oid};
-    const struct database_desc *template;
-    uint32_t taken;
+    const struct schema_desc **schemas;
+    size_t                     count;
 
-    for (size_t i = 0; i < s->n_options; i++)
-        TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
-    TRY_RETURN(database_need_create(d, "create"));
-    TRY_RETURN(role_check_member(d, database.owner_oid));
-    TRY_RETURN(regions_of_new_database(d, own_placement_of(n), &database));
-    TRY_RETURN(find_template(d, s, time != NULL, &template));
-    TRY_RETURN(role_hold(d, database.owner_oid));
-    TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, database.name, &taken));
-    if (taken != 0)
-        return status_new(ST_DUPLICATE_DATABASE, "database \"%s\" already exists", database.name);
-    if (template != NULL && (time != NULL || gate_is_open(catalog_view_txns(d->v), GATE_HISTORY)))
-        return template_copy(d, template, time, &database);
-    if (template != NULL)
-        TRY_RETURN(check_before_history(d, template));
-    return put_empty(d, &database);
+    TRY_RETURN(catalog_hold(d->v, OBJECT_DATABASE, database, true));
+    TRY_RETURN(catalog_list_all_schemas(d->v, d->a, &schemas, &count));
+    for (size_t i = 0; i < count; i++)
+        if (schemas[i]->database_oid == database && !schemas[i]->is_temporary)
+            TRY_RETURN(catalog_hold(d->v, OBJECT_SCHEMA, schemas[i]->oid, true));
+    return STATUS_OK;
 }
 
 static status drop_contents(const struct ddl *d, uint32_t database)
@@ -349,6 +340,14 @@ static status drop_schemas(const struct ddl *d, uint32_t database)
         if (schemas[i]->database_oid == database)
             TRY_RETURN(catalog_remove(d->v, OBJECT_SCHEMA, schemas[i]->oid));
     return STATUS_OK;
+}
+
+static status remove_database(const struct ddl *d, uint32_t database)
+{
+    TRY_RETURN(drop_contents(d, database));
+    TRY_RETURN(drop_schemas(d, database));
+    TRY_RETURN(role_settings_forget(d, database));
+    return catalog_remove(d->v, OBJECT_DATABASE, database);
 }
 
 /* The owner may change during the wait, so check before it and after it. */
@@ -410,20 +409,28 @@ static status count_others(const struct ddl *d, uint32_t database, bool end, siz
 }
 
 /* Clients that have just left are given a moment, as PostgreSQL does. */
-static status refuse_in_use(const struct ddl *d, const struct database_desc *database, bool force)
+static status await_others(const struct ddl *d, uint32_t database, bool force, uint64_t patience_us,
+                           size_t *others)
 {
-    enum { PATIENCE_US = 5000 * 1000, PAUSE_US = 10 * 1000, PAUSE_MAX_US = 200 * 1000 };
-    uint64_t until_us = d->c->env == NULL ? 0 : env_deadline(d->c->env, PATIENCE_US);
+    enum { PAUSE_US = 10 * 1000, PAUSE_MAX_US = 200 * 1000 };
+    uint64_t until_us = d->c->env == NULL ? 0 : env_deadline(d->c->env, patience_us);
     uint64_t pause_us = PAUSE_US;
-    uint32_t oid = database->oid;
-    size_t   others;
 
-    TRY_RETURN(count_others(d, oid, force, &others));
-    while (others > 0 && env_mono_us(d->c->env) < until_us) {
+    TRY_RETURN(count_others(d, database, force, others));
+    while (*others > 0 && env_mono_us(d->c->env) < until_us) {
         TRY_RETURN(env_sleep_us(d->c->env, pause_us));
         pause_us = MIN(2 * pause_us, (uint64_t)PAUSE_MAX_US); /* each look asks every node */
-        TRY_RETURN(count_others(d, oid, false, &others));
+        TRY_RETURN(count_others(d, database, false, others));
     }
+    return STATUS_OK;
+}
+
+static status refuse_in_use(const struct ddl *d, const struct database_desc *database, bool force)
+{
+    enum { PATIENCE_US = 5000 * 1000 };
+    size_t others;
+
+    TRY_RETURN(await_others(d, database->oid, force, PATIENCE_US, &others));
     if (others == 0)
         return STATUS_OK;
     return status_detail(status_new(ST_OBJECT_IN_USE,
@@ -461,10 +468,8 @@ status ddl_drop_database(const struct ddl *d, const PgQuery__DropdbStmt *s)
         return status_new(ST_OBJECT_IN_USE, "cannot drop the currently open database");
     TRY_RETURN(refuse_in_use(d, database, is_forced(s))); /* first: its sessions may hold it */
     TRY_RETURN(hold_own(d, ACL_ON_DATABASE, database->oid, true));
-    TRY_RETURN(drop_contents(d, database->oid));
-    TRY_RETURN(drop_schemas(d, database->oid));
-    TRY_RETURN(role_settings_forget(d, database->oid));
-    return catalog_remove(d->v, OBJECT_DATABASE, database->oid);
+    TRY_RETURN(hold_with_schemas(d, database->oid));
+    return remove_database(d, database->oid);
 }
 
 status ddl_alter_database(const struct ddl *d, const PgQuery__AlterDatabaseStmt *s)
@@ -477,20 +482,122 @@ status ddl_alter_database(const struct ddl *d, const PgQuery__AlterDatabaseStmt 
     return catalog_put_database(d->v, &copy);
 }
 
+/* ---- CREATE DATABASE ---- */
+
+static status duplicate_database(const char *name)
+{
+    return status_new(ST_DUPLICATE_DATABASE, "database \"%s\" already exists", name);
+}
+
+/* Scripts expect the founder's name to be free, so its automatic database does not count while it is
+ * untouched. *is_automatic: that database has the name, and is held. */
+static status claim_name(const struct ddl *d, const char *name, bool *is_automatic)
+{
+    uint32_t taken;
+
+    *is_automatic = false;
+    TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, name, &taken));
+    if (taken == OID_DATABASE_FOUNDER)
+        TRY_RETURN(catalog_is_untouched(d->v, d->a, taken, is_automatic));
+    if (*is_automatic) {
+        TRY_RETURN(hold_with_schemas(d, taken));
+        TRY_RETURN(catalog_is_untouched(d->v, d->a, taken, is_automatic));
+    }
+    return taken == 0 || *is_automatic ? STATUS_OK : duplicate_database(name);
+}
+
+static status is_automatic_in_use(const struct ddl *d, bool *out)
+{
+    enum { PATIENCE_US = 1000 * 1000 };
+    size_t sessions = 1;
+
+    if (catalog_view_database(d->v) != OID_DATABASE_FOUNDER)
+        TRY_RETURN(await_others(d, OID_DATABASE_FOUNDER, false, PATIENCE_US, &sessions));
+    *out = sessions > 0;
+    return STATUS_OK;
+}
+
+/* Sessions rely on the OID of the automatic database. So do clients that name no database: they take it
+ * as the sign to open defaultdb (client/connect.h), and must keep finding their tables there. */
+static status must_keep_oid(const struct ddl *d, bool *out)
+{
+    const struct database_desc *fallback;
+    bool                        is_unused = true;
+
+    TRY_RETURN(catalog_database_by_name(d->v, "defaultdb", &fallback));
+    if (fallback != NULL)
+        TRY_RETURN(is_empty(d, fallback->oid, &is_unused));
+    *out = !is_unused;
+    return *out ? STATUS_OK : is_automatic_in_use(d, out);
+}
+
+static status remove_automatic(const struct ddl *d, const char *name)
+{
+    bool is_in_use;
+
+    TRY_RETURN(is_automatic_in_use(d, &is_in_use));
+    if (is_in_use)
+        return status_hint(duplicate_database(name),
+                           "It is empty, and can be replaced when no session is connected to it.");
+    return remove_database(d, OID_DATABASE_FOUNDER);
+}
+
+/* Give the automatic database the options of `wanted`, or else remove it. */
+static status adopt_automatic(const struct ddl *d, struct database_desc  wanted,
+                              const struct database_desc *template, bool is_past, bool *is_adopted)
+{
+    *is_adopted = !is_past;
+    if (*is_adopted && template != NULL) /* a copy always has new OIDs */
+        TRY_RETURN(catalog_is_untouched(d->v, d->a, template->oid, is_adopted));
+    if (*is_adopted)
+        TRY_RETURN(must_keep_oid(d, is_adopted));
+    wanted.oid = OID_DATABASE_FOUNDER;
+    return *is_adopted ? catalog_put_database(d->v, &wanted) : remove_automatic(d, wanted.name);
+}
+
+status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
+{
+    const PgQuery__CreatedbStmt *s = n->createdb_stmt;
+    const PgQuery__Node         *time = own_syntax_of(n) != NULL ? own_syntax_of(n)->time : NULL;
+    struct database_desc         database = {.name = s->dbname, .owner_oid = d->c->user_oid};
+    const struct database_desc *template;
+    bool is_automatic, is_adopted = false;
+
+    for (size_t i = 0; i < s->n_options; i++)
+        TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
+    TRY_RETURN(database_need_create(d, "create"));
+    TRY_RETURN(role_check_member(d, database.owner_oid));
+    TRY_RETURN(regions_of_new_database(d, own_placement_of(n), &database));
+    TRY_RETURN(find_template(d, s, time != NULL, &template));
+    TRY_RETURN(role_hold(d, database.owner_oid));
+    TRY_RETURN(claim_name(d, database.name, &is_automatic));
+    if (is_automatic)
+        TRY_RETURN(adopt_automatic(d, database, template, time != NULL, &is_adopted));
+    if (is_adopted)
+        return STATUS_OK;
+    if (template != NULL && (time != NULL || gate_is_open(catalog_view_txns(d->v), GATE_HISTORY)))
+        return template_copy(d, template, time, &database);
+    if (template != NULL)
+        TRY_RETURN(check_before_history(d, template));
+    return put_empty(d, &database);
+}
+
 /* ---- renaming, for rename.c ---- */
 
 status database_rename(const struct ddl *d, const char *name, const char *new_name)
 {
     struct database_desc copy;
-    uint32_t             taken;
+    bool                 is_automatic;
 
     TRY_RETURN(hold_database(d, name, true, &copy));
     TRY_RETURN(database_need_create(d, "rename"));
     if (copy.oid == catalog_view_database(d->v))
         return status_new(ST_FEATURE_NOT_SUPPORTED, "current database cannot be renamed");
-    TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, new_name, &taken));
-    if (taken != 0)
-        return status_new(ST_DUPLICATE_DATABASE, "database \"%s\" already exists", new_name);
+    if (ddl_equal(name, new_name))
+        return duplicate_database(new_name);
+    TRY_RETURN(claim_name(d, new_name, &is_automatic));
+    if (is_automatic)
+        TRY_RETURN(remove_automatic(d, new_name));
     TRY_RETURN(refuse_in_use(d, &copy, false));
     copy.name = new_name;
     return catalog_put_database(d->v, &copy);
