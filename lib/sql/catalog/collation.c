@@ -222,14 +222,25 @@ static bool needs_bytes(const struct table_desc *t, const struct index_desc *x,
            (x->unique && type != NULL && type->category == 'A');
 }
 
+static uint32_t collation_of_part(const struct table_desc *t, const struct index_part *p)
+{
+    return p->collation != 0 || p->column == 0 ? p->collation : t->columns[p->column - 1].collation;
+}
+
+bool collation_needs_sort_keys(const struct catalog_view *v, const struct table_desc *t,
+                               const struct index_desc *x)
+{
+    for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++)
+        if (is_nondeterministic(v, collation_of_part(t, p)) || collates_a_field(v, t, x, p))
+            return true;
+    return false;
+}
+
 static bool has_nondeterministic_part(const struct catalog_view *v, const struct table_desc *t,
                                       const struct index_desc *x)
 {
     for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++)
-        if ((needs_bytes(t, x, p) &&
-             is_nondeterministic(v, p->collation != 0 || p->column == 0
-                                        ? p->collation
-                                        : t->columns[p->column - 1].collation)) ||
+        if ((needs_bytes(t, x, p) && is_nondeterministic(v, collation_of_part(t, p))) ||
             ((x == t->indexes || p->exclusion_operator != 0) && collates_a_field(v, t, x, p)))
             return true;
     return false;
@@ -282,6 +293,11 @@ status collation_check_keys(const struct catalog_view *v, const struct table_des
 {
     bool found = has_nondeterministic_reference(v, t, t);
 
+    if (t->index_count > 0 && collation_needs_sort_keys(v, t, t->indexes))
+        return status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED,
+                       "changing a primary key to a nondeterministic collation is not supported"),
+            "Drop the primary key, change the column, and add the key again.");
     for (size_t i = 0; i < t->index_count; i++)
         found |= has_nondeterministic_part(v, t, &t->indexes[i]);
     for (size_t i = 0; i < t->inbound_count; i++)
@@ -291,7 +307,7 @@ status collation_check_keys(const struct catalog_view *v, const struct table_des
     if (!found)
         return STATUS_OK;
     return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                  "nondeterministic collations are not supported in primary keys, "
+                                  "nondeterministic collations are not supported in "
                                   "foreign keys, exclusion constraints and unique arrays"),
-                       "Use a unique constraint, or the type citext.");
+                       "Use the type citext.");
 }

@@ -45,7 +45,10 @@ void MAY_YIELD   collation_put_name(struct catalog_view *v, struct arena *a, uin
 bool MAY_YIELD   collation_put_known_name(struct catalog_view *v, uint32_t oid, struct buf *out);
 slice            collation_data(struct arena *a, const struct collation *c);
 
-/* FEATURE_NOT_SUPPORTED if a primary key, a foreign key or an exclusion constraint of the table has a
+/* Whether the index has a nondeterministic collation, also in a field of a row. It cannot hold the rows. */
+bool   collation_needs_sort_keys(const struct catalog_view *v, const struct table_desc *t,
+                                 const struct index_desc *x);
+/* FEATURE_NOT_SUPPORTED if the index of the rows, a foreign key or an exclusion constraint of the table has a
  * nondeterministic collation. These compare the bytes of columns. */
 status collation_check_keys(const struct catalog_view *v, const struct table_desc *t) MUST_CHECK;
 

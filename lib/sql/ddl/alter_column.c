@@ -1,4 +1,5 @@
 /* ALTER TABLE: adding, dropping and changing columns. */
+#include "sql/catalog/primary_key.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/by_row.h"
 
@@ -150,14 +151,14 @@ static status drop_not_null(const struct ddl *d, struct table_desc *t, int16_t n
                           c->name, t->name);
     for (size_t i = 0; i < t->index_count; i++) {
         const struct index_desc *x = &t->indexes[i];
+        bool                     is_primary = x->oid == primary_key_index(t);
 
-        if (!index_is_primary_key(x) && x->oid != t->replica_index_oid)
+        if (!is_primary && x->oid != t->replica_index_oid)
             continue;
         for (size_t k = 0; k < x->part_count; k++)
             if (x->parts[k].column == number)
                 return status_new(ST_INVALID_TABLE_DEFINITION, "column \"%s\" is in %s", c->name,
-                                  index_is_primary_key(x) ? "a primary key"
-                                                          : "index used as replica identity");
+                                  is_primary ? "a primary key" : "index used as replica identity");
     }
     TRY_RETURN(by_row_keep_column(t, number, "drop NOT NULL of"));
     c->not_null = false;

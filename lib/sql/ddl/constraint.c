@@ -1,8 +1,10 @@
 /* PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY: from the parse tree into descriptors. */
 #include "sql/ddl/alter.h"
 
+#include "sql/catalog/collation.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/builtin/index_class.h"
+#include "sql/catalog/primary_key.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/shards.h"
 #include "sql/table/index_versions.h"
@@ -60,6 +62,11 @@ static status key_parts(const struct ddl *d, struct table_desc *t, const PgQuery
     return STATUS_OK;
 }
 
+static bool is_primary_key(const PgQuery__Constraint *k)
+{
+    return k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY;
+}
+
 static const char *key_name(const struct ddl *d, const struct table_desc *t,
                             const PgQuery__Constraint *k, struct index_desc *x)
 {
@@ -67,7 +74,7 @@ static const char *key_name(const struct ddl *d, const struct table_desc *t,
 
     if (given(k->conname))
         return k->conname;
-    if (index_is_primary_key(x))
+    if (is_primary_key(k))
         return choose_key_name(d, t, NULL, "pkey");
     return choose_key_name(d, t, columns, x->enforces == CONSTRAINT_EXCLUSION ? "excl" : "key");
 }
@@ -77,7 +84,9 @@ static status key_constraint(const struct ddl *d, struct table_desc *t, const st
 {
     struct constraint_desc *c = draft_add_constraint(d, t);
 
-    c->kind = x->enforces != 0 ? x->enforces : x->primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
+    c->kind = x->enforces != 0    ? x->enforces
+              : is_primary_key(k) ? CONSTRAINT_PRIMARY
+                                  : CONSTRAINT_UNIQUE;
     c->name = x->name;
     c->index_oid = x->oid;
     c->deferrable = k->deferrable;
@@ -94,13 +103,19 @@ static status key_constraint(const struct ddl *d, struct table_desc *t, const st
  * with a deferrable primary key keeps its row ids. */
 static status set_key_kind(const struct ddl *d, const PgQuery__Constraint *k, struct index_desc *x)
 {
-    bool is_primary = k->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY;
+    bool is_primary = is_primary_key(k);
 
     x->unique = !k->deferrable;
     x->primary = is_primary && !k->deferrable;
     if (k->deferrable)
         x->enforces = is_primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
     return k->deferrable || x->nulls_not_distinct ? index_require_gate(d) : STATUS_OK;
+}
+
+/* Rows are never stored under sort keys, because an update of ICU can change those. */
+static bool holds_rows(const struct ddl *d, const struct table_desc *t, const struct index_desc *x)
+{
+    return x->primary && !collation_needs_sort_keys(d->v, t, x);
 }
 
 /* Put a primary key in the place of the row id. The entries of the other indexes hold the rows'
@@ -230,6 +245,7 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
     TRY_RETURN(set_key_kind(d, k, x));
     for (size_t i = 0; index_is_primary_key(x) && i < x->part_count; i++)
         t->columns[x->parts[i].column - 1].not_null = true;
+    x->primary = holds_rows(d, t, x);
     if (x->primary) {
         struct index_desc primary = *x;
 
@@ -252,6 +268,7 @@ static status add_index(const struct ddl *d, struct table_desc *t, struct index_
     TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
     x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
+    x->primary = holds_rows(d, t, x);
     if (x->primary)
         return replace_row_id(d, t, x);
     if (t->index_count == 0)
@@ -310,7 +327,7 @@ status index_add_copy(const struct ddl *d, struct table_desc *t, const struct ta
     k.location = -1;
     k.deferrable = from->constraints[at].deferrable;
     k.initdeferred = from->constraints[at].initially_deferred;
-    if (index_is_primary_key(x))
+    if (from->constraints[at].kind == CONSTRAINT_PRIMARY)
         k.contype = PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY;
     TRY_RETURN(refuse_second_primary(d, t, &k));
     return add_with_index(d, t, &k, x, &(struct constraint_added){0});
@@ -522,11 +539,14 @@ static status find_target(const struct table_desc *ref, const PgQuery__Constrain
     const struct index_desc *x = NULL;
 
     if (k->n_pk_attrs == 0) {
+        uint32_t key = primary_key_index(ref);
+        size_t   at = table_index_position(ref, key);
+
         TRY_RETURN(refuse_deferrable_target(ref, k, c));
-        if (ref->index_count == 0 || !ref->indexes[0].primary || ref->indexes[0].is_incomplete)
+        if (key == 0 || at == ref->index_count || ref->indexes[at].is_incomplete)
             return status_new(ST_UNDEFINED_OBJECT,
                               "there is no primary key for referenced table \"%s\"", ref->name);
-        x = &ref->indexes[0];
+        x = &ref->indexes[at];
         if (x->part_count != k->n_fk_attrs)
             return status_new(ST_INVALID_FOREIGN_KEY, "number of referencing and referenced "
                                                       "columns for foreign key disagree");

@@ -148,8 +148,8 @@ static status give_index(const struct ddl *d, const struct table_desc *parent,
         return catalog_put_table(d->v, t);
     }
     TRY_RETURN(copy_index(&at_work, parent, x, t, &oid));
-    TRY_RETURN(alter_put_constraint(&at_work, t,
-                                    &(struct constraint_added){.index_oid = x->primary ? 0 : oid}));
+    TRY_RETURN(alter_put_constraint(
+        &at_work, t, &(struct constraint_added){.index_oid = t->indexes[0].oid == oid ? 0 : oid}));
     return partition_give_index(d, t, draft_index_by_oid(t, oid), 0);
 }
 

@@ -2,6 +2,7 @@
  * pg_description: what is in table descriptors. */
 #include "sql/bind/grouped_keys.h"
 #include "sql/catalog/policy.h"
+#include "sql/catalog/primary_key.h"
 #include "sql/system/aclitem.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/search.h"
@@ -366,7 +367,7 @@ static status index_row(struct rows *r, const struct table_desc *t, const struct
     row_int(r, COLUMN_AT(pg_index, indnkeyatts), (int64_t)x->part_count);
     row_bool(r, COLUMN_AT(pg_index, indisunique), index_is_unique_key(x));
     row_bool(r, COLUMN_AT(pg_index, indnullsnotdistinct), x->nulls_not_distinct);
-    row_bool(r, COLUMN_AT(pg_index, indisprimary), index_is_primary_key(x));
+    row_bool(r, COLUMN_AT(pg_index, indisprimary), x->oid == primary_key_index(t));
     row_bool(r, COLUMN_AT(pg_index, indisexclusion), x->enforces == CONSTRAINT_EXCLUSION);
     row_bool(r, COLUMN_AT(pg_index, indimmediate), !is_deferrable(t, x));
     row_bool(r, COLUMN_AT(pg_index, indisclustered), x->oid == t->cluster_index_oid);
