@@ -12,7 +12,7 @@ struct cursor_rows *cursor_rows_new(struct sql_context *c, const struct result_c
                                     size_t count);
 void                cursor_rows_free(struct cursor_rows *r); /* Accepts NULL. */
 
-/* Append copies of the batch's rows. After an error the rows can only be freed. */
+/* Append copies of the batch's rows. After an error the caller must cut them off again. */
 status cursor_rows_add(struct cursor_rows *r, const struct batch *b) MUST_CHECK;
 /* Keep only the first `count` rows. */
 void   cursor_rows_cut(struct cursor_rows *r, uint64_t count);

@@ -1,42 +1,55 @@
 /* Constraints that are checked, and triggers that fire, when the transaction ends.
  *
- * One list holds the checks and each SET CONSTRAINTS. It only grows, so that a rollback to a
- * savepoint undoes both by cutting it. */
-#include <string.h>
-
-#include "base/assert.h"
+ * The events are entries of a spool, so they spill to a temporary file. Each SET CONSTRAINTS adds an empty
+ * entry. The spool only grows, so that a rollback to a savepoint undoes both by cutting it.
+ *
+ * Memory holds one *source* for each constraint and table. The events of a source run in order, so one
+ * position says which of them still wait. */
 #include "env/env.h"
 #include "sql/catalog/trigger.h"
+#include "sql/routine_calls.h"
 #include "sql/table/table_ahead.h"
+#include "sql/write/event_codec.h"
 #include "sql/write/trigger.h"
 #include "sql/write/write_internal.h"
 #include "txn/exempt.h"
 
-enum {
-    SPARE = 64 << 10, /* must remain, so that the session can still parse a ROLLBACK */
-    LARGE =
-        1 << 20, /* such a list leaves as much again, or another statement would get the error */
+enum { LOADED_SIZE_MAX = 2 << 20 };
+
+/* Descriptors live until the transaction ends, so they are kept by pointer. */
+struct source {
+    size_t                   number; /* its position in `sources`; each entry begins with it */
+    struct constraint_desc   constraint;
+    const struct table_desc *changed, *child;
+    bool                     is_trigger;
+    size_t                   waits_from; /* its earlier entries have run */
+    size_t                   end;        /* it has no entry from here on */
 };
 
-/* Descriptors live until the transaction ends, so they are kept by pointer; values are copied. */
-struct deferred {
-    struct fk_event          event;
-    const struct table_desc *changed; /* NULL: the item is a setting */
-    size_t                   done_at; /* the count of items when the check was run; 0: it waits */
-    struct {
-        uint32_t oid; /* 0: all constraints */
-        bool     is_deferred;
-        size_t   earlier; /* as last_setting */
-    } setting;
+struct progress {
+    struct source         *source;
+    size_t                 waits_from;
+    const struct progress *next;
+};
+
+struct setting {
+    size_t                 position;
+    uint32_t               oid; /* 0: all constraints */
+    bool                   is_deferred;
+    const struct progress *waiting; /* when it was added; a cut lets these events wait again */
+    const struct setting  *earlier;
 };
 
 struct deferred_checks {
-    struct heap            *heap;
-    struct arena           *a; /* holds the items and their values; NULL: there are none */
-    struct deferred        *items;
-    size_t                  count, capacity;
-    size_t                  last_setting; /* its position + 1; 0: none */
-    struct constraint_desc *last_timing;  /* of the trigger that was added last; may be NULL */
+    struct heap                *heap;
+    struct arena               *a; /* owns all below; NULL: there are no entries */
+    struct cursor_rows         *spool;
+    const struct routine_calls *calls; /* for the spool */
+    size_t                      count;
+    struct source             **sources;
+    size_t                      source_count, source_capacity;
+    struct umap                 newest; /* OIDs of constraint and table -> struct source */
+    const struct setting       *last_setting;
 };
 
 struct deferred_checks *deferred_checks_new(struct heap *heap)
@@ -52,52 +65,56 @@ size_t deferred_checks_count(const struct deferred_checks *d)
     return d->count;
 }
 
-static bool is_waiting(const struct deferred *item)
+static bool is_waiting(const struct source *x)
 {
-    return item->changed != NULL && item->done_at == 0;
+    return x->waits_from < x->end;
 }
 
 bool constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k)
 {
-    const struct deferred_checks *d = c->deferred;
-
-    if (!k->deferrable || d == NULL)
+    if (!k->deferrable || c->deferred == NULL)
         return false;
-    for (size_t at = d->last_setting; at > 0; at = d->items[at - 1].setting.earlier)
-        if (d->items[at - 1].setting.oid == 0 || d->items[at - 1].setting.oid == k->oid ||
-            d->items[at - 1].setting.oid == k->parent_oid)
-            return d->items[at - 1].setting.is_deferred;
+    for (const struct setting *x = c->deferred->last_setting; x != NULL; x = x->earlier)
+        if (x->oid == 0 || x->oid == k->oid || x->oid == k->parent_oid)
+            return x->is_deferred;
     return k->initially_deferred;
 }
 
 bool deferred_checks_on(const struct deferred_checks *d, uint32_t table_oid)
 {
-    for (size_t i = 0; i < d->count; i++)
-        if (is_waiting(&d->items[i]) && d->items[i].changed->oid == table_oid)
+    for (size_t i = 0; i < d->source_count; i++)
+        if (is_waiting(d->sources[i]) && d->sources[i]->changed->oid == table_oid)
             return true;
     return false;
 }
 
 bool deferred_has_trigger_since(const struct deferred_checks *d, size_t count)
 {
-    for (size_t i = count; i < d->count; i++)
-        if (is_waiting(&d->items[i]) && d->items[i].event.kind == FK_TRIGGER)
+    for (size_t i = 0; count < d->count && i < d->source_count; i++)
+        if (d->sources[i]->is_trigger && is_waiting(d->sources[i]) && d->sources[i]->end > count)
             return true;
     return false;
 }
 
 void deferred_checks_cut(struct deferred_checks *d, size_t count)
 {
-    d->count = MIN(d->count, count);
-    for (size_t i = 0; d->last_setting > count && i < d->count; i++)
-        if (d->items[i].done_at > count)
-            d->items[i].done_at = 0;
-    while (d->last_setting > count)
-        d->last_setting = d->items[d->last_setting - 1].setting.earlier;
-    if (d->count == 0 && d->a != NULL) {
-        arena_free(d->a);
+    if (count == 0 && d->a != NULL) {
+        struct arena *a = d->a;
+
+        umap_deinit(&d->newest);
         *d = (struct deferred_checks){.heap = d->heap};
+        arena_free(a);
     }
+    if (count >= d->count)
+        return;
+    d->count = count;
+    d->calls->spool_cut(d->spool, count);
+    for (; d->last_setting != NULL && d->last_setting->position >= count;
+         d->last_setting = d->last_setting->earlier)
+        for (const struct progress *p = d->last_setting->waiting; p != NULL; p = p->next)
+            p->source->waits_from = p->waits_from;
+    for (size_t i = 0; i < d->source_count; i++)
+        d->sources[i]->end = MIN(d->sources[i]->end, count);
 }
 
 void deferred_checks_free(struct deferred_checks *d)
@@ -108,155 +125,154 @@ void deferred_checks_free(struct deferred_checks *d)
     heap_free(d);
 }
 
-static datum *copy_values(struct arena *a, const struct deferred *to,
-                          const struct table_desc *names, const int16_t *columns,
-                          const datum *values, const bool *nulls)
+/* ---- adding ---- */
+
+static void open_spool(struct sql_context *c, struct deferred_checks *d)
 {
-    size_t count = to->event.constraint->column_count;
-    datum *copies = ARENA_ARRAY(a, datum, count);
-
-    for (size_t i = 0; i < count; i++) {
-        const struct type *t = type_by_oid(names->columns[columns[i] - 1].type);
-
-        if (nulls == NULL || !nulls[i])
-            copies[i] = datum_copy(a, t, values[i]);
-    }
-    return copies;
+    if (d->a != NULL)
+        return;
+    d->a = arena_new(d->heap, c->account);
+    d->calls = c->routines;
+    d->spool = d->calls->spool_new(c, d->a);
+    umap_init(&d->newest, d->heap);
 }
 
-static status add_item(struct deferred_checks *d, struct mem_account *account,
-                       struct deferred **out)
+static status add_entry(struct deferred_checks *d, slice entry)
 {
-    size_t more = d->count == d->capacity ? 2 * d->capacity * sizeof *d->items : 0;
+    status st = d->calls->spool_add(d->spool, entry);
 
-    TRY_RETURN(mem_account_room(account,
-                                more + (d->a != NULL && arena_size(d->a) > LARGE ? LARGE : SPARE)));
-    if (d->a == NULL)
-        d->a = arena_new(d->heap, account);
-    ARENA_GROW(d->a, d->items, d->count, d->capacity);
-    *out = &d->items[d->count++];
-    **out = (struct deferred){0};
-    return STATUS_OK;
+    if (st_ok(st))
+        d->count++;
+    else
+        d->calls->spool_cut(d->spool, d->count);
+    return st;
 }
 
-static void copy_trigger_event(struct deferred_checks *d, const struct fk_event *e,
-                               struct fk_event *to)
+static struct source *source_of(struct deferred_checks *d, const struct fk_event *e)
 {
-    if (d->last_timing == NULL || d->last_timing->oid != e->constraint->oid) {
-        d->last_timing = ARENA_NEW(d->a, struct constraint_desc);
-        *d->last_timing = *e->constraint;
-    }
-    to->constraint = d->last_timing;
-    to->trigger = ARENA_NEW(d->a, struct trigger_event);
-    to->trigger->event = e->trigger->event;
-    to->trigger->old_row = arena_copy(d->a, e->trigger->old_row);
-    to->trigger->new_row = arena_copy(d->a, e->trigger->new_row);
-}
+    const struct table_desc *changed = e->target->plan->layout->desc;
+    uint64_t                 key = (uint64_t)e->constraint->oid << 32 | changed->oid;
+    struct source           *x = umap_get(&d->newest, key);
 
-status deferred_explain(status st)
-{
-    if (status_code(st) != ST_OUT_OF_MEMORY)
-        return st;
-    status out = status_detail(
-        status_new(ST_OUT_OF_MEMORY, "too many rows wait for deferrable triggers and constraints"),
-        "They are kept in memory: %s.", status_message(st));
-
-    st_clear(st);
-    return status_hint(out, "Change fewer rows in one transaction, or raise --sql-memory.");
+    if (x != NULL && x->changed == changed && x->child == e->child)
+        return x;
+    x = ARENA_NEW(d->a, struct source);
+    *x = (struct source){d->source_count, *e->constraint, changed, e->child,
+                         .is_trigger = e->kind == FK_TRIGGER};
+    ARENA_GROW(d->a, d->sources, d->source_count, d->source_capacity);
+    d->sources[d->source_count++] = x;
+    umap_put(&d->newest, key, x);
+    return x;
 }
 
 status deferred_add(struct deferred_checks *d, const struct fk_event *e)
 {
-    const struct constraint_desc *k = e->constraint;
-    struct deferred              *to;
+    SCOPED(buf) struct buf entry = {0};
+    struct source         *x;
 
-    TRY_RETURN(deferred_explain(add_item(d, e->target->session->c->account, &to)));
-    to->event = *e;
-    to->event.next = NULL;
-    to->changed = e->target->plan->layout->desc;
-    to->event.row_key = arena_copy(d->a, e->row_key);
-    to->event.old_values = to->event.new_values = NULL;
-    to->event.new_nulls = NULL;
-    if (e->kind == FK_CHILD) {
-        to->event.new_nulls = ARENA_ARRAY(d->a, bool, k->column_count);
-        memcpy(to->event.new_nulls, e->new_nulls, k->column_count);
-        to->event.new_values =
-            copy_values(d->a, to, e->child, k->columns, e->new_values, e->new_nulls);
-    } else if (e->kind == FK_PARENT) {
-        to->event.old_values =
-            copy_values(d->a, to, to->changed, k->ref_columns, e->old_values, NULL);
-    } else if (e->kind == FK_TRIGGER) {
-        copy_trigger_event(d, e, &to->event);
-    }
-    return deferred_explain(arena_check(d->a));
+    open_spool(e->target->session->c, d);
+    x = source_of(d, e);
+    buf_init_in(&entry, d->a);
+    buf_put_varint(&entry, x->number);
+    fk_event_encode(e, &entry);
+    TRY_RETURN(arena_check(d->a));
+    TRY_RETURN(add_entry(d, buf_slice(&entry)));
+    if (!is_waiting(x))
+        x->waits_from = d->count - 1;
+    x->end = d->count;
+    return STATUS_OK;
 }
 
-/* The event's descriptors say where rows and index entries lay when it was queued. The transaction
- * may have moved them or dropped the constraint, so only their OIDs are used. */
-static status revive(struct write_session *s, const struct deferred *d, struct fk_event *out,
-                     bool *exists)
+/* ---- running ---- */
+
+/* The source's descriptors say where rows and index entries lay when the event was queued. The transaction
+ * may have moved them or dropped the constraint, so only their OIDs are used. e->target stays NULL if
+ * there is nothing to run. */
+static status revive(struct write_session *s, const struct source *x, struct fk_event *e)
 {
     const struct table_desc *changed;
 
-    *out = d->event;
-    *exists = false;
-    TRY_RETURN(catalog_table_by_oid(s->c->catalog, d->changed->oid, &changed));
-    if (out->kind == FK_TRIGGER) {
-        out->trigger->trigger =
-            changed != NULL ? trigger_by_oid(changed, out->constraint->oid) : NULL;
-        out->is_due = *exists = out->trigger->trigger != NULL;
-        return *exists ? write_target_for(s, changed, &out->target) : STATUS_OK;
-    }
-    TRY_RETURN(catalog_table_by_oid(s->c->catalog, d->event.child->oid, &out->child));
-    if (changed == NULL || out->child == NULL)
+    TRY_RETURN(catalog_table_by_oid(s->c->catalog, x->changed->oid, &changed));
+    if (changed == NULL)
         return STATUS_OK;
-    out->constraint = table_constraint_by_oid(out->child, d->event.constraint->oid);
-    *exists = out->constraint != NULL;
-    out->is_due = true;
-    out->children = NULL;
-    return *exists ? write_target_for(s, changed, &out->target) : STATUS_OK;
+    e->is_due = true;
+    if (e->kind == FK_TRIGGER) {
+        e->trigger->trigger = trigger_by_oid(changed, x->constraint.oid);
+        e->constraint = e->trigger->trigger != NULL ? &x->constraint : NULL;
+    } else {
+        TRY_RETURN(catalog_table_by_oid(s->c->catalog, x->child->oid, &e->child));
+        e->constraint =
+            e->child != NULL ? table_constraint_by_oid(e->child, x->constraint.oid) : NULL;
+    }
+    return e->constraint != NULL ? write_target_for(s, changed, &e->target) : STATUS_OK;
 }
 
-static bool is_due(const struct sql_context *c, const struct deferred *item, bool all)
+static bool is_due(const struct sql_context *c, const struct source *x, bool all)
 {
-    return is_waiting(item) && (all || !constraint_is_deferred(c, item->event.constraint));
+    return is_waiting(x) && (all || !constraint_is_deferred(c, &x->constraint));
 }
 
-/* Run some of the checks from *at on, which moves behind them. */
+/* The event at `position`, in `a`. *out stays NULL unless it must run now. */
+static status load_event(struct write_session *s, const struct deferred_checks *d, bool all,
+                         size_t position, struct arena *a, struct fk_event **out)
+{
+    struct fk_event *e;
+    struct source   *x;
+    slice            entry;
+    uint64_t         number;
+
+    TRY_RETURN(d->calls->spool_get(d->spool, position, &entry));
+    if (entry.size == 0)
+        return STATUS_OK;
+    if (!take_varint(&entry, &number) || number >= d->source_count)
+        return fk_event_damaged();
+    x = d->sources[number];
+    if (position < x->waits_from || !is_due(s->c, x, all))
+        return STATUS_OK;
+    if (x->is_trigger) /* it may say SET CONSTRAINTS itself */
+        x->waits_from = position + 1;
+    TRY_RETURN(fk_event_decode(a, entry, x->constraint.column_count, &e));
+    TRY_RETURN(revive(s, x, e));
+    *out = e->target != NULL ? e : NULL;
+    return STATUS_OK;
+}
+
+/* Run some of the events from *at on, which moves past them. */
 static status run_some(struct write_session *s, struct deferred_checks *d, bool all, size_t *at)
 {
-    SCOPED(arena) struct arena *a = arena_new(d->heap, NULL);
+    SCOPED(arena) struct arena *a = arena_new(d->heap, s->c->account);
     size_t                      end = MIN(d->count, *at + EXPECTED_ROWS_MAX);
     struct fk_event            *events = NULL, **tail = &events;
     size_t                      count = 0;
 
-    for (; *at < end; ++*at) {
-        struct deferred *item = &d->items[*at];
-        struct fk_event *e;
-        bool             exists;
-
-        if (!is_due(s->c, item, all))
-            continue;
-        if (item->event.kind == FK_TRIGGER) /* it may say SET CONSTRAINTS itself */
-            item->done_at = d->count;
-        e = ARENA_NEW(a, struct fk_event);
-        TRY_RETURN(revive(s, item, e, &exists));
-        if (exists) {
-            *tail = e;
-            tail = &e->next;
+    for (; *at < end && arena_size(a) < LOADED_SIZE_MAX; ++*at) {
+        TRY_RETURN(load_event(s, d, all, *at, a, tail));
+        if (*tail != NULL) {
+            tail = &(*tail)->next;
             count++;
         }
     }
+    TRY_RETURN(sql_turn(s->c));
     return fk_run_all(s, events, count);
+}
+
+static size_t first_due(const struct sql_context *c, const struct deferred_checks *d, bool all)
+{
+    size_t first = d->count;
+
+    for (size_t i = 0; i < d->source_count; i++)
+        if (is_due(c, d->sources[i], all))
+            first = MIN(first, d->sources[i]->waits_from);
+    return first;
 }
 
 static status run_once(struct sql_context *c, struct deferred_checks *d, bool all)
 {
-    SCOPED(arena) struct arena *a = arena_new(d->heap, NULL);
+    SCOPED(arena) struct arena *a = arena_new(d->heap, c->account);
     struct write_session       *s = write_session_new(c, a);
     status                      st = STATUS_OK;
 
-    for (size_t at = 0; st_ok(st) && at < d->count;)
+    for (size_t at = first_due(c, d, all); st_ok(st) && at < d->count;)
         st = run_some(s, d, all, &at);
     write_session_close(s);
     return txn_confirm_error(c->txn, st);
@@ -285,8 +301,8 @@ static status run_from_savepoint(struct sql_context *c, struct deferred_checks *
 
 static bool has_due_trigger(const struct sql_context *c, const struct deferred_checks *d, bool all)
 {
-    for (size_t i = 0; i < d->count; i++)
-        if (d->items[i].event.kind == FK_TRIGGER && is_due(c, &d->items[i], all))
+    for (size_t i = 0; i < d->source_count; i++)
+        if (d->sources[i]->is_trigger && is_due(c, d->sources[i], all))
             return true;
     return false;
 }
@@ -299,9 +315,9 @@ static status run_due(struct sql_context *c, struct deferred_checks *d, bool all
     TRY_RETURN(txn_may_miss_commits(c->txn) && !has_due_trigger(c, d, all)
                    ? run_from_savepoint(c, d, all)
                    : run_once(c, d, all));
-    for (size_t i = 0; i < d->count; i++)
-        if (is_due(c, &d->items[i], all))
-            d->items[i].done_at = d->count;
+    for (size_t i = 0; i < d->source_count; i++)
+        if (is_due(c, d->sources[i], all))
+            d->sources[i]->waits_from = d->count;
     return STATUS_OK;
 }
 
@@ -319,13 +335,21 @@ status deferred_checks_run(struct sql_context *c, struct deferred_checks *d)
 static status add_setting(struct sql_context *c, uint32_t oid, bool deferred)
 {
     struct deferred_checks *d = c->deferred;
-    struct deferred        *item;
+    struct setting         *x;
 
-    TRY_RETURN(add_item(d, c->account, &item));
-    item->setting.oid = oid;
-    item->setting.is_deferred = deferred;
-    item->setting.earlier = d->last_setting;
-    d->last_setting = d->count;
+    open_spool(c, d);
+    TRY_RETURN(add_entry(d, SLICE_EMPTY));
+    x = ARENA_NEW(d->a, struct setting);
+    *x = (struct setting){d->count - 1, oid, deferred, .earlier = d->last_setting};
+    for (size_t i = 0; i < d->source_count; i++) {
+        if (!is_waiting(d->sources[i]))
+            continue;
+        struct progress *p = ARENA_NEW(d->a, struct progress);
+
+        *p = (struct progress){d->sources[i], d->sources[i]->waits_from, x->waiting};
+        x->waiting = p;
+    }
+    d->last_setting = x;
     return STATUS_OK;
 }
 

@@ -5,12 +5,12 @@
  *
  *     entry = the trigger's position in its table varint | size varint, the old row | the new row */
 #include "sql/routine_calls.h"
+#include "sql/write/event_codec.h"
 #include "sql/write/speculation.h"
 #include "sql/write/write_internal.h"
 
 enum {
     KEPT_SIZE_MAX = 512 << 10,
-    SPARE_SIZE = 1 << 20, /* deferrable events leave it, so that they get their own error */
     SERIES_MAX = 128,
     LOADED_MAX = 1024,
     LOADED_SIZE_MAX = 1 << 20,
@@ -57,6 +57,7 @@ static status spool_event(struct write_target *t, const struct constraint_desc *
             add_event(t, timing,
                       &(struct trigger_event){
                           .event = e->event, .group = e->group, .spooled_first = s->spool_count});
+    s->spooling->is_due = true; /* its entries are deferred one by one */
     s->spooling->trigger->spooled_count++;
     s->spool_count++;
     buf_init_in(&entry, s->packed);
@@ -67,19 +68,14 @@ static status spool_event(struct write_target *t, const struct constraint_desc *
     return s->c->routines->spool_add(s->spool, buf_slice(&entry));
 }
 
-/* Whether a deferrable event waits is decided for each event of the queue. */
 status trigger_queue(struct write_target *t, const struct constraint_desc *timing,
                      const struct trigger_event *e)
 {
     struct write_session *s = t->session;
     struct trigger_event *kept;
 
-    if (s->kept_size > KEPT_SIZE_MAX && (e->trigger->type & TRIGGER_ROW) != 0 &&
-        !timing->deferrable)
+    if (s->kept_size > KEPT_SIZE_MAX && (e->trigger->type & TRIGGER_ROW) != 0)
         return spool_event(t, timing, e);
-    if (s->kept_size > KEPT_SIZE_MAX && timing->deferrable)
-        TRY_RETURN(deferred_explain(
-            mem_account_room(arena_account(s->a), e->old_row.size + e->new_row.size + SPARE_SIZE)));
     s->kept_size += sizeof(struct fk_event) + sizeof *e + e->old_row.size + e->new_row.size;
     kept = add_event(t, timing, e)->trigger;
     if (e->old_row.size > 0)
@@ -138,25 +134,46 @@ static status load_event(const struct fk_event *queued, uint64_t position, struc
     *out = (struct trigger_event){.event = queued->trigger->event, .group = queued->trigger->group};
     if (!take_varint(&entry, &trigger) || trigger >= d->trigger_count ||
         !take_sized(&entry, &out->old_row))
-        return status_new(ST_IO_ERROR, "a temporary file with the events of triggers is damaged");
+        return fk_event_damaged();
     out->trigger = &d->triggers[trigger];
     out->new_row = entry;
     return STATUS_OK;
 }
 
-static status load_events(const struct fk_event *queued, uint64_t first, uint64_t end,
+static status defer_if_wanted(const struct fk_event *queued, struct trigger_event *e,
+                              bool *is_deferred)
+{
+    const struct sql_context    *c = queued->target->session->c;
+    const struct constraint_desc timing = {.oid = e->trigger->constraint_oid,
+                                           .name = e->trigger->name,
+                                           .deferrable = true,
+                                           .initially_deferred = e->trigger->initially_deferred};
+    struct fk_event              single = *queued;
+
+    single.constraint = &timing;
+    single.trigger = e;
+    *is_deferred = constraint_is_deferred(c, &timing);
+    return *is_deferred ? deferred_add(c->deferred, &single) : STATUS_OK;
+}
+
+/* Read some entries from *at on, which moves past them. *out gets those that are not deferred. */
+static status load_events(const struct fk_event *queued, uint64_t *at, uint64_t end,
                           struct arena *a, struct loaded *out)
 {
-    size_t count = (size_t)MIN(end - first, (uint64_t)LOADED_MAX);
+    size_t count = (size_t)MIN(end - *at, (uint64_t)LOADED_MAX);
 
     *out = (struct loaded){0, ARENA_ARRAY(a, struct trigger_event, count),
                            ARENA_ARRAY(a, struct trigger_rows, count)};
     do {
         struct trigger_event *e = &out->events[out->count];
+        bool                  is_deferred = false;
 
-        TRY_RETURN(load_event(queued, first + out->count, a, e));
-        out->rows[out->count++] = (struct trigger_rows){e->old_row, e->new_row};
-    } while (out->count < count && arena_size(a) < LOADED_SIZE_MAX);
+        TRY_RETURN(load_event(queued, (*at)++, a, e));
+        if (e->trigger->deferrable)
+            TRY_RETURN(defer_if_wanted(queued, e, &is_deferred));
+        if (!is_deferred)
+            out->rows[out->count++] = (struct trigger_rows){e->old_row, e->new_row};
+    } while (--count > 0 && arena_size(a) < LOADED_SIZE_MAX);
     return STATUS_OK;
 }
 
@@ -208,9 +225,9 @@ static status run_spooled(const struct fk_event *queued)
         struct loaded l;
 
         arena_reset(a);
-        TRY_RETURN(load_events(queued, at, end, a, &l));
+        TRY_RETURN(load_events(queued, &at, end, a, &l));
         TRY_RETURN(fire_loaded(queued->target, &l));
-        at += l.count;
+        TRY_RETURN(sql_turn(s->c));
     }
     return STATUS_OK;
 }

@@ -167,8 +167,6 @@ struct fk_event *fk_event_new(struct write_target *t, enum fk_event_kind kind);
 bool             fk_may_wait(const struct fk_event *e);
 /* Whether the constraint is checked at the commit, as things stand. */
 bool   constraint_is_deferred(const struct sql_context *c, const struct constraint_desc *k);
-/* `st`, with words about deferred events if it is OUT_OF_MEMORY. */
-status deferred_explain(status st) MUST_CHECK;
 /* Take an event over to the end of the transaction. */
 status deferred_add(struct deferred_checks *d, const struct fk_event *e) MUST_CHECK;
 
