@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/account_pool.h"
 #include "base/assert.h"
 #include "base/heap.h"
 #include "base/planted.h"
@@ -111,13 +112,20 @@ static size_t reserve_of(const struct mem_account *a)
     return a->parent == NULL ? MIN(a->limit / 8, (size_t)MEM_RESERVE_MAX) : 0;
 }
 
-/* Caches go before any statement fails. */
+size_t mem_pool_asked(const struct mem_account *pool, size_t used_max)
+{
+    return pool->limit - reserve_of(pool) - used_max;
+}
+
+/* Caches go before any statement fails. The pool also hears of larger requests that seem to fit: other
+ * threads may share its limit, and one batch can take any amount. */
 static void make_room(struct mem_account *a, size_t more)
 {
+    enum { HEARD_FROM = 1024 };
     size_t              limit = a->limit - reserve_of(a);
     struct mem_account *pool = a;
 
-    if (LIKELY(fits(a->used, more, limit)) || more > limit)
+    if (LIKELY(fits(a->used, more, limit) && more < HEARD_FROM) || more > limit)
         return;
     while (pool->parent != NULL)
         pool = pool->parent;
@@ -200,7 +208,7 @@ status mem_account_room(struct mem_account *a, size_t more)
             continue;
         make_room(a, more);
         if (a->parent == NULL)
-            return pool_room(a, member, more);
+            return a->failed ? has_failed() : pool_room(a, member, more);
         if (member != NULL)
             TRY_RETURN(group_room(a, member, more));
         else if (!fits(a->used, more, a->limit))

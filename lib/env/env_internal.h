@@ -62,6 +62,9 @@ struct fiber {
     env_describe_fn   *describe; /* NULL: nothing but the name */
     void              *described;
 
+    struct mem_account *stack_payer; /* stack_meter.h */
+    size_t              stack_paid;
+
     struct request_context request;
     uint64_t               crossings; /* crossings.h */
     struct fiber_spans     spans;

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "env/env_internal.h"
+#include "env/stack_meter.h"
 #include "env/stop.h"
 
 #ifdef LINERA_ASAN
@@ -26,6 +27,7 @@ struct transfer jump_fcontext(void *to, void *data);
 void           *make_fcontext(void *stack_top, size_t size, void (*fn)(struct transfer));
 
 enum {
+    STACK_ALLOWANCE = 64 << 10,
     BIG_STACK_SIZE = 256 << 20,
     BIG_STACK_KEEP = 1 << 20,  /* memory a big stack may hold for good */
     BIG_STACK_TRIM_EVERY = 16, /* calls */
@@ -364,11 +366,45 @@ static const char *thread_stack_low(void)
     return low;
 }
 
+static size_t depth_at(const struct fiber *f, const char *frame)
+{
+    return f->stack.size - (size_t)(frame - f->stack.low);
+}
+
+void env_meter_stack(struct env *env, struct mem_account *payer)
+{
+    struct fiber *f = env->running;
+
+    if (f == NULL)
+        return;
+    if (UNLIKELY(f->stack_paid > 0)) {
+        size_t in_use = depth_at(f, __builtin_frame_address(0)) + STACK_ALLOWANCE / 4;
+
+        stack_trim(&f->stack, (in_use / STACK_ALLOWANCE + 1) * STACK_ALLOWANCE);
+        mem_account_release(f->stack_payer, f->stack_paid);
+        f->stack_paid = 0;
+    }
+    f->stack_payer = payer;
+}
+
+static void pay_for_stack(struct fiber *f, const char *frame)
+{
+    size_t due = depth_at(f, frame) / STACK_ALLOWANCE * STACK_ALLOWANCE;
+
+    if (LIKELY(due <= f->stack_paid))
+        return;
+    mem_account_charge(f->stack_payer, due - f->stack_paid);
+    f->stack_paid = due;
+}
+
 NOINLINE size_t env_stack_left(const struct env *env)
 {
-    const char *here = __builtin_frame_address(0);
-    const char *low = env->stack_low != NULL ? env->stack_low : thread_stack_low();
+    const char   *here = __builtin_frame_address(0);
+    const char   *low = env->stack_low != NULL ? env->stack_low : thread_stack_low();
+    struct fiber *f = env->running;
 
+    if (f != NULL && f->stack_payer != NULL && low == f->stack.low)
+        pay_for_stack(f, here);
     return here > low ? (size_t)(here - low) : 0;
 }
 

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "env/request.h"
+#include "env/stack_meter.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/timing.h"
 #include "sql/session/workers_internal.h"
@@ -110,6 +111,7 @@ void interruptible_begin(struct sql_session *s)
     s->checks = 0;
     s->has_appealed = false;
     mem_member_begin(&s->account);
+    env_meter_stack(server->env, &s->account);
     if (server->shares_limits)
         limits_share(s);
     s->interrupt = INTERRUPT_NONE;
@@ -162,6 +164,7 @@ status interruptible_end(struct sql_session *s, status st)
     enum interrupt why = s->interrupt;
 
     s->running = s->is_long = s->has_notices = false;
+    env_meter_stack(s->server->env, NULL);
     mem_member_end(&s->account);
     if (s->server->shares_limits)
         limits_share(s);

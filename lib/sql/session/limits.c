@@ -40,6 +40,16 @@ void limits_share(struct sql_session *s)
         share_role(s->usage);
 }
 
+void limits_share_account(const struct sql_server *s, const struct mem_account *a)
+{
+    uint64_t oid;
+    void    *value;
+
+    for (size_t at = 0; a->parent == &s->account && umap_next(&s->role_usages, &at, &oid, &value);)
+        if (&((struct role_usage *)value)->account == a)
+            share_role(value);
+}
+
 /* ---- what the sessions of a role share on this node ---- */
 
 static void move_account(struct mem_account *a, struct mem_account *parent)

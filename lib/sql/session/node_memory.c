@@ -4,6 +4,7 @@
  * no room makes one *appeal*: the others give their caches back, and fail a statement that is larger.
  * A check cannot wait for that, so the statement overdraws until it can. The node has one
  * appeal at a time, so it never uses more than twice its limit. */
+#include "base/account_pool.h"
 #include "sql/exec/parallel/gather.h"
 #include "sql/session/workers_internal.h"
 
@@ -24,10 +25,10 @@ size_t node_memory_own(const struct sql_server *s)
     return s->account.used - s->memory.foreign;
 }
 
-static void tell_use(struct sql_server *s, size_t change_min)
+static void tell_use(struct sql_server *s, size_t asked, size_t change_min)
 {
     struct node_memory *m = &s->memory;
-    size_t              own = node_memory_own(s);
+    size_t              own = node_memory_own(s) + asked;
 
     if (MAX(own, m->told) - MIN(own, m->told) < change_min && (own != 0 || m->told == 0))
         return;
@@ -50,12 +51,12 @@ static size_t used_by_others(struct sql_server *s)
 
 /* During an appeal the others share the limit without the overdraft, which would fail small
  * statements. */
-void node_memory_share(struct sql_server *s)
+static void share(struct sql_server *s, size_t asked)
 {
     struct node_memory *node = &sql_server_of_node(s)->memory, *own = &s->memory;
     size_t              foreign, overdraft;
 
-    tell_use(s, TOLD_FROM);
+    tell_use(s, asked, TOLD_FROM);
     foreign = used_by_others(s);
     if (LIKELY(node->answers_due == 0) || env_mono_us(s->env) >= node->appeal_end_us) {
         count_foreign(s, foreign);
@@ -66,6 +67,11 @@ void node_memory_share(struct sql_server *s)
         overdraft = node->overdraft;
         count_foreign(s, foreign - MIN(foreign, overdraft));
     }
+}
+
+void node_memory_share(struct sql_server *s)
+{
+    share(s, 0);
 }
 
 /* Both only save time, but plans are cheaper to lose. */
@@ -79,7 +85,7 @@ static void give_back_here(struct sql_server *s, const struct mem_account *full,
 
 static void answer(struct sql_server *s)
 {
-    tell_use(s, 1);
+    tell_use(s, 0, 1);
     sql_server_of_node(s)->memory.answers_due--;
 }
 
@@ -179,7 +185,7 @@ static void appeal(struct sql_server *s, size_t used_max)
     home->memory.overdraft = 0;
     home->memory.appeal_end_us = env_deadline(s->env, APPEAL_US);
     a.size = asker->account.used + (s->account.limit - used_max);
-    tell_use(s, 1);
+    tell_use(s, 0, 1);
     s->memory.told_before_appeal = s->memory.told;
     count_foreign(s, 0);
     if (s == home)
@@ -205,8 +211,14 @@ void node_memory_give_back(struct mem_account *pool, const struct mem_account *f
 {
     struct sql_server *s = CONTAINER_OF(pool, struct sql_server, account);
 
+    /* Announce the request before looking at the others, or all workers could take the same free bytes. */
     if (full == pool)
-        node_memory_share(s);
+        share(s, mem_pool_asked(pool, used_max));
+    else
+        limits_share_account(s, full);
+    if (LIKELY(full->used <= used_max))
+        return;
+    node_memory_share(s);
     give_back_here(s, full, used_max);
     if (full == pool && pool->used > used_max && node_memory_own(s) <= used_max)
         appeal(s, used_max);

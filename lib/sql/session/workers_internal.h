@@ -50,6 +50,8 @@ void           server_take_temp(struct sql_server *s, struct temp_space *space);
 void             node_memory_share(struct sql_server *s);
 /* The same ten times a second. It also answers an appeal whose victim has ended. */
 void             node_memory_review(struct sql_server *s);
+/* limits.c: if the account is a role's, bring it up to date with the other servers. */
+void             limits_share_account(const struct sql_server *s, const struct mem_account *a);
 /* What the pool holds without the others; for any server. */
 size_t           node_memory_own(const struct sql_server *s);
 /* For a statement that has appealed: wait for the answers, and check its memory. */

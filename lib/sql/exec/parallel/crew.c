@@ -20,6 +20,7 @@ struct crew {
     unsigned             worker_count;
     unsigned             called_last; /* the home's */
     struct crew_counters counters;
+    _Atomic size_t       memory;
     struct crew_member   members[]; /* by worker_number() */
 };
 
@@ -96,6 +97,11 @@ void crew_release(struct crew_member *m)
 struct list *crew_gathers(struct crew_member *m)
 {
     return &m->gathers;
+}
+
+_Atomic size_t *crew_memory(const struct crew_member *m)
+{
+    return &m->crew->memory;
 }
 
 struct crew_counters *crew_counters(const struct crew_member *m)

@@ -51,6 +51,8 @@ struct crew_counters {
 };
 
 struct crew_counters *crew_counters(const struct crew_member *m);
+/* The bytes that all helpers of the node hold. */
+_Atomic size_t       *crew_memory(const struct crew_member *m);
 
 /* ---- errands: work for an idle worker, for which the sender does not wait ---- */
 

@@ -1,11 +1,14 @@
 /* A worker that helps with the pipeline of another thread. It never waits for the owner: if it finds no
  * morsel, it leaves, and may be invited again. */
+#include "base/account_pool.h"
 #include "env/request.h"
 #include "sql/exec/parallel/hand.h"
 #include "sql/types/timezone.h"
 
 enum {
-    CROWDED_US = 1000,   /* others have kept the worker for so long at once: they are not short */
+    CROWDED_US = 1000, /* others have kept the worker for so long at once: they are not short */
+    BUDGETS_PER_POOL = 3,
+    CLAIM_STEP = 64 << 10,
     AWAY_US = 10 * 1000, /* after a busy or failed helper, no invitation for so long */
 };
 
@@ -26,6 +29,7 @@ struct helper {
     /* It has no parent: the statement pays, through job.held. */
     struct mem_account  account;
     size_t              told;                        /* its part of job.held */
+    size_t              claimed;                     /* its part of crew_memory() */
     uint64_t            morsel_start_us, yielded_us; /* since then */
     bool                is_crowded;
 };
@@ -52,6 +56,30 @@ static void tell_memory(struct helper *h)
     h->told = h->account.used;
 }
 
+/* An owner pays for its helpers only between two of its batches. So all helpers of the node share a budget.
+ * One that exceeds it fails, and the owner runs its morsel. */
+static void claim_budget(struct helper *h, size_t size)
+{
+    size_t budget = crew_workplace(h->member)->account->limit / BUDGETS_PER_POOL;
+    size_t claim = (size + CLAIM_STEP - 1) / CLAIM_STEP * CLAIM_STEP, others;
+
+    if (claim == h->claimed)
+        return;
+    others = atomic_fetch_add_explicit(crew_memory(h->member), claim - h->claimed,
+                                       memory_order_relaxed) -
+             h->claimed;
+    if (budget != 0 && claim > h->claimed && others + claim > budget)
+        mem_account_fail(&h->account);
+    h->claimed = claim;
+}
+
+static void hear_request(struct mem_account *pool, const struct mem_account *full, size_t used_max)
+{
+    if (full == pool)
+        claim_budget(CONTAINER_OF(pool, struct helper, account),
+                     pool->used + mem_pool_asked(pool, used_max));
+}
+
 /* Short statements run after each batch. Beside a long one it takes whole slices, so that the owner does
  * not wait for the rest of the morsel. */
 static void let_others_run(struct helper *h)
@@ -73,6 +101,7 @@ static status check_interrupts(struct sql_context *c)
     struct helper *h = helper_of(c);
 
     tell_memory(h);
+    claim_budget(h, h->account.used);
     let_others_run(h);
     return is_wanted(h) ? STATUS_OK : status_new(ST_CANCELLED, "the statement needs no help");
 }
@@ -118,6 +147,8 @@ static uint32_t run_portion(struct helper *h, uint32_t first)
     uint32_t        end;
 
     hand_fill(&h->hand, p);
+    if (st_ok(p->failure))
+        p->failure = mem_account_check(&h->account);
     p->reads = shadow_take_reads(h->hand.context.txn, h->invitation->time.ts, p->arena);
     h->invitation->needs_pause |= !st_ok(p->failure) || p->reads.ts == 0;
     end = p->end;
@@ -158,6 +189,7 @@ static status open_helper(struct helper *h)
     const struct time_zone *zone;
 
     h->account.pause = pause_if_due;
+    h->account.give_back = hear_request;
     h->hand.take_next = take_next;
     h->hand.context = (struct sql_context){.env = place->env,
                                            .account = &h->account,
@@ -186,6 +218,7 @@ static void run(struct errand *e, struct crew_member *member)
     hand_close(&h.hand);
     shadow_free(h.hand.context.txn);
     tell_memory(&h);
+    claim_budget(&h, 0);
 }
 
 static void on_return(struct errand *e)
