@@ -6,6 +6,7 @@
 #define LINERA_CERTS_CERTIFICATE_H
 
 #include "base/arena.h"
+#include "env/clock_ahead.h"
 #include "env/tls.h"
 
 enum {
@@ -62,7 +63,7 @@ struct validity {
 
 static inline int64_t wall_s(struct env *env)
 {
-    return (int64_t)(env_wall_us(env) / 1000000);
+    return (int64_t)(env_machine_wall_us(env) / 1000000);
 }
 
 static inline struct validity valid_for(struct env *env, int64_t duration_s)

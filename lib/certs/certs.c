@@ -87,6 +87,8 @@ static status renew_if_due(struct certs *c, struct cert_dir *d)
     st = check_files(d);
     is_valid = st_ok(st);
     st_clear(st);
+    if (!is_valid && env_clock_ahead_us() > 0) /* the authority may date from the future too */
+        TRY_RETURN(cert_dir_extend_authority(d));
     return is_valid && !is_due(c, d) ? STATUS_OK : certs_renew(c, d);
 }
 

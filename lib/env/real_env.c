@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "env/clock_ahead.h"
 #include "env/real_internal.h"
 
 enum {
@@ -34,10 +35,22 @@ static uint64_t clock_us(clockid_t id)
     return (uint64_t)t.tv_sec * 1000000u + (uint64_t)t.tv_nsec / 1000u;
 }
 
+static uint64_t clock_ahead_us;
+
+void env_set_clock_ahead(uint64_t us)
+{
+    clock_ahead_us = us;
+}
+
+uint64_t env_clock_ahead_us(void)
+{
+    return clock_ahead_us;
+}
+
 static uint64_t real_wall_us(struct env *env)
 {
     (void)env;
-    return clock_us(CLOCK_REALTIME);
+    return clock_us(CLOCK_REALTIME) + clock_ahead_us;
 }
 
 static bool real_clock_error_us(uint64_t *out)

@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/sort.h"
+#include "env/clock_ahead.h"
 #include "env/home.h"
 #include "env/tls_follow.h"
 #include "env/tls_internal.h"
@@ -119,7 +120,7 @@ static int on_certificate(X509_STORE_CTX *shown, void *ctx)
     x509_chain_free(s->peer_chain);
     s->peer_chain = X509_chain_up_ref(X509_STORE_CTX_get0_untrusted(shown));
     if (sk_X509_value(s->peer_chain, 0) == X509_STORE_CTX_get0_cert(shown))
-        verdict = judge_peer(s, env_wall_us(s->tls->env));
+        verdict = judge_peer(s, env_machine_wall_us(s->tls->env));
     X509_STORE_CTX_set_error(shown, verdict);
     return verdict == X509_V_OK;
 }
@@ -328,7 +329,7 @@ status tls_check_node(struct env *env, const struct tls_credentials *credentials
     status              st;
 
     TRY_RETURN(context_new(env->heap, credentials, &c));
-    st = check_node(c, env_wall_us(env));
+    st = check_node(c, env_machine_wall_us(env));
     context_free(c);
     return st;
 }

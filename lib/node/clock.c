@@ -1,11 +1,16 @@
 /* The node's clock: its bound in the store, and its return after a jump. */
+#include <inttypes.h>
+
 #include "cluster/membership.h"
+#include "env/clock_ahead.h"
 #include "env/file.h"
 #include "env/home.h"
 #include "node/node_internal.h"
 
 enum {
     CLOCK_PROOF_US = 2500 * 1000, /* within which all nodes have told their time again */
+    SECOND_US = 1000 * 1000,
+    WRONG_DATE_US = 60 * SECOND_US, /* a shorter wait needs no operator */
     CLOCK_BOUND_AHEAD_US = 500 * 1000,
     CLOCK_BOUND_FULL_AHEAD_US = 3 * 1000 * 1000, /* on a full disk, where log is scarce */
 };
@@ -85,6 +90,57 @@ static status persist_from_anywhere(void *ctx, hlc_ts bound)
     return HERE_OR_HOME(persist_bound)(ctx, bound);
 }
 
+/* ---- a store that is ahead of the wall clock ---- */
+
+static uint64_t lead_us(hlc_ts bound, uint64_t now_us)
+{
+    return hlc_wall_us(bound) - MIN(hlc_wall_us(bound), now_us);
+}
+
+/* The option would do to a healthy store what the wrong date has done, so it must fit the store. */
+static status check_clock_ahead(const struct node *n, hlc_ts bound)
+{
+    uint64_t needed_us = lead_us(bound, env_machine_wall_us(n->env));
+
+    if (env_clock_ahead_us() == 0)
+        return STATUS_OK;
+    if (needed_us <= CLOCK_BOUND_AHEAD_US + CLOCK_BOUND_FULL_AHEAD_US)
+        return status_hint(status_new(ST_CONFIG_ERROR, "the store is not ahead of the clock"),
+                           "Start without --clock-ahead.");
+    if (env_clock_ahead_us() > 2 * needed_us + WRONG_DATE_US)
+        return status_hint(
+            status_new(ST_CONFIG_ERROR, "--clock-ahead is far more than the store needs"),
+            "Use --clock-ahead %" PRIu64 "s.", needed_us / SECOND_US + 1);
+    return STATUS_OK;
+}
+
+static void explain_wait(const struct node *n, hlc_ts bound)
+{
+    SCOPED(buf) struct buf hint = {0};
+
+    buf_printf(&hint,
+               "correct the machine's date; if it is right, restart with linera-node "
+               "--clock-ahead %" PRIu64 "s and see 'A wrong date' in man linera-runbook",
+               lead_us(bound, env_machine_wall_us(n->env)) / SECOND_US + 1);
+    log_warn(env_log(n->env), "the wall clock stands before the store's newest data; waiting",
+             kv_u64("wait_us", lead_us(bound, env_wall_us(n->env))),
+             kv_str("hint", buf_cstr(&hint)));
+}
+
+/* The machine may have booted with an old date that its time service is about to correct. So this polls,
+ * and runs before the hybrid clock exists, which would stop at that jump. */
+static status await_date(const struct node *n, hlc_ts bound)
+{
+    if (lead_us(bound, env_wall_us(n->env)) <= WRONG_DATE_US)
+        return STATUS_OK;
+    explain_wait(n, bound);
+    while (lead_us(bound, env_wall_us(n->env)) > 0)
+        TRY_RETURN(env_sleep_us(n->env, SECOND_US / 4));
+    return STATUS_OK;
+}
+
+/* ---- starting ---- */
+
 status node_clock_start(struct node *n)
 {
     bool                durable = strcmp(n->options.store, "mem:") != 0;
@@ -105,6 +161,8 @@ status node_clock_start(struct node *n)
     else if (v.found)
         return status_new(ST_CORRUPT, "the store's clock bound has %zu bytes instead of 8",
                           v.value.size);
+    TRY_RETURN(check_clock_ahead(n, o.bound));
+    TRY_RETURN(await_date(n, o.bound));
     TRY_RETURN(hlc_new(env_heap(n->env), &o, &n->clock));
     hlc_register_metrics(n->clock, n->metrics, NULL);
     /* After a crash the clock starts above what it may have issued before, which is
