@@ -71,6 +71,13 @@ status history_settle(struct txn_system *s)
     return history_read_rules(h); /* another node may have been faster */
 }
 
+hlc_ts history_beginning(const struct txn_system *s)
+{
+    const struct history_node *h = history_of(s);
+
+    return h != NULL ? rules_floor(h->rules, HISTORY_CATALOG, FLOOR_END) : 0;
+}
+
 /* ---- rules that can go ---- */
 
 struct spares {

@@ -34,5 +34,7 @@ void MAY_YIELD history_close(struct history_node *h);
 /* Begin the history if the gate is open, and follow the cluster's setting. Every node does so by
  * itself within a second; this call is for an answer that must not come earlier. */
 status MAY_YIELD history_settle(struct txn_system *s) MUST_CHECK;
+/* When the history began, which is when the cluster reached version 3; 0: it has not. */
+hlc_ts           history_beginning(const struct txn_system *s);
 
 #endif

@@ -5,6 +5,7 @@
 #include "cluster/allocator.h"
 #include "cluster/zone_rule.h"
 #include "control/doctor/rules.h"
+#include "env/clock_ahead.h"
 #include "rpc/distance.h"
 
 enum {
@@ -244,16 +245,16 @@ bool doctor_is_of_another_version(const struct scene *s, const struct cluster_no
     return true;
 }
 
-bool doctor_has_old_superusers(const struct scene *s, struct finding *out)
+bool doctor_runs_ahead(const struct scene *s, struct finding *out)
 {
-    if (s->old_superusers == NULL)
+    if (env_clock_ahead_us() == 0)
         return false;
+    out->node = s->self;
     out->what = arena_printf(
-        s->a,
-        "roles from before the upgrade have the rights of a superuser, and can make others: %s",
-        s->old_superusers);
-    out->advice =
-        "grant each what it needs, then: ALTER ROLE name NOSUPERUSER; or confirm it with SUPERUSER";
+        s->a, "node %" PRIu64 " runs with --clock-ahead, so now() is %" PRIu64 " s in the future",
+        s->self, env_clock_ahead_us() / 1000000);
+    out->advice = "keep applications away, and move the data to a new cluster with \"linera-admin "
+                  "backup create\" and \"restore\"";
     return true;
 }
 

@@ -31,11 +31,14 @@ typedef bool busy_rule(const struct scene *s, const struct busy_range *r, struct
 
 /* nodes.c */
 cluster_rule doctor_is_waiting, doctor_is_expected_elsewhere, doctor_has_gap, doctor_has_unused_gap,
-    doctor_has_old_superusers;
+    doctor_runs_ahead;
 node_rule doctor_begins_silent_region, doctor_is_displaced, doctor_was_copied, doctor_is_cut_off,
     doctor_is_down, doctor_is_off_the_clock, doctor_is_mislabelled, doctor_has_stopped_clock,
     doctor_is_of_another_version, doctor_was_kept_busy, doctor_stood_still, doctor_has_met_damage,
     doctor_is_drained;
+
+/* catalog.c */
+cluster_rule doctor_has_orphans, doctor_has_old_superusers, doctor_has_old_tokens;
 
 /* stores.c */
 node_rule    doctor_has_slow_disk, doctor_is_silent_with_slow_disk, doctor_is_not_encrypted;

@@ -4,18 +4,13 @@
 
 #include "cluster/settings.h"
 #include "cluster/store_keys.h"
-#include "cluster/version.h"
 #include "control/doctor/rules.h"
-#include "control/patience.h"
 #include "env/file.h"
 #include "kv/fan_out.h"
 #include "rpc/distance.h"
-#include "sql/catalog/catalog.h"
 #include "sql/session/session.h"
-#include "sql/statement/background.h"
 
 enum {
-    ROLES_SHOWN = 10,
     BUSY_RANGES_ASKED = 20,  /* of each node */
     BUSY_CPU_US_MIN = 50000, /* a second; one key with less is no fault, whatever the setting */
     ACQUAINTED_US = 3000000, /* from a start until all others that are up were heard */
@@ -241,38 +236,6 @@ void scene_ask_nodes(struct scene *s)
     fan_out(s->plane->env, "doctor", ask, all, count, sizeof *all);
 }
 
-static status name_old_superusers(struct sql_context *c, struct arena *a, void *arg)
-{
-    struct scene            *scene = arg;
-    const struct role_desc **roles;
-    const char              *names = NULL;
-    size_t                   count, found = 0;
-
-    TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (!roles[i]->is_unchecked || roles[i]->superuser || found++ >= ROLES_SHOWN)
-            continue;
-        names = names != NULL ? arena_printf(scene->a, "%s, %s", names, roles[i]->name)
-                              : arena_strdup(scene->a, roles[i]->name);
-    }
-    scene->old_superusers =
-        found > ROLES_SHOWN ? arena_printf(scene->a, "%s and %zu more", names, found - ROLES_SHOWN)
-                            : names;
-    return STATUS_OK;
-}
-
-/* Until the upgrade is finalized no role can be limited. */
-static status read_old_superusers(void *arg)
-{
-    const struct control_plane *p = ((struct scene *)arg)->plane;
-
-    if (p->sql == NULL || !gate_is_open(p->txns, GATE_PRIVILEGES))
-        return STATUS_OK;
-    return background_run(sql_server_background(p->sql),
-                          &(struct background_options){.read_only = true}, name_old_superusers,
-                          arg);
-}
-
 /* Whether a node counts as live only for what it said before `since_us`, and is not at its address. */
 static bool has_fading_node(const struct scene *s, uint64_t since_us)
 {
@@ -310,7 +273,7 @@ void scene_read_ranges(struct scene *s)
     if (!s->lacks_quorum && !s->has_gap)
         s->jobs = job_watch_list(s->plane->env, s->plane->txns, s->a, &s->job_count);
     if (s->jobs != NULL) /* the ranges answer */
-        (void)patience_run(s->plane->env, read_old_superusers, s);
+        scene_read_catalog(s);
     if (s->jobs != NULL && backup_watch_survey(s->plane, s->a, &s->backups))
         s->lack_of_backups = backup_watch_lack(s->plane, s->a, &s->backups);
     refusals_list(s->plane->refusals, s->a, &s->refusals, &s->refusal_count);

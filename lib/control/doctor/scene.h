@@ -32,11 +32,12 @@ struct scene {
     job_record                **jobs;
     size_t                      job_count;
     struct backup_survey        backups;
-    const char                 *lack_of_backups; /* NULL: none, or not known */
-    const char                 *old_superusers;  /* their names; NULL: none, or not known */
-    struct certs_survey         certificates;    /* empty without TLS */
-    bool                        has_gap;         /* between the ranges that were found */
-    bool                        lacks_quorum;    /* one of them does */
+    const char                 *lack_of_backups;      /* NULL: none, or not known */
+    const char                 *old_superusers;       /* their names; NULL: none, or not known */
+    const char                 *old_tokens, *orphans; /* likewise */
+    struct certs_survey         certificates;         /* empty without TLS */
+    bool                        has_gap;              /* between the ranges that were found */
+    bool                        lacks_quorum;         /* one of them does */
     struct gaps                 gaps;
 
     const struct node_survey *surveys;
@@ -56,6 +57,8 @@ status MAY_YIELD scene_find_nodes(struct scene *s) MUST_CHECK;
 void MAY_YIELD   scene_ask_nodes(struct scene *s);
 /* Then, when has_gap and lacks_quorum are known: all that is read from the ranges. */
 void MAY_YIELD   scene_read_ranges(struct scene *s);
+/* The part of that which is in catalog.c. */
+void MAY_YIELD   scene_read_catalog(struct scene *s);
 void             scene_close(struct scene *s);
 
 static inline bool is_silent(const struct cluster_node *n)

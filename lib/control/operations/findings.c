@@ -50,6 +50,8 @@ static const struct rule {
     {"no-leader", "error", .of_range = doctor_has_no_leader},
     {"clock-skew", "error", .of_node = doctor_is_off_the_clock},
     {"clock-stopped", "error", .of_node = doctor_has_stopped_clock},
+    {"clock-ahead", "error", .of_cluster = doctor_runs_ahead},
+    {"orphaned-objects", "error", .of_cluster = doctor_has_orphans},
     {"statement-refused", "error", .of_statement = doctor_has_crashed},
     {"shape-refused", "error", .of_statement = doctor_has_crashed_twice},
     {"insecure", "error", .of_node = doctor_is_insecure},
@@ -94,6 +96,7 @@ static const struct rule {
     {"worker-stalled", "note", .of_node = doctor_stood_still},
     {"node-drained", "note", .of_node = doctor_is_drained},
     {"keys-lost", "note", .of_cluster = doctor_has_unused_gap},
+    {"old-tokens", "note", .of_cluster = doctor_has_old_tokens},
     {"no-backup", "note", .of_cluster = doctor_lacks_backups},
 };
 

@@ -1,0 +1,146 @@
+/* The doctor's rules on the catalog, roles and tokens, and the transaction that reads them. */
+#include "cluster/version.h"
+#include "control/doctor/rules.h"
+#include "control/patience.h"
+#include "history/service.h"
+#include "login/bearer.h"
+#include "sql/catalog/orphans.h"
+#include "sql/session/session.h"
+#include "sql/statement/background.h"
+
+enum { NAMES_SHOWN = 10 };
+
+struct names {
+    const char *shown;
+    size_t      count;
+};
+
+static void add_name(struct arena *a, struct names *n, const char *name)
+{
+    if (n->count++ < NAMES_SHOWN)
+        n->shown =
+            n->shown != NULL ? arena_printf(a, "%s, %s", n->shown, name) : arena_strdup(a, name);
+}
+
+/* NULL: there are none. */
+static const char *names_text(struct arena *a, struct names n)
+{
+    return n.count > NAMES_SHOWN
+               ? arena_printf(a, "%s and %zu more", n.shown, n.count - NAMES_SHOWN)
+               : n.shown;
+}
+
+static status name_orphans(struct sql_context *c, struct arena *a, struct scene *s)
+{
+    struct missing_parents missing;
+    struct names           names = {0};
+
+    TRY_RETURN(orphans_find(c, a, &missing));
+    for (size_t i = 0; i < missing.count; i++) {
+        const struct missing_parent *p = &missing.items[i];
+        const char                  *others =
+            p->orphan_count > 1 ? arena_printf(a, " and %zu more", p->orphan_count - 1) : "";
+
+        add_name(s->a, &names,
+                 arena_printf(a, "%s%s of %s %u", p->example, others, p->noun, p->oid));
+    }
+    s->orphans = names_text(s->a, names);
+    return STATUS_OK;
+}
+
+static status name_old_superusers(struct sql_context *c, struct arena *a, struct scene *s)
+{
+    const struct role_desc **roles;
+    struct names             names = {0};
+    size_t                   count;
+
+    if (!gate_is_open(s->plane->txns, GATE_PRIVILEGES)) /* no role can be limited yet */
+        return STATUS_OK;
+    TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
+    for (size_t i = 0; i < count; i++)
+        if (roles[i]->is_unchecked && !roles[i]->superuser)
+            add_name(s->a, &names, roles[i]->name);
+    s->old_superusers = names_text(s->a, names);
+    return STATUS_OK;
+}
+
+/* A token does not record its release. So this names those from before the upgrade was finalized, in a
+ * cluster that an older release has founded: such a cluster has no template1. */
+static status name_old_tokens(struct sql_context *c, struct arena *a, struct scene *s)
+{
+    uint64_t       finalized_us = hlc_wall_us(history_beginning(s->plane->txns));
+    struct names   names = {0};
+    struct bearer *tokens;
+    size_t         count;
+
+    if (catalog_peek_database(c->catalog, OID_DATABASE_TEMPLATE1) != NULL)
+        return STATUS_OK;
+    TRY_RETURN(bearer_list(c, a, &tokens, &count));
+    for (size_t i = 0; i < count; i++) {
+        const struct role_desc *role;
+
+        if (finalized_us != 0 && tokens[i].created_us >= finalized_us)
+            continue;
+        TRY_RETURN(catalog_role_by_name(c->catalog, tokens[i].role, &role));
+        if (role != NULL && role->can_login &&
+            (role->connection_limit != 0 || role_is_superuser(role)))
+            add_name(s->a, &names, arena_printf(a, "%s (role %s)", tokens[i].id, role->name));
+    }
+    s->old_tokens = names_text(s->a, names);
+    return STATUS_OK;
+}
+
+static status name_all(struct sql_context *c, struct arena *a, void *scene)
+{
+    TRY_RETURN(name_old_superusers(c, a, scene));
+    TRY_RETURN(name_orphans(c, a, scene));
+    return name_old_tokens(c, a, scene);
+}
+
+static status read_catalog(void *scene)
+{
+    return background_run(sql_server_background(((struct scene *)scene)->plane->sql),
+                          &(struct background_options){.read_only = true}, name_all, scene);
+}
+
+void scene_read_catalog(struct scene *s)
+{
+    if (s->plane->sql != NULL)
+        (void)patience_run(s->plane->env, read_catalog, s);
+}
+
+bool doctor_has_orphans(const struct scene *s, struct finding *out)
+{
+    if (s->orphans == NULL)
+        return false;
+    out->what = arena_printf(
+        s->a, "objects belong to a schema, database or role that does not exist: %s", s->orphans);
+    out->advice = "run \"linera-admin catalog repair\", then move or drop what it has recovered";
+    return true;
+}
+
+bool doctor_has_old_superusers(const struct scene *s, struct finding *out)
+{
+    if (s->old_superusers == NULL)
+        return false;
+    out->what = arena_printf(
+        s->a,
+        "roles from before the upgrade have the rights of a superuser, and can make others: %s",
+        s->old_superusers);
+    out->advice =
+        "grant each what it needs, then: ALTER ROLE name NOSUPERUSER; or confirm it with SUPERUSER";
+    return true;
+}
+
+bool doctor_has_old_tokens(const struct scene *s, struct finding *out)
+{
+    if (s->old_tokens == NULL)
+        return false;
+    out->what = arena_printf(
+        s->a, "tokens from before the upgrade from 0.2.0 have gained the right to run SQL: %s",
+        s->old_tokens);
+    out->advice =
+        "if a role only monitors: ALTER ROLE name CONNECTION LIMIT 0; otherwise finalize the "
+        "upgrade, and replace the token with \"linera-admin token create\" and \"revoke\"";
+    return true;
+}
