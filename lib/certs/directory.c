@@ -385,8 +385,12 @@ status cert_dir_extend_authority(struct cert_dir *d)
     own = signing_pair(d);
     if (!certificate_is_signed_by(own.certificate, own.certificate))
         return STATUS_OK;
-    TRY_RETURN(authority_certify(d->arena, &own, own.certificate,
-                                 valid_for(d->env, AUTHORITY_VALID_S), &longer));
+    /* Nodes keep the certificate that ends last, also if it was issued with a wrong date. */
+    int64_t duration_s =
+        MAX((int64_t)AUTHORITY_VALID_S, d->signer->not_after_s + DAY_S - wall_s(d->env));
+
+    TRY_RETURN(
+        authority_certify(d->arena, &own, own.certificate, valid_for(d->env, duration_s), &longer));
     return add_authorities(d, longer);
 }
 

@@ -4,6 +4,7 @@
 
 #include "client/store_key.h"
 #include "config_file.h"
+#include "env/clock_ahead.h"
 #include "env/cpu.h"
 #include "env/worker.h"
 #include "knobs.h"
@@ -41,6 +42,9 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
          NULL, &a->workers},
         {"max-offset", 0, CLI_DURATION, "TIME",
          "largest clock difference between nodes (default 250ms)", NULL, &a->max_offset_us},
+        {"clock-ahead", 0, CLI_DURATION, "TIME",
+         "rescue a store that has run with a date this far in the future", NULL,
+         &a->clock_ahead_us},
         {"insecure", 0, CLI_FLAG, NULL,
          "no TLS and no passwords, on any address: for trusted networks", NULL, &a->insecure},
         {"admin-only", 0, CLI_FLAG, NULL, "let in nothing but an administrator's certificate", NULL,
@@ -175,6 +179,7 @@ bool arguments_read(int argc, char **argv, struct arguments *a, int *exit)
         a->workers = choice.count;
         a->workers_limit = choice.limit;
     }
+    env_set_clock_ahead(a->clock_ahead_us);
     if (!a->prints_config)
         return true;
     config_file_print(options);

@@ -77,19 +77,16 @@ advised_shift() { grep -oP -e '--clock-ahead \K\w+' node.err; }
 }
 
 @test "one node with a wrong date leaves the others intact, and is replaced" {
-    local place
     three_nodes
-    place=$(place_of 3)
     shift_clock "$YEAR"
-    linera-cluster kill "${place#n}" --dir "$LINERA_CLUSTER"
-    shifted exec linera-node --store "$LINERA_CLUSTER/$place" "${ANY_PORTS[@]}" >ready 2>node.err 3>&- &
+    linera-cluster kill 3 --dir "$LINERA_CLUSTER"
+    shifted exec linera-node --store "$LINERA_CLUSTER/n3" "${ANY_PORTS[@]}" >ready 2>node.err 3>&- &
     # shellcheck disable=SC2034 # for stop_node
     NODE_PID=$!
     until_true 30 grep -qsiE 'clock|ahead' node.err "$LINERA_CLUSTER"/*.log
     stop_node KILL
     linera-cluster add --dir "$LINERA_CLUSTER" 3>&-
-    ask_node 1
-    until_true 60 admin node decommission 3 --yes
+    until_true 60 linera-admin --http "$(jq -r .http "$LINERA_CLUSTER/n1/addresses.json")" node decommission 3 --yes
     on 4 'insert into t values (0)'
     [ "$(on 2 'select count(*) from t')" = 101 ]
 }
