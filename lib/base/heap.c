@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/checked.h"
 #include "base/heap_local.h"
+#include "base/heap_retention.h"
 #include "base/heap_sparse.h"
 
 /* Every block carries its size, so that a heap knows what is in use without walking itself, and its
@@ -218,6 +219,10 @@ void heap_give_back(void)
 {
 }
 
+void heap_limit_retention(UNUSED unsigned threads, UNUSED size_t budget)
+{
+}
+
 #else
 
 struct heap *heap_new(void)
@@ -281,6 +286,19 @@ void heap_give_back(void)
     if (current_heap != NULL)
         mi_heap_collect(current_heap->mi, true);
     mi_collect(true);
+}
+
+void heap_limit_retention(unsigned threads, size_t budget)
+{
+    enum { RETAINED_PER_THREAD = 48 << 20 };
+
+    if (budget / RETAINED_PER_THREAD >= threads)
+        return;
+#if MI_MALLOC_VERSION >= 212
+    mi_option_set(mi_option_purge_delay, 0);
+#else
+    mi_option_set(mi_option_decommit_delay, 0);
+#endif
 }
 
 #endif

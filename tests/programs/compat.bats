@@ -341,9 +341,11 @@ SQL
     [[ $(psql -X -v VERBOSITY=sqlstate -c "insert into account values ('(2,a)', '(1,B)')" 2>&1) == *23505 ]]
     [ "$(outdated)" = '' ]
     linera-admin --http "127.0.0.1:$HTTP_PORT" range check --table account
-    for statement in 'primary key' 'references account (alias)' ', exclude (l with =)'; do
+    for statement in 'references account (alias)' ', exclude (l with =)'; do
         [[ $(psql -X -v VERBOSITY=sqlstate -c "create table later (l login $statement)" 2>&1) == *0A000 ]]
     done
+    q "create table later (l login primary key); insert into later values ('(1,a)')"
+    [[ $(psql -X -v VERBOSITY=sqlstate -c "insert into later values ('(1,A)')" 2>&1) == *23505 ]]
 }
 
 @test "before its upgrade is finalized, a store takes no function or setting that 1f179565 lacks" {

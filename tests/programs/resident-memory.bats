@@ -13,7 +13,7 @@ setup() {
 stays_within_limit() {
     local before
     before=$(resident_mib VmRSS)
-    python3 - "$@" <<'END'
+    /usr/bin/python3 - "$@" <<'END'
 import concurrent.futures, sys, psycopg2.errors
 def run(session):
     session.autocommit = True

@@ -80,7 +80,7 @@ status_without_host() {
     for request in 'GET /api/v1/nodes' 'POST /health' 'GET /healthy'; do [ "$(status_without_host "$request")" = 400 ]; done
 }
 
-old_tokens() { linera-admin doctor | grep -oP '\(role \K\w+' | sort | xargs; }
+old_tokens() { linera-admin doctor 2>&1 | grep -oP '\(role \K\w+' | sort | xargs; }
 
 @test "the doctor notes the tokens from before an upgrade from 0.2.0 that can run SQL" {
     zstd -dqc "$ROOT/tests/compat/1f179565/newer-words.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -

@@ -141,15 +141,19 @@ AUDITED='create table item (k int primary key, v int check (v < 100)); create ta
     [[ $output == *'"seen_k_check"'*'COPY item, line 7'* && $output != *'"20"'* ]]
 }
 
-@test "too many rows for a deferred trigger give an error that says so" {
+@test "the rows that wait for a deferred trigger need not fit into memory, and outlive a full temporary file" {
     start_node "$BATS_TEST_TMPDIR/store" --sql-memory 16MiB
-    q "create table wide (t text); create function pass() returns trigger language plpgsql as 'begin return null; end';
-       create constraint trigger pass after insert on wide initially deferred for each row execute function pass()"
+    q "create table wide (t text); create sequence calls;
+       create function tally() returns trigger language plpgsql as 'begin perform nextval(''calls''); return null; end';
+       create constraint trigger tally after insert on wide initially deferred for each row execute function tally()"
     local insert="insert into wide select repeat('x', 10000) from generate_series"
-    for sql in "$insert(1, 2000)" "do \$\$ begin for i in 1..200 loop $insert(1, 10); end loop; end \$\$"; do
-        run -1 q "$sql"
-        [[ $output == *'too many rows wait for deferrable triggers'* ]]
-    done
+    local loop="for i in 1..200 loop $insert(1, 10); end loop"
+    q "$insert(1, 2000)"
+    q "do \$\$ begin $loop; end \$\$"
+    [ "$(q 'select last_value from calls')" = 4000 ]
+    q "set work_mem = '64kB'; set temp_file_limit = '1MB'; $insert(1, 30);
+       do \$\$ begin $loop; exception when configuration_limit_exceeded then $insert(1, 30); end \$\$"
+    [ "$(q 'select last_value from calls')" = 4060 ]
 }
 
 @test "the rows that wait for AFTER triggers need not fit into memory" {

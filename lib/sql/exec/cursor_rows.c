@@ -79,20 +79,36 @@ static void unload(struct page *p)
     p->rows = NULL;
 }
 
+static status write_page(const struct page *p, struct spill_tape *tape)
+{
+    for (size_t i = 0; i < p->count; i++)
+        TRY_RETURN(spill_write(tape, 0, p->rows[i].values, p->rows[i].nulls));
+    return spill_finish(tape);
+}
+
+/* An error leaves the page as it was. */
 static status finish_page(struct cursor_rows *r, struct page *p)
 {
-    p->is_full = true;
+    struct spill_tape *tape;
+    status             st;
+
     if (!spill_wanted(&r->owner, r->kept + arena_size(p->arena))) {
         r->kept += arena_size(p->arena);
+        p->is_full = true;
         return STATUS_OK;
     }
     if (r->file == NULL)
         TRY_RETURN(spill_open(&r->owner, &r->file));
-    p->tape = spill_tape_new(r->file, &r->shape);
-    for (size_t i = 0; i < p->count; i++)
-        TRY_RETURN(spill_write(p->tape, 0, p->rows[i].values, p->rows[i].nulls));
+    tape = spill_tape_new(r->file, &r->shape);
+    st = write_page(p, tape);
+    if (!st_ok(st)) {
+        spill_tape_drop(tape);
+        return st;
+    }
+    p->tape = tape;
+    p->is_full = true;
     unload(p);
-    return spill_finish(p->tape);
+    return STATUS_OK;
 }
 
 static status page_with_room(struct cursor_rows *r, struct page **out)
@@ -135,6 +151,8 @@ void cursor_rows_cut(struct cursor_rows *r, uint64_t count)
         }
         if (p->is_full && p->tape == NULL)
             r->kept -= arena_size(p->arena);
+        if (p->tape != NULL)
+            spill_tape_drop(p->tape);
         if (r->loaded == r->page_count)
             r->loaded = 0;
         unload(p);

@@ -170,6 +170,15 @@ static struct sql_session *session_at_work(const struct sql_server *s)
     return NULL;
 }
 
+/* The last appellant may have its answers and still hold its overdraft. */
+static bool may_overdraw(const struct sql_session *asker, size_t used_max)
+{
+    const struct mem_account *pool = &asker->server->account;
+
+    return pool->used <= pool->limit ||
+           asker->account.used + mem_pool_asked(pool, used_max) <= pool->limit / 8;
+}
+
 static void appeal(struct sql_server *s, size_t used_max)
 {
     struct sql_server  *home = sql_server_of_node(s);
@@ -177,7 +186,7 @@ static void appeal(struct sql_server *s, size_t used_max)
     unsigned            none = 0;
     struct appeal       a = {s, 0, used_max};
 
-    if (asker == NULL || asker->has_appealed ||
+    if (asker == NULL || asker->has_appealed || !may_overdraw(asker, used_max) ||
         !atomic_compare_exchange_strong(&home->memory.answers_due, &none, home->workers->count))
         return;
     asker->has_appealed = true;
@@ -222,4 +231,6 @@ void node_memory_give_back(struct mem_account *pool, const struct mem_account *f
     give_back_here(s, full, used_max);
     if (full == pool && pool->used > used_max && node_memory_own(s) <= used_max)
         appeal(s, used_max);
+    if (full == pool && pool->used <= used_max)
+        tell_use(s, mem_pool_asked(pool, used_max), TOLD_FROM);
 }

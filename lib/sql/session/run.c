@@ -985,6 +985,17 @@ static status simple_query(struct sql_session *s, slice text)
     return statement_ended(s, st);
 }
 
+/* No account pays for these buffers, so an idle session keeps only small ones. */
+static void trim_buffers(struct sql_session *s)
+{
+    enum { KEPT_MAX = 32 << 10 };
+
+    if (LIKELY(s->normalised.key.capacity + s->normalised.unquoted.capacity <= KEPT_MAX))
+        return;
+    normalised_deinit(&s->normalised);
+    normalised_init(&s->normalised, s->heap);
+}
+
 status session_simple_query(struct sql_session *s, slice text)
 {
     slice  read = text;
@@ -1004,5 +1015,6 @@ status session_simple_query(struct sql_session *s, slice text)
     s->has_paid = false;
     (void)env_set_task(s->server->env, SLICE_EMPTY);
     arena_reset(s->scratch);
+    trim_buffers(s);
     return st;
 }

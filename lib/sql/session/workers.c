@@ -1,3 +1,4 @@
+#include "base/heap_retention.h"
 #include "env/home.h"
 #include "sql/catalog/temporary.h"
 #include "sql/session/parallel.h"
@@ -23,6 +24,8 @@ void sql_server_expect_workers(struct sql_server *home, unsigned count)
         heap_must_alloc(home->heap, 1, sizeof *w + count * sizeof *w->places);
 
     ASSERT(home->session_count == 0);
+    if (home->account.limit != 0)
+        heap_limit_retention(count, home->account.limit);
     w->all_ids = home->process_ids;
     w->count = count;
     env_cond_init(&w->answered);
