@@ -103,6 +103,7 @@ class Node(Server):
     def __init__(self, folder, *flags):
         super().__init__(folder)
         self.flags, self.addresses = flags, None
+        self.http = self.rpc = "127.0.0.1:0"
         places = [os.environ["LINERA_BIN"]] if "LINERA_BIN" in os.environ else ["build/test/bin", "bin"]
         found = [p for p in (os.path.join(ROOT, place, "linera-node") for place in places) if os.access(p, os.X_OK)]
         if not found:
@@ -112,8 +113,8 @@ class Node(Server):
     def start(self):
         port = f"127.0.0.1:{self.port}"          # 0 the first time; a restarted node keeps its port
         workers = ["--workers", os.environ["LINERA_WORKERS"]] if "LINERA_WORKERS" in os.environ else []
-        self.spawn([self.program, "--store", self.folder, "--user", "postgres", "--sql", port, "--http", "127.0.0.1:0",
-                    "--rpc", "127.0.0.1:0", "--log-level", "warn", *workers, *self.flags], stdout=subprocess.PIPE)
+        self.spawn([self.program, "--store", self.folder, "--user", "postgres", "--sql", port, "--http", self.http,
+                    "--rpc", self.rpc, "--log-level", "warn", *workers, *self.flags], stdout=subprocess.PIPE)
         if not select.select([self.process.stdout], [], [], START_SECONDS)[0]:
             self.give_up()
         ready = self.process.stdout.readline()

@@ -1,0 +1,300 @@
+"""What a step can do. An action skips its step if an earlier step that it needs is missing."""
+import collections
+import json
+import re
+import time
+
+from wire import escape
+
+from . import Finding
+from .cluster import ATTEMPTS
+
+# What repeated DDL answers if its first attempt has committed: the object exists, or no longer does.
+ALREADY_DONE = {"42P07", "42701", "42710", "42P04", "42P01", "42703", "42704"}
+SHARDS = r" WITH \(shards.*?\)"                   # PostgreSQL lacks this option
+CATALOGS = [
+    """select relname, relkind, pg_get_expr(relpartbound, oid), (select inhparent::regclass from pg_inherits where inhrelid = c.oid)
+       from pg_class c where relnamespace = 'public'::regnamespace""",
+    """select table_name, column_name, rank() over (partition by table_name order by ordinal_position), udt_name, is_nullable, column_default,
+       generation_expression from information_schema.columns where table_schema = 'public'""",
+    f"""select conrelid::regclass, conname, convalidated, regexp_replace(pg_get_constraintdef(oid), '{SHARDS}', '') from pg_constraint
+        where connamespace = 'public'::regnamespace""",
+    f"""select regexp_replace(pg_get_indexdef(indexrelid), '{SHARDS}', ''), indisvalid
+        from pg_index join pg_class c on c.oid = indrelid where relnamespace = 'public'::regnamespace""",
+    "select pg_get_triggerdef(oid) from pg_trigger where not tgisinternal",
+    "select proname, prosrc from pg_proc where pronamespace = 'public'::regnamespace",
+    "select enumtypid::regtype, enumlabel from pg_enum",
+    r"select rolname from pg_roles where rolname ~ '\d' union all select nspname from pg_namespace where nspname ~ '^x\d'",
+]
+
+Moment = collections.namedtuple("Moment", "position time backup")
+
+
+def digest_of(table):
+    return f"select count(*), sum(hashtext(r::text)) from {table} r"
+
+
+def compare_rows(sql, got, expected):
+    got, expected = collections.Counter(got), collections.Counter(expected)
+    if got != expected:
+        raise Finding("rows differ", f"{sql}\n  only LineraDB:   {str(list((got - expected).elements()))[:600]}"
+                                     f"\n  only PostgreSQL: {str(list((expected - got).elements()))[:600]}")
+
+
+def compare(sql, got, expected):
+    states = got[-1].state, expected[-1].state
+    # If several rows violate constraints, the order of the scan decides which one is reported.
+    if states[0] != states[1] and not all(state and state.startswith("23") for state in states):
+        raise Finding(f"{states[0] or 'success'} instead of {states[1] or 'success'}",
+                      f"{sql}\n  LineraDB:   {got[-1].message}\n  PostgreSQL: {expected[-1].message}")
+    if states[0] is None:
+        for ours, theirs in zip(got, expected, strict=True):
+            compare_rows(sql, [ours.tag, *ours.rows], [theirs.tag, *theirs.rows])
+
+
+class Actions:
+    """Each public method is an action."""
+
+    def __init__(self, cluster, oracle, backups):
+        self.cluster, self.oracle, self.backups = cluster, oracle, backups
+        self.moments = {}                        # by name
+        self.dropped, self.purged = {}, {}       # table -> position in the oracle's log
+        self.kill_after = None
+
+    def _arm(self):
+        """The next request is the one that interrupt() aims at."""
+        self.cluster.kill_after, self.kill_after = self.kill_after, None
+
+    def _ddl(self, sql):
+        """The results, or None if an interrupted first attempt has done the work."""
+        self._arm()
+        results = self.cluster.query(sql)
+        return None if self.cluster.repeated and results[-1].state in ALREADY_DONE else results
+
+    def _error_of(self, sql):
+        results = self._ddl(sql)
+        return results and results[-1].state and f"{results[-1].state} {results[-1].message}"
+
+    def _admin(self, *arguments):
+        done = self.cluster.admin(*arguments)
+        if done.returncode != 0:
+            raise Finding(f"{arguments[0]} {arguments[1]} fails", (done.stderr + done.stdout)[:1500])
+        return json.loads(done.stdout)
+
+    def _compare(self, sql, got, expected):
+        self.cluster.counts["expected errors" if expected[-1].state else "successful statements"] += 1
+        if got is not None:
+            compare(sql, got, expected)
+
+    # ---- statements ----
+
+    def query(self, sql):
+        """A statement that changes nothing inside the database."""
+        self._compare(sql, self.cluster.query(sql), self.oracle.client.query(sql))
+
+    def write(self, sql):
+        """One transaction that changes rows."""
+        self._compare(sql, self.cluster.query(sql), self.oracle.change(sql))
+
+    def ddl(self, sql):
+        """One transaction that is safe to repeat."""
+        self._compare(sql, self._ddl(sql), self.oracle.change(sql))
+
+    def execute(self, sql, *values):
+        """A query that each session prepares once, and keeps through all later changes."""
+        def run(client, name, parse):
+            return client.ask(*[f"P {name} - {escape(sql)}"] * parse, f'B "" {name} - {"|".join(map(str, values))} -', 'E "" 0', "S")
+
+        def outcome(lines):
+            return [line.split()[2] if line[0] == "E" else line for line in lines if line[0] in "DCE"]
+
+        client, names = self.cluster.client(), self.cluster.prepared[self.cluster.session]
+        name = names.get(sql, f"s{len(names)}")
+        for _ in range(ATTEMPTS):
+            lines = run(client, name, sql not in names)
+            if "1" in lines:
+                names[sql] = name
+            if "40001" not in outcome(lines):
+                break
+        compare_rows(f"{sql} with {values}", outcome(lines), outcome(run(self.oracle.client, '""', True)))
+
+    def login(self, role):
+        def attempt(server):
+            try:
+                server.connect(settings={"user": role}).close()
+                return ["accepted"]
+            except OSError:
+                return ["refused"]
+        compare_rows(f"login of {role}", attempt(self.cluster.node()), attempt(self.oracle.postgres))
+
+    def tune(self, sql, table=None):
+        """A statement for LineraDB alone, which must not change any answer."""
+        if table is None:
+            self.cluster.rows(sql)
+        elif table in self.oracle.tables() and (error := self._error_of(sql)):
+            raise Finding("tuning fails", error)
+
+    def reconnect(self):
+        self.cluster.disconnect([self.cluster.session])
+
+    def replace_function(self, name, definition):
+        """Replace an immutable function. In the same transaction, recompute or drop what its old body has derived."""
+        repairs = self.oracle.values(f"""
+            select format('alter table %s drop constraint %I', conrelid::regclass, conname) from pg_constraint
+                where contype = 'c' and conislocal and pg_get_constraintdef(oid) like '%{name}(%'
+            union select 'reindex table ' || tablename from pg_indexes where indexdef like '%{name}(%' and indexdef not like '% ONLY %'
+            union select format('update only %s set k = k', adrelid::regclass) from pg_attrdef where pg_get_expr(adbin, adrelid) like '%{name}(%'
+            order by 1""")
+        self.write("; ".join([definition, *repairs]))
+
+    # ---- nodes, ranges and storage ----
+
+    def interrupt(self, seconds):
+        """Kill the node of the next DDL or job: as soon as a job runs, or after this time."""
+        self.kill_after = seconds
+
+    def stop_node(self, gracefully):
+        self.cluster.stop_node(gracefully)
+
+    def start_node(self):
+        self.cluster.start_node()
+
+    def idle(self, seconds):
+        time.sleep(seconds)
+
+    def _range(self, verb, *arguments):
+        """A refusal is no finding: the cluster may be changing the same range."""
+        self.cluster.start_node()
+        refused = self.cluster.admin("range", verb, *arguments).returncode != 0
+        self.cluster.counts[f"range {verb}" + " refused" * refused] += 1
+
+    def split(self, table, value):
+        self._range("split", f"{self.cluster.database}.public.{table}", value)
+
+    def change_range(self, verb, number, *options):
+        ranges = self.cluster.node().ranges()
+        self._range(verb, ranges[number % len(ranges)]["id"], *options)
+
+    def purge(self, table):
+        """Every node flushes and compacts the table, which loses its history."""
+        if table in self.oracle.tables():
+            self.tune(f"alter table {table} purge", table)
+            self.purged[table] = len(self.oracle.log)
+
+    # ---- undo and restore ----
+
+    def mark(self, name, backup=None):
+        self.moments[name] = Moment(len(self.oracle.log), self.cluster.rows("select linera_hlc()")[0][0], backup)
+
+    def backup(self, name, *options):
+        self._arm()
+        self.mark(name, self._admin("backup", "create", self.backups, "--database", self.cluster.database, *options)["backup"]["id"])
+
+    def _with_history(self, name, tables):
+        """The moment, if it exists and the history of these tables reaches it."""
+        moment = self.moments.get(name)
+        return moment if moment and all(self.purged.get(table, -1) < moment.position for table in tables) else None
+
+    def read_past(self, name, table):
+        if moment := self._with_history(name, [table]):
+            sql = f"{digest_of(table)} as of system time '{moment.time}'"
+            self._compare(sql, self.cluster.query(sql), self.oracle.query_at(moment.position, digest_of(table)))
+
+    def _restored(self, route, table, error, script, copy=None):
+        """Judge a restore. It must succeed if and only if PostgreSQL can load `script`, and give the same rows. Returns whether it did."""
+        expected = self.oracle.rehearse(f"{script}; {digest_of(table)}")
+        if bool(error) != bool(expected.state):
+            raise Finding(f"{route} {'fails' if error else 'succeeds'}", f"{table}\n  LineraDB:   {error}\n  PostgreSQL: {expected.message}")
+        self.cluster.counts[route + " refused" * bool(error)] += 1
+        if not error:
+            compare_rows(f"{table} after {route}", self.cluster.rows(digest_of(copy or table)), expected.rows)
+            if not copy:
+                self.oracle.change(script)
+        return not error
+
+    def drop(self, table):
+        if table in self.oracle.tables():
+            position = len(self.oracle.log)
+            self.ddl(f"drop table {table}")
+            if table not in self.oracle.tables():
+                self.dropped[table] = position
+
+    def undrop(self, table):
+        if table in self.dropped and not self.oracle.family(table):
+            script = self.oracle.dump_at(self.dropped.pop(table), table)
+            self._restored("undrop", table, self._error_of(f"undrop table {table}"), script)
+
+    def restore_table(self, name, table, copy=None):
+        moment, family = self._with_history(name, [table]), self.oracle.family(table)
+        if not (moment and table in family and (dump := self.oracle.dump_at(moment.position, table))):
+            return
+        triggers = self.oracle.values(f"""select pg_get_triggerdef(oid) from pg_trigger
+                                          where tgrelid = '{table}'::regclass and not tgisinternal""")
+        script = "; ".join([f"drop table {', '.join(family)}", re.sub(r"(?m)^CREATE TRIGGER .*", "", dump), *triggers])
+        error = self._error_of(f"restore table {table} to system time '{moment.time}'" + (f" as {copy}" if copy else ""))
+        if not self._restored("restore table", table, error, script, copy):
+            return
+        if copy:
+            self.check_indexes(copy)
+        # A restore in place detaches the partitions that were added since.
+        for leftover in [copy] if copy else sorted(set(family) - set(self.oracle.family(table))):
+            self.cluster.rows(f"drop table {leftover}")
+
+    def _restore_backup(self, moment, exists, *options):
+        """The error, if any. `exists` is a query that finds the restored object."""
+        self._arm()
+        done = self.cluster.admin("restore", self.backups, "--backup", moment.backup, "--database", self.cluster.database, *options)
+        if done.returncode != 0 and self.cluster.repeated:
+            self.cluster.await_jobs()
+            if self.cluster.rows(exists):
+                return None
+        return done.returncode != 0 and done.stderr + done.stdout
+
+    def restore_table_backup(self, name, table):
+        moment = self.moments.get(name)
+        if moment and not self.oracle.family(table) and (script := self.oracle.dump_at(moment.position, table)):
+            error = self._restore_backup(moment, f"select from pg_class where relname = '{table}'", "--table", table)
+            if self._restored("restore from backup", table, error, script):
+                self.dropped.pop(table, None)
+                self.purged[table] = len(self.oracle.log) - 1    # the new table has no history
+
+    def restore_database(self, name, database):
+        """Continue in a copy of the past: from a backup if the moment has one, otherwise from history."""
+        moment, old = self.moments.get(name), self.cluster.database
+        if moment and moment.backup:
+            error = self._restore_backup(moment, f"select from pg_database where datname = '{database}'", "--into", database)
+        elif self._with_history(name, self.purged):
+            error = self._error_of(f"create database {database} template {old} as of system time '{moment.time}'")
+        else:
+            return
+        if error:
+            raise Finding("restore of a database fails", error)
+        self.cluster.counts["restore database"] += 1
+        self.cluster.use(database)
+        self.oracle.rewind(moment.position)
+        self.moments, self.dropped, self.purged = {}, {}, {}
+
+    # ---- verification ----
+
+    def check_table(self, table):
+        try:
+            self.query(digest_of(table))
+        except Finding:
+            self.query(f"table {table}")         # names the rows
+            raise
+
+    def check_indexes(self, table=None):
+        """Compare indexes with their tables, and replicas with each other."""
+        self.cluster.start_node()
+        self._admin("range", "check", *(["--table", f"{self.cluster.database}.public.{table}"] if table else []))
+
+    def verify(self):
+        """Once the jobs have ended, compare all rows, the catalogs at each node, and all indexes."""
+        self.cluster.start_node()
+        self.cluster.await_jobs()
+        for table in self.oracle.tables():
+            self.check_table(table)
+        for self.cluster.session in range(3):
+            for sql in CATALOGS:
+                self.query(sql)
+        self.check_indexes()

@@ -1,0 +1,134 @@
+"""LineraDB's side: sessions on all nodes, and a client that repeats a request after a conflict or the loss of its node."""
+import concurrent.futures
+import contextlib
+import time
+
+from three_nodes import TIMEOUT_SECONDS, wait_until
+
+from . import Finding
+
+SESSIONS = 12                                    # session N is at node N % 3, which spreads its sessions over its workers
+ATTEMPTS = 10
+OPEN_JOBS = "select id from linera_catalog.jobs where state in ('running', 'reverting') and kind not in ('statistics', 'erasure')"
+COUNTERS = "storage_column_rows_total", "storage_compactions_total"
+
+
+class Cluster:
+    def __init__(self, nodes, counts):
+        self.nodes, self.counts = nodes, counts
+        self.database, self.session = "postgres", 0
+        self.clients, self.prepared = {}, {}     # by session
+        self.down = None                         # at most one node
+        self.kill_after = None                   # seconds: the node of the next request is killed during it
+        self.repeated = False                    # the last request lost its node, so it may have been sent twice
+
+    def node(self):
+        """The node of the current session. If it is down, the client fails over to the next session."""
+        if self.nodes[self.session % 3] is self.down:
+            self.session = (self.session + 1) % SESSIONS
+        return self.nodes[self.session % 3]
+
+    def client(self):
+        node = self.node()
+        if self.session not in self.clients:
+            self.clients[self.session], self.prepared[self.session] = node.connect(self.database, TIMEOUT_SECONDS), {}
+        return self.clients[self.session]
+
+    def disconnect(self, sessions=range(SESSIONS)):
+        for session in self.clients.keys() & sessions:
+            self.clients.pop(session).close()
+
+    def use(self, database):
+        self.disconnect()
+        self.database = database
+
+    # ---- requests ----
+
+    def query(self, sql):
+        def send():
+            for _ in range(ATTEMPTS):
+                results = self.client().query(sql)
+                if results[-1].state is not None and sql.startswith("begin"):
+                    self.client().query("rollback")
+                if results[-1].state not in ("40001", "40P01"):
+                    break
+                self.counts["retries"] += 1
+            return results
+        return self.request(send)
+
+    def rows(self, sql):
+        """The rows of a statement that must succeed."""
+        result = self.query(sql)[-1]
+        if result.state is not None:
+            raise Finding(f"error {result.state}", f"{result.message}: {sql}")
+        return result.rows
+
+    def admin(self, *arguments):
+        def send():
+            node = self.node()
+            done = node.admin(*arguments, fallbacks=[other for other in self.nodes if other not in (node, self.down)])
+            if done.returncode == 3:
+                raise ConnectionError(done.stderr)
+            return done
+        return self.request(send)
+
+    def request(self, send):
+        delay, self.kill_after, self.repeated = self.kill_after, None, False
+        if delay is None:
+            return send()
+        self.start_node()
+        self.client()
+        victim = self.node()
+        self.collect_counters(victim)
+        with self.nodes[(self.session + 1) % 3].connect() as watcher, concurrent.futures.ThreadPoolExecutor() as pool:
+            first, end = pool.submit(send), time.monotonic() + delay
+            while not first.done() and time.monotonic() < end:
+                if watcher.query(OPEN_JOBS)[0].rows:
+                    self.counts["kills during a job"] += 1
+                    break
+            self.repeated = not first.done()
+            victim.kill()
+        self.mark_down(victim)
+        with contextlib.suppress(ConnectionError):
+            return first.result()
+        self.counts["repeated requests"] += 1
+        return send()
+
+    def await_jobs(self):
+        wait_until("all jobs have ended", lambda: not self.rows(OPEN_JOBS))
+
+    # ---- nodes ----
+
+    def mark_down(self, node):
+        self.down = node
+        self.disconnect(range(self.nodes.index(node), SESSIONS, 3))
+
+    def stop_node(self, gracefully):
+        self.start_node()
+        node = self.node()
+        self.collect_counters(node)
+        if gracefully:
+            node.stop()
+            if node.process.returncode not in (0, -9):
+                raise Finding("crash", "during a shutdown")
+        else:
+            node.kill()
+        self.mark_down(node)
+
+    def start_node(self):
+        node, self.down = self.down, None
+        if node is not None:
+            try:
+                node.start()
+            except SystemExit as error:
+                if isinstance(error.code, int):  # a signal
+                    raise
+                raise Finding("restart", error.code) from error
+
+    def collect_counters(self, node):
+        self.counts.update({name: node.metric(name) for name in COUNTERS})
+
+    def check_alive(self):
+        for node in self.nodes:
+            if node is not self.down and node.process.poll() is not None:
+                raise Finding("crash", f"exit status {node.process.returncode}\n{node.log()[-3000:]}")

@@ -1,0 +1,316 @@
+"""The operations of the workload. Each yields steps: the name of an action and its arguments.
+
+A step runs before the operation resumes, and each step goes to a random session. To cover a new feature, add a function here.
+"""
+from .data import COMPARABLE, CONTAINERS, FUNCTIONS, KINDS, value
+from .queries import parameterized_query, random_query
+
+TABLES = 12
+WEIGHTS, INTERRUPTIBLE = {}, {}
+
+
+def operation(weight, interrupt=0):
+    """Register an operation. `interrupt` is its weight among those that run while their node is killed."""
+    def register(function):
+        WEIGHTS[function], INTERRUPTIBLE[function] = weight, interrupt
+        return function
+    return register
+
+
+def workload(g, length):
+    """The steps of a round. Each round scales the weights differently, so that rare operations are frequent in some rounds."""
+    weights = [weight * g.pick(0.3, 1, 1, 3) for weight in WEIGHTS.values()]
+    for chosen in [mark, *g.choices(list(WEIGHTS), weights, k=length)]:
+        while len(g.table_names()) < TABLES:
+            yield from create_table(g)
+        if g.chance(0.3):
+            g.focus = None
+        g.actions.cluster.counts["operation " + chosen.__name__] += 1
+        yield from chosen(g)
+
+
+def create_table(g):
+    t, method = g.name("t"), g.pick(None, None, None, None, None, None, "range", "list", "hash")
+    columns = ["id int not null", "k int not null", *(f"{g.name('c')} {g.type()}" for _ in range(g.pick(1, 1, 1, 2, 4, 9)))]
+    key = g.pick(*["id, k" if method == "list" else "id"] * 4, "k, id", None)
+    sql = f"create table {t} ({', '.join(columns + [f'primary key ({key})'] * bool(key))})"
+    if method:
+        bounds = {"range": [f"for values from (0) to ({g.rows // 4})", "default"], "list": ["for values in (0, 1, 2)", "default"],
+                  "hash": [f"for values with (modulus 2, remainder {n})" for n in (0, 1)]}[method]
+        sql += f" partition by {method} ({'k' if method == 'list' else 'id'})"
+        sql += "".join(f"; create table {g.name(t + '_p')} partition of {t} {bound}" for bound in bounds)
+    yield "ddl", sql
+    yield "write", f"insert into {t} {g.new_rows(g.table(t), 1, g.randint(g.rows // 10, g.rows))}"
+
+
+# ---- reads ----
+
+@operation(40)
+def query(g):
+    yield "query", random_query(g, g.table(), g.other_table())
+
+
+@operation(5)
+def prepared(g):
+    g.statements = [*g.statements[-5:], parameterized_query(g, g.table())]
+    for _ in range(12):
+        yield "execute", g.choice(g.statements), g.randrange(12)
+
+
+@operation(1.5)
+def report(g):
+    """Repeated scans make the stores convert rows to column blocks."""
+    for name in g.table_names():
+        yield "query", f"select {', '.join(f'count({column})' for column in g.table(name).columns)} from {name}"
+        yield "check_table", name
+
+
+@operation(8)
+def setting(g):
+    yield "tune", "set " + g.pick(
+        "work_mem = '64kB'", f"work_mem = '{g.pick(64, 256, 4096)}kB'", "enable_seqscan = off",
+        f"{g.pick('enable_seqscan', 'enable_hashjoin', 'enable_hashagg', 'linera.vectors')} = {g.pick('default', 'off')}",
+        f"linera.shipping = {g.pick('always', 'off', 'default')}", f"linera.distribution = {g.pick('forced', 'default')}",
+        f"default_transaction_isolation = '{g.pick('read committed', 'repeatable read', 'serializable')}'")
+
+
+@operation(1)
+def reconnect(_):
+    yield ("reconnect",)
+
+
+# ---- writes ----
+
+def random_write(g, t):
+    other, count = g.other_table(), g.pick(1, 3, 30, g.rows // 5)
+    assignment = g.pick(f"k = ({t}.k + 3) % {KINDS}", *(f"{column} = {g.value(kind, f'{t}.id')}" for column, kind in t.writable.items()))
+    return g.pick(
+        f"insert into {t} {g.new_rows(t, t.last_id + 1, count)}",
+        f"insert into {t} {g.new_rows(t, g.randint(1, t.last_id + 1), count)} on conflict "
+        + g.pick("do nothing", f"on constraint {t}_pkey do update set {assignment}"),
+        f"update {t} set {assignment} where {g.condition(t)}",
+        f"update {t} set {g.pick(assignment, 'id = -id')} where {g.id_range(t)} returning *",
+        f"update {t} set k = (select count(b.{g.column(other)}) from {other} b where b.k = {t}.k) % {KINDS} where {g.id_range(t)}",
+        f"delete from {t} where {g.pick(g.id_range(t), g.condition(t) + ' and id % 3 = 0')}",
+        f"merge into {t} using (select distinct id from {other} where {g.id_range(t)}) s on s.id = {t}.id when matched and k = 1 then delete "
+        f"when matched then update set {assignment} when not matched then insert (id, k) values (s.id, 4)")
+
+
+@operation(25)
+def write(g):
+    yield "write", random_write(g, g.table())
+
+
+@operation(5)
+def transaction(g):
+    t, other = g.table(), g.other_table()
+    yield "write", "; ".join(["begin", random_write(g, t), "savepoint s", random_write(g, g.pick(t, other)), g.pick("release s", "rollback to s"),
+                              random_query(g, other, t), g.pick("commit", "commit", "rollback")])
+
+
+@operation(0.7, interrupt=1)
+def reload(g):
+    t = g.table()
+    yield "ddl", f"truncate {t}"
+    yield "write", f"insert into {t} {g.new_rows(t, 1, g.rows // 2)}"
+
+
+# ---- schema changes ----
+
+@operation(3, interrupt=1)
+def add_column(g):
+    kind = g.type()
+    definition = g.pick(kind, f"{kind} default {value(kind, 3)}", f"int generated always as ({g.choice(FUNCTIONS)}(k)) stored")
+    yield "ddl", f"alter table {g.table()} add {g.name('c')} {definition}"
+
+
+@operation(4, interrupt=2)
+def alter_column(g):
+    t, kind = g.table(), g.choice(list(COMPARABLE))
+    for c in g.some(t.writable):
+        yield "ddl", f"alter table {t} " + g.pick(
+            f"drop {c}", f"rename {c} to {g.name('c')}", f"alter {c} {g.pick('set', 'drop')} not null", f"alter {c} type text",
+            f"alter {c} type {kind} using {g.value(kind, 'id')}", f"alter {c} set default {value(t.columns[c], 5)}")
+
+
+@operation(5, interrupt=3)
+def create_index(g):
+    t, function = g.table(), g.choice(FUNCTIONS)
+    c = g.column(t, COMPARABLE)
+    unique, keys = g.pick(("", f"using {CONTAINERS.get(t.columns[c], 'btree')} ({c})"), ("", f"(k, {c} desc)"), ("", f"(k) include ({c})"),
+                          ("", f"({function}(k))"), ("", f"({c}) where {function}(k) < 6"), ("unique", f"({c}, id, k)"),
+                          ("unique", f"({function}(k), id, k)"))
+    # PostgreSQL keeps an invalid index if a concurrent build fails, and LineraDB does not.
+    can_build = not t.partitions and g.oracle.rehearse(f"create {unique} index on {t} {keys}").state is None
+    yield "ddl", f"create {unique} index {g.pick('', 'concurrently') if can_build else ''} {g.name('i')} on {t} {keys}"
+
+
+@operation(1.5, interrupt=1)
+def change_index(g):
+    for index in g.some(g.oracle.values(f"select indexname from pg_indexes where tablename = '{g.table()}' and indexname ~ '^i'")):
+        yield "ddl", g.pick(f"drop index {index}", f"reindex index {index}", f"alter index {index} rename to {g.name('i')}")
+
+
+@operation(2.5, interrupt=1)
+def constraint(g):
+    t = g.table()
+    existing = g.some(g.oracle.values(f"select conname from pg_constraint where conrelid = '{t}'::regclass and contype <> 'p'"))
+    new = g.pick(f"check ({g.choice(FUNCTIONS)}(k) <> {g.randrange(KINDS)})", "check (id > -100)", "foreign key (k) references kinds",
+                 "unique (id, k)")
+    yield "ddl", f"alter table {t} " + g.pick(f"add constraint {g.name('n')} {new}", *(f"drop constraint {name}" for name in existing))
+
+
+@operation(2)
+def replace_function(g):
+    name, result = g.choice(FUNCTIONS), f"($1 * {g.pick(1, 3, 7)} + {g.randrange(5)}) % {g.pick(7, 12, KINDS)}"
+    body = g.pick(f"plpgsql as 'begin return {result}; end'", f"sql as 'select {result}'")
+    yield "replace_function", name, f"create or replace function {name}(int) returns int immutable language {body}"
+
+
+@operation(3, interrupt=0.5)
+def trigger(g):
+    t = g.table()
+    body = g.pick("new.k := f1(new.k)", f"if new.id % 9 = {g.randrange(9)} then return null; end if", "null")
+    yield "ddl", g.pick(
+        f"create or replace function adjust() returns trigger language plpgsql as 'begin {body}; return new; end'",
+        f"create or replace trigger g1 before insert on {t} for each row execute function adjust()",
+        f"create or replace trigger g2 after update or delete on {t} for each row when (old.id % 5 = 0) execute function audit_row()",
+        f"create or replace trigger g3 after {g.pick('insert', 'update')} on {t} referencing new table changed execute function audit_statement()",
+        f"drop trigger if exists g{g.randint(1, 3)} on {t}")
+
+
+@operation(2)
+def partition(g):
+    for t, child, bound in g.some(g.oracle.rows("""select inhparent::regclass, relname, pg_get_expr(relpartbound, oid)
+                                                   from pg_inherits join pg_class on oid = inhrelid where relkind = 'r'""")):
+        g.focus = t
+        yield "write", g.pick(
+            f"alter table {t} detach partition {child}; delete from {child} where k = 2; alter table {t} attach partition {child} {bound}",
+            f"drop table {child}; create table {g.name(t + '_p')} partition of {t} {bound}", f"truncate {child}")
+
+
+@operation(0.3)
+def extend_enum(g):
+    yield "ddl", f"alter type mood add value '{g.name('e')}' before 'calm'"
+
+
+@operation(5)
+def short_lived_object(g):
+    x, t = g.name("x"), g.table()
+    kind, definition, use = g.pick(
+        ("table", "(a int)", ("write", f"insert into {x} values (1)")),
+        (g.pick("table", "view", "materialized view"), f"as select id from {t} where k = 1", ("query", f"select sum(id) from {x}")),
+        ("sequence", "", ("query", f"select nextval('{x}') > 0")),
+        ("function", "() returns int language sql as 'select 1'", ("query", f"select {x}()")),
+        ("type", "as enum ('a')", ("query", f"select 'a'::{x}")),
+        ("schema", "", ("write", f"create table if not exists {x}.a (a int)")),
+        ("role", "login", ("login", x)))
+    action = "query" if kind == "role" else "ddl"        # roles are outside the database, so they are not replayed
+    yield action, f"create {kind} {x} {definition}"
+    yield from [use] * g.pick(0, 0, 2)
+    yield action, f"drop {kind} {x}" + " cascade" * (kind == "schema")
+    yield from [use] * 5
+
+
+# ---- nodes, ranges and storage ----
+
+@operation(2, interrupt=1)
+def reorganize(g):
+    t = g.table()
+    leaf = g.choice(t.partitions or [t.name])
+    yield "tune", g.pick(f"analyze {leaf}", f"alter table {leaf} set (shards = {g.pick(2, 5)})", f"alter table {leaf} reset (shards)"), leaf
+
+
+@operation(0.7, interrupt=0.5)
+def compact(g):
+    yield "purge", g.table().name
+
+
+@operation(0.2)
+def idle(_):
+    """Some background work starts only in a store at rest."""
+    yield "idle", 1.5
+
+
+@operation(2.5)
+def change_ranges(g):
+    t = g.table()
+    split = "split", g.choice(t.partitions or [t.name]), g.randint(0, t.last_id)
+    yield g.pick(split, split, ("change_range", "merge", g.randrange(99)), ("change_range", "lease", g.randrange(99), "--to", g.randint(1, 3)))
+
+
+@operation(0.4)
+def stop_node(g):
+    yield "stop_node", g.chance(0.5)
+
+
+@operation(6)
+def start_node(g):
+    if g.actions.cluster.down:
+        yield ("start_node",)
+
+
+@operation(1)
+def interrupted(g):
+    """A node dies during DDL or a job. The client repeats the request at another node, and continues to use the table."""
+    yield "interrupt", g.pick(0.001, 0.005, 1, 1, 1)
+    yield from g.choices(list(INTERRUPTIBLE), list(INTERRUPTIBLE.values()))[0](g)
+    for _ in range(3):
+        yield from g.pick(write, write, write, alter_column, change_index)(g)
+
+
+# ---- undo and restore ----
+
+@operation(2)
+def mark(g):
+    yield "mark", g.name("m")
+
+
+@operation(0.8, interrupt=1)
+def backup(g):
+    yield "backup", g.name("b"), *g.pick([], ["--incremental"])
+
+
+@operation(1.5)
+def read_past(g):
+    for moment in g.some(g.actions.moments):
+        yield "read_past", moment, g.table().name
+
+
+@operation(3, interrupt=8)
+def restore_table(g):
+    for moment in g.some(g.actions.moments):
+        yield "restore_table", moment, g.table().name, g.pick(None, None, None, g.name("copy"))
+
+
+@operation(1, interrupt=0.5)
+def drop_table(g):
+    yield "drop", g.table().name
+
+
+@operation(1.5, interrupt=1)
+def undrop(g):
+    for g.focus in g.some(g.actions.dropped):
+        yield "undrop", g.focus
+
+
+@operation(1.2)
+def restore_table_backup(g):
+    for name in g.some([name for name, moment in g.actions.moments.items() if moment.backup]):
+        t = g.table().name
+        yield "drop", t
+        yield from [("interrupt", 1)] * g.chance(0.15)
+        yield "restore_table_backup", name, t
+
+
+@operation(0.3, interrupt=1)
+def restore_database(g):
+    for moment in g.some(list(g.actions.moments)[-3:]):
+        yield ("verify",)
+        yield "restore_database", moment, g.name("d")
+        yield from mark(g)
+
+
+@operation(0.3)
+def verify(_):
+    yield ("verify",)

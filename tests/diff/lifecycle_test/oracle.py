@@ -1,0 +1,90 @@
+"""PostgreSQL's side. It logs each change, and reconstructs a past state by replaying the log up to that position."""
+import itertools
+import re
+import subprocess
+
+from servers import PG_BIN
+
+
+def rows_of(client, sql):
+    """The rows of a statement that must succeed."""
+    result = client.query(sql)[-1]
+    assert result.state is None, f"PostgreSQL: {result.message}: {sql[:300]}"
+    return result.rows
+
+
+class Oracle:
+    def __init__(self, postgres):
+        self.postgres, self.admin = postgres, postgres.connect()
+        self.names = (f"db{n}" for n in itertools.count())
+        self.log, self.replayed = [], {0: "template0"}           # position in the log -> database
+        self.client = postgres.connect(self.copy_of("template0"))
+
+    def close(self):
+        self.client.close()
+        for (statement,) in rows_of(self.admin, """select format('drop database %I (force)', datname) from pg_database where datname ~ '^db'
+                union all select format('drop role %I', rolname) from pg_roles where oid >= 16384"""):
+            rows_of(self.admin, statement)
+        self.admin.close()
+
+    def rows(self, sql):
+        return rows_of(self.client, sql)
+
+    def values(self, sql):
+        return [row[0] for row in self.rows(sql)]
+
+    def change(self, sql):
+        """Run one transaction, and log it if it commits."""
+        results = self.client.query(sql)
+        if results[-1].state is None:
+            self.log.append(sql)
+        elif sql.startswith("begin"):
+            self.client.query("rollback")
+        return results
+
+    def rehearse(self, sql):
+        """The last result of `sql`, which is rolled back."""
+        result = self.client.query("begin; " + sql)[-1]
+        self.client.query("rollback")
+        return result
+
+    def tables(self):
+        return self.values("select tablename from pg_tables where schemaname = 'public' order by 1")
+
+    def family(self, table):
+        """The table and its partitions."""
+        return [name for name in self.tables() if name.split("_")[0] == table]
+
+    def copy_of(self, template):
+        name = next(self.names)
+        rows_of(self.admin, f"create database {name} template {template}")
+        return name
+
+    def database_at(self, position):
+        if position not in self.replayed:
+            start = max(p for p in self.replayed if p < position)
+            self.replayed[position] = self.copy_of(self.replayed[start])
+            with self.postgres.connect(self.replayed[position]) as client:
+                for sql in self.log[start:position]:
+                    rows_of(client, sql)
+        return self.replayed[position]
+
+    def query_at(self, position, sql):
+        with self.postgres.connect(self.database_at(position)) as client:
+            return client.query(sql)
+
+    def dump_at(self, position, table):
+        """SQL that creates the table as it was, or None if it did not exist. Loading it recomputes all that is derived from the rows."""
+        if self.query_at(position, f"select from {table} limit 0")[0].state is not None:
+            return None
+        dump = subprocess.run([f"{PG_BIN}/pg_dump", "-h", self.postgres.host, "-p", str(self.postgres.port), "-U", "postgres", "--no-owner",
+                               "--rows-per-insert=1000", "-t", table, "-t", table + "_*", self.database_at(position)],
+                              stdout=subprocess.PIPE, encoding="utf-8", check=True).stdout
+        return re.sub(r"(?m)^(--|\\|SET |SELECT pg_catalog.set_config).*\n", "", dump)
+
+    def rewind(self, position):
+        """Continue from a past state."""
+        self.client.close()
+        self.client = self.postgres.connect(self.copy_of(self.database_at(position)))
+        self.log = self.log[:position]
+        self.replayed = {p: name for p, name in self.replayed.items() if p <= position}

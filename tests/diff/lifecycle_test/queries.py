@@ -1,0 +1,40 @@
+"""Random queries. Their answers do not depend on the plan, and stay small for large tables."""
+from .data import COMPARABLE, FUNCTIONS, ORDERED
+
+
+def aggregate(g, table, alias):
+    return g.pick("count(*)", f"count({alias}{g.column(table)})", f"count(distinct {alias}{g.column(table, COMPARABLE)})",
+                  f"{g.pick('min', 'max')}({alias}{g.column(table, ORDERED)})", f"sum(hashtext({alias}{g.column(table)}::text))",
+                  f"sum({alias}{g.column(table, ['smallint', 'integer', 'bigint', 'numeric', 'numeric(12,2)', 'money', 'interval'])})")
+
+
+def random_query(g, a, b):
+    of_a, of_b, key = aggregate(g, a, "a."), aggregate(g, b, "b."), g.column(a, COMPARABLE)
+    where, few = g.pick("true", g.condition(a, "a.")), g.id_range(a, "a.")
+    link = g.pick("b.k = a.k", "b.k = a.id % 5", "b.id = a.id", "b.k < a.k", f"b.k = a.k and {g.condition(b, 'b.')}")
+    query = g.pick(
+        f"select {of_a}, {aggregate(g, a, 'a.')} from {a} a where {where}",
+        f"select a.{key}, {of_a} from {a} a where {where} group by {g.pick('1', f'rollup (a.{key})')}",
+        f"select * from {a} where {g.condition(a)}",
+        f"select {key} from {a} where {g.condition(a)}",
+        f"select a.id, a.{key} from {a} a where {where} order by 2 {g.pick('asc', 'desc')}, 1 limit {g.pick(1, 20, 500)} offset {g.pick(0, 9)}",
+        f"select a.k, {of_a}, {of_b} from {a} a {g.pick('', 'left', 'right', 'full')} join {b} b on b.id = a.{g.pick('id', 'k')} "
+        f"where {where} group by 1",
+        f"select {of_b} from {a} a join {b} b on {link} join kinds on kinds.k = b.k where {few}",
+        f"select a.id, (select {of_b} from {b} b where {link}) from {a} a where {few}",
+        f"select a.id, l.* from {a} a, lateral (select {of_b} from {b} b where {link}) l where {few}",
+        f"select a.id, l.* from {a} a left join lateral (select b.id, b.k from {b} b where {link} order by 1 desc, 2 limit 3) l on true "
+        f"where {few}",
+        f"select a.id from {a} a where {few} and ({g.pick('false', 'a.k = 1')} or {g.pick('', 'not')} exists (select from {b} b where {link}))",
+        f"select {of_a} from {a} a where a.id {g.pick('in', 'not in')} (select id from {b} where {g.condition(b)})",
+        f"select a.id, rank() over w, sum(a.id) over w from {a} a where {where} window w as (partition by a.k order by a.{key})",
+        f"select id, k from {a} {g.pick('union', 'intersect', 'except all')} select id, k from {b}",
+        f"with w as materialized (select * from {a} a where {where}) select {of_a} from w a join w b on b.id = a.id + 1",
+    )
+    return query if a.last_id + b.last_id < 500 else f"select count(*), sum(hashtext(q::text)) from ({query}) q"
+
+
+def parameterized_query(g, table):
+    """It takes one integer. Its result is text, so that a schema change does not change the result's type."""
+    condition = g.pick("id = $1", "k = $1", "id > $1", "k between $1 and $1 + 2", f"{g.choice(FUNCTIONS)}(k) = $1")
+    return f"select count(*)::text, sum(hashtext({g.pick('a', g.column(table))}::text))::text from {table} a where {condition}"
