@@ -57,7 +57,7 @@ class Oracle:
 
     def copy_of(self, template):
         name = next(self.names)
-        rows_of(self.admin, f"create database {name} template {template}")
+        rows_of(self.admin, f"create database {name} template {template} strategy file_copy")
         return name
 
     def database_at(self, position):
