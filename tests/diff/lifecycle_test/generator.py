@@ -27,6 +27,10 @@ class Generator(random.Random):
         self.actions, self.oracle, self.rows = actions, actions.oracle, rows
         self.numbers, self.focus = itertools.count(1), None
         self.statements = []                     # the recently prepared ones
+        # As in a real schema, the tables of one round often resemble each other.
+        self.types = self.pick(COMMON, COMMON + self.sample(list(TYPES), 4), list(TYPES))
+        self.widths = self.pick([1], [1, 2], [1, 2, 4, 9])
+        self.cardinalities = self.pick([2, 7], [2, 7, 50, 100000])
 
     def chance(self, probability):
         return self.random() < probability
@@ -55,14 +59,14 @@ class Generator(random.Random):
         return self.table(self.choice(self.table_names()))
 
     def type(self):
-        return self.choice(self.pick(COMMON, list(TYPES)))
+        return self.choice(self.types if self.chance(0.8) else list(TYPES))
 
     def column(self, table, types=TYPES):
         return self.choice([column for column, kind in table.columns.items() if kind in types])
 
     def value(self, kind, source):
         """An expression over the integer column `source`, with few or many distinct values, and sometimes nulls."""
-        expression = value(kind, f"abs({source} + {self.randrange(9)}) % {self.pick(2, 7, 50, 100000)}")
+        expression = value(kind, f"abs({source} + {self.randrange(9)}) % {self.choice(self.cardinalities)}")
         return f"case when {source} % {self.pick(2, 11)} <> 0 then {expression} end" if self.chance(0.25) else expression
 
     def new_rows(self, table, first, count):

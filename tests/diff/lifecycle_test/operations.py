@@ -3,7 +3,7 @@
 A step runs before the operation resumes, and each step goes to a random session. To cover a new feature, add a function here.
 """
 from .data import COMPARABLE, CONTAINERS, FUNCTIONS, KINDS, value
-from .queries import parameterized_query, random_query
+from .queries import parameterized_query, random_query, summary
 
 TABLES = 12
 WEIGHTS, INTERRUPTIBLE = {}, {}
@@ -20,7 +20,8 @@ def operation(weight, interrupt=0):
 def workload(g, length):
     """The steps of a round. Each round scales the weights differently, so that rare operations are frequent in some rounds."""
     weights = [weight * g.pick(0.3, 1, 1, 3) for weight in WEIGHTS.values()]
-    for chosen in [mark, *g.choices(list(WEIGHTS), weights, k=length)]:
+    aging = [report, report, idle, report] * g.randrange(3)     # most rounds start with settled data
+    for chosen in [mark, *aging, *g.choices(list(WEIGHTS), weights, k=length)]:
         while len(g.table_names()) < TABLES:
             yield from create_table(g)
         if g.chance(0.3):
@@ -31,8 +32,8 @@ def workload(g, length):
 
 def create_table(g):
     t, method = g.name("t"), g.pick(None, None, None, None, None, None, "range", "list", "hash")
-    columns = ["id int not null", "k int not null", *(f"{g.name('c')} {g.type()}" for _ in range(g.pick(1, 1, 1, 2, 4, 9)))]
-    key = g.pick(*["id, k" if method == "list" else "id"] * 4, "k, id", None)
+    columns = ["id int not null", "k int not null", *(f"{g.name('c')} {g.type()}" for _ in range(g.choice(g.widths)))]
+    key = g.pick(*["id, k" if method == "list" else "id"] * 6, "k, id", None)
     sql = f"create table {t} ({', '.join(columns + [f'primary key ({key})'] * bool(key))})"
     if method:
         bounds = {"range": [f"for values from (0) to ({g.rows // 4})", "default"], "list": ["for values in (0, 1, 2)", "default"],
@@ -61,7 +62,7 @@ def prepared(g):
 def report(g):
     """Repeated scans make the stores convert rows to column blocks."""
     for name in g.table_names():
-        yield "query", f"select {', '.join(f'count({column})' for column in g.table(name).columns)} from {name}"
+        yield "query", summary(g, g.table(name))
         yield "check_table", name
 
 

@@ -1,11 +1,18 @@
 """Random queries. Their answers do not depend on the plan, and stay small for large tables."""
-from .data import COMPARABLE, FUNCTIONS, ORDERED
+from .data import COMPARABLE, FUNCTIONS, ORDERED, TYPES
+
+SUMMABLE = "smallint", "integer", "bigint", "numeric", "numeric(12,2)", "amount", "money", "interval"
+AGGREGATES = {"count({})": TYPES, "sum(hashtext({}::text))": TYPES, "count(distinct {})": COMPARABLE, "min({})": ORDERED, "max({})": ORDERED,
+              "sum({})": SUMMABLE, "avg({})": ("integer", "bigint", "numeric", "numeric(12,2)")}
 
 
-def aggregate(g, table, alias):
-    return g.pick("count(*)", f"count({alias}{g.column(table)})", f"count(distinct {alias}{g.column(table, COMPARABLE)})",
-                  f"{g.pick('min', 'max')}({alias}{g.column(table, ORDERED)})", f"sum(hashtext({alias}{g.column(table)}::text))",
-                  f"sum({alias}{g.column(table, ['smallint', 'integer', 'bigint', 'numeric', 'numeric(12,2)', 'money', 'interval'])})")
+def aggregate(g, table, alias="", column=None):
+    column = column or g.column(table)
+    return g.pick("count(*)", *(call.format(alias + column) for call, types in AGGREGATES.items() if table.columns[column] in types))
+
+
+def summary(g, table):
+    return f"select {', '.join(aggregate(g, table, column=column) for column in table.columns)} from {table}"
 
 
 def random_query(g, a, b):

@@ -1,0 +1,14 @@
+#!/usr/bin/env bats
+# Long-lived tables on three nodes, compared with PostgreSQL 15.
+load ../programs/common
+
+setup() {
+    needs_postgres
+    export LINERA_BIN=${LINERA_BIN:-bin}
+}
+
+@test "ten minutes of the lifecycle test find no difference" { "$ROOT/tests/diff/lifecycle" --seed 1001 --seconds 600 3>&-; }
+
+@test "TPC-H equals PostgreSQL's copy in column blocks, without a node, and after a restore" {
+    "$ROOT/tests/trials/sample-databases" --scale 0.01 3>&-
+}

@@ -1,0 +1,8 @@
+#!/usr/bin/env bats
+# A short, fixed run of tests/diff/lifecycle. tests/long/lifecycle.bats has more seeds.
+load common
+
+@test "tables on three nodes equal PostgreSQL's through schema changes, a killed node and restores" {
+    needs_postgres
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/lifecycle" --seed 3 --rounds 1 --operations 150 --shrink 0 3>&-
+}
