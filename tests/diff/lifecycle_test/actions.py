@@ -208,6 +208,8 @@ class Actions:
         self.cluster.counts[route + " refused" * bool(error)] += 1
         if not error:
             compare_rows(f"{table} after {route}", self.cluster.rows(digest_of(copy or table)), expected.rows)
+            if not self.cluster.down:
+                self._check_indexes(copy or table)
             if not copy:
                 self.oracle.change(script)
         return not error
@@ -234,8 +236,6 @@ class Actions:
         error = self._error_of(f"restore table {table} to system time '{moment.time}'" + (f" as {copy}" if copy else ""))
         if not self._restored("restore table", table, error, script, copy):
             return
-        if copy:
-            self.check_indexes(copy)
         # A restore in place detaches the partitions that were added since.
         for leftover in [copy] if copy else sorted(set(family) - set(self.oracle.family(table))):
             self.cluster.rows(f"drop table {leftover}")
@@ -283,9 +283,8 @@ class Actions:
             self.query(f"table {table}")         # names the rows
             raise
 
-    def check_indexes(self, table=None):
+    def _check_indexes(self, table=None):
         """Compare indexes with their tables, and replicas with each other."""
-        self.cluster.start_node()
         self._admin("range", "check", *(["--table", f"{self.cluster.database}.public.{table}"] if table else []))
 
     def verify(self):
@@ -297,4 +296,4 @@ class Actions:
         for self.cluster.session in range(3):
             for sql in CATALOGS:
                 self.query(sql)
-        self.check_indexes()
+        self._check_indexes()

@@ -30,6 +30,7 @@ class Generator(random.Random):
         # As in a real schema, the tables of one round often resemble each other.
         self.types = self.pick(COMMON, COMMON + self.sample(list(TYPES), 4), list(TYPES))
         self.widths = self.pick([1], [1, 2], [1, 2, 4, 9])
+        self.extras = self.pick(0, 0, 2, 4)      # indexes, constraints and similar of a new table, at most
         self.cardinalities = self.pick([2, 7], [2, 7, 50, 100000])
 
     def chance(self, probability):

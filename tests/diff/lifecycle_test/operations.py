@@ -42,6 +42,9 @@ def create_table(g):
         sql += "".join(f"; create table {g.name(t + '_p')} partition of {t} {bound}" for bound in bounds)
     yield "ddl", sql
     yield "write", f"insert into {t} {g.new_rows(g.table(t), 1, g.randint(g.rows // 10, g.rows))}"
+    g.focus = t
+    for _ in range(g.randint(0, g.extras)):
+        yield from g.pick(create_index, create_index, constraint, add_column, trigger)(g)
 
 
 # ---- reads ----
@@ -54,7 +57,7 @@ def query(g):
 @operation(5)
 def prepared(g):
     g.statements = [*g.statements[-5:], parameterized_query(g, g.table())]
-    for _ in range(12):
+    for _ in range(8):
         yield "execute", g.choice(g.statements), g.randrange(12)
 
 
@@ -278,10 +281,27 @@ def read_past(g):
         yield "read_past", moment, g.table().name
 
 
-@operation(3, interrupt=8)
+@operation(2, interrupt=8)
 def restore_table(g):
     for moment in g.some(g.actions.moments):
         yield "restore_table", moment, g.table().name, g.pick(None, None, None, g.name("copy"))
+
+
+@operation(2)
+def failed_migration(g):
+    """A series of changes is undone half way, by one of the routes."""
+    def changes():
+        for change in g.sample([write, add_column, alter_column, create_index, constraint, replace_function, trigger], 4):
+            yield from change(g)
+
+    t, moment = g.table().name, g.name("m")
+    before, after = g.pick(([("mark", moment)], ("restore_table", moment, t)), ([("drop", t)], ("undrop", t)),
+                           ([("backup", moment, "--incremental"), ("drop", t)], ("restore_table_backup", moment, t)))
+    yield from changes()
+    yield from before
+    yield from changes()
+    yield after
+    g.focus = t
 
 
 @operation(1, interrupt=0.5)
@@ -295,7 +315,7 @@ def undrop(g):
         yield "undrop", g.focus
 
 
-@operation(1.2)
+@operation(0.6)
 def restore_table_backup(g):
     for name in g.some([name for name, moment in g.actions.moments.items() if moment.backup]):
         t = g.table().name
