@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -27,7 +28,8 @@ enum {
     STEADY_US = 60 * 1000 * 1000, /* a life so long begins the count of restarts anew */
     TURN_MS = 100,                /* the first wait is twice that, and doubles up to 25 s */
     TURNS_MAX = 8,
-    RECORD_FD = 3, /* of a record in memory, for the next process */
+    VARIABLES_MAX = 5, /* of crash_putenv(), with RESTARTS_VARIABLE */
+    RECORD_FD = 3,     /* of a record in memory, for the next process */
 };
 
 #define RESTARTS_VARIABLE "LINERA_RESTARTS"
@@ -44,7 +46,8 @@ static struct {
     bool                 is_in_memory;
     unsigned             restarts;
     struct crash_record  former; /* of the process before, if that was in memory */
-    char               **argv;
+    char               **argv, **envp;
+    size_t               envp_max;
     char                 restarts_text[sizeof RESTARTS_VARIABLE + 16];
     _Atomic pid_t        busy; /* the thread that crashed first */
 } crash = {.fd = -1};
@@ -180,11 +183,19 @@ static void run_reporter(void)
     if (child == 0) {
         unblock_signals();
         (void)close_range(3, ~0u, 0);
-        execve("/proc/self/exe", (char **)(uintptr_t)argv, environ);
+        execve("/proc/self/exe", (char **)(uintptr_t)argv, crash.envp);
         _exit(127);
     }
     for (int ms = 0; child > 0 && ms < REPORTER_MS && waitpid(child, NULL, WNOHANG) == 0; ms++)
         sleep_ms(1);
+}
+
+static void die_of(int signum)
+{
+    signal(signum, SIG_DFL);
+    (void)raise(signum);
+    if (getpid() == 1) /* the first process of a PID namespace ignores its own signals */
+        _exit(128 + signum);
 }
 
 static void on_crash(int signum, siginfo_t *info, void *context)
@@ -197,8 +208,7 @@ static void on_crash(int signum, siginfo_t *info, void *context)
     if (!atomic_compare_exchange_strong(&crash.busy, &nobody, self)) {
         while (nobody != self)
             pause();
-        signal(signum, SIG_DFL);
-        (void)raise(signum);
+        die_of(signum);
         return;
     }
     r->signal = signum;
@@ -212,9 +222,7 @@ static void on_crash(int signum, siginfo_t *info, void *context)
     r->has_shape = r->shape.form != 0;
     run_reporter();
     crash_start_again();
-    signal(signum, SIG_DFL);
-    (void)raise(
-        signum); /* which comes when the handler returns, where the core shows what happened */
+    die_of(signum);
 }
 
 void crash_stay_down(void)
@@ -224,7 +232,7 @@ void crash_stay_down(void)
 
 void crash_kill(void)
 {
-    raise(SIGKILL);
+    die_of(SIGKILL);
 }
 
 void crash_start_again(void)
@@ -248,7 +256,7 @@ void crash_start_again(void)
     if (close_range(first_fd, ~0u, CLOSE_RANGE_CLOEXEC) != 0)
         (void)close_range(first_fd, ~0u, 0);
     unblock_signals();
-    execve("/proc/self/exe", crash.argv, environ);
+    execve("/proc/self/exe", crash.argv, crash.envp);
 }
 
 unsigned crash_await_turn(void)
@@ -256,8 +264,10 @@ unsigned crash_await_turn(void)
     const char *text = getenv(RESTARTS_VARIABLE);
 
     crash.restarts = text != NULL ? (unsigned)strtoul(text, NULL, 10) : 0;
-    if (crash.restarts > 0)
-        sleep_ms((long)TURN_MS << MIN(crash.restarts, (unsigned)TURNS_MAX));
+    if (crash.restarts == 0)
+        return 0;
+    (void)prctl(PR_SET_NAME, program_invocation_short_name); /* execve() has named it "exe" */
+    sleep_ms((long)TURN_MS << MIN(crash.restarts, (unsigned)TURNS_MAX));
     return crash.restarts;
 }
 
@@ -436,6 +446,27 @@ static void copy_arguments(char **argv)
     }
 }
 
+static void copy_environment(void)
+{
+    size_t count = 0;
+
+    while (environ[count] != NULL)
+        count++;
+    crash.envp_max = count + VARIABLES_MAX;
+    crash.envp = heap_must_alloc(NULL, crash.envp_max + 1, sizeof *crash.envp);
+    memcpy(crash.envp, environ, count * sizeof *crash.envp);
+}
+
+void crash_putenv(char *entry)
+{
+    size_t i = 0, prefix = strcspn(entry, "=") + 1;
+
+    while (crash.envp[i] != NULL && strncmp(crash.envp[i], entry, prefix) != 0)
+        i++;
+    ASSERT(i < crash.envp_max);
+    crash.envp[i] = entry;
+}
+
 static void handle_signals(void)
 {
     static const int signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL};
@@ -460,8 +491,9 @@ status crash_watch(const struct crash_options *options)
     crash.former.state = CRASH_STOPPED;
     take_former(&crash.former);
     copy_arguments(options->argv);
+    copy_environment();
     snprintf(crash.restarts_text, sizeof crash.restarts_text, RESTARTS_VARIABLE "=0");
-    (void)putenv(crash.restarts_text); /* the handler changes what it says */
+    crash_putenv(crash.restarts_text); /* the handler changes what it says */
     buf_init(&crash.task, NULL);
     (void)buf_reserve(&crash.task, 4 * CRASH_TASK_SIZE);
     fd = memfd_create("linera-crash", MFD_CLOEXEC);

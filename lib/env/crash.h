@@ -100,6 +100,11 @@ void                 crash_note_shape(struct env *env, const struct crash_shape 
 /* The process ends by itself now. */
 void                 crash_unwatch(void);
 
+/* Like putenv(), but only for the reporter and the process that follows a crash: changing this
+ * process's environment is unsafe once threads run. `entry` is borrowed for good. Call it after
+ * crash_watch(), with at most four names. */
+void crash_putenv(char *entry);
+
 /* End the process with SIGKILL: it leaves no report, and does not start again. */
 void crash_kill(void);
 

@@ -294,14 +294,14 @@ static void keep_ports(struct server *s, struct node_options *o)
 
 static void note_ports(struct server *s)
 {
-    char text[32];
+    static char entry[sizeof PORTS_VARIABLE "=65535 65535 65535"];
 
     s->ports = (struct ports){.sql = node_sql_port(s->node),
                               .rpc = node_rpc_port(s->node),
                               .http = node_http_port(s->node)};
-    snprintf(text, sizeof text, "%u %u %u", (unsigned)s->ports.sql, (unsigned)s->ports.rpc,
-             (unsigned)s->ports.http);
-    (void)setenv(PORTS_VARIABLE, text, 1); /* for the process that follows a crash */
+    snprintf(entry, sizeof entry, PORTS_VARIABLE "=%u %u %u", (unsigned)s->ports.sql,
+             (unsigned)s->ports.rpc, (unsigned)s->ports.http);
+    crash_putenv(entry);
 }
 
 static void recall_ports(struct server *s)

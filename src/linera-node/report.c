@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -130,10 +131,13 @@ static void write_report(const struct crash_record *r)
 
 void report_use_certificates(const char *directory, const char *store)
 {
-    SCOPED(buf) struct buf path = {0};
+    static char entry[sizeof CERTS_VARIABLE + PATH_MAX];
 
-    buf_printf(&path, "%s/" CERT_DIR_NAME, store);
-    (void)setenv(CERTS_VARIABLE, directory != NULL ? directory : buf_cstr(&path), 1);
+    if (directory != NULL)
+        snprintf(entry, sizeof entry, CERTS_VARIABLE "=%s", directory);
+    else
+        snprintf(entry, sizeof entry, CERTS_VARIABLE "=%s/" CERT_DIR_NAME, store);
+    crash_putenv(entry);
 }
 
 static char *make_body(const struct crash_record *r, bool with_shape)

@@ -144,7 +144,7 @@ admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "
     for signal in KILL SEGV; do
         start_node "$STORE"
         q 'select pg_sleep(60)' >/dev/null 2>&1 3>&- &
-        until [ "$(q "select count(*) from pg_stat_activity where query like '%pg_sleep(60)' and state = 'active'")" = 1 ]; do :; done
+        until [ "$(q "select count(*) from pg_stat_activity where query like '%pg_sleep(60)' and state = 'active'")" = 1 ]; do sleep 0.02; done
         stop_node "$signal"
         wait
         start_node "$STORE"
@@ -170,16 +170,30 @@ admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "
     start_node mem: --restart
     run q "select linera_crash('segv')"
     [ "$status" -eq 2 ]
-    until q 'select 1' >/dev/null 2>&1; do kill -0 "$NODE_PID" && [ "$SECONDS" -lt 60 ]; done # on the port that it had
+    until_true 60 q 'select 1' # on the port that it had
+    [ "$(<"/proc/$NODE_PID/comm")" = linera-node ]
     run q "select linera_crash('segv')"
     [[ "$output" == *"the statement is refused"* ]]
+}
+
+@test "an injected kill ends a node that is the first process of a container" {
+    local container=(unshare --map-root-user --pid --kill-child)
+    "${container[@]}" true || skip "PID namespaces are not available"
+    # shellcheck disable=SC2317 # start_node calls it
+    linera-node() { exec "${container[@]}" linera-node "$@"; }
+    start_node "$STORE" --chaos
+    [ "$(jq .pid <<<"$READY")" = 1 ]
+    curl -s -d '{"node": 1}' "http://127.0.0.1:$HTTP_PORT/api/v1/faults/kill" || true # it may end before it answers
+    until_true 30 has_exited "$NODE_PID"
+    stop_node
+    [ "$NODE_EXIT" = 137 ]
 }
 
 @test "after a kill for want of memory the doctor names the statement that held the most, and nobody refuses it" {
     local heavy="select length(string_agg(repeat('x', 1000), '')), pg_sleep(60) from generate_series(1, 100000)"
     start_node "$STORE"
     q "$heavy" >/dev/null 2>&1 3>&- &
-    until grep -q string_agg "$STORE/crash.record"; do kill -0 "$NODE_PID" && [ "$SECONDS" -lt 60 ]; done
+    until_true 60 grep -q string_agg "$STORE/crash.record"
     stop_node KILL
     wait
     # The system's count of such kills, as it was: it has another one now.
