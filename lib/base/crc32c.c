@@ -5,8 +5,10 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
-#elif defined(__ARM_FEATURE_CRC32)
+#elif defined(__aarch64__) && (defined(__ARM_FEATURE_CRC32) || !defined(__clang__))
+#define HAS_ARM_INTRINSICS /* clang before 16 declares them only with -march=...+crc */
 #include <arm_acle.h>
+#include <sys/auxv.h>
 #endif
 
 /* Sums of the sixteen values of a half byte, polynomial 0x82f63b78 (bits reversed). */
@@ -47,18 +49,24 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t size)
     return crc32c_portable(crc, data, size);
 }
 
-#elif defined(__ARM_FEATURE_CRC32)
+#elif defined(HAS_ARM_INTRINSICS)
 
-uint32_t crc32c(uint32_t crc, const void *data, size_t size)
+TARGET("+crc") static uint32_t crc32c_arm(uint32_t crc, const char *at, size_t size)
 {
-    const char *at = data;
-
     crc = ~crc;
     for (; size >= 8; size -= 8, at += 8)
         crc = __crc32cd(crc, get_u64le(at));
     for (; size > 0; size--)
         crc = __crc32cb(crc, (uint8_t)*at++);
     return ~crc;
+}
+
+/* The instructions are optional in ARMv8.0, which distributions compile for. */
+uint32_t crc32c(uint32_t crc, const void *data, size_t size)
+{
+    if (LIKELY((getauxval(AT_HWCAP) & HWCAP_CRC32) != 0))
+        return crc32c_arm(crc, data, size);
+    return crc32c_portable(crc, data, size);
 }
 
 #else

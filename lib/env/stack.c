@@ -23,29 +23,36 @@ static size_t page_size(void)
     return (size_t)sysconf(_SC_PAGESIZE);
 }
 
+/* -fstack-clash-protection probes only frames that are larger than the guard that the compiler
+ * assumes: a page on x86, 64 KiB on arm64. A guard costs address space, but no memory. */
+static size_t guard_size(void)
+{
+    return MAX(page_size(), (size_t)64 << 10);
+}
+
 status stack_map(size_t size, struct stack *out)
 {
-    size_t page = page_size();
+    size_t page = page_size(), guard = guard_size();
     char  *base;
 
     size = (size + page - 1) / page * page;
-    base = mmap(NULL, size + page, PROT_READ | PROT_WRITE,
+    base = mmap(NULL, size + guard, PROT_READ | PROT_WRITE,
                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
     if (base == MAP_FAILED)
         return STATUS_OOM;
-    if (mprotect(base, page, PROT_NONE) != 0) {
-        munmap(base, size + page);
+    if (mprotect(base, guard, PROT_NONE) != 0) {
+        munmap(base, size + guard);
         return STATUS_OOM;
     }
     /* One touched byte of a huge page would cost two megabytes. */
-    (void)madvise(base + page, size, MADV_NOHUGEPAGE);
-    *out = (struct stack){.low = base + page, .size = size};
+    (void)madvise(base + guard, size, MADV_NOHUGEPAGE);
+    *out = (struct stack){.low = base + guard, .size = size};
     return STATUS_OK;
 }
 
 void stack_unmap(struct stack *s)
 {
-    size_t page = page_size();
+    size_t guard = guard_size();
 
     if (s->low == NULL)
         return;
@@ -53,7 +60,7 @@ void stack_unmap(struct stack *s)
     if (s->tsan_fiber != NULL)
         __tsan_destroy_fiber(s->tsan_fiber);
 #endif
-    munmap(s->low - page, s->size + page);
+    munmap(s->low - guard, s->size + guard);
     *s = (struct stack){0};
 }
 

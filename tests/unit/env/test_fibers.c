@@ -1,10 +1,12 @@
 #include <limits.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "env/net.h"
+#include "env/stack.h"
 #include "tests/unit/env/fixture.h"
 
 /* ---- many fibers ---- */
@@ -477,6 +479,23 @@ static void overflow_hits_the_guard(void **state)
 #endif
 }
 
+/* write() reports EFAULT where an access would fault. Unlike a guard, a gap fails msync(). */
+static void guard_covers_unprobed_frames(void **state)
+{
+    struct stack s;
+    int          ends[2];
+
+    (void)state;
+    assert_true(st_ok(stack_map(1 << 20, &s)));
+    assert_int_equal(pipe(ends), 0);
+    assert_int_equal(msync(s.low - (64 << 10), 64 << 10, MS_ASYNC), 0);
+    for (size_t below = 4096; below <= 64 << 10; below += 4096)
+        assert_int_equal(write(ends[1], s.low - below, 1), -1);
+    close(ends[0]);
+    close(ends[1]);
+    stack_unmap(&s);
+}
+
 struct deep {
     struct env *env;
     size_t      left, depth;
@@ -539,6 +558,7 @@ int main(void)
         T("a semaphore serves in order of arrival", semaphore_is_fair),
         T("recursion sees the end of its stack coming", recursion_sees_its_limit),
         T("a stack overflow ends in the guard page", overflow_hits_the_guard),
+        T("the guard has the 64 KiB that gcc assumes on arm64", guard_covers_unprobed_frames),
         T("the big stack is big, and usable again after each call", big_stack_is_big),
     };
 
