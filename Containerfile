@@ -6,7 +6,8 @@
 #
 # Arguments are more flags of linera-node. Without --insecure the node has TLS and wants passwords: see --password-file.
 FROM debian:12-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends make
+# npm fetches uPlot, which draws the charts of the console.
+RUN apt-get update && apt-get install -y --no-install-recommends make npm ca-certificates
 WORKDIR /src
 COPY . .
 RUN make deb
@@ -15,7 +16,8 @@ FROM debian:12-slim
 COPY --from=build /src/linera_*.deb /tmp/
 # Kubernetes can check runAsNonRoot only for a number. 100 and 101 are what the package would get, so existing volumes keep their owner.
 RUN groupadd --system --gid 101 linera && useradd --system --uid 100 --gid 101 --home-dir /var/lib/linera --shell /usr/sbin/nologin linera
-RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /tmp/linera_*.deb && \
+# vault-store-key needs curl and jq.
+RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /tmp/linera_*.deb curl jq && \
     rm -rf /tmp/linera_*.deb /var/lib/apt/lists/*
 USER 100:101
 VOLUME /var/lib/linera

@@ -80,6 +80,14 @@ calls_of() {
     run -1 grep -vxFf <(calls_of "${allowed[@]}") <<<"$linked"
 }
 
+@test "the unit may write backups, but neither waits for their directory nor takes it over" {
+    [ "$(grep '^[^#].*linera-backups' "$ROOT/examples/linera-node.service")" = ReadWritePaths=-/var/lib/linera-backups ]
+}
+
+@test "an installation without recommended packages can verify an S3 server" {
+    grep -q '^Depends:.* ca-certificates,.* libcurl4,' "$ROOT/debian/control"
+}
+
 @test "the image's user is a number, is the one that the image creates, and is free in a bare Debian" {
     local uid gid
     IFS=: read -r uid gid < <(sed -n 's/^USER //p' "$ROOT/Containerfile")
