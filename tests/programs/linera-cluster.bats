@@ -193,6 +193,8 @@ END
 }
 
 @test "what is wrong with the command line, or not there, is one line" {
+    run -0 linera-cluster -h
+    run -2 linera-cluster sql -h db.example
     run --separate-stderr linera-cluster
     [ "$status" -eq 2 ]
     run --separate-stderr linera-cluster start --nodes x
