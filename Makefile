@@ -6,6 +6,7 @@
 # "quick" (no optimisation) is for `make quickstart`, "trained" is "release" guided by a profile of "training".
 
 .DELETE_ON_ERROR:
+MAKEFLAGS += --no-builtin-rules
 SHELL   := /bin/bash
 CC      ?= gcc
 PREFIX  ?= /usr/local
@@ -132,6 +133,16 @@ $(LIB): $(LIB_OBJ)
 	@nm -gP $(LIB_OBJ) 2>/dev/null | awk '$$2 == "T" && seen[$$1]++ { print $$1 " is defined twice"; bad = 1 } END { exit bad }' >&2
 	@$(AR) rcs $@ $(LIB_OBJ)
 
+# Every object waits for the generated headers, so a missing or unsupported library is reported before anything is compiled.
+CHECK_LIBRARIES = CC='$(CC)' CFLAGS='$(CFLAGS)' LDFLAGS='$(LDFLAGS)' scripts/check-libraries $(PKGS) libxml-2.0
+$(GEN_HDR) $(GEN_SRC): | $(OUT)/libraries-checked
+$(OUT)/libraries-checked:
+	@$(CHECK_LIBRARIES)
+	@mkdir -p $(@D) && touch $@
+check-libraries:
+	@$(CHECK_LIBRARIES)
+.PHONY: check-libraries
+
 $(OUT)/%.o: %.c | $(GEN_HDR)
 	@mkdir -p $(@D)
 	@echo "  CC  $<"
@@ -198,7 +209,7 @@ $(BENCH_BIN): $(OUT)/%: $(OUT)/%.o $(TEST_COMMON_OBJ) $(LIB)
 -include $(shell find $(OUT) -name '*.d' 2>/dev/null)
 
 # ---- what people type -----------------------------------------------------------------------------------
-.PHONY: deps quickstart check check-fast check-long unit list-unit clean format format-check lint coverage fuzz bench crash
+.PHONY: deps quickstart check check-fast check-release check-long unit list-unit clean format format-check lint coverage fuzz bench crash
 
 deps:           ## install what is missing (Debian packages)
 	@scripts/deps
@@ -206,11 +217,14 @@ deps:           ## install what is missing (Debian packages)
 quickstart:     ## build, start a node in memory, load a sample, show two queries
 	@scripts/quickstart
 
-check:          ## set up and run all tests (SAN=address,undefined or SAN=thread for sanitizer builds)
+check:          ## set up, build once and run the tests (SAN=address,undefined or SAN=thread for sanitizer builds)
 	@SAN=$(SAN) scripts/check
 
-check-fast:     ## the tests for each step: no lint, no release build, no clusters
+check-fast:     ## the tests for each step: no simulations and few clusters
 	@SAN=$(SAN) scripts/check fast
+
+check-release:  ## the release build, planted bugs, sanitizers and full cppcheck; or some of STAGES="programs planted asan tsan lint"
+	@scripts/check release $(STAGES)
 
 check-long:     ## what is too slow for every day: more seeds, the yield mode under ASan, the table of sizes
 	@SAN=$(SAN) scripts/check long
@@ -255,7 +269,7 @@ format:         ## rewrite the sources in the project's style
 format-check:
 	@clang-format --dry-run -Werror $(C_FILES)
 
-lint:           ## warnings as errors, layering, cppcheck, shellcheck, formatting
+lint:           ## warnings as errors, layering, cppcheck on new code, shellcheck, mypy, formatting
 	@scripts/lint
 
 docs:           ## write the tables of docs/sql.md and docs/metrics.md, and the dashboards, from the sources

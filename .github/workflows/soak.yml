@@ -9,7 +9,9 @@ concurrency: soak
 jobs:
   soak:
     runs-on: ubuntu-latest
-    container: debian:12
+    container:
+      image: debian:12
+      options: --init # reaps the nodes of stopped clusters
     timeout-minutes: 330
     steps:
       - run: apt-get update && apt-get install -y git make

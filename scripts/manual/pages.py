@@ -66,7 +66,7 @@ def prose(text):
 
 def headings(text):
     """(line, level, title, anchor) of each heading. The anchors are those that GitHub makes."""
-    seen = {}
+    seen: dict[str, int] = {}
     for number, line in enumerate(prose(text)):
         if found := re.match(r"(#+) (.*)", line):
             anchor = re.sub(r"[^\w\- ]", "", LINK.sub(r"\2", found[2]).lower()).replace(" ", "-")

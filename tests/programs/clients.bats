@@ -45,17 +45,11 @@ passes() { # COMMAND...: runs against a fresh node; what it prints is shown when
     passes java -cp "$BUILT/java:/usr/share/java/postgresql.jar" Jdbc
 }
 
-# Modules are installed once per lock file; without them and without a registry this fails, and says why.
 install_node_modules() {
     local dir=$BUILT/node
     mkdir -p "$dir"
     cp "$CLIENTS"/node/*.js "$CLIENTS"/node/package.json "$CLIENTS"/node/package-lock.json "$dir"
-    cmp -s "$dir/package-lock.json" "$dir/node_modules/installed-lock.json" && return
-    npm ci --prefix "$dir" --no-audit --no-fund --prefer-offline --loglevel error || {
-        echo "npm could not install tests/programs/drivers/node/package-lock.json: is a registry within reach?"
-        return 1
-    }
-    cp "$dir/package-lock.json" "$dir/node_modules/installed-lock.json"
+    needs_node_modules "$dir"
 }
 
 @test "a JavaScript program with node-postgres: text and binary, portals, COPY streams, pools" {

@@ -16,11 +16,24 @@ client_of() {
 # on N SQL [TIMEOUT]: the default timeout only catches hangs. `make check-release` shortens it for the tests of failover.
 on() { PGOPTIONS="-c statement_timeout=${3:-${LINERA_STATEMENT_TIMEOUT:-60s}}" client_of "$1" q "$2"; }
 
+create_sample() { on 1 'create table t (k int primary key); insert into t select generate_series(1, 100)'; }
+
+# A cluster for one test. Tests that inject no fault and change no setting can share one:
+#
+#     setup_file() { three_nodes; export LINERA_CLUSTER; }
+#     setup() { fresh_schema; }
+#     teardown_file() { linera-cluster stop; }
 three_nodes() {
-    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    LINERA_CLUSTER=${BATS_TEST_TMPDIR:-$BATS_FILE_TMPDIR}/cluster
     linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --chaos --user postgres --log-level warn ${LINERA_WORKERS:+--workers "$LINERA_WORKERS"} >/dev/null 3>&-
-    on 1 'create table t (k int primary key); insert into t select generate_series(1, 100)'
+    create_sample
     await_replicas
+}
+
+# The old schema is renamed: dropping it would start background work that the next test might count.
+fresh_schema() {
+    on 1 "alter schema public rename to before_$BATS_TEST_NUMBER; create schema public"
+    create_sample
 }
 
 # One node in each of eu, us and ap; psql and admin() ask the first.

@@ -88,10 +88,26 @@ q() { psql -X -q -At -v ON_ERROR_STOP=1 -c "$1"; }
 # The node's time on a processor so far, of all threads. The ticks of /proc/PID/stat are rounded twice, by up to 0.7 % of three seconds.
 cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"/task/*/schedstat; }
 
+# Bounds on speed hold only for the programs that users get.
+is_release_build() { [[ ${LINERA_BIN:-} != */build/* || $LINERA_BIN == */build/release/* ]]; }
+
 needs_crash_handler() { [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer handles crashes itself"; }
 
 needs_postgres() { [ -x "$PG_BIN/postgres" ] || skip "PostgreSQL 15 is not installed"; }
 needs_psql_15() { [[ $(psql --version) == *' 15.'* ]] || skip "the client programs are not those of PostgreSQL 15"; }
+
+# needs_node_modules DIR: install the modules of DIR/package-lock.json, once for each lock file. A wrong lock file fails the test.
+needs_node_modules() {
+    local errors
+    command -v node >/dev/null && command -v npm >/dev/null || skip "Node.js or npm is not installed"
+    cmp -s "$1/package-lock.json" "$1/node_modules/installed-lock.json" && return
+    if ! errors=$(npm ci --prefix "$1" --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel error 2>&1); then
+        [[ ! $errors =~ code\ (ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT|ENOTCACHED) ]] || skip "npm cannot reach its registry"
+        echo "$errors" >&2
+        return 1
+    fi
+    cp "$1/package-lock.json" "$1/node_modules/installed-lock.json"
+}
 
 # until_true SECONDS COMMAND...: poll, with pauses that grow from 10 to 200 ms. The deadline only catches hangs.
 until_true() {

@@ -6,7 +6,5 @@ needs_browser() {
     BROWSER=$ROOT/build/$1
     mkdir -p "$BROWSER"
     cp "$ROOT"/tests/programs/console/* "$BROWSER"
-    cmp -s "$BROWSER/package-lock.json" "$BROWSER/node_modules/installed-lock.json" && return
-    npm ci --prefix "$BROWSER" --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel error
-    cp "$BROWSER/package-lock.json" "$BROWSER/node_modules/installed-lock.json"
+    needs_node_modules "$BROWSER"
 }

@@ -117,6 +117,7 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     [ "$(q 'select count(*) from t')" = 0 ]
     until q "insert into t select i, repeat('x', 3000) from generate_series(0, 999) i" 2>/dev/null; do
         [ "$SECONDS" -lt 60 ]
+        sleep 0.02
     done
     stop_node KILL
     rm "$BAD_DISK_FULL"

@@ -259,7 +259,7 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     urls=$(cluster_file | jq -r '[.nodes[].sql | "postgresql://postgres@\(.)/defaultdb"] | join(",")')
     linera-chaos workload register --url "$urls" --duration 8s >"$BATS_TEST_TMPDIR/history" 3>&- &
     local clients=$!
-    until grep -q -m1 '"ok"' "$BATS_TEST_TMPDIR/history"; do kill -0 $clients; done # they are at work
+    until grep -q -m1 '"ok"' "$BATS_TEST_TMPDIR/history"; do kill -0 $clients; sleep 0.02; done # they are at work
     find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
         -print | grep sst
     # Now it is the one that reads, unless its own clients have met the damage already and its replica is gone.

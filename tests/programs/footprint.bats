@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # What a node costs while nobody asks anything of it, of the program in bin/: the bounds are promises (docs/benchmarks.md).
-# Sanitizer builds never come here: scripts/check leaves this file out then.
-# bats file_tags=alone
+# bats file_tags=alone,release
 bats_require_minimum_version 1.5.0
 load common
 

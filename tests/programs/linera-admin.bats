@@ -272,7 +272,7 @@ teardown() {
     psql -Xqc 'select 1'
     psql -Xqc 'select pg_sleep(30)' 2>/dev/null 3>&- & # a session to be listed
     local psql=$!
-    until [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; do :; done
+    until [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; do sleep 0.02; done
     crash_report 'select 2'
     linera-admin settings set audit.classes control
     linera-admin token create postgres

@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load common
 load cluster
+load dialogue
 
 setup() {
     export LINERA_URL LINERA_CLUSTER
@@ -179,7 +180,7 @@ END
     start=${EPOCHREALTIME/.}
     on "$other" 'insert into t values (101)'
     echo "without node $leader: $((${EPOCHREALTIME/.} - start)) us"
-    [ $((${EPOCHREALTIME/.} - start)) -lt 3000000 ]
+    ! is_release_build || [ $((${EPOCHREALTIME/.} - start)) -lt 3000000 ]
     [ "$(linera-chaos status --format tsv --no-header | grep -c partition)" -eq 3 ]
     linera-chaos heal
     [ "$(on "$leader" 'insert into t values (102); select count(*) from t')" = 102 ]
@@ -190,12 +191,12 @@ END
     local http leader away
     http=$(jq -r .nodes[0].http "$LINERA_CLUSTER/cluster.json")
     read -r leader away < <(curl -s "http://$http/api/v1/ranges" | jq -r '.ranges[-1] | "\(.leaseholder) \(.nodes - [.leaseholder] | first)"')
-    on "$away" 'update t set k = 0 where k = 1; select pg_sleep(60)' 60s >/dev/null 2>&1 3>&- & # one transaction
-    while on "$leader" 'select k from t where k = 1 for update nowait' >/dev/null 2>&1; do :; done
+    connect a "$away"
+    say a 'set linera.shipping = off; begin; update t set k = 0 where k = 1'
+    run ! on "$leader" 'select k from t where k = 1 for update nowait'
     linera-chaos inject isolate "$away"
     [ "$(on "$leader" 'update t set k = 1000 where k = 1 returning k')" = 1000 ]
     linera-chaos heal
-    pkill -P $!
 }
 
 @test "a node whose store is damaged begins again as another one, and the others fill its store" {

@@ -97,7 +97,7 @@ refused() {
         listener+=" $!"
     done
     for name in c d; do
-        until grep -q '"event":"ready"' "$BATS_TEST_TMPDIR/$name.ready"; do [ "$SECONDS" -lt 60 ]; done
+        until_true 60 grep -q '"event":"ready"' "$BATS_TEST_TMPDIR/$name.ready"
     done
     [ "$(jq -r .rpc "$BATS_TEST_TMPDIR/c.ready")" != "$(jq -r .rpc "$BATS_TEST_TMPDIR/d.ready")" ]
     # shellcheck disable=SC2086 # two words
@@ -195,7 +195,7 @@ refused() {
     q 'create index concurrently on t (a)' # a job to be listed
     psql -X -q -c 'select pg_sleep(30)' 2>/dev/null & # a session to be listed
     local psql=$!
-    until [ "$(api sessions | jq '.sessions | length')" = 1 ]; do :; done
+    until [ "$(api sessions | jq '.sessions | length')" = 1 ]; do sleep 0.02; done
     curl -sf -o /dev/null -H 'Content-Type: application/json' -d '{"statement": "select 2", "node": 1, "time_ms": 1}' \
         "http://127.0.0.1:$HTTP_PORT/api/v1/refusals"
     linera-admin --http "127.0.0.1:$HTTP_PORT" settings set audit.classes control

@@ -120,8 +120,8 @@ admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
        create function rows_down() returns setof int language sql as 'select * from rows_down()';
        create procedure deeper() language sql as 'call deeper()';
        create function long() returns bigint language sql as 'select count(*) from generate_series(1, 100000) a, generate_series(1, 100000) b'"
-    run psql -X -q -At -v VERBOSITY=sqlstate -c 'select down(1)' -c 'select rows_down()' -c 'call deeper()' -c 'set statement_timeout = 100' \
-        -c 'select long()' -c 'reset statement_timeout' -c 'select 1'
+    run psql -X -q -At -v VERBOSITY=sqlstate -c 'select down(1)' -c 'select rows_down()' -c 'call deeper()' \
+        -c 'set local statement_timeout = 100; select long()' -c 'select 1'
     [ "$(tr -d '\n' <<<"${output//ERROR:  /}")" = 540015400154001570141 ]
 }
 

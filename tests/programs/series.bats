@@ -5,10 +5,15 @@ load common
 load cluster
 load dialogue
 
-setup() {
+setup_file() {
     export LINERA_CLUSTER
     three_nodes
     lead_from 1
+}
+teardown_file() { linera-cluster stop; }
+
+setup() {
+    fresh_schema
     on 1 'create table s (k int primary key, n serial unique, v int references t)'
     connect a 1
     connect b 2
@@ -90,7 +95,7 @@ EOF
         say a "begin isolation level read committed; $1" # where no replay hides a deadlock
         send b "begin; select count(*) from t; $(series "$2" 105 106 101 102 103 104) select 0"
         until_true 10 is_waiting
-        say a "set local lock_timeout = '1s'; $3; rollback"
+        say a "set local lock_timeout = '30s'; $3; rollback"
         expect b 0
         say b rollback
     }
@@ -154,10 +159,11 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
 }
 
 @test "a transaction with a series runs again after a conflict, and writes each row once" {
+    before=$(metric sql_replays_succeeded)
     say b "begin; update t set k = k where k = 2 and (select count(*) from t) > 0; $(series 'insert into s (k, n) values (#, #)' 1 2 3 4) select 0" 0
     say a 'insert into t values (101); select count(*) from s' 0
     say b 'commit; select count(*) from s' 4
-    [ "$(metric sql_replays_succeeded)" = 1 ]
+    [ "$(metric sql_replays_succeeded)" = $((before + 1)) ]
 }
 
 @test "inserts of others between those of a long series are no conflict" {

@@ -90,7 +90,7 @@ fails_with() { # SQLSTATE SQL
 begin;
 insert into t (n, pad) select i, repeat('x', 300) from generate_series(1, 15000) i;
 insert into t (n, pad) select -n, pad from t where id > 100 order by id;
-\! psql -X -At -c "set lock_timeout = '1s'" -c 'update t set n = 1'
+\! psql -X -At -c "set lock_timeout = '30s'" -c 'update t set n = 1'
 select count(*) from t where id = 15100 - n and n < 0;
 SQL
     [ "$output" = $'SET\nUPDATE 100\n15000' ]

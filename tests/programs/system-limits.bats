@@ -85,7 +85,7 @@ readable_copy() {
     linera-node --store mem: --sql 127.0.0.1:0 --http 127.0.0.1:0 --user postgres --log-level debug \
         >"$BATS_TEST_TMPDIR/ready" 2>"$BATS_TEST_TMPDIR/log" 3>&- &
     NODE_PID=$!
-    until [ -s "$BATS_TEST_TMPDIR/ready" ]; do kill -0 "$NODE_PID" && [ "$SECONDS" -lt 60 ]; done
+    until_true 60 [ -s "$BATS_TEST_TMPDIR/ready" ]
     use_ready_line "$(cat "$BATS_TEST_TMPDIR/ready")"
     [ "$(q 'select 1')" = 1 ]
     dd if="$BATS_TEST_TMPDIR/log" iflag=nonblock of=/dev/null 2>/dev/null || true # the reader wakes up: it is empty

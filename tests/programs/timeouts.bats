@@ -45,6 +45,7 @@ SQL
     local psql=$! active='[.sessions[] | select(.state == "active")] | length'
     until [ "$(curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/sessions" | jq "$active")" = 1 ]; do
         [ "$SECONDS" -lt 60 ]
+        sleep 0.02
     done
     kill -INT "$psql"
     wait "$psql" || true

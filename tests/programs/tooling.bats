@@ -1,0 +1,43 @@
+#!/usr/bin/env bats
+# The scripts that build and test: they must not hide a failure.
+bats_require_minimum_version 1.5.0
+load common
+
+setup() { cd "$BATS_TEST_TMPDIR" && unset MAKEFLAGS MAKELEVEL; }
+
+script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
+
+@test "run-tests records times, shows only failures, and counts a crash as one" {
+    script good 'echo "[       OK ] quiet"'
+    script crashing 'echo last words; kill -KILL $$'
+    LINERA_TEST_REPORT=report run -1 "$ROOT/scripts/run-tests" ./good ./crashing
+    [[ $output == *'2 of 2'*'last words'* && $output != *good* && $output != *quiet* ]]
+    [ "$(<report/counts)" = '1 1 0' ]
+    [ "$(grep -cP '^\d+\t\d+\t\./' report/files.tsv)" = 2 ]
+}
+
+@test ".ci/run ends with one line of counts, which includes the linters and a check that broke off" {
+    install -D "$ROOT/.ci/run" .ci/run
+    ci() { printf 'check:;@%s\nlint:;@%s\n' "$@" >Makefile && .ci/run; }
+    run -0 ci 'echo 7 passed, 0 failed, 2 skipped' true
+    [[ ${lines[-1]} == '8 passed, 0 failed, 2 skipped' && $output != *'7 passed'* ]]
+    run -1 ci 'echo 7 passed, 3 failed, 2 skipped; false' false
+    [ "${lines[-1]}" = '7 passed, 4 failed, 2 skipped' ]
+    run -1 ci false true
+    [ "${lines[-1]}" = '1 passed, 1 failed, 0 skipped' ]
+}
+
+@test "an unsupported libpg_query is refused before anything is compiled" {
+    echo '#define PG_VERSION_NUM 160001' >pg_query.h
+    run -2 make -s -C "$ROOT" OUT="$PWD/out" CFLAGS="-I$PWD" "$PWD/out/lib/base/crc32c.o"
+    [[ $output == *'libpg_query is version 16'*'docs/development.md'* && ! -e out ]]
+}
+
+@test "without dpkg, deps succeeds if the libraries are present" {
+    mkdir bin
+    find /usr/bin/ -mindepth 1 -maxdepth 1 ! -name 'dpkg*' ! -name 'apt*' ! -name npm -exec ln -s -t bin {} +
+    run -0 env PATH="$PWD/bin" "$ROOT/scripts/deps"
+    rm bin/protoc-c
+    run ! env PATH="$PWD/bin" "$ROOT/scripts/deps"
+    [[ $output == *'protoc-c is missing'* ]]
+}
