@@ -1,5 +1,6 @@
 #include "trace/exporter.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -11,6 +12,8 @@ enum {
     BATCH_SIZE = 1 << 20, /* a collector takes 4 MiB or more by default */
     BATCH_US = 500 * 1000,
     PAUSE_MAX_US = 16 * 1000 * 1000,
+    RETRY_AFTER_MAX_S = 3600,
+    REASON_SIZE_MAX = 200,
     STALL_S = 10,
     ANSWER_SIZE_MAX = 64 << 10,
     LOG_INTERVAL_US = 60 * 1000 * 1000,
@@ -40,6 +43,7 @@ struct exporter {
     struct metrics         *registry;
     struct buf              url;
     struct export_batch     filling, sending;
+    uint64_t                retry_after_us; /* what the last response asked for */
     struct env_cond         has_work;
     struct fiber           *fiber;
     struct log_limit        limit;
@@ -71,6 +75,20 @@ void exporter_add(struct exporter *x, const trace_record *r)
         env_signal(x->env, &x->has_work);
 }
 
+/* OTLP forbids a retry after a partial success, and does not say which spans are lost. So the whole
+ * batch counts as dropped. */
+static status check_accepted(slice response)
+{
+    slice    reason;
+    uint64_t rejected = otlp_rejected_spans(response, &reason);
+
+    if (rejected == 0)
+        return STATUS_OK;
+    reason.size = MIN(reason.size, (size_t)REASON_SIZE_MAX);
+    return status_new(ST_PROTOCOL_VIOLATION, "the collector has rejected %" PRIu64 " spans: %.*s",
+                      rejected, SLICE_FMT(reason));
+}
+
 /* CONNECTION_FAILURE: another try may work. The answers that say so are listed by OTLP/HTTP. */
 static status MAY_YIELD post(struct exporter *x)
 {
@@ -85,6 +103,9 @@ static status MAY_YIELD post(struct exporter *x)
     status                   st = env_http(x->env, &request, &answer);
     int                      code = answer.code;
 
+    x->retry_after_us = MIN(answer.retry_after_s, (uint64_t)RETRY_AFTER_MAX_S) * 1000 * 1000;
+    if (st_ok(st) && code / 100 == 2)
+        st = check_accepted(buf_slice(&answer.body));
     buf_deinit(&answer.body);
     if (!st_ok(st) || code / 100 == 2)
         return st;
@@ -130,7 +151,8 @@ static status MAY_YIELD export_batch(struct exporter *x)
 {
     TRY_RETURN(await_batch(x));
     for (uint64_t us = 2 * BATCH_US; !send_batch(x); us = MIN(2 * us, (uint64_t)PAUSE_MAX_US))
-        TRY_RETURN(env_sleep_us(x->env, us / 2 + env_rand_below(x->env, us / 2)));
+        TRY_RETURN(
+            env_sleep_us(x->env, MAX(us / 2, x->retry_after_us) + env_rand_below(x->env, us / 2)));
     return STATUS_OK;
 }
 

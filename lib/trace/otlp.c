@@ -5,12 +5,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/codec.h"
 #include "base/version.h"
 #include "range/pb.h"
 
-enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_SIZED = 2 };
+enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_SIZED = 2, WIRE_FIXED32 = 5 };
 
 enum { REQUEST_RESOURCE_SPANS = 1 };
+enum { RESPONSE_PARTIAL_SUCCESS = 1 };
+enum { PARTIAL_REJECTED_SPANS = 1, PARTIAL_ERROR_MESSAGE = 2 };
 enum { RESOURCE_SPANS_RESOURCE = 1, RESOURCE_SPANS_SCOPE_SPANS = 2 };
 enum { RESOURCE_ATTRIBUTES = 1 };
 enum { SCOPE_SPANS_SCOPE = 1, SCOPE_SPANS_SPANS = 2 };
@@ -200,4 +203,45 @@ void otlp_put_trace(struct buf *out, const trace_record *r)
         if (first == i)
             put_spans_of_node(out, r, r->spans[i]->node);
     }
+}
+
+/* ---- the response ---- */
+
+static bool take_value(slice *in, unsigned wire, slice *out)
+{
+    slice    rest = *in;
+    uint64_t number;
+    size_t   size = wire == WIRE_FIXED64 ? 8 : wire == WIRE_FIXED32 ? 4 : 0;
+
+    if (wire == WIRE_SIZED)
+        return take_sized(in, out);
+    if (wire == WIRE_VARINT && take_varint(&rest, &number))
+        size = in->size - rest.size;
+    if (size == 0 || size > in->size)
+        return false;
+    *out = slice_make(in->data, size);
+    *in = slice_from(*in, size);
+    return true;
+}
+
+/* The bytes of a field's value; empty if it is missing. */
+static slice find_field(slice message, unsigned field, unsigned wire)
+{
+    uint64_t tag;
+    slice    value;
+
+    while (take_varint(&message, &tag) && take_value(&message, tag & 7, &value))
+        if (tag == (field << 3 | wire))
+            return value;
+    return SLICE_LIT("");
+}
+
+uint64_t otlp_rejected_spans(slice response, slice *reason)
+{
+    slice    partial = find_field(response, RESPONSE_PARTIAL_SUCCESS, WIRE_SIZED);
+    slice    number = find_field(partial, PARTIAL_REJECTED_SPANS, WIRE_VARINT);
+    uint64_t count;
+
+    *reason = find_field(partial, PARTIAL_ERROR_MESSAGE, WIRE_SIZED);
+    return take_varint(&number, &count) ? count : 0;
 }

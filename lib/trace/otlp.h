@@ -8,4 +8,8 @@
  * them, one behind the other, are one request. */
 void otlp_put_trace(struct buf *out, const trace_record *r);
 
+/* The number of spans that an ExportTraceServiceResponse rejects, and the collector's reason, which
+ * points into `response`. 0 also if the response is malformed. */
+uint64_t otlp_rejected_spans(slice response, slice *reason);
+
 #endif
