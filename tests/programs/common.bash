@@ -124,5 +124,8 @@ until_true() {
 # has_exited PID: unlike with kill -0, a zombie counts.
 has_exited() { ! grep -qsE '^State:\s+[^ZX[:space:]]' "/proc/$1"/task/*/status; }
 
+# For a long loop in a subshell: bats records a stack trace before each command, which takes about a millisecond.
+untraced() { trap - DEBUG; }
+
 # refute COMMAND...: "! COMMAND" fails a test only as its last line.
 refute() { ! "$@"; }

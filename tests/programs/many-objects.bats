@@ -11,7 +11,7 @@ cost() {
     echo $(($(cpu_us) - before))
 }
 
-tables() { for i in $(seq "$1" "$2"); do echo "create table t$i (id serial primary key, b text unique);"; done; }
+tables() { seq -f 'create table t%g (id serial primary key, b text unique);' "$1" "$2"; }
 
 @test "schema changes beside 3,000 tables cost what they cost beside none" {
     start_node
@@ -33,14 +33,15 @@ tables() { for i in $(seq "$1" "$2"); do echo "create table t$i (id serial prima
     start_node mem: --sql-memory 64MiB
     cd "$BATS_TEST_TMPDIR"
     q 'create table wide (id int primary key)'
-    {
+    (
+        untraced
         echo 'begin; insert into wide values (1);'
         for i in $(seq 1000); do
             echo "savepoint step; alter table wide add c$i int default $i; release step;"
             [ "$i" -ne 500 ] || echo 'savepoint half;'
         done
         echo 'select c1, c1000 from wide; rollback to half; select c500 from wide; commit;'
-    } >wide.sql
+    ) >wide.sql
     [ "$(psql -X -qAt -v ON_ERROR_STOP=1 -f wide.sql)" = $'1|1000\n500' ]
     [ "$(q "select max(attnum) from pg_attribute where attrelid = 'wide'::regclass")" = 501 ]
 }
