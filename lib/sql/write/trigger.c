@@ -172,6 +172,15 @@ static bool lacks_slot(struct expr **e, void *position)
            expr_walk_children(*e, lacks_slot, position);
 }
 
+/* Disabled ones count, as in PostgreSQL. */
+static bool has_before_update(const struct table_desc *t)
+{
+    for (size_t i = 0; i < t->trigger_count; i++)
+        if (trigger_is_for(&t->triggers[i], TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE))
+            return true;
+    return false;
+}
+
 void triggers_note_assigned(struct write_target *t, int16_t column)
 {
     int position = column - 1;
@@ -185,8 +194,9 @@ void triggers_note_assigned(struct write_target *t, int16_t column)
         return;
     }
     t->triggers->assigned[position] = true;
+    /* A BEFORE trigger may change any column that a generated one is computed from. */
     for (size_t i = 0; i < t->plan->generated_count; i++)
-        if (!lacks_slot(&t->plan->generated[i].value, &position))
+        if (has_before_update(desc_of(t)) || !lacks_slot(&t->plan->generated[i].value, &position))
             t->triggers->assigned[t->plan->generated[i].column - 1] = true;
 }
 

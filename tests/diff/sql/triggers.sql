@@ -234,3 +234,14 @@ CREATE TRIGGER deleted BEFORE DELETE ON many FOR EACH ROW EXECUTE FUNCTION count
 INSERT INTO many SELECT g, 1 + g % 3 FROM generate_series(1, 1300) g;
 DELETE FROM many WHERE id <= 1100;
 SELECT n, count(*) FROM tally GROUP BY 1 ORDER BY 1;
+-- With a BEFORE UPDATE trigger, each update counts as one of all generated columns.
+create table priced (net int, remark text, gross int generated always as (net + 1) stored);
+insert into priced values (1);
+create function refuse_gross() returns trigger language plpgsql as $$ begin raise 'gross'; end $$;
+create function raise_net() returns trigger language plpgsql as $$ begin new.net := 2; return new; end $$;
+create trigger refuse_gross after update of gross on priced for each row execute function refuse_gross();
+update priced set remark = 'a';
+create trigger raise_net before update on priced for each row execute function raise_net();
+update priced set remark = 'b';
+alter table priced disable trigger raise_net;
+update priced set remark = 'c';
