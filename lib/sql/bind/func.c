@@ -479,6 +479,19 @@ static void note_levels(struct expr **e, struct lowest_level *l)
     (void)walk_expr(e, 0, &(struct walker){.expr = note_level, .ctx = l});
 }
 
+/* OLD and NEW of a rule count as columns of its action, or of the SELECT that feeds its INSERT. */
+static int level_within_action(const struct scope *s, int level)
+{
+    if (level <= 0 || s->b->rule_scope == NULL)
+        return level;
+    for (int i = 1; i < level; i++)
+        s = s->parent;
+    if (s->parent != s->b->rule_scope || s->parent->clause == CLAUSE_WHERE)
+        return level;
+    return level > 1 && s->q->kind == QUERY_INSERT && s->clause == CLAUSE_OTHER ? level - 2
+                                                                                : level - 1;
+}
+
 /* An aggregate belongs to the innermost query that one of its columns is from, which may be around
  * the one it is written in. */
 status place_aggregate(struct scope *s, struct expr *e)
@@ -492,6 +505,7 @@ status place_aggregate(struct scope *s, struct expr *e)
         note_levels(&e->aggregate.args[i], &l);
     note_levels(&e->aggregate.filter, &l);
     level = is_lower(l.aggregate, l.column) ? l.aggregate : MAX(l.column, 0);
+    level = level_within_action(s, level);
     for (size_t i = 0; i < direct; i++)
         note_levels(&e->aggregate.args[i], &l);
     if (is_lower(l.column, level))

@@ -185,3 +185,17 @@ UPDATE idle SET a = 2 RETURNING a;
 SELECT definition FROM pg_rules WHERE tablename = 'idle';
 DROP RULE rest ON idle;
 DROP TABLE idle;
+-- Aggregates of OLD and NEW belong to the action.
+create table stock (id int, n int);
+create table totals (id int, n bigint);
+insert into stock values (1, 10), (1, 20), (2, 5);
+create rule by_id as on update to stock do also insert into totals select old.id, sum(new.n - old.n) group by old.id having max(old.n) > 5;
+create rule in_all as on update to stock do also insert into totals select 0, (select sum(new.n));
+update stock set n = n * 2;
+select * from totals;
+create rule counted as on delete to stock do instead select count(old.id), max(old.n);
+delete from stock where id = 1;
+create rule refused as on insert to stock do also insert into totals values (1, sum(new.n));
+create rule refused as on insert to stock do also update totals set n = sum(new.n);
+create rule refused as on insert to stock where (select sum(new.n)) > 0 do also nothing;
+create rule refused as on insert to stock do also insert into totals select new.id, sum(new.n);
