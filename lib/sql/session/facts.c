@@ -36,9 +36,12 @@ static struct setting_info describe_setting(const struct settings *s, struct are
                                          [SETTING_STRING] = "string",
                                          [SETTING_ENUM] = "enum"};
     const struct setting_def *d = setting_def_at((size_t)id);
+    const char               *value = arena_strdup(a, settings_get(s, (enum setting_id)id));
 
+    if (d->unit == NULL) /* a file mode is octal here too */
+        value = setting_with_unit(a, (enum setting_id)id, value);
     return (struct setting_info){.name = d->name,
-                                 .value = arena_strdup(a, settings_get(s, (enum setting_id)id)),
+                                 .value = value,
                                  .reset = settings_get_reset(s, (enum setting_id)id),
                                  .boot = d->fallback,
                                  .unit = d->unit,

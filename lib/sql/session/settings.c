@@ -434,11 +434,18 @@ status setting_check_custom_name(slice name)
                          "separated by dots.");
 }
 
+static bool is_file_mode(const struct setting_def *d)
+{
+    return d->kind == SETTING_INT && d->min == 0 && d->max == 0777;
+}
+
 const char *setting_with_unit(struct arena *a, enum setting_id id, const char *value)
 {
     const struct setting_def *d = &defs[id];
     double                    v = d->unit != NULL ? strtod(value, NULL) * unit_of(d).size : 0;
 
+    if (is_file_mode(d))
+        return arena_printf(a, "%04lo", strtoul(value, NULL, 10));
     if (v <= 0 || strncmp(d->name, "tcp_", 4) == 0) /* these PostgreSQL prints bare */
         return value;
     for (size_t i = 0; i < ARRAY_LEN(units); i++) {

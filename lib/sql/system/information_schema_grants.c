@@ -101,7 +101,7 @@ static status scan_relations(struct rows *r, enum acl_kind kind, bool shows_publ
 
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++)
-        if (list[i]->kind != RELATION_COMPOSITE &&
+        if (list[i]->kind != RELATION_COMPOSITE && !relation_is_materialized(list[i]) &&
             (list[i]->kind == RELATION_SEQUENCE) == (kind == ACL_ON_SEQUENCE))
             TRY_RETURN(relation_rows(r, l, kind, list[i]));
     return STATUS_OK;

@@ -93,3 +93,8 @@ create table made (x) as execute above (4);
 select * from made order by x;
 create table wrong as execute above;
 create table wrong as execute missing;
+-- information_schema does not know materialized views.
+create materialized view unlisted as select 1 n;
+grant select, update (n) on unlisted to public;
+select privilege_type from information_schema.table_privileges where table_name = 'unlisted';
+select privilege_type from information_schema.column_privileges where table_name = 'unlisted';

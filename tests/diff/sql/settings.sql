@@ -26,3 +26,6 @@ select name, setting, source from pg_settings where name in ('random_page_cost',
 set client_encoding = '''utf-8''';
 show client_encoding;
 select name, enumvals, pending_restart, set_config(name, 'hex', false) from pg_show_all_settings() where name = 'xmlbinary';
+-- File modes are octal.
+show log_file_mode;
+select setting, boot_val, reset_val, current_setting(name) from pg_settings where name in ('log_file_mode', 'unix_socket_permissions');
