@@ -21,8 +21,10 @@ struct routine_state {
     struct routine_cache *cache;
     uint64_t              generations; /* of settings, that SET clauses have made */
     uint64_t              unnamed_cursors;
-    struct trigger_batch *batch;      /* must run before any other routine is called; NULL: none */
-    struct speculator    *speculator; /* NULL: no speculation runs */
+    uint64_t              as_of;       /* a hash of the setting linera.as_of; 0: it is empty */
+    struct paused_set    *paused_sets; /* a list */
+    struct trigger_batch *batch;       /* must run before any other routine is called; NULL: none */
+    struct speculator    *speculator;  /* NULL: no speculation runs */
 };
 
 /* All but the first three, spool_new() and spool_cut() MAY_YIELD. */

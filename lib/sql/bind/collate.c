@@ -2,6 +2,7 @@
 
 #include "sql/bind/bind_internal.h"
 #include "sql/catalog/first_release.h"
+#include "sql/catalog/routine.h"
 #include "sql/func/text/collated.h"
 #include "sql/catalog/collation.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
@@ -1096,6 +1097,62 @@ static enum walk_step mark_ascii(struct expr **child, UNUSED int depth, void *ct
     return WALK_INTO;
 }
 
+/* ---- calls of routines ---- */
+
+struct inputs {
+    struct choice chosen;
+    bool          has_conflict;
+};
+
+static bool add_input(struct expr **arg, void *ctx)
+{
+    struct inputs *all = ctx;
+    struct choice  own = {0};
+
+    choose(arg, &own);
+    if (all->chosen.is_explicit || (!own.is_explicit && own.oid <= OID_COLLATION_DEFAULT))
+        return true;
+    all->has_conflict = !own.is_explicit &&
+                        (all->has_conflict ||
+                         (all->chosen.oid != OID_COLLATION_DEFAULT && all->chosen.oid != own.oid));
+    all->chosen = own;
+    return true;
+}
+
+/* Arguments with conflicting collations leave a routine with the default. */
+static uint32_t collation_of_inputs(struct expr *e)
+{
+    struct inputs all = {.chosen.oid = OID_COLLATION_DEFAULT};
+
+    if (e->kind == EXPR_AGGREGATE) {
+        for (size_t i = 0; i < e->aggregate.arg_count; i++)
+            add_input(&e->aggregate.args[i], &all);
+    } else if (e->kind == EXPR_WINDOW) {
+        for (size_t i = 0; i < e->window.arg_count; i++)
+            add_input(&e->window.args[i], &all);
+    } else {
+        expr_walk_children(e, add_input, &all);
+    }
+    if (e->kind == EXPR_SUBQUERY)
+        add_input(&e->subquery.query->targets[0].expr, &all);
+    return all.has_conflict ? OID_COLLATION_DEFAULT : all.chosen.oid;
+}
+
+/* BEGIN ATOMIC and RETURN fix the collations of a body when it is created. */
+static enum walk_step mark_inputs(struct expr **place, UNUSED int depth, UNUSED void *ctx)
+{
+    struct expr           *e = *place;
+    const struct function *fn = expr_function(e);
+    uint32_t               oid;
+
+    if (fn == NULL || fn->user == NULL || e->input_collation != 0)
+        return WALK_INTO;
+    oid = fn->user->routine->statement_count > 0 ? OID_COLLATION_DEFAULT : collation_of_inputs(e);
+    if (oid != (e->collation != 0 ? e->collation : OID_COLLATION_DEFAULT))
+        e->input_collation = oid;
+    return WALK_INTO;
+}
+
 /* ---- entry points ---- */
 
 /* Which kinds of collations appear. */
@@ -1125,6 +1182,8 @@ status collate_query(struct sql_context *c, struct arena *a, struct query *q)
     struct survey    s = {0};
 
     (void)walk_query(q, 0, &(struct walker){.expr = survey, .ctx = &s});
+    if (s.has_other)
+        (void)walk_query(q, 0, &(struct walker){.expr = mark_inputs});
     if (s.has_other && heeds_locale_c(c))
         (void)walk_query(q, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
     if (s.has_icu)
@@ -1138,6 +1197,8 @@ static status collate(struct sql_context *c, struct arena *a, struct expr *e, bo
     struct survey    s = {0};
 
     (void)walk_expr(&e, 0, &(struct walker){.expr = survey, .ctx = &s});
+    if (s.has_other)
+        (void)walk_expr(&e, 0, &(struct walker){.expr = mark_inputs});
     if (s.has_other && heeds_c)
         (void)walk_expr(&e, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
     if (s.has_icu)

@@ -4,6 +4,7 @@
  *
  * Calls that know the case or the class of characters get `is_ascii` if their locale is C. Under
  * ICU, a regular expression that may have a class becomes a `collated` too.
+ * Calls of routines get `input_collation`.
  *
  * FEATURE_NOT_SUPPORTED: a nondeterministic collation stands where it cannot work. */
 #ifndef LINERA_SQL_BIND_COLLATE_H

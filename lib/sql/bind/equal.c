@@ -43,6 +43,17 @@ static bool equal_arrays(struct expr *const *a, struct expr *const *b, size_t a_
     return true;
 }
 
+/* The field names of a record are part of its value. Lists and names may be NULL. */
+static bool equal_names(const char *const *a, const char *const *b, size_t count)
+{
+    if (a == NULL || b == NULL)
+        return a == b;
+    for (size_t i = 0; i < count; i++)
+        if (a[i] == NULL || b[i] == NULL ? a[i] != b[i] : strcmp(a[i], b[i]) != 0)
+            return false;
+    return true;
+}
+
 static bool equal_datum(uint32_t type, datum a, datum b)
 {
     const struct type *t = type_by_oid(type);
@@ -119,11 +130,17 @@ static bool equal_aggregate(const struct expr *a, const struct expr *b)
 static bool equal_table(const struct table_ref *a, const struct table_ref *b)
 {
     if (a->kind != b->kind || a->table != b->table || a->column_count != b->column_count ||
-        a->lateral != b->lateral || a->with_ordinality != b->with_ordinality ||
-        a->several_functions != b->several_functions || a->cte != b->cte ||
-        a->cte_levels_up != b->cte_levels_up || a->value_row_count != b->value_row_count ||
-        !equal_or_null(a->function, b->function) || !equal_queries(a->query, b->query))
+        !equal_names(a->column_names, b->column_names, a->column_count) ||
+        a->is_only != b->is_only || a->lateral != b->lateral ||
+        a->with_ordinality != b->with_ordinality || a->several_functions != b->several_functions ||
+        a->cte != b->cte || a->cte_levels_up != b->cte_levels_up ||
+        a->value_row_count != b->value_row_count || !equal_or_null(a->function, b->function) ||
+        !equal_queries(a->query, b->query))
         return false;
+    for (size_t i = 0; a->kind == TABLE_REF_FUNCTION && i < a->column_count; i++)
+        if (a->column_types[i] != b->column_types[i] ||
+            a->column_typmods[i] != b->column_typmods[i])
+            return false;
     for (size_t i = 0; i < a->value_row_count; i++)
         if (!equal_arrays(a->values[i], b->values[i], a->column_count, b->column_count))
             return false;
@@ -223,7 +240,7 @@ static bool equal_subquery(const struct expr *a, const struct expr *b)
 
 static bool equal_same_kind(const struct expr *a, const struct expr *b)
 {
-    if (a->is_ascii != b->is_ascii)
+    if (a->is_ascii != b->is_ascii || a->input_collation != b->input_collation)
         return false;
     switch (a->kind) {
     case EXPR_CONST:
@@ -255,7 +272,9 @@ static bool equal_same_kind(const struct expr *a, const struct expr *b)
     case EXPR_ARRAY:
     case EXPR_ROW:
         return a->list.greatest == b->list.greatest &&
-               equal_arrays(a->list.args, b->list.args, a->list.count, b->list.count);
+               equal_arrays(a->list.args, b->list.args, a->list.count, b->list.count) &&
+               (a->kind != EXPR_ROW || a->type != OID_RECORD ||
+                equal_names(a->list.names, b->list.names, a->list.count));
     case EXPR_NOT:
     case EXPR_NULL_TEST:
     case EXPR_BOOL_TEST:

@@ -77,6 +77,9 @@ struct expr {
      * runs before any condition beside it that can fail, unless that has a lower number. 0: none. */
     uint8_t        guard;
     bool           is_ascii; /* for fn_call.is_ascii: bind/collate.h sets it */
+    /* A call of a routine: the collation of its arguments, if that differs from `collation`; else 0.
+     * bind/collate.h sets it. */
+    uint32_t       input_collation;
     union {
         struct {
             datum value;
@@ -244,6 +247,12 @@ bool expr_walk_children(struct expr *e, bool (*visit)(struct expr **child, void 
 
 /* The function that the node itself calls, also as an operator; NULL: none. */
 const struct function *expr_function(const struct expr *e);
+
+/* For fn_call.collation. */
+static inline uint32_t expr_call_collation(const struct expr *e)
+{
+    return e->input_collation != 0 ? e->input_collation : e->collation;
+}
 
 /* Highest volatility of any function in it; a subquery counts as volatile. */
 enum volatility expr_volatility(const struct expr *e);

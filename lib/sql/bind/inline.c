@@ -68,8 +68,9 @@ static bool is_candidate(const struct expr *e)
     for (size_t i = 0; i < e->call.arg_count; i++)
         if (e->call.args[i]->collation != 0 && e->call.args[i]->collation != OID_COLLATION_DEFAULT)
             return false;
-    return d->language == OID_LANGUAGE_SQL && !d->is_security_definer && d->setting_count == 0 &&
-           !type_is_record(e->type) && e->type != OID_VOID && strlen(d->body) <= BODY_SIZE_MAX &&
+    return e->input_collation <= OID_COLLATION_DEFAULT && d->language == OID_LANGUAGE_SQL &&
+           !d->is_security_definer && d->setting_count == 0 && !type_is_record(e->type) &&
+           e->type != OID_VOID && strlen(d->body) <= BODY_SIZE_MAX &&
            (d->body_form == BODY_STRING || d->statement_count == 1);
 }
 

@@ -19,11 +19,18 @@ struct inlining {
     status               st;
 };
 
+/* An expression such as COALESCE may not show the collation that its operands give it. */
+static bool has_default_collation(struct expr **e, void *unused)
+{
+    return (*e)->collation == 0 || ((*e)->collation == OID_COLLATION_DEFAULT &&
+                                    expr_walk_children(*e, has_default_collation, unused));
+}
+
 static bool is_plain_argument(struct expr *e)
 {
-    return (e->collation == 0 || e->collation == OID_COLLATION_DEFAULT) &&
-           expr_volatility(e) != VOLATILITY_VOLATILE && !expr_contains(e, EXPR_SUBQUERY) &&
-           !expr_contains(e, EXPR_AGGREGATE) && !expr_contains(e, EXPR_CASE_OPERAND);
+    return has_default_collation(&e, NULL) && expr_volatility(e) != VOLATILITY_VOLATILE &&
+           !expr_contains(e, EXPR_SUBQUERY) && !expr_contains(e, EXPR_AGGREGATE) &&
+           !expr_contains(e, EXPR_CASE_OPERAND);
 }
 
 static bool is_candidate(const struct sql_context *c, const struct table_ref *t)

@@ -13,12 +13,14 @@ static struct record_shape *copy_shape(struct arena *a, const struct record_shap
                                 .count = from->count,
                                 .names = ARENA_ARRAY(a, const char *, from->count + 1),
                                 .types = ARENA_ARRAY(a, uint32_t, from->count + 1),
-                                .typmods = ARENA_ARRAY(a, int32_t, from->count + 1)};
+                                .typmods = ARENA_ARRAY(a, int32_t, from->count + 1),
+                                .collations = ARENA_ARRAY(a, uint32_t, from->count + 1)};
     for (size_t i = 0; i < from->count; i++) {
         to->names[i] =
             from->names != NULL ? arena_strdup(a, from->names[i]) : arena_printf(a, "f%zu", i + 1);
         to->types[i] = from->types[i];
         to->typmods[i] = from->typmods != NULL ? from->typmods[i] : -1;
+        to->collations[i] = from->collations != NULL ? from->collations[i] : 0;
     }
     return to;
 }

@@ -202,10 +202,11 @@ static status case_one(struct eval *e, const struct eval_row *row, struct arena 
     if (e->operand != NULL)
         TRY_RETURN(eval_one(e->operand, row, a, &e->constant, &e->constant_null));
     for (size_t i = 0; i + 1 < e->arg_count; i += 2) {
-        bool holds;
+        datum holds;
+        bool  is_null;
 
-        TRY_RETURN(eval_condition(e->args[i], row, a, &holds));
-        if (holds) {
+        TRY_RETURN(eval_one(e->args[i], row, a, &holds, &is_null));
+        if (!is_null && holds.b) {
             chosen = e->args[i + 1];
             break;
         }
@@ -320,26 +321,25 @@ static void prepare_call(struct eval *e, const struct function *fn, struct expr 
                          .arg_count = count,
                          .arg_types = types,
                          .result_type = e->expr->kind == EXPR_NULLIF ? OID_BOOL : e->expr->type,
-                         .collation = e->expr->collation,
+                         .collation = expr_call_collation(e->expr),
                          .is_ascii = e->expr->is_ascii};
 }
 
-/* Most volatile functions change or read state, as nextval() and currval() do. */
 static void note_effect(struct eval_context *ec, const struct function *fn)
 {
-    static const char *const harmless[] = {"random", "gen_random_uuid", "uuidv4", "uuidv7",
-                                           "clock_timestamp"};
+    bool is_volatile = fn->volatility == VOLATILITY_VOLATILE;
+    bool is_clock = is_volatile &&
+                    (strcmp(fn->name, "clock_timestamp") == 0 || strcmp(fn->name, "uuidv7") == 0);
 
     if (fn->volatility == VOLATILITY_STABLE)
         ec->needs_own_turn |= fn->user != NULL || strcmp(fn->name, "statement_timestamp") == 0;
-    if (fn->volatility != VOLATILITY_VOLATILE)
+    ec->reads_clock |= is_clock;
+    if (!function_has_effects(fn, ec->statement))
         return;
-    for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
-        if (strcmp(fn->name, harmless[i]) == 0)
-            return;
     ec->effects++;
-    ec->needs_own_turn |= strcmp(fn->name, "nextval") != 0;
-    ec->changes_settings |= fn->user != NULL || strcmp(fn->name, "set_config") == 0;
+    ec->needs_own_turn |= !is_clock && strcmp(fn->name, "nextval") != 0;
+    ec->changes_settings |=
+        is_volatile && (fn->user != NULL || strcmp(fn->name, "set_config") == 0);
 }
 
 static status compile_call(struct eval *e)
@@ -575,6 +575,13 @@ static status once_one(struct eval *e, const struct eval_row *row, struct arena 
     return STATUS_OK;
 }
 
+/* Whether a stable function must be called again for each row. */
+static bool is_unsteady(const struct eval_context *ec, const struct function *fn)
+{
+    return ec->changes_settings || function_has_effects(fn, ec->statement) ||
+           (ec->statement.calls_volatile_routine && strcmp(fn->name, "current_setting") == 0);
+}
+
 /* A value of constants, parameters and functions that are not volatile is computed when the first
  * row asks, and kept: now() - interval '1 day' costs nothing after that. */
 static void keep_if_fixed(struct eval *e)
@@ -590,7 +597,7 @@ static void keep_if_fixed(struct eval *e)
         return;
     case EXPR_CALL:
         if (e->call.fn->volatility == VOLATILITY_VOLATILE ||
-            (e->call.fn->volatility == VOLATILITY_STABLE && e->context->changes_settings))
+            (e->call.fn->volatility == VOLATILITY_STABLE && is_unsteady(e->context, e->call.fn)))
             return;
         break;
     case EXPR_CAST:
@@ -638,6 +645,12 @@ status eval_condition(struct eval *e, const struct eval_row *row, struct arena *
     datum v;
     bool  null;
 
+    if (eval_is_conjunction(e)) {
+        *holds = true;
+        for (size_t i = 0; *holds && i < e->arg_count; i++)
+            TRY_RETURN(eval_condition(e->args[i], row, a, holds));
+        return eval_breathe(e->context, e->arg_count);
+    }
     TRY_RETURN(e->one(e, row, a, &v, &null));
     *holds = !null && v.b;
     return STATUS_OK;

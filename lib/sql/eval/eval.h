@@ -11,6 +11,7 @@
 #define LINERA_SQL_EVAL_EVAL_H
 
 #include "sql/bind/expr.h"
+#include "sql/eval/effects.h"
 
 struct eval;
 struct execution;
@@ -32,10 +33,12 @@ struct eval_context {
     size_t                        batch_rows; /* capacity of batches */
     size_t                        computed;   /* in long lists, since others had their turn */
     size_t                        batches;    /* that have got a number */
-    size_t       effects;          /* compiled calls whose number and order can be observed */
-    bool         needs_own_turn;   /* one is not nextval(), or a call tells statements apart */
-    bool         changes_settings; /* set_config() is among them */
-    bool         is_reused;        /* by later statements: only what is immutable may be kept */
+    size_t effects;          /* compiled calls whose number and order can be observed */
+    bool   needs_own_turn;   /* one is not nextval(), or a call tells statements apart */
+    bool   changes_settings; /* set_config() is among them */
+    bool   reads_clock;      /* a compiled call does */
+    struct statement_effects statement;
+    bool         is_reused; /* by later statements: only what is immutable may be kept */
     struct eval *open_case; /* the innermost CASE with a shared operand that is being compiled */
 };
 
@@ -85,7 +88,7 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
 status eval_filter(struct eval *e, struct batch *b, uint16_t *selection, struct arena *a)
     MUST_CHECK;
 
-/* Is the condition true on this row? */
+/* Is the condition true on this row? Here and in eval_filter(), an AND ends at an operand that is null. */
 status eval_condition(struct eval *e, const struct eval_row *row, struct arena *a, bool *holds)
     MUST_CHECK;
 

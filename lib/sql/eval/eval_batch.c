@@ -282,6 +282,13 @@ status eval_filter(struct eval *e, struct batch *b, uint16_t *selection, struct 
     size_t               count = batch_live_count(b), kept = 0;
     const struct column *c;
 
+    if (eval_is_conjunction(e) && e->arg_count > 0) {
+        for (size_t i = 0; i == 0 || (i < e->arg_count && b->selected_count > 0); i++) {
+            TRY_RETURN(eval_breathe(e->context, batch_live_count(b)));
+            TRY_RETURN(eval_filter(e->args[i], b, selection, a));
+        }
+        return STATUS_OK;
+    }
     /* A volatile condition has one value per row, so each row is asked once, in order. */
     TRY_RETURN(eval_batch(e, b->columns, b->selected, count, a, &c));
     for (size_t i = 0; i < count; i++) {

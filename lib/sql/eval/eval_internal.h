@@ -41,6 +41,13 @@ struct eval {
     struct eval *assigned; /* SUBSCRIPT, FIELD: the new value of the part; NULL: it is read */
 };
 
+/* Whether a condition holds exactly if all its operands hold. */
+static inline bool eval_is_conjunction(const struct eval *e)
+{
+    return e->expr->kind == EXPR_AND ||
+           (e->expr->kind == EXPR_BOOL_TEST && e->expr->unary.test == TEST_TRUE);
+}
+
 /* eval.c */
 eval_row_fn eval_and_or_one;
 /* eval_batch.c: eval_batch() of an EXPR_CALL whose arguments are computed. */

@@ -76,7 +76,7 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
                                .arg_count = g->arg_count,
                                .arg_types = types,
                                .result_type = e->type,
-                               .collation = e->collation};
+                               .collation = expr_call_collation(e)};
     g->hypothetical.compare = compare_within_group;
     if (function_is_hypothetical(e->aggregate.fn))
         g->call.state = &g->hypothetical;
@@ -832,6 +832,29 @@ static status take_batch(struct agg_op *o, const struct vector_batch *b, bool is
     return end_pass(o);
 }
 
+/* Side effects of keys, filters and arguments happen in the order of the rows. */
+static status take_by_rows(struct agg_op *o, const struct vector_batch *b)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(o->op.arena), &o->op.x->account);
+    struct vector_batch         one = {all_rows(1), b->column_count,
+                                       ARENA_ARRAY(a, struct vector, b->column_count)};
+    struct batch                all;
+
+    TRY_RETURN(batch_of_vectors(b, a, &all));
+    for (size_t i = 0; i < b->live.count; i++) {
+        size_t row = live_row(b->live, i);
+
+        for (size_t k = 0; k < b->column_count; k++) {
+            const struct column *c = &all.columns[k];
+
+            one.columns[k] = vector_of_column(
+                &(struct column){c->type, true, c->values + row, c->nulls + row}, 1);
+        }
+        TRY_RETURN(take_batch(o, &one, false));
+    }
+    return STATUS_OK;
+}
+
 static void make_tables(struct agg_op *o)
 {
     const struct plan_node *n = o->op.node;
@@ -869,7 +892,7 @@ static status build_groups(struct agg_op *o)
     if (o->set_count > 0)
         TRY_RETURN(add_empty_sets(o));
     while (st_ok(st = op_next_vectors(o->op.left, &b)))
-        TRY_RETURN(take_batch(o, b, false));
+        TRY_RETURN(o->has_effects ? take_by_rows(o, b) : take_batch(o, b, false));
     if (st != STATUS_NO_DATA)
         return st;
     o->op.stats.batches++;

@@ -246,7 +246,7 @@ status agg_next_sorted(struct agg_op *o, size_t *n)
             return o->current != NULL ? end_sorted_group(o, n) : STATUS_OK;
         if (o->current != NULL && o->starts[o->input_at]) {
             TRY_RETURN(end_sorted_group(o, n));
-            if (*n == o->op.x->eval.batch_rows || o->has_effects)
+            if (*n == o->op.x->eval.batch_rows || o->has_effects || op_streams_effects(o->op.left))
                 return STATUS_OK;
         }
         TRY_RETURN(add_sorted(o, n));

@@ -110,6 +110,12 @@ bool executions_use_table(const struct sql_context *c, uint32_t oid)
     return false;
 }
 
+bool error_may_wait(const struct op *input, status st)
+{
+    return is_row_error(st) && !((input->has_effects || input->node->raw_has_effects) &&
+                                 txn_has_nested_writes(input->x->c->txn));
+}
+
 /* A statement that runs after others is started by execution_with_companions(). */
 static status open_ops(struct execution *x)
 {
@@ -142,6 +148,8 @@ static status open_execution(struct sql_context *c, const struct plan *p, const 
                                     .param_nulls = param_nulls,
                                     .param_count = param_count,
                                     .params_vary = feed != NULL,
+                                    .statement = p->effects,
+                                    .changes_settings = p->effects.calls_set_config,
                                     .execution = x,
                                     .subqueries = &subplan_runner,
                                     .batch_rows = p->batch_rows};

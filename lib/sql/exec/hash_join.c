@@ -382,7 +382,7 @@ static status try_swap(struct hash_op *o, struct swap *w, const struct join_tabl
         return STATUS_OK;
     }
     hold(&o->left, w->left);
-    if (!is_row_error(st))
+    if (!error_may_wait(o->op.left, st))
         return st;
     st_clear(st); /* it comes again in its turn */
     return STATUS_OK;
@@ -576,7 +576,7 @@ static status make_table(struct hash_op *o)
     }
     if (st_ok(st))
         return spill(o, t);
-    if (is_row_error(st) && o->op.node->join.kind != JOIN_FULL)
+    if (error_may_wait(&o->op, st) && o->op.node->join.kind != JOIN_FULL)
         *(is_swapped(o) ? &o->left_failure : &o->right_failure) = st;
     else if (st != STATUS_NO_DATA)
         return st;

@@ -266,6 +266,8 @@ static void take_end(struct loop_op *o, size_t row, size_t *n)
 static status collect(struct loop_op *o, size_t *n)
 {
     bool one = o->condition == NULL && wants_one(o);
+    bool right_has_effects =
+        o->op.node->right->raw_has_effects && o->op.node->right->kind != PLAN_MATERIALIZE;
 
     while (*n < o->candidates_max && o->left_at < batch_live_count(o->left)) {
         size_t row = batch_live_row(o->left, o->left_at);
@@ -275,6 +277,8 @@ static status collect(struct loop_op *o, size_t *n)
             end_row(o);
             continue;
         }
+        if (o->right == NULL && *n > 0 && right_has_effects)
+            break;
         st = o->right == NULL ? advance_right(o, row) : STATUS_OK;
         if (!st_ok(st) && (*n == 0 || !is_row_error(st)))
             return st;

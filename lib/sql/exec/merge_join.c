@@ -89,7 +89,8 @@ static status merge_open(struct op *op)
     if (n->join.condition != NULL)
         TRY_RETURN(eval_compile(&x->eval, n->join.condition, &o->condition));
     o->may_repeat = x->eval.effects == effects;
-    o->candidates_max = o->may_repeat ? rows : 1;
+    o->candidates_max =
+        o->may_repeat && !op_streams_effects(op->left) && !op_streams_effects(op->right) ? rows : 1;
     return STATUS_OK;
 }
 
@@ -423,20 +424,17 @@ static status candidates(struct merge_op *o, size_t *n)
 
 static status ask_together(struct merge_op *o, size_t count)
 {
-    const struct column *holds;
-    size_t               pairs = 0;
+    struct batch pairs = {.rows = count, .columns = o->raw.columns, .selected = o->selection};
 
     for (size_t i = 0; i < count; i++)
         if (o->what[i] == PAIR)
-            o->selection[pairs++] = (uint16_t)i;
-    if (pairs == 0)
+            o->selection[pairs.selected_count++] = (uint16_t)i;
+    if (pairs.selected_count == 0)
         return STATUS_OK;
-    TRY_RETURN(eval_batch(o->condition, o->raw.columns, o->selection, pairs, o->op.rows, &holds));
-    for (size_t i = 0; i < pairs; i++) {
-        size_t at = o->selection[i];
-
-        o->passed[at] = !holds->nulls[at] && holds->values[at].b;
-    }
+    TRY_RETURN(eval_filter(o->condition, &pairs, o->selection, o->op.rows));
+    memset(o->passed, false, count);
+    for (size_t i = 0; i < pairs.selected_count; i++)
+        o->passed[o->selection[i]] = true;
     return STATUS_OK;
 }
 

@@ -169,8 +169,17 @@ status op_hold(struct op *op, status st, size_t rows) MUST_CHECK;
  * computed, and the error is returned. Other errors leave no rows. */
 status compute_until_failure(struct batch *b, status (*compute)(void *ctx, const struct batch *b),
                              void         *ctx) MUST_CHECK;
+/* Whether an operator that has read its input ahead may keep the error for later, or never report it. A routine
+ * that fails may leave half of its writes behind. */
+bool   error_may_wait(const struct op *input, status st);
+/* Whether asking for its next batch may have side effects. Its reader then returns the rows that it has first. */
+static inline bool op_streams_effects(const struct op *op)
+{
+    return op->has_effects || (op->node->raw_has_effects && op->node->kind != PLAN_SORT &&
+                               op->node->kind != PLAN_MATERIALIZE);
+}
 /* Keep the first `count` live rows. */
-void   batch_cut(struct batch *b, size_t count);
+void batch_cut(struct batch *b, size_t count);
 
 /* Columns of `count` types for the execution's batch size, in the execution's arena. */
 void batch_init(struct execution *x, struct batch *b, const uint32_t *types, size_t count);

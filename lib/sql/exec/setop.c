@@ -5,6 +5,7 @@
 #include "sql/exec/hash_parts.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/types/record.h"
+#include "txn/speculate.h"
 
 struct append_op {
     struct op           op;
@@ -383,7 +384,7 @@ static status project_set_open(struct op *op)
                                    .arg_count = e->call.arg_count,
                                    .arg_types = types,
                                    .result_type = e->type,
-                                   .collation = e->collation,
+                                   .collation = expr_call_collation(e),
                                    .is_ascii = e->is_ascii};
         fields_init(x, e, s);
     }
@@ -399,6 +400,22 @@ static status project_set_rewind(struct op *op)
     return op_rewind(op->left);
 }
 
+/* Between two fetches of a cursor, a rollback may release the tables that a paused function reads. */
+static enum set_pausing pausing_in(const struct execution *x)
+{
+    if (x->c->txn == NULL || txn_is_speculating(x->c->txn))
+        return PAUSE_NEVER;
+    return x->view != NULL ? PAUSE_WITHOUT_TABLES : PAUSE_ALWAYS;
+}
+
+static bool has_paused_call(const struct project_set_op *o)
+{
+    for (size_t i = 0; i < o->op.node->project_set.count; i++)
+        if (o->calls[i].call.has_paused)
+            return true;
+    return false;
+}
+
 static status start_row(struct project_set_op *o)
 {
     struct eval_row row = {.columns = o->input->columns,
@@ -412,6 +429,7 @@ static status start_row(struct project_set_op *o)
 
         s->cursor = NULL;
         s->call.state = NULL;
+        s->call.pausing = s->call.fn->user != NULL ? pausing_in(o->op.x) : PAUSE_NEVER;
         s->call.arena = s->call.call_arena = o->op.arena;
         for (size_t k = 0; k < s->call.arg_count; k++) {
             TRY_RETURN(eval_one(s->args[k], &row, o->op.arena, &s->values[k], &s->nulls[k]));
@@ -483,6 +501,8 @@ static status project_set_next(struct op *op, const struct batch **out)
                 break;
             }
             put_input(o, n++);
+            if (has_paused_call(o))
+                break;
         }
         if (!o->in_row)
             o->input_at++;

@@ -359,7 +359,7 @@ static status function_source_open(struct op *op, const struct expr *e, struct f
                                .arg_count = e->call.arg_count,
                                .arg_types = types,
                                .result_type = e->type,
-                               .collation = e->collation,
+                               .collation = expr_call_collation(e),
                                .is_ascii = e->is_ascii,
                                .variadic_array = e->call.variadic_array,
                                .result_shape = e->call.shape};
@@ -710,7 +710,7 @@ static status materialize_fill(struct kept_op *o)
     TRY_RETURN(op_rewind(o->op.left));
     while (st_ok(st = op_next(o->op.left, &b)))
         TRY_RETURN(kept_add_batch(o, b));
-    if (st != STATUS_NO_DATA && !is_row_error(st))
+    if (st != STATUS_NO_DATA && !error_may_wait(o->op.left, st))
         return st;
     o->input_fails = st != STATUS_NO_DATA;
     st_clear(st);

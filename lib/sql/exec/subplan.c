@@ -235,7 +235,7 @@ static void prepare_ops(struct subplan_site *site)
                                         .arg_count = 2,
                                         .arg_types = types,
                                         .result_type = OID_BOOL,
-                                        .collation = e->collation};
+                                        .collation = expr_call_collation(e)};
     }
 }
 
@@ -437,7 +437,7 @@ static status keep_all(struct subplan_site *site)
     }
     if (st == STATUS_NO_DATA)
         return STATUS_OK;
-    if (!st_ok(st) && !is_row_error(st))
+    if (!st_ok(st) && !error_may_wait(s->root, st))
         return st;
     st_clear(st);
     s->is_not_kept = true;
@@ -543,7 +543,7 @@ static status build_table(struct subplan_site *site)
     TRY_RETURN(op_rewind(s->root));
     while (st_ok(st = op_next(s->root, &b)))
         TRY_RETURN(add_to_table(site, b));
-    if (!is_row_error(st))
+    if (!error_may_wait(s->root, st))
         return st == STATUS_NO_DATA ? STATUS_OK : st;
     s->failure = st;
     return STATUS_OK;

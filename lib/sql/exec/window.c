@@ -346,7 +346,7 @@ static status window_next(struct op *op, const struct batch **out)
         if (!st_ok(op->failure))
             break;
     } while (++n < op->x->eval.batch_rows && arena_size(op->rows) < bytes_max &&
-             !must_wait_for_input(&o->rows));
+             !must_wait_for_input(&o->rows) && !op->node->raw_has_effects);
     if (st_ok(op->failure) && !is_depot(op->node))
         release_rows(o);
     o->raw.rows = n;

@@ -74,7 +74,7 @@ static status compile_arguments(struct window_aggregate *g, const struct expr *c
                                .arg_count = count,
                                .arg_types = types,
                                .result_type = call->type,
-                               .collation = call->collation};
+                               .collation = expr_call_collation(call)};
     for (size_t i = 0; i < count; i++) {
         types[i] = call->window.args[i]->type;
         TRY_RETURN(eval_compile(&x->eval, call->window.args[i], &g->args[i]));

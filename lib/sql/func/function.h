@@ -16,6 +16,9 @@ enum volatility { VOLATILITY_IMMUTABLE = 'i', VOLATILITY_STABLE = 's', VOLATILIT
 
 struct record_shape; /* types/record.h */
 
+/* When a set-returning SQL function may compute its rows on demand. */
+enum set_pausing { PAUSE_NEVER, PAUSE_WITHOUT_TABLES, PAUSE_ALWAYS };
+
 /* One place in a statement that calls a function. The executor makes one per call site and keeps it
  * for the statement, so `state` can cache what depends on constant arguments (a compiled pattern).
  */
@@ -36,6 +39,8 @@ struct fn_call {
     /* What FROM expects of a function that returns record: AS t(a int, b text). NULL: no such list
      * was written. Without OUT columns, such a function returns each row as one packed record. */
     const struct record_shape *result_shape;
+    enum set_pausing           pausing;
+    bool has_paused; /* set by the function: asking for another row resumes its query */
 };
 
 /* One row. A strict function is never called with a null; others read nulls[]. *null is false at

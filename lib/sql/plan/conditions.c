@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/catalog/routine.h"
 #include "sql/plan/planner_internal.h"
 
 /* ---- what a condition costs ---- */
@@ -23,15 +24,36 @@ static double subquery_cost(const struct planner *p, const struct expr *e)
 
 struct cost_walk {
     const struct planner *p;
-    double                calls;
+    double                calls, of_routines;
 };
+
+/* PostgreSQL inlines more SQL functions than bind/inline.c does, and then ignores their COST. A guard such
+ * as `is_number(x) AND x::int > 0` must keep its place. */
+static double routine_cost(const struct routine_desc *d)
+{
+    bool is_expression = d->language == OID_LANGUAGE_SQL && !d->is_security_definer &&
+                         d->setting_count == 0 && d->statement_count <= 1;
+    const char *text = d->statement_count > 0 ? d->statements[0].text : d->body;
+
+    return is_expression && strcasestr(text, "from") == NULL &&
+                   strcasestr(text, "returning") == NULL
+               ? 1
+               : d->cost;
+}
 
 /* Counts calls, as PostgreSQL does with functions of the usual cost. */
 static bool cost_visit(struct expr **place, void *ctx)
 {
-    struct cost_walk *w = ctx;
-    struct expr      *e = *place;
+    struct cost_walk      *w = ctx;
+    struct expr           *e = *place;
+    const struct function *fn = expr_function(e);
 
+    if (fn != NULL && fn->user != NULL && fn->kind == FUNCTION_SCALAR) {
+        double cost = routine_cost(fn->user->routine);
+
+        w->of_routines += cost;
+        w->calls += cost - 1; /* the call itself is counted below */
+    }
     switch (e->kind) {
     case EXPR_CALL:
     case EXPR_DISTINCT:
@@ -47,6 +69,8 @@ static bool cost_visit(struct expr **place, void *ctx)
                         ? MIN(5, 0.5 * (double)e->binary.right->list.count)
                         : 5;
         return cost_visit(&e->binary.left, ctx);
+    case EXPR_AGGREGATE: /* its value is ready */
+        return true;
     case EXPR_SUBQUERY:
         w->calls += subquery_cost(w->p, e);
         break;
@@ -54,6 +78,14 @@ static bool cost_visit(struct expr **place, void *ctx)
         break;
     }
     return plan_walk_children(e, cost_visit, ctx);
+}
+
+double expr_routine_cost(const struct planner *p, struct expr *e)
+{
+    struct cost_walk w = {.p = p};
+
+    (void)cost_visit(&e, &w);
+    return w.of_routines;
 }
 
 static struct expr *cheapest_first(struct planner *p, struct expr *e)

@@ -9,6 +9,7 @@
 #define LINERA_SQL_PLAN_NODE_H
 
 #include "sql/bind/query.h"
+#include "sql/eval/effects.h"
 #include "sql/table/table.h"
 #include "sql/plan/plan.h"
 
@@ -171,6 +172,7 @@ struct plan_node {
     bool          hides_rows; /* the filter drops rows that the role may not see */
     bool          is_secret;  /* it returns such rows, or runs for them: EXPLAIN shows no counts */
     bool          identity;   /* outputs are the raw columns */
+    bool raw_has_effects;     /* computing its raw rows has side effects, here or in an input */
 
     /* planner */
     size_t           want_count; /* top of a query level: its targets, in the level's terms */
@@ -284,6 +286,7 @@ struct plan_node {
             size_t           key_count;
             struct plan_key *keys;
             bool   computes_targets; /* volatile targets and subqueries run on the sorted rows */
+            bool   calls_last;       /* so do targets with side effects or expensive routines */
             size_t presorted;        /* the input is in the order of so many leading keys */
         } sort;                      /* and UNIQUE */
         struct {
@@ -387,9 +390,11 @@ struct plan {
     size_t                node_count;
     size_t                batch_rows; /* what batches should hold: small for small results */
     bool                  returns_rows;
-    size_t                table_count; /* relations it relies on, in order of first use */
-    uint32_t             *table_oids;
-    struct plan         **companions; /* of query->companions */
+    bool                  may_have_effects;
+    struct statement_effects effects;
+    size_t                   table_count; /* relations it relies on, in order of first use */
+    uint32_t                *table_oids;
+    struct plan            **companions; /* of query->companions */
 };
 
 #endif

@@ -35,6 +35,7 @@ struct result_column {
     const char *name;
     uint32_t    type;
     int32_t     typmod;
+    uint32_t    collation; /* 0: the type's own */
     uint32_t    origin_table;
     int16_t     origin_column;
 };

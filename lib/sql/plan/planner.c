@@ -8,6 +8,8 @@
 #include "sql/bind/collate.h"
 #include "sql/knobs.h"
 #include "sql/plan/check.h"
+#include "sql/plan/effects.h"
+#include "sql/plan/expr_set.h"
 #include "sql/plan/past_policy.h"
 #include "sql/plan/planner_internal.h"
 
@@ -201,15 +203,33 @@ static void share_subqueries(struct level *lv)
         share_visit(&lv->q->having, &w);
 }
 
+/* Keys are recognized by their expressions. Grouping sets must tell f(a) from a, even if f returns its argument. */
+static status simplifying_merges_keys(struct level *lv, bool *out)
+{
+    struct expr_set keys = {0};
+
+    for (size_t i = 0; i < lv->q->group_count; i++) {
+        struct expr *key = expr_copy_deep(lv->p->a, lv->q->targets[lv->q->group[i]].expr);
+
+        TRY_RETURN(simplify(lv, &key));
+        expr_set_add(lv->p->a, &keys, key);
+    }
+    *out = keys.list.count < lv->q->group_count;
+    return STATUS_OK;
+}
+
 static status prepare_targets(struct level *lv)
 {
     struct query *q = lv->q;
 
+    if (q->grouping_set_count > 0)
+        TRY_RETURN(simplifying_merges_keys(lv, &lv->keeps_expressions));
     if (q->group_count > 0)
         share_subqueries(lv);
     for (size_t i = 0; i < q->target_count; i++)
         TRY_RETURN(prepare_expr(lv, &q->targets[i].expr));
     TRY_RETURN(prepare_expr(lv, &q->having));
+    lv->keeps_expressions = false;
     TRY_RETURN(prepare_expr(lv, &q->limit));
     TRY_RETURN(prepare_expr(lv, &q->offset));
     for (size_t i = 0; i < lv->extra.count; i++)
@@ -340,6 +360,7 @@ static void set_columns(struct planner *p, const struct query *q)
             (struct result_column){.name = arena_strdup(p->a, t[i].name), /* outlives descriptors */
                                    .type = t[i].expr->type,
                                    .typmod = t[i].expr->typmod,
+                                   .collation = t[i].expr->collation,
                                    .origin_table = t[i].origin_table,
                                    .origin_column = t[i].origin_column};
     }
@@ -417,6 +438,7 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
     p->plan = ARENA_NEW(a, struct plan);
     p->plan->query = q;
     set_columns(p, q);
+    plan_survey_effects(p->plan);
     lv = level_new(p, NULL, q);
     TRY_RETURN(plan_level(lv, &p->plan->root));
     TRY_RETURN(resolve_plan(p, p->plan->root, p->plan->root->want, p->plan->root->want_count));
@@ -427,6 +449,7 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
         if (grouped != NULL)
             TRY_RETURN(resolve_plan(p, grouped, grouped->want, grouped->want_count));
     }
+    plan_mark_effects(p->plan);
     p->plan->outer_count = p->outer_count;
     p->plan->outer_exprs = ARENA_ARRAY(a, struct expr *, p->outer_count);
     p->plan->outer_queries = ARENA_ARRAY(a, const struct query *, p->outer_count);

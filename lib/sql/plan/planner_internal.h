@@ -108,6 +108,7 @@ struct level {
     int                oid_slot;    /* plan_modify.oid_slot */
     int                key_slot;    /* plan_modify.key_slot */
     bool               sorts_top;   /* the final sort will know wanted_rows, and can stop early */
+    bool               keeps_expressions; /* simplify() changes nothing */
 };
 
 struct planner {
@@ -248,6 +249,8 @@ const struct table_statistics *statistics_without_values(struct arena           
 /* conditions.c: an AND's parts in the order in which they run: the cheapest first, but none that
  * can fail before a guard. NULL: NULL. */
 struct expr         *conditions_in_order(struct planner *p, struct expr *e);
+/* The declared COST of the routines that it calls, in operator calls. */
+double               expr_routine_cost(const struct planner *p, struct expr *e);
 /* WHERE of the level and the guards of `table`, for a row that has changed while it was waited for.
  * NULL: nothing. */
 struct expr         *recheck_condition(struct level *lv, int table);

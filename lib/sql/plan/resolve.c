@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "sql/plan/adaptive.h"
+#include "sql/plan/effects.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/family.h"
 #include "sql/plan/planner_internal.h"
@@ -562,29 +563,6 @@ static bool waits_for_sort(const struct plan_node *n, struct expr *e)
     return n->query->limit != NULL || expr_calls_volatile(e);
 }
 
-/* Nodes that hand their input's rows on: sort, limit and their like, with what they look at. */
-static status resolve_pass(struct planner *p, struct plan_node *n, struct expr **want, size_t count,
-                           struct plan_key *keys, size_t key_count)
-{
-    struct exprs  input = {0};
-    struct leaves w = {.p = p};
-
-    for (size_t i = 0; i < count; i++) {
-        if (waits_for_sort(n, want[i]))
-            add_leaves(&w, want[i]);
-        else
-            exprs_add(p->a, &input, want[i]);
-    }
-    for (size_t i = 0; i < key_count; i++)
-        add_missing(p, &input, keys[i].expr);
-    add_leaves(&w, n->filter);
-    for (size_t i = 0; i < w.list.count; i++)
-        add_missing(p, &input, w.list.items[i]);
-    TRY_RETURN(resolve_plan(p, n->left, input.items, input.count));
-    TRY_RETURN(resolve_keys(p, keys, key_count, &input));
-    return finish(p, n, want, count, input.items, input.count);
-}
-
 /* False for a part of a CASE that reads the shared operand: no other node can compute it. */
 static bool stands_alone(struct expr **place, void *ctx)
 {
@@ -595,18 +573,18 @@ static bool stands_alone(struct expr **place, void *ctx)
 
 static bool is_given(const struct plan_node *n, struct expr *e)
 {
-    if (e->kind == EXPR_COLUMN || e->kind == EXPR_AGGREGATE)
+    if (e->kind == EXPR_COLUMN || e->kind == EXPR_AGGREGATE || e->kind == EXPR_WINDOW ||
+        e->kind == EXPR_SET_CALL)
         return true;
     if (n->kind != PLAN_PROJECT_SET)
         return !is_bare(e) && is_group_key(n->query, e);
 
     const struct exprs keys = {.items = n->project_set.given, .count = n->project_set.given_count};
 
-    return e->kind == EXPR_WINDOW || e->kind == EXPR_SET_CALL ||
-           (!is_bare(e) && exprs_have(&keys, e));
+    return !is_bare(e) && exprs_have(&keys, e);
 }
 
-/* What a node of sets or of windows needs from its input. */
+/* What a node that computes targets needs from its input. */
 struct node_leaves {
     struct leaves           leaves;
     const struct plan_node *n;
@@ -623,6 +601,60 @@ static bool given_visit(struct expr **place, void *ctx)
         return plan_walk_children(*place, given_visit, ctx);
     add_missing(w->leaves.p, &w->leaves.list, *place);
     return true;
+}
+
+static bool is_ordering_key(const struct query *q, const struct expr *e)
+{
+    for (size_t i = 0; i < q->sort_count; i++)
+        if (expr_equal(q->targets[q->sort[i].target].expr, e))
+            return true;
+    for (size_t i = 0; i < q->distinct_on_count; i++)
+        if (expr_equal(q->targets[q->distinct_on[i]].expr, e))
+            return true;
+    return false;
+}
+
+/* False if the expression contains a volatile key of ORDER BY or DISTINCT ON. */
+static bool lacks_volatile_key(struct expr **place, void *ctx)
+{
+    const struct node_leaves *w = ctx;
+
+    return !(is_ordering_key(w->n->query, *place) && !expr_is_stable(*place)) &&
+           plan_walk_children(*place, lacks_volatile_key, ctx);
+}
+
+/* As in PostgreSQL, side effects follow ORDER BY, and so do expensive routines if LIMIT may skip them. */
+static bool is_called_last(struct planner *p, const struct plan_node *n, struct expr *e)
+{
+    enum { CHEAP_MAX = 10 };
+
+    return (n->kind == PLAN_SORT || n->kind == PLAN_UNIQUE) && n->sort.calls_last &&
+           (expr_has_effects(p->plan, e) ||
+            (n->query->limit != NULL && expr_routine_cost(p, e) > CHEAP_MAX)) &&
+           !is_ordering_key(n->query, e) && lacks_volatile_key(&e, &(struct node_leaves){.n = n});
+}
+
+/* Nodes that hand their input's rows on: sort, limit and their like, with what they look at. */
+static status resolve_pass(struct planner *p, struct plan_node *n, struct expr **want, size_t count,
+                           struct plan_key *keys, size_t key_count)
+{
+    struct exprs       input = {0};
+    struct node_leaves w = {.leaves = {.p = p}, .n = n};
+
+    for (size_t i = 0; i < count; i++) {
+        if (waits_for_sort(n, want[i]) || is_called_last(p, n, want[i]))
+            given_visit(&want[i], &w);
+        else
+            exprs_add(p->a, &input, want[i]);
+    }
+    for (size_t i = 0; i < key_count; i++)
+        add_missing(p, &input, keys[i].expr);
+    add_leaves(&w.leaves, n->filter);
+    for (size_t i = 0; i < w.leaves.list.count; i++)
+        add_missing(p, &input, w.leaves.list.items[i]);
+    TRY_RETURN(resolve_plan(p, n->left, input.items, input.count));
+    TRY_RETURN(resolve_keys(p, keys, key_count, &input));
+    return finish(p, n, want, count, input.items, input.count);
 }
 
 static bool is_call_of(struct node_leaves *w, const struct expr *e)
@@ -690,6 +722,18 @@ static bool computed_visit(struct expr **place, void *ctx)
     return !is_call_of(ctx, *place) && plan_walk_children(*place, computed_visit, ctx);
 }
 
+/* Side effects happen in the order of the last window's rows, unless a window is sorted by them. */
+static bool follows_windows(const struct node_leaves *w, struct expr *e)
+{
+    if (!expr_has_effects(w->leaves.p->plan, e))
+        return false;
+    for (const struct plan_node *n = w->n; n != NULL && n->query == w->n->query; n = n->left)
+        for (size_t i = 0; n->kind == PLAN_WINDOW && i < n->window.key_count; i++)
+            if (expr_equal(n->window.keys[i].expr, e))
+                return false;
+    return true;
+}
+
 /* The parts of an expression that the node does not compute, as large as they come: results of
  * another window are the input's. */
 static bool window_free_visit(struct expr **place, void *ctx)
@@ -697,7 +741,9 @@ static bool window_free_visit(struct expr **place, void *ctx)
     struct node_leaves *w = ctx;
 
     if (computed_visit(place, w) && stands_alone(place, NULL)) {
-        if (expr_calls_volatile(*place))
+        if (follows_windows(w, *place))
+            given_visit(place, w);
+        else if (expr_calls_volatile(*place))
             exprs_add(w->leaves.p->a, &w->leaves.list, *place); /* each twin has its own value */
         else if (!is_bare(*place) || is_key_of_sets(w->n->query, *place))
             add_missing(w->leaves.p, &w->leaves.list, *place);
@@ -728,7 +774,7 @@ static void ask_window_input(struct node_leaves *w, struct expr **want, size_t c
     for (size_t i = 0; i < count; i++) {
         struct expr *e = want[i];
 
-        if (is_bare(e) || !computed_visit(&e, w))
+        if (is_bare(e) || !computed_visit(&e, w) || follows_windows(w, e))
             window_free_visit(&e, w);
         else if (has_many && expr_is_stable(e) && !expr_has_kind(e, EXPR_WINDOW) &&
                  !expr_has_kind(e, EXPR_SET_CALL))

@@ -319,6 +319,7 @@ status simplify(struct level *lv, struct expr **e)
 {
     struct simplify_walk w = {.lv = lv};
 
-    simplify_visit(e, &w);
+    if (!lv->keeps_expressions)
+        simplify_visit(e, &w);
     return w.st;
 }

@@ -6,6 +6,7 @@
 #include "env/env.h"
 #include "sql/plan/adaptive.h"
 #include "sql/plan/check.h"
+#include "sql/plan/effects.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/plan/rescan.h"
 
@@ -207,7 +208,8 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
     e->subquery.plan = node;
     e->subquery.plan_id = s->id;
     pass_outer_values(lv, inner, e);
-    s->is_volatile = expr_calls_volatile(e) || expr_reads_sequences(e);
+    s->is_volatile =
+        expr_calls_volatile(e) || expr_reads_sequences(e) || expr_has_effects(lv->p->plan, e);
     /* It reads only rows of levels further out, so many rows of this level get the same result. */
     if (s->uses_outer && e->subquery.arg_count == 0 && !s->changes_by_round && !s->is_volatile &&
         (e->subquery.left_count == 0 || e->subquery.kind == SUBQUERY_ROW)) {
@@ -215,7 +217,8 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
         s->inputs = inner->used;
     }
     if (e->subquery.arg_count > 0 && e->subquery.left_count == 0 && e->subquery.set_list == NULL &&
-        !s->changes_by_round && !s->is_volatile && q->lock_count == 0)
+        !s->changes_by_round && !s->is_volatile && q->lock_count == 0 &&
+        !lv->p->plan->effects.calls_set_config)
         TRY_RETURN(plan_subquery_cache(lv, inner, &grouped, s));
     if (e->subquery.kind == SUBQUERY_ROW && (!s->uses_outer || s->input_count > 0))
         compare_by_columns(lv->p->a, e);

@@ -58,6 +58,17 @@ static void drop_in_operands(struct arena *a, const struct set_op *op, const boo
         drop_unread(a, op->right_query, read, false);
 }
 
+static enum walk_step stop_at_outer(struct expr **e, int depth, UNUSED void *ctx)
+{
+    return expr_levels_up(*e) > depth ? WALK_STOP : WALK_INTO;
+}
+
+/* In LATERAL (SELECT random(), t.id), the reference makes the subquery run for each outer row. */
+static bool forces_rerun(struct query *q, struct expr *e)
+{
+    return !walk_expr(&e, 0, &(struct walker){.expr = stop_at_outer}) && query_calls_volatile(q);
+}
+
 /* `keeps_columns`: plain columns stay, since they let the subquery be pulled up. */
 static void drop_unread(struct arena *a, struct query *q, const bool *read, bool keeps_columns)
 {
@@ -76,7 +87,8 @@ static void drop_unread(struct arena *a, struct query *q, const bool *read, bool
 
         if (t->hidden || read[visible++] || t->expr->kind == EXPR_CONST ||
             (t->expr->kind == EXPR_COLUMN && keeps_columns) || is_key(q, i) ||
-            expr_has_kind(t->expr, EXPR_SET_CALL) || expr_calls_volatile(t->expr))
+            expr_has_kind(t->expr, EXPR_SET_CALL) || expr_calls_volatile(t->expr) ||
+            forces_rerun(q, t->expr))
             continue;
         null = expr_null(a, t->expr->type, t->expr->location);
         null->typmod = t->expr->typmod;

@@ -686,6 +686,8 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
         n = best_ordered(lv, paths, &keys, lv->wanted_rows);
     if (n->kind == PLAN_SORT && paths != &one && !q->distinct && q->distinct_on_count == 0)
         n->sort.computes_targets = !has_volatile_key(&keys);
+    if ((n->kind == PLAN_SORT || n->kind == PLAN_UNIQUE) && q->sort_count > 0 && !q->distinct)
+        n->sort.calls_last = true;
     return plan_tail(lv, sets_last ? plan_set_calls(lv, n, true) : n, out);
 }
 

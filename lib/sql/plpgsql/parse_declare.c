@@ -34,8 +34,9 @@ status pl_add_variable(struct pl_parser *p, struct pl_variable v, int *out)
     v.is_slice = t != NULL && t->datum_kind == DATUM_SLICE;
     if (v.is_row && v.type != OID_RECORD)
         TRY_RETURN(record_shape_of(p->c, p->a, v.type, &v.shape));
-    if (v.collation == 0 && t != NULL && t->collatable)
+    if (v.collation == 0 && (t == NULL || t->collatable))
         v.collation = p->routine->collation;
+    TRY_RETURN(row_layouts_add_type(p->c, p->a, v.type, &program->layouts));
     ARENA_GROW(p->a, program->variables, program->variable_count, p->variable_capacity);
     if (out != NULL)
         *out = (int)program->variable_count;

@@ -5,6 +5,7 @@
 #define LINERA_SQL_PLPGSQL_PROGRAM_H
 
 #include "sql/routine/nested.h"
+#include "sql/routine/row_layouts.h"
 
 enum { PL_NONE = -1 }; /* in place of the number of a variable */
 
@@ -247,17 +248,18 @@ enum {
 
 /* Any other routine has its arguments first. */
 struct pl_program {
-    struct pl_statement *block;
-    struct pl_variable  *variables;
-    size_t               variable_count;
-    struct pl_sql       *sqls;
-    int                  found; /* the variable FOUND */
-    size_t               output_count;
-    uint64_t             catalog_version; /* of the shapes */
-    bool                 prints_params;   /* in the errors of STRICT */
+    struct pl_statement      *block;
+    struct pl_variable       *variables;
+    size_t                    variable_count;
+    struct pl_sql            *sqls;
+    int                       found; /* the variable FOUND */
+    size_t                    output_count;
+    uint64_t                  catalog_version; /* of the shapes */
+    const struct row_layouts *layouts;         /* of the row types inside the declared types */
+    bool                      prints_params;   /* in the errors of STRICT */
     /* A cache: the fields that SQL has named. Their slots follow those of the variables. */
-    struct pl_place    **fields;
-    size_t               field_count, field_capacity;
+    struct pl_place         **fields;
+    size_t                    field_count, field_capacity;
 };
 
 /* Parse r->desc->body. The SQL inside is not looked at, but types are. A position in an error counts in

@@ -287,8 +287,10 @@ static status assign_element(struct pl_run *r, const struct pl_targets *to, stru
     return pl_assign_row(r, to, NULL, fields, count);
 }
 
-static status run_elements(struct pl_run *r, const struct pl_statement *s, struct value array)
+static status run_elements(struct pl_run *r, const struct pl_statement *s, struct value array,
+                           const struct row_layouts *layouts)
 {
+    uint64_t          version = catalog_version(r->f->c->catalog);
     struct array_view view;
 
     TRY_RETURN(array_open(array.datum.s, &view));
@@ -302,6 +304,8 @@ static status run_elements(struct pl_run *r, const struct pl_statement *s, struc
         } else if (!array_next(&view, &v.datum, &v.null)) {
             return status_new(ST_CORRUPT, "a stored array is damaged");
         }
+        if (layouts != NULL && version != catalog_version(r->f->c->catalog))
+            TRY_RETURN(row_layouts_convert(r->f, r->scratch, layouts, false, &v));
         TRY_RETURN(assign_element(r, &s->into, v));
         TRY_RETURN(pl_run_round(r, s, &again));
     }
@@ -313,6 +317,7 @@ status pl_run_foreach(struct pl_run *r, const struct pl_statement *s)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(r->scratch), arena_account(r->scratch));
     struct value                array;
+    const struct row_layouts   *layouts = NULL;
 
     TRY_RETURN(sql_check_stack(r->f->c));
     TRY_RETURN(pl_value(r, s->value, &array));
@@ -324,5 +329,6 @@ status pl_run_foreach(struct pl_run *r, const struct pl_statement *s)
                           "FOREACH expression must yield an array, not type %s",
                           catalog_type_format(r->f->c->catalog, a, array.type, -1));
     TRY_RETURN(arena_try_copy(a, array.datum.s, &array.datum.s));
-    return run_elements(r, s, array);
+    TRY_RETURN(row_layouts_add(r->f->c, a, array, &layouts));
+    return run_elements(r, s, array, layouts);
 }

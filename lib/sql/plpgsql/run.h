@@ -16,23 +16,23 @@ struct pl_fields {
     bool                      *nulls;
 };
 
-/* The fields that a composite type had when the value of a variable was packed. */
-struct pl_layout {
-    const struct record_shape *shape;   /* NULL: the value has no such type */
-    uint64_t                   version; /* of the catalog */
-    struct arena              *arena;   /* holds a shape that is not borrowed; may be NULL */
+/* The collations of the query columns that a record variable was filled from. */
+struct pl_collations {
+    uint32_t *items;
+    size_t    count, capacity; /* count 0: each field has that of its type */
 };
 
 /* A variable in one call. Its value lies in `bytes`, or is borrowed for the whole call. */
 struct pl_cell {
-    struct value     value;
-    struct buf       bytes;
-    struct pl_fields fields;
-    struct pl_layout layout;
-    struct pl_array *array;    /* its elements, unpacked; or NULL */
-    unsigned         searches; /* for an element in the packed value */
-    const void      *lender;   /* the loop whose rows `fields` can take as they are; or NULL */
-    bool             is_stale; /* `array` or `fields` has the value, and value.datum an older one */
+    struct value         value;
+    struct buf           bytes;
+    struct pl_fields     fields;
+    struct pl_collations collations;
+    uint64_t             version; /* of the catalog, when a value that may hold rows was assigned */
+    struct pl_array     *array;   /* its elements, unpacked; or NULL */
+    unsigned             searches; /* for an element in the packed value */
+    const void          *lender;   /* the loop whose rows `fields` can take as they are; or NULL */
+    bool is_stale; /* `array` or `fields` has the value, and value.datum an older one */
 };
 
 /* An error whose handler is running. */
@@ -55,8 +55,10 @@ struct pl_run {
     const struct pl_statement *left; /* what FLOW_EXIT or FLOW_CONTINUE is for */
     const struct pl_caught    *caught;
     uint64_t                   row_count;
-    bool     has_assigned;   /* the expression of an assignment has done it itself */
-    uint64_t layout_version; /* that of the catalog which they follow, plus 1; 0: there are none */
+    bool                      has_assigned; /* the expression of an assignment has done it itself */
+    const struct row_layouts *layouts;      /* of the rows inside the variables */
+    struct arena             *layouts_arena; /* NULL: they are in that of the frame */
+    uint64_t layout_version; /* of the catalog that they are from, plus 1; 0: none can change */
     bool     knows_checks;   /* the next two are read from the settings */
     enum pl_check too_many_rows, uneven_rows;
 };
@@ -97,7 +99,7 @@ status pl_lend_fields(struct pl_run *r, const struct pl_targets *to, const void 
                       size_t count) MUST_CHECK;
 /* Make cell.value current. */
 status pl_pack(struct pl_run *r, int variable) MUST_CHECK;
-/* After a statement: if it has altered the type of a row variable, give that the new fields. */
+/* After a statement: if it has altered row types, give the rows inside all variables the new fields. */
 status pl_follow_types(struct pl_run *r) MUST_CHECK;
 /* The fields of a packed record, in r->scratch. */
 status pl_unpack(struct pl_run *r, slice record, struct value **out, size_t *count) MUST_CHECK;

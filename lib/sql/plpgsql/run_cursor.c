@@ -53,6 +53,15 @@ status pl_run_open(struct pl_run *r, const struct pl_statement *s)
     return pl_assign_text(r, &(struct pl_place){.variable = s->cursor.variable}, name);
 }
 
+/* The cursor may be older than a change of a row type. */
+static status assign_fetched(struct pl_run *r, const struct pl_statement *s,
+                             const struct nested_run *run)
+{
+    for (size_t i = 0; run->first != NULL && i < run->column_count; i++)
+        TRY_RETURN(row_layouts_check(r->f, r->scratch, run->first[i]));
+    return pl_assign_row(r, &s->into, run->columns, run->first, run->column_count);
+}
+
 status pl_run_fetch(struct pl_run *r, const struct pl_statement *s)
 {
     struct nested_run run = {.arena = r->scratch};
@@ -67,7 +76,7 @@ status pl_run_fetch(struct pl_run *r, const struct pl_statement *s)
     TRY_RETURN(nested_cursor_fetch(r->f, name, s->cursor.direction, count.datum.i,
                                    s->kind == PL_MOVE, &run));
     if (s->kind == PL_FETCH)
-        TRY_RETURN(pl_assign_row(r, &s->into, run.columns, run.first, run.column_count));
+        TRY_RETURN(assign_fetched(r, s, &run));
     r->row_count = run.row_count;
     pl_set_found(r, run.row_count > 0);
     return STATUS_OK;
@@ -94,7 +103,7 @@ static status run_rows(struct pl_run *r, const struct pl_statement *s, const cha
         if (run.first == NULL)
             break;
         found = true;
-        TRY_RETURN(pl_assign_row(r, &s->into, run.columns, run.first, run.column_count));
+        TRY_RETURN(assign_fetched(r, s, &run));
         TRY_RETURN(pl_run_round(r, s, &again));
     }
     pl_set_found(r, found);

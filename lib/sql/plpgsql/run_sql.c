@@ -258,15 +258,17 @@ status pl_run_call(struct pl_run *r, const struct pl_statement *s)
 /* ---- FOR over a query ---- */
 
 /* The variable may borrow from the batch, and must outlive it. */
-static status run_batch(struct pl_run *r, const struct pl_statement *s,
-                        const struct nested_loop *loop, const struct batch *b, bool *again)
+static status run_batch(struct pl_run *r, const struct pl_statement *s, struct nested_loop *loop,
+                        const struct batch *b, bool *again)
 {
     size_t                      count;
     const struct result_column *columns = nested_loop_columns(loop, &count);
     status                      st = STATUS_OK, packed;
 
     for (size_t i = 0; st_ok(st) && *again && i < batch_live_count(b); i++) {
-        st = pl_lend_fields(r, &s->into, loop, columns, b, batch_live_row(b, i), count);
+        st = nested_loop_follow_types(loop, b, batch_live_row(b, i));
+        if (st_ok(st))
+            st = pl_lend_fields(r, &s->into, loop, columns, b, batch_live_row(b, i), count);
         if (st_ok(st))
             st = pl_run_round(r, s, again);
     }

@@ -17,11 +17,10 @@ void pl_cells_new(struct pl_run *r)
         const struct pl_variable *v = &r->program->variables[i];
 
         r->cells[i].value = (struct value){.null = true, .type = v->type, .typmod = v->typmod};
-        if (v->shape == NULL)
-            continue;
-        r->layout_version = r->program->catalog_version + 1;
-        r->cells[i].layout = (struct pl_layout){v->shape, r->program->catalog_version, NULL};
     }
+    r->layouts = r->program->layouts;
+    if (r->layouts != NULL)
+        r->layout_version = r->program->catalog_version + 1;
 }
 
 void pl_cells_free(struct pl_run *r)
@@ -30,9 +29,9 @@ void pl_cells_free(struct pl_run *r)
         if (r->cells[i].bytes.heap != NULL)
             buf_deinit(&r->cells[i].bytes);
         arena_free(r->cells[i].fields.arena);
-        arena_free(r->cells[i].layout.arena);
         pl_array_forget(&r->cells[i]);
     }
+    arena_free(r->layouts_arena);
 }
 
 void pl_lend(struct pl_run *r, int variable, datum value, bool null)
@@ -43,10 +42,13 @@ void pl_lend(struct pl_run *r, int variable, datum value, bool null)
 
 void pl_lend_row(struct pl_run *r, int variable, const struct record_shape *shape, slice row)
 {
+    struct row_layouts *entry = ARENA_NEW(r->f->arena, struct row_layouts);
+
     pl_lend(r, variable, (datum){.s = row}, row.size == 0);
     r->cells[variable].value.type = shape->type;
     r->cells[variable].fields.shape = shape;
-    r->cells[variable].layout = (struct pl_layout){shape, r->program->catalog_version, NULL};
+    *entry = (struct row_layouts){shape, r->layouts};
+    r->layouts = entry;
 }
 
 void pl_set_found(struct pl_run *r, bool found)
@@ -75,6 +77,22 @@ static status copy_bytes(struct pl_run *r, struct pl_cell *cell, slice s)
     return STATUS_OOM;
 }
 
+/* The layouts of a declared type are known from the start. */
+static status note_layouts(struct pl_run *r, int variable)
+{
+    struct pl_cell           *cell = &r->cells[variable];
+    const struct row_layouts *known = r->layouts;
+
+    cell->version = catalog_version(r->f->c->catalog);
+    if (type_oid_is_user(r->program->variables[variable].type))
+        return STATUS_OK;
+    TRY_RETURN(row_layouts_add(r->f->c, r->layouts_arena != NULL ? r->layouts_arena : r->f->arena,
+                               cell->value, &r->layouts));
+    if (r->layouts != known && r->layout_version == 0)
+        r->layout_version = cell->version + 1;
+    return STATUS_OK;
+}
+
 /* `v` is of the variable's type. */
 static status store(struct pl_run *r, int variable, struct value v)
 {
@@ -87,6 +105,8 @@ static status store(struct pl_run *r, int variable, struct value v)
         return status_new(ST_NULL_NOT_ALLOWED,
                           "null value cannot be assigned to variable \"%s\" declared NOT NULL",
                           declared->name);
+    if (declared->type == OID_RECORD)
+        cell->value.type = v.type;
     if (declared->type == 0) {
         cell->value.type = v.type;
         cell->value.typmod = v.typmod;
@@ -97,7 +117,7 @@ static status store(struct pl_run *r, int variable, struct value v)
     pl_lend(r, variable, v.datum, v.null);
     st = is_slice && !v.null ? copy_bytes(r, cell, v.datum.s) : STATUS_OK;
     pl_array_forget(cell);
-    return st;
+    return st_ok(st) && type_may_hold_rows(cell->value.type) ? note_layouts(r, variable) : st;
 }
 
 /* Without room the value is lost. */
@@ -286,22 +306,30 @@ static status find_field(struct pl_run *r, struct pl_place *place, struct pl_fie
 
 /* ---- assigning ---- */
 
-static status note_layout(struct pl_run *r, struct pl_layout *layout, uint32_t type)
+static uint32_t *resize_collations(struct pl_run *r, int variable, size_t count)
 {
-    uint64_t version = catalog_version(r->f->c->catalog);
+    struct pl_collations *list = &r->cells[variable].collations;
 
-    if (layout->shape != NULL && layout->shape->type == type && layout->version == version)
-        return STATUS_OK;
-    layout->shape = NULL;
-    if (type == OID_RECORD)
-        return STATUS_OK;
-    if (layout->arena == NULL)
-        layout->arena = arena_new(arena_heap(r->f->arena), arena_account(r->f->arena));
-    arena_reset(layout->arena);
-    layout->version = version;
-    if (r->layout_version == 0)
-        r->layout_version = version + 1;
-    return record_shape_of(r->f->c, layout->arena, type, &layout->shape);
+    if (list->capacity < count) {
+        list->capacity = MAX(count, 2 * list->capacity);
+        list->items = ARENA_ARRAY(r->f->arena, uint32_t, list->capacity);
+    }
+    list->count = count;
+    return list->items;
+}
+
+/* A packed record has no collations. The value of another variable takes them from that variable. */
+static void inherit_collations(struct pl_run *r, int variable, slice record)
+{
+    struct pl_collations from = {0};
+    uint32_t            *to;
+
+    for (const struct pl_cell *c = r->cells; c < r->cells + r->program->variable_count; c++)
+        if (c->collations.count > 0 && !c->value.null && c->value.datum.s.data == record.data)
+            from = c->collations;
+    to = resize_collations(r, variable, from.count);
+    for (size_t i = 0; i < from.count; i++)
+        to[i] = from.items[i];
 }
 
 /* `record` has the fields of the variable's type, if that is not record. */
@@ -315,12 +343,11 @@ static status store_record(struct pl_run *r, int variable, slice record, bool nu
         TRY_RETURN(domain_check(r->f->c, type_by_oid(v->type), (datum){.s = record}, null));
     if (!null)
         TRY_RETURN(record_open(record, &view));
-    TRY_RETURN(store(r, variable, (struct value){.datum.s = record, .null = null}));
-    if (v->type == OID_RECORD)
-        cell->value.type = view.type;
+    TRY_RETURN(
+        store(r, variable, (struct value){.datum.s = record, .null = null, .type = view.type}));
     if (null)
         cell->fields.shape = NULL;
-    return null ? STATUS_OK : note_layout(r, &cell->layout, view.type);
+    return STATUS_OK;
 }
 
 static status assign_field(struct pl_run *r, struct pl_place place, struct value v)
@@ -428,6 +455,7 @@ static status assign_record(struct pl_run *r, int variable, const struct result_
     struct record_shape shape = {.type = OID_RECORD, .count = count};
     datum              *datums = ARENA_ARRAY(r->scratch, datum, count);
     bool               *nulls = ARENA_ARRAY(r->scratch, bool, count);
+    uint32_t           *collations = resize_collations(r, variable, count);
     slice               record;
 
     shape.names = ARENA_ARRAY(r->scratch, const char *, count);
@@ -435,6 +463,7 @@ static status assign_record(struct pl_run *r, int variable, const struct result_
     for (size_t i = 0; i < count; i++) {
         shape.names[i] = columns[i].name;
         shape.types[i] = columns[i].type;
+        collations[i] = columns[i].collation;
         datums[i] = value_at(values, count, i).datum;
         nulls[i] = value_at(values, count, i).null;
     }
@@ -455,6 +484,8 @@ static status assign_whole_row(struct pl_run *r, int variable, struct value v)
                           "cannot assign non-composite value to a record variable");
     if (!type_is_record(v.type))
         TRY_RETURN(convert(r, declared->type, -1, &v));
+    if (declared->type == OID_RECORD)
+        inherit_collations(r, variable, v.datum.s);
     if (declared->type == OID_RECORD || v.type == declared->type)
         return store_record(r, variable, v.datum.s, v.null);
     TRY_RETURN(pl_unpack(r, v.datum.s, &fields, &count));
@@ -543,74 +574,62 @@ status pl_lend_fields(struct pl_run *r, const struct pl_targets *to, const void 
 
 /* ---- types that change ---- */
 
-static bool has_same_fields(const struct record_shape *a, const struct record_shape *b)
+static status follow_types(struct pl_run *r, int variable, uint64_t version)
 {
-    return a->count == b->count &&
-           memcmp(a->numbers, b->numbers, a->count * sizeof *a->numbers) == 0 &&
-           memcmp(a->types, b->types, a->count * sizeof *a->types) == 0;
-}
-
-/* New fields are null. */
-static status repack(struct pl_run *r, int variable, const struct record_shape *now)
-{
-    struct pl_cell            *cell = &r->cells[variable];
-    const struct record_shape *before = cell->layout.shape;
-    datum                     *values = ARENA_ARRAY(r->scratch, datum, now->count + 1);
-    bool                      *nulls = ARENA_ARRAY(r->scratch, bool, now->count + 1);
-    struct value              *old;
-    size_t                     count;
-    slice                      record;
-
-    TRY_RETURN(pl_unpack(r, cell->value.datum.s, &old, &count));
-    memset(nulls, true, now->count);
-    for (size_t i = 0, k = 0; i < now->count && count == before->count; i++) {
-        while (k < count && before->numbers[k] < now->numbers[i])
-            k++;
-        if (k == count || before->numbers[k] != now->numbers[i] || old[k].null)
-            continue;
-        TRY_RETURN(convert(r, now->types[i], now->typmods[i], &old[k]));
-        values[i] = old[k].datum;
-        nulls[i] = old[k].null;
-    }
-    TRY_RETURN(record_build_shaped(r->scratch, now, values, nulls, &record));
-    return copy_bytes(r, cell, record);
-}
-
-static status follow_type(struct pl_run *r, int variable)
-{
-    struct pl_cell            *cell = &r->cells[variable];
-    uint32_t                   type = cell->layout.shape->type;
-    const struct record_shape *now;
-    status                     st;
+    struct pl_cell *cell = &r->cells[variable];
+    struct value    v;
 
     TRY_RETURN(pl_pack(r, variable));
-    st = record_shape_of(r->f->c, r->scratch, type, &now);
-    if (status_code(st) == ST_UNDEFINED_OBJECT || (st_ok(st) && now == NULL)) { /* it is dropped */
-        st_clear(st);
-        return STATUS_OK;
-    }
-    TRY_RETURN(st);
     cell->lender = NULL;
-    cell->fields.is_current = false;
     if (cell->value.null)
         return STATUS_OK;
-    cell->fields.shape = NULL; /* its names may have changed */
-    if (!has_same_fields(cell->layout.shape, now))
-        TRY_RETURN(repack(r, variable, now));
-    return note_layout(r, &cell->layout, type);
+    v = cell->value;
+    TRY_RETURN(row_layouts_convert(r->f, r->scratch, r->layouts, cell->version == version, &v));
+    if (v.datum.s.data == cell->value.datum.s.data)
+        return STATUS_OK;
+    cell->fields.is_current = false;
+    cell->version = version;
+    pl_array_forget(cell);
+    return copy_bytes(r, cell, v.datum.s);
+}
+
+/* The names of the fields may have changed. A row of a dropped type keeps those that it has. */
+static void forget_fields(struct pl_cell *cell, const struct row_layouts *now)
+{
+    while (now != NULL && now->shape->type != type_base_oid(cell->value.type))
+        now = now->next;
+    if (now == NULL)
+        return;
+    cell->fields.is_current = false;
+    if (!cell->value.null)
+        cell->fields.shape = NULL;
+}
+
+static status follow_all_types(struct pl_run *r, uint64_t version)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(r->f->arena), arena_account(r->f->arena));
+    const struct row_layouts   *now = NULL;
+
+    for (int i = 0; (size_t)i < r->program->variable_count; i++) {
+        if (!type_may_hold_rows(r->cells[i].value.type))
+            continue;
+        TRY_RETURN(follow_types(r, i, version));
+        TRY_RETURN(row_layouts_add(r->f->c, a, r->cells[i].value, &now));
+        forget_fields(&r->cells[i], now);
+    }
+    arena_free(r->layouts_arena);
+    r->layouts_arena = a;
+    a = NULL;
+    r->layouts = now;
+    r->layout_version = version + 1;
+    return STATUS_OK;
 }
 
 status pl_follow_types(struct pl_run *r)
 {
     uint64_t version = catalog_version(r->f->c->catalog);
 
-    if (r->layout_version == version + 1)
-        return STATUS_OK;
-    r->layout_version = version + 1;
-    for (int i = 0; (size_t)i < r->program->variable_count; i++)
-        if (r->cells[i].layout.shape != NULL)
-            TRY_RETURN(follow_type(r, i));
-    return STATUS_OK;
+    return r->layout_version == version + 1 ? STATUS_OK : follow_all_types(r, version);
 }
 
 /* ---- for SQL ---- */
@@ -646,9 +665,22 @@ static uint32_t system_field_type(const struct pl_run *r, const struct pl_place 
                : 0;
 }
 
+/* The variable's fields are current. */
+static const struct record_shape *shape_with_collations(struct pl_run *r, int variable)
+{
+    const struct pl_cell *cell = &r->cells[variable];
+    struct record_shape  *shape = ARENA_NEW(r->scratch, struct record_shape);
+
+    *shape = *cell->fields.shape;
+    if (shape->type == OID_RECORD && cell->collations.count == shape->count)
+        shape->collations = cell->collations.items;
+    return shape;
+}
+
 static status describe_field(struct pl_run *r, struct pl_place place, struct variable *out)
 {
     struct pl_fields *fields;
+    const uint32_t   *collations;
 
     if ((out->type = system_field_type(r, &place)) != 0) {
         out->slot = slot_of_field(r, &place);
@@ -660,8 +692,9 @@ static status describe_field(struct pl_run *r, struct pl_place place, struct var
     out->slot = slot_of_field(r, &place);
     out->type = fields->shape->types[place.position];
     out->typmod = fields->shape->typmods[place.position];
-    if (fields->shape->collations != NULL)
-        out->collation = fields->shape->collations[place.position];
+    collations = shape_with_collations(r, place.variable)->collations;
+    if (collations != NULL)
+        out->collation = collations[place.position];
     return STATUS_OK;
 }
 
@@ -677,7 +710,7 @@ static status describe_variable(struct pl_run *r, int variable, struct variable 
     if (out->type != OID_RECORD || cell->value.null)
         return STATUS_OK;
     TRY_RETURN(fields_of(r, variable, &fields));
-    out->shape = fields->shape;
+    out->shape = shape_with_collations(r, variable);
     return STATUS_OK;
 }
 

@@ -14,6 +14,7 @@ struct site {
     /* Of a set. */
     struct cursor_rows *rows;
     uint64_t            position, count;
+    struct paused_set  *paused; /* computes the rows after these; or NULL */
 };
 
 static uint32_t collation_of_inputs(const struct fn_call *call)
@@ -79,7 +80,7 @@ status routine_call(struct fn_call *call, const datum *args, const bool *nulls, 
     return STATUS_OK;
 }
 
-/* ---- sets: the body runs to its end at the first row ---- */
+/* ---- sets: the body runs to its end at the first row, unless its final query can pause ---- */
 
 static void free_rows(void *arg)
 {
@@ -87,6 +88,8 @@ static void free_rows(void *arg)
 
     cursor_rows_free(site->rows);
     site->rows = NULL;
+    paused_set_free(site->paused);
+    site->paused = NULL;
 }
 
 static status unpack(const struct function *f, datum row, bool null, datum *out, bool *out_nulls)
@@ -106,17 +109,37 @@ static status unpack(const struct function *f, datum row, bool null, datum *out,
     return STATUS_OK;
 }
 
-static status fill_set(struct fn_call *call, const datum *args, const bool *nulls)
+static void take_rows(struct site *site, const struct frame_result *result)
 {
-    struct frame_result result = {.arena = call->arena};
-    status              st = invoke(call, args, nulls, &result);
-    struct site        *site = call->state;
-
     free_rows(site);
-    site->rows = result.rows;
+    site->rows = result->rows;
+    site->paused = result->paused;
     site->position = 0;
-    site->count = result.row_count;
-    arena_on_end(call->call_arena, free_rows, site);
+    site->count = result->row_count;
+}
+
+static status begin_set(struct fn_call *call, const datum *args, const bool *nulls)
+{
+    struct frame_result result = {.arena = call->arena, .pausing = call->pausing};
+    status              st = invoke(call, args, nulls, &result);
+
+    take_rows(call->state, &result);
+    arena_on_end(call->call_arena, free_rows, call->state);
+    return st;
+}
+
+/* Each batch has a frame of its own, so the caller has its role and settings in between. */
+static status resume_set(struct fn_call *call, const datum *args, const bool *nulls)
+{
+    struct site        *site = call->state;
+    struct frame_result result = {
+        .arena = call->arena, .pausing = call->pausing, .paused = site->paused};
+    struct invocation again = {.routine = site->paused->routine, .args = args, .nulls = nulls};
+    status            st;
+
+    site->paused = NULL;
+    st = frame_run(call->context, &again, &result);
+    take_rows(site, &result);
     return st;
 }
 
@@ -129,8 +152,11 @@ status routine_call_set(struct fn_call *call, void **cursor, const datum *args, 
     datum               value = {0};
 
     if (*cursor == NULL)
-        TRY_RETURN(fill_set(call, args, nulls));
+        TRY_RETURN(begin_set(call, args, nulls));
     *cursor = site = call->state;
+    while (site->position == site->count && site->paused != NULL)
+        TRY_RETURN(resume_set(call, args, nulls));
+    call->has_paused = site->paused != NULL && site->position + 1 == site->count;
     if (site->position == site->count) {
         free_rows(site);
         return STATUS_NO_DATA;
@@ -207,12 +233,13 @@ status procedure_run(struct sql_context *c, struct arena *a, struct expr *call,
     struct invocation   invocation = {
           .args = args, .nulls = nulls, .is_statement = true, .may_commit = may_commit};
 
+    TRY_RETURN(collate_expression(c, a, call));
+    use.collation = call->input_collation;
     for (size_t i = 0; i < count; i++) {
         types[i] = call->call.args[i]->type;
         nulls[i] = true;
         if (!arg_is_input(&d->args[i]))
             continue;
-        TRY_RETURN(collate_expression(c, a, call->call.args[i]));
         TRY_RETURN(eval_for_values(c, a, call->call.args[i], params->values, params->nulls,
                                    params->count, &args[i], &nulls[i]));
         if (!nulls[i]) /* it may lie in a descriptor, which a COMMIT lets go */

@@ -224,6 +224,17 @@ status frame_nest(struct frame *f)
     return STATUS_OK;
 }
 
+/* The client's statement has one time. A routine may still set another for later statements. */
+status frame_check_time(const struct frame *f)
+{
+    if (LIKELY(f->private->as_of == f->c->routine_state->as_of))
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED,
+                   "changing linera.as_of for the statements inside a routine is not supported"),
+        "Set it before the statement that calls the routine.");
+}
+
 status frame_step(struct frame *f)
 {
     struct sql_context *c = f->c;
@@ -432,6 +443,7 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
         return st;
     }
     c->routine_state->batch = NULL;
+    p.as_of = f.outer != NULL ? f.outer->private->as_of : c->routine_state->as_of;
     if (f.outer != NULL) {
         p.is_restricted = f.outer->private->is_restricted;
         p.kept_table = f.outer->private->kept_table;

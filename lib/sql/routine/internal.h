@@ -115,6 +115,7 @@ struct frame_private {
     bool                 is_read_only;  /* it is not volatile */
     bool                 is_restricted; /* it runs for work on a table ... */
     uint32_t             kept_table;    /* ... on this one */
+    uint64_t             as_of;         /* routine_state.as_of when the outermost call began */
     bool                 fixes_role;
     bool                 may_commit;
     bool                 needs_nest; /* it runs in the middle of a statement */
@@ -128,6 +129,14 @@ struct frame_private {
     struct recording    *recording; /* the call may have no effect but on this; or NULL */
 };
 
+/* The final query of a set-returning SQL function, between two batches. */
+struct paused_set {
+    struct paused_set *next;    /* in routine_state.paused_sets */
+    struct arena      *arena;   /* holds this */
+    struct routine    *routine; /* an owned reference */
+    struct runner      runner;
+};
+
 /* Where a call leaves what it returns. */
 struct frame_result {
     struct arena       *arena; /* for `value` */
@@ -135,6 +144,9 @@ struct frame_result {
     bool                null;
     struct cursor_rows *rows; /* of a set, the caller's to free; NULL: there are none */
     uint64_t            row_count;
+    enum set_pausing    pausing;
+    /* Not NULL: more rows may follow. The caller frees it, or passes it to a call of the same routine. */
+    struct paused_set  *paused;
 };
 
 struct invocation {
@@ -156,6 +168,8 @@ status MAY_YIELD frame_run(struct sql_context *c, const struct invocation *call,
 status MAY_YIELD frame_nest(struct frame *f) MUST_CHECK;
 /* The same before each of its statements, which then sees what it should. */
 status MAY_YIELD frame_step(struct frame *f) MUST_CHECK;
+/* Before a statement that may use tables. FEATURE_NOT_SUPPORTED: a routine has changed linera.as_of. */
+status           frame_check_time(const struct frame *f) MUST_CHECK;
 /* Before anything is bound. */
 void             frame_follow_settings(struct frame *f);
 
@@ -241,5 +255,6 @@ bool             loops_next_access(const struct frame *f, const struct nested_lo
 /* ---- sql_language.c ---- */
 
 status MAY_YIELD sql_language_check(struct sql_context *c, struct routine *r) MUST_CHECK;
+void             paused_set_free(struct paused_set *p); /* Accepts NULL. */
 
 #endif

@@ -2,21 +2,24 @@
  * end first, and so does a query whose transaction is about to end: their rows are kept. */
 #include "sql/exec/cursor_rows.h"
 #include "sql/routine/internal.h"
+#include "sql/routine/row_layouts.h"
 
 struct nested_loop {
-    struct nested_loop   *next;
-    struct frame         *frame;
-    struct arena         *arena;     /* holds this */
-    struct nested        *statement; /* an owned reference */
-    size_t                mark_count;
-    struct result_column *columns;
-    size_t                column_count;
-    struct runner         runner;
-    bool                  has_runner;
-    struct cursor_rows   *rows; /* NULL: none are kept */
-    uint64_t              position, row_count;
-    struct arena         *copies; /* the batch at hand, which must outlive the execution */
-    struct batch          batch;
+    struct nested_loop       *next;
+    struct frame             *frame;
+    struct arena             *arena;     /* holds this */
+    struct nested            *statement; /* an owned reference */
+    size_t                    mark_count;
+    struct result_column     *columns;
+    size_t                    column_count;
+    struct runner             runner;
+    bool                      has_runner;
+    struct cursor_rows       *rows; /* NULL: none are kept */
+    uint64_t                  position, row_count;
+    struct arena             *copies; /* the batch at hand, which must outlive the execution */
+    struct batch              batch;
+    const struct row_layouts *layouts; /* of the rows inside its columns ... */
+    uint64_t                  version; /* ... at this version of the catalog */
 };
 
 static void stop(struct nested_loop *l)
@@ -118,6 +121,9 @@ status nested_loop_open(struct frame *f, struct nested *n, struct nested_loop **
         st = nested_blame(n, open_query(l));
     else
         st = run_to_end(l);
+    l->version = catalog_version(f->c->catalog);
+    for (size_t i = 0; st_ok(st) && i < l->column_count; i++)
+        st = row_layouts_add_type(f->c, a, l->columns[i].type, &l->layouts);
     if (st_ok(st))
         *out = l;
     else
@@ -177,6 +183,22 @@ status nested_loop_next(struct nested_loop *l, const struct batch **out)
         return STATUS_NO_DATA;
     TRY_RETURN(cursor_rows_get(l->rows, l->position, false, l->row_count - l->position, out));
     l->position += batch_live_count(*out);
+    if (l->layouts != NULL)
+        *out = copy_batch(l, *out);
+    return STATUS_OK;
+}
+
+status nested_loop_follow_types(struct nested_loop *l, const struct batch *b, size_t at)
+{
+    if (l->layouts == NULL || l->version == catalog_version(l->frame->c->catalog))
+        return STATUS_OK;
+    for (size_t i = 0; i < l->column_count; i++) {
+        struct value v = {b->columns[i].values[at], b->columns[i].nulls[at], l->columns[i].type,
+                          -1};
+
+        TRY_RETURN(row_layouts_convert(l->frame, l->copies, l->layouts, false, &v));
+        b->columns[i].values[at] = v.datum;
+    }
     return STATUS_OK;
 }
 

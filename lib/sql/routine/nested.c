@@ -420,6 +420,8 @@ status nested_plan(struct frame *f, struct nested *n, bool copies_values, struct
         TRY_RETURN(give_values(f, n, p->bound, true, r, &is_current));
         TRY_RETURN(runner_plan(r));
     }
+    if (p->planned->table_count > 0)
+        TRY_RETURN(frame_check_time(f));
     TRY_RETURN(check_writes(f, n, p->planned));
     for (size_t i = 0; copies_values && i < r->param_count; i++)
         if (!r->param_nulls[i])

@@ -122,6 +122,8 @@ status nested_loop_open(struct frame *f, struct nested *n, struct nested_loop **
 const struct result_column *nested_loop_columns(const struct nested_loop *l, size_t *count);
 /* STATUS_NO_DATA behind the last. *out is borrowed until the next call; see batch_live_row(). */
 status nested_loop_next(struct nested_loop *l, const struct batch **out) MUST_CHECK;
+/* Before row `at` of that batch is used, once: follow the changes of row types since the loop was opened. */
+status nested_loop_follow_types(struct nested_loop *l, const struct batch *b, size_t at) MUST_CHECK;
 /* Accepts NULL. Close a loop before going back to a mark that is older. */
 void   nested_loop_close(struct nested_loop *l);
 

@@ -187,6 +187,8 @@ static struct tables_in_use tables_around(struct frame *f, struct arena *a)
 
     for (const struct execution *x = f->c->executions; x != NULL; x = execution_around(x))
         note_tables(f->c, a, execution_access(x), &list);
+    for (const struct paused_set *p = f->c->routine_state->paused_sets; p != NULL; p = p->next)
+        note_tables(f->c, a, p->runner.planned->query->access, &list);
     for (const struct frame *each = f; each != NULL; each = each->outer)
         for (const struct nested_loop *at = NULL; loops_next_access(each, &at, &access);)
             note_tables(f->c, a, access, &list);
@@ -290,6 +292,8 @@ static status run_utility(struct frame *f, struct nested *n, struct nested_run *
     const PgQuery__Node        *node = nested_node(n);
 
     TRY_RETURN(frame_admit(f, node));
+    if (!is_harmless(statement_kind(node)))
+        TRY_RETURN(frame_check_time(f));
     TRY_RETURN(frame_step(f));
     if (statement_is(node, STATEMENT_CALL))
         return run_call(f, n, a, run);
@@ -374,6 +378,7 @@ static status open_cursor(struct frame *f, struct nested *n, unsigned options, c
         !statement_is(nested_node(n), STATEMENT_EXECUTE))
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "a cursor for anything but a query is not supported");
+    TRY_RETURN(frame_check_time(f));
     TRY_RETURN(frame_step(f));
     c->variables = &constants;
     st = c->host->open_cursor(c, name, nested_node(n), n->prepared->text, options);

@@ -1,12 +1,15 @@
 /* The language SQL: statements in a row, of which the last gives the result. */
 #include "sql/catalog/types.h"
 #include "sql/routine/internal.h"
+#include "sql/routine/row_layouts.h"
 
 struct body {
-    struct routine_inputs inputs;
-    size_t               *positions; /* of each input among all arguments */
-    size_t                count;
-    struct nested       **statements;
+    struct routine_inputs     inputs;
+    size_t                   *positions; /* of each input among all arguments */
+    size_t                    count;
+    struct nested           **statements;
+    const struct row_layouts *layouts; /* of the rows inside the inputs ... */
+    uint64_t                  version; /* ... at this version of the catalog */
 };
 
 /* One running call. */
@@ -24,11 +27,14 @@ struct state {
 
 static status read_input(void *self, int slot, struct value *out)
 {
-    const struct frame *f = ((const struct state *)self)->f;
-    size_t              at = ((const struct body *)f->routine->compiled)->positions[slot];
+    struct frame      *f = ((const struct state *)self)->f;
+    const struct body *body = f->routine->compiled;
+    size_t             at = body->positions[slot];
 
     *out = (struct value){f->args[at], f->arg_nulls[at], f->routine->arg_types[at], -1};
-    return STATUS_OK;
+    if (body->layouts == NULL || body->version == catalog_version(f->c->catalog))
+        return STATUS_OK;
+    return row_layouts_convert(f, f->arena, body->layouts, false, out);
 }
 
 static status input_by_name(void *self, const void *scope, const char *const *names, size_t count,
@@ -75,7 +81,11 @@ static status compile(struct sql_context *c, struct routine *r)
     struct body               *body = r->compiled = ARENA_NEW(r->arena, struct body);
     size_t                     capacity = 0;
 
-    body->inputs = (struct routine_inputs){r->name, d, r->arg_types, r->collation};
+    body->inputs = (struct routine_inputs){r->name, d, r->arg_types,
+                                           d->body_form == BODY_STRING ? r->collation : 0};
+    body->version = catalog_version(c->catalog);
+    for (size_t i = 0; i < d->arg_count; i++)
+        TRY_RETURN(row_layouts_add_type(c, r->arena, r->arg_types[i], &body->layouts));
     body->positions = ARENA_ARRAY(r->arena, size_t, d->arg_count + 1);
     for (size_t i = 0, slot = 0; i < d->arg_count; i++)
         if (arg_is_input(&d->args[i]))
@@ -262,6 +272,63 @@ static status return_rows(void *self, const struct batch *b)
     return STATUS_OK;
 }
 
+void paused_set_free(struct paused_set *p)
+{
+    struct paused_set **link;
+
+    if (p == NULL)
+        return;
+    for (link = &p->runner.context->routine_state->paused_sets; *link != NULL && *link != p;)
+        link = &(*link)->next;
+    if (*link != NULL)
+        *link = p->next;
+    runner_deinit(&p->runner);
+    routine_unref(p->routine);
+    arena_free(p->arena);
+}
+
+static status open_set(struct frame *f, struct nested *n)
+{
+    struct arena      *a = arena_new(arena_heap(f->arena), f->c->account);
+    struct paused_set *p = f->private->result->paused = ARENA_NEW(a, struct paused_set);
+
+    p->arena = a;
+    p->routine = f->routine;
+    p->routine->private->references++;
+    TRY_RETURN(nested_open(f, n, true, &p->runner));
+    p->next = f->c->routine_state->paused_sets;
+    f->c->routine_state->paused_sets = p;
+    return execution_keep_view(p->runner.execution);
+}
+
+static bool may_pause(const struct frame_result *result)
+{
+    const struct planned *p = result->paused->runner.planned;
+
+    return !p->query->access->writes && (result->pausing == PAUSE_ALWAYS || p->table_count == 0);
+}
+
+/* Return the next batch of the final query, or all its rows if it cannot pause. */
+static status continue_set(struct state *s, struct nested *n)
+{
+    struct frame_result *result = s->f->private->result;
+    const struct batch  *b;
+    status               st;
+
+    TRY_RETURN(result->paused == NULL ? open_set(s->f, n) : frame_nest(s->f));
+    s->run.has_rows = true;
+    s->run.columns = planned_columns(result->paused->runner.planned, &s->run.column_count);
+    TRY_RETURN(judge_run(s));
+    while (st_ok(st = execution_next(result->paused->runner.execution, BATCH_ROWS_MAX, &b))) {
+        TRY_RETURN(return_rows(s, b));
+        if (may_pause(result))
+            return STATUS_OK;
+    }
+    paused_set_free(result->paused);
+    result->paused = NULL;
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 static status run_last(struct state *s, struct nested *n)
 {
     struct frame               *f = s->f;
@@ -269,7 +336,7 @@ static status run_last(struct state *s, struct nested *n)
     struct value                v;
     bool                        is_simple = false;
 
-    if (!type_is_record(f->routine->result_type))
+    if (!type_is_record(f->routine->result_type) && f->private->result->paused == NULL)
         TRY_RETURN(nested_try_simple(f, n, f->arena, &v, &is_simple));
     if (is_simple) {
         TRY_RETURN(judge(f->c, f->arena, f->routine, NULL, &(struct result_column){.type = v.type},
@@ -277,6 +344,9 @@ static status run_last(struct state *s, struct nested *n)
         return return_whole(f, f->arena, v);
     }
     s->row = row = arena_new(arena_heap(f->arena), f->c->account);
+    if (f->private->result->pausing != PAUSE_NEVER &&
+        statement_is(nested_node(n), STATEMENT_SELECT))
+        return nested_blame(n, continue_set(s, n));
     s->run = (struct nested_run){.sink = return_rows,
                                  .sink_arg = s,
                                  .rows_max = f->routine->desc->returns_set ? 0 : 1,
@@ -313,6 +383,8 @@ static status run_statements(struct state *s)
         return STATUS_OK;
     if (has_result && body->count == 0)
         return judge(s->f->c, s->f->arena, r, NULL, NULL, 0, &s->is_whole);
+    if (s->f->private->result->paused != NULL)
+        s->position = body->count - 1;
     for (; s->position + has_result < body->count; s->position++)
         TRY_RETURN(nested_run(s->f, body->statements[s->position], &(struct nested_run){0}));
     return has_result ? run_last(s, body->statements[s->position]) : STATUS_OK;

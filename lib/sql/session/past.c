@@ -10,6 +10,7 @@
 #include "sql/catalog/history/past.h"
 #include "sql/func/implement.h"
 #include "sql/parse/own_syntax.h"
+#include "sql/routine_calls.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/system_time.h"
 #include "sql/types/calendar.h"
@@ -147,6 +148,8 @@ status past_apply_as_of(struct sql_session *s, const char *value)
         TRY_RETURN(time_of_setting(s, value, &ts));
     }
     s->past.has_setting = value[0] != '\0';
+    s->context.routine_state->as_of =
+        s->past.has_setting ? hash_bytes(value, strlen(value), 0) | 1 : 0;
     replace(&s->past.of_setting, NULL);
     return STATUS_OK;
 }

@@ -132,6 +132,16 @@ static bool has_corrected_collation(const struct expr *e)
     return x != NULL && x->collation != 0 && !has_default_collations(&x, NULL);
 }
 
+static bool lacks_input_collation(struct expr **e, void *unused)
+{
+    return (*e)->input_collation == 0 && expr_walk_children(*e, lacks_input_collation, unused);
+}
+
+bool expr_corrects_routine_collation(struct expr *e)
+{
+    return e != NULL && !lacks_input_collation(&e, NULL);
+}
+
 /* ---- expressions ---- */
 
 static bool is_corrected_function(const struct function *fn, uint32_t result_type)

@@ -23,6 +23,7 @@
 #define UNICODE   "Unicode"
 #define STEMMERS  "Snowball"
 #define FUNCTIONS "built-in functions"
+#define ROUTINES  "collations in routines"
 
 /* ---- the versions of this node ---- */
 
@@ -83,6 +84,8 @@ static const char *version_of(struct sql_context *c, struct arena *a, slice name
     }
     if (slice_eq_cstr(name, FUNCTIONS))
         return "3"; /* the cluster version that last corrected a result */
+    if (slice_eq_cstr(name, ROUTINES))
+        return "2";
     if (slice_eq_cstr(name, STEMMERS))
         return hash_text(a, stemmers_fingerprint());
     if (c->time_zones != NULL && slice_eq_cstr(name, ALL_ZONES))
@@ -142,7 +145,7 @@ enum { ZONES_MAX = 8 }; /* an index that names more depends on all */
 
 struct needs {
     struct arena *a;
-    const char   *names[ZONES_MAX + 5];
+    const char   *names[ZONES_MAX + 6];
     size_t        count;
     bool          has_stale_collator;
 };
@@ -246,6 +249,21 @@ static bool has_older_results(struct sql_context *c, const struct index_layout *
     return expr_was_corrected(c, ix->predicate);
 }
 
+static bool passes_collations(const struct index_layout *ix)
+{
+    for (size_t i = 0; i < ix->part_count; i++)
+        if (expr_corrects_routine_collation(ix->parts[i].expression))
+            return true;
+    return expr_corrects_routine_collation(ix->predicate);
+}
+
+/* Whether 1.0-alpha has built the index, and has called its routines with other collations. */
+static bool has_lost_collations(const struct index_layout *ix)
+{
+    return passes_collations(ix) &&
+           (ix->desc->versions == NULL || strstr(ix->desc->versions, ROUTINES "=") == NULL);
+}
+
 status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                              struct index_desc *x)
 {
@@ -257,6 +275,8 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     /* Whatever it calls today: a column's new type can change that. */
     if (computes(x) && !second_release_may_run(c->catalog))
         need(&n, FUNCTIONS);
+    if (passes_collations(&ix))
+        need(&n, ROUTINES);
     x->versions = list_versions(c, a, n.names, n.count);
     return STATUS_OK;
 }
@@ -283,7 +303,7 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
 {
     struct needs n = needs_of(a, ix);
 
-    ix->is_outdated = has_older_results(c, ix);
+    ix->is_outdated = has_older_results(c, ix) || has_lost_collations(ix);
     ix->may_be_stale = ix->is_outdated || calls_routine(ix);
     if (n.count == 0 || ix->is_outdated)
         return;
@@ -331,8 +351,7 @@ bool index_versions_hide_reasons(const struct table_desc *t, const struct index_
                                 (!x->collates_fields && type_oid_is_user(column->type)))))
             return true;
     }
-    return may_predate(x) || (computes(x) && !(x->heeds_locale_c && x->collates_fields)) ||
-           (x->versions != NULL && strstr(x->versions, ICU "=") != NULL);
+    return computes(x) || (x->versions != NULL && strstr(x->versions, ICU "=") != NULL);
 }
 
 static bool differs(const struct expr *x, const struct expr *y)
@@ -377,5 +396,8 @@ status index_versions_examine(struct sql_context *c, struct arena *a, const stru
         out->versions =
             arena_printf(a, "%s" FUNCTIONS "=%d\n", x->versions != NULL ? x->versions : "",
                          folds_all_letters ? 1 : 2);
+    if (has_lost_collations(&ix))
+        out->versions =
+            arena_printf(a, "%s" ROUTINES "=1\n", out->versions != NULL ? out->versions : "");
     return STATUS_OK;
 }

@@ -350,9 +350,9 @@ static struct live_rows rows_of_either(struct live_rows live, struct verdict v, 
     return live;
 }
 
-/* Every operand must give `wanted`. With `narrows`, later operands load only the rows that are left. */
+/* Every operand must give `wanted`. */
 static status select_by_all(struct vector_expr *x, struct run *r, struct live_rows live,
-                            bool wanted, bool narrows, struct verdict *out)
+                            bool wanted, struct verdict *out)
 {
     uint8_t *marks = NULL;
 
@@ -365,8 +365,6 @@ static status select_by_all(struct vector_expr *x, struct run *r, struct live_ro
             mark_rows(marks, v.unknown, MARK_UNKNOWN);
         }
         live = rows_of_either(live, v, r->a);
-        if (narrows)
-            r->batch->live = live;
     }
     *out = (struct verdict){live, no_rows(live)};
     if (marks != NULL) {
@@ -404,7 +402,7 @@ static status select_and_or(struct vector_expr *x, struct run *r, struct live_ro
                             bool wanted, struct verdict *out)
 {
     if ((x->e->expr->kind == EXPR_AND) == wanted)
-        return select_by_all(x, r, live, wanted, false, out);
+        return select_by_all(x, r, live, wanted, out);
     return select_by_any(x, r, live, wanted, out);
 }
 
@@ -811,15 +809,26 @@ status vector_eval(struct vector_expr *x, struct vector_batch *b, struct arena *
     return compute(x, &(struct run){b, a}, b->live, out);
 }
 
+/* Each operand of an AND loads and sees only the rows for which the earlier ones are true. */
 status vector_filter(struct vector_expr *x, struct vector_batch *b, struct arena *a)
 {
-    struct run     r = {b, a};
+    bool           has_parts = eval_is_conjunction(x->e) && x->arg_count > 0;
     struct verdict v;
+    status         st;
 
-    if (x->select == select_and_or && x->e->expr->kind == EXPR_AND && x->memo == NULL)
-        TRY_RETURN(select_by_all(x, &r, b->live, true, true, &v));
-    else
-        TRY_RETURN(select_rows(x, &r, b->live, true, &v));
+    if (has_parts && x->memo == NULL) {
+        for (size_t i = 0; i < x->arg_count && b->live.count > 0; i++)
+            TRY_RETURN(vector_filter(x->args[i], b, a));
+        return STATUS_OK;
+    }
+    st = select_rows(x, &(struct run){b, a}, b->live, true, &v);
+    if (has_parts &&
+        is_data_exception(st)) { /* a memo computes the value, and so continues after a null */
+        st_clear(st);
+        x->memo = NULL;
+        return vector_filter(x, b, a);
+    }
+    TRY_RETURN(st);
     b->live = v.yes;
     return STATUS_OK;
 }

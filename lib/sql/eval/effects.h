@@ -1,0 +1,17 @@
+/* lib/sql/eval/effects.h: the calls whose number and order a user can observe. */
+#ifndef LINERA_SQL_EVAL_EFFECTS_H
+#define LINERA_SQL_EVAL_EFFECTS_H
+
+#include "sql/func/function.h"
+
+/* What the planner has found in the whole statement. */
+struct statement_effects {
+    bool calls_set_config;
+    bool calls_volatile_routine;
+    bool orders_clock; /* clock_timestamp() can be compared with another reading or an effect */
+};
+
+/* Whether its calls must run row by row, once each, and only for rows that are asked for. */
+bool function_has_effects(const struct function *fn, struct statement_effects statement);
+
+#endif

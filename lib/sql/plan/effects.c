@@ -1,0 +1,137 @@
+#include "sql/plan/effects.h"
+
+#include <string.h>
+
+#include "sql/bind/walk.h"
+#include "sql/catalog/trigger.h"
+
+/* ---- the statement ---- */
+
+struct survey {
+    struct plan *plan;
+    size_t       timed_calls; /* they read the clock, or may do so, or take time */
+};
+
+static enum walk_step survey_call(struct expr **e, UNUSED int depth, void *ctx)
+{
+    struct survey         *s = ctx;
+    const struct function *fn = expr_function(*e);
+
+    if (fn == NULL || !function_has_effects(fn, (struct statement_effects){.orders_clock = true}))
+        return WALK_INTO;
+    s->plan->may_have_effects = true;
+    s->plan->effects.calls_set_config |= strcmp(fn->name, "set_config") == 0;
+    s->plan->effects.calls_volatile_routine |=
+        fn->user != NULL && fn->volatility == VOLATILITY_VOLATILE;
+    s->timed_calls += strcmp(fn->name, "nextval") != 0;
+    return WALK_INTO;
+}
+
+static bool fires_before_rows(const struct query *q)
+{
+    const struct table_desc *t = q->kind == QUERY_INSERT ? q->tables[q->target_table]->table : NULL;
+
+    for (size_t i = 0; t != NULL && i < t->trigger_count; i++)
+        if (trigger_is_for(&t->triggers[i], TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_INSERT))
+            return true;
+    return false;
+}
+
+void plan_survey_effects(struct plan *p)
+{
+    struct survey s = {.plan = p, .timed_calls = fires_before_rows(p->query)};
+
+    (void)walk_query(p->query, 0, &(struct walker){.expr = survey_call, .ctx = &s});
+    p->effects.orders_clock = s.timed_calls > 1;
+}
+
+/* ---- expressions ---- */
+
+static enum walk_step stop_at_effect(struct expr **e, UNUSED int depth, void *ctx)
+{
+    const struct statement_effects *statement = ctx;
+    const struct function          *fn = expr_function(*e);
+
+    return fn != NULL && function_has_effects(fn, *statement) ? WALK_STOP : WALK_INTO;
+}
+
+bool expr_has_effects(const struct plan *p, struct expr *e)
+{
+    struct statement_effects statement = p->effects;
+
+    return p->may_have_effects &&
+           !walk_expr(&e, 0, &(struct walker){.expr = stop_at_effect, .ctx = &statement});
+}
+
+static bool list_has_effects(const struct plan *p, struct expr *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (expr_has_effects(p, list[i]))
+            return true;
+    return false;
+}
+
+/* ---- nodes ---- */
+
+/* The node is marked. */
+static bool node_has_effects(const struct plan *p, const struct plan_node *n)
+{
+    return n->raw_has_effects || expr_has_effects(p, n->filter) ||
+           (n->kind != PLAN_MODIFY && list_has_effects(p, n->outputs, n->output_count));
+}
+
+/* Without its inputs, its filter and its outputs. */
+static bool operator_has_effects(const struct plan *p, const struct plan_node *n)
+{
+    bool found = false;
+
+    switch (n->kind) {
+    case PLAN_RESULT:
+        return expr_has_effects(p, n->result.gate);
+    case PLAN_FUNCTION_SCAN:
+        return expr_has_effects(p, n->function.call);
+    case PLAN_VALUES_SCAN:
+        for (size_t i = 0; !found && i < n->values.row_count; i++)
+            found = list_has_effects(p, n->values.rows[i], n->values.column_count);
+        return found;
+    case PLAN_CTE_SCAN:
+        return !n->cte.working && node_has_effects(p, p->subplans[n->cte.subplan]->node);
+    case PLAN_NESTED_LOOP:
+    case PLAN_HASH_JOIN:
+    case PLAN_MERGE_JOIN:
+        return expr_has_effects(p, n->join.condition);
+    case PLAN_AGGREGATE:
+        for (size_t i = 0; !found && i < n->aggregate.aggregate_count; i++)
+            found = expr_has_effects(p, n->aggregate.aggregates[i].expr);
+        return found || list_has_effects(p, n->aggregate.groups, n->aggregate.group_count);
+    case PLAN_WINDOW:
+        return list_has_effects(p, n->window.calls, n->window.count);
+    case PLAN_PROJECT_SET:
+        return list_has_effects(p, n->project_set.calls, n->project_set.count);
+    default:
+        return false;
+    }
+}
+
+/* Returns node_has_effects(). Accepts NULL. */
+static bool mark(const struct plan *p, struct plan_node *n)
+{
+    if (n == NULL)
+        return false;
+    n->raw_has_effects = operator_has_effects(p, n);
+    n->raw_has_effects |= mark(p, n->left);
+    n->raw_has_effects |= mark(p, n->right);
+    for (size_t i = 0; i < n->child_count; i++)
+        n->raw_has_effects |= mark(p, n->children[i]);
+    return node_has_effects(p, n);
+}
+
+/* A WITH query precedes the subplans that read it. */
+void plan_mark_effects(struct plan *p)
+{
+    if (!p->may_have_effects)
+        return;
+    for (size_t i = 0; i < p->subplan_count; i++)
+        (void)mark(p, p->subplans[i]->node);
+    (void)mark(p, p->root);
+}

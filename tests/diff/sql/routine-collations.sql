@@ -1,0 +1,85 @@
+-- A routine compares strings by the collation of its arguments, whatever it returns.
+create collation blind (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
+create table city (id int primary key, name text collate blind, de text collate "de-x-icu", sv text collate "sv-x-icu", c text collate "C");
+insert into city values (1, 'Köln', 'ä', 'z', 'é'), (2, 'Bonn', 'Z', 'ä', 'e');
+create function eq(x text, y text) returns bool immutable language sql as $$ select x = y $$;
+create function lt(x text, y text) returns bool immutable language plpgsql as $$ begin return x < y; end $$;
+create function capital(x text) returns int immutable language sql as $$ select ascii(upper(x)) $$;
+select id, eq(name, 'KOLN'), eq('KOLN', name), eq(name, 'KOLN' collate "C"), eq(name || '', 'bonn') from city;
+select id, lt(de, 'b'), lt(sv, 'b'), lt(de, sv), lt(de, sv collate "de-x-icu"), lt(de collate "sv-x-icu", 'b') from city;
+select id, capital(c), capital(coalesce(c, '')), capital(case when id > 0 then c end), capital(c::name), capital(c collate "default") from city;
+select bool_and(lt('a' collate "de-x-icu", 'B')), bool_and(lt('a' collate "C", 'B')) from city;
+select id, (select eq(name, 'koln')), eq((select name), 'koln') from (select * from city) c;
+select id, e from city, eq(name, 'koln') e;
+-- The collation of the result is not that of the arguments.
+create domain german as text collate "de-x-icu";
+create function first_of(x text, y text) returns german language plpgsql as $$ begin return least(x, y); end $$;
+select first_of('a', 'B'), first_of('a' collate "sv-x-icu", 'B');
+-- Standard bodies have their collations from the start.
+create function fixed_lt(x text, y text) returns bool return x < y;
+create function fixed_least(x text, y text) returns text return least(x, y);
+select id, fixed_lt(de, 'b'), fixed_least(de, 'b') from city;
+-- Other kinds of calls.
+create function ranks(x text) returns setof int stable language sql as $$ select 1 where x < 'b' $$;
+select id, ranks(de) from city;
+select id, r from city, ranks(de) r;
+create function both_ways(x text, out below bool, out low text) language sql as $$ select x < 'b', least(x, 'b') $$;
+select id, b.*, both_ways(de) from city, both_ways(de) b;
+create function ascends(variadic l text[]) returns bool language plpgsql as $$ begin return l[1] < l[2]; end $$;
+create function any_lt(x anyelement, y anyelement) returns bool language sql as $$ select x < y $$;
+create function through(x text) returns bool language plpgsql as $$ begin return lt(x, 'b'); end $$;
+select id, ascends(de, 'b'), ascends(variadic array[de, 'b']), any_lt(de, 'b'), any_lt(array[de], '{b}'), through(de), lt(y => 'b', x => de) from city;
+create operator <<< (leftarg = text, rightarg = text, function = lt);
+select id, de <<< 'b', de <<< any (array['b']), de <<< all (select 'b'), 'b' <<< any (select de) from city;
+create function count_low(n int, x text) returns int language sql as $$ select n + (x < 'B')::int $$;
+create aggregate lows(text) (sfunc = count_low, stype = int, initcond = 0);
+select lows(de), lows(de collate "C"), lows('a' order by de) from city;
+select id, lows(de) over (order by sv), lows('a') over (order by sv) from city;
+create procedure check_low(x text, inout r bool) language sql as $$ select x < 'B' $$;
+call check_low('a' collate "de-x-icu", null);
+call check_low('a', null);
+-- Stored expressions.
+create table word (w text collate "de-x-icu" check (lt(w, 'X')), low bool generated always as (lt(w, 'M')) stored);
+create unique index on word (lt(w, 'M'));
+insert into word values ('a'), ('n') returning *;
+insert into word values ('B');
+insert into word values ('y');
+set enable_seqscan = off;
+select w from word where lt(w, 'M') = true;
+select w from word where lt(w collate "C", 'M') = true;
+reset enable_seqscan;
+create domain early as text collate "de-x-icu" check (lt(value, 'M'));
+select 'a'::early;
+-- Each kind of variable.
+create function variables(x text) returns bool[] language plpgsql as $$
+declare
+    plain text := 'a'; list text[] := '{a}'; own text collate "C" := 'a'; typed city.name%type := 'a'; called bool;
+    with_argument cursor (y text) for select y < 'B'; fetched bool; chosen bool;
+begin
+    call check_low(plain, called);
+    open with_argument('a'); fetch with_argument into fetched; close with_argument;
+    case plain when 'A' then chosen := true; else chosen := false; end case;
+    return array[plain < 'B', list[1] < 'B', own < 'B', typed = 'A', called, fetched, chosen];
+end $$;
+select variables(''), variables('' collate blind);
+create function fields() returns setof bool[] language plpgsql as $$
+declare
+    r record; other record; whole city; c cursor for select name from city where id = 1;
+begin
+    for r in select name, de from city order by id loop
+        other := r;
+        return next array[r.name = 'KOLN', r.de < 'b', eq(r.name, 'koln'), other.name = 'koln'];
+    end loop;
+    select * into whole from city where id = 1;
+    select name into r from city where id = 1;
+    r.name := 'Ulm';
+    return next array[whole.name = 'koln', r.name = 'ULM'];
+    execute 'select name collate "C" as name from city where id = 1' into r;
+    update city set id = id where id = 1 returning name into other;
+    return next array[r.name = 'koln', other.name = 'koln'];
+    for fetched in c loop return next array[fetched.name = 'koln']; end loop;
+end $$;
+select * from fields() with ordinality;
+create function renumber() returns trigger language plpgsql as $$ begin if new.name = 'ULM' then new.id := 99; end if; return new; end $$;
+create trigger renumber before insert on city for each row when (eq(new.name, 'ulm')) execute function renumber();
+insert into city values (3, 'Ulm') returning id;
