@@ -28,7 +28,8 @@ select id, b.*, both_ways(de) from city, both_ways(de) b;
 create function ascends(variadic l text[]) returns bool language plpgsql as $$ begin return l[1] < l[2]; end $$;
 create function any_lt(x anyelement, y anyelement) returns bool language sql as $$ select x < y $$;
 create function through(x text) returns bool language plpgsql as $$ begin return lt(x, 'b'); end $$;
-select id, ascends(de, 'b'), ascends(variadic array[de, 'b']), any_lt(de, 'b'), any_lt(array[de], '{b}'), through(de), lt(y => 'b', x => de) from city;
+select id, ascends(de, 'b'), ascends(variadic array[de, 'b']), any_lt(de, 'b'), any_lt(array[de], '{b}'),
+    through(de), lt(y => 'b', x => de) from city;
 create operator <<< (leftarg = text, rightarg = text, function = lt);
 select id, de <<< 'b', de <<< any (array['b']), de <<< all (select 'b'), 'b' <<< any (select de) from city;
 create function count_low(n int, x text) returns int language sql as $$ select n + (x < 'B')::int $$;
