@@ -173,8 +173,8 @@ status scan_cache_seek(struct scan_cache *c, bool *usable)
     for (size_t i = 0; i < c->key_count; i++) {
         status st = eval_one(c->wanted[i], &no_row, c->op->arena, &c->values[i], &c->nulls[i]);
 
-        /* Another condition may guard this one against a data exception: let the filter decide. */
-        if (is_data_exception(st)) {
+        /* Another condition may guard this one against its error: let the filter decide. */
+        if (is_row_error(st)) {
             st_clear(st);
             *usable = false;
             return STATUS_OK;
