@@ -117,6 +117,13 @@ size_t mem_pool_asked(const struct mem_account *pool, size_t used_max)
     return pool->limit - reserve_of(pool) - used_max;
 }
 
+bool mem_pool_is_exhausted(const struct mem_account *pool, size_t used,
+                           const struct mem_account *asks, size_t more)
+{
+    return !fits(used / 2, more / 2, pool->limit - reserve_of(pool)) &&
+           !fits(asks->used, more, reserve_of(pool));
+}
+
 /* Caches go before any statement fails. The pool also hears of larger requests that seem to fit: other
  * threads may share its limit, and one batch can take any amount. */
 static void make_room(struct mem_account *a, size_t more)
@@ -145,6 +152,8 @@ static status pool_room(struct mem_account *pool, struct mem_account *asks, size
         return fits(pool->used, more, pool->limit) ? STATUS_OK : past_limit(pool);
     if (fits(asks->used, more, MEM_MEMBER_SMALL) && fits(pool->used, more, pool->limit))
         return STATUS_OK;
+    if (mem_pool_is_exhausted(pool, pool->used, asks, more))
+        return past_limit(pool);
     most = choose(pool, asks, more, &ending);
     if ((!is_short || ending > 0) && fits(pool->used - ending, more, pool->limit - reserve))
         return STATUS_OK;

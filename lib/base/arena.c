@@ -5,6 +5,7 @@
 
 #include "base/arena_loan.h"
 #include "base/assert.h"
+#include "base/heap_retention.h"
 
 enum {
     ALIGNMENT = 16,
@@ -55,7 +56,7 @@ static void chunk_free(struct arena *a, struct chunk *c)
 {
     a->size -= c->size;
     mem_account_release(a->account, c->size);
-    heap_free(c);
+    heap_free_adopted(a->heap, c);
     if (a->size > PAUSE_FROM)
         mem_account_pause(a->account);
 }

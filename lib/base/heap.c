@@ -418,6 +418,19 @@ void heap_free(void *p)
     block_free(b, by_owner);
 }
 
+void heap_free_adopted(const struct heap *h, void *p)
+{
+    enum { RETURNED_FROM = 128 << 10 };
+    const struct block *b = (struct block *)p - 1;
+
+    if (UNLIKELY(b->heap == NULL) && h != NULL && b->size >= RETURNED_FROM) {
+        size_t page = (size_t)sysconf(_SC_PAGESIZE), head = page - (uintptr_t)p % page;
+
+        (void)madvise((char *)p + head, (b->size - head) / page * page, MADV_DONTNEED);
+    }
+    heap_free(p);
+}
+
 void heap_attach(struct heap *h, struct heap_foreign *f)
 {
     list_init(&f->link);

@@ -3,10 +3,13 @@
 #ifndef LINERA_BASE_HEAP_RETENTION_H
 #define LINERA_BASE_HEAP_RETENTION_H
 
-#include <stddef.h>
+#include "base/heap.h"
 
 /* If so many threads could hold more than `budget` bytes, return freed pages immediately from now on. That
  * costs page faults. Call it before those threads start. */
 void heap_limit_retention(unsigned threads, size_t budget);
+/* heap_free() for a block that belongs to work in `h`. If an offload thread has allocated it, its pages go back
+ * to the system now: that thread may stay idle. */
+void heap_free_adopted(const struct heap *h, void *p);
 
 #endif

@@ -18,7 +18,7 @@ import concurrent.futures, sys, psycopg2.errors
 def run(session):
     session.autocommit = True
     try:
-        session.cursor().execute(sys.argv[3])
+        session.cursor().execute(sys.argv[3].replace("TWO_MEGABYTES", "x" * 2000000))
     except (psycopg2.errors.OutOfMemory, psycopg2.errors.StatementTooComplex):
         pass
 sessions = [psycopg2.connect("") for _ in range(int(sys.argv[1]))]
@@ -40,7 +40,11 @@ END
     stays_within_limit 16 1 "select length(string_agg(repeat('x', 1000), '')) from generate_series(1, 7000)"
 }
 
+@test "idle parser threads keep no trees" {
+    stays_within_limit 16 1 "select length('TWO_MEGABYTES')"
+}
+
 @test "idle sessions return the stack of a deep recursion" {
     q "create function down(n int) returns int language plpgsql as 'begin return down(n); end'"
-    stays_within_limit 40 1 'select down(1)'
+    stays_within_limit 20 1 'select down(1)'
 }

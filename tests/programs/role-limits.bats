@@ -90,7 +90,9 @@ node_with_app() {
         [[ $(fills begin "select set_config($kept) is null" 40 "rollback; $again") == $'f\nERROR:  53200\nERROR:  25P02\n100000' ]]
     done
     [[ $(fills begin 'savepoint s' 9000 "rollback; $again") == $'ERROR:  53200\nERROR:  25P02\n100000' ]]
-    [[ $(fills 'insert into t values (0); begin' 'update t set up = -&' 20000 "rollback; $again") == $'ERROR:  53200\nERROR:  25P02\n100000' ]]
+    # Deferred checks spill at the role's limit, long before work_mem.
+    q "alter role app set temp_file_limit = '16kB'; alter role app set work_mem = '1GB'"
+    [[ $(fills 'insert into t values (0); begin' 'update t set up = -&' 20000 "rollback; $again") == $'ERROR:  53400\nERROR:  25P02\n100000' ]]
     run -1 app "create table big as select length(string_agg(repeat('x', 1000), '')) from generate_series(1, 100000)"
     [[ $output == *53200* ]]
 }

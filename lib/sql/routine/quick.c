@@ -75,16 +75,20 @@ static status new_copy(struct sql_context *c, const struct quick *q, struct quic
     return STATUS_OK;
 }
 
+static void free_spare_copy(struct quick *q)
+{
+    struct quick_copy *spare = q->free;
+
+    q->free = spare->next;
+    arena_free(spare->arena);
+}
+
 /* Work on a table may use a copy of the context, which a kept copy would point to. */
 status quick_take(struct sql_context *c, struct quick *q, struct quick_copy **out)
 {
     while (q->free != NULL &&
-           UNLIKELY(q->free->context.c != c || arena_size(q->free->arena) > q->free->size_max)) {
-        struct quick_copy *stale = q->free;
-
-        q->free = stale->next;
-        arena_free(stale->arena);
-    }
+           UNLIKELY(q->free->context.c != c || arena_size(q->free->arena) > q->free->size_max))
+        free_spare_copy(q);
     q->references++;
     if (UNLIKELY(q->free == NULL)) {
         status st = new_copy(c, q, out);
@@ -98,8 +102,14 @@ status quick_take(struct sql_context *c, struct quick *q, struct quick_copy **ou
     return STATUS_OK;
 }
 
+/* A recursion has a copy at each level. Those of the deep levels are freed while it unwinds, or an idle
+ * session would keep megabytes. */
 void quick_give_back(struct quick *q, struct quick_copy *copy)
 {
+    enum { LEVELS_KEPT = 64 };
+
+    if (UNLIKELY(q->references > LEVELS_KEPT) && q->free != NULL)
+        free_spare_copy(q);
     copy->next = q->free;
     q->free = copy;
     quick_unref(q);

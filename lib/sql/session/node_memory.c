@@ -170,13 +170,14 @@ static struct sql_session *session_at_work(const struct sql_server *s)
     return NULL;
 }
 
-/* The last appellant may have its answers and still hold its overdraft. */
-static bool may_overdraw(const struct sql_session *asker, size_t used_max)
+/* An appeal hides a part of the sum from each pool, and an overdraft can outlast its appeal. So this
+ * looks at the true sum. */
+static bool is_exhausted(struct sql_server *s, size_t asked)
 {
-    const struct mem_account *pool = &asker->server->account;
+    size_t                    used = node_memory_own(s) + used_by_others(s);
+    const struct sql_session *asker = used + asked > s->account.limit ? session_at_work(s) : NULL;
 
-    return pool->used <= pool->limit ||
-           asker->account.used + mem_pool_asked(pool, used_max) <= pool->limit / 8;
+    return asker != NULL && mem_pool_is_exhausted(&s->account, used, &asker->account, asked);
 }
 
 static void appeal(struct sql_server *s, size_t used_max)
@@ -186,7 +187,7 @@ static void appeal(struct sql_server *s, size_t used_max)
     unsigned            none = 0;
     struct appeal       a = {s, 0, used_max};
 
-    if (asker == NULL || asker->has_appealed || !may_overdraw(asker, used_max) ||
+    if (asker == NULL || asker->has_appealed ||
         !atomic_compare_exchange_strong(&home->memory.answers_due, &none, home->workers->count))
         return;
     asker->has_appealed = true;
@@ -215,22 +216,31 @@ status node_memory_settle(struct sql_session *s)
     return mem_account_check(&s->account);
 }
 
+/* The request is announced before the look at the others, or all workers could take the same free bytes. */
+static void make_room_in_pool(struct sql_server *s, size_t used_max)
+{
+    const struct mem_account *pool = &s->account;
+    size_t                    asked = mem_pool_asked(pool, used_max);
+
+    share(s, asked);
+    if (UNLIKELY(pool->used > used_max))
+        give_back_here(s, pool, used_max);
+    if (UNLIKELY(is_exhausted(s, asked)))
+        count_foreign(s, used_by_others(s));
+    else if (pool->used > used_max && node_memory_own(s) <= used_max)
+        appeal(s, used_max);
+    tell_use(s, pool->used <= used_max ? asked : 0, TOLD_FROM);
+}
+
 void node_memory_give_back(struct mem_account *pool, const struct mem_account *full,
                            size_t used_max)
 {
     struct sql_server *s = CONTAINER_OF(pool, struct sql_server, account);
 
-    /* Announce the request before looking at the others, or all workers could take the same free bytes. */
-    if (full == pool)
-        share(s, mem_pool_asked(pool, used_max));
-    else
-        limits_share_account(s, full);
-    if (LIKELY(full->used <= used_max))
+    if (full == pool) {
+        make_room_in_pool(s, used_max);
         return;
-    node_memory_share(s);
+    }
+    limits_share_account(s, full);
     give_back_here(s, full, used_max);
-    if (full == pool && pool->used > used_max && node_memory_own(s) <= used_max)
-        appeal(s, used_max);
-    if (full == pool && pool->used <= used_max)
-        tell_use(s, mem_pool_asked(pool, used_max), TOLD_FROM);
 }

@@ -14,7 +14,10 @@
 #include "sql/write/write_internal.h"
 #include "txn/exempt.h"
 
-enum { LOADED_SIZE_MAX = 2 << 20 };
+enum {
+    SPARE = 64 << 10, /* must remain, so that the session can still parse a ROLLBACK */
+    LOADED_SIZE_MAX = 2 << 20,
+};
 
 /* Descriptors live until the transaction ends, so they are kept by pointer. */
 struct source {
@@ -139,6 +142,7 @@ static void open_spool(struct sql_context *c, struct deferred_checks *d)
 
 static status add_entry(struct deferred_checks *d, slice entry)
 {
+    TRY_RETURN(mem_account_room(arena_account(d->a), SPARE));
     status st = d->calls->spool_add(d->spool, entry);
 
     if (st_ok(st))

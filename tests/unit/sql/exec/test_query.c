@@ -1,3 +1,4 @@
+#include "sql/session/routines.h"
 #include "tests/unit/sql/exec/fixture.h"
 
 static const char people[] =
@@ -72,6 +73,7 @@ SQL_TEST(writes)
 
 SQL_TEST(deferred_keys)
 {
+    s->context.routines = &session_routine_calls; /* for the spool of deferred events */
     sql_run(s, "CREATE TABLE m (id int PRIMARY KEY);"
                "CREATE TABLE n (id int, FOREIGN KEY (id) REFERENCES m "
                "DEFERRABLE INITIALLY DEFERRED);");
