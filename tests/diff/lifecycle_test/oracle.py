@@ -18,7 +18,8 @@ class Oracle:
         self.postgres, self.admin = postgres, postgres.connect()
         self.names = (f"db{n}" for n in itertools.count())
         self.log, self.replayed = [], {0: "template0"}           # position in the log -> database
-        self.client = postgres.connect(self.copy_of("template0"))
+        self.database = self.copy_of("template0")
+        self.client = postgres.connect(self.database)
 
     def close(self):
         self.client.close()
@@ -33,8 +34,16 @@ class Oracle:
     def values(self, sql):
         return [row[0] for row in self.rows(sql)]
 
+    def client_for(self, sql, client, database):
+        """A session caches index expressions with SQL functions inlined, so its REINDEX would still use a replaced body."""
+        if not sql.startswith("create or replace function"):
+            return client
+        client.close()
+        return self.postgres.connect(database)
+
     def change(self, sql):
         """Run one transaction, and log it if it commits."""
+        self.client = self.client_for(sql, self.client, self.database)
         results = self.client.query(sql)
         if results[-1].state is None:
             self.log.append(sql)
@@ -64,9 +73,11 @@ class Oracle:
         if position not in self.replayed:
             start = max(p for p in self.replayed if p < position)
             self.replayed[position] = self.copy_of(self.replayed[start])
-            with self.postgres.connect(self.replayed[position]) as client:
-                for sql in self.log[start:position]:
-                    rows_of(client, sql)
+            client = self.postgres.connect(self.replayed[position])
+            for sql in self.log[start:position]:
+                client = self.client_for(sql, client, self.replayed[position])
+                rows_of(client, sql)
+            client.close()
         return self.replayed[position]
 
     def query_at(self, position, sql):
@@ -85,6 +96,7 @@ class Oracle:
     def rewind(self, position):
         """Continue from a past state."""
         self.client.close()
-        self.client = self.postgres.connect(self.copy_of(self.database_at(position)))
+        self.database = self.copy_of(self.database_at(position))
+        self.client = self.postgres.connect(self.database)
         self.log = self.log[:position]
         self.replayed = {p: name for p, name in self.replayed.items() if p <= position}
