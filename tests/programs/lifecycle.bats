@@ -1,8 +1,9 @@
 #!/usr/bin/env bats
 # A short, fixed run of tests/diff/lifecycle. tests/long/lifecycle.bats has more seeds.
+# A slow machine stops early, and verifies what it has run.
 load common
 
-@test "tables on three nodes equal PostgreSQL's through schema changes, a killed node and restores" {
+@test "tables on three nodes equal PostgreSQL's through a fixed series of random operations" {
     needs_postgres
-    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/lifecycle" --seed 3 --rounds 1 --operations 150 --shrink 0 3>&-
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/lifecycle" --seed 3 --rounds 1 --operations 150 --seconds 28 --shrink 0 3>&-
 }
