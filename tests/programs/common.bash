@@ -99,7 +99,7 @@ needs_psql_15() { [[ $(psql --version) == *' 15.'* ]] || skip "the client progra
 # needs_node_modules DIR: install the modules of DIR/package-lock.json, once for each lock file. A wrong lock file fails the test.
 needs_node_modules() {
     local errors
-    command -v node >/dev/null && command -v npm >/dev/null || skip "Node.js or npm is not installed"
+    type node npm &>/dev/null || skip "Node.js or npm is not installed"
     cmp -s "$1/package-lock.json" "$1/node_modules/installed-lock.json" && return
     if ! errors=$(npm ci --prefix "$1" --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel error 2>&1); then
         [[ ! $errors =~ code\ (ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT|ENOTCACHED) ]] || skip "npm cannot reach its registry"
@@ -109,10 +109,11 @@ needs_node_modules() {
     cp "$1/package-lock.json" "$1/node_modules/installed-lock.json"
 }
 
-# until_true SECONDS COMMAND...: poll, with pauses that grow from 10 to 200 ms. The deadline only catches hangs.
+# until_true SECONDS COMMAND...: poll, with pauses that grow from 10 to 200 ms. Slower builds than the release get 30 s more.
 until_true() {
     # shellcheck disable=SC2034 # on() reads it: one attempt must not use up the deadline
     local poll_end=$((SECONDS + $1)) poll_pause=101 LINERA_STATEMENT_TIMEOUT=5s
+    is_release_build || poll_end=$((poll_end + 30))
     shift
     until "$@"; do
         [ "$SECONDS" -lt "$poll_end" ] || { echo "still not: $*" >&2; return 1; }
