@@ -6,14 +6,13 @@ name: linera
 x-node: &node
   image: ${LINERA_IMAGE:-linera}
   pull_policy: never # build it from the Containerfile
-  entrypoint: [bash, /start-node]
+  entrypoint: [bash, /start-node, --backup-to, /var/lib/linera-backups]
   configs: [{source: start-node, target: /start-node}]
   depends_on: {authority: {condition: service_completed_successfully}}
   restart: unless-stopped
   stop_grace_period: 1m
   healthcheck:
-    # The image has no curl.
-    test: [CMD, bash, -c, 'exec 3<>/dev/tcp/127.0.0.1/8432 && printf "GET /ready HTTP/1.0\r\n\r\n" >&3 && head -n 1 <&3 | grep -q " 200 "']
+    test: [CMD, curl, -sfo, /dev/null, "http://127.0.0.1:8432/ready"]
     interval: 5s
     start_period: 1m
 
@@ -34,19 +33,19 @@ services:
   west:
     <<: *node
     environment: {ADVERTISE: west, REGION: us-west-2, JOIN: "west,east,europe"}
-    volumes: [west:/var/lib/linera, authority:/authority:ro]
+    volumes: [west:/var/lib/linera, authority:/authority:ro, backups:/var/lib/linera-backups]
     ports: [127.0.0.1:5432:5432, 127.0.0.1:8432:8432]
 
   east:
     <<: *node
     environment: {ADVERTISE: east, REGION: us-east-1, JOIN: "west,east,europe"}
-    volumes: [east:/var/lib/linera, authority:/authority:ro]
+    volumes: [east:/var/lib/linera, authority:/authority:ro, backups:/var/lib/linera-backups]
     ports: [127.0.0.1:5433:5432, 127.0.0.1:8433:8432]
 
   europe:
     <<: *node
     environment: {ADVERTISE: europe, REGION: eu-west-1, JOIN: "west,east,europe"}
-    volumes: [europe:/var/lib/linera, authority:/authority:ro]
+    volumes: [europe:/var/lib/linera, authority:/authority:ro, backups:/var/lib/linera-backups]
     ports: [127.0.0.1:5434:5432, 127.0.0.1:8434:8432]
 
   sql:
@@ -65,4 +64,4 @@ services:
 configs:
   start-node: {file: ../helm/linera/start-node}
 
-volumes: {authority: {}, west: {}, east: {}, europe: {}}
+volumes: {authority: {}, backups: {}, west: {}, east: {}, europe: {}}

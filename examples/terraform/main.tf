@@ -37,6 +37,9 @@ locals {
       CA_KEY         = sensitive(file("${var.certs}/ca.key"))
       PACKAGE_URL    = var.package_url
       PACKAGE_SHA256 = var.package_sha256
+      BACKUP_TO      = local.backup_to
+      BACKUP_REGION  = local.regions[0]
+      FLAGS          = join(" ", var.flags)
     }
   }
 }
@@ -65,6 +68,7 @@ resource "aws_instance" "node" {
   region                      = each.value.region
   ami                         = data.aws_ami.debian[each.value.region].id
   instance_type               = var.instance_type
+  iam_instance_profile        = aws_iam_instance_profile.node.name
   subnet_id                   = aws_subnet.zone[each.value.subnet].id
   private_ip                  = each.value.address
   associate_public_ip_address = true
@@ -83,6 +87,8 @@ resource "aws_instance" "node" {
     volume_type = "gp3"
     volume_size = var.disk_gib
     encrypted   = true
+
+    delete_on_termination = !var.keep_disks
   }
 
   metadata_options {

@@ -58,6 +58,18 @@ variable "disk_gib" {
   default = 100
 }
 
+variable "keep_disks" {
+  description = "Whether the disk with a store outlives its machine. It then costs money until you delete it."
+  type        = bool
+  default     = true
+}
+
+variable "flags" {
+  description = "More flags of linera-node, for new nodes."
+  type        = list(string)
+  default     = []
+}
+
 variable "name" {
   description = "The prefix of all names in AWS."
   type        = string

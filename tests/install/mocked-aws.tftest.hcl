@@ -3,6 +3,10 @@ mock_provider "aws" {
   mock_data "aws_availability_zones" {
     defaults = { names = ["a", "b", "c", "d"] }
   }
+
+  mock_resource "aws_s3_bucket" {
+    defaults = { bucket = "backups" }
+  }
 }
 
 run "apply" {}

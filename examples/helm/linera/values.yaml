@@ -24,3 +24,19 @@ resources:
 names: []
 # More flags of linera-node.
 flags: []
+
+# Backups need a bucket or a shared volume.
+backup:
+  # A prefix such as s3://bucket/linera, and a Secret with the key "credentials": the file of --backup-credentials.
+  # The nodes pick up a changed Secret without a restart.
+  s3: ""
+  secret: ""
+  # A ReadWriteMany PersistentVolumeClaim, which is mounted at /var/lib/linera-backups.
+  claim: ""
+
+# For key commands and sidecars. These are added to the pod as they are.
+serviceAccountName: ""
+env: []
+volumes: []
+volumeMounts: []
+sidecars: []

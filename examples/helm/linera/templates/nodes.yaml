@@ -1,5 +1,10 @@
 {{- $name := .Release.Name }}
 {{- $domain := printf "%s.svc.%s" .Release.Namespace .Values.clusterDomain }}
+{{- $backup := .Values.backup }}
+{{- $flags := toStrings .Values.flags }}
+{{- if and $backup.s3 (not $backup.secret) }}{{ fail "backup.s3 needs backup.secret" }}{{ end }}
+{{- if $backup.s3 }}{{ $flags = concat $flags (list "--backup-to" $backup.s3 "--backup-credentials" "/backup-keys/credentials") }}{{ end }}
+{{- if $backup.claim }}{{ $flags = concat $flags (list "--backup-to" "/var/lib/linera-backups") }}{{ end }}
 {{- $join := .Values.join }}
 {{- if not $join }}
   {{- if lt (int .Values.nodes) 3 }}{{ fail "a new cluster needs 3 nodes or more" }}{{ end }}
@@ -21,6 +26,9 @@ spec:
     metadata:
       labels: {{ include "linera.labels" . }}
     spec:
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
@@ -47,7 +55,7 @@ spec:
         - name: node
           image: {{ required "set image to the image of the Containerfile" .Values.image | quote }}
           command: [bash, /scripts/start-node]
-          args: {{ toStrings .Values.flags | toJson }}
+          args: {{ toJson $flags }}
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -61,6 +69,9 @@ spec:
               value: {{ $name }} {{ $name }}.{{ .Release.Namespace }} {{ $name }}.{{ $domain }} {{ join " " .Values.names }}
             - name: JOIN
               value: {{ join "," $join | quote }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - {name: sql, containerPort: 5432}
             - {name: rpc, containerPort: 7432}
@@ -87,11 +98,37 @@ spec:
             - {name: store, mountPath: /var/lib/linera}
             - {name: authority, mountPath: /authority, readOnly: true}
             - {name: scripts, mountPath: /scripts, readOnly: true}
+            - {name: scratch, mountPath: /var/tmp} # for backup verify --restore
+            {{- if $backup.s3 }}
+            - {name: backup-keys, mountPath: /backup-keys, readOnly: true}
+            {{- end }}
+            {{- if $backup.claim }}
+            - {name: backups, mountPath: /var/lib/linera-backups}
+            {{- end }}
+            {{- range .Values.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+        {{- range .Values.sidecars }}
+        - {{ toJson . }}
+        {{- end }}
       volumes:
         - name: authority
           secret: {secretName: {{ quote .Values.authority }}, defaultMode: 0440}
         - name: scripts
           configMap: {name: {{ $name }}}
+        - name: scratch
+          emptyDir: {}
+        {{- if $backup.s3 }}
+        - name: backup-keys
+          secret: {secretName: {{ quote $backup.secret }}, defaultMode: 0440}
+        {{- end }}
+        {{- if $backup.claim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ quote $backup.claim }}}
+        {{- end }}
+        {{- range .Values.volumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: store
