@@ -5,6 +5,7 @@
 #include <openssl/evp.h>
 
 #include "base/ascii.h"
+#include "env/clock_ahead.h"
 #include "env/http_client.h"
 #include "objstore/objstore_internal.h"
 #include "objstore/s3_answer.h"
@@ -176,9 +177,10 @@ static status MAY_YIELD send_request(struct call *c)
     const struct s3_settings *settings = &((struct s3 *)c->s->state)->settings;
 
     /* The signature covers Content-MD5, and so the body. */
-    c->request.headers = s3_sign(c->a, settings,
-                                 &(struct s3_request){c->request.method, c->request.url, c->headers,
-                                                      "UNSIGNED-PAYLOAD", env_wall_us(c->s->env)});
+    c->request.headers =
+        s3_sign(c->a, settings,
+                &(struct s3_request){c->request.method, c->request.url, c->headers,
+                                     "UNSIGNED-PAYLOAD", env_machine_wall_us(c->s->env)});
     c->request.ca_file = settings->ca_file;
     c->secret = settings->secret;
     return in_call(c, env_http(c->s->env, &c->request, &c->answer));
