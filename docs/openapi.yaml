@@ -589,6 +589,35 @@ paths:
       responses:
         "200": {description: "Done.", content: {application/json: {schema: {$ref: "#/components/schemas/CheckStep"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/catalog/repair:
+    post:
+      summary: "Recover objects whose schema, database or owner is gone."
+      description: "Creates each missing schema, database or role again as lost_found_OID, and lists them. It deletes nothing, and may be repeated.
+        For superusers. Command: linera-admin catalog repair."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      responses:
+        "200":
+          description: "Done."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, created]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  created:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        kind: {type: [string, "null"]}
+                        name: {type: [string, "null"]}
+                        database: {type: [string, "null"]}
+                        objects: {type: [number, "null"]}
+                        example: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/zones:
     get:
       summary: "The zone rules."

@@ -15,11 +15,12 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node clock statement range zone job backup restore user role cert join-token token key audit upgrade session locks check debug console trace'
+        case ''; set found 'init status doctor recover top events version operations settings node clock statement range catalog zone job backup restore user role cert join-token token key audit upgrade session locks check debug console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
         case 'statement/'; set found 'list allow top show'
         case 'range/'; set found 'list show why split merge move lease scatter check'
+        case 'catalog/'; set found 'repair'
         case 'zone/'; set found 'list set reset check'
         case 'job/'; set found 'list show pause resume cancel'
         case 'backup/'; set found 'create archive status list show verify forget prune public-key schedule'
