@@ -5,5 +5,5 @@ load common
 
 @test "tables on three nodes equal PostgreSQL's through a fixed series of random operations" {
     needs_postgres
-    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/lifecycle" --seed 3 --rounds 1 --operations 150 --seconds 28 --shrink 0 3>&-
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/lifecycle" --seed 3 --rounds 1 --operations 150 --shrink 0 3>&-
 }
