@@ -21,7 +21,7 @@ doctor_says() { admin "$1" doctor --format json | grep -q "$2"; }
 
 @test "a node that listens beyond loopback makes an authority; its token brings in a node, and appears in no output" {
     start a --rpc 0.0.0.0:0 --advertise 127.0.0.1 --log-level debug
-    start b --join "127.0.0.1:$(address a 'rpc | split(":") | last')" --token @a/certs/join-token --log-level debug
+    start b --join "127.0.0.1:$(address a rpc | cut -d: -f2)" --token @a/certs/join-token --log-level debug
     [ "$(sql b 'select 1')" = 1 ]
     eventually test -e b/certs/ca.key
     openssl verify -x509_strict -CAfile a/certs/ca.crt b/certs/node.crt a/certs/client.postgres.crt
@@ -63,7 +63,7 @@ doctor_says() { admin "$1" doctor --format json | grep -q "$2"; }
     refused 'another authority than the join token' --token @other/join-token
     admin a join-token create >once
     refused 'holds the authority of another cluster' --token @once --certs other
-    refused 'node 1 runs at' --token @once --advertise 127.0.0.1 --rpc "127.0.0.2:$(address a 'rpc | split(":") | last')"
+    refused 'node 1 runs at' --token @once --advertise 127.0.0.1 --rpc "127.0.0.2:$(address a rpc | cut -d: -f2)"
     join b a --token @once
     eventually test -e b/certs/ca.key
     refused 'token is used up' --token @once
