@@ -1,10 +1,18 @@
 #include "env/system_file.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+static _Thread_local int open_error;
+
+bool system_file_lacked_descriptor(void)
+{
+    return open_error == EMFILE || open_error == ENFILE;
+}
 
 bool system_file_read(const char *path, size_t size_max, struct arena *arena, slice *out)
 {
@@ -13,6 +21,7 @@ bool system_file_read(const char *path, size_t size_max, struct arena *arena, sl
     size_t n;
     bool   ok;
 
+    open_error = f == NULL ? errno : 0;
     if (f == NULL)
         return false;
     data = arena_alloc(arena, size_max + 1);
@@ -32,6 +41,7 @@ bool system_dir_find(const char *dir, slice name, char *out, size_t out_size)
     struct dirent *entry;
     bool           found = false;
 
+    open_error = d == NULL ? errno : 0;
     if (d == NULL)
         return false;
     while (!found && (entry = readdir(d)) != NULL) {

@@ -23,4 +23,7 @@ void system_dir_each(const char *dir, void (*fn)(void *arg, const char *name), v
 /* A variable of the process's environment; NULL when it is missing or empty. */
 const char *system_variable(const char *name);
 
+/* Whether this thread's last system_file_read() or system_dir_find() found no free file descriptor. */
+bool system_file_lacked_descriptor(void);
+
 #endif

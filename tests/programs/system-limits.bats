@@ -167,5 +167,6 @@ close_silent() { for fd in "${SILENT[@]}"; do exec {fd}>&-; done; }
     open_silent "$SQL_PORT"
     PGSSLMODE=disable PGCONNECT_TIMEOUT=15 run q 'select 1'
     close_silent
+    echo "$output"
     [[ "$output" == *'too many clients'* || "$output" == 1 ]] # an HTTP connection may end late, and leave a place
 }

@@ -55,7 +55,12 @@ struct zone_link {
 
 struct time_zones *time_zones_new(struct heap *heap)
 {
-    return time_zones_new_at(heap, DATABASE);
+    struct time_zones      *z = time_zones_new_at(heap, DATABASE);
+    const struct time_zone *utc;
+
+    /* A login needs the default zone, also while a flood of connections holds all file descriptors. */
+    st_clear(time_zone_find_named(z, SLICE_LIT("UTC"), &utc));
+    return z;
 }
 
 struct time_zones *time_zones_new_at(struct heap *heap, const char *database)
@@ -171,9 +176,9 @@ static void read_links(struct time_zones *z)
     SCOPED(arena) struct arena *a = arena_new(z->heap, NULL);
     slice                       file;
 
-    z->memory = arena_new(z->heap, NULL);
     if (!system_file_read(arena_printf(a, "%s/tzdata.zi", z->database), FILE_SIZE_MAX, a, &file))
         return;
+    z->memory = arena_new(z->heap, NULL);
     for (const char *line = file.data; (line = strstr(line, "\nL ")) != NULL; line++) {
         char              target[NAME_SIZE], name[NAME_SIZE], key[NAME_SIZE + 1];
         struct zone_link *link = ARENA_NEW(z->memory, struct zone_link);
@@ -195,6 +200,8 @@ static bool find_zone(struct time_zones *z, slice name, char path[NAME_SIZE * 2]
     *spelling = path + strlen(z->database) + 1;
     if (find_file(z, name, path))
         return true;
+    if (system_file_lacked_descriptor())
+        return false;
     if (z->memory == NULL)
         read_links(z);
     link = hmap_get(&z->links, key_of(BY_NAME, name, key));
@@ -237,6 +244,11 @@ status time_zone_find_named(struct time_zones *z, slice name, const struct time_
                                         SLICE_FMT(name)),
                              "Leap seconds are not supported.");
     }
+    if (system_file_lacked_descriptor())
+        return status_hint(status_new(ST_INSUFFICIENT_RESOURCES,
+                                      "could not read time zone \"%.*s\": too many open files",
+                                      SLICE_FMT(name)),
+                           "Close some connections, or raise the node's limit of open files.");
     for (size_t i = 0; i < name.size; i++)
         upper[i] = (char)(name.data[i] >= 'a' && name.data[i] <= 'z' ? name.data[i] & ~0x20
                                                                      : name.data[i]);

@@ -1,4 +1,5 @@
 /* A tz database that lacks the files of old names. */
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "sql/types/timezone.h"
@@ -29,9 +30,29 @@ static void old_names(void **state)
     test_remove_directory(dir);
 }
 
+/* EST5EDT is also a POSIX rule, which lacks the zone's history and must not be cached in its place. */
+static void no_descriptors(UNUSED void **state)
+{
+    struct time_zones      *z = time_zones_new(NULL);
+    const struct time_zone *tz;
+    struct rlimit           limit;
+
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max}), 0);
+    status utc = time_zone_find_named(z, SLICE_LIT("UTC"), &tz);
+    status other = time_zone_find_named(z, SLICE_LIT("EST5EDT"), &tz);
+
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_st_ok(utc);
+    assert_st_code(other, ST_INSUFFICIENT_RESOURCES);
+    assert_st_ok(time_zone_find_named(z, SLICE_LIT("EST5EDT"), &tz));
+    time_zones_free(z);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T("without a free descriptor UTC works, and other zones name the cause", no_descriptors),
         T("an old name of a zone needs only its line in tzdata.zi", old_names),
     };
 
