@@ -9,7 +9,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/exec/pieces/buckets.h"
 #include "sql/exec/pieces/call.h"
-#include "sql/session/session.h"
+#include "sql/session/workers_internal.h"
 #include "sql/statement/background.h"
 #include "sql/types/type.h"
 
@@ -295,12 +295,18 @@ static struct mem_account *pool_of(const struct world *w, size_t machine)
     return sql_server_background(node_sql(lab_node(w->lab, machine)))->account;
 }
 
+/* Of all threads. A pool's own figure includes a delayed estimate of the other threads' use. */
 static size_t memory_in_use(const struct world *w)
 {
     size_t used = 0;
 
-    for (size_t i = 1; i <= MACHINES; i++)
-        used += pool_of(w, i)->used;
+    for (size_t i = 1; i <= MACHINES; i++) {
+        const struct sql_server *s = node_sql(lab_node(w->lab, i));
+
+        used += node_memory_own(s);
+        for (unsigned k = 0; s->workers != NULL && k < s->workers->count; k++)
+            used += node_memory_own(s->workers->places[k].server);
+    }
     return used;
 }
 
