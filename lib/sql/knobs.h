@@ -72,6 +72,10 @@
     X(TERM_UNION_MIN, 32, 2, 4)                                                                    \
     /* Rows that batched triggers insert at a time. */                                             \
     X(TRIGGER_BATCH_ROWS, 1024, 2, 16)                                                             \
+    /* Bytes of AFTER trigger events that stay in memory. Later ones are spooled. */               \
+    X(TRIGGER_QUEUE_SIZE_MAX, 512 << 10, 256, 8192)                                                \
+    /* Bytes of deferred events that are loaded and run together. */                               \
+    X(DEFERRED_BATCH_SIZE, 2 << 20, 8 << 10, 64 << 10)                                             \
     /* With so many pending checks, further rows are checked immediately. */                       \
     X(FOREIGN_KEY_EVENTS_MAX, 1000, 1, 16)                                                         \
     /* The schema of a table of this size is changed online, by a job. */                          \

@@ -7,6 +7,7 @@
  * position says which of them still wait. */
 #include "env/env.h"
 #include "sql/catalog/trigger.h"
+#include "sql/knobs.h"
 #include "sql/routine_calls.h"
 #include "sql/table/table_ahead.h"
 #include "sql/write/event_codec.h"
@@ -16,7 +17,6 @@
 
 enum {
     SPARE = 64 << 10, /* must remain, so that the session can still parse a ROLLBACK */
-    LOADED_SIZE_MAX = 2 << 20,
 };
 
 /* Descriptors live until the transaction ends, so they are kept by pointer. */
@@ -249,7 +249,7 @@ static status run_some(struct write_session *s, struct deferred_checks *d, bool 
     struct fk_event            *events = NULL, **tail = &events;
     size_t                      count = 0;
 
-    for (; *at < end && arena_size(a) < LOADED_SIZE_MAX; ++*at) {
+    for (; *at < end && !KNOB_REACHED(arena_size(a), DEFERRED_BATCH_SIZE); ++*at) {
         TRY_RETURN(load_event(s, d, all, *at, a, tail));
         if (*tail != NULL) {
             tail = &(*tail)->next;

@@ -4,13 +4,13 @@
  * queue stands for all that follow each other there:
  *
  *     entry = the trigger's position in its table varint | size varint, the old row | the new row */
+#include "sql/knobs.h"
 #include "sql/routine_calls.h"
 #include "sql/write/event_codec.h"
 #include "sql/write/speculation.h"
 #include "sql/write/write_internal.h"
 
 enum {
-    KEPT_SIZE_MAX = 512 << 10,
     SERIES_MAX = 128,
     LOADED_MAX = 1024,
     LOADED_SIZE_MAX = 1 << 20,
@@ -74,7 +74,8 @@ status trigger_queue(struct write_target *t, const struct constraint_desc *timin
     struct write_session *s = t->session;
     struct trigger_event *kept;
 
-    if (s->kept_size > KEPT_SIZE_MAX && (e->trigger->type & TRIGGER_ROW) != 0)
+    if (KNOB_EXCEEDED(s->kept_size, TRIGGER_QUEUE_SIZE_MAX) &&
+        (e->trigger->type & TRIGGER_ROW) != 0)
         return spool_event(t, timing, e);
     s->kept_size += sizeof(struct fk_event) + sizeof *e + e->old_row.size + e->new_row.size;
     kept = add_event(t, timing, e)->trigger;
