@@ -232,7 +232,11 @@ class Actions:
             return
         triggers = self.oracle.values(f"""select pg_get_triggerdef(oid) from pg_trigger
                                           where tgrelid = '{table}'::regclass and not tgisinternal""")
-        script = "; ".join([f"drop table {', '.join(family)}", re.sub(r"(?m)^CREATE TRIGGER .*", "", dump), *triggers])
+        # Like today's triggers, today's foreign keys stay.
+        keys = [] if copy else self.oracle.values(f"""
+            select format('alter table {table} drop constraint if exists %1$I, add constraint %1$I %2$s', conname, pg_get_constraintdef(oid))
+            from pg_constraint where conrelid = '{table}'::regclass and contype = 'f'""")
+        script = "; ".join([f"drop table {', '.join(family)}", re.sub(r"(?m)^CREATE TRIGGER .*", "", dump), *triggers, *keys])
         error = self._error_of(f"restore table {table} to system time '{moment.time}'" + (f" as {copy}" if copy else ""))
         if not self._restored("restore table", table, error, script, copy):
             return
