@@ -36,9 +36,22 @@ status serve_upgrade(struct call *c)
     return STATUS_OK;
 }
 
+/* The hybrid clock may lead the wall clock, for example after a start. What clients do after the
+ * upgrade must also be later by the wall clock, which dates tokens. */
+static status await_wall_clock(struct env *env, hlc_ts ts)
+{
+    enum { WAIT_MAX_US = 1000 * 1000 };
+    uint64_t now_us = env_wall_us(env);
+
+    if (hlc_wall_us(ts) <= now_us)
+        return STATUS_OK;
+    return env_sleep_us(env, MIN(hlc_wall_us(ts) - now_us, (uint64_t)WAIT_MAX_US));
+}
+
 status serve_upgrade_finalize(struct call *c)
 {
     TRY_RETURN(cluster_finalize(c->plane->cluster));
     st_clear(history_settle(c->plane->txns)); /* else it begins as soon as it can */
+    TRY_RETURN(await_wall_clock(c->plane->env, history_beginning(c->plane->txns)));
     return serve_upgrade(c);
 }
