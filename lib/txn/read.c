@@ -234,16 +234,22 @@ status txn_find_key(struct txn *t, slice key, struct arena *a, bool *found)
     return get(t, key, t->isolation != TXN_SERIALIZABLE, a, &value, found);
 }
 
-/* SNAPSHOT met a version newer than its snapshot. PostgreSQL fails when the snapshot has a row
- * there, and does not see the key at all when it has none. */
-static status get_for_in_snapshot(struct txn *t, const struct kv_lock *l, struct txn_row *out)
+status txn_require_unseen(struct txn *t, const struct kv_lock *l)
 {
     struct kv_read      read = {.ts = t->read_ts, .limit = t->read_ts};
     struct engine_value v;
 
-    TRY_RETURN(txn_fail(t, kv_get(t->system->kv, &t->kv, &read, l->key, l->hash, NULL, &v)));
-    if (v.found && !v.tombstone)
-        return txn_fail(t, txn_concurrent_update(!txn_lock_found(l)));
+    TRY_RETURN(
+        txn_fail(t, kv_get(t->system->kv, &t->kv, &read, l->key, key_hash(l->key), NULL, &v)));
+    return v.found && !v.tombstone ? txn_fail(t, txn_concurrent_update(!txn_lock_found(l)))
+                                   : STATUS_OK;
+}
+
+/* SNAPSHOT met a version newer than its snapshot. PostgreSQL fails when the snapshot has a row
+ * there, and does not see the key at all when it has none. */
+static status get_for_in_snapshot(struct txn *t, const struct kv_lock *l, struct txn_row *out)
+{
+    TRY_RETURN(txn_require_unseen(t, l));
     out->found = false;
     out->is_unseen = true;
     out->value = txn_lock_found(l) ? l->newest.value : SLICE_EMPTY;

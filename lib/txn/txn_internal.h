@@ -334,6 +334,8 @@ void txn_node_note(const struct txn *t, struct keymap_node *n, enum lock_strengt
 /* txn_get_for() in full. *l is the store's answer if the row has `changed`. */
 status MAY_YIELD txn_lock_and_give(struct txn *t, struct txn_lock_request *q, struct kv_lock *l,
                                    struct txn_row *out) MUST_CHECK;
+/* For a locked key with a version above the snapshot. SERIALIZATION if the snapshot has a value there. */
+status MAY_YIELD txn_require_unseen(struct txn *t, const struct kv_lock *l) MUST_CHECK;
 
 /* ---- trail.c ---- */
 /* Whether the locked key has had one and the same row from `since` up to its newest version. */

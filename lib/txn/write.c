@@ -294,6 +294,17 @@ status txn_overwrite(struct txn *t, slice key, slice value)
     return write(t, p.node, value.size == 0, value);
 }
 
+/* The key was deleted after the snapshot. A write to it would hide one key of the old row from the
+ * transaction's later reads, but not the row's other keys, so a table and its indexes would disagree. */
+static status pass_deletion(struct txn *t, const struct kv_lock *l)
+{
+    if (t->isolation == TXN_READ_COMMITTED)
+        return STATUS_OK; /* the statements that see the write have later snapshots */
+    if (t->isolation == TXN_SNAPSHOT && t->snapshot_used)
+        return txn_require_unseen(t, l);
+    return txn_advance(t, l->noted_ts >= l->newest.ts ? l->noted_ts : 0);
+}
+
 /* The caller now knows whether the key has a value, so this counts as a read. If there is none and
  * the insert follows, the write itself protects it, because the lock excludes other writers.
  * Otherwise the result must stay true up to the commit timestamp, so record the read.
@@ -305,6 +316,8 @@ status txn_note_insert_read(struct txn *t, const struct kv_lock *l)
     TRY_RETURN(txn_ensure_read_ts(t, l->noted_ts));
     if (found && l->newest.ts > t->read_ts && t->isolation == TXN_SERIALIZABLE)
         TRY_RETURN(txn_advance(t, l->noted_ts));
+    if (UNLIKELY(!found && l->newest.ts > t->read_ts))
+        TRY_RETURN(pass_deletion(t, l));
     if (!found && !savepoint_shows_undone(t->savepoint))
         return STATUS_OK;
     if (l->newest.ts <= t->read_ts)

@@ -95,23 +95,10 @@ bool round_reveal_vanished(struct write_session *s)
     return true;
 }
 
-/* The transaction may have reused the primary key of a row that was deleted after its snapshot. The old
- * index entry then leads to its own row. That is a conflict, which keeps the snapshot from moving. */
-static status refuse_stale_snapshot(struct txn *t)
-{
-    hlc_ts before = txn_read_ts(t);
-
-    if (txn_isolation(t) != TXN_SERIALIZABLE)
-        return STATUS_OK;
-    TRY_RETURN(txn_try_catch_up(t));
-    return txn_read_ts(t) == before ? txn_concurrent_update(true) : STATUS_OK;
-}
-
 status round_count_search(const struct fk_event *e, int *searches)
 {
     if (++*searches <= SEARCHES_MAX)
         return STATUS_OK;
-    TRY_RETURN(refuse_stale_snapshot(e->target->session->c->txn));
     return status_hint(
         status_new(ST_CORRUPT, "could not check foreign key \"%s\": a row does not match its index",
                    e->constraint->name),
