@@ -65,6 +65,15 @@ ends_with() { # SQLSTATE
     done
 }
 
+@test "also if the change has been undone" {
+    for changes in 'drop table t ;; undrop table t' 'alter table part add constraint k check (a > 0) ;; alter table part drop constraint k'; do
+        stall_in_place
+        answers <<<"$changes ;; delete from t ;; insert into t values (2) =>"
+        ends_with 55000
+        answers <<<'table t => 2'
+    done
+}
+
 @test "changes that a restore keeps do not fail it" {
     stall_in_place
     answers <<<"grant select (a) on t to public ;; analyze t ;; restore table t to system time $THEN as copy ;; alter table t rename to u =>"

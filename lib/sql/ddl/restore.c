@@ -160,6 +160,7 @@ static status rederive_members(struct restore *r, const uint32_t *oids)
     for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
         if (m->now == NULL || m->now->next_key_id != m->then->next_key_id) /* perhaps a REINDEX */
             flags |= REDERIVE_DISTRUST_INDEXES;
+    r->is_rederiving = true;
     return rederive_tables(r->d, old_catalog_of_era(&r->era), oids, r->count, flags);
 }
 

@@ -24,9 +24,10 @@ struct restore {
     struct era             era;
     struct restore_member *members; /* the roots, then level by level */
     size_t                 count, root_count;
-    struct umap            positions;    /* OID -> 1 + its position in `members` */
-    bool                   is_rehearsal; /* the rows are not there, and the caller rolls back */
-    bool                   has_misfit;   /* the error is about something that an old table needs */
+    struct umap            positions;     /* OID -> 1 + its position in `members` */
+    bool                   is_rehearsal;  /* the rows are not there, and the caller rolls back */
+    bool                   is_rederiving; /* the work on rows has begun, which a rehearsal skips */
+    bool                   has_misfit;    /* the error is about something that an old table needs */
 };
 
 /* NULL: the table is no member. */
@@ -47,10 +48,10 @@ status MAY_YIELD restore_publish(struct restore *r) MUST_CHECK;
 
 /* ---- restore_guard.c: a job never undoes a later restore or schema change ---- */
 
-/* For the statement: fail the earlier jobs that have a target in common with `job`, and note the present
- * definitions of the members in the plan. */
+/* For the statement: fail the earlier jobs that have a target in common with `job`, and note the present time
+ * in the plan. */
 status MAY_YIELD restore_guard_begin(struct restore *r, const job_record *job) MUST_CHECK;
-/* For the last step. WRONG_STATE: those definitions have changed. */
+/* For the last step. WRONG_STATE: the definition of a member has changed since, even if it was changed back. */
 status MAY_YIELD restore_guard_check(struct restore *r) MUST_CHECK;
 
 /* ---- restore_family.c: parents and children of a restore in place, in the order of use ---- */

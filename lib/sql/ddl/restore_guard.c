@@ -6,6 +6,8 @@
 #include "jobs/supersede.h"
 #include "range/pb.h"
 #include "rpc/message.h"
+#include "sql/catalog/history/table_history.h"
+#include "txn/past.h"
 
 static bool has_same_target(const void *restore, const job_record *earlier)
 {
@@ -28,7 +30,7 @@ static bool has_same_target(const void *restore, const job_record *earlier)
 }
 
 /* Only of what a restore replaces: a new name, owner, grant or trigger survives it. */
-static uint64_t hash_definition(struct heap *heap, const struct table_desc *now, uint64_t seed)
+static uint64_t hash_definition(struct heap *heap, const struct table_desc *now)
 {
     SCOPED(arena) struct arena *a = arena_new(heap, NULL);
     SCOPED(buf) struct buf      stored = {.heap = heap};
@@ -49,50 +51,67 @@ static uint64_t hash_definition(struct heap *heap, const struct table_desc *now,
 
     rights_reset(&replaced, 0);
     object_encode(OBJECT_TABLE, t->oid, 1, &replaced, &stored);
-    return hash_bytes(stored.data, stored.size, seed);
+    return hash_bytes(stored.data, stored.size, 0);
 }
 
-static status take_fingerprint(const struct restore *r, enum table_hold hold, uint64_t *out)
+static status hold_members(const struct restore *r, enum table_hold hold)
 {
-    uint64_t hash = 0;
+    const struct table_desc *now;
 
-    for (size_t i = 0; i < r->count; i++) {
-        const struct table_desc *now;
-
+    for (size_t i = 0; i < r->count; i++)
         TRY_RETURN(catalog_hold_by_oid(r->d->v, r->members[i].then->oid, hold, &now));
-        if (now != NULL) /* the held version may hide indexes that are younger than the snapshot */
-            hash =
-                hash_definition(arena_heap(r->d->a), catalog_peek_table(r->d->v, now->oid), hash);
+    return STATUS_OK;
+}
+
+static status find_change(const struct restore *r, bool *has_changed)
+{
+    struct heap         *heap = arena_heap(r->d->a);
+    struct table_history h;
+
+    *has_changed = false;
+    for (size_t i = 0; i < r->count && !*has_changed; i++) {
+        TRY_RETURN(
+            catalog_table_history(r->d->v, r->d->a, r->members[i].then->oid, r->plan->began, &h));
+        for (size_t k = 1; k < h.count && !*has_changed; k++)
+            *has_changed =
+                h.versions[0] == NULL || h.versions[k] == NULL ||
+                hash_definition(heap, h.versions[k]) != hash_definition(heap, h.versions[0]);
         TRY_RETURN(sql_turn(r->d->c));
     }
-    *out = hash | 1;
     return STATUS_OK;
 }
 
 status restore_guard_begin(struct restore *r, const job_record *job)
 {
-    TRY_RETURN(job_supersede(r->d->c->env, catalog_view_txns(r->d->v), job, has_same_target, r));
-    return r->plan->schema_oid == 0 ? take_fingerprint(r, HOLD_READ, &r->plan->fingerprint)
-                                    : STATUS_OK;
+    struct txn_system *txns = catalog_view_txns(r->d->v);
+
+    TRY_RETURN(job_supersede(r->d->c->env, txns, job, has_same_target, r));
+    if (r->plan->schema_oid != 0)
+        return STATUS_OK;
+    TRY_RETURN(hold_members(r, HOLD_READ));
+    TRY_RETURN(hlc_now(txn_system_clock(txns), &r->plan->began));
+    /* The read pushes later changes above that time, also those of a node whose clock is behind. */
+    return find_change(r, &(bool){false});
 }
 
 status restore_guard_check(struct restore *r)
 {
-    uint64_t fingerprint;
+    bool has_changed;
 
-    if (r->plan->fingerprint == 0)
+    if (r->is_rehearsal || r->plan->schema_oid != 0)
         return STATUS_OK;
-    TRY_RETURN(take_fingerprint(r, HOLD_CHANGE, &fingerprint));
-    if (fingerprint == r->plan->fingerprint)
+    TRY_RETURN(hold_members(r, HOLD_CHANGE));
+    TRY_RETURN(find_change(r, &has_changed));
+    if (!has_changed)
         return STATUS_OK;
     /* A PURGE has an error of its own. */
     TRY_RETURN(erasure_check_copy(catalog_view_txns(r->d->v), r->plan->old_storage_ids, r->count,
                                   r->plan->time));
     r->has_misfit = true;
     return status_hint(
-        status_new(ST_WRONG_STATE,
-                   "table \"%s\"%s was altered, truncated or restored after this restore began",
-                   r->members[0].now->name,
-                   r->count > 1 ? " or a table that is restored with it" : ""),
+        status_new(
+            ST_WRONG_STATE,
+            "table \"%s\"%s was altered, truncated, dropped or restored after this restore began",
+            r->members[0].now->name, r->count > 1 ? " or a table that is restored with it" : ""),
         "Run RESTORE TABLE again to undo that change too.");
 }

@@ -393,6 +393,8 @@ static status advance(struct restore *r, struct job_step *step)
 {
     TRY_RETURN(catalog_view_prove(r->d->v));
     TRY_RETURN(open_past(r));
+    if (r->plan->began == 0)
+        r->plan->began = MAX(hlc_make(step->job->created_us, 0), r->plan->time);
     if (r->plan->n_table_oids == 0)
         TRY_RETURN(read_members(r, &step->job->table_oid, 1));
     else if (r->plan->has_rows)
@@ -417,18 +419,21 @@ static status revert(const struct restore *r, job_record *job)
     return history_unpin(catalog_view_txns(r->d->v), pin_holder(r->d, job));
 }
 
-/* A step has no client, so its warnings go to the job's record. */
+/* A step has no client, so its warnings go to the job's record. Those of the rehearsal are left out: the
+ * client has had them. */
 struct stepping {
     struct sql_context       c;
     struct ddl               d;
     struct recovery_warnings warnings;
+    struct restore           r;
 };
 
 static void keep_warning(struct sql_context *c, const char *severity, status st)
 {
     struct stepping *x = CONTAINER_OF(c, struct stepping, c);
 
-    if (c->frame == NULL && ddl_equal(severity, "WARNING")) /* not those of functions */
+    if (x->r.is_rederiving && c->frame == NULL &&
+        ddl_equal(severity, "WARNING")) /* not those of functions */
         recovery_warn(&x->warnings, x->d.a, status_message(st));
     st_clear(st);
 }
@@ -436,19 +441,18 @@ static void keep_warning(struct sql_context *c, const char *severity, status st)
 status restore_step(const struct ddl *d, struct job_step *step)
 {
     struct stepping  *x = ARENA_NEW(d->a, struct stepping);
-    struct restore    r = {.d = &x->d};
+    struct restore   *r = &x->r;
     ProtobufCMessage *m;
     status            st;
 
     TRY_RETURN(message_from_row(&linera__restore__restore__descriptor,
                                 pb_slice(step->job->checkpoint), "the checkpoint of a restore",
                                 d->a, &m));
-    r.plan = (restore_plan *)m;
-    *x = (struct stepping){.c = *d->c, .d = *d};
+    *x = (struct stepping){.c = *d->c, .d = *d, .r = {.d = &x->d, .plan = (restore_plan *)m}};
     x->c.notice = keep_warning;
     x->d.c = &x->c;
-    st = step->job->state == JOB_REVERTING ? revert(&r, step->job) : advance(&r, step);
-    close_past(&r);
+    st = step->job->state == JOB_REVERTING ? revert(r, step->job) : advance(r, step);
+    close_past(r);
     if (step->job->state == JOB_SUCCEEDED) {
         step->job->warnings = x->warnings.texts;
         step->job->n_warnings = x->warnings.count;

@@ -92,6 +92,17 @@ static status await_job(struct sql_session *s, uint64_t job)
     return st_ok(st) ? outcome : lost_sight(st, job);
 }
 
+/* The job has succeeded, so nothing here can fail the statement. */
+static void forward_warnings(struct sql_session *s, uint64_t id)
+{
+    job_record *job;
+    status      st = job_get(s->server->txns, id, s->scratch, &job);
+
+    for (size_t i = 0; st_ok(st) && i < job->n_warnings; i++)
+        s->context.notice(&s->context, "WARNING", status_new(ST_SUCCESS, "%s", job->warnings[i]));
+    st_clear(st);
+}
+
 /* ---- statements ---- */
 
 /* Whether a portal of this session reads the table: it needs the rows that it began with. */
@@ -319,8 +330,10 @@ status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice
 
     TRY_RETURN(check_open_portals(s, node));
     TRY_RETURN(is_alone ? run_alone(s, node, text, r) : execute(s, node, text, false, r));
-    if (r->job != 0)
+    if (r->job != 0) {
         TRY_RETURN(await_job(s, r->job));
+        forward_warnings(s, r->job);
+    }
     if (r->first_moved != 0 && is_alone)
         await_placement(s, r);
     if (r->table_with_new_terms != 0 && is_alone)
