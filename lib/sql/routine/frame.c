@@ -8,6 +8,7 @@
 #include "sql/routine/internal.h"
 #include "sql/sequence/sequence.h"
 #include "sql/types/keywords.h"
+#include "sql/types/timezone.h"
 #include "sql/types/user.h"
 #include "sql/write/trigger.h"
 #include "sql/write/trigger_batch.h"
@@ -26,6 +27,7 @@ struct outside {
     uint64_t                   generation, inner_generation;
     const char *const         *path; /* without a host */
     size_t                     path_count;
+    const struct time_zone    *time_zone; /* likewise */
 };
 
 static bool is_for_table(const struct outside *outside)
@@ -95,28 +97,67 @@ static status take_role(struct frame *f, const struct outside *outside)
 
 /* ---- settings ---- */
 
-/* The same in every session and job, and no temporary object can hide anything on it. */
-static const char *path_for_upkeep(struct frame *f, uint32_t table)
+static const char *find_path(const struct stored_settings *settings, uint32_t database,
+                             const char *otherwise)
 {
-    const struct table_desc  *t = catalog_peek_table(f->c->catalog, table);
+    for (size_t i = 0; i < settings->count; i++)
+        if (settings->items[i].database_oid == database &&
+            strcmp(settings->items[i].name, "search_path") == 0)
+            return settings->items[i].value;
+    return otherwise;
+}
+
+/* The path with which the owner's sessions begin, if one is stored. That of the database counts only if
+ * the database's owner, who can set it, gains no rights by it. */
+static const char *stored_path(struct catalog_view *v, uint32_t owner)
+{
+    const struct database_desc *database = catalog_own_database(v);
+    const struct role_desc     *role = catalog_peek_role(v, owner);
+    const char                 *path;
+
+    if (database == NULL || role == NULL)
+        return "";
+    path = find_path(&database->settings, 0, "");
+    if (path[0] != '\0' && !access_has_role(v, database->owner_oid, owner))
+        path = "";
+    return find_path(&role->settings, database->oid, find_path(&role->settings, 0, path));
+}
+
+static void append_schema(struct buf *path, const char *name)
+{
+    reg_quote_identifier(slice_cstr(name), path);
+    buf_append_cstr(path, ", ");
+}
+
+/* The same in every session and job, and no temporary object can hide anything on it. */
+static const char *path_for_upkeep(struct frame *f, struct upkeep upkeep)
+{
+    enum { FIXED_NAMES = 5 };
+    const struct table_desc  *t = catalog_peek_table(f->c->catalog, upkeep.table);
     const struct schema_desc *schema =
         t != NULL ? catalog_peek_schema(f->c->catalog, t->schema_oid) : NULL;
     SCOPED(buf) struct buf path = {.heap = arena_heap(f->arena)};
+    const char            *names[PATH_MAX_NAMES - FIXED_NAMES];
+    size_t                 count = split_identifiers(
+                        arena_strdup(f->arena, stored_path(f->c->catalog, upkeep.owner)), names, ARRAY_LEN(names));
+    bool adds_schema = schema != NULL && !schema->is_temporary;
 
-    buf_append_cstr(&path, "pg_catalog, ");
-    if (schema != NULL && !schema->is_temporary) {
-        reg_quote_identifier(slice_cstr(schema->name), &path);
-        buf_append_cstr(&path, ", ");
-    }
+    for (size_t i = 0; i < count && adds_schema; i++)
+        adds_schema = strcmp(names[i], schema->name) != 0 && strcmp(schema->name, "public") != 0;
+    append_schema(&path, "pg_catalog");
+    if (adds_schema)
+        append_schema(&path, schema->name);
+    for (size_t i = 0; i < count; i++)
+        if (names[i][0] != '\0' && strncmp(names[i], "pg_", strlen("pg_")) != 0)
+            append_schema(&path, names[i]);
     buf_append_cstr(&path, "public, pg_temp");
     return arena_cstr(f->arena, buf_slice(&path));
 }
 
 static bool changes_values(const char *name)
 {
-    static const char *const names[] = {
-        "TimeZone", "DateStyle",          "IntervalStyle",        "bytea_output",
-        "role",     "extra_float_digits", "session_authorization"};
+    static const char *const names[] = {"DateStyle", "IntervalStyle",      "bytea_output",
+                                        "role",      "extra_float_digits", "session_authorization"};
 
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
         if (strcmp(name, names[i]) == 0)
@@ -127,12 +168,15 @@ static bool changes_values(const char *name)
 static status set_without_host(struct frame *f, const struct stored_setting *list, size_t count,
                                struct outside *outside)
 {
-    const char  *path = NULL;
-    const char **names = ARENA_ARRAY(f->arena, const char *, PATH_MAX_NAMES);
+    const char             *path = NULL;
+    const struct time_zone *zone = f->c->settings.time_zone;
+    const char            **names = ARENA_ARRAY(f->arena, const char *, PATH_MAX_NAMES);
 
     for (size_t i = 0; i < count; i++) {
         if (strcmp(list[i].name, "search_path") == 0)
             path = list[i].value;
+        else if (strcmp(list[i].name, "TimeZone") == 0)
+            TRY_RETURN(time_zone_find(f->c->time_zones, slice_cstr(list[i].value), &zone));
         else if (changes_values(list[i].name))
             return status_hint(
                 status_new(ST_FEATURE_NOT_SUPPORTED,
@@ -140,6 +184,8 @@ static status set_without_host(struct frame *f, const struct stored_setting *lis
                            f->routine->signature, list[i].name),
                 "Run the statement between BEGIN and COMMIT, so that it needs no job.");
     }
+    outside->time_zone = f->c->settings.time_zone;
+    f->c->settings.time_zone = zone;
     outside->path = catalog_view_search_path(f->c->catalog, &outside->path_count);
     if (path == NULL)
         return STATUS_OK;
@@ -175,8 +221,7 @@ static status take_settings(struct frame *f, struct outside *outside)
 
     if (is_for_table(outside)) {
         list = ARENA_ARRAY(f->arena, struct stored_setting, ++count);
-        list[0] =
-            (struct stored_setting){0, "search_path", path_for_upkeep(f, outside->upkeep.table)};
+        list[0] = (struct stored_setting){0, "search_path", path_for_upkeep(f, outside->upkeep)};
         memcpy(list + 1, d->settings, d->setting_count * sizeof *list);
     }
     if (count == 0)
@@ -194,10 +239,12 @@ static void restore_settings(struct frame *f, const struct outside *outside, boo
     struct sql_context *c = f->c;
     bool                has_changed = c->settings.generation != outside->inner_generation;
 
-    if (c->host != NULL)
+    if (c->host != NULL) {
         c->host->restore_settings(c, &outside->settings, has_succeeded && !is_for_table(outside));
-    else
+    } else {
         catalog_view_set_search_path(c->catalog, outside->path, outside->path_count);
+        c->settings.time_zone = outside->time_zone;
+    }
     if (has_changed) /* the numbers behind its own are used up */
         f->routine->private->outer_generation = 0;
     c->settings.generation = outside->generation + has_changed;
