@@ -77,6 +77,78 @@ END
     admin range check
 }
 
+@test "derived values follow whatever a function finds by name" {
+    local bodies=('overloaded(i)' 'sqrt(i)' '(row(i, 2)::pair).x' '(select n from direct)' 'through_view()' 'a.helper(i)'
+        'cardinality(enum_range(null::size))' '(row(i, 2)::template).x') n columns='' indexes='' queries='' expected=''
+    q "$(define overloaded 1); create function overloaded(bigint) returns int return 2; $(define sqrt 7); create type pair as (x int, y int);
+        create view direct as select 1 n; $(define behind 1); create view indirect as select behind(0) n;
+        create function through_view() returns int return (table indirect); create schema a; create schema b; $(define a.helper 1);
+        $(define b.helper 2); create type size as enum ('s'); create table template (x int, y int)"
+    for n in "${!bodies[@]}"; do
+        q "$(define "f$n" "${bodies[n]}")"
+        columns+=", g$n int generated always as (f$n(k)) stored" indexes+="; create index on indexed (f$n(k))"
+        queries+="select k from indexed where f$n(k) = 2 ;; " expected+=' 4'
+    done
+    q "create table indexed as select 4 k$indexes"
+    remember "create table @ (k int$columns); insert into @ values (4)"
+    q "drop table indexed; drop function overloaded(int); alter function sqrt(int) rename to seven; drop type pair; create type pair as (y int, x int);
+        create or replace view direct as select 2 n; $(define behind 2); alter schema a rename to c; alter schema b rename to a;
+        alter type size add value 'm'; alter table template rename x to z; alter table template rename y to x"
+    answers <<<"undrop table indexed ;; ${queries% ;; } =>$expected"
+    every_route_gives 'table @ => 4|2|2|2|2|2|2|2|2'
+}
+
+@test "they follow a cast that has been dropped" {
+    q "create type size as enum ('s'); create function long_name(size) returns text return 'small'; create cast (size as text) with function long_name;
+        $(define f "length('s'::size::text)")"
+    remember 'create table @ (a int, b int generated always as (f(a)) stored); insert into @ values (1)'
+    q 'drop cast (size as text)'
+    every_route_gives 'select b from @ => 1'
+}
+
+@test "UNDROP SCHEMA follows a function that the transaction of the DROP has replaced" {
+    q "create schema s; $(define s.f i); create table s.t as select 1 a; create index on s.t (s.f(a))"
+    q "$(define s.f -i); drop schema s cascade"
+    answers <<<'undrop schema s ;; select a from s.t where s.f(a) = -1 => 1'
+}
+
+@test "unrelated changes keep the values and checks that were computed from older rows of another table" {
+    q "create table factor as select 1 n; $(define f '(select i * factor.n from factor)')"
+    remember 'create table @ (a int check (f(a) = 1), b int generated always as (f(a)) stored); insert into @ values (1)'
+    q "update factor set n = 2; alter table factor add m int; alter function f cost 1; $(define g i)"
+    every_route_gives 'select b from @ => 1'
+}
+
+@test "a renamed label enforces no constraint that is NOT VALID, and reads no value from its text" {
+    q "create type size as enum ('s', 'm'); create domain large as size; create type entry as (s large, p regproc)"
+    remember "create table @ (a large, b entry); insert into @ values ('s', ('m', 'abs(int)'::regprocedure))"
+    q "alter domain large add check (value <> 's') not valid; alter type size rename value 'm' to 'l'"
+    answers <<<"undrop table dropped ;; restore table t to system time $THEN ;; select a, (b).s from t union all select a, (b).s from dropped => s|l s|l"
+}
+
+@test "functions run with the stored search path, and with their own time zone" {
+    local zoned="alter function public.f set timezone = 'Asia/Tokyo'" body="helper(i) + extract(hour from timestamptz 'epoch')"
+    q 'create schema app; alter database postgres set search_path = app, public'
+    q "$(define public.helper -i); $(define app.helper i); $(define public.f "$body"); $zoned"
+    remember 'create table public.@ (a int, b int generated always as (f(a)) stored); insert into @ values (1); create index on @ (f(a))'
+    q "$(define app.helper '2 * i')"
+    every_route_gives 'select b from @ where f(a) = 11 => 11'
+}
+
+@test "the owner of a database cannot choose the functions that run as a stronger role" {
+    q "create role weak; alter database postgres owner to weak; create schema s; create schema other; $(define s.helper i); $(define other.helper '1 / 0');
+        $(define s.f 'helper(i)'); create table s.t as select 1 a; alter database postgres set search_path = other, s"
+    answers <<<'create index on s.t (s.f(a)) ;; alter database postgres owner to postgres ;; reindex table s.t => 22012'
+}
+
+@test "a function that only its callers can resolve gives a warning, and the rows come back" {
+    q "create schema app; $(define app.helper i); $(define f 'helper(i)')"
+    remember 'set search_path = public, app; create table @ (a int check (f(a) > 0), b int generated always as (f(a)) stored); insert into @ values (1)'
+    q "create schema tenant; $(define tenant.helper i)"
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'old generated values'*'not validated'* ]]
+    every_route_gives 'table @ => 1|1'
+}
+
 @test "a restore to a time between a change and its REINDEX keeps the index right" {
     q "$(define f i); create table t as select 1 a; create index on t (f(a)); $(define f -i)"
     answers <<<"reindex table t ;; restore table t to system time $(now) ;; select a from t where f(a) = -1 => 1"
@@ -133,7 +205,7 @@ refused_until_defined_again() {
         create index on t (f(a)); insert into t values (1)"
     q 'drop table t, factor'
     [[ $(q 'undrop table t' 2>&1) == *'keeps its old entries'* ]]
-    q "restore table t to system time $(now)"
+    [[ $(q "restore table t to system time $(now)" 2>&1) == *'keeps its old entries'* ]]
     admin job show "$(q "select id from linera_catalog.jobs where kind = 'restore'")" --format json | grep -F 'keeps its old entries'
     answers <<<'undrop table factor ;; select a from t where f(a) = 1 => 1'
 }

@@ -1,9 +1,14 @@
 /* CREATE DOMAIN and ALTER DOMAIN. eval/domain.c enforces the constraints. */
+#include "sql/ddl/domain.h"
+
 #include "base/sort.h"
+#include "sql/bind/collate.h"
 #include "sql/catalog/standard_domains.h"
-#include "sql/ddl/named.h"
 #include "sql/eval/eval.h"
 #include "sql/table/table.h"
+#include "sql/types/array.h"
+#include "sql/types/range.h"
+#include "sql/types/record.h"
 
 #define CONSTRAINT(kind) PG_QUERY__CONSTR_TYPE__CONSTR_##kind
 
@@ -192,33 +197,13 @@ status ddl_create_domain(const struct ddl *d, const PgQuery__CreateDomainStmt *s
 /* ---- a new constraint and the values that are stored ---- */
 
 struct validation {
+    const struct ddl        *d;
+    uint32_t                 domain;
     struct eval             *check; /* NULL: NOT NULL */
     const struct table_desc *table;
     bool                    *wanted; /* by column number - 1 */
+    bool                     is_violated;
 };
-
-static status validate_row(void *arg, const struct table_row *row, struct arena *a)
-{
-    const struct validation *v = arg;
-
-    for (size_t i = 0; i < v->table->column_count; i++) {
-        struct eval_row value = {.values = &row->values[i], .nulls = &row->nulls[i]};
-        datum           holds = {.b = !row->nulls[i]};
-        bool            is_unknown = false;
-        const char     *column = v->table->columns[i].name;
-
-        if (v->wanted[i] && v->check != NULL)
-            TRY_RETURN(eval_one(v->check, &value, a, &holds, &is_unknown));
-        if (!v->wanted[i] || is_unknown || holds.b)
-            continue;
-        return status_object_names(
-            status_new(v->check != NULL ? ST_CHECK_VIOLATION : ST_NOT_NULL_VIOLATION,
-                       "column \"%s\" of table \"%s\" contains %s", column, v->table->name,
-                       v->check != NULL ? "values that violate the new constraint" : "null values"),
-            NULL, v->table->name, column, NULL, NULL);
-    }
-    return STATUS_OK;
-}
 
 static bool is_domain_over(const struct ddl *d, uint32_t type, uint32_t domain)
 {
@@ -228,6 +213,127 @@ static bool is_domain_over(const struct ddl *d, uint32_t type, uint32_t domain)
            n->type.kind == TYPE_DOMAIN)
         type = n->type.over;
     return type == domain;
+}
+
+static status validate_parts(struct validation *v, struct arena *a, const struct type *t,
+                             datum value);
+
+static status validate_value(struct validation *v, struct arena *a, uint32_t type, datum value,
+                             bool null)
+{
+    datum holds = {.b = !null};
+    bool  is_unknown = false;
+
+    TRY_RETURN(sql_turn(v->d->c));
+    if (!is_domain_over(v->d, type, v->domain))
+        return null || !type_oid_is_user(type)
+                   ? STATUS_OK
+                   : validate_parts(v, a, type_base(type_by_oid(type)), value);
+    if (v->check != NULL)
+        TRY_RETURN(eval_one(v->check, &(struct eval_row){.values = &value, .nulls = &null}, a,
+                            &holds, &is_unknown));
+    v->is_violated |= !is_unknown && !holds.b;
+    return STATUS_OK;
+}
+
+static status validate_parts(struct validation *v, struct arena *a, const struct type *t,
+                             datum value)
+{
+    datum part = {0};
+    bool  null;
+
+    TRY_RETURN(sql_check_stack(v->d->c));
+    if (t->element_oid != 0) {
+        struct array_view array;
+
+        TRY_RETURN(array_open(value.s, &array));
+        while (array_next(&array, &part, &null))
+            TRY_RETURN(validate_value(v, a, t->element_oid, part, null));
+    } else if (t->subtype_oid != 0) {
+        struct range_span span;
+
+        for (struct range_view range = range_open(value); range_next(&range, &span);) {
+            if (cut_is_finite(&span.lower))
+                TRY_RETURN(validate_value(v, a, t->subtype_oid, span.lower.value, false));
+            if (cut_is_finite(&span.upper))
+                TRY_RETURN(validate_value(v, a, t->subtype_oid, span.upper.value, false));
+        }
+    } else if (type_is_record(t->oid)) {
+        const struct record_shape *shape;
+        const struct type         *stored;
+        struct record_view         record;
+
+        TRY_RETURN(record_shape_of(v->d->c, a, t->oid, &shape));
+        TRY_RETURN(record_open(value.s, &record));
+        for (size_t i = 0; i < shape->count && record_next(&record, &stored, &part, &null); i++)
+            if (type_base_oid(stored->oid) == type_base_oid(shape->types[i]))
+                TRY_RETURN(validate_value(v, a, shape->types[i], part, null));
+    }
+    return STATUS_OK;
+}
+
+static status validate_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct validation *v = arg;
+
+    for (size_t i = 0; i < v->table->column_count; i++) {
+        const struct column_desc *c = &v->table->columns[i];
+
+        if (v->wanted[i])
+            TRY_RETURN(validate_value(v, a, c->type, row->values[i], row->nulls[i]));
+        if (!v->is_violated)
+            continue;
+        return status_object_names(
+            status_new(v->check != NULL ? ST_CHECK_VIOLATION : ST_NOT_NULL_VIOLATION,
+                       "column \"%s\" of table \"%s\" contains %s", c->name, v->table->name,
+                       v->check != NULL ? "values that violate the new constraint" : "null values"),
+            NULL, v->table->name, c->name, NULL, NULL);
+    }
+    return STATUS_OK;
+}
+
+static status validate_rows(struct validation *v)
+{
+    struct table *table;
+
+    TRY_RETURN(ddl_open_table(v->d, v->table, &table));
+    status st = table_catch_up(table);
+
+    if (st_ok(st))
+        st = table_read_piece(table, &(struct table_piece){0}, v->wanted, validate_row, v);
+    table_close(table);
+    return st;
+}
+
+/* `check` NULL: NOT NULL. */
+static status validation_init(struct validation *v, const struct ddl *d, const struct named_desc *n,
+                              const char *check)
+{
+    const struct table_desc *value = domain_as_table(d->a, n);
+    struct eval_context     *context = ARENA_NEW(d->a, struct eval_context);
+    struct expr             *e;
+
+    *v = (struct validation){.d = d, .domain = n->oid};
+    if (check == NULL)
+        return STATUS_OK;
+    *context = (struct eval_context){.c = d->c, .arena = d->a, .batch_rows = 1};
+    TRY_RETURN(bind_expression_text(d->c, d->a, check, value, OID_BOOL, -1, &e));
+    TRY_RETURN(collate_expression(d->c, d->a, e));
+    expr_over_row(d->a, value, &e);
+    return eval_compile(context, e, &v->check);
+}
+
+status domain_validate_table(const struct ddl *d, const struct named_desc *domain,
+                             const char *check, const struct table_desc *t)
+{
+    struct validation v;
+
+    TRY_RETURN(validation_init(&v, d, domain, check));
+    v.table = t;
+    v.wanted = ARENA_ARRAY(d->a, bool, t->column_count);
+    for (size_t i = 0; i < t->column_count; i++)
+        v.wanted[i] = !t->columns[i].dropped && type_contains(d, t->columns[i].type, domain->oid);
+    return validate_rows(&v);
 }
 
 /* v->wanted stays NULL when no column is of the domain. As in PostgreSQL, values inside of other
@@ -255,23 +361,12 @@ static status find_columns(const struct ddl *d, const struct named_desc *n, stru
 /* Writers wait until the commit, and then see the new constraint. */
 static status validate_table(const struct ddl *d, const struct named_desc *n, struct validation *v)
 {
-    struct table_piece all = {0};
-    struct table      *table;
-    status             st;
-
     TRY_RETURN(find_columns(d, n, v));
     if (v->wanted == NULL)
         return STATUS_OK;
     TRY_RETURN(catalog_hold_by_oid(d->v, v->table->oid, HOLD_EXTEND, &v->table));
     TRY_RETURN(find_columns(d, n, v));
-    if (v->wanted == NULL)
-        return STATUS_OK;
-    TRY_RETURN(ddl_open_table(d, v->table, &table));
-    st = table_catch_up(table);
-    if (st_ok(st))
-        st = table_read_piece(table, &all, v->wanted, validate_row, v);
-    table_close(table);
-    return st;
+    return v->wanted != NULL ? validate_rows(v) : STATUS_OK;
 }
 
 /* A new column may be of a domain over this one, and holds only that. So hold all of those. */
@@ -288,17 +383,10 @@ static status hold_types_over(const struct ddl *d, uint32_t domain)
 /* `check` NULL: NOT NULL. */
 static status validate(const struct ddl *d, const struct named_desc *n, const char *check)
 {
-    const struct table_desc *value = domain_as_table(d->a, n);
-    struct eval_context      context = {.c = d->c, .arena = d->a, .batch_rows = 1};
-    struct validation        v = {0};
-    struct expr             *e;
-    struct descriptors       users;
+    struct validation  v;
+    struct descriptors users;
 
-    if (check != NULL) {
-        TRY_RETURN(bind_expression_text(d->c, d->a, check, value, OID_BOOL, -1, &e));
-        expr_over_row(d->a, value, &e);
-        TRY_RETURN(eval_compile(&context, e, &v.check));
-    }
+    TRY_RETURN(validation_init(&v, d, n, check));
     TRY_RETURN(hold_types_over(d, n->oid));
     users = catalog_all_users_of(d->v, d->a, n->oid);
     for (size_t i = 0; i < users.table_count; i++) {

@@ -7,16 +7,37 @@
 #include "sql/ddl/routine_body.h"
 #include "sql/search/objects.h"
 
+const char *drift_name(struct descriptor x)
+{
+    return x.kind == OBJECT_TABLE         ? x.table->name
+           : object_kind_is_named(x.kind) ? x.named->name
+                                          : NULL;
+}
+
+static bool is_table_or_sequence(struct descriptor x)
+{
+    return x.kind == OBJECT_TABLE &&
+           (x.table->kind == RELATION_TABLE || x.table->kind == RELATION_SEQUENCE);
+}
+
 /* ---- comparing ---- */
 
 /* Without what cannot change a result. */
 static void encode_meaning(const struct named_desc *n, struct buf *out)
 {
-    struct named_desc bare = *n;
+    struct named_desc   bare = *n;
+    struct routine_desc routine;
 
     bare.owner_oid = 0;
     bare.comment = NULL;
     bare.acl = NULL;
+    if (n->kind == OBJECT_ROUTINE) {
+        routine = *n->routine;
+        routine.cost = routine.rows = 0;
+        routine.parallel = 'u';
+        routine.is_leakproof = false;
+        bare.routine = &routine;
+    }
     object_encode(n->kind, n->oid, 1, &bare, out);
 }
 
@@ -31,24 +52,43 @@ static bool has_renamed_label(const struct type_desc *old, const struct type_des
     return kept < old->label_count;
 }
 
+static bool is_same_field(const struct column_desc *x, const struct column_desc *y)
+{
+    return ddl_equal(x->name, y->name) && x->type == y->type && x->typmod == y->typmod &&
+           x->collation == y->collation;
+}
+
 static bool has_other_fields(const struct table_desc *old, const struct table_desc *now)
 {
     for (size_t i = 0; i < now->column_count; i++)
-        if (i < old->column_count ? !ddl_equal(old->columns[i].name, now->columns[i].name)
+        if (i < old->column_count ? !is_same_field(&old->columns[i], &now->columns[i])
                                   : !now->columns[i].dropped)
             return true;
     return false;
 }
 
-static bool differs(struct heap *heap, struct descriptor old, struct descriptor now)
+static bool has_other_query(const struct table_desc *old, const struct table_desc *now)
+{
+    if (old->kind != now->kind || old->depends_count != now->depends_count)
+        return true;
+    for (size_t i = 0; i < now->depends_count; i++)
+        if (old->depends[i].table_oid != now->depends[i].table_oid)
+            return true;
+    return !ddl_equal(old->view_text, now->view_text);
+}
+
+/* A routine can observe all of a type. An expression sees only the names of its labels. */
+static bool differs(struct heap *heap, struct descriptor old, struct descriptor now,
+                    bool is_for_routine)
 {
     SCOPED(buf) struct buf x = {.heap = heap}, y = {.heap = heap};
 
-    if (now.kind == OBJECT_TABLE) /* a copy of a table has no old version */
-        return old.any != NULL && has_other_fields(old.table, now.table);
-    if (old.any == NULL)
-        return true;
-    if (now.kind == OBJECT_TYPE)
+    if (old.any == NULL) /* a copy of a table has no old version */
+        return !is_table_or_sequence(now);
+    if (now.kind == OBJECT_TABLE)
+        return has_other_fields(old.table, now.table) ||
+               (now.table->kind == RELATION_VIEW && has_other_query(old.table, now.table));
+    if (now.kind == OBJECT_TYPE && !is_for_routine)
         return has_renamed_label(&old.named->type, &now.named->type);
     encode_meaning(old.named, &x);
     encode_meaning(now.named, &y);
@@ -64,6 +104,7 @@ struct walk {
     uint32_t            *open;
     size_t               count, capacity;
     enum drift           drift;
+    bool                 has_met_routine;
 };
 
 /* A value of one of these two built-in types may name any text search object. */
@@ -80,44 +121,121 @@ static void reach(struct walk *w, uint32_t oid)
     w->open[w->count++] = oid % OID_ARRAY_OFFSET;
 }
 
-/* Whether `n` may serve the object `oid` without a recorded dependency. `routine` is NULL unless that
+/* Of a relation that is only read, the rows matter. They are no definition, unless it is a view. */
+static void reach_views(struct walk *w, const struct relation_dependency *reads, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct table_desc *t = catalog_peek_table(w->s->d->v, reads[i].table_oid);
+
+        if (t != NULL && t->kind == RELATION_VIEW)
+            reach(w, t->oid);
+        w->drift = MAX(w->drift, DRIFT_UNKNOWN);
+    }
+}
+
+static bool may_read_relations(const struct routine_desc *r)
+{
+    return routine_body_mentions(r, "execute") || routine_body_mentions(r, "table") ||
+           (routine_body_mentions(r, "from") &&
+            (routine_body_mentions(r, "select") || routine_body_mentions(r, "perform")));
+}
+
+/* Whether the body may use the definition of the object. For a table that means its row type. */
+static bool may_use(const struct routine_desc *r, const char *name, bool is_table)
+{
+    return is_table ? routine_body_mentions_type(r, name) : routine_body_mentions(r, name);
+}
+
+/* Whether `x` may serve the object `oid` without a recorded dependency. `routine` is NULL unless that
  * object is one. */
-static bool serves(const struct named_desc *n, uint32_t oid, const struct routine_desc *routine)
+static bool serves(struct descriptor x, uint32_t oid, const struct routine_desc *routine)
 {
     if (!type_oid_is_user(oid))
-        return n->kind == OBJECT_SEARCH_CONFIG || n->kind == OBJECT_SEARCH_DICTIONARY;
-    if (n->kind != OBJECT_CAST)
-        return routine != NULL && routine_body_mentions(routine, n->name);
+        return x.kind == OBJECT_SEARCH_CONFIG || x.kind == OBJECT_SEARCH_DICTIONARY;
+    if (x.kind != OBJECT_CAST)
+        return routine != NULL && drift_name(x) != NULL &&
+               may_use(routine, drift_name(x), is_table_or_sequence(x));
+    const struct cast_desc *cast = x.named->cast;
+
     if (routine != NULL)
-        return !type_oid_is_user(n->cast->source_type) && !type_oid_is_user(n->cast->target_type);
-    return n->cast->source_type % OID_ARRAY_OFFSET == oid ||
-           n->cast->target_type % OID_ARRAY_OFFSET == oid;
+        return !type_oid_is_user(cast->source_type) && !type_oid_is_user(cast->target_type);
+    return cast->source_type % OID_ARRAY_OFFSET == oid ||
+           cast->target_type % OID_ARRAY_OFFSET == oid;
 }
 
 static status reach_unrecorded(struct walk *w, uint32_t oid, const struct routine_desc *routine)
 {
     struct drift_survey *s = w->s;
 
-    if (s->named == NULL)
-        TRY_RETURN(catalog_list_named(s->d->v, s->d->a, 0, &s->named, &s->named_count));
-    for (size_t i = 0; i < s->named_count; i++) {
+    if (!s->has_objects)
+        s->objects = catalog_list_contents(s->d->v, s->d->a, &s->object_count);
+    s->has_objects = true;
+    for (size_t i = 0; i < s->object_count; i++) {
         TRY_RETURN(sql_turn(s->d->c));
-        if (!serves(s->named[i], oid, routine))
-            continue;
-        reach(w, s->named[i]->oid);
-        if (routine != NULL) /* the name may have meant another object */
+        if (serves(s->objects[i], oid, routine))
+            reach(w, s->objects[i].oid);
+        if (routine != NULL && s->objects[i].kind == OBJECT_TABLE &&
+            routine_body_mentions(routine, s->objects[i].table->name) &&
+            routine_body_mentions(routine, "from"))
             w->drift = MAX(w->drift, DRIFT_UNKNOWN);
     }
     return STATUS_OK;
 }
 
-static bool may_read_relations(const struct routine_desc *r)
+struct lost_name {
+    const char *name; /* NULL: a cast or an extension, which a body uses without naming it */
+    bool        is_table;
+};
+
+static void add_lost_name(void *survey, struct descriptor old)
 {
+    struct drift_survey *s = survey;
+    bool                 is_unnamed = old.kind == OBJECT_CAST || old.kind == OBJECT_EXTENSION;
+
+    ARENA_GROW(s->d->a, s->lost_names, s->lost_count, s->lost_capacity);
+    s->lost_names[s->lost_count++] = (struct lost_name){
+        is_unnamed ? NULL : arena_strdup(s->d->a, drift_name(old)), is_table_or_sequence(old)};
+}
+
+/* A name in the body may have meant an object that the walk through today's catalog cannot reach. */
+static status search_lost_names(struct walk *w, const struct routine_desc *r)
+{
+    struct drift_survey *s = w->s;
+
+    if (!s->has_lost_names)
+        TRY_RETURN(s->old.list_lost_names(s->d, s->old.arg, add_lost_name, s));
+    s->has_lost_names = true;
+    for (size_t i = 0; i < s->lost_count; i++) {
+        const struct lost_name *lost = &s->lost_names[i];
+
+        TRY_RETURN(sql_turn(s->d->c));
+        if (lost->name == NULL || may_use(r, lost->name, lost->is_table))
+            w->drift = DRIFT_FOUND;
+    }
+    return STATUS_OK;
+}
+
+static status follow_routine(struct walk *w, const struct routine_desc *r)
+{
+    w->has_met_routine = true;
     for (size_t i = 0; i < r->statement_count; i++)
-        if (r->statements[i].depends_count > 0)
-            return true;
-    return routine_body_mentions(r, "execute") || routine_body_mentions(r, "table") ||
-           (routine_body_mentions(r, "select") && routine_body_mentions(r, "from"));
+        reach_views(w, r->statements[i].depends, r->statements[i].depends_count);
+    if (may_read_relations(r))
+        w->drift = MAX(w->drift, DRIFT_UNKNOWN);
+    return given(r->body) ? search_lost_names(w, r) : STATUS_OK;
+}
+
+static void follow_relation(struct walk *w, const struct table_desc *t)
+{
+    uint32_t oid;
+
+    for (size_t i = 0; i < t->column_count; i++)
+        reach(w, t->columns[i].type);
+    if (t->kind != RELATION_VIEW)
+        return;
+    for (const char *at = t->view_text; (oid = stored_text_next_object(&at)) != 0;)
+        reach(w, oid);
+    reach_views(w, t->depends, t->depends_count);
 }
 
 static void follow_named(struct walk *w, const struct named_desc *n)
@@ -131,8 +249,6 @@ static void follow_named(struct walk *w, const struct named_desc *n)
         reach(w, mapping.dictionary);
     if (n->kind != OBJECT_TYPE && n->kind != OBJECT_COLLATION)
         w->drift = MAX(w->drift, DRIFT_NONE);
-    if (n->kind == OBJECT_ROUTINE && may_read_relations(n->routine))
-        w->drift = MAX(w->drift, DRIFT_UNKNOWN);
 }
 
 static status visit(struct walk *w, uint32_t oid)
@@ -146,12 +262,14 @@ static status visit(struct walk *w, uint32_t oid)
     if (now.any == NULL || now.kind == OBJECT_EXTENSION)
         return STATUS_OK;
     TRY_RETURN(s->old.find(s->d, s->old.arg, now, &old));
-    if (differs(arena_heap(w->a), old, now))
+    if (differs(arena_heap(w->a), old, now, w->has_met_routine))
         w->drift = DRIFT_FOUND;
     if (n != NULL)
         follow_named(w, n);
-    for (size_t i = 0; n == NULL && i < now.table->column_count; i++)
-        reach(w, now.table->columns[i].type);
+    else
+        follow_relation(w, now.table);
+    if (n != NULL && n->kind == OBJECT_ROUTINE)
+        TRY_RETURN(follow_routine(w, n->routine));
     return reach_unrecorded(w, oid, n != NULL ? n->routine : NULL);
 }
 

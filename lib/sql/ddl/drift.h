@@ -9,7 +9,7 @@
 enum drift {
     DRIFT_IMPOSSIBLE, /* it uses no routine, operator or text search object of a user */
     DRIFT_NONE,       /* it does, and their definitions are the same */
-    DRIFT_UNKNOWN,    /* likewise, but a routine reads relations or finds objects by name */
+    DRIFT_UNKNOWN,    /* likewise, but a routine reads relations */
     DRIFT_FOUND,      /* a definition has changed */
 };
 
@@ -17,9 +17,15 @@ struct drift_survey {
     const struct ddl  *d;
     struct old_catalog old;
     struct umap        verdicts; /* OID -> 1 + enum drift; the caller initializes and frees it */
-    const struct named_desc **named; /* all of the database; NULL: not listed yet */
-    size_t                    named_count;
+    /* Listed on first use: the objects of the database, and the names that old objects have lost. */
+    bool               has_objects, has_lost_names;
+    struct descriptor *objects;
+    struct lost_name  *lost_names;
+    size_t             object_count, lost_count, lost_capacity;
 };
+
+/* NULL unless it is a relation or a named object. */
+const char *drift_name(struct descriptor x);
 
 /* Both raise *drift. The first takes a type or a named object of today, with all that it uses. The
  * second takes a stored expression (NULL: none) over `t`. */

@@ -4,10 +4,11 @@
 #include "sql/bind/partition_bound.h"
 #include "sql/catalog/storage_ids.h"
 #include "sql/catalog/types.h"
+#include "sql/ddl/domain.h"
 #include "sql/ddl/drift.h"
 #include "sql/ddl/hierarchy.h"
 #include "sql/ddl/index.h"
-#include "sql/types/keywords.h"
+#include "sql/ddl/undrop.h"
 
 struct rederiving {
     const struct ddl   *d;
@@ -16,22 +17,86 @@ struct rederiving {
     enum drift          rebuilds_from;
 };
 
+/* ---- the old catalog in history ---- */
+
+/* The committed version: era_get() would include what the transaction of a DROP has changed. */
 static status find_in_era(const struct ddl *d, void *era, struct descriptor now,
                           struct descriptor *out)
 {
-    return era_get(d, era, now.kind, now.oid, out);
+    return catalog_read(d->v, ((struct era *)era)->reader, now.kind, now.oid, out);
+}
+
+static const char *schema_name(const struct catalog_view *v, struct descriptor x)
+{
+    const struct schema_desc *schema = catalog_peek_schema(v, descriptor_schema(x));
+
+    return schema != NULL ? schema->name : "";
+}
+
+static bool has_kept_name(const struct ddl *d, const struct catalog_view *past,
+                          struct descriptor old)
+{
+    struct descriptor now = catalog_peek(d->v, old.kind, old.oid);
+
+    return now.any != NULL && ddl_equal(drift_name(old), drift_name(now)) &&
+           ddl_equal(schema_name(past, old), schema_name(d->v, now));
+}
+
+static status list_lost_in_era(const struct ddl *d, void *era, old_name_fn *fn, void *ctx)
+{
+    struct catalog_view *past;
+    size_t               count;
+
+    TRY_RETURN(catalog_view_open(catalog_view_catalog(d->v), ((struct era *)era)->reader,
+                                 catalog_view_database(d->v), &past));
+    const struct descriptor *all = catalog_list_contents(past, d->a, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (drift_name(all[i]) != NULL && !has_kept_name(d, past, all[i]))
+            fn(ctx, all[i]);
+    catalog_view_close(past);
+    return STATUS_OK;
 }
 
 struct old_catalog old_catalog_of_era(struct era *e)
 {
-    return (struct old_catalog){find_in_era, e};
+    return (struct old_catalog){find_in_era, list_lost_in_era, e};
 }
+
+/* ---- functions that fail ---- */
 
 /* Whether an expression or a constraint has failed, rather than the cluster. */
 static bool is_about_rows(status st)
 {
     return !st_ok(st) && !job_error_may_pass(st) && strchr("5X", status_sqlstate(st)[0]) == NULL;
 }
+
+/* A body names something that is dropped, or that only its callers have on their search path. */
+static bool is_unresolved_name(status st)
+{
+    return status_code(st) == ST_UNDEFINED_FUNCTION || status_code(st) == ST_UNDEFINED_TABLE ||
+           status_code(st) == ST_UNDEFINED_OBJECT || status_code(st) == ST_UNDEFINED_SCHEMA;
+}
+
+/* End the savepoint `start` of a step whose result is `st`. A function that cannot run says nothing about
+ * the rows, and must not keep them from coming back: it may read a table that is restored next. So the step
+ * is undone with a warning, which begins with `outcome`. Without a changed definition, that holds for any
+ * error of a function. */
+static status end_step(const struct ddl *d, txn_savepoint_id start, status st, enum drift drift,
+                       const char *outcome)
+{
+    if (drift == DRIFT_FOUND ? is_unresolved_name(st)
+                             : is_about_rows(st) && status_code(st) != ST_UNIQUE_VIOLATION &&
+                                   status_code(st) != ST_EXCLUSION_VIOLATION) {
+        ddl_warning(d, status_new(ST_SUCCESS, "%s: a function that it uses fails with SQLSTATE %s",
+                                  outcome, status_sqlstate(st)));
+        st_clear(st);
+        st = txn_rollback_to(d->c->txn, start);
+    }
+    return st_ok(st) ? txn_release(d->c->txn, start) : st;
+}
+
+/* ---- shared by the steps ---- */
 
 static const struct table_desc *pin_parent(const struct ddl *d, const struct table_desc *t)
 {
@@ -72,6 +137,7 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
 {
     const struct ddl *d = r->d;
     struct expr     **computed = ARENA_ARRAY(d->a, struct expr *, t->column_count + 1);
+    txn_savepoint_id  start;
 
     for (size_t i = 0; i < t->column_count; i++) {
         const struct column_desc *c = &t->columns[i];
@@ -91,7 +157,16 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
             bind_expression_text(d->c, d->a, c->default_text, t, c->type, c->typmod, &computed[i]));
         *is_rewritten = !r->is_rehearsal;
     }
-    return *is_rewritten ? rewrite(d, t, computed) : STATUS_OK;
+    if (!*is_rewritten)
+        return STATUS_OK;
+    TRY_RETURN(txn_savepoint(d->c->txn, &start));
+    status st = rewrite(d, t, computed);
+
+    *is_rewritten = st_ok(st);
+    return end_step(
+        d, start, st, DRIFT_FOUND,
+        arena_printf(d->a, "table \"%s\" keeps its old generated values until you UPDATE its rows",
+                     t->name));
 }
 
 /* A generated column may be on either side of a key. */
@@ -107,27 +182,6 @@ static status prove_keys(const struct ddl *d, const struct table_desc *t)
 }
 
 /* ---- indexes ---- */
-
-/* No definition has changed. So a function that cannot run, for example because it reads a table that
- * is restored next, must not keep the rows from coming back. */
-static status rebuild_if_possible(const struct ddl *d, struct table_desc *t, size_t position)
-{
-    txn_savepoint_id start;
-
-    TRY_RETURN(txn_savepoint(d->c->txn, &start));
-    status st = index_rebuild(d, t, position);
-
-    if (is_about_rows(st) && status_code(st) != ST_UNIQUE_VIOLATION &&
-        status_code(st) != ST_EXCLUSION_VIOLATION) {
-        ddl_warning(d, status_new(ST_SUCCESS,
-                                  "index \"%s\" keeps its old entries: REINDEX fails with SQLSTATE "
-                                  "%s, so run it when the cause is removed",
-                                  t->indexes[position].name, status_sqlstate(st)));
-        st_clear(st);
-        st = txn_rollback_to(d->c->txn, start);
-    }
-    return st_ok(st) ? txn_release(d->c->txn, start) : st;
-}
 
 static status rebuild_indexes(struct rederiving *r, const struct table_desc *t)
 {
@@ -147,52 +201,88 @@ static status rebuild_indexes(struct rederiving *r, const struct table_desc *t)
         if (drift < r->rebuilds_from || r->is_rehearsal)
             continue;
         struct table_desc *draft = table_desc_copy(d->a, catalog_pin_table(d->v, t->oid), 0);
+        txn_savepoint_id   start;
 
-        TRY_RETURN(drift == DRIFT_FOUND ? index_rebuild(d, draft, i)
-                                        : rebuild_if_possible(d, draft, i));
+        TRY_RETURN(txn_savepoint(d->c->txn, &start));
+        status st = index_rebuild(d, draft, i);
+
+        TRY_RETURN(
+            end_step(d, start, st, drift,
+                     arena_printf(d->a, "index \"%s\" keeps its old entries until you run REINDEX",
+                                  x->name)));
     }
     return STATUS_OK;
 }
 
 /* ---- conditions ---- */
 
+static status end_validation(const struct ddl *d, txn_savepoint_id start, status st,
+                             const char *noun, const char *name)
+{
+    return end_step(
+        d, start, st, DRIFT_FOUND,
+        arena_printf(d->a, "the old rows were not validated against %s \"%s\"", noun, name));
+}
+
 static status validate_checks(struct rederiving *r, const struct table_desc *t)
 {
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *k = &t->constraints[i];
         enum drift                    drift = DRIFT_IMPOSSIBLE;
+        txn_savepoint_id              start;
 
         if (k->kind == CONSTRAINT_CHECK && k->validated)
             TRY_RETURN(drift_of_text(&r->survey, t, k->check_text, &drift));
-        if (drift == DRIFT_FOUND)
-            TRY_RETURN(verify_constraint(r->d, t, k, NULL));
+        if (drift != DRIFT_FOUND)
+            continue;
+        TRY_RETURN(txn_savepoint(r->d->c->txn, &start));
+        TRY_RETURN(end_validation(r->d, start, verify_constraint(r->d, t, k, NULL), "constraint",
+                                  k->name));
     }
     return STATUS_OK;
 }
 
-/* Reading a value from its text checks each domain in it, at any depth. */
-static status validate_domains(struct rederiving *r, const struct table_desc *t,
-                               const struct column_desc *c)
+static status validate_domain(struct rederiving *r, const struct table_desc *t,
+                              const struct named_desc *domain)
 {
-    const struct ddl      *d = r->d;
-    SCOPED(buf) struct buf name = {.heap = arena_heap(d->a)};
-    enum drift             drift = DRIFT_IMPOSSIBLE;
+    const struct ddl *d = r->d;
 
-    if (!c->dropped && type_oid_is_user(c->type))
-        TRY_RETURN(drift_of_object(&r->survey, c->type, &drift));
+    for (size_t i = 0; i < domain->type.check_count; i++) {
+        const struct domain_check *k = &domain->type.checks[i];
+        enum drift                 drift = DRIFT_IMPOSSIBLE;
+        txn_savepoint_id           start;
+
+        if (k->validated)
+            TRY_RETURN(drift_of_text(&r->survey, domain_as_table(d->a, domain), k->text, &drift));
+        if (drift != DRIFT_FOUND)
+            continue;
+        TRY_RETURN(txn_savepoint(d->c->txn, &start));
+        TRY_RETURN(end_validation(d, start, domain_validate_table(d, domain, k->text, t),
+                                  "constraint", k->name));
+    }
+    return STATUS_OK;
+}
+
+static status validate_domains(struct rederiving *r, const struct table_desc *t)
+{
+    const struct ddl         *d = r->d;
+    const struct named_desc **types;
+    size_t                    count;
+    enum drift                drift = DRIFT_IMPOSSIBLE;
+
+    for (size_t i = 0; i < t->column_count; i++)
+        if (!t->columns[i].dropped)
+            TRY_RETURN(drift_of_object(&r->survey, t->columns[i].type, &drift));
     if (drift != DRIFT_FOUND)
         return STATUS_OK;
-    uint32_t element = user_type_element(c->type);
-
-    reg_quote_identifier(slice_cstr(c->name), &name);
-    struct constraint_desc k = {
-        .kind = CONSTRAINT_CHECK,
-        .name = c->name,
-        .check_text = arena_printf(d->a, "pg_catalog.num_nulls(%s::pg_catalog.text::\"%s\"%s) >= 0",
-                                   buf_cstr(&name), stored_object_name(d->a, element),
-                                   element != c->type ? "[]" : "")};
-
-    return verify_constraint(d, t, &k, NULL);
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_TYPE, &types, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (types[i]->type.check_count > 0 &&
+            type_contains(d, t->oid + OID_ROW_TYPE_OFFSET, types[i]->oid))
+            TRY_RETURN(validate_domain(r, t, types[i]));
+        TRY_RETURN(sql_turn(d->c));
+    }
+    return STATUS_OK;
 }
 
 static status validate_bounds(struct rederiving *r, const struct table_desc *t)
@@ -204,12 +294,16 @@ static status validate_bounds(struct rederiving *r, const struct table_desc *t)
         const struct table_desc   *offender = NULL;
         const char                *text = NULL;
         enum drift                 drift = DRIFT_IMPOSSIBLE;
+        txn_savepoint_id           start;
 
         TRY_RETURN(drift_of_parts(r, p, key->parts, key->part_count, &drift));
         if (drift == DRIFT_FOUND)
             TRY_RETURN(partition_bound_condition(d->c, d->a, p, below->hierarchy.bound, &text));
-        if (text != NULL)
-            TRY_RETURN(verify_condition(d, p, t, text, false, &offender));
+        if (text == NULL)
+            continue;
+        TRY_RETURN(txn_savepoint(d->c->txn, &start));
+        TRY_RETURN(end_validation(d, start, verify_condition(d, p, t, text, false, &offender),
+                                  "the partition key of", p->name));
         if (offender != NULL)
             return status_new(ST_CHECK_VIOLATION,
                               "partition constraint of relation \"%s\" is violated by some old row",
@@ -224,8 +318,7 @@ static status rederive(struct rederiving *r, const struct table_desc *t, bool *i
 {
     if (!r->is_rehearsal) {
         TRY_RETURN(validate_bounds(r, t));
-        for (size_t i = 0; i < t->column_count; i++)
-            TRY_RETURN(validate_domains(r, t, &t->columns[i]));
+        TRY_RETURN(validate_domains(r, t));
     }
     TRY_RETURN(recompute_columns(r, t, is_rewritten));
     if (*is_rewritten) /* that has run all checks and filled all indexes */

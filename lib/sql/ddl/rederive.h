@@ -5,11 +5,16 @@
 
 #include "sql/ddl/undo.h"
 
+/* An old relation or named object that has been dropped or renamed, or whose schema has. */
+typedef void old_name_fn(void *ctx, struct descriptor old);
+
 /* The definitions under which the rows were stored. */
 struct old_catalog {
     /* The old version of a descriptor of today, with today's ids; nothing if there was none. */
     status MAY_YIELD (*find)(const struct ddl *d, void *arg, struct descriptor now,
                              struct descriptor *out);
+    /* Call `fn` for each such object, which is borrowed for the call. */
+    status MAY_YIELD (*list_lost_names)(const struct ddl *d, void *arg, old_name_fn *fn, void *ctx);
     void *arg;
 };
 

@@ -9,7 +9,40 @@ static bool is_in_word(char c)
     return ascii_is_letter(c) || ascii_is_digit(c) || c == '_';
 }
 
-static bool find(const char *body, const char *name, bool as_call)
+/* Whether the name between `start` and `end` of the body counts. */
+typedef bool context_fn(const char *body, const char *start, const char *end);
+
+static bool is_call(const char *body, const char *start, const char *end)
+{
+    (void)body;
+    (void)start;
+    return end[strspn(end, "\" \t\r\n")] == '(';
+}
+
+static bool is_in_name(char c)
+{
+    return is_in_word(c) || c == '.' || c == '"';
+}
+
+static bool may_be_type(const char *body, const char *start, const char *end)
+{
+    enum { KEYWORD_SIZE = 4 };
+
+    if (end[*end == '"'] == '.') {
+        while (is_in_name(*end))
+            end++;
+        return strncasecmp(end, "%type", strlen("%type")) == 0;
+    }
+    while (start > body && is_in_name(start[-1]))
+        start--;
+    while (start > body && strchr(" \t\r\n", start[-1]) != NULL)
+        start--;
+    return start - body < KEYWORD_SIZE ||
+           (start[-1] != ',' && strncasecmp(start - KEYWORD_SIZE, "from", KEYWORD_SIZE) != 0 &&
+            strncasecmp(start - KEYWORD_SIZE, "join", KEYWORD_SIZE) != 0);
+}
+
+static bool find(const char *body, const char *name, context_fn *counts)
 {
     size_t size = strlen(name);
 
@@ -21,7 +54,7 @@ static bool find(const char *body, const char *name, bool as_call)
         if ((at > body && is_in_word(at[-1]) && is_in_word(at[0])) ||
             (is_in_word(end[-1]) && is_in_word(end[0])))
             continue;
-        if (!as_call || end[strspn(end, "\" \t\r\n")] == '(')
+        if (counts == NULL || counts(body, at, end))
             return true;
     }
     return false;
@@ -29,10 +62,15 @@ static bool find(const char *body, const char *name, bool as_call)
 
 bool routine_body_mentions(const struct routine_desc *r, const char *name)
 {
-    return find(r->body, name, false);
+    return find(r->body, name, NULL);
 }
 
 bool routine_body_calls(const struct routine_desc *r, const char *name)
 {
-    return find(r->body, name, true);
+    return find(r->body, name, is_call);
+}
+
+bool routine_body_mentions_type(const struct routine_desc *r, const char *name)
+{
+    return find(r->body, name, may_be_type);
 }

@@ -9,5 +9,7 @@
 bool routine_body_mentions(const struct routine_desc *r, const char *name);
 /* The same for a name that a parenthesis follows. */
 bool routine_body_calls(const struct routine_desc *r, const char *name);
+/* The same, but not where the name of a relation is a source of rows, or qualifies a column. */
+bool routine_body_mentions_type(const struct routine_desc *r, const char *name);
 
 #endif

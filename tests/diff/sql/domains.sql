@@ -139,3 +139,9 @@ select concat(true::flag, '10.0.0.1'::address), format('%s %L', true::flag, true
 
 create domain numbers as int[];
 select '{1}'::numbers in ('{1}'::numbers, '{2}'::numbers), '{1}'::numbers not in ('{3}'::numbers, '{2}'::numbers), '{1}'::numbers in ('{1}', '{2}');
+
+-- A new check compares the stored values under its collation.
+create domain initial as text;
+create table initials as select 'a'::initial i;
+alter domain initial add check (value collate "en-x-icu" > 'B');
+alter domain initial add check (value collate "en-x-icu" < 'B');

@@ -343,14 +343,25 @@ static status find_in_backup(const struct ddl *d, void *recovery, struct descrip
     return STATUS_OK;
 }
 
+static status list_lost_names(const struct ddl *d, void *recovery, old_name_fn *fn, void *ctx)
+{
+    const struct recovery *r = recovery;
+
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++)
+        if (it->use == ITEM_UNUSED && it->match == 0 &&
+            reference_to(it->old.kind) == REFERENCE_OBJECT)
+            fn(ctx, it->old);
+    return sql_turn(d->c);
+}
+
 static status rederive_own(struct recovery *r, const struct ddl *d)
 {
     uint32_t *oids = ARENA_ARRAY(d->a, uint32_t, r->table_count);
 
     for (size_t i = 0; i < r->table_count; i++)
         oids[i] = r->tables[i]->new.oid;
-    return rederive_tables(d, (struct old_catalog){find_in_backup, r}, oids, r->table_count,
-                           REDERIVE_DISTRUST_INDEXES);
+    return rederive_tables(d, (struct old_catalog){find_in_backup, list_lost_names, r}, oids,
+                           r->table_count, REDERIVE_DISTRUST_INDEXES);
 }
 
 status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
