@@ -65,6 +65,10 @@ struct capture {
     struct capture_metrics metrics;
     struct fiber          *gauger;
     bool                   has_archive; /* at the last places_read() */
+    /* flush.c */
+    struct fiber          *pauser; /* NULL until a node requests a pause */
+    struct env_cond        pause_requested;
+    bool is_archive_complete; /* as of the last pause, and no quorum has formed since */
 };
 
 /* ---- capture_plan.c ---- */

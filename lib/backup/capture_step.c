@@ -1,6 +1,7 @@
 /* What the jobs of backups and archives have in common. */
 #include "backup/capture.h"
 
+#include "backup/flush.h"
 #include "backup/ended.h"
 #include "cluster/membership.h"
 #include "cluster/version.h"
@@ -45,6 +46,7 @@ status capture_open(struct backups *b)
     umap_init(&c->runs, env_heap(b->env));
     metrics_add(b->metrics, descs, ARRAY_LEN(descs), &c->metrics, NULL);
     rpc_on_call(b->rpc, RPC_BACKUP, &linera__capture__order__descriptor, piece_serve, b);
+    flush_open(b);
     if (b->access.prefix_count == 0 && !b->access.allows_all)
         return STATUS_OK;
     return env_spawn_service(b->env, "backup-gauges", places_gauge, b, &c->gauger);
@@ -59,6 +61,7 @@ void capture_close(struct backups *b)
     if (c == NULL)
         return;
     rpc_off(b->rpc, RPC_BACKUP);
+    flush_close(b);
     if (c->gauger != NULL) {
         fiber_cancel(c->gauger);
         fiber_join(c->gauger);

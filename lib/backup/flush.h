@@ -8,4 +8,8 @@
  * for each that may not. Call it after cluster_set_draining(), when no client can commit. Accepts NULL. */
 void MAY_YIELD backups_flush_archives(struct backups *b);
 
+/* Between these calls the node pauses its writes when a stopping node requests that. */
+void           flush_open(struct backups *b);
+void MAY_YIELD flush_close(struct backups *b);
+
 #endif

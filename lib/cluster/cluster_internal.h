@@ -64,6 +64,7 @@ struct cluster {
 
     uint64_t             incarnation, sequence;
     bool                 draining;
+    bool                 requests_pause, has_paused; /* stopping.h */
     cluster_allocate_fn *allocate;
     void                *allocate_ctx;
 

@@ -244,7 +244,8 @@ static bool describe_change(struct cluster *c, const Cluster__Node *old, const C
     else
         return strcmp(old->sql_address, now->sql_address) != 0 ||
                strcmp(old->http_address, now->http_address) != 0 ||
-               strcmp(old->locality, now->locality) != 0;
+               strcmp(old->locality, now->locality) != 0 ||
+               old->requests_pause != now->requests_pause || old->has_paused != now->has_paused;
     return true;
 }
 
@@ -454,6 +455,8 @@ void gossip_put_self(struct cluster *c)
     rpc_set_locality(o->rpc, c->node_id, o->locality);
     n.version = text(o->version);
     n.draining = c->draining;
+    n.requests_pause = c->requests_pause;
+    n.has_paused = c->has_paused;
     n.started_us = m != NULL && m->record->incarnation == c->incarnation ? m->record->started_us
                                                                          : env_wall_us(c->env);
     n.capacity = load.capacity;

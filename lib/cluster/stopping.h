@@ -7,9 +7,17 @@
 struct cluster_census {
     size_t members, live;
     size_t stopping; /* live, and in an orderly shutdown; a drain by an operator does not count */
+    size_t paused;   /* live, and its sessions commit no writes */
+    bool   is_pause_requested; /* by a node that is still connected */
 };
 
 /* All counts include this node. */
 struct cluster_census cluster_take_census(const struct cluster *c);
+bool                  cluster_is_stopping(const struct cluster *c); /* this node */
+
+/* For a stopping node: ask all nodes to pause the writes of their sessions until it is gone. Nodes of
+ * 1.0-alpha ignore the request. */
+void cluster_request_pause(struct cluster *c);
+void cluster_set_paused(struct cluster *c, bool has_paused);
 
 #endif

@@ -43,6 +43,43 @@ start_archiving_cluster() {
     restored_rows defaultdb 30
 }
 
+has_stopped() { linera-cluster status | grep -q "^$1 *down"; }
+terminate() {
+    kill "$(field_of "$1" pid)"
+    soon has_stopped "$1"
+}
+
+# Prints each value when its commit is acknowledged.
+write_at() {
+    local address
+    address=$(field_of "$1" sql)
+    seq -f 'insert into t values (%g) returning a; select from pg_sleep(0.05);' 31 9000 |
+        psql -XAtq -v ON_ERROR_STOP=1 "postgresql://$(id -un)@$address/defaultdb"
+}
+
+@test "nodes that stop in turn under load archive every acknowledged commit, and none warns" {
+    start_archiving_cluster
+    await_replicas
+    write_at 3 >acknowledged 3>&- &
+    local writer=$!
+    soon test -s acknowledged
+    for node in 2 1 3; do terminate "$node"; done
+    wait "$writer" || true
+    refute grep 'may lack' cluster/*.log
+    restored_rows defaultdb "$(tail -1 acknowledged)"
+}
+
+@test "writes resume when the quorum returns, and the last node warns if a crash then ends it" {
+    start_archiving_cluster
+    await_replicas
+    for node in 2 3; do terminate "$node"; done
+    linera-cluster restart 2
+    linera-sql -c 'insert into t values (31)'
+    linera-cluster kill 2
+    terminate 1
+    grep 'may lack the last commits' cluster/n1.log
+}
+
 @test "a paused or stalled archive is named in a warning, and the node still stops" {
     new_node
     linera-admin backup archive "$URL-paused"

@@ -23,6 +23,7 @@
 #include "sql/session/settings.h"
 #include "sql/session/statement_log.h"
 #include "sql/session/temp_sweeper.h"
+#include "sql/session/write_pause.h"
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/runner.h"
@@ -143,6 +144,7 @@ struct sql_server {
     struct server_workers      *workers; /* of the home's; NULL: there are none */
     bool                        shares_limits;
     struct node_memory          memory;
+    struct write_pause          write_pause; /* workers use the home's */
 };
 
 enum interrupt {

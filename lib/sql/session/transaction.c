@@ -280,11 +280,8 @@ static status finish_cursors_and_checks(struct sql_session *s)
     }
 }
 
-static status commit(struct sql_session *s)
+static status commit_now(struct sql_session *s)
 {
-    ASSERT(s->series == NULL); /* or rows of statements that have not had their turn would commit */
-    TRY_RETURN(finish_cursors_and_checks(s));
-    TRY_RETURN(ddl_on_commit(&s->context));
     TRY_RETURN(notify_before_commit(s->notifier));
     TRY_RETURN(advisory_fence(s));
     if (s->travel != NULL)
@@ -298,6 +295,20 @@ static status commit(struct sql_session *s)
     s->past.last_commit_ts = MAX(s->past.last_commit_ts, txn_commit_ts(s->txn));
     portals_mark_held(s);
     return STATUS_OK;
+}
+
+static status commit(struct sql_session *s)
+{
+    ASSERT(s->series == NULL); /* or rows of statements that have not had their turn would commit */
+    TRY_RETURN(finish_cursors_and_checks(s));
+    TRY_RETURN(ddl_on_commit(&s->context));
+    if (!txn_has_writes(s->txn))
+        return commit_now(s);
+    TRY_RETURN(write_pause_enter_commit(s->server));
+    status st = commit_now(s);
+
+    write_pause_leave_commit(s->server, st_ok(st));
+    return st;
 }
 
 status transaction_commit(struct sql_session *s)
