@@ -160,6 +160,8 @@ static status start(struct starting *x, struct arena *a, const struct recover_re
         if (names[i] != NULL && names[i][0] == '\0')
             return status_new(ST_INVALID_PARAMETER_VALUE, "a name cannot be empty");
     TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
+    if (q->is_isolated)
+        TRY_RETURN(gate_require(b->txns, GATE_ISOLATED_RESTORES));
     TRY_RETURN(backups_open_store(b, q->url, OBJSTORE_WRITER, &store));
     moment.into_cluster = get_u64be(cluster_id(b->cluster));
     st = moment_resolve(b->env, store, &moment, a, &ticket);

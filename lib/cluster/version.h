@@ -16,7 +16,7 @@
 
 struct txn_system;
 
-enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
+enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
 
 /*  name  version  what waits for it, as in "cannot use ..." */
 #define CLUSTER_GATES(X)                                                                           \
@@ -51,7 +51,12 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 3 };
     X(TRIGGERS, 3, "triggers")                                                                     \
     X(HIERARCHIES, 3, "partitions and inheritance")                                                \
     X(DISTRIBUTION, 3, "queries that run on several nodes")                                        \
-    X(ZONES, 3, "regions and zone rules")
+    X(ZONES, 3, "regions and zone rules")                                                          \
+    X(ROUTINE_COLLATIONS, 4, "indexes that pass collations to routines")                           \
+    X(COLLATED_PRIMARY_KEYS, 4, "a primary key with a nondeterministic collation")                 \
+    X(FOURTH_QUERIES, 4, "this form of query in a stored definition")                              \
+    X(RESTORE_LISTS, 4, "RESTORE TABLE with several tables")                                       \
+    X(ISOLATED_RESTORES, 4, "an isolated restore")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

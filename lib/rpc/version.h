@@ -8,7 +8,7 @@
 
 struct rpc;
 
-enum { RPC_VERSION_MIN = 1, RPC_VERSION_MAX = 3 };
+enum { RPC_VERSION_MIN = 1, RPC_VERSION_MAX = 4 };
 
 /* The first version with batches, loans, shipping, parallel commits, merges, placement by
  * load and the meta index. */

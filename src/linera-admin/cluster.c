@@ -112,7 +112,8 @@ static status name_releases(struct admin *a, cJSON *mismatch)
     asked = number_of(cluster, "node");
     cJSON_Delete(cluster);
     TRY_RETURN(ask_releases(a, &upgrade));
-    if (release_of(upgrade, node) != NULL && release_of(upgrade, asked) != NULL)
+    if (release_of(upgrade, node) != NULL && release_of(upgrade, asked) != NULL &&
+        strcmp(release_of(upgrade, node), release_of(upgrade, asked)) != 0)
         replace_text(mismatch, "what",
                      arena_printf(a->arena, "node %.0f runs %s, node %.0f runs %s", node,
                                   release_of(upgrade, node), asked, release_of(upgrade, asked)));

@@ -87,6 +87,44 @@ restores() {
 
 @test "an encrypted backup of ef58dbba restores into a new store" { restores encrypted; }
 
+versions() { linera-admin upgrade status | cut -f 4- | xargs; }
+
+@test "a store of ef58dbba takes nothing that the release would mishandle until its upgrade is finalized" {
+    local sql
+    unpack clean
+    open_at 60 store
+    [ "$(versions)" = '4 3 moved' ]
+    q "create collation caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+       create table one (s text collate caseless); create unique index one_s on one (s); create table two (n int); create table three (n int)"
+    local gated=('create table keyed (s text collate caseless primary key)'
+        'alter table one add primary key using index one_s'
+        'create rule counted as on delete to two do instead select count(old.n)')
+    local isolated=(linera-admin restore "$PLACES/main" --database books --table ledger --into ledger_copy --isolated)
+    for sql in "${gated[@]}"; do [[ $(psql -X -v VERBOSITY=verbose -c "$sql" 2>&1) == *55000*'upgrade finalize'* ]]; done
+    [[ $("${isolated[@]}" 2>&1) == *'upgrade finalize'* ]]
+    linera-admin upgrade finalize
+    [ "$(versions)" = '4 4 finalized' ]
+    for sql in "${gated[@]}"; do q "$sql"; done
+    "${isolated[@]}"
+}
+
+uses_early() { [[ $(q 'set enable_seqscan = off; explain select * from spelled where is_early(s) = true') == *spelled_early* ]]; }
+
+@test "an index that passes a collation to a routine is trusted only if it was built when ef58dbba could no longer write" {
+    unpack clean
+    open_at 60 store
+    q "create function is_early(s text) returns bool immutable language plpgsql as 'begin return s < ''M''; end';
+       create table spelled (s text collate \"en-x-icu\"); create index spelled_early on spelled (is_early(s))"
+    refute uses_early
+    [[ $(linera-admin doctor) == *'upgrade is finalized, in database postgres: REINDEX INDEX public.spelled_early'* ]]
+    linera-admin upgrade finalize
+    refute uses_early
+    [[ $(linera-admin doctor) == *'same versions, in database postgres: REINDEX INDEX public.spelled_early'* ]]
+    q 'reindex index spelled_early'
+    uses_early
+    [[ $(linera-admin doctor) != *spelled_early* ]]
+}
+
 @test "a cluster of ef58dbba, killed during commits over three regions, keeps its rows and their places" {
     unshare -rn true 2>/dev/null || skip "no network namespaces here"
     unpack three-nodes

@@ -26,7 +26,8 @@ bool doctor_needs_rebuild(const struct scene *s, const struct changed_index *x, 
                              x->is_unused ? ", and no query uses it" : "", x->changes);
     out->advice = arena_printf(
         s->a, "when all nodes have the same versions%s, in database %s%s: REINDEX INDEX %s",
-        gate_is_open(s->plane->txns, GATE_THIRD_FUNCTIONS) ? "" : " and the upgrade is finalized",
+        gate_is_open(s->plane->txns, GATE_ROUTINE_COLLATIONS) ? ""
+                                                              : " and the upgrade is finalized",
         x->database,
         x->has_stale_collator ? ", in one transaction with ALTER COLLATION ... REFRESH VERSION"
                               : "",

@@ -4,6 +4,7 @@
 
 #include "cluster/allocator.h"
 #include "cluster/zone_rule.h"
+#include "cluster/upgrade.h"
 #include "control/doctor/rules.h"
 #include "env/clock_ahead.h"
 #include "rpc/distance.h"
@@ -237,10 +238,20 @@ bool doctor_is_of_another_version(const struct scene *s, const struct cluster_no
     const struct cluster_node *asked = scene_asked_node(s);
     const char                *own = asked != NULL ? asked->version : NULL;
 
-    if (!n->live || own == NULL || n->version[0] == '\0' || strcmp(own, n->version) == 0)
+    if (!n->live || own == NULL || n->version[0] == '\0')
         return false;
-    out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
-                             n->version, s->self, own);
+    uint32_t theirs = cluster_node_versions(s->plane->cluster, n->id).program;
+    uint32_t ours = cluster_node_versions(s->plane->cluster, s->self).program;
+
+    if (strcmp(own, n->version) != 0)
+        out->what = arena_printf(s->a, "node %" PRIu64 " runs %s, node %" PRIu64 " runs %s", n->id,
+                                 n->version, s->self, own);
+    else if (theirs != ours)
+        out->what =
+            arena_printf(s->a, "node %" PRIu64 " has program version %u, node %" PRIu64 " has %u",
+                         n->id, theirs, s->self, ours);
+    else
+        return false;
     out->advice = "finish the upgrade: restart the older ones with the new program, one by one";
     return true;
 }

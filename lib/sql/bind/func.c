@@ -1,5 +1,6 @@
 #include "sql/bind/family.h"
 #include "sql/bind/parts.h"
+#include "cluster/version.h"
 #include "sql/bind/routine_internal.h"
 #include "sql/bind/user_cast.h"
 #include "sql/catalog/named.h"
@@ -505,6 +506,8 @@ status place_aggregate(struct scope *s, struct expr *e)
         note_levels(&e->aggregate.args[i], &l);
     note_levels(&e->aggregate.filter, &l);
     level = is_lower(l.aggregate, l.column) ? l.aggregate : MAX(l.column, 0);
+    if (level != level_within_action(s, level) && s->b->view == NULL) /* a new rule */
+        TRY_RETURN(gate_require(catalog_view_txns(s->b->c->catalog), GATE_FOURTH_QUERIES));
     level = level_within_action(s, level);
     for (size_t i = 0; i < direct; i++)
         note_levels(&e->aggregate.args[i], &l);

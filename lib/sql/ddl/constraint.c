@@ -113,9 +113,13 @@ static status set_key_kind(const struct ddl *d, const PgQuery__Constraint *k, st
 }
 
 /* Rows are never stored under sort keys, because an update of ICU can change those. */
-static bool holds_rows(const struct ddl *d, const struct table_desc *t, const struct index_desc *x)
+static status choose_row_storage(const struct ddl *d, const struct table_desc *t,
+                                 struct index_desc *x)
 {
-    return x->primary && !collation_needs_sort_keys(d->v, t, x);
+    if (!x->primary || !collation_needs_sort_keys(d->v, t, x))
+        return STATUS_OK;
+    x->primary = false;
+    return gate_require(catalog_view_txns(d->v), GATE_COLLATED_PRIMARY_KEYS);
 }
 
 /* Put a primary key in the place of the row id. The entries of the other indexes hold the rows'
@@ -245,7 +249,7 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
     TRY_RETURN(set_key_kind(d, k, x));
     for (size_t i = 0; index_is_primary_key(x) && i < x->part_count; i++)
         t->columns[x->parts[i].column - 1].not_null = true;
-    x->primary = holds_rows(d, t, x);
+    TRY_RETURN(choose_row_storage(d, t, x));
     if (x->primary) {
         struct index_desc primary = *x;
 
@@ -268,7 +272,7 @@ static status add_index(const struct ddl *d, struct table_desc *t, struct index_
     TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
     x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
-    x->primary = holds_rows(d, t, x);
+    TRY_RETURN(choose_row_storage(d, t, x));
     if (x->primary)
         return replace_row_id(d, t, x);
     if (t->index_count == 0)

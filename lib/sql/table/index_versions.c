@@ -6,6 +6,7 @@
 #include <unicode/uversion.h>
 #include <xxhash.h>
 
+#include "cluster/version.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/partition.h"
@@ -257,28 +258,11 @@ static bool passes_collations(const struct index_layout *ix)
     return expr_corrects_routine_collation(ix->predicate);
 }
 
-/* Whether 1.0-alpha has built the index, and has called its routines with other collations. */
+/* Whether 1.0-alpha may have written entries, for which it called routines with other collations. */
 static bool has_lost_collations(const struct index_layout *ix)
 {
     return passes_collations(ix) &&
            (ix->desc->versions == NULL || strstr(ix->desc->versions, ROUTINES "=") == NULL);
-}
-
-status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                             struct index_desc *x)
-{
-    struct index_layout ix = {0};
-    struct needs        n;
-
-    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
-    n = needs_of(a, &ix);
-    /* Whatever it calls today: a column's new type can change that. */
-    if (computes(x) && !second_release_may_run(c->catalog))
-        need(&n, FUNCTIONS);
-    if (passes_collations(&ix))
-        need(&n, ROUTINES);
-    x->versions = list_versions(c, a, n.names, n.count);
-    return STATUS_OK;
 }
 
 static bool lacks_routine(struct expr **e, void *ctx)
@@ -295,6 +279,23 @@ static bool calls_routine(struct index_layout *ix)
     for (size_t i = 0; i < ix->part_count; i++)
         calls |= !lacks_routine(&ix->parts[i].expression, NULL);
     return calls;
+}
+
+status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                             struct index_desc *x)
+{
+    struct index_layout ix = {0};
+    struct needs        n;
+
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    n = needs_of(a, &ix);
+    /* Whatever it calls today: a column's new type can change that. */
+    if (computes(x) && !second_release_may_run(c->catalog))
+        need(&n, FUNCTIONS);
+    if (calls_routine(&ix) && gate_is_open(catalog_view_txns(c->catalog), GATE_ROUTINE_COLLATIONS))
+        need(&n, ROUTINES);
+    x->versions = list_versions(c, a, n.names, n.count);
+    return STATUS_OK;
 }
 
 /* Equal versions prove nothing: a node with others may have written entries. Only Unicode's tables
