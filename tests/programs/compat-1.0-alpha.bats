@@ -96,7 +96,8 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
     [ "$(versions)" = '4 3 moved' ]
     q "create collation caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
        create table one (s text collate caseless); create unique index one_s on one (s); create table two (n int); create table three (n int)"
-    local gated=('create table keyed (s text collate caseless primary key)'
+    local gated=("restore table two, three to system time $(q 'select linera_hlc()')"
+        'create table keyed (s text collate caseless primary key)'
         'alter table one add primary key using index one_s'
         'create rule counted as on delete to two do instead select count(old.n)')
     local isolated=(linera-admin restore "$PLACES/main" --database books --table ledger --into ledger_copy --isolated)

@@ -1,4 +1,5 @@
 /* RESTORE TABLE: the statement, which makes the job, and the job's steps. */
+#include "cluster/version.h"
 #include "env/env.h"
 #include "history/history.h"
 #include "jobs/runner.h"
@@ -192,9 +193,8 @@ static status make_job(struct restore *r, const uint32_t *oids, size_t count)
     TRY_RETURN(open_past(r));
     TRY_RETURN(read_members(r, oids, count));
     if (r->root_count > 1)
-        r->plan->list_role_oid = d->c->user_oid;
-    else
-        r->plan->role_oid = d->c->user_oid;
+        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RESTORE_LISTS));
+    r->plan->role_oid = d->c->user_oid;
     for (size_t i = 0; i < r->count; i++)
         TRY_RETURN(survey_member(r, r->members[i].then, &rows));
     TRY_RETURN(storage_ids_for_copies(d->v, r->count, &storage));
@@ -347,9 +347,8 @@ static status publish_as_user(struct restore *r)
 {
     const struct ddl *d = r->d;
     size_t            mark = catalog_change_mark(d->v);
-    struct actor      system =
-        ddl_act_as(d, r->root_count > 1 ? r->plan->list_role_oid : r->plan->role_oid);
-    status st = restore_publish(r);
+    struct actor      system = ddl_act_as(d, r->plan->role_oid);
+    status            st = restore_publish(r);
 
     if (st_ok(st))
         st = row_types_follow(d, mark);
