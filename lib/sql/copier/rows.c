@@ -2,8 +2,11 @@
 #include "base/codec.h"
 #include "env/env.h"
 #include "range/keys.h"
+#include "sql/bind/bind.h"
+#include "sql/bind/collate.h"
 #include "sql/catalog/partition.h"
 #include "sql/copier/internal.h"
+#include "sql/eval/eval.h"
 #include "sql/table/table_feed.h"
 
 enum {
@@ -160,6 +163,7 @@ struct translation {
     struct table_layout         old_layout; /* the same, but its types take old ids */
     struct table_row            row;
     bool                       *is_partition_key; /* by column number - 1 */
+    struct eval               **generated; /* likewise; NULL: the column is not computed again */
     slice                       old_prefix;
     struct buf                  key;
     table_row_fn               *put;
@@ -185,6 +189,11 @@ static status translate_row(void *arg, slice key, slice value)
     for (size_t i = 0; i < MIN(known, l->column_count); i++)
         if (!x->row.nulls[i] && !x->is_partition_key[i])
             TRY_RETURN(value_walk(x->c, x->r, x->scratch, l->types[i], &x->row.values[i]));
+    for (size_t i = 0; i < l->column_count; i++)
+        if (x->generated[i] != NULL)
+            TRY_RETURN(eval_one(x->generated[i],
+                                &(struct eval_row){.values = x->row.values, .nulls = x->row.nulls},
+                                x->scratch, &x->row.values[i], &x->row.nulls[i]));
     st = x->put(x->put_arg, &x->row, x->scratch);
     if (st == STATUS_NO_DATA) {
         x->piece->key = arena_copy(x->a, row_key);
@@ -235,21 +244,77 @@ static status translate_rows(struct translation *x, const struct table_desc *fro
     return st;
 }
 
-static bool is_free_of_ids(struct expr **e, void *ctx)
+/* Whether it is regclass or a similar type, or an array of one. */
+static bool is_reference(uint32_t type)
 {
-    return *e == NULL || (!type_holds_ids(type_by_oid((*e)->type)) &&
-                          expr_walk_children(*e, is_free_of_ids, ctx));
+    const struct type  *t = type_base(type_by_oid(type));
+    enum reference_kind kind;
+
+    return t != NULL &&
+           type_is_reference(t->element_oid != 0 ? type_base_oid(t->element_oid) : t->oid, &kind);
 }
 
-static bool index_depends_on_ids(const struct table_layout *l, struct index_layout *ix)
+/* Whether no result depends on the number of an OID. Comparisons and text search functions depend on the
+ * object, which the copy preserves. `parent` is NULL at the top. */
+static bool hides_oids(struct expr **e, void *parent)
 {
-    bool depends = !is_free_of_ids(&ix->predicate, NULL);
+    uint32_t           result = parent != NULL ? ((struct expr *)parent)->type : OID_BOOL;
+    const struct type *t = type_base(type_by_oid(result));
+
+    if (*e == NULL)
+        return true;
+    if (is_reference((*e)->type) && !is_reference(result) && t != NULL &&
+        (t->datum_kind == DATUM_INT || t->datum_kind == DATUM_FLOAT || t->oid == OID_NUMERIC ||
+         (t->element_oid != 0 && type_by_oid(t->element_oid)->datum_kind == DATUM_INT)))
+        return false;
+    return expr_walk_children(*e, hides_oids, *e);
+}
+
+static status compile_generated(struct translation *x, struct eval_context *ec,
+                                const struct table_desc *t)
+{
+    x->generated = ARENA_ARRAY(ec->arena, struct eval *, t->column_count + 1);
+    for (size_t i = 0; i < t->column_count; i++) {
+        const struct column_desc *c = &t->columns[i];
+        struct expr              *e;
+
+        if (!c->generated_stored || c->dropped)
+            continue;
+        TRY_RETURN(
+            bind_expression_text(x->c, ec->arena, c->default_text, t, c->type, c->typmod, &e));
+        if (hides_oids(&e, NULL))
+            continue;
+        TRY_RETURN(collate_expression(x->c, ec->arena, e));
+        expr_over_row(ec->arena, t, &e);
+        TRY_RETURN(eval_compile(ec, e, &x->generated[i]));
+    }
+    return STATUS_OK;
+}
+
+static bool is_recomputed(const struct translation *x, int column)
+{
+    return column > 0 && x->generated[column - 1] != NULL;
+}
+
+static bool is_free_of_ids(struct expr **e, void *translation)
+{
+    return *e == NULL ||
+           (!type_holds_ids(type_by_oid((*e)->type)) &&
+            !((*e)->kind == EXPR_COLUMN && is_recomputed(translation, (*e)->column.column)) &&
+            expr_walk_children(*e, is_free_of_ids, translation));
+}
+
+static bool index_depends_on_ids(struct translation *x, const struct table_layout *l,
+                                 struct index_layout *ix)
+{
+    bool depends = !is_free_of_ids(&ix->predicate, x);
 
     for (size_t i = 0; i < ix->part_count; i++)
-        depends |=
-            type_holds_ids(ix->parts[i].type) || !is_free_of_ids(&ix->parts[i].expression, NULL);
+        depends |= type_holds_ids(ix->parts[i].type) || is_recomputed(x, ix->parts[i].column) ||
+                   !is_free_of_ids(&ix->parts[i].expression, x);
     for (size_t i = 0; i < ix->desc->include_count; i++)
-        depends |= type_holds_ids(l->types[ix->desc->include[i] - 1]);
+        depends |= type_holds_ids(l->types[ix->desc->include[i] - 1]) ||
+                   is_recomputed(x, ix->desc->include[i]);
     return depends;
 }
 
@@ -263,14 +328,16 @@ static status copy_with_ids(struct translation *x, const struct table_desc *from
     struct copier_piece        *p = x->piece, rest = *p;
     const struct table_layout  *l;
     bool                        is_in_row_key;
+    struct eval_context         ec = {.c = x->c, .arena = a, .batch_rows = 1};
 
+    TRY_RETURN(compile_generated(x, &ec, to));
     TRY_RETURN(table_layout_new(x->c, a, to, &l));
-    is_in_row_key = index_depends_on_ids(l, &l->indexes[0]);
+    is_in_row_key = index_depends_on_ids(x, l, &l->indexes[0]);
     computed.indexes = ARENA_ARRAY(a, struct index_desc, to->index_count);
     plain.indexes = ARENA_ARRAY(a, struct index_desc, to->index_count);
     computed.index_count = plain.index_count = 0;
     for (size_t i = 0; i < to->index_count; i++) {
-        bool is_computed = i == 0 || is_in_row_key || index_depends_on_ids(l, &l->indexes[i]);
+        bool is_computed = i == 0 || is_in_row_key || index_depends_on_ids(x, l, &l->indexes[i]);
         struct table_desc *t = is_computed ? &computed : &plain;
 
         t->indexes[t->index_count++] = to->indexes[i];

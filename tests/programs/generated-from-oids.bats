@@ -1,0 +1,31 @@
+#!/usr/bin/env bats
+# Generated columns over regclass and similar types, in copies that give objects new OIDs.
+bats_require_minimum_version 1.5.0
+load common
+
+@test "TEMPLATE and restore recompute the generated columns that depend on OIDs, and their indexes" {
+    cd "$BATS_TEST_TMPDIR"
+    mkdir backups
+    start_node store --backup-to "$PWD/backups"
+    export LINERA_HTTP=127.0.0.1:$HTTP_PORT
+    q 'create database original'
+    psql -X -q -v ON_ERROR_STOP=1 -d original -c "
+        create table target (); create type box as (r regclass); create text search configuration words (copy = english);
+        create function number(r regclass) returns bigint immutable language plpgsql as 'begin return r::oid; end';
+        create table t (r regclass, l regclass[], b public.box, c regconfig,
+            o oid generated always as (r::oid) stored unique, i oid generated always as (r) stored,
+            s text generated always as (r::oid::text) stored, n bigint generated always as (number((b).r)) stored,
+            a oid[] generated always as (l::oid[]) stored, v tsvector generated always as (to_tsvector(c, 'cats')) stored);
+        create index on t ((n + 1)); insert into t values ('target', '{target}', row('target'), 'words');
+        create table keyed (r regtype, o oid generated always as (r::oid) stored primary key); insert into keyed values ('target')"
+    q 'create database copied template original'
+    linera-admin backup create "$PWD/backups/b" --database original
+    linera-admin restore "$PWD/backups/b" --into restored
+    for database in copied restored; do
+        run -0 psql -X -At -d $database -c "select r, o::regclass, i::regclass, s::regclass, n::regclass, a::regclass[], v,
+                                            (select o::regtype from keyed) from t"
+        echo "$output"
+        [ "$output" = "target|target|target|target|target|{target}|'cat':1|target" ]
+    done
+    linera-admin range check
+}
