@@ -591,9 +591,9 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/catalog/repair:
     post:
-      summary: "Recover objects whose schema, database or owner is gone."
-      description: "Creates each missing schema, database or role again as lost_found_OID, and lists them. It deletes nothing, and may be repeated.
-        For superusers. Command: linera-admin catalog repair."
+      summary: "Repair objects that refer to something that is gone."
+      description: "Lists each change, and the statements that are left to you. It deletes no rows, and may be repeated. For superusers. Command:
+        linera-admin catalog repair."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       responses:
         "200":
@@ -602,21 +602,22 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [version, created]
+                required: [version, orphans]
                 additionalProperties: true
                 properties:
                   version: {type: integer}
-                  created:
+                  orphans:
                     type: array
                     items:
                       type: object
                       additionalProperties: true
                       properties:
-                        kind: {type: [string, "null"]}
-                        name: {type: [string, "null"]}
                         database: {type: [string, "null"]}
-                        objects: {type: [number, "null"]}
-                        example: {type: [string, "null"]}
+                        object: {type: [string, "null"]}
+                        missing: {type: [string, "null"]}
+                        action: {type: [string, "null"]}
+                        statement: {type: [string, "null"]}
+                        definition: {type: [string, "null"]}
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/zones:
     get:

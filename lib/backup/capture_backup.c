@@ -4,6 +4,9 @@
 #include "backup/schedule_internal.h"
 #include "cluster/membership.h"
 #include "sql/catalog/catalog.h"
+#include "sql/ddl/recovery/recovery.h"
+#include "sql/ddl/salvage/orphans.h"
+#include "sql/statement/background.h"
 
 #define PATIENCE_US (3600 * CAPTURE_SECOND_US) /* for a place or a node that is away */
 
@@ -316,6 +319,31 @@ static void report_lost_histories(struct step *k)
              kv_u64("job", j->id), kv_u64("spans", k->c->link->lost_histories));
 }
 
+static status report_orphans(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct step             *k = arg;
+    const header_record     *h = k->c->link->header;
+    struct recovery_warnings warnings = {k->s->job->warnings, k->s->job->n_warnings};
+    struct salvage           found;
+
+    TRY_RETURN(orphans_find(c, a, &found));
+    for (size_t i = 0; i < found.finding_count; i++) {
+        const struct salvage_finding *f = &found.findings[i];
+
+        if ((i == 0 || f[-1].oid != f->oid) &&
+            (h->database_oid == 0 || h->database_oid == f->database_oid) &&
+            (h->table_oid == 0 || h->table_oid == f->oid))
+            recovery_warn(&warnings, k->a,
+                          arena_printf(a,
+                                       SALVAGE_WARNING_PREFIX
+                                       "%s: run \"linera-admin catalog repair\", and back up again",
+                                       salvage_describe(a, f)));
+    }
+    k->s->job->warnings = warnings.texts;
+    k->s->job->n_warnings = warnings.count;
+    return STATUS_OK;
+}
+
 static status end_well(struct step *k)
 {
     header_record *h = k->c->link->header;
@@ -331,6 +359,9 @@ static status end_well(struct step *k)
         TRY_RETURN(place_write(k->t, h, p, k->a));
     }
     report_lost_histories(k);
+    /* The backup is complete even if this check fails. */
+    st_clear(background_run(k->b->background, &(struct background_options){.read_only = true},
+                            report_orphans, k));
     k->s->job->phase = arena_strdup(k->a, "");
     job_end(k->s->job);
     return link_forget(k);

@@ -63,8 +63,8 @@ static bool is_in_scope(struct writing *x, const struct object *o)
         if (x->h->table_oid == 0 || umap_has(&x->plan->family, o->oid))
             umap_put(&x->tables, o->oid, x);
         return true;
-    case OBJECT_SCHEMA:
-        return o->schema->database_oid == database && !o->schema->is_temporary;
+    case OBJECT_SCHEMA: /* a temporary one too, or its functions and types would look like orphans */
+        return o->schema->database_oid == database;
     case OBJECT_DATABASE:
         return o->oid == database;
     case OBJECT_STATISTICS:

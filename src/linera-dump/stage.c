@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "backup.h"
+#include "sql/ddl/salvage/salvage.h"
 #include "transfer.h"
 
 enum { PAUSE_MIN_US = 5 * 1000, PAUSE_MAX_US = 200 * 1000 };
@@ -47,7 +48,20 @@ static const char *text_of(const cJSON *job, const char *name)
     return text != NULL ? text : "";
 }
 
-/* NO_DATA: it has not ended. Its warnings are about the roles of the scratch node. */
+/* The other warnings are about the roles of the scratch node. */
+static void warn_of_orphans(const cJSON *job)
+{
+    const cJSON *warning;
+
+    cJSON_ArrayForEach(
+        warning, cJSON_GetObjectItem(job, "warnings")) if (cJSON_IsString(warning) &&
+                                                           slice_starts_with(
+                                                               slice_cstr(warning->valuestring),
+                                                               SLICE_LIT(SALVAGE_WARNING_PREFIX)))
+        fprintf(stderr, PROGRAM ": warning: %s\n", warning->valuestring);
+}
+
+/* NO_DATA: it has not ended. */
 static status outcome(const cJSON *job)
 {
     const char *state = text_of(job, "state");
@@ -78,6 +92,8 @@ static status restore(struct scratch *node, const struct extract *x)
         snprintf(path, sizeof path, "/api/v1/jobs/%.0f",
                  cJSON_GetNumberValue(cJSON_GetObjectItem(job, "id")));
         st = outcome(job);
+        if (st_ok(st))
+            warn_of_orphans(job);
         cJSON_Delete(answer);
         if (st != STATUS_NO_DATA)
             break;

@@ -4,7 +4,7 @@
 #include "control/patience.h"
 #include "history/service.h"
 #include "login/bearer.h"
-#include "sql/catalog/orphans.h"
+#include "sql/ddl/salvage/orphans.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 
@@ -32,18 +32,13 @@ static const char *names_text(struct arena *a, struct names n)
 
 static status name_orphans(struct sql_context *c, struct arena *a, struct scene *s)
 {
-    struct missing_parents missing;
-    struct names           names = {0};
+    struct salvage found;
+    struct names   names = {0};
 
-    TRY_RETURN(orphans_find(c, a, &missing));
-    for (size_t i = 0; i < missing.count; i++) {
-        const struct missing_parent *p = &missing.items[i];
-        const char                  *others =
-            p->orphan_count > 1 ? arena_printf(a, " and %zu more", p->orphan_count - 1) : "";
-
-        add_name(s->a, &names,
-                 arena_printf(a, "%s%s of %s %u", p->example, others, p->noun, p->oid));
-    }
+    TRY_RETURN(orphans_find(c, a, &found));
+    for (size_t i = 0; i < found.finding_count; i++)
+        if (i == 0 || found.findings[i].oid != found.findings[i - 1].oid)
+            add_name(s->a, &names, salvage_describe(a, &found.findings[i]));
     s->orphans = names_text(s->a, names);
     return STATUS_OK;
 }
@@ -113,9 +108,9 @@ bool doctor_has_orphans(const struct scene *s, struct finding *out)
 {
     if (s->orphans == NULL)
         return false;
-    out->what = arena_printf(
-        s->a, "objects belong to a schema, database or role that does not exist: %s", s->orphans);
-    out->advice = "run \"linera-admin catalog repair\", then move or drop what it has recovered";
+    out->what =
+        arena_printf(s->a, "objects refer to something that does not exist: %s", s->orphans);
+    out->advice = "run \"linera-admin catalog repair\", keep its output, and review each change";
     return true;
 }
 

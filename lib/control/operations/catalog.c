@@ -1,28 +1,29 @@
 /* Repairing the catalog. */
 #include "control/call.h"
-#include "sql/catalog/orphans.h"
+#include "sql/ddl/salvage/orphans.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 
 static status repair(struct sql_context *s, struct arena *a, void *arg)
 {
-    struct call           *c = arg;
-    struct missing_parents created;
-    cJSON                 *list;
+    struct call   *c = arg;
+    struct salvage done;
+    cJSON         *list;
 
-    TRY_RETURN(orphans_repair(s, a, &created));
-    cJSON_DeleteItemFromObject(c->answer, "created"); /* of an earlier attempt */
-    list = cJSON_AddArrayToObject(c->answer, "created");
-    for (size_t i = 0; i < created.count; i++) {
-        const struct missing_parent *p = &created.items[i];
-        const struct database_desc  *database = catalog_peek_database(s->catalog, p->database_oid);
-        cJSON                       *o = cJSON_CreateObject();
+    TRY_RETURN(orphans_repair(s, a, &done));
+    cJSON_DeleteItemFromObject(c->answer, "orphans"); /* of an earlier attempt */
+    list = cJSON_AddArrayToObject(c->answer, "orphans");
+    for (size_t i = 0; i < done.finding_count; i++) {
+        const struct salvage_finding *f = &done.findings[i];
+        cJSON                        *o = cJSON_CreateObject();
 
-        http_add_text(o, "kind", p->noun);
-        http_add_text(o, "name", p->name);
-        http_add_text(o, "database", database != NULL ? database->name : NULL);
-        http_add_number(o, "objects", p->orphan_count);
-        http_add_text(o, "example", p->example);
+        http_add_text(o, "database", f->database);
+        http_add_text(o, "object", f->orphan);
+        http_add_text(o, "missing",
+                      arena_printf(a, "%s %u", salvage_noun(f->missing_kind), f->missing));
+        http_add_text(o, "action", f->action);
+        http_add_text(o, "statement", f->statement);
+        http_add_text(o, "definition", f->definition);
         cJSON_AddItemToArray(list, o);
     }
     return STATUS_OK;

@@ -149,7 +149,8 @@ static status walk_by_hand(const struct walk *w, ProtobufCMessage *m)
         return walk_data(w, (void *)m);
     if (m->descriptor == &linera__catalog__descriptor__descriptor)
         descriptor->oid = references_visit(w->r, kind_of_own_oid(descriptor), descriptor->oid);
-    if (m->descriptor == &linera__catalog__column__descriptor && column->has_missing)
+    if (m->descriptor == &linera__catalog__column__descriptor && column->has_missing &&
+        !w->r->skips_constants)
         column->missing_text = constant_walk(w->r, w->a, column->type, column->missing_text);
     if (m->descriptor == &linera__catalog__column__descriptor && column->dropped)
         column->collation = 0; /* it may be gone */

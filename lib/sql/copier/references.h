@@ -27,6 +27,8 @@ struct references {
     /* Release 0.1.0 has stored constants of regclass as names. The id behind one, which is then
      * visited. May be NULL, or return 0: the name stays. */
     uint32_t (*find_name)(struct references *r, const char *name);
+    /* A constant may outlive what it names. This leaves all out, except the argument of nextval(). */
+    bool skips_constants;
 };
 
 /* Visit all ids of `d`. *out (may be NULL) is the caller's: the descriptor with the ids that were

@@ -225,13 +225,22 @@ static void put_name(const struct rewriting *x, const char *p, const char *start
     buf_append(out, p, (size_t)(end - p));
 }
 
+static bool ends_with_nextval(slice text)
+{
+    slice call = SLICE_LIT("nextval(");
+
+    return text.size >= call.size && slice_eq(slice_from(text, text.size - call.size), call);
+}
+
 /* Doubled quotes stay as they are: they are never part of an id. */
 static void put_literal(const struct rewriting *x, const char *p, const char *end, struct buf *out)
 {
     size_t size = (size_t)(end - p);
+    bool   is_skipped = x->r->skips_constants && !ends_with_nextval(buf_slice(out));
 
     buf_put_u8(out, '\'');
-    put_constant(x, type_behind(end), slice_make(p + 1, size < 2 ? 0 : size - 2), 0, out);
+    put_constant(x, is_skipped ? 0 : type_behind(end), slice_make(p + 1, size < 2 ? 0 : size - 2),
+                 0, out);
     buf_put_u8(out, '\'');
 }
 

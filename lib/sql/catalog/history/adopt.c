@@ -123,3 +123,19 @@ struct descriptor *catalog_list_contents(struct catalog_view *v, struct arena *a
     *count = c.count;
     return c.items;
 }
+
+struct descriptor *catalog_list_stored(struct catalog_view *v, struct arena *a, size_t *count)
+{
+    struct contents c = {.a = a};
+
+    for (enum object_kind kind = OBJECT_TABLE; kind < OBJECT_KIND_END; kind++) {
+        size_t          found = 0;
+        struct object **all = kind != OBJECT_STATISTICS ? view_list(v, a, kind, 0, &found) : NULL;
+
+        for (size_t i = 0; i < found; i++)
+            if (!object_is_builtin(all[i]))
+                add(&c, descriptor_of(all[i]));
+    }
+    *count = c.count;
+    return c.items;
+}

@@ -37,6 +37,8 @@ status MAY_YIELD   catalog_read(struct catalog_view *v, struct txn *reader, enum
                                 uint32_t oid, struct descriptor *out) MUST_CHECK;
 /* All that is in the database of a proved view and is not temporary, statistics included; in `a`. */
 struct descriptor *catalog_list_contents(struct catalog_view *v, struct arena *a, size_t *count);
+/* The stored descriptors of the whole cluster, temporary ones included, without statistics; in `a`. */
+struct descriptor *catalog_list_stored(struct catalog_view *v, struct arena *a, size_t *count);
 
 /* ---- writing ---- */
 

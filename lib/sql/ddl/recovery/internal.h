@@ -5,6 +5,7 @@
 #include "sql/catalog/history/foreign.h"
 #include "sql/ddl/named.h"
 #include "sql/ddl/recovery/recovery.h"
+#include "sql/ddl/salvage/salvage.h"
 #include "sql/ddl/undo.h"
 
 enum recovery_scope { SCOPE_CLUSTER, SCOPE_DATABASE, SCOPE_TABLE };
@@ -20,6 +21,7 @@ struct item {
     struct descriptor old;        /* a table has only its finished parts */
     slice             statistics; /* in stored form; empty: none */
     bool              is_own; /* the table of SCOPE_TABLE, one below it, or a part: never matched */
+    bool              is_unreadable; /* a table that comes without its rows */
 
     /* Of the plan. */
     uint32_t      match; /* the OID that has its name here; 0: none */
@@ -48,6 +50,7 @@ struct recovery {
     const char          *into_database, *into_schema, *into_table; /* NULL: the old name */
     uint64_t            *defined; /* reference_key() of each id that the items define, sorted */
     size_t               defined_count;
+    struct salvage       salvage; /* what was done about the orphans of the source */
 
     /* The plan. */
     struct arena     *plan_arena;
@@ -72,6 +75,7 @@ const char  *descriptor_name(struct descriptor x);
 const char  *descriptor_key(struct descriptor x); /* what is unique in its parent */
 /* The schema or database that the name is unique in; 0: none. */
 uint32_t     descriptor_parent(struct descriptor x);
+uint32_t     descriptor_database(struct descriptor x); /* 0: it is a role */
 
 static inline enum reference_kind parent_kind(struct descriptor x)
 {
@@ -109,6 +113,8 @@ status check_types(struct descriptor x) MUST_CHECK;
 status MAY_YIELD plan_follow(struct recovery *r, const struct ddl *d,
                              const struct recovery_plan *plan) MUST_CHECK;
 uint32_t         plan_new_id(struct recovery *r, enum reference_kind kind, uint32_t old);
+/* Whether the id means the same in every cluster. */
+bool             reference_is_built_in(enum reference_kind kind, uint32_t id);
 
 /* ---- needs.c: for SCOPE_TABLE ---- */
 

@@ -11,7 +11,7 @@ enum { FIRST_SCHEMAS = 16 }; /* "public" of a new store's databases, from OID_SC
 
 /* ---- ids ---- */
 
-static bool is_built_in(enum reference_kind kind, uint32_t id)
+bool reference_is_built_in(enum reference_kind kind, uint32_t id)
 {
     switch (kind) {
     case REFERENCE_SCHEMA:
@@ -34,7 +34,7 @@ uint32_t plan_new_id(struct recovery *r, enum reference_kind kind, uint32_t old)
     uint32_t base = type_oid_is_user(old) ? old % OID_ARRAY_OFFSET : old;
     uint32_t new = (uint32_t)(uintptr_t)umap_get(&r->ids, reference_key(kind, base));
 
-    if (new == 0 && (r->keeps_unknown_ids || is_built_in(kind, old)))
+    if (new == 0 && (r->keeps_unknown_ids || reference_is_built_in(kind, old)))
         return old;
     return (new != 0 ? new : r->first_id + (uint32_t)r->defined_count) + (old - base);
 }
@@ -72,7 +72,7 @@ static void map(struct recovery *r, enum reference_kind kind, uint32_t old, uint
 
 static void reset(struct recovery *r, uint32_t first_id)
 {
-    r->references = (struct references){translate, find, find_name};
+    r->references = (struct references){translate, find, .find_name = find_name};
     r->first_id = first_id;
     r->stores_roles = r->stores_code_or_grants = false;
     arena_reset(r->plan_arena);
@@ -198,6 +198,23 @@ static status translate_item(struct recovery *r, struct item *it)
     return STATUS_OK;
 }
 
+static bool may_generate_from_ids(const struct recovery *r)
+{
+    for (size_t i = 0; i < r->table_count; i++) {
+        const struct table_desc *t = r->tables[i]->old.table;
+        bool                     generates = false, holds_ids = false;
+
+        for (size_t k = 0; k < t->column_count; k++) {
+            generates |= t->columns[k].generated_stored;
+            holds_ids |= !type_oid_is_user(t->columns[k].type) &&
+                         type_holds_ids(type_by_oid(t->columns[k].type));
+        }
+        if (generates && holds_ids)
+            return true;
+    }
+    return false;
+}
+
 /* Roles may come and go, unless the rows that are copied name them. */
 static uint64_t fingerprint(const struct recovery *r)
 {
@@ -207,7 +224,8 @@ static uint64_t fingerprint(const struct recovery *r)
         if (it->old.kind == OBJECT_ROLE ? r->stores_roles : it->use != ITEM_UNUSED)
             sum = hash_u64(sum ^ ((uint64_t)it->old.oid << 32 | it->match));
     /* Release 1.0-alpha does these differently, so it must not share such a job with this one. */
-    if (r->stores_code_or_grants || r->is_isolated)
+    if (r->stores_code_or_grants || r->is_isolated || r->salvage.finding_count > 0 ||
+        may_generate_from_ids(r))
         sum = hash_u64(sum);
     return sum | 1;
 }

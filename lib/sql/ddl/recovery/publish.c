@@ -5,7 +5,7 @@
 #include "sql/catalog/storage_ids.h"
 #include "sql/ddl/recovery/internal.h"
 
-enum { WARNINGS_MAX = 30 };
+enum { WARNINGS_MAX = 30, ORPHAN_WARNINGS_MAX = 20, ORPHAN_WARNING_SIZE_MAX = 32 << 10 };
 
 /* ---- warnings ---- */
 
@@ -35,6 +35,34 @@ static void take_notice(struct sql_context *c, const char *severity, status st)
     if (c->frame == NULL) /* a function's messages may hold values of rows */
         recovery_warn(p->warnings, p->a, status_message(st));
     st_clear(st);
+}
+
+/* One warning for each descriptor. The last takes all the rest, so that other warnings still fit. */
+static void warn_of_orphans(const struct recovery *r, struct arena *a, struct recovery_warnings *w)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
+    size_t                 unnamed = 0;
+
+    for (size_t i = 0; i < r->salvage.finding_count; i++) {
+        const struct salvage_finding *f = &r->salvage.findings[i];
+        const struct item            *it = item_by_old(r, reference_to(f->kind), f->oid);
+
+        if (r->scope == SCOPE_TABLE && (it == NULL || it->use != ITEM_BROUGHT))
+            continue;
+        if (text.size > 0 && f[-1].oid != f->oid && w->count + 1 < ORPHAN_WARNINGS_MAX) {
+            recovery_warn(w, a, buf_cstr(&text));
+            buf_reset(&text);
+        }
+        if (text.size < ORPHAN_WARNING_SIZE_MAX)
+            buf_printf(&text, "%s%s, and %s", text.size > 0 ? "; " : SALVAGE_WARNING_PREFIX,
+                       salvage_describe(a, f), f->action);
+        else
+            unnamed++;
+    }
+    if (unnamed > 0)
+        buf_printf(&text, "; there are %zu more changes", unnamed);
+    if (text.size > 0)
+        recovery_warn(w, a, buf_cstr(&text));
 }
 
 /* ---- objects ---- */
@@ -190,6 +218,7 @@ static status publish(struct recovery *r, const struct ddl *d, const struct reco
                       bool is_rehearsal)
 {
     TRY_RETURN(plan_follow(r, d, plan));
+    warn_of_orphans(r, d->a, CONTAINER_OF(d->c, struct publishing, c)->warnings);
     TRY_RETURN(roles_publish(r, d));
     if (r->scope == SCOPE_TABLE) {
         d->c->database_oid = r->database->new.oid;

@@ -24,7 +24,7 @@ uint32_t descriptor_parent(struct descriptor x)
     return object_parent(&(struct object){.kind = x.kind, .any = x.any});
 }
 
-static uint32_t database_of(struct descriptor x)
+uint32_t descriptor_database(struct descriptor x)
 {
     return x.kind == OBJECT_TABLE      ? x.table->database_oid
            : x.kind == OBJECT_SCHEMA   ? x.schema->database_oid
@@ -116,7 +116,10 @@ status source_list_ids(const struct recovery *r, struct descriptor x, bool is_ol
                        void *arg)
 {
     struct listing l = {
-        {list_id, is_old ? list_find : NULL, is_old ? list_find_name : NULL}, r, fn, arg};
+        {list_id, is_old ? list_find : NULL, .find_name = is_old ? list_find_name : NULL},
+        r,
+        fn,
+        arg};
 
     return references_walk(&l.references, arena_heap(r->a), x, NULL);
 }
@@ -282,7 +285,7 @@ static bool is_temporary(const struct recovery *r, struct descriptor x)
             return true;
     }
     other = item_by_old(r, REFERENCE_SCHEMA, x.named->schema_oid);
-    return other != NULL ? other->old.schema->is_temporary : x.named->schema_oid >= OID_FIRST_USER;
+    return other != NULL && other->old.schema->is_temporary;
 }
 
 /* `database` 0: all. */
@@ -294,7 +297,8 @@ static status keep_lasting(struct recovery *r, uint32_t database)
     for (const struct item *it = r->items; it < r->items + r->item_count; it++)
         if (it->old.kind == OBJECT_ROLE
                 ? !role_is_predefined(it->old.oid)
-                : !is_temporary(r, it->old) && (database == 0 || database_of(it->old) == database))
+                : !is_temporary(r, it->old) &&
+                      (database == 0 || descriptor_database(it->old) == database))
             kept[count++] = *it;
     r->items = kept;
     r->item_count = count;
@@ -522,7 +526,7 @@ static status survey(struct recovery *r)
         it->is_own = r->table != NULL && is_own(r, it->old);
         if (r->is_isolated && it->is_own && it->old.kind == OBJECT_TABLE)
             isolate(r, it);
-        if (has_rows(it->old) && (r->table == NULL || it->is_own))
+        if (has_rows(it->old) && !it->is_unreadable && (r->table == NULL || it->is_own))
             r->tables[r->table_count++] = it;
         if (reference_to(it->old.kind) != REFERENCE_OBJECT)
             define(&x, reference_to(it->old.kind), it->old.oid);
@@ -540,6 +544,48 @@ static status survey(struct recovery *r)
     return STATUS_OK;
 }
 
+/* Replace the items by the result of the salvage. */
+static status take_salvaged(struct recovery *r)
+{
+    struct item *kept = ARENA_ARRAY(r->a, struct item, r->salvage.object_count);
+    size_t       count = 0;
+
+    for (size_t i = 0; i < r->salvage.object_count; i++) {
+        const struct salvage_object *o = r->salvage.objects[i];
+
+        if (!o->is_removed)
+            kept[count++] = (struct item){
+                .old = o->now,
+                .is_unreadable = o->is_unreadable,
+                .statistics = o->now.any == o->was.any ? r->items[i].statistics : SLICE_EMPTY};
+    }
+    sort_stable(arena_heap(r->a), kept, count, sizeof *kept, by_rank, NULL);
+    r->items = kept;
+    r->item_count = count;
+    TRY_RETURN(index_items(r));
+    if (r->database != NULL)
+        r->database = item_by_old(r, REFERENCE_DATABASE, r->database->old.oid);
+    if (r->table == NULL)
+        return STATUS_OK;
+    struct descriptor wanted = r->table->old;
+
+    r->table = item_by_old(r, REFERENCE_OBJECT, wanted.oid);
+    return r->table != NULL && !r->table->is_unreadable
+               ? STATUS_OK
+               : status_hint(backup_damaged(wanted, "needs an object that is missing"),
+                             "Restore its database under another name instead.");
+}
+
+static status salvage_orphans(struct recovery *r)
+{
+    r->salvage = (struct salvage){r->env, r->a, &r->source, .is_for_restore = true};
+    mark_family(r, r->table, 0);
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++)
+        salvage_add(&r->salvage, it->old)->lacks_rows = r->table != NULL && !it->is_own;
+    TRY_RETURN(salvage_plan(&r->salvage));
+    return r->salvage.finding_count > 0 ? take_salvaged(r) : STATUS_OK;
+}
+
 static status read_source(struct recovery *r, const struct recovery_request *q)
 {
     TRY_RETURN(read_catalog(r));
@@ -552,6 +598,7 @@ static status read_source(struct recovery *r, const struct recovery_request *q)
             "Name the table with --table.");
     if (q->into != NULL)
         TRY_RETURN(choose_new_name(r, q->into));
+    TRY_RETURN(salvage_orphans(r));
     r->subject = describe(r, q->into);
     return survey(r);
 }
