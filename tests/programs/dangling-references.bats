@@ -18,7 +18,7 @@ open_at() {
 repair() {
     linera-admin catalog repair -F ndjson | tee report
     jq -r '.statement // empty' report >statements
-    [ "$(<statements)" = $'DROP TRIGGER g ON public.guarded\nDROP RULE r ON public.guarded' ]
+    [ "$(<statements)" = $'CREATE EXTENSION IF NOT EXISTS "citext"\nDROP TRIGGER g ON public.guarded\nDROP RULE r ON public.guarded' ]
     q "$(paste -sd';' statements)"
 }
 
@@ -26,7 +26,7 @@ has_all_rows() {
     [ "$(ask "$1" "select string_agg(a || note, ',' order by id) from typed")" = 300one,5two ]
     [ "$(ask "$1" 'select k.a, t.note from keyed k join typed t using (m)')" = '41|two' ]
     [ "$(ask "$1" 'select * from computed, part, kept')" = '3|2|6|1|4|10' ]
-    [ "$(ask "$1" "select count(*) from sorted, notes where s = 'b'")" = 2 ]
+    [ "$(ask "$1" "select count(*) from sorted, notes, extended where s = 'b' and c = 'aB'")" = 2 ]
 }
 
 is_healthy() {

@@ -8,6 +8,8 @@
 #include "sql/ddl/salvage/salvage.h"
 #include "sql/ddl/undo.h"
 
+enum { EXTENSION_OIDS = 1000 }; /* for the members of each extension */
+
 enum recovery_scope { SCOPE_CLUSTER, SCOPE_DATABASE, SCOPE_TABLE };
 
 enum item_use {

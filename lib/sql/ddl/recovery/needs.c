@@ -8,7 +8,7 @@
 #include "sql/ddl/recovery/internal.h"
 #include "sql/ddl/routine_body.h"
 
-enum { EXTENSION_OIDS = 1000, DOMAINS_MAX = 1000 };
+enum { DOMAINS_MAX = 1000 };
 
 #define WHOLE_HINT "Restore its database under another name instead."
 

@@ -13,6 +13,7 @@ struct planner {
     struct umap     defined; /* a set: the OIDs of relations, named objects and parts that remain */
     struct umap     retyped; /* a set: the OIDs of tables whose row type has changed */
     struct umap     substitutes; /* missing type -> the const struct type * that reads its values */
+    struct umap     extensions;  /* database << 32 | number -> struct salvage_object * */
     struct salvage_object *object;     /* under examination */
     bool                   is_suspect; /* it refers to a missing object */
 };
@@ -40,6 +41,12 @@ uint32_t missing_in_query(struct planner *p, const struct stored_query *q);
 void     salvage_relation(struct planner *p);
 /* Once, when all else is settled: triggers, rules, inbound foreign keys and unreadable rows. */
 void     salvage_finish_relation(struct planner *p);
+
+/* ---- extension.c: for the object under examination ---- */
+
+status salvage_note_extension(struct planner *p) MUST_CHECK;
+/* When all are noted: report the missing extensions that it needs. A restore also gets them. */
+status salvage_provide_extensions(struct planner *p) MUST_CHECK;
 
 /* ---- probe.c ---- */
 

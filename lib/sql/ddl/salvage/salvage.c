@@ -331,7 +331,7 @@ static status finish(struct planner *p)
         set_suspect(p);
         salvage_finish_relation(p);
     }
-    return STATUS_OK;
+    return salvage_provide_extensions(p);
 }
 
 static bool is_temporary(const struct planner *p, struct descriptor x)
@@ -361,6 +361,7 @@ static status for_each(struct planner *p, step_fn *step)
 static status plan(struct planner *p)
 {
     TRY_RETURN(for_each(p, define));
+    TRY_RETURN(for_each(p, salvage_note_extension));
     TRY_RETURN(for_each(p, provide_parents));
     TRY_RETURN(for_each(p, salvage_probe));
     for (;;) {
@@ -377,7 +378,7 @@ static status plan(struct planner *p)
 status salvage_plan(struct salvage *s)
 {
     struct planner p = {.s = s, .a = s->a};
-    struct umap   *maps[] = {&p.objects, &p.defined, &p.retyped, &p.substitutes};
+    struct umap   *maps[] = {&p.objects, &p.defined, &p.retyped, &p.substitutes, &p.extensions};
     status         st;
 
     for (size_t i = 0; i < ARRAY_LEN(maps); i++)

@@ -25,7 +25,7 @@ struct salvage_finding {
     uint32_t            missing;
     const char         *action;     /* "is dropped" */
     const char         *definition; /* the stored SQL that is lost; may be NULL */
-    const char *statement; /* not NULL: the plan leaves the orphan, and this SQL removes it */
+    const char *statement; /* not NULL: the plan leaves the orphan, and this SQL resolves it */
 };
 
 struct salvage {
