@@ -243,7 +243,7 @@ static void salvage_clause(struct planner *p, const struct table_desc *t, const 
     name = sql_name(p, t);
     for (size_t i = 0; i < was.source_count; i++)
         if (was.sources[i].oid == t->oid) {
-            q->sources = &was.sources[i];
+            q->sources = was.sources + i;
             q->source_count = 1;
             name = qualified(p->a, q->sources->schema, q->sources->name);
         }
