@@ -139,13 +139,13 @@ uses_early() { [[ $(q 'set enable_seqscan = off; explain select * from spelled w
     mkdir backups
     open_at 60 n1
     run -5 linera-admin doctor
-    [[ $output == *' and 3 more of schema '* && $output == *'table "u" of database '* && $output == *'table "owned" of role '*'catalog repair'* ]]
-    linera-admin catalog repair -F ndjson >created
-    schema=$(jq -r 'select(.database == "postgres").name' created)
+    [[ $output == *' lacks schema '* && $output == *'table "u" '*'lacks database '* && $output == *'table "owned" '*'lacks role '*'catalog repair'* ]]
+    linera-admin catalog repair -F ndjson | jq -sc 'map({database} + (.action | capture("gets (?<kind>.*) \"(?<name>.*)\""))) | unique[]' >created
+    schema=$(jq -r 'select(.kind == "schema" and .database == "postgres").name' created)
     database=$(jq -r 'select(.kind == "database").name' created)
     role=$(jq -r 'select(.kind == "role").name' created)
     [ "$(q "insert into $schema.t (m) select m from $schema.t returning m, $schema.f()")" = 'calm|7' ]
-    [ "$(ask "$database" "table $(jq -r --arg d "$database" 'select(.database == $d).name' created).u")" = 8 ]
+    [ "$(ask "$database" "table $(jq -r --arg d "$database" 'select(.kind == "schema" and .database == $d).name' created).u")" = 8 ]
     [ "$(q "select has_schema_privilege('public', '$schema', 'usage'), has_database_privilege('public', '$database', 'connect'), rolcanlogin
             from pg_roles where rolname = '$role'")" = 'f|f|f' ]
     end_node
