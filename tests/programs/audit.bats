@@ -344,7 +344,7 @@ SQL
     local third
     export LINERA_CLUSTER
     three_nodes
-    HTTP_PORT=$(cluster_file | jq -r '.nodes[0].http | split(":") | last')
+    HTTP_PORT=$(port_of 1 http)
     third=$(jq .node "$LINERA_CLUSTER/n3/addresses.json")
     admin settings set audit.classes ddl
     all_know() { [ "$(entries .node | wc -l)" = 3 ]; }

@@ -114,7 +114,7 @@ END
     export LINERA_CLUSTER
     three_nodes
     local from node
-    linera-admin range split t 50 --http "http://$(cluster_file | jq -r '.nodes[0].http')"
+    linera-admin range split t 50 --http "http://$(field_of 1 http)"
     from=$(on 1 'select linera_hlc()')
     on 2 'delete from t where k in (1, 100)'
     on 3 'insert into t values (0), (101)'

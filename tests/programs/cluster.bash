@@ -1,9 +1,23 @@
 # What bats files share that have a cluster of three nodes, each a process that takes faults (see common.bash).
 
-cluster_file() { linera-cluster status --dir "$LINERA_CLUSTER" --format json; } # numbers of nodes as they are now
+# The nodes with their current ids. linera-cluster is started only if cluster.json is out of date.
+cluster_file() {
+    local json file pid ready
+    for file in "$LINERA_CLUSTER"/n*.pid; do
+        if ! { read -r json <"$LINERA_CLUSTER/cluster.json" && read -r pid <"$file" && read -r ready <"${file%.pid}/addresses.json" &&
+            [[ $ready =~ \"node\":([0-9]+) && $json == *"{\"id\":${BASH_REMATCH[1]},\"pid\":$pid,"* ]]; } 2>/dev/null; then
+            linera-cluster status --dir "$LINERA_CLUSTER" --format json
+            return
+        fi
+    done
+    echo "$json"
+}
 
 # field_of N NAME: pid, dir, sql, rpc or http of the node with id N. jq takes longer to start than most statements run.
 field_of() { [[ $(cluster_file) =~ \{\"id\":$1(,[^\}]*)?,\"$2\":\"?([^\",\}]*) ]] && echo "${BASH_REMATCH[2]}"; }
+
+# port_of N [NAME]: the port of its sql address, or of another one.
+port_of() { [[ $(field_of "$1" "${2:-sql}") =~ [0-9]+$ ]] && echo "${BASH_REMATCH[0]}"; }
 
 # client_of N COMMAND...: a program that is a client of node N.
 client_of() {
@@ -41,8 +55,8 @@ three_regions() {
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     linera-cluster start --regions eu,us,ap --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn >/dev/null 3>&-
     # shellcheck disable=SC2034 # admin() reads it
-    HTTP_PORT=$(cluster_file | jq -r '.nodes[0].http | split(":") | last')
-    PGPORT=$(cluster_file | jq -r '.nodes[0].sql | split(":") | last')
+    HTTP_PORT=$(port_of 1 http)
+    PGPORT=$(port_of 1)
     export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=defaultdb
     await_replicas
 }
@@ -56,7 +70,7 @@ CALLS+=' END { if (all != "") print all - timed }'
 # lead_from NODE: it gets all leases, and keeps them wherever the clients are.
 lead_from() {
     local http range
-    http=http://$(cluster_file | jq -r '.nodes[0].http')
+    http=http://$(field_of 1 http)
     linera-admin settings set range.pin_leases "$1" --http "$http"
     for range in $(linera-admin range list -F tsv --no-header --http "$http" | cut -f 1); do
         until_true 30 linera-admin range lease "$range" --to "$1" --http "$http"
@@ -64,13 +78,12 @@ lead_from() {
 }
 
 # Until every range has a voter on every node, and nothing else: a learner does not help a quorum.
-await_replicas() {
-    local http ids
-    http=$(jq -r .nodes[0].http <(cluster_file))
-    ids=$(jq -c '[.nodes[].id | "\(.) voter"] | sort' <(cluster_file))
-    until [ "$(curl -s "http://$http/api/v1/ranges" | jq -c '[.ranges[].replicas | map("\(.node) \(.type)") | sort] | unique')" = "[$ids]" ]; do
-        read -rt 0.1 <> <(:) || true
-    done
+await_replicas() { until_true 120 has_all_replicas; }
+has_all_replicas() {
+    local cluster
+    cluster=$(cluster_file) && [[ $cluster =~ \"http\":\"([^\"]+) ]] || return
+    [ "$(curl -s -m 30 "http://${BASH_REMATCH[1]}/api/v1/ranges" | jq --argjson cluster "$cluster" \
+        '[.ranges[].replicas | map([.node, .type]) | sort] | unique == [$cluster.nodes | map([.id, "voter"]) | sort]')" = true ]
 }
 
 # await_statistics TABLE ROWS: the node takes them by itself after a large write. An ANALYZE by hand would race with that.

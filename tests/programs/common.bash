@@ -8,6 +8,17 @@ PG_BIN=${PGBIN:-/usr/lib/postgresql/15/bin}
 PATH=${LINERA_BIN:-$ROOT/bin}:$PG_BIN:$PATH
 export PGCONNECT_TIMEOUT=10
 
+# bats records a stack trace before every command, because bash 4 reports wrong line numbers in an ERR trap. That takes a millisecond each time,
+# so record it only on failure. A trace that points into bats means that the test's last command failed. `bats --trace` keeps the original traps.
+if ((BASH_VERSINFO[0] >= 5 && ${BATS_TRACE_LEVEL:-0} == 0)) && declare -F bats_check_status_from_trap bats_capture_stack_trace >/dev/null; then
+    bats_debug_trap() { trap - DEBUG; }
+    bats_error_trap() {
+        bats_check_status_from_trap
+        [ -n "${BATS_DEBUG_LAST_STACK_TRACE_IS_VALID:-}" ] || bats_capture_stack_trace
+        BATS_DEBUG_LAST_STACK_TRACE_IS_VALID=1
+    }
+fi
+
 # Four ports that were free a moment ago, for programs that cannot choose their own.
 free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
 
@@ -124,9 +135,6 @@ until_true() {
 
 # has_exited PID: unlike with kill -0, a zombie counts.
 has_exited() { ! grep -qsE '^State:\s+[^ZX[:space:]]' "/proc/$1"/task/*/status; }
-
-# For a long loop in a subshell: bats records a stack trace before each command, which takes about a millisecond.
-untraced() { trap - DEBUG; }
 
 # refute COMMAND...: "! COMMAND" fails a test only as its last line.
 refute() { ! "$@"; }

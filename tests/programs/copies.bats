@@ -70,7 +70,7 @@ is_refused() {
     three_nodes
     local kept
     kept=$LINERA_CLUSTER/n3/kept-$(id_of 2)
-    LINERA_HTTP=http://$(cluster_file | jq -r .nodes[0].http)
+    LINERA_HTTP=http://$(field_of 1 http)
     on 1 'create table u (a text)' 60s
     linera-cluster kill 1
     linera-cluster kill 2

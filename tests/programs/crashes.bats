@@ -23,7 +23,7 @@ refused() {
     [ "$status" -eq 1 ] && [[ "$output" == *"the statement is refused: it has crashed a node"* ]] && [[ "$output" == *"linera-admin statement allow"* ]]
 }
 
-admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "$@"; }
+admin() { linera-admin --http "http://$(field_of 1 http)" "$@"; }
 
 @test "a statement crashes one node of three, once; the cluster serves on; allowed again, it crashes again" {
     local pids id

@@ -36,9 +36,8 @@ agrees() { # PROGRAM ARGUMENT...
 @test "sessions wait for each other alike, and foreign keys act alike, through a node that holds no lease" {
     needs_postgres
     three_nodes
-    port_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .sql | split(":") | last'; }
     local holder
-    holder=$(curl -s "http://$(cluster_file | jq -r '.nodes[0].http')/api/v1/ranges" | jq '.ranges[0].leaseholder')
+    holder=$(curl -s "http://$(field_of 1 http)/api/v1/ranges" | jq '.ranges[0].leaseholder')
     "$ROOT/tests/diff/sessions" --gateway "$(port_of $((holder % 3 + 1)))" --leaseholder "$(port_of "$holder")"
     agrees foreign-keys --seed 400 --rounds 15 --gateway "$(port_of $((holder % 3 + 1)))"
 }
@@ -46,5 +45,5 @@ agrees() { # PROGRAM ARGUMENT...
 @test "statements that come in series through such a node get the answers of PostgreSQL 15" {
     three_nodes
     lead_from 1
-    agrees series --gateway "$(cluster_file | jq -r '.nodes[] | select(.id == 2) | .sql | split(":") | last')"
+    agrees series --gateway "$(port_of 2)"
 }

@@ -18,7 +18,7 @@ start() { eval "$(linera-cluster start "$@" -- --chaos --user postgres --log-lev
 @test "linera-sql and linera-bench choose the nearest host" {
     local near far
     start --nodes 1
-    near=$(cluster_file | jq -r '.nodes[0].sql')
+    near=$(field_of 1 sql)
     "$BATS_TEST_DIRNAME/far-relay" "$near" 300 >"$BATS_TEST_TMPDIR/relay" 3>&- &
     relay=$!
     until_true 30 test -s "$BATS_TEST_TMPDIR/relay"

@@ -9,7 +9,7 @@ setup() { export LINERA_URL LINERA_CLUSTER LINERA_HTTP; }
 
 # Node $1, whichever place it has in the directory: n1, n2, n3.
 place_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .dir | split("/") | last'; }
-ask_node() { LINERA_HTTP=http://$(cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .http'); }
+ask_node() { LINERA_HTTP=http://$(field_of "$1" http); }
 
 # Rules of what the doctor finds now, the worst first, each once.
 rules() { linera-admin doctor --format ndjson | jq -r .rule | uniq | paste -sd ' '; }
@@ -59,7 +59,7 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     linera-cluster restart 1 3>&-
     ask_node 2
     until_true 60 finds other-cluster
-    [[ "$(says other-cluster)" == *"stop the process at $(cluster_file | jq -r .nodes[0].rpc) "* ]]
+    [[ "$(says other-cluster)" == *"stop the process at $(field_of 1 rpc) "* ]]
     ask_node 1
     until_true 60 finds other-cluster
 }
@@ -101,7 +101,7 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
     local faults
     three_nodes
     ask_node 1
-    faults=http://$(cluster_file | jq -r '.nodes[] | select(.id == 2) | .http')/api/v1/faults
+    faults=http://$(field_of 2 http)/api/v1/faults
     linera-chaos inject clock-skew 2 --by=-2s
     until_true 15 finds clock-skew
     curl -sf -X DELETE "$faults" # "linera-chaos heal" would wait for the node
@@ -201,7 +201,7 @@ EOF
 @test "a node that only this machine reaches is not taken for lost" {
     three_nodes
     ask_node 1
-    http=$(cluster_file | jq -r '.nodes[] | select(.id == 3) | .http')
+    http=$(field_of 3 http)
     linera-cluster kill 2
     linera-cluster kill 3
     mkdir -p "$BATS_TEST_TMPDIR/third/api/v1"
@@ -279,7 +279,7 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     three_nodes_with_tables
     ask_node 1
     local pid
-    pid=$(cluster_file | jq '.nodes[] | select(.id == 2) | .pid')
+    pid=$(field_of 2 pid)
     # A statement that is under way keeps the node from being down at once.
     PGOPTIONS='' client_of 2 psql -X -c 'select pg_sleep(600)' >/dev/null 2>&1 3>&- &
     SESSIONS+=($!)

@@ -14,9 +14,8 @@ plays() { # FILE ARGUMENT...
 
 @test "both hold through a node that has no lease" {
     three_nodes
-    port_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .sql | split(":") | last'; }
     local holder file
-    holder=$(curl -s "http://$(cluster_file | jq -r '.nodes[0].http')/api/v1/ranges" | jq '.ranges[0].leaseholder')
+    holder=$(curl -s "http://$(field_of 1 http)/api/v1/ranges" | jq '.ranges[0].leaseholder')
     for file in foreign-keys.txt moving-rows.txt; do
         plays "$file" --gateway "$(port_of $((holder % 3 + 1)))" --leaseholder "$(port_of "$holder")"
     done

@@ -8,7 +8,6 @@ load dialogue
 setup() { export LINERA_CLUSTER LINERA_BIN=${LINERA_BIN:-bin}; }
 
 admin() { linera-admin "$@" --http "http://$(field_of 1 http)"; }
-port_of() { field_of "$1" sql | cut -d: -f2; }
 job_waits() { admin job list --format json | jq -e 'any(.jobs[]; .phase | startswith("waiting for writers"))' >/dev/null; }
 
 @test "queries find the same rows with and without each kind of index" { "$ROOT/tests/diff/indexes" --seed 1 3>&-; }

@@ -69,7 +69,7 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn --sql-memory 16MiB >/dev/null 3>&-
     await_replicas
-    LINERA_HTTP=$(jq -r '.nodes[0].http' <(cluster_file))
+    LINERA_HTTP=$(field_of 1 http)
     export LINERA_HTTP
     on 2 "create table t (k int, v int, pad text); $fill; alter table t add primary key (k)" 120s
     linera-admin range split t $((rows / 2)) >/dev/null

@@ -14,7 +14,7 @@ one_node() {
 start_cluster() {
     export LINERA_CLUSTER LINERA_HTTP
     three_nodes
-    LINERA_HTTP=http://$(cluster_file | jq -r '.nodes[] | select(.id == 1) | .http')
+    LINERA_HTTP=http://$(field_of 1 http)
     until_true 20 is_healthy
 }
 

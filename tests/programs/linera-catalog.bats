@@ -104,7 +104,7 @@ as() { PGUSER=$1 q "$2"; }
         [ -n "$last" ]
     done
     local http
-    http="http://$(cluster_file | jq -r '.nodes[0].http')"
+    http="http://$(field_of 1 http)"
     [ "$(linera-admin clock --http "$http" --format json |
         jq '.clocks | length == 3 and all(.max_offset_us == 250000 and (.offset_us == null or .left_us <= 250000))')" = true ]
     linera-cluster kill 3 --dir "$BATS_TEST_TMPDIR/cluster"

@@ -143,7 +143,7 @@ END
     echo "$stderr"
     [ "$status" -eq 0 ]
     [ "$(jq '.faults | .split + .merge > 0' <<<"$output")" = true ]
-    [ "$(linera-admin range list --http "http://$(cluster_file | jq -r .nodes[0].http)" --table chaos_bank | wc -l)" -ge 7 ]
+    [ "$(linera-admin range list --http "http://$(field_of 1 http)" --table chaos_bank | wc -l)" -ge 7 ]
     grep -q '"f":"split","value":{"table":"defaultdb.public.chaos_bank"' "$BATS_TEST_TMPDIR/h/bank.ndjson"
 }
 

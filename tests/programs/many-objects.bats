@@ -34,7 +34,6 @@ tables() { seq -f 'create table t%g (id serial primary key, b text unique);' "$1
     cd "$BATS_TEST_TMPDIR"
     q 'create table wide (id int primary key)'
     (
-        untraced
         echo 'begin; insert into wide values (1);'
         for i in $(seq 1000); do
             echo "savepoint step; alter table wide add c$i int default $i; release step;"

@@ -25,7 +25,6 @@ teardown() { end_all; }
 # In a query, a series begins with the third statement of a shape.
 series() {
     local text=$1 number out=()
-    untraced
     for number in "${@:2}"; do out+=("${text//#/$number}"); done
     printf '%s\\; ' "${out[@]}"
 }

@@ -68,7 +68,7 @@ fails_with() { # SQLSTATE SQL
 
 @test "range split cuts a sharded table in each shard, and all gateways read and write it" {
     three_nodes
-    LINERA_HTTP=$(cluster_file | jq -r '.nodes[0].http')
+    LINERA_HTTP=$(field_of 1 http)
     on 1 'create table s (id serial primary key with (shards = 3), n int); insert into s (n) select generate_series(1, 300)'
     starts() { linera-admin range list --table s | cut -f 2 | cut -d / -f 5- | xargs; }
     linera-admin range split s
@@ -99,7 +99,7 @@ SQL
 @test "inserts with a serial key get a warning at every gateway, and its statement lets their range split" {
     local node told=$BATS_TEST_TMPDIR/told
     three_nodes
-    LINERA_HTTP=$(cluster_file | jq -r '.nodes[0].http')
+    LINERA_HTTP=$(field_of 1 http)
     linera-admin settings set range.load_window_ms 300
     linera-admin settings set range.busy_cpu_us 1000
     on 1 'create schema "My"; create table "My".event (id bigserial primary key, n int)'

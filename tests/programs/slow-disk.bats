@@ -6,7 +6,7 @@ load cluster
 
 setup() { export LINERA_URL LINERA_CLUSTER LINERA_HTTP; }
 
-http_of() { cluster_file | jq -r --argjson id "$1" '.nodes[] | select(.id == $id) | .http'; }
+http_of() { field_of "$1" http; }
 ready_says() { [[ $(curl -s "http://$(http_of "$1")/ready") == *"$2"* ]]; }
 findings() { linera-admin doctor --http "$(http_of "$1")" --format ndjson | jq -r '"\(.rule) \(.node)"' | tee -a "$BATS_TEST_TMPDIR/found"; }
 finds() { grep -qx "$2" <(findings "$1"); }
