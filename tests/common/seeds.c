@@ -44,7 +44,7 @@ static void put_variable(struct buf *out, const char *name, const char *value)
 static void compose(void)
 {
     static const char *const kept[] = {"LINERA_ENGINE", "LINERA_PLANTED", "LINERA_YIELD_ALWAYS",
-                                       "RAFT_LOG_TIMES"};
+                                       "LINERA_SHORT", "RAFT_LOG_TIMES"};
     SCOPED(buf) struct buf   line = {0};
 
     if (now.test == NULL)
@@ -107,6 +107,13 @@ bool test_at_seed(unsigned long long seed, unsigned long long to)
     }
     compose();
     return seed <= to;
+}
+
+unsigned short_or_full(unsigned few, unsigned all)
+{
+    const char *text = getenv("LINERA_SHORT");
+
+    return text != NULL && *text != '\0' ? few : all;
 }
 
 void test_tell_seed(unsigned long long seed)

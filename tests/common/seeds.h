@@ -29,6 +29,10 @@ bool test_seed_range(unsigned long long *from, unsigned long long *to, unsigned 
 /* Whether `seed` is at most `to`. A failure from here to the next call is one of that seed. */
 bool test_at_seed(unsigned long long seed, unsigned long long to);
 
+/* A number of seeds or rounds: `few` if LINERA_SHORT is set, as in `make check`, else `all`.
+ * `make check-release` runs each test_*.c that calls this without the variable. */
+unsigned short_or_full(unsigned few, unsigned all);
+
 /* Print the command for the seed now: for a loop that continues after a seed has failed. */
 void test_tell_seed(unsigned long long seed);
 #define fail_seed(seed, fmt, ...)                                                                  \

@@ -102,6 +102,9 @@ cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"
 # Bounds on speed hold only for the programs that users get.
 is_release_build() { [[ ${LINERA_BIN:-} != */build/* || $LINERA_BIN == */build/release/* ]]; }
 
+# short_or_full FEW ALL: a number of seeds or rounds. `make check` runs few, and the stage "full" of `make check-release` all.
+short_or_full() { if [ -n "${LINERA_SHORT:-}" ]; then echo "$1"; else echo "$2"; fi; }
+
 needs_crash_handler() { [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer handles crashes itself"; }
 
 needs_postgres() { [ -x "$PG_BIN/postgres" ] || skip "PostgreSQL 15 is not installed"; }

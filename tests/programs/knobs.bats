@@ -6,7 +6,8 @@ setup() { [ -n "${LINERA_BIN:-}" ] || skip "the release build has no knobs"; }
 
 @test "queries and triggers get the answers of PostgreSQL 15 with tiny thresholds, on one node and on two" {
     needs_postgres
-    run "$ROOT/tests/diff/knobs" 1 2 'scripts rewinds foreign-key-order trigger-batches cursors grouping-sets' 'queries --seed SEED00 --rounds 3' 3>&-
+    run "$ROOT/tests/diff/knobs" 1 2 'scripts rewinds foreign-key-order trigger-batches cursors grouping-sets' \
+        "queries --seed SEED00 --rounds $(short_or_full 1 3)" 3>&-
     echo "$output"
     [ "$status" -eq 0 ]
     for knob in CACHE_FULL_CHANCE SPILL_CHANCE WRITE_BUFFER_SIZE MEMTABLE_SIZE VECTOR_ROWS_MIN; do grep -E "^$knob +[1-9]" <<<"$output"; done

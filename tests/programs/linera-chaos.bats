@@ -39,7 +39,7 @@ END
 @test "every workload writes a history in which check finds nothing" {
     node
     for model in append register bank set long-fork write-skew monotonic locks notify ledger routines sums; do
-        [ $model = routines ] && operations=200 || operations=1000
+        [ $model = routines ] && operations=$(short_or_full 100 200) || operations=$(short_or_full 300 1000)
         # With an odd number of clients, the last reads use the extended protocol, so a statement that it refuses is an error.
         linera-chaos workload $model --operations "$operations" --clients 5 | tee "$history" | linera-chaos check >"$BATS_TEST_TMPDIR/verdict"
         grep -q "^$model: [1-9]" "$BATS_TEST_TMPDIR/verdict"
@@ -273,10 +273,10 @@ END
 }
 
 @test "sim runs a cluster without a server, and the same seed gives the same line" {
-    run -0 linera-chaos sim --seed 3 --faults kill --faults partition
+    run -0 linera-chaos sim --seed 3 --seconds "$(short_or_full 5 20)" --faults kill --faults partition
     [[ "$output" == "seed 3 ok "* ]]
     first=$output
-    run -0 linera-chaos sim --seed 3 --faults kill --faults partition --trace "$BATS_TEST_TMPDIR/trace"
+    run -0 linera-chaos sim --seed 3 --seconds "$(short_or_full 5 20)" --faults kill --faults partition --trace "$BATS_TEST_TMPDIR/trace"
     [ "$output" = "$first" ]
     grep -q 'everything is mended' "$BATS_TEST_TMPDIR/trace"
     run -2 linera-chaos sim --faults rain

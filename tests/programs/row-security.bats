@@ -25,7 +25,7 @@ notes() {
 }
 
 @test "rows, errors and plans are the same whatever the hidden rows hold" {
-    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/hidden-rows" --seed 1 --rounds 10 3>&-
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/hidden-rows" --seed 1 --rounds "$(short_or_full 3 10)" 3>&-
 }
 
 @test "policies and comparisons use indexes, also behind a barrier and in a join" {

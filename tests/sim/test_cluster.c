@@ -10,7 +10,7 @@ static void seeds(void **state)
     size_t             failed = 0;
 
     (void)state;
-    for (test_seed_range(&from, &to, SEEDS); test_at_seed(from, to); from++) {
+    for (test_seed_range(&from, &to, short_or_full(4, SEEDS)); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf         report = {0};
         const struct simulation_result r = run_seed(from, 0, &report);
 
@@ -29,7 +29,7 @@ static void signals(void **state)
     unsigned long long from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, 4); test_at_seed(from, to); from++) {
+    for (test_seed_range(&from, &to, short_or_full(2, 4)); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf    report = {0};
         struct simulation_options o = {
             .seed = from, .faults = ALL_FAULTS, .workload = from % 2 == 0 ? "locks" : "notify"};
@@ -46,7 +46,7 @@ static void routines(void **state)
     unsigned long long from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, 2); test_at_seed(from, to); from++) {
+    for (test_seed_range(&from, &to, short_or_full(1, 2)); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf    report = {0};
         struct simulation_options o = {
             .seed = from, .faults = ALL_FAULTS, .workload = "routines", .load_us = 3000000};
@@ -71,7 +71,7 @@ static void found_before(void **state)
     };
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+    for (size_t i = 0; i < short_or_full(1, ARRAY_LEN(numbers)); i++) {
         SCOPED(buf) struct buf report = {0};
 
         if (run_seed(numbers[i], 0, &report).failed)
@@ -87,7 +87,7 @@ static void drop_line(void *ctx, const char *line, size_t size)
 static void same_seed(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 3; seed++) {
+    for (uint64_t seed = 1; seed <= short_or_full(1, 3); seed++) {
         SCOPED(buf) struct buf    report = {0};
         struct simulation_options o = {
             .seed = seed, .faults = ALL_FAULTS, .load_us = 5000000, .trace = drop_line};

@@ -421,7 +421,7 @@ static void seeds(void **state)
     struct outcome     sum = {0};
 
     (void)state;
-    for (test_seed_range(&from, &to, 20); test_at_seed(from, to); from++) {
+    for (test_seed_range(&from, &to, short_or_full(6, 20)); test_at_seed(from, to); from++) {
         struct buf     report;
         struct outcome out;
 
@@ -460,7 +460,7 @@ static void same_seed(void **state)
 
     (void)state;
     buf_init(&report, NULL);
-    for (uint64_t seed = 1; seed <= 3; seed++)
+    for (uint64_t seed = 1; seed <= short_or_full(1, 3); seed++)
         assert_true(run_seed(seed, LEASE_BUG_NONE, 0, &report).hash ==
                     run_seed(seed, LEASE_BUG_NONE, 0, &report).hash);
     buf_deinit(&report);

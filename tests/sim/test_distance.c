@@ -159,7 +159,7 @@ static void nobody_is_elected(void **state)
     unsigned long long         from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, 2); test_at_seed(from, to); from++) {
+    for (test_seed_range(&from, &to, short_or_full(1, 2)); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf    report = {0};
         struct topology           t = topology_even(3, 1 + from % 2, link);
         struct simulation_result  r;
@@ -182,7 +182,7 @@ static void regions_break(void **state)
     unsigned long long from, to;
 
     (void)state;
-    for (test_seed_range(&from, &to, 3); test_at_seed(from, to); from++) {
+    for (test_seed_range(&from, &to, short_or_full(2, 3)); test_at_seed(from, to); from++) {
         SCOPED(buf) struct buf    report = {0};
         struct topology           t = three_regions(1 + from % 2);
         struct simulation_result  r;

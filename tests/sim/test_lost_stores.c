@@ -9,7 +9,7 @@ static void old_disks(void **state)
     unsigned long long seed, to;
 
     (void)state;
-    for (test_seed_range(&seed, &to, DISASTERS); test_at_seed(seed, to); seed++) {
+    for (test_seed_range(&seed, &to, short_or_full(2, DISASTERS)); test_at_seed(seed, to); seed++) {
         SCOPED(buf) struct buf          report = {0};
         const struct simulation_options o = {
             .seed = seed,
@@ -31,7 +31,7 @@ static void disasters(void **state)
     unsigned long long seed, to;
 
     (void)state;
-    for (test_seed_range(&seed, &to, DISASTERS); test_at_seed(seed, to); seed++) {
+    for (test_seed_range(&seed, &to, short_or_full(2, DISASTERS)); test_at_seed(seed, to); seed++) {
         SCOPED(buf) struct buf          report = {0};
         const struct simulation_options o = {.seed = seed,
                                              .load_us = 5000000,

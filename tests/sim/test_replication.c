@@ -1011,7 +1011,7 @@ static void seeds(void **state)
     struct world       sum = {0};
 
     (void)state;
-    for (test_seed_range(&from, &to, 20); test_at_seed(from, to); from++) {
+    for (test_seed_range(&from, &to, short_or_full(6, 20)); test_at_seed(from, to); from++) {
         struct buf     report;
         struct outcome out = {0};
 

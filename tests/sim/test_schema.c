@@ -37,7 +37,8 @@ static void seeds(void **state)
     size_t             failed = 0;
 
     (void)state;
-    for (test_seed_range(&seed, &to, SEEDS); test_at_seed(seed, to); seed++) {
+    for (test_seed_range(&seed, &to, short_or_full(SEEDS / 2, SEEDS)); test_at_seed(seed, to);
+         seed++) {
         SCOPED(buf) struct buf   report = {0};
         struct simulation_result r;
 

@@ -427,7 +427,7 @@ static void run_seeds(enum load load)
     unsigned long long from, to;
 
     memset(&totals, 0, sizeof totals);
-    (void)test_seed_range(&from, &to, SEEDS);
+    (void)test_seed_range(&from, &to, short_or_full(5, SEEDS));
     /* A few seeds may lose no twin by chance; then more are run. */
     for (unsigned long long seed = from; test_at_seed(seed, totals.lost > 0 ? to : to + SEEDS);
          seed++)

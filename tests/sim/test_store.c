@@ -365,14 +365,14 @@ static uint64_t crash_everywhere(struct crash_plan p)
 
 static void power_loss(void **state)
 {
-    uint64_t seed = test_seed(1), ios = 0;
+    uint64_t seed = test_seed(1), count = short_or_full(2, 6), ios = 0;
 
     (void)state;
-    for (uint64_t i = 0; i < 6; i++)
+    for (uint64_t i = 0; i < count; i++)
         ios += crash_everywhere(
             (struct crash_plan){.seed = seed + i, .steps = 30, .how = SIM_POWER_LOSS});
     print_message("%llu crashes\n", (unsigned long long)ios);
-    assert_true(ios > 1000);
+    assert_true(6 * ios > 1000 * count);
 }
 
 static void kill_everywhere(void **state)
@@ -386,7 +386,7 @@ static void migration(void **state)
     uint64_t seed = test_seed(70);
 
     (void)state;
-    for (uint64_t i = 0; i < 2; i++)
+    for (uint64_t i = 0; i < short_or_full(1, 2); i++)
         crash_everywhere((struct crash_plan){
             .seed = seed + i, .steps = 25, .migrates = true, .how = SIM_POWER_LOSS});
 }

@@ -9,7 +9,8 @@
 #include "tests/common/test.h"
 
 #define VICTIMS                                                                                    \
-    "SEEDS_VICTIMS=1; export SEEDS_VICTIMS; unset LINERA_SEED LINERA_SEEDS LINERA_PLANTED; exec "  \
+    "SEEDS_VICTIMS=1; export SEEDS_VICTIMS; "                                                      \
+    "unset LINERA_SEED LINERA_SEEDS LINERA_PLANTED LINERA_SHORT; exec "                            \
     "2>&1; "
 
 /* ---- the victims ---- */

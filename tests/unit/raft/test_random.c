@@ -445,7 +445,7 @@ static void live_all(bool disaster)
     struct raft_world_counts sum = {0};
     unsigned long long       from, to;
 
-    test_seed_range(&from, &to, SEEDS);
+    test_seed_range(&from, &to, short_or_full(100, SEEDS));
     for (uint64_t seed = from; test_at_seed(seed, to); seed++) {
         struct life        l = life_of(seed);
         struct raft_world *w;

@@ -230,7 +230,7 @@ static void crash_at_every_io(enum sim_crash how, uint64_t seed, uint64_t seeds)
 static void power_loss_everywhere(void **state)
 {
     (void)state;
-    crash_at_every_io(SIM_POWER_LOSS, test_seed(1), 4);
+    crash_at_every_io(SIM_POWER_LOSS, test_seed(1), short_or_full(1, 4));
 }
 
 static void kill_everywhere(void **state)

@@ -299,7 +299,7 @@ static void play(struct engine_world *w, const struct model_shape *shape, unsign
     for (; test_at_seed(from, to); from++) {
         uint64_t written;
 
-        written = play_seed(w, shape, rounds, ops, from);
+        written = play_seed(w, shape, short_or_full(rounds / 3, rounds), ops, from);
         if (are_given)
             print_message("%llu operations\n", (unsigned long long)written);
     }

@@ -250,7 +250,7 @@ static void walk_damaged(struct env *env, void *arg)
     struct fixture f;
 
     (void)arg;
-    for (uint64_t round = 0; round < ROUNDS; round++) {
+    for (uint64_t round = 0; round < short_or_full(6, ROUNDS); round++) {
         begin(&f, env, 100 + round);
         random_table(&f, 300, (enum block_compression)(round % 3));
         open_table(&f);
