@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Throwaway servers for the programs of this folder: a LineraDB node and a PostgreSQL 15, side by side.
 
-    with servers() as (node, postgres):
+    with servers((Node, Oracle)) as (node, postgres):
         for server in (node, postgres):
             print(server.connect().query("select 1")[0].rows)
 
@@ -178,12 +178,14 @@ class Postgres(Server):
     def person():
         return ["--reuid=postgres", "--regid=postgres", "--init-groups"] if os.getuid() == 0 else []
 
+    def create(self):
+        self.spawn([f"{PG_BIN}/initdb", "-D", self.folder, "-U", "postgres", "--auth=trust", "--locale=C.UTF-8", "--encoding=UTF8", "--no-sync"])
+        if self.process.wait(START_SECONDS) != 0:
+            self.give_up()
+
     def start(self):
         if not os.path.exists(self.folder):
-            self.spawn([f"{PG_BIN}/initdb", "-D", self.folder, "-U", "postgres", "--auth=trust", "--locale=C.UTF-8",
-                        "--encoding=UTF8", "--no-sync"])
-            if self.process.wait(START_SECONDS) != 0:
-                self.give_up()
+            self.create()
         settings = {"listen_addresses": self.listens_on, "unix_socket_directories": os.path.dirname(self.folder),
                     "fsync": self.fsync, "timezone": "UTC", "max_connections": "200"}
         self.spawn([f"{PG_BIN}/postgres", "-D", self.folder, "-p", str(self.port), *self.flags,
@@ -197,6 +199,27 @@ class Postgres(Server):
                 if self.process.poll() is not None or time.monotonic() > end:
                     self.give_up()
                 time.sleep(0.02)
+
+
+class Oracle(Postgres):
+    """A PostgreSQL that is asked for answers and never timed. The tests of one scripts/run-tests share the result of initdb."""
+
+    def __init__(self, folder, *flags):
+        super().__init__(folder, "--jit=off", "--wal_level=minimal", "--max_wal_senders=0", "--full_page_writes=off", "--wal_init_zero=off", *flags)
+
+    def create(self):
+        if "LINERA_TEST_CACHE" not in os.environ:
+            super().create()
+            return
+        template = os.environ["LINERA_TEST_CACHE"] + "/initdb"
+        if os.path.exists(template):
+            subprocess.run(["cp", "-a", template, self.folder], check=True)
+            return
+        super().create()
+        copy = f"{template}.{os.getpid()}"
+        subprocess.run(["cp", "-a", "--sparse=always", self.folder, copy], check=True)
+        with contextlib.suppress(OSError):       # another test was first
+            os.rename(copy, template)
 
 
 class DurablePostgres(Postgres):

@@ -18,8 +18,8 @@ postgres() {
     read -r port _ < <(free_ports)
     mkdir "$dir"
     [ "$(id -u)" -ne 0 ] || { chown postgres "$dir" && chmod 755 "$BATS_TEST_TMPDIR" "$BATS_RUN_TMPDIR" "$BATS_RUN_TMPDIR"/*; }
-    as_postgres "$bin/initdb -D $dir/data -A trust -U postgres -E UTF8 --locale=C.UTF-8 >/dev/null"
-    as_postgres "$bin/pg_ctl -D $dir/data -w -l $dir/log -o '-p $port -k $dir -c listen_addresses=127.0.0.1 -c fsync=off' start >/dev/null"
+    as_postgres "$bin/initdb --no-sync -D $dir/data -A trust -U postgres -E UTF8 --locale=C.UTF-8 >/dev/null"
+    as_postgres "$bin/pg_ctl -D $dir/data -w -l $dir/log -o '-p $port -k $dir -c listen_addresses=127.0.0.1 -c fsync=off -c jit=off' start >/dev/null"
     POSTGRES_DIR=$dir
     LINERA_URL=postgresql://postgres@127.0.0.1:$port/postgres
 }
