@@ -41,6 +41,7 @@ passes() { # COMMAND...: runs against a fresh node; what it prints is shown when
 
 @test "a Java program with pgjdbc: binary transfer, batches, fetch sizes, DatabaseMetaData" {
     mkdir -p "$BUILT/java"
+    export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' # the optimizing compiler costs more than so short a run gains
     javac -Xlint:all,-serial -d "$BUILT/java" -cp /usr/share/java/postgresql.jar "$CLIENTS/Jdbc.java"
     passes java -cp "$BUILT/java:/usr/share/java/postgresql.jar" Jdbc
 }

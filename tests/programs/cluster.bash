@@ -87,5 +87,4 @@ has_all_replicas() {
 }
 
 # await_statistics TABLE ROWS: the node takes them by itself after a large write. An ANALYZE by hand would race with that.
-await_statistics() { until_true 60 has_estimate "$@"; }
-has_estimate() { [ "$(q "select reltuples from pg_class where oid = '$1'::regclass")" = "$2" ]; }
+await_statistics() { await_answer "select reltuples from pg_class where oid = '$1'::regclass" "$2"; }

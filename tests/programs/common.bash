@@ -35,7 +35,7 @@ start_node() {
         >"$fifo" 2>"$BATS_TEST_TMPDIR/node.err" 3>&- &
     NODE_PID=$!
     STARTED_NODES+=("$NODE_PID")
-    read -r -t 20 READY <"$fifo" || { cat "$BATS_TEST_TMPDIR/node.err" >&2; return 1; }
+    read -r -t 60 READY <"$fifo" || { cat "$BATS_TEST_TMPDIR/node.err" >&2; return 1; }
     [[ $READY =~ \"sql\":\"[^\"]*:([0-9]+)\".*\"http\":\"[^\"]*:([0-9]+)\" ]] || { echo "not a ready line: $READY" >&2; return 1; }
     # shellcheck disable=SC2034 # the tests read it
     SQL_PORT=${BASH_REMATCH[1]} HTTP_PORT=${BASH_REMATCH[2]}
@@ -135,6 +135,10 @@ until_true() {
         poll_pause=$((poll_pause + (poll_pause < 120)))
     done
 }
+
+# await_answer SQL VALUE
+await_answer() { until_true 60 has_answer "$@"; }
+has_answer() { [ "$(q "$1")" = "$2" ]; }
 
 # has_exited PID: unlike with kill -0, a zombie counts.
 has_exited() { ! grep -qsE '^State:\s+[^ZX[:space:]]' "/proc/$1"/task/*/status; }

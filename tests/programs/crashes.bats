@@ -144,7 +144,7 @@ admin() { linera-admin --http "http://$(field_of 1 http)" "$@"; }
     for signal in KILL SEGV; do
         start_node "$STORE"
         q 'select pg_sleep(60)' >/dev/null 2>&1 3>&- &
-        until [ "$(q "select count(*) from pg_stat_activity where query like '%pg_sleep(60)' and state = 'active'")" = 1 ]; do sleep 0.02; done
+        await_answer "select count(*) from pg_stat_activity where query like '%pg_sleep(60)' and state = 'active'" 1
         stop_node "$signal"
         wait
         start_node "$STORE"

@@ -80,7 +80,7 @@ NOTES
     local pid=$! rows='select count(*), count(distinct i) from (table a union all select -i, pad from b) t'
     exec 7>pipe
     head -c 12000000 all.sql >&7
-    until [[ $(in_copy q "$rows") == [1-9]* ]]; do kill -0 "$pid"; done
+    in_copy await_answer 'select exists (table a) or exists (table b)' t
     kill -9 "$pid"
     exec 7>&-
     sed 's/^-- Written at .*/-- Written at another time/' all.sql >other.sql

@@ -210,10 +210,10 @@ SQL
         # The export stands at the lock, with its snapshot, while the tables change.
         mkfifo "go$jobs"
         { echo 'select pg_advisory_lock(1);'; read -r <"go$jobs"; } | psql -Xq >/dev/null 3>&- &
-        until [ "$(q "select count(*) from pg_locks where locktype = 'advisory'")" = 1 ]; do :; done
+        await_answer "select count(*) from pg_locks where locktype = 'advisory'" 1
         linera-dump csv --output "now$jobs" --jobs $jobs --where "i = 1 and pg_advisory_xact_lock_shared(1)::text = ''" 3>&- &
         exporter=$!
-        until [ "$(q "select count(*) from pg_locks where locktype = 'advisory' and not granted")" = $jobs ]; do kill -0 $exporter; done
+        await_answer "select count(*) from pg_locks where locktype = 'advisory' and not granted" $jobs
         q 'insert into b values (1); insert into c values (1)'
         echo >"go$jobs"
         wait $exporter
@@ -229,10 +229,10 @@ SQL
     q 'create table a as select 1 as i; create table b as select 1 as i'
     mkfifo go
     { echo 'begin; truncate b; insert into b values (2); update a set i = 2;'; read -r <go; echo 'commit;'; } | psql -Xq 3>&- &
-    until [ "$(q "select count(*) from pg_locks where relation = 'b'::regclass and mode = 'AccessExclusiveLock'")" -gt 0 ]; do :; done
+    await_answer "select count(*) > 0 from pg_locks where relation = 'b'::regclass and mode = 'AccessExclusiveLock'" t
     linera-dump csv --no-header --output out 3>&- &
     exporter=$!
-    until [ "$(q 'select count(*) from pg_locks where not granted')" -gt 0 ]; do kill -0 $exporter; done
+    await_answer 'select count(*) > 0 from pg_locks where not granted' t
     echo >go
     wait $exporter
     [ "$(cat out/a.csv out/b.csv)" = $'2\n2' ]

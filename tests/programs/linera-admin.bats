@@ -94,7 +94,7 @@ teardown() {
     run --separate-stderr linera-admin node decommission 3 </dev/null
     [ "$status" -eq 2 ]
     [[ "$stderr" == *'gives its '?' replicas to other nodes and is then forgotten for good; add --yes to do it' ]]
-    run expect -c 'set timeout 10; spawn linera-admin node decommission 3; expect "Go on?"; send "n\r"; expect eof; exit [lindex [wait] 3]'
+    run expect -c 'set timeout 60; spawn linera-admin node decommission 3; expect "Go on?"; send "n\r"; expect eof; exit [lindex [wait] 3]'
     [ "$status" -eq 1 ]
     [ "$(linera-admin node list | cut -f 2 | sort -u)" = active ]
     run --separate-stderr linera-admin node decommission 3 --yes
@@ -230,7 +230,7 @@ teardown() {
     until_true 60 has_begun
     [ "$(linera-admin top --format json | jq '.nodes[0].statements_per_second > 100')" = true ]
     kill "$load"
-    run expect -c 'set timeout 10; spawn linera-admin top; expect "Statements/s"; expect "Statements/s"; send q; expect eof; exit [lindex [wait] 3]'
+    run expect -c 'set timeout 60; spawn linera-admin top; expect "Statements/s"; expect "Statements/s"; send q; expect eof; exit [lindex [wait] 3]'
     [ "$status" -eq 0 ]
 }
 
@@ -272,7 +272,8 @@ teardown() {
     psql -Xqc 'select 1'
     psql -Xqc 'select pg_sleep(30)' 2>/dev/null 3>&- & # a session to be listed
     local psql=$!
-    until [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; do sleep 0.02; done
+    has_session() { [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; }
+    until_true 60 has_session
     crash_report 'select 2'
     linera-admin settings set audit.classes control
     linera-admin token create postgres

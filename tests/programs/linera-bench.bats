@@ -37,10 +37,9 @@ total() { jq ".operations[] | select(.operation == \"all\") | .$1" <<<"$output";
 
 # Run in the background until the first live line stands in bench.err; BENCH_PID.
 run_in_background() {
-    : >"$BATS_TEST_TMPDIR/bench.err" # for tail: the program may not have been started yet when it looks
     linera-bench run "$@" --progress >"$BATS_TEST_TMPDIR/bench.out" 2>"$BATS_TEST_TMPDIR/bench.err" 3>&- &
     BENCH_PID=$!
-    timeout 20 tail -f -n +1 --pid=$BENCH_PID "$BATS_TEST_TMPDIR/bench.err" 3>&- | grep -q -m1 ' s .*/s '
+    until_true 60 grep -qs ' s .*/s ' "$BATS_TEST_TMPDIR/bench.err"
 }
 end_of_background() {
     BENCH_EXIT=0
@@ -165,7 +164,7 @@ end_of_background() {
     linera-bench init bank --accounts 50
     for flags in '' '--locking none' '--protocol simple' '--isolation read-committed'; do
         # shellcheck disable=SC2086
-        run_json bank $flags --duration 500ms --clients 6
+        run_json bank $flags --operations 300 --clients 6
         [ "$status" -eq 0 ]
         [ "$(total count)" -gt 0 ]
         [ "$(jq .violations <<<"$output")" -eq 0 ]
@@ -187,7 +186,7 @@ end_of_background() {
 @test "bank: without locks below SERIALIZABLE updates get lost, and the audits notice" {
     node
     linera-bench init bank --accounts 5
-    run_json bank --locking none --isolation read-committed --clients 20 --operations 20000
+    run_json bank --locking none --isolation read-committed --clients 20 --operations "$(short_or_full 2000 20000)"
     [ "$status" -eq 5 ]
 }
 
@@ -289,7 +288,7 @@ end_of_background() {
     run --separate-stderr linera-bench init kv --keys 60000 --progress
     [ "${#stderr_lines[@]}" -eq 2 ] # a line a COPY of 50000 rows
     [[ "$stderr" == *'bench_kv: 60000 of 60000 rows'* ]]
-    run --separate-stderr linera-bench run kv --duration 1200ms --progress
+    run --separate-stderr linera-bench run kv --rate 100 --duration 1200ms --progress
     [[ "$stderr" == *'1 s '*'/s  p50 '*'errors 0'* ]]
 }
 
@@ -366,7 +365,7 @@ end_of_background() {
 @test "--hdr writes a log that HdrHistogram's readers take, with all operations in it" {
     node
     linera-bench init kv --keys 100
-    run_json kv --duration 1100ms --reads 50 --hdr "$BATS_TEST_TMPDIR/run.hlog"
+    run_json kv --rate 500 --duration 1100ms --reads 50 --hdr "$BATS_TEST_TMPDIR/run.hlog"
     counted=$(python3 - "$BATS_TEST_TMPDIR/run.hlog" <<'PY'
 import base64, struct, sys, zlib
 total = 0
@@ -403,7 +402,7 @@ PY
 @test "SIGINT prints the summary so far and exits 130" {
     node
     linera-bench init kv --keys 100
-    run_in_background kv --duration 60s --format json
+    run_in_background kv --rate 100 --duration 60s --format json
     kill -INT "$BENCH_PID"
     end_of_background
     [ "$BENCH_EXIT" -eq 130 ]
@@ -550,11 +549,10 @@ of() { jq -r ".operations[] | select(.workload == \"$1\" and .operation == \"$2\
 }
 
 @test "engine: an interruption prints what was measured, exit 130" {
-    touch "$BATS_TEST_TMPDIR/err" # tail may be quicker than the redirection
     linera-bench engine --rows 100 --workload readrandom --duration 60s --progress --format json \
         >"$BATS_TEST_TMPDIR/out" 2>"$BATS_TEST_TMPDIR/err" 3>&- &
     local pid=$! code=0
-    timeout 20 tail -f -n +1 --pid=$pid "$BATS_TEST_TMPDIR/err" 3>&- | grep -q -m1 ' operations, '
+    until_true 60 grep -qs ' operations, ' "$BATS_TEST_TMPDIR/err"
     kill -INT $pid
     wait $pid || code=$?
     [ "$code" -eq 130 ]

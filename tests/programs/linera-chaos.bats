@@ -97,10 +97,10 @@ END
 
 @test "when the server dies, what was under way is recorded as unknown, and the end as not read" {
     node
-    touch "$history" # tail may be quicker than the redirection
-    linera-chaos workload set --timeout 1s --clients 16 --duration 20s >"$history" 2>"$BATS_TEST_TMPDIR/err" 3>&- &
+    linera-chaos workload set --timeout 1s --clients 16 --duration 600s >"$history" 2>"$BATS_TEST_TMPDIR/err" 3>&- &
     local pid=$! code=0
-    timeout 10 tail -f -n +1 --pid=$pid "$history" 3>&- | grep -q -m1 '"ok"'
+    SESSIONS+=("$pid")
+    until_true 60 grep -qs '"ok"' "$history"
     stop_node KILL
     kill -INT $pid
     wait $pid || code=$?

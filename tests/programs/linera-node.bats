@@ -195,7 +195,8 @@ refused() {
     q 'create index concurrently on t (a)' # a job to be listed
     psql -X -q -c 'select pg_sleep(30)' 2>/dev/null & # a session to be listed
     local psql=$!
-    until [ "$(api sessions | jq '.sessions | length')" = 1 ]; do sleep 0.02; done
+    has_session() { [ "$(api sessions | jq '.sessions | length')" = 1 ]; }
+    until_true 60 has_session
     curl -sf -o /dev/null -H 'Content-Type: application/json' -d '{"statement": "select 2", "node": 1, "time_ms": 1}' \
         "http://127.0.0.1:$HTTP_PORT/api/v1/refusals"
     linera-admin --http "127.0.0.1:$HTTP_PORT" settings set audit.classes control

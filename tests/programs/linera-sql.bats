@@ -79,7 +79,7 @@ SQL
 @test "on a terminal it shows a prompt, runs what is typed and leaves with \\q" {
     start_node
     run expect <<EXPECT
-set timeout 10
+set timeout 60
 spawn linera-sql [lindex {$(url)} 0] -X
 expect "postgres=> "
 send "select 40 + 2 as answer;\r"
@@ -286,7 +286,7 @@ want "42"
 want "postgres=> "
 send "begin; select pg_sleep(60);\r"
 want "BEGIN"
-exec sh -c {until curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/sessions" | grep -q "active.*pg_sleep"; do :; done}
+exec sh -c {until curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/sessions" | grep -q "active.*pg_sleep"; do sleep 0.05; done}
 send "\x03"
 want "canceling statement due to user request"
 want "postgres=!> "

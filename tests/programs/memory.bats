@@ -54,7 +54,7 @@ END
     start_node mem:
     psql -X -q -c 'select count(*) from generate_series(1, 300000000000)' >/dev/null 2>&1 3>&- &
     local long=$!
-    until [ "$(q "select count(*) from pg_stat_activity where state = 'active' and query like '%300000000%' and pid <> pg_backend_pid()")" = 1 ]; do sleep 0.02; done
+    await_answer "select count(*) from pg_stat_activity where state = 'active' and query like '%300000000%' and pid <> pg_backend_pid()" 1
     [ "$(q 'select 1')" = 1 ]
     kill -0 "$long"
     q "select pg_cancel_backend(pid) from pg_stat_activity where query like '%300000000%' and pid <> pg_backend_pid()"

@@ -109,7 +109,7 @@ store() { "$CLIENT" "${CREDENTIALS:-$S3_CREDENTIALS}" "$URL" "$@"; }
     sed s/writer-secret/expired/ "$S3_WRITER_ONLY" >keys
     s3_fault 503
     CREDENTIALS=keys store put x data 3>&- &
-    until [ -s "$S3_LOG" ]; do sleep 0.02; done
+    until_true 60 test -s "$S3_LOG"
     mv temporary keys
     s3_fault none
     wait $!
@@ -137,7 +137,7 @@ store() { "$CLIENT" "${CREDENTIALS:-$S3_CREDENTIALS}" "$URL" "$@"; }
     needs_client
     s3_fault stall
     PATIENCE_US=1 "$CLIENT" "$S3_CREDENTIALS" "$URL" get x 2>error 3>&- &
-    until [ -s "$S3_LOG" ]; do sleep 0.02; done
+    until_true 60 test -s "$S3_LOG"
     kill -USR1 $!
     refute wait $!
     grep -q ^CANCELLED error

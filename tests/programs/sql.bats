@@ -178,7 +178,7 @@ SQL
     local client=$!
     exec 9>"$BATS_TEST_TMPDIR/in"
     echo 'begin; create table n (a int);' >&9
-    until grep -q 'CREATE TABLE' "$BATS_TEST_TMPDIR/out"; do sleep 0.01; done
+    until_true 60 grep -q 'CREATE TABLE' "$BATS_TEST_TMPDIR/out"
     q 'drop database busy with (force)'
     echo 'select 1;' >&9
     exec 9>&-

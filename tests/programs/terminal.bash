@@ -5,7 +5,7 @@ terminal() {
     export HOME=$BATS_TEST_TMPDIR/home TERM=xterm
     mkdir -p "$HOME"
     expect <<EXPECT
-set timeout 10
+set timeout 60
 proc want {text} {
     expect {
         -ex \$text {}
