@@ -205,7 +205,9 @@ class Oracle(Postgres):
     """A PostgreSQL that is asked for answers and never timed. The tests of one scripts/run-tests share the result of initdb."""
 
     def __init__(self, folder, *flags):
-        super().__init__(folder, "--jit=off", "--wal_level=minimal", "--max_wal_senders=0", "--full_page_writes=off", "--wal_init_zero=off", *flags)
+        # A missing provider disables JIT too, and unlike jit=off does not show in EXPLAIN (SETTINGS).
+        super().__init__(folder, "--jit_provider=none", "--wal_level=minimal", "--max_wal_senders=0", "--full_page_writes=off",
+                         "--wal_init_zero=off", *flags)
 
     def create(self):
         if "LINERA_TEST_CACHE" not in os.environ:
