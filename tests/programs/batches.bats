@@ -15,6 +15,7 @@ statements() { grep -v '^--' "$BATS_TEST_DIRNAME/batches.sql"; }
 script() {
     local calls
     calls="curl -s http://$(field_of "$2" http)/metrics | awk '$CALLS' >>$BATS_TEST_TMPDIR/$1.calls"
+    [ "$1" != near ] || calls=: # only the gateway's calls are checked
     echo "set linera.shipping = off; create schema $1; set search_path = $1;"
     printf '\\! %s\n' "$calls"
     statements | while read -r statement; do

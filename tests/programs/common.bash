@@ -123,7 +123,7 @@ needs_node_modules() {
     cp "$1/package-lock.json" "$1/node_modules/installed-lock.json"
 }
 
-# until_true SECONDS COMMAND...: poll, with pauses that grow from 10 to 200 ms. Slower builds than the release get 30 s more.
+# until_true SECONDS COMMAND...: poll, with pauses that double from 10 to 320 ms. Slower builds than the release get 30 s more.
 until_true() {
     # shellcheck disable=SC2034 # on() reads it: one attempt must not use up the deadline
     local poll_end=$((SECONDS + $1)) poll_pause=101 LINERA_STATEMENT_TIMEOUT=5s
@@ -132,7 +132,7 @@ until_true() {
     until "$@"; do
         [ "$SECONDS" -lt "$poll_end" ] || { echo "still not: $*" >&2; return 1; }
         sleep "0.${poll_pause#1}"
-        poll_pause=$((poll_pause + (poll_pause < 120)))
+        poll_pause=$((poll_pause < 132 ? 2 * poll_pause - 100 : poll_pause))
     done
 }
 

@@ -13,7 +13,7 @@ ask_node() { LINERA_HTTP=http://$(field_of "$1" http); }
 
 # Rules of what the doctor finds now, the worst first, each once.
 rules() { linera-admin doctor --format ndjson | jq -r .rule | uniq | paste -sd ' '; }
-finds() { [[ " $(rules) " == *" $1 "* ]]; }
+finds() { [[ $(linera-admin doctor --format ndjson) == *"\"rule\":\"$1\""* ]]; }
 finds_nothing() { linera-admin doctor >/dev/null; }
 # What it says of rule $1, and what to do about it.
 says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.rule == $rule) | "\(.what): \(.advice)"' | head -1; }
@@ -259,7 +259,7 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     urls=$(cluster_file | jq -r '[.nodes[].sql | "postgresql://postgres@\(.)/defaultdb"] | join(",")')
     linera-chaos workload register --url "$urls" --duration 8s >"$BATS_TEST_TMPDIR/history" 3>&- &
     local clients=$!
-    until grep -q -m1 '"ok"' "$BATS_TEST_TMPDIR/history"; do kill -0 $clients; sleep 0.02; done # they are at work
+    until_true 60 grep -qs '"ok"' "$BATS_TEST_TMPDIR/history" # they are at work
     find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
         -print | grep sst
     # Now it is the one that reads, unless its own clients have met the damage already and its replica is gone.

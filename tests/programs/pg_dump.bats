@@ -4,9 +4,22 @@ bats_require_minimum_version 1.5.0
 load common
 load dumps
 
-@test "a plain dump restored and dumped again is the same, for every kind of object and the samples" {
-    start_node
+setup_file() {
+    BATS_TEST_TMPDIR=$BATS_FILE_TMPDIR
+    start_node "$BATS_FILE_TMPDIR/samples"
     load_samples
+    end_node
+}
+
+teardown_file() { stop_node KILL; } # if loading has failed
+
+start_with_samples() {
+    cp -r "$BATS_FILE_TMPDIR/samples" "$BATS_TEST_TMPDIR/store"
+    start_node "$BATS_TEST_TMPDIR/store"
+}
+
+@test "a plain dump restored and dumped again is the same, for every kind of object and the samples" {
+    start_with_samples
     cd "$BATS_TEST_TMPDIR"
     for db in every northwind chinook; do
         dump "$db" >"$db.sql"
@@ -22,8 +35,7 @@ load dumps
 }
 
 @test "a custom-format dump goes through pg_restore, whole and in parts" {
-    start_node
-    load_samples
+    start_with_samples
     cd "$BATS_TEST_TMPDIR"
     for db in every northwind; do
         dump "$db" >"$db.sql"
@@ -44,8 +56,7 @@ load dumps
 }
 
 @test "--schema-only and --data-only together are the whole; --table and --schema are parts" {
-    start_node
-    load_samples
+    start_with_samples
     cd "$BATS_TEST_TMPDIR"
     dump northwind >whole.sql
     dump --schema-only northwind >schema.sql
@@ -68,8 +79,7 @@ load dumps
 }
 
 @test "a directory-format dump with parallel jobs restores with parallel jobs" {
-    start_node
-    load_samples
+    start_with_samples
     cd "$BATS_TEST_TMPDIR"
     dump northwind >northwind.sql
     pg_dump -Fd -j 1 -f northwind.d northwind
@@ -80,8 +90,7 @@ load dumps
 }
 
 @test "pg_dumpall writes all databases and roles, and another node takes them" {
-    start_node
-    load_samples
+    start_with_samples
     cd "$BATS_TEST_TMPDIR"
     q 'create role reader nologin'
     q "create role writer login connection limit 3"
@@ -100,8 +109,7 @@ load dumps
 
 @test "PostgreSQL 15 takes a dump and dumps the same; its dump comes back the same" {
     start_postgres
-    start_node
-    load_samples
+    start_with_samples
     cd "$BATS_TEST_TMPDIR"
     for db in every northwind chinook; do
         dump "$db" >"$db.sql"

@@ -14,13 +14,13 @@ far_nodes() {
     linera-admin settings set node.follower_reads 0 --http "http://$(field_of 2 http)" # a loan would hide single reads
 }
 
-# script SCHEMA NODE SETTINGS: speculation.sql. Around each statement that is marked it notes the node's calls.
+# script SCHEMA NODE SETTINGS: speculation.sql. Around each statement that is marked it notes the calls of node 2.
 script() {
     local line shape='' count
     count="curl -s http://$(field_of "$2" http)/metrics | awk '$CALLS'"
     echo "set linera.shipping = off; create schema $1; set search_path = $1; $3;"
     while read -r line; do
-        [[ $line != '-- few: '* ]] || shape=${line#-- few: }
+        [[ $line != '-- few: '* || $2 != 2 ]] || shape=${line#-- few: }
         [[ $line != --* ]] || continue
         [[ $line == *\\* ]] || line+=';'
         [ -z "$shape" ] || printf '\\! %s >>%s\n' "$count" "$BATS_TEST_TMPDIR/$1.calls"
