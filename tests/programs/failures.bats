@@ -257,7 +257,7 @@ began_anew() { [ "$(newest)" -gt 3 ]; }
     local whole urls
     whole=$(papers 1)
     urls=$(cluster_file | jq -r '[.nodes[].sql | "postgresql://postgres@\(.)/defaultdb"] | join(",")')
-    linera-chaos workload register --url "$urls" --duration 8s >"$BATS_TEST_TMPDIR/history" 3>&- &
+    linera-chaos workload register --url "$urls" --rate 300 --duration 8s >"$BATS_TEST_TMPDIR/history" 3>&- &
     local clients=$!
     until_true 60 grep -qs '"ok"' "$BATS_TEST_TMPDIR/history" # they are at work
     find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
