@@ -17,19 +17,29 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "syntax that an internal function implements needs no privilege" { agrees scripts -o grouping-sets from-items cursors; }
 
-@test "random queries on random tables have the rows that PostgreSQL 15 finds" { agrees queries --seed 1 --rounds "$(short_or_full 3 12)"; }
+@test "random queries on random tables have the rows that PostgreSQL 15 finds" {
+    agrees queries --seed 1 --rounds "$(short_or_full 3 12)"
+}
 
 @test "random joins of many rows, with wrong statistics, have the rows that PostgreSQL 15 finds" { agrees joins --seed 1 --rounds 2; }
 
-@test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" { agrees schema --seed 1 --rounds "$(short_or_full 5 20)"; }
+@test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" {
+    agrees schema --seed 1 --rounds "$(short_or_full 5 20)"
+}
 
 @test "tables with sharded keys answer as plain ones do, also while their shards change" { agrees shards --seed 1; }
 
-@test "foreign keys whose actions meet in the same rows leave what PostgreSQL 15 leaves" { agrees foreign-keys --seed 120 --rounds "$(short_or_full 20 60)"; }
+@test "foreign keys whose actions meet in the same rows leave what PostgreSQL 15 leaves" {
+    agrees foreign-keys --seed 120 --rounds "$(short_or_full 20 60)"
+}
 
-@test "concurrent writers leave no child without its parent" { agrees orphans --transactions "$(short_or_full 15 60)"; }
+@test "concurrent writers leave no child without its parent" {
+    agrees orphans --transactions "$(short_or_full 15 60)"
+}
 
-@test "random sequences of messages get the answers of PostgreSQL 15" { agrees messages --seed 1 --rounds "$(short_or_full 100 400)"; }
+@test "random sequences of messages get the answers of PostgreSQL 15" {
+    agrees messages --seed 1 --rounds "$(short_or_full 100 400)"
+}
 
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
 

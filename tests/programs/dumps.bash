@@ -24,7 +24,8 @@ start_postgres() {
     PG_DIR=$(mktemp -d)
     if [ "$(id -u)" -eq 0 ]; then chown postgres "$PG_DIR"; fi
     as_postgres "$PG_BIN/initdb --no-sync -D $PG_DIR/data -A trust -U postgres --locale=C.UTF-8 -E UTF8" >/dev/null
-    as_postgres "$PG_BIN/pg_ctl -D $PG_DIR/data -w -o '-p 5432 -k $PG_DIR -c listen_addresses= -c fsync=off -c jit=off' -l $PG_DIR/log start" >/dev/null 3>&-
+    as_postgres "$PG_BIN/pg_ctl -D $PG_DIR/data -w -o '-p 5432 -k $PG_DIR -c listen_addresses= -c fsync=off -c jit=off' -l $PG_DIR/log start" \
+        >/dev/null 3>&-
 }
 
 as_postgres() { if [ "$(id -u)" -eq 0 ]; then su postgres -c "$*"; else bash -c "$*"; fi; }
