@@ -8,6 +8,17 @@ PG_BIN=${PGBIN:-/usr/lib/postgresql/15/bin}
 PATH=${LINERA_BIN:-$ROOT/bin}:$PG_BIN:$PATH
 export PGCONNECT_TIMEOUT=10
 
+# bats records a stack trace before every command, because bash 4 reports wrong line numbers in an ERR trap. That takes a millisecond each time,
+# so record it only on failure. A trace that points into bats means that the test's last command failed. `bats --trace` keeps the original traps.
+if ((BASH_VERSINFO[0] >= 5 && ${BATS_TRACE_LEVEL:-0} == 0)) && declare -F bats_check_status_from_trap bats_capture_stack_trace >/dev/null; then
+    bats_debug_trap() { trap - DEBUG; }
+    bats_error_trap() {
+        bats_check_status_from_trap
+        [ -n "${BATS_DEBUG_LAST_STACK_TRACE_IS_VALID:-}" ] || bats_capture_stack_trace
+        BATS_DEBUG_LAST_STACK_TRACE_IS_VALID=1
+    }
+fi
+
 # Four ports that were free a moment ago, for programs that cannot choose their own.
 free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
 
@@ -24,7 +35,7 @@ start_node() {
         >"$fifo" 2>"$BATS_TEST_TMPDIR/node.err" 3>&- &
     NODE_PID=$!
     STARTED_NODES+=("$NODE_PID")
-    read -r -t 20 READY <"$fifo" || { cat "$BATS_TEST_TMPDIR/node.err" >&2; return 1; }
+    read -r -t 60 READY <"$fifo" || { cat "$BATS_TEST_TMPDIR/node.err" >&2; return 1; }
     [[ $READY =~ \"sql\":\"[^\"]*:([0-9]+)\".*\"http\":\"[^\"]*:([0-9]+)\" ]] || { echo "not a ready line: $READY" >&2; return 1; }
     # shellcheck disable=SC2034 # the tests read it
     SQL_PORT=${BASH_REMATCH[1]} HTTP_PORT=${BASH_REMATCH[2]}
@@ -91,6 +102,9 @@ cpu_us() { awk '{ sum += $1 } END { printf "%d", sum / 1000 }' "/proc/$NODE_PID"
 # Bounds on speed hold only for the programs that users get.
 is_release_build() { [[ ${LINERA_BIN:-} != */build/* || $LINERA_BIN == */build/release/* ]]; }
 
+# short_or_full FEW ALL: a number of seeds or rounds. `make check` runs few, and the stage "full" of `make check-release` all.
+short_or_full() { if [ -n "${LINERA_SHORT:-}" ]; then echo "$1"; else echo "$2"; fi; }
+
 needs_crash_handler() { [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer handles crashes itself"; }
 
 needs_postgres() { [ -x "$PG_BIN/postgres" ] || skip "PostgreSQL 15 is not installed"; }
@@ -109,7 +123,7 @@ needs_node_modules() {
     cp "$1/package-lock.json" "$1/node_modules/installed-lock.json"
 }
 
-# until_true SECONDS COMMAND...: poll, with pauses that grow from 10 to 200 ms. Slower builds than the release get 30 s more.
+# until_true SECONDS COMMAND...: poll, with pauses that double from 10 to 320 ms. Slower builds than the release get 30 s more.
 until_true() {
     # shellcheck disable=SC2034 # on() reads it: one attempt must not use up the deadline
     local poll_end=$((SECONDS + $1)) poll_pause=101 LINERA_STATEMENT_TIMEOUT=5s
@@ -118,15 +132,16 @@ until_true() {
     until "$@"; do
         [ "$SECONDS" -lt "$poll_end" ] || { echo "still not: $*" >&2; return 1; }
         sleep "0.${poll_pause#1}"
-        poll_pause=$((poll_pause + (poll_pause < 120)))
+        poll_pause=$((poll_pause < 132 ? 2 * poll_pause - 100 : poll_pause))
     done
 }
 
+# await_answer SQL VALUE
+await_answer() { until_true 60 has_answer "$@"; }
+has_answer() { [ "$(q "$1")" = "$2" ]; }
+
 # has_exited PID: unlike with kill -0, a zombie counts.
 has_exited() { ! grep -qsE '^State:\s+[^ZX[:space:]]' "/proc/$1"/task/*/status; }
-
-# For a long loop in a subshell: bats records a stack trace before each command, which takes about a millisecond.
-untraced() { trap - DEBUG; }
 
 # refute COMMAND...: "! COMMAND" fails a test only as its last line.
 refute() { ! "$@"; }

@@ -23,7 +23,7 @@ refused() {
     [ "$status" -eq 1 ] && [[ "$output" == *"the statement is refused: it has crashed a node"* ]] && [[ "$output" == *"linera-admin statement allow"* ]]
 }
 
-admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "$@"; }
+admin() { linera-admin --http "http://$(field_of 1 http)" "$@"; }
 
 @test "a statement crashes one node of three, once; the cluster serves on; allowed again, it crashes again" {
     local pids id
@@ -144,7 +144,7 @@ admin() { linera-admin --http "http://$(jq -r .nodes[0].http <(cluster_file))" "
     for signal in KILL SEGV; do
         start_node "$STORE"
         q 'select pg_sleep(60)' >/dev/null 2>&1 3>&- &
-        until [ "$(q "select count(*) from pg_stat_activity where query like '%pg_sleep(60)' and state = 'active'")" = 1 ]; do sleep 0.02; done
+        await_answer "select count(*) from pg_stat_activity where query like '%pg_sleep(60)' and state = 'active'" 1
         stop_node "$signal"
         wait
         start_node "$STORE"
