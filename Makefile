@@ -223,7 +223,7 @@ check:          ## set up, build once and run the tests (SAN=address,undefined o
 check-fast:     ## the tests for each step: no simulations and few clusters
 	@SAN=$(SAN) scripts/check fast
 
-check-release:  ## the release build, planted bugs, sanitizers and full cppcheck; or some of STAGES="programs planted asan tsan lint"
+check-release:  ## the release build, all seeds, planted bugs, sanitizers and full cppcheck; or some of STAGES="programs full planted asan tsan lint"
 	@scripts/check release $(STAGES)
 
 check-long:     ## what is too slow for every day: more seeds, the yield mode under ASan, the table of sizes
