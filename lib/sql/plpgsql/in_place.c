@@ -131,7 +131,7 @@ static status put_element(struct pl_run *r, int variable, size_t position, datum
     }
     array->values[position] = value;
     array->nulls[position] = null;
-    cell->is_stale = true;
+    cell->is_stale = cell->history.has_new_elements = true;
     if (arena_size(array->arena) <= array->size_max)
         return STATUS_OK;
     TRY_RETURN(pl_pack(r, variable));
@@ -195,6 +195,7 @@ static status assign_whole(struct pl_run *r, int variable, slice value, bool nul
 {
     const struct pl_variable *v = &r->program->variables[variable];
 
+    r->cells[variable].read_at = r->steps;
     return pl_assign(r, &(struct pl_place){.variable = variable},
                      (struct value){{.s = value}, null, v->type, v->typmod});
 }

@@ -174,6 +174,7 @@ status pl_parse_assignment(struct pl_parser *p, struct pl_statement *s)
         if (!pl_is_any(p->at, "[ . "))
             return pl_near(p, "syntax error");
         TRY_RETURN(pl_skip_sql(p, ":= = ", "subscript"));
+        s->edits_field = !pl_is(p->at - 1, "]");
         p->at++;
         TRY_RETURN(pl_skip_sql(p, "; ", "expression"));
         s->value = pl_new_sql(p, NESTED_ASSIGNMENT, pl_text_since(p, first), first);

@@ -177,8 +177,9 @@ struct pl_statement {
     struct pl_statement *next;
     enum pl_kind         kind;
     int                  line;
-    struct pl_statement *body;  /* of a block or a loop */
-    struct pl_sql       *value; /* its expression or condition; may be NULL */
+    bool                 edits_field; /* it assigns to a[i].f */
+    struct pl_statement *body;        /* of a block or a loop */
+    struct pl_sql       *value;       /* its expression or condition; may be NULL */
     struct pl_query      query;
     struct pl_targets    into;
     union {

@@ -18,6 +18,7 @@ status pl_run_statements(struct pl_run *r, const struct pl_statement *s)
 
     for (; s != NULL && r->flow == FLOW_NEXT; s = s->next) {
         r->statement = s;
+        r->steps++;
         arena_reset(r->scratch);
         TRY_RETURN(handlers[s->kind](r, s));
         if (r->layout_version != 0)
@@ -48,6 +49,7 @@ static status declare(struct pl_run *r, int variable)
     const struct pl_variable *v = r->declaring = &r->program->variables[variable];
     struct value              value = {.null = true, .type = v->type, .typmod = v->typmod};
 
+    r->steps++;
     if (v->initial != NULL)
         TRY_RETURN(pl_value(r, v->initial, &value));
     else if (v->cursor != NULL)
@@ -184,6 +186,7 @@ status pl_run_round(struct pl_run *r, const struct pl_statement *loop, bool *aga
     if (r->flow != FLOW_RETURN && r->left == loop)
         r->flow = FLOW_NEXT;
     r->statement = loop;
+    r->steps++;
     arena_reset(r->scratch);
     return STATUS_OK;
 }

@@ -29,7 +29,9 @@ struct pl_cell {
     struct pl_fields     fields;
     struct pl_collations collations;
     uint64_t             version; /* of the catalog, when a value that may hold rows was assigned */
-    struct pl_array     *array;   /* its elements, unpacked; or NULL */
+    struct row_history   history;
+    uint64_t             read_at;  /* pl_run.steps when its whole value was last read */
+    struct pl_array     *array;    /* its elements, unpacked; or NULL */
     unsigned             searches; /* for an element in the packed value */
     const void          *lender;   /* the loop whose rows `fields` can take as they are; or NULL */
     bool is_stale; /* `array` or `fields` has the value, and value.datum an older one */
@@ -58,6 +60,8 @@ struct pl_run {
     bool                      has_assigned; /* the expression of an assignment has done it itself */
     const struct row_layouts *layouts;      /* of the rows inside the variables */
     struct arena             *layouts_arena; /* NULL: they are in that of the frame */
+    struct arena             *history_arena; /* of all cells; may be NULL */
+    uint64_t                  steps;         /* counts statements and declarations */
     uint64_t layout_version; /* of the catalog that they are from, plus 1; 0: none can change */
     bool     knows_checks;   /* the next two are read from the settings */
     enum pl_check too_many_rows, uneven_rows;

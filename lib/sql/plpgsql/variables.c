@@ -32,6 +32,7 @@ void pl_cells_free(struct pl_run *r)
         pl_array_forget(&r->cells[i]);
     }
     arena_free(r->layouts_arena);
+    arena_free(r->history_arena);
 }
 
 void pl_lend(struct pl_run *r, int variable, datum value, bool null)
@@ -93,6 +94,46 @@ static status note_layouts(struct pl_run *r, int variable)
     return STATUS_OK;
 }
 
+static status follow_value(struct pl_run *r, struct row_history *history, struct value *v)
+{
+    if (r->history_arena == NULL)
+        r->history_arena = arena_new(arena_heap(r->f->arena), arena_account(r->f->arena));
+    return row_layouts_follow(r->f, r->scratch, r->history_arena, r->layouts, history, v);
+}
+
+/* A variable of that type that the running statement has read, preferably `cell`; or NULL. */
+static const struct pl_cell *source_of(const struct pl_run *r, const struct pl_cell *cell,
+                                       uint32_t type)
+{
+    const struct pl_cell *found = NULL;
+
+    for (const struct pl_cell *c = r->cells;
+         found != cell && c < r->cells + r->program->variable_count; c++)
+        if (c->read_at == r->steps && type_base_oid(c->value.type) == type_base_oid(type) &&
+            !c->value.null && !c->is_stale)
+            found = c;
+    return found;
+}
+
+/* A value that is computed from a variable shares its history, including an ALTER by this very statement. */
+static status inherit_history(struct pl_run *r, struct pl_cell *cell, struct value v)
+{
+    uint64_t              version = catalog_version(r->f->c->catalog);
+    bool                  is_behind = r->layout_version != version + 1;
+    const struct pl_cell *source =
+        !v.null && (is_behind || r->history_arena != NULL) ? source_of(r, cell, v.type) : NULL;
+    struct row_history history = source != NULL ? source->history : (struct row_history){0};
+
+    if (source != NULL && is_behind && source->version != version) {
+        struct value old = source->value;
+
+        TRY_RETURN(follow_value(r, &history, &old));
+    }
+    history.has_new_elements |= r->statement == NULL || !r->statement->edits_field;
+    cell->history = history;
+    return STATUS_OK;
+}
+
 /* `v` is of the variable's type. */
 static status store(struct pl_run *r, int variable, struct value v)
 {
@@ -105,6 +146,8 @@ static status store(struct pl_run *r, int variable, struct value v)
         return status_new(ST_NULL_NOT_ALLOWED,
                           "null value cannot be assigned to variable \"%s\" declared NOT NULL",
                           declared->name);
+    if (r->layout_version != 0 && (type_may_hold_rows(v.type) || cell->history.newest != NULL))
+        TRY_RETURN(inherit_history(r, cell, v));
     if (declared->type == OID_RECORD)
         cell->value.type = v.type;
     if (declared->type == 0) {
@@ -363,6 +406,7 @@ static status assign_field(struct pl_run *r, struct pl_place place, struct value
     fields->nulls[place.position] = v.null;
     TRY_RETURN(
         record_build_shaped(r->scratch, fields->shape, fields->values, fields->nulls, &record));
+    r->cells[place.variable].read_at = r->steps;
     return store_record(r, place.variable, record, false);
 }
 
@@ -574,23 +618,34 @@ status pl_lend_fields(struct pl_run *r, const struct pl_targets *to, const void 
 
 /* ---- types that change ---- */
 
-static status follow_types(struct pl_run *r, int variable, uint64_t version)
+/* What a variable becomes. */
+struct followed {
+    struct value       value;
+    struct row_history history;
+};
+
+static status follow_types(struct pl_run *r, int variable, uint64_t version, struct followed *out)
 {
     struct pl_cell *cell = &r->cells[variable];
-    struct value    v;
 
     TRY_RETURN(pl_pack(r, variable));
     cell->lender = NULL;
-    if (cell->value.null)
-        return STATUS_OK;
-    v = cell->value;
-    TRY_RETURN(row_layouts_convert(r->f, r->scratch, r->layouts, cell->version == version, &v));
-    if (v.datum.s.data == cell->value.datum.s.data)
+    *out = (struct followed){cell->value, cell->history};
+    return cell->version == version
+               ? row_layouts_convert(r->f, r->scratch, r->layouts, true, &out->value)
+               : follow_value(r, &out->history, &out->value);
+}
+
+static status take_followed(struct pl_run *r, struct pl_cell *cell, const struct followed *next,
+                            uint64_t version)
+{
+    cell->history = next->history;
+    if (cell->value.null || next->value.datum.s.data == cell->value.datum.s.data)
         return STATUS_OK;
     cell->fields.is_current = false;
     cell->version = version;
     pl_array_forget(cell);
-    return copy_bytes(r, cell, v.datum.s);
+    return copy_bytes(r, cell, next->value.datum.s);
 }
 
 /* The names of the fields may have changed. A row of a dropped type keeps those that it has. */
@@ -605,17 +660,30 @@ static void forget_fields(struct pl_cell *cell, const struct row_layouts *now)
         cell->fields.shape = NULL;
 }
 
+/* No variable changes until all are converted: an error rolls the ALTER back. */
 static status follow_all_types(struct pl_run *r, uint64_t version)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(r->f->arena), arena_account(r->f->arena));
     const struct row_layouts   *now = NULL;
+    struct followed *next = ARENA_ARRAY(r->scratch, struct followed, r->program->variable_count);
+    bool             has_history = false;
 
+    for (int i = 0; (size_t)i < r->program->variable_count; i++)
+        if (type_may_hold_rows(r->cells[i].value.type))
+            TRY_RETURN(follow_types(r, i, version, &next[i]));
     for (int i = 0; (size_t)i < r->program->variable_count; i++) {
         if (!type_may_hold_rows(r->cells[i].value.type))
             continue;
-        TRY_RETURN(follow_types(r, i, version));
+        TRY_RETURN(take_followed(r, &r->cells[i], &next[i], version));
+        has_history |= next[i].history.newest != NULL;
         TRY_RETURN(row_layouts_add(r->f->c, a, r->cells[i].value, &now));
         forget_fields(&r->cells[i], now);
+    }
+    if (has_history) {
+        TRY_RETURN(row_layouts_carry_over(r->f->c, a, r->layouts, &now));
+    } else {
+        arena_free(r->history_arena);
+        r->history_arena = NULL;
     }
     arena_free(r->layouts_arena);
     r->layouts_arena = a;
@@ -748,6 +816,7 @@ static status read_slot(void *frame, int slot, struct value *out)
     if ((size_t)slot < r->program->variable_count) {
         if (UNLIKELY(r->cells[slot].is_stale))
             TRY_RETURN(pl_pack(r, slot));
+        r->cells[slot].read_at = r->steps;
         *out = r->cells[slot].value;
         return STATUS_OK;
     }

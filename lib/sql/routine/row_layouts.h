@@ -26,6 +26,10 @@ status MAY_YIELD row_layouts_add_type(struct sql_context *c, struct arena *a, ui
 /* The same, including the types inside anonymous records. */
 status MAY_YIELD row_layouts_add(struct sql_context *c, struct arena *a, struct value v,
                                  const struct row_layouts **list) MUST_CHECK;
+/* The same for the types of `before`. A dropped one keeps its layout, since a rollback may bring it back. */
+status MAY_YIELD row_layouts_carry_over(struct sql_context *c, struct arena *a,
+                                        const struct row_layouts  *before,
+                                        const struct row_layouts **list) MUST_CHECK;
 
 /* Give all rows inside *v the current fields of their types; new fields are null. The result is in `a`, or is
  * the input. With `is_recent`, a row that fits both layouts is taken to have the current one.
@@ -33,6 +37,26 @@ status MAY_YIELD row_layouts_add(struct sql_context *c, struct arena *a, struct 
 status MAY_YIELD row_layouts_convert(struct frame *f, struct arena *a,
                                      const struct row_layouts *before, bool is_recent,
                                      struct value *v) MUST_CHECK;
+/* The same outside a routine, where a field whose type has changed is an error (42804). */
+status MAY_YIELD row_layouts_rearrange(struct sql_context *c, struct arena *a,
+                                       const struct row_layouts *before, struct value *v)
+    MUST_CHECK;
+/* 42804: a field of one of the types has another position or type by now. Uses `a`. */
+status MAY_YIELD row_layouts_check_positions(struct sql_context *c, struct arena *a,
+                                             const struct row_layouts *before) MUST_CHECK;
+
+/* What a value was before its conversions. Copies of the value may share it. */
+struct row_history {
+    const struct row_version *newest; /* NULL: it was never converted */
+    bool has_new_elements; /* an array element that differs may be another row, not an edited one */
+};
+
+/* Like row_layouts_convert(), but after a rollback of ALTER the fields get their earlier values back.
+ * Additions to the history are in `kept`. */
+status MAY_YIELD row_layouts_follow(struct frame *f, struct arena *a, struct arena *kept,
+                                    const struct row_layouts *before, struct row_history *history,
+                                    struct value *v) MUST_CHECK;
+
 /* For a value of unknown age. 42804: a row inside it does not have the current fields. Uses `a`. */
 status MAY_YIELD row_layouts_check(struct frame *f, struct arena *a, struct value v) MUST_CHECK;
 

@@ -5,7 +5,9 @@
  * volatile functions run once; so does a sorted query that has some. WITH HOLD keeps
  * the rest at the commit. */
 #include "sql/bind/authorize.h"
+#include "sql/bind/walk.h"
 #include "sql/exec/cursor_rows.h"
+#include "sql/routine/row_layouts.h"
 #include "sql/session/routines.h"
 #include "sql/session/utility.h"
 #include "sql/types/type.h"
@@ -24,9 +26,12 @@ enum {
 struct cursor {
     uint64_t            passed; /* rows before the next one forward; the last of them is current */
     bool                is_at_end;
-    uint64_t            produced; /* by the execution */
-    struct cursor_rows *rows;     /* NULL: none are kept */
-    uint64_t            skipped;  /* rows before the first that is kept */
+    uint64_t            produced;        /* by the execution */
+    struct cursor_rows *rows;            /* NULL: none are kept */
+    uint64_t            skipped;         /* rows before the first that is kept */
+    const struct row_layouts *layouts;   /* of the row types in its query ... */
+    const struct row_layouts *exchanged; /* ... and of those that routines take or return ... */
+    uint64_t                  version;   /* ... at this version of the catalog */
 };
 
 /* Where the rows of one FETCH go. */
@@ -46,6 +51,79 @@ const int16_t *utility_formats(const struct sql_session *s, size_t count)
         return NULL;
     portal_columns(s->utility, &own_count);
     return own_count == count ? s->utility->formats : NULL;
+}
+
+/* ---- row types that change while the cursor is open ---- */
+
+struct type_walk {
+    struct portal *x;
+    status         st;
+};
+
+static void note_type(struct type_walk *w, uint32_t type, const struct row_layouts **list)
+{
+    if (st_ok(w->st))
+        w->st = row_layouts_add_type(w->x->run.context, w->x->run.arena, type, list);
+}
+
+static enum walk_step note_types(struct expr **place, UNUSED int depth, void *ctx)
+{
+    struct type_walk  *w = ctx;
+    const struct expr *e = *place;
+
+    note_type(w, e->type, &w->x->cursor->layouts);
+    if ((e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL) && e->call.fn->user != NULL) {
+        note_type(w, e->type, &w->x->cursor->exchanged);
+        for (size_t i = 0; i < e->call.arg_count; i++)
+            note_type(w, e->call.args[i]->type, &w->x->cursor->exchanged);
+    }
+    return st_ok(w->st) ? WALK_INTO : WALK_STOP;
+}
+
+static status record_layouts(struct portal *x)
+{
+    struct type_walk w = {x, STATUS_OK};
+
+    x->cursor->version = catalog_version(x->run.context->catalog);
+    (void)walk_query(x->run.planned->query, 0, &(struct walker){.expr = note_types, .ctx = &w});
+    return w.st;
+}
+
+static bool may_be_outdated(const struct portal *x)
+{
+    return x->cursor->layouts != NULL &&
+           x->cursor->version != catalog_version(x->run.context->catalog);
+}
+
+/* The plan finds fields by their old positions, and routines by the new ones. */
+static status check_exchanged(const struct portal *x)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->run.arena), x->run.context->account);
+
+    return row_layouts_check_positions(x->run.context, a, x->cursor->exchanged);
+}
+
+static status send_converted(const struct fetch *f, struct batch b)
+{
+    const struct portal        *x = f->portal;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->run.arena), x->run.context->account);
+    struct column              *columns = ARENA_ARRAY(a, struct column, b.column_count);
+
+    for (size_t i = 0; i < b.column_count; i++) {
+        columns[i] = b.columns[i];
+        if (!type_may_hold_rows(columns[i].type))
+            continue;
+        columns[i].values = ARENA_ARRAY(a, datum, b.rows);
+        for (size_t k = 0; k < batch_live_count(&b); k++) {
+            size_t       at = batch_live_row(&b, k);
+            struct value v = {b.columns[i].values[at], columns[i].nulls[at], columns[i].type, -1};
+
+            TRY_RETURN(row_layouts_rearrange(x->run.context, a, x->cursor->layouts, &v));
+            columns[i].values[at] = v.datum;
+        }
+    }
+    b.columns = columns;
+    return session_send_rows(f->session, &b, f->formats);
 }
 
 /* ---- life ---- */
@@ -160,6 +238,7 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     TRY_RETURN(execution_hold_members(x->run.execution));
     TRY_RETURN(execution_keep_view(x->run.execution));
     TRY_RETURN(current_row_begin(x));
+    TRY_RETURN(record_layouts(x));
     describe_columns(x);
     if (options & CURSOR_BINARY)
         make_binary(x);
@@ -214,8 +293,11 @@ out:
 static status produce(struct portal *x, uint64_t max, const struct batch **out)
 {
     struct cursor *k = x->cursor;
-    status         st = x->done ? STATUS_NO_DATA : execution_next(x->run.execution, max, out);
+    status         st;
 
+    if (!x->done && may_be_outdated(x))
+        TRY_RETURN(check_exchanged(x));
+    st = x->done ? STATUS_NO_DATA : execution_next(x->run.execution, max, out);
     x->done = st == STATUS_NO_DATA;
     TRY_RETURN(st);
     k->produced += batch_live_count(*out);
@@ -238,7 +320,9 @@ static status give(struct fetch *f, const struct batch *b)
 
     f->count += batch_live_count(b);
     if (!f->is_silent)
-        TRY_RETURN(session_send_rows(f->session, &visible, f->formats));
+        TRY_RETURN(may_be_outdated(f->portal)
+                       ? send_converted(f, visible)
+                       : session_send_rows(f->session, &visible, f->formats));
     return sql_turn(&f->session->context);
 }
 
