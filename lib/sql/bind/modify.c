@@ -1,5 +1,6 @@
 #include "sql/bind/default.h"
 #include "sql/bind/parts.h"
+#include "sql/bind/walk.h"
 #include "sql/sequence/sequence.h"
 
 /* UPDATE, DELETE, RETURNING, and what INSERT shares with them. */
@@ -242,6 +243,29 @@ static status bind_set_item(struct scope *s, const PgQuery__ResTarget *r, struct
     return STATUS_OK;
 }
 
+static enum walk_step stop_at_correlated_list(struct expr **e, int depth, UNUSED void *ctx)
+{
+    if (depth > 0)
+        return expr_levels_up(*e) == depth ? WALK_STOP : WALK_INTO;
+    return (*e)->kind == EXPR_SUBQUERY && (*e)->subquery.set_list == NULL ? WALK_PAST : WALK_INTO;
+}
+
+/* PostgreSQL first runs each correlated (a, b) = (SELECT ...), and the rest in the order of the columns. */
+static void sort_for_evaluation(struct set_list *l)
+{
+    for (size_t i = 0, early_count = 0; i < l->count; i++) {
+        struct assignment set = l->sets[i];
+        bool              is_early =
+            !walk_expr(&set.value, 0, &(struct walker){.expr = stop_at_correlated_list});
+        size_t at = i;
+
+        for (; at > early_count && (is_early || l->sets[at - 1].column > set.column); at--)
+            l->sets[at] = l->sets[at - 1];
+        l->sets[at] = set;
+        early_count += is_early;
+    }
+}
+
 status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
                      struct assignment **out, size_t *out_count)
 {
@@ -254,6 +278,8 @@ status bind_set_list(struct scope *s, PgQuery__Node *const *nodes, size_t count,
     for (size_t i = 0; i < count && st_ok(st); i++)
         st = bind_set_item(s, nodes[i]->res_target, &l);
     s->clause = saved;
+    if (st_ok(st))
+        sort_for_evaluation(&l);
     *out = l.sets;
     *out_count = l.count;
     return st;
