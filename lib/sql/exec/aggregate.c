@@ -551,6 +551,55 @@ status agg_compute_keys(struct agg_op *o)
     return STATUS_OK;
 }
 
+static status compute_one(struct agg_op *o, const struct input_expr *e, const struct eval_row *row,
+                          struct column *to)
+{
+    return eval_one(e->eval, row, o->scratch, &to->values[row->row], &to->nulls[row->row]);
+}
+
+static status compute_row(struct agg_op *o, struct column *keys, size_t at)
+{
+    struct eval_row row = {.columns = o->input_columns, .row = at};
+
+    for (size_t i = 0; i < o->group_count; i++)
+        TRY_RETURN(compute_one(o, &o->groups[i], &row, &keys[i]));
+    for (struct agg_call *g = o->calls; g < o->calls + o->call_count; g++) {
+        datum passes = {.b = true};
+        bool  null = false;
+
+        if (g->filter.eval != NULL) {
+            TRY_RETURN(eval_one(g->filter.eval, &row, o->scratch, &passes, &null));
+            g->passes[at] = !null && passes.b;
+        }
+        for (size_t k = g->direct_count; !null && passes.b && k < g->all_count; k++)
+            TRY_RETURN(compute_one(o, &g->args[k], &row, &g->columns[k]));
+    }
+    return sql_turn(o->op.x->c);
+}
+
+static struct column scratch_column(struct agg_op *o, uint32_t type)
+{
+    return (struct column){
+        type, true, VECTOR_ARRAY(o->scratch, datum, o->input.live),
+        memset(VECTOR_ARRAY(o->scratch, bool, o->input.live), true, o->input.live.size)};
+}
+
+/* Side effects of keys, filters and arguments happen in the order of the rows. No call has a kernel. */
+static status compute_by_rows(struct agg_op *o)
+{
+    struct column *keys = ARENA_ARRAY(o->scratch, struct column, o->group_count);
+
+    for (size_t i = 0; i < o->group_count; i++)
+        keys[i] = scratch_column(o, o->op.node->raw_types[i]);
+    for (struct agg_call *g = o->calls; g < o->calls + o->call_count; g++)
+        for (size_t k = g->direct_count; k < g->all_count; k++)
+            g->columns[k] = scratch_column(o, g->call.arg_types[k]);
+    FOR_LIVE(o->input.live, row, TRY_RETURN(compute_row(o, keys, row)));
+    for (size_t i = 0; i < o->group_count; i++)
+        o->keys[i] = vector_of_column(&keys[i], o->input.live.size);
+    return STATUS_OK;
+}
+
 status agg_compute_input(struct agg_op *o, const struct vector_batch *b)
 {
     struct batch datums;
@@ -562,6 +611,8 @@ status agg_compute_input(struct agg_op *o, const struct vector_batch *b)
         TRY_RETURN(batch_of_vectors(b, o->scratch, &datums));
         o->input_columns = datums.columns;
     }
+    if (o->has_effects)
+        return compute_by_rows(o);
     TRY_RETURN(agg_compute_keys(o));
     return agg_compute_calls(o, b->live);
 }
@@ -832,7 +883,15 @@ static status take_batch(struct agg_op *o, const struct vector_batch *b, bool is
     return end_pass(o);
 }
 
-/* Side effects of keys, filters and arguments happen in the order of the rows. */
+/* The transition function of a user's aggregate may observe the side effects of later rows. */
+static bool must_add_each_row(const struct agg_op *o)
+{
+    for (size_t i = 0; o->has_effects && i < o->call_count; i++)
+        if (o->calls[i].call.fn != NULL && o->calls[i].call.fn->user != NULL)
+            return true;
+    return false;
+}
+
 static status take_by_rows(struct agg_op *o, const struct vector_batch *b)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(o->op.arena), &o->op.x->account);
@@ -892,7 +951,7 @@ static status build_groups(struct agg_op *o)
     if (o->set_count > 0)
         TRY_RETURN(add_empty_sets(o));
     while (st_ok(st = op_next_vectors(o->op.left, &b)))
-        TRY_RETURN(o->has_effects ? take_by_rows(o, b) : take_batch(o, b, false));
+        TRY_RETURN(must_add_each_row(o) ? take_by_rows(o, b) : take_batch(o, b, false));
     if (st != STATUS_NO_DATA)
         return st;
     o->op.stats.batches++;
