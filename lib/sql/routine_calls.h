@@ -25,6 +25,11 @@ struct routine_state {
     struct paused_set    *paused_sets; /* a list */
     struct trigger_batch *batch;       /* must run before any other routine is called; NULL: none */
     struct speculator    *speculator;  /* NULL: no speculation runs */
+    /* The statements of this frame read a recorded time (func/clock.h). */
+    struct recorded_clock {
+        const struct frame   *frame;
+        struct clock_reading *reading;
+    } clock;
 };
 
 /* All but the first three, spool_new() and spool_cut() MAY_YIELD. */

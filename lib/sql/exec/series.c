@@ -54,7 +54,7 @@ static bool stands_alone(const struct table_desc *d)
            !references_itself(d);
 }
 
-static bool joins_rows(struct execution *x)
+bool execution_joins_rows(struct execution *x)
 {
     uint32_t table = x->plan->root->modify->layout->desc->oid;
 
@@ -63,14 +63,13 @@ static bool joins_rows(struct execution *x)
                GUARD_NONE; /* or its writers must queue */
 }
 
-/* A trigger continues while its row waits, so the row would get a later time than what follows it. */
-bool execution_joins_rows(struct execution *x)
+bool execution_reads_clock(const struct execution *x)
 {
-    return !x->eval.reads_clock && joins_rows(x);
+    return x->eval.reads_clock;
 }
 
 bool execution_suits_series(struct execution *x)
 {
     return plan_inserts_one_row(x->plan) && stands_alone(x->plan->root->modify->layout->desc) &&
-           modify_is_far(x->root) && joins_rows(x);
+           modify_is_far(x->root) && execution_joins_rows(x);
 }

@@ -1,33 +1,20 @@
 /* UUIDs that are ordered by time, and what a UUID tells of itself (RFC 9562). */
 #include "env/env.h"
+#include "sql/func/clock.h"
 #include "sql/func/implement.h"
 #include "sql/types/type.h"
 
-enum { TICKS_PER_MS = 4096, FN_TIMESTAMPTZ_PLUS_INTERVAL = 1189 };
+enum { FN_TIMESTAMPTZ_PLUS_INTERVAL = 1189 };
 
-#define US_1970_TO_2000 INT64_C(946684800000000)
 #define MS_END          (INT64_C(1) << 48)
 #define US_1582_TO_2000 INT64_C(13165977600000000)
-
-static uint64_t ticks_of(int64_t unix_us)
-{
-    return (uint64_t)(unix_us / 1000 * TICKS_PER_MS + unix_us % 1000 * TICKS_PER_MS / 1000);
-}
-
-/* The time of the session, which grows with each call even if the clock stands or goes back (§6.2, method 3). */
-static uint64_t next_ticks(struct sql_context *c)
-{
-    int64_t now = sql_now_us(c->env) + c->clock_offset_us + US_1970_TO_2000;
-
-    c->uuid_ticks = MAX(ticks_of(MAX(now, INT64_C(0))), c->uuid_ticks + 1);
-    return c->uuid_ticks;
-}
 
 /* Only the milliseconds move, so that calls with one interval keep their order. */
 static status shift(const struct fn_call *call, datum interval, uint64_t *ticks)
 {
     struct fn_call plus = *call;
-    datum args[] = {{.i = (int64_t)(*ticks / TICKS_PER_MS) * 1000 - US_1970_TO_2000}, interval},
+    datum          args[] = {{.i = (int64_t)(*ticks / UUID_TICKS_PER_MS) * 1000 - US_1970_TO_2000},
+                             interval},
           sum;
 
     plus.fn = function_by_oid(FN_TIMESTAMPTZ_PLUS_INTERVAL);
@@ -38,17 +25,18 @@ static status shift(const struct fn_call *call, datum interval, uint64_t *ticks)
     if (sum.i < -US_1970_TO_2000 || sum.i >= MS_END * 1000 - US_1970_TO_2000)
         return status_hint(status_new(ST_DATETIME_OVERFLOW, "timestamp out of range for a UUID"),
                            "Version 7 has the years from 1970 to 10889.");
-    *ticks = (uint64_t)(sum.i + US_1970_TO_2000) / 1000 * TICKS_PER_MS + *ticks % TICKS_PER_MS;
+    *ticks =
+        (uint64_t)(sum.i + US_1970_TO_2000) / 1000 * UUID_TICKS_PER_MS + *ticks % UUID_TICKS_PER_MS;
     return STATUS_OK;
 }
 
 FN(uuidv7)
 {
-    uint64_t ticks = next_ticks(call->context);
+    uint64_t ticks = sql_clock_next_ticks(call->context);
 
     if (call->arg_count > 0)
         TRY_RETURN(shift(call, args[0], &ticks));
-    put_u64be(out->uuid, ticks / TICKS_PER_MS << 16 | 0x7000 | ticks % TICKS_PER_MS);
+    put_u64be(out->uuid, ticks / UUID_TICKS_PER_MS << 16 | 0x7000 | ticks % UUID_TICKS_PER_MS);
     env_random(call->context->env, out->uuid + 8, 8);
     out->uuid[8] = (uint8_t)((out->uuid[8] & 0x3f) | 0x80);
     return STATUS_OK;

@@ -8,6 +8,7 @@
 #include "env/env.h"
 #include "sql/bind/walk.h"
 #include "sql/catalog/trigger.h"
+#include "sql/func/clock.h"
 #include "sql/plan/node.h"
 #include "sql/routine/internal.h"
 #include "sql/sequence/sequence.h"
@@ -16,28 +17,30 @@
 enum { RECORDED_SIZE_MAX = 1 << 20, INSERTS_MAX = 16 };
 
 struct recorded {
-    datum   *values;
-    bool    *nulls;
-    uint64_t tag;
-    size_t   turn;  /* among the rows of all inserts */
-    uint64_t calls; /* sequence_calls() at that time */
+    datum               *values;
+    bool                *nulls;
+    uint64_t             tag;
+    size_t               turn;  /* among the rows of all inserts */
+    uint64_t             calls; /* sequence_calls() at that time */
+    struct clock_reading clock; /* only if the statement reads it */
 };
 
 /* One INSERT of a compiled function. Each trigger, and so each partition, has a function of its own. */
 struct insert {
-    struct insert      *next;
-    struct routine     *routine; /* it has a reference */
-    struct nested      *statement;
-    const char         *place;  /* of the statement in the body, for CONTEXT */
-    struct runner       runner; /* keeps the plan */
-    struct insert      *keeper; /* of its rows: itself, or an equal one. NULL: it does not suit */
+    struct insert       *next;
+    struct routine      *routine; /* it has a reference */
+    struct nested       *statement;
+    const char          *place;  /* of the statement in the body, for CONTEXT */
+    struct runner        runner; /* keeps the plan */
+    struct insert       *keeper; /* of its rows: itself, or an equal one. NULL: it does not suit */
     /* Of a keeper. */
-    struct trigger_call call;
-    struct row_feed     feed;
-    struct recorded    *rows;
-    size_t              count, capacity, fed, fed_end;
-    size_t              count_before; /* the running call */
-    bool                has_begun, is_drained;
+    struct trigger_call  call;
+    struct row_feed      feed;
+    struct recorded     *rows;
+    size_t               count, capacity, fed, fed_end;
+    size_t               count_before; /* the running call */
+    bool                 has_begun, is_drained, reads_clock;
+    struct clock_reading clock; /* of the row that was fed last */
 };
 
 /* Invariant: the footprints of the keepers do not meet. */
@@ -74,6 +77,7 @@ static status next_row(struct row_feed *feed)
         return STATUS_NO_DATA;
     memcpy(r->params, x->rows[x->fed].values, r->param_count * sizeof *r->params);
     memcpy(r->param_nulls, x->rows[x->fed].nulls, r->param_count);
+    x->clock = x->rows[x->fed].clock;
     feed->line = x->rows[x->fed].tag;
     feed->rows_to_come = x->fed_end - ++x->fed;
     return STATUS_OK;
@@ -219,6 +223,7 @@ static status open_insert(struct frame *f, struct trigger_batch *b, struct inser
     x->runner.feed = &x->feed;
     st = runner_open(&x->runner);
     joins_rows = st_ok(st) && execution_joins_rows(x->runner.execution);
+    x->reads_clock = joins_rows && execution_reads_clock(x->runner.execution);
     runner_stop(&x->runner);
     if (joins_rows)
         find_keeper(f, b, x);
@@ -244,10 +249,14 @@ static status record_row(struct frame *f, struct recording *s, struct insert *x)
     struct arena         *a = s->batch->inserts->arena;
     struct insert        *keeper = x->keeper;
     size_t                count = x->runner.param_count;
-    struct recorded row = {ARENA_ARRAY(a, datum, count), ARENA_ARRAY(a, bool, count), s->batch->tag,
-                           s->batch->row_count,
-                           f->c->sequences != NULL ? sequence_calls(f->c->sequences) : 0};
-    bool            fits;
+    struct recorded       row = {ARENA_ARRAY(a, datum, count),
+                                 ARENA_ARRAY(a, bool, count),
+                                 s->batch->tag,
+                                 s->batch->row_count,
+                           f->c->sequences != NULL ? sequence_calls(f->c->sequences) : 0,
+                           keeper->reads_clock ? sql_clock_record(f->c)
+                                                     : (struct clock_reading){0}};
+    bool                  fits;
 
     TRY_RETURN(nested_read(f, x->statement, p, row.values, row.nulls, &fits));
     if (!fits)
@@ -372,16 +381,20 @@ status routine_call_series(struct sql_context *c, const struct trigger_call *tri
 /* The frame has the role and the settings of the function. */
 static status insert_rows(struct frame *f, void *insert)
 {
-    struct insert *x = insert;
-    struct runner *r = &x->runner;
-    status         st;
+    struct insert        *x = insert;
+    struct runner        *r = &x->runner;
+    struct recorded_clock outer = f->c->routine_state->clock;
+    status                st;
 
     TRY_RETURN(frame_step(f));
     x->has_begun = true;
     st = execution_open_fed(f->c, r->planned->plan, r->params, r->param_nulls, r->param_count,
                             &r->account, &x->feed, &r->execution);
+    if (x->reads_clock)
+        f->c->routine_state->clock = (struct recorded_clock){f, &x->clock};
     if (st_ok(st))
         st = runner_drain(r, 0, NULL, NULL);
+    f->c->routine_state->clock = outer;
     runner_stop(r);
     return st_ok(st) ? st : status_add_context(nested_blame(x->statement, st), "%s", x->place);
 }

@@ -5,6 +5,7 @@
 
 #include "base/checked.h"
 #include "env/env.h"
+#include "sql/func/clock.h"
 #include "sql/func/datetime/datetime.h"
 #include "sql/types/datetime_fields.h"
 #include "sql/types/timetz.h"
@@ -153,9 +154,7 @@ FN(statement_timestamp)
 
 FN(clock_timestamp)
 {
-    out->i = call->context != NULL && call->context->env != NULL
-                 ? sql_now_us(call->context->env) + call->context->clock_offset_us
-                 : 0;
+    out->i = call->context != NULL && call->context->env != NULL ? sql_clock_now(call->context) : 0;
     return STATUS_OK;
 }
 
