@@ -135,6 +135,7 @@ struct paused_set {
     struct arena      *arena;   /* holds this */
     struct routine    *routine; /* an owned reference */
     struct runner      runner;
+    status             failure; /* of a row that was read ahead */
 };
 
 /* Where a call leaves what it returns. */

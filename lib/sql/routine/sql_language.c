@@ -1,5 +1,6 @@
 /* The language SQL: statements in a row, of which the last gives the result. */
 #include "sql/catalog/types.h"
+#include "sql/exec/op.h"
 #include "sql/routine/internal.h"
 #include "sql/routine/row_layouts.h"
 
@@ -282,6 +283,7 @@ void paused_set_free(struct paused_set *p)
         link = &(*link)->next;
     if (*link != NULL)
         *link = p->next;
+    st_clear(p->failure);
     runner_deinit(&p->runner);
     routine_unref(p->routine);
     arena_free(p->arena);
@@ -298,7 +300,7 @@ static status open_set(struct frame *f, struct nested *n)
     TRY_RETURN(nested_open(f, n, true, &p->runner));
     p->next = f->c->routine_state->paused_sets;
     f->c->routine_state->paused_sets = p;
-    return execution_keep_view(p->runner.execution);
+    return STATUS_OK;
 }
 
 static bool may_pause(const struct frame_result *result)
@@ -308,7 +310,42 @@ static bool may_pause(const struct frame_result *result)
     return !p->query->access->writes && (result->pausing == PAUSE_ALWAYS || p->table_count == 0);
 }
 
-/* Return the next batch of the final query, or all its rows if it cannot pause. */
+static bool is_builtin_call(const struct expr *e)
+{
+    return e != NULL && expr_function(e) != NULL && expr_function(e)->user == NULL;
+}
+
+/* Whether the search for one more row is sure to end. `is_direct`: each row of the node is a result. */
+static bool has_finite_steps(const struct plan_node *n, bool is_direct)
+{
+    bool is_finite = true;
+
+    if (n == NULL)
+        return true;
+    is_direct &= n->filter == NULL;
+    if (n->kind == PLAN_CTE_SCAN)
+        return false;
+    if (n->kind == PLAN_FUNCTION_SCAN)
+        return is_direct && is_builtin_call(n->function.call);
+    for (size_t i = 0; n->kind == PLAN_PROJECT_SET && i < n->project_set.count; i++)
+        is_finite &= is_direct && is_builtin_call(n->project_set.calls[i]);
+    is_direct &= n->kind == PLAN_RESULT || n->kind == PLAN_SUBQUERY_SCAN || n->kind == PLAN_APPEND;
+    for (size_t i = 0; is_finite && i < n->child_count; i++)
+        is_finite = has_finite_steps(n->children[i], is_direct);
+    return is_finite && has_finite_steps(n->left, is_direct) &&
+           has_finite_steps(n->right, is_direct);
+}
+
+/* Resuming costs more than a few rows do, and most sets are small. */
+static bool reads_ahead(const struct frame_result *result)
+{
+    enum { ROWS_MIN = 32 };
+    const struct plan *p = result->paused->runner.planned->plan;
+
+    return result->row_count < ROWS_MIN && !p->may_have_effects && has_finite_steps(p->root, true);
+}
+
+/* Return the next rows of the final query, or all its rows if it cannot pause. */
 static status continue_set(struct state *s, struct nested *n)
 {
     struct frame_result *result = s->f->private->result;
@@ -316,13 +353,23 @@ static status continue_set(struct state *s, struct nested *n)
     status               st;
 
     TRY_RETURN(result->paused == NULL ? open_set(s->f, n) : frame_nest(s->f));
+    if (!st_ok(result->paused->failure))
+        return status_copy(result->paused->failure);
     s->run.has_rows = true;
     s->run.columns = planned_columns(result->paused->runner.planned, &s->run.column_count);
     TRY_RETURN(judge_run(s));
+    /* A query that ends before anything else runs needs no view of its own. */
+    if (!reads_ahead(result) || result->paused->runner.planned->plan->subplan_count > 0)
+        TRY_RETURN(execution_keep_view(result->paused->runner.execution));
     while (st_ok(st = execution_next(result->paused->runner.execution, BATCH_ROWS_MAX, &b))) {
-        TRY_RETURN(return_rows(s, b));
-        if (may_pause(result))
-            return STATUS_OK;
+        if (!st_ok(st = return_rows(s, b)))
+            break;
+        if (may_pause(result) && !reads_ahead(result))
+            return execution_keep_view(result->paused->runner.execution);
+    }
+    if (st != STATUS_NO_DATA && result->row_count > 0 && may_pause(result) && is_row_error(st)) {
+        result->paused->failure = st;
+        return STATUS_OK;
     }
     paused_set_free(result->paused);
     result->paused = NULL;
