@@ -17,15 +17,20 @@ load common
             s text generated always as (r::oid::text) stored, n bigint generated always as (number((b).r)) stored,
             a oid[] generated always as (l::oid[]) stored, v tsvector generated always as (to_tsvector(c, 'cats')) stored);
         create index on t ((n + 1)); insert into t values ('target', '{target}', row('target'), 'words');
-        create table keyed (r regtype, o oid generated always as (r::oid) stored primary key); insert into keyed values ('target')"
-    q 'create database copied template original'
+        create table keyed (r regtype, o oid generated always as (r::oid) stored primary key); insert into keyed values ('target');
+        create table child (o oid references keyed);
+        create table constant (own oid generated always as (tableoid) stored, other oid generated always as ('target'::regclass::oid) stored);
+        insert into constant default values"
+    [[ $(q 'create database copied template original' 2>&1) == *'"child_o_fkey" of table "child" may not hold'* ]]
     linera-admin backup create "$PWD/backups/b" --database original
-    linera-admin restore "$PWD/backups/b" --into restored
+    run -0 linera-admin restore "$PWD/backups/b" --into restored
+    [[ $output == *'may not hold'* ]]
     for database in copied restored; do
         run -0 psql -X -At -d $database -c "select r, o::regclass, i::regclass, s::regclass, n::regclass, a::regclass[], v,
                                             (select o::regtype from keyed) from t"
         echo "$output"
         [ "$output" = "target|target|target|target|target|{target}|'cat':1|target" ]
+        [ "$(PGDATABASE=$database q 'select own::regclass, other::regclass from constant')" = 'constant|target' ]
     done
     linera-admin range check
 }

@@ -230,7 +230,7 @@ static status copy_data(struct copier *k, const struct descriptor *d)
         return STATUS_OK;
     if (d < k->objects + k->filled.count)
         return refuse_own_row_type(from, to);
-    copier_warn_of_partition_key(k->c, to);
+    copier_warn_of_old_ids(k->c, to);
     return copier_copy_rows(k->c, k->a, &k->r, k->source, from, to, &(struct copier_piece){0});
 }
 

@@ -38,8 +38,11 @@ bool table_holds_ids(const struct table_desc *t);
 /* Whether it is regproc, regprocedure, regoper, regoperator, aclitem, or an array of one. Unlike other
  * types that hold ids these can be partition keys, whose values must stay within their bounds. */
 bool type_names_code_or_grants(uint32_t type);
-/* Warn if `t` has such a key: a copy leaves its ids as they are. */
-void copier_warn_of_partition_key(struct sql_context *c, const struct table_desc *t);
+/* Whether the column is generated from tableoid, or from a constant such as 't'::regclass. */
+bool column_generates_ids(const struct column_desc *c);
+/* Warn of ids that the copy `t` keeps although they matter: in such a partition key, or on one side of a
+ * foreign key. */
+void copier_warn_of_old_ids(struct sql_context *c, const struct table_desc *t);
 
 /* Copy the objects with their data. Statistics must have their tables among them. The descriptors are
  * borrowed. copies[i], in `a`, is the new OID of objects[i]; `copies` may be NULL. */

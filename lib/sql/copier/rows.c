@@ -5,9 +5,11 @@
 #include "sql/bind/bind.h"
 #include "sql/bind/collate.h"
 #include "sql/catalog/partition.h"
+#include "sql/catalog/search.h"
 #include "sql/copier/internal.h"
 #include "sql/eval/eval.h"
 #include "sql/table/table_feed.h"
+#include "sql/types/user.h"
 
 enum {
     PAIRS_PER_TURN = 64,
@@ -106,22 +108,65 @@ status copier_copy_piece(struct sql_context *c, struct arena *a, const struct co
 
 /* ---- with new ids in their values ---- */
 
+bool column_generates_ids(const struct column_desc *c)
+{
+    uint32_t oid;
+
+    if (!c->generated_stored || c->dropped || c->default_text == NULL)
+        return false;
+    for (const char *at = c->default_text; stored_text_next_reg(c->default_text, &at, &oid);)
+        if (type_oid_is_user(oid) && strncmp(at, "regconfig", strlen("regconfig")) != 0)
+            return true;
+    return strstr(c->default_text, "tableoid") != NULL;
+}
+
 bool table_holds_ids(const struct table_desc *t)
 {
     bool holds = false;
 
     for (size_t i = 0; i < t->column_count; i++)
-        holds |= !t->columns[i].dropped && type_holds_ids(type_by_oid(t->columns[i].type));
+        holds |= (!t->columns[i].dropped && type_holds_ids(type_by_oid(t->columns[i].type))) ||
+                 column_generates_ids(&t->columns[i]);
     for (size_t i = 0; i < t->index_count; i++)
         for (size_t k = 0; k < t->indexes[i].part_count; k++)
             holds |= type_holds_ids(type_by_oid(t->indexes[i].parts[k].type));
     return holds;
 }
 
-void copier_warn_of_partition_key(struct sql_context *c, const struct table_desc *t)
+static bool may_change_in_copy(const struct table_desc *t, int16_t number)
+{
+    const struct column_desc *c = &t->columns[number - 1];
+
+    return type_holds_ids(type_by_oid(c->type)) || (c->generated_stored && table_holds_ids(t));
+}
+
+static bool may_break_in_copy(struct sql_context *c, const struct table_desc *t,
+                              const struct constraint_desc *k)
+{
+    const struct table_desc *parent =
+        k->kind == CONSTRAINT_FOREIGN
+            ? catalog_peek(c->catalog, OBJECT_TABLE, k->ref_table_oid).table
+            : NULL;
+
+    for (size_t i = 0;
+         parent != NULL && i < k->column_count && (size_t)k->ref_columns[i] <= parent->column_count;
+         i++)
+        if (may_change_in_copy(t, k->columns[i]) != may_change_in_copy(parent, k->ref_columns[i]))
+            return true;
+    return false;
+}
+
+void copier_warn_of_old_ids(struct sql_context *c, const struct table_desc *t)
 {
     const struct partitioning *p = &t->hierarchy.partitioning;
 
+    for (size_t i = 0; i < t->constraint_count && c->notice != NULL; i++)
+        if (may_break_in_copy(c, t, &t->constraints[i]))
+            c->notice(c, "WARNING",
+                      status_new(ST_SUCCESS,
+                                 "foreign key \"%s\" of table \"%s\" may not hold: OIDs are "
+                                 "translated on only one of its sides, so update the other",
+                                 t->constraints[i].name, t->name));
     for (size_t i = 0; i < p->part_count && c->notice != NULL; i++)
         if (type_holds_ids(type_by_oid(p->parts[i].type)))
             c->notice(c, "WARNING",
@@ -282,7 +327,7 @@ static status compile_generated(struct translation *x, struct eval_context *ec,
             continue;
         TRY_RETURN(
             bind_expression_text(x->c, ec->arena, c->default_text, t, c->type, c->typmod, &e));
-        if (hides_oids(&e, NULL))
+        if (!column_generates_ids(c) && hides_oids(&e, NULL))
             continue;
         TRY_RETURN(collate_expression(x->c, ec->arena, e));
         expr_over_row(ec->arena, t, &e);

@@ -206,6 +206,7 @@ static bool may_generate_from_ids(const struct recovery *r)
 
         for (size_t k = 0; k < t->column_count; k++) {
             generates |= t->columns[k].generated_stored;
+            holds_ids |= column_generates_ids(&t->columns[k]);
             holds_ids |= !type_oid_is_user(t->columns[k].type) &&
                          type_holds_ids(type_by_oid(t->columns[k].type));
         }

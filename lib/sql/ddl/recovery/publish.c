@@ -234,7 +234,7 @@ static status publish(struct recovery *r, const struct ddl *d, const struct reco
         if (is_rehearsal && has_rows(it->new))
             TRY_RETURN(check_placement(d, it->new.table));
         if (has_rows(it->new))
-            copier_warn_of_partition_key(d->c, it->new.table);
+            copier_warn_of_old_ids(d->c, it->new.table);
         if (it->statistics.size > 0)
             TRY_RETURN(publish_statistics(r, d, it));
         TRY_RETURN(sql_turn(d->c));
