@@ -119,6 +119,33 @@ END
     every_route_gives 'select b from @ => 1'
 }
 
+@test "so does a change that may or may not matter, with a warning" {
+    q "create extension citext; create view i as select; create table factor as select 1 n; $(define f '(select i * n from factor)')"
+    remember 'create table @ (a int check (f(a) = 1), b int generated always as (f(a)) stored); insert into @ values (1); create index on @ (f(a))'
+    q 'update factor set n = 2; drop extension citext; drop view i'
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'column "b" was not evaluated again'* ]]
+    every_route_gives 'select b from @ where f(a) = 2 => 1'
+}
+
+@test "derived values follow names that are computed, quoted or truncated" {
+    local long
+    long=$(printf 'n%.0s' {1..70})
+    callees() { echo "$(define step_1 "$1"); $(define '"a""b"' "$1"); $(define "$long" "$1")"; }
+    q "$(callees 1); $(define quoted '"a""b"(i)'); $(define truncated "$long(i)");
+        create function computed(inout i int) immutable language plpgsql as \$\$begin execute format('select step_%s(0)', i) into i; end\$\$"
+    remember 'create table @ (k int, x int generated always as (quoted(k)) stored, y int generated always as (truncated(k)) stored,
+        z int generated always as (computed(k)) stored); insert into @ values (1)'
+    q "$(callees 2)"
+    every_route_gives 'table @ => 1|2|2|2'
+}
+
+@test "they follow the search path of the database" {
+    q "create schema app; $(define app.helper 2); $(define helper 1); $(define f 'helper(i)')"
+    remember 'create table @ (a int, b int generated always as (f(a)) stored); insert into @ values (1)'
+    q 'alter database postgres set search_path = app, public'
+    every_route_gives 'select b from @ => 2'
+}
+
 @test "a renamed label enforces no constraint that is NOT VALID, and reads no value from its text" {
     q "create type size as enum ('s', 'm'); create domain large as size; create type entry as (s large, p regproc)"
     remember "create table @ (a large, b entry); insert into @ values ('s', ('m', 'abs(int)'::regprocedure))"

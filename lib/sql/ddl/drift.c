@@ -105,6 +105,9 @@ struct walk {
     size_t               count, capacity;
     enum drift           drift;
     bool                 has_met_routine;
+    bool
+        is_strict; /* it follows only what a body surely uses, and counts only replaced definitions */
+    bool is_impure; /* a result may depend on rows, the clock or the session */
 };
 
 /* A value of one of these two built-in types may name any text search object. */
@@ -129,6 +132,8 @@ static void reach_views(struct walk *w, const struct relation_dependency *reads,
 
         if (t != NULL && t->kind == RELATION_VIEW)
             reach(w, t->oid);
+        else
+            w->is_impure = true;
         w->drift = MAX(w->drift, DRIFT_UNKNOWN);
     }
 }
@@ -140,10 +145,42 @@ static bool may_read_relations(const struct routine_desc *r)
             (routine_body_mentions(r, "select") || routine_body_mentions(r, "perform")));
 }
 
+static bool may_read_session(const struct routine_desc *r)
+{
+    static const char *const names[] = {"clock_timestamp",
+                                        "current_date",
+                                        "current_setting",
+                                        "current_timestamp",
+                                        "current_user",
+                                        "gen_random_uuid",
+                                        "localtimestamp",
+                                        "nextval",
+                                        "now",
+                                        "random",
+                                        "session_user",
+                                        "statement_timestamp",
+                                        "transaction_timestamp",
+                                        "uuidv7"};
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (routine_text_mentions(r, names[i]))
+            return true;
+    return false;
+}
+
 /* Whether the body may use the definition of the object. For a table that means its row type. */
 static bool may_use(const struct routine_desc *r, const char *name, bool is_table)
 {
-    return is_table ? routine_body_mentions_type(r, name) : routine_body_mentions(r, name);
+    return is_table ? routine_body_mentions_type(r, name)
+                    : routine_body_mentions(r, name) || routine_body_hides_names(r);
+}
+
+static bool surely_uses(const struct routine_desc *r, struct descriptor x)
+{
+    if (x.kind == OBJECT_TABLE)
+        return x.table->kind == RELATION_VIEW && routine_body_mentions(r, x.table->name) &&
+               !routine_body_mentions_type(r, x.table->name);
+    return x.kind == OBJECT_ROUTINE && routine_body_calls(r, x.named->name);
 }
 
 /* Whether `x` may serve the object `oid` without a recorded dependency. `routine` is NULL unless that
@@ -171,13 +208,17 @@ static status reach_unrecorded(struct walk *w, uint32_t oid, const struct routin
         s->objects = catalog_list_contents(s->d->v, s->d->a, &s->object_count);
     s->has_objects = true;
     for (size_t i = 0; i < s->object_count; i++) {
+        struct descriptor x = s->objects[i];
+
         TRY_RETURN(sql_turn(s->d->c));
-        if (serves(s->objects[i], oid, routine))
-            reach(w, s->objects[i].oid);
-        if (routine != NULL && s->objects[i].kind == OBJECT_TABLE &&
-            routine_body_mentions(routine, s->objects[i].table->name) &&
-            routine_body_mentions(routine, "from"))
-            w->drift = MAX(w->drift, DRIFT_UNKNOWN);
+        if (w->is_strict ? routine != NULL && surely_uses(routine, x) : serves(x, oid, routine))
+            reach(w, x.oid);
+        if (routine == NULL || x.kind != OBJECT_TABLE ||
+            !routine_body_mentions(routine, x.table->name) ||
+            !(routine_body_mentions(routine, "from") || routine_body_mentions(routine, "table")))
+            continue;
+        w->drift = MAX(w->drift, DRIFT_UNKNOWN);
+        w->is_impure |= is_table_or_sequence(x);
     }
     return STATUS_OK;
 }
@@ -215,14 +256,48 @@ static status search_lost_names(struct walk *w, const struct routine_desc *r)
     return STATUS_OK;
 }
 
+/* All stored search paths of a database or a role, which may be absent. */
+static const char *search_paths(struct arena *a, struct descriptor x)
+{
+    const char *all = "";
+
+    if (x.any == NULL)
+        return all;
+    const struct stored_settings *settings =
+        x.kind == OBJECT_ROLE ? &x.role->settings : &x.database->settings;
+
+    for (size_t i = 0; i < settings->count; i++)
+        if (ddl_equal(settings->items[i].name, "search_path"))
+            all = arena_printf(a, "%s%s;", all, settings->items[i].value);
+    return all;
+}
+
+static status compare_search_paths(struct walk *w, enum object_kind kind, uint32_t oid)
+{
+    const struct drift_survey *s = w->s;
+    struct descriptor          old = {0}, now = catalog_peek(s->d->v, kind, oid);
+
+    if (now.any != NULL)
+        TRY_RETURN(s->old.find(s->d, s->old.arg, now, &old));
+    if (!ddl_equal(search_paths(w->a, old), search_paths(w->a, now)))
+        w->drift = DRIFT_FOUND;
+    return STATUS_OK;
+}
+
 static status follow_routine(struct walk *w, const struct routine_desc *r)
 {
     w->has_met_routine = true;
+    w->is_impure |=
+        may_read_session(r) || (routine_body_hides_names(r) && routine_body_mentions(r, "from"));
     for (size_t i = 0; i < r->statement_count; i++)
         reach_views(w, r->statements[i].depends, r->statements[i].depends_count);
     if (may_read_relations(r))
         w->drift = MAX(w->drift, DRIFT_UNKNOWN);
-    return given(r->body) ? search_lost_names(w, r) : STATUS_OK;
+    if (w->is_strict || !given(r->body))
+        return STATUS_OK;
+    TRY_RETURN(compare_search_paths(w, OBJECT_DATABASE, catalog_view_database(w->s->d->v)));
+    TRY_RETURN(compare_search_paths(w, OBJECT_ROLE, w->s->d->c->upkeep.owner));
+    return search_lost_names(w, r);
 }
 
 static void follow_relation(struct walk *w, const struct table_desc *t)
@@ -262,7 +337,8 @@ static status visit(struct walk *w, uint32_t oid)
     if (now.any == NULL || now.kind == OBJECT_EXTENSION)
         return STATUS_OK;
     TRY_RETURN(s->old.find(s->d, s->old.arg, now, &old));
-    if (differs(arena_heap(w->a), old, now, w->has_met_routine))
+    if ((old.any != NULL || !w->is_strict) &&
+        differs(arena_heap(w->a), old, now, w->has_met_routine && !w->is_strict))
         w->drift = DRIFT_FOUND;
     if (n != NULL)
         follow_named(w, n);
@@ -273,19 +349,31 @@ static status visit(struct walk *w, uint32_t oid)
     return reach_unrecorded(w, oid, n != NULL ? n->routine : NULL);
 }
 
+static status walk_from(struct walk *w, uint32_t oid)
+{
+    status st = STATUS_OK;
+
+    umap_init(&w->seen, arena_heap(w->a));
+    reach(w, oid);
+    while (st_ok(st) && w->count > 0)
+        st = visit(w, w->open[--w->count]);
+    umap_deinit(&w->seen);
+    return st;
+}
+
+/* A false alarm about a pure function costs only time. About an impure one it would overwrite stored values. */
 static status judge(struct drift_survey *s, uint32_t oid)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->d->a), NULL);
-    struct walk                 w = {.s = s, .a = a};
-    status                      st = STATUS_OK;
+    struct walk                 w = {.s = s, .a = a}, strict = {.s = s, .a = a, .is_strict = true};
 
-    umap_init(&w.seen, arena_heap(a));
-    reach(&w, oid);
-    while (st_ok(st) && w.count > 0 && w.drift != DRIFT_FOUND)
-        st = visit(&w, w.open[--w.count]);
-    umap_deinit(&w.seen);
+    TRY_RETURN(walk_from(&w, oid));
+    if (w.drift == DRIFT_FOUND && w.is_impure) {
+        TRY_RETURN(walk_from(&strict, oid));
+        w.drift = MAX(strict.drift, DRIFT_SUSPECTED);
+    }
     umap_put(&s->verdicts, oid, (void *)((uintptr_t)w.drift + 1));
-    return st;
+    return STATUS_OK;
 }
 
 status drift_of_object(struct drift_survey *s, uint32_t oid, enum drift *drift)

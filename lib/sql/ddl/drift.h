@@ -10,7 +10,8 @@ enum drift {
     DRIFT_IMPOSSIBLE, /* it uses no routine, operator or text search object of a user */
     DRIFT_NONE,       /* it does, and their definitions are the same */
     DRIFT_UNKNOWN,    /* likewise, but a routine reads relations */
-    DRIFT_FOUND,      /* a definition has changed */
+    DRIFT_SUSPECTED, /* a name may mean something else, but results may also differ without a change */
+    DRIFT_FOUND,     /* a definition has changed; or it may have, and computing again is harmless */
 };
 
 struct drift_survey {

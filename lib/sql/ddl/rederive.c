@@ -98,6 +98,19 @@ static status end_step(const struct ddl *d, txn_savepoint_id start, status st, e
 
 /* ---- shared by the steps ---- */
 
+/* Whether to compute or validate again. A suspicion only gives a warning. */
+static bool is_due(const struct rederiving *r, enum drift drift, const char *noun, const char *name)
+{
+    if (drift == DRIFT_SUSPECTED && !r->is_rehearsal)
+        ddl_warning(
+            r->d,
+            status_new(ST_SUCCESS,
+                       "%s \"%s\" was not evaluated again, because its function is not immutable: "
+                       "a definition that it uses may have changed, so check the rows",
+                       noun, name));
+    return drift == DRIFT_FOUND;
+}
+
 static const struct table_desc *pin_parent(const struct ddl *d, const struct table_desc *t)
 {
     return t->hierarchy.is_partition ? hierarchy_pin(d->v, t->hierarchy.parents[0]) : NULL;
@@ -145,7 +158,7 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
 
         if (c->generated_stored && !c->dropped)
             TRY_RETURN(drift_of_text(&r->survey, t, c->default_text, &drift));
-        if (drift != DRIFT_FOUND)
+        if (!is_due(r, drift, "generated column", c->name))
             continue;
         ddl_notice(
             d,
@@ -233,7 +246,7 @@ static status validate_checks(struct rederiving *r, const struct table_desc *t)
 
         if (k->kind == CONSTRAINT_CHECK && k->validated)
             TRY_RETURN(drift_of_text(&r->survey, t, k->check_text, &drift));
-        if (drift != DRIFT_FOUND)
+        if (!is_due(r, drift, "constraint", k->name))
             continue;
         TRY_RETURN(txn_savepoint(r->d->c->txn, &start));
         TRY_RETURN(end_validation(r->d, start, verify_constraint(r->d, t, k, NULL), "constraint",
@@ -254,7 +267,7 @@ static status validate_domain(struct rederiving *r, const struct table_desc *t,
 
         if (k->validated)
             TRY_RETURN(drift_of_text(&r->survey, domain_as_table(d->a, domain), k->text, &drift));
-        if (drift != DRIFT_FOUND)
+        if (!is_due(r, drift, "constraint", k->name))
             continue;
         TRY_RETURN(txn_savepoint(d->c->txn, &start));
         TRY_RETURN(end_validation(d, start, domain_validate_table(d, domain, k->text, t),
@@ -273,7 +286,7 @@ static status validate_domains(struct rederiving *r, const struct table_desc *t)
     for (size_t i = 0; i < t->column_count; i++)
         if (!t->columns[i].dropped)
             TRY_RETURN(drift_of_object(&r->survey, t->columns[i].type, &drift));
-    if (drift != DRIFT_FOUND)
+    if (drift < DRIFT_SUSPECTED)
         return STATUS_OK;
     TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_TYPE, &types, &count));
     for (size_t i = 0; i < count; i++) {
@@ -297,7 +310,7 @@ static status validate_bounds(struct rederiving *r, const struct table_desc *t)
         txn_savepoint_id           start;
 
         TRY_RETURN(drift_of_parts(r, p, key->parts, key->part_count, &drift));
-        if (drift == DRIFT_FOUND)
+        if (is_due(r, drift, "the partition key of", p->name))
             TRY_RETURN(partition_bound_condition(d->c, d->a, p, below->hierarchy.bound, &text));
         if (text == NULL)
             continue;

@@ -3,6 +3,10 @@
 #include <string.h>
 
 #include "base/ascii.h"
+#include "sql/catalog/policy.h"
+
+/* A longer identifier is truncated to 63 bytes, at the end of a character. */
+enum { TRUNCATED_SIZE_MIN = 60 };
 
 static bool is_in_word(char c)
 {
@@ -42,16 +46,31 @@ static bool may_be_type(const char *body, const char *start, const char *end)
             strncasecmp(start - KEYWORD_SIZE, "join", KEYWORD_SIZE) != 0);
 }
 
+/* The end of the name if it begins at `at`, else NULL. */
+static const char *match(const char *at, const char *name)
+{
+    const char *n = name;
+
+    for (; *n != '\0'; n++) {
+        if (ascii_to_lower(*at++) != ascii_to_lower(*n))
+            return NULL;
+        at += *n == '"' && *at == '"';
+    }
+    while (n - name >= TRUNCATED_SIZE_MIN && is_in_word(*at))
+        at++;
+    return at;
+}
+
 static bool find(const char *body, const char *name, context_fn *counts)
 {
-    size_t size = strlen(name);
+    const char initial[] = {name[0], '\0'};
 
-    if (body == NULL || size == 0)
+    if (body == NULL || name[0] == '\0')
         return false;
-    for (const char *at = body; (at = strcasestr(at, name)) != NULL; at++) {
-        const char *end = at + size;
+    for (const char *at = body; (at = strcasestr(at, initial)) != NULL; at++) {
+        const char *end = match(at, name);
 
-        if ((at > body && is_in_word(at[-1]) && is_in_word(at[0])) ||
+        if (end == NULL || (at > body && is_in_word(at[-1]) && is_in_word(at[0])) ||
             (is_in_word(end[-1]) && is_in_word(end[0])))
             continue;
         if (counts == NULL || counts(body, at, end))
@@ -63,6 +82,19 @@ static bool find(const char *body, const char *name, context_fn *counts)
 bool routine_body_mentions(const struct routine_desc *r, const char *name)
 {
     return find(r->body, name, NULL);
+}
+
+bool routine_body_hides_names(const struct routine_desc *r)
+{
+    return routine_body_mentions(r, "execute") || routine_body_mentions(r, "u&");
+}
+
+bool routine_text_mentions(const struct routine_desc *r, const char *name)
+{
+    for (size_t i = 0; i < r->statement_count; i++)
+        if (find(r->statements[i].text, name, NULL))
+            return true;
+    return routine_body_mentions(r, name);
 }
 
 bool routine_body_calls(const struct routine_desc *r, const char *name)

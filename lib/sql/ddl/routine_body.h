@@ -11,5 +11,9 @@ bool routine_body_mentions(const struct routine_desc *r, const char *name);
 bool routine_body_calls(const struct routine_desc *r, const char *name);
 /* The same, but not where the name of a relation is a source of rows, or qualifies a column. */
 bool routine_body_mentions_type(const struct routine_desc *r, const char *name);
+/* Whether it may use names that these miss: with dynamic SQL, or Unicode escapes. */
+bool routine_body_hides_names(const struct routine_desc *r);
+/* As routine_body_mentions(), but also in the statements of BEGIN ATOMIC and RETURN. */
+bool routine_text_mentions(const struct routine_desc *r, const char *name);
 
 #endif
