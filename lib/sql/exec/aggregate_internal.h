@@ -85,13 +85,16 @@ struct agg_op {
     bool                *row_nulls;
 };
 
-/* ---- aggregate.c ---- */
+/* ---- aggregate_input.c ---- */
 
 /* Make `b` the input batch, and compute its keys and the arguments of all calls. */
 status agg_compute_input(struct agg_op *o, const struct vector_batch *b) MUST_CHECK;
 /* Its two halves, for the input batch as it is. */
 status agg_compute_keys(struct agg_op *o) MUST_CHECK;
 status agg_compute_calls(struct agg_op *o, struct live_rows live) MUST_CHECK;
+
+/* ---- aggregate.c ---- */
+
 /* One input row goes to the aggregates that have no kernel. */
 status agg_add_row(struct agg_op *o, struct arena *state_arena, char *states, size_t row)
     MUST_CHECK;
