@@ -88,6 +88,8 @@
     X(REPLAN_CHANCE, 0, 2, 16)                                                                     \
     /* Compiled routines that a session keeps. */                                                  \
     X(ROUTINE_CACHE_MAX, 2048, 1, 8)                                                               \
+    /* Rows that a set-returning SQL function collects before it pauses. */                        \
+    X(SET_READ_AHEAD_ROWS, 32, 1, 4)                                                               \
     /* PL/pgSQL changes an array of this size in place. */                                         \
     X(EXPANDED_ARRAY_SIZE_MIN, 256, 1, 64)                                                         \
     /* A cache that has missed more changes reads all descriptors. */                              \

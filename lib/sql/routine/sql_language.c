@@ -1,6 +1,7 @@
 /* The language SQL: statements in a row, of which the last gives the result. */
 #include "sql/catalog/types.h"
 #include "sql/exec/op.h"
+#include "sql/knobs.h"
 #include "sql/routine/internal.h"
 #include "sql/routine/row_layouts.h"
 
@@ -339,10 +340,10 @@ static bool has_finite_steps(const struct plan_node *n, bool is_direct)
 /* Resuming costs more than a few rows do, and most sets are small. */
 static bool reads_ahead(const struct frame_result *result)
 {
-    enum { ROWS_MIN = 32 };
     const struct plan *p = result->paused->runner.planned->plan;
 
-    return result->row_count < ROWS_MIN && !p->may_have_effects && has_finite_steps(p->root, true);
+    return !KNOB_REACHED(result->row_count, SET_READ_AHEAD_ROWS) && !p->may_have_effects &&
+           has_finite_steps(p->root, true);
 }
 
 /* Return the next rows of the final query, or all its rows if it cannot pause. */
