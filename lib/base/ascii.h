@@ -18,6 +18,11 @@ static inline bool ascii_is_letter(char c)
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
+static inline bool ascii_is_word(char c)
+{
+    return ascii_is_letter(c) || ascii_is_digit(c) || c == '_';
+}
+
 /* Blank, tab, line feed, vertical tab, form feed, carriage return. */
 static inline bool ascii_is_space(char c)
 {

@@ -105,9 +105,8 @@ struct walk {
     size_t               count, capacity;
     enum drift           drift;
     bool                 has_met_routine;
-    bool
-        is_strict; /* it follows only what a body surely uses, and counts only replaced definitions */
-    bool is_impure; /* a result may depend on rows, the clock or the session */
+    bool                 is_strict; /* only sure uses and replaced definitions count */
+    bool                 is_impure; /* a result may depend on rows, the clock or the session */
 };
 
 /* A value of one of these two built-in types may name any text search object. */
@@ -361,7 +360,7 @@ static status walk_from(struct walk *w, uint32_t oid)
     return st;
 }
 
-/* A false alarm about a pure function costs only time. About an impure one it would overwrite stored values. */
+/* Recomputing a pure function needlessly costs only time. An impure one would change stored values. */
 static status judge(struct drift_survey *s, uint32_t oid)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->d->a), NULL);

@@ -8,11 +8,6 @@
 /* A longer identifier is truncated to 63 bytes, at the end of a character. */
 enum { TRUNCATED_SIZE_MIN = 60 };
 
-static bool is_in_word(char c)
-{
-    return ascii_is_letter(c) || ascii_is_digit(c) || c == '_';
-}
-
 /* Whether the name between `start` and `end` of the body counts. */
 typedef bool context_fn(const char *body, const char *start, const char *end);
 
@@ -25,7 +20,7 @@ static bool is_call(const char *body, const char *start, const char *end)
 
 static bool is_in_name(char c)
 {
-    return is_in_word(c) || c == '.' || c == '"';
+    return ascii_is_word(c) || c == '.' || c == '"';
 }
 
 static bool may_be_type(const char *body, const char *start, const char *end)
@@ -56,7 +51,7 @@ static const char *match(const char *at, const char *name)
             return NULL;
         at += *n == '"' && *at == '"';
     }
-    while (n - name >= TRUNCATED_SIZE_MIN && is_in_word(*at))
+    while (n - name >= TRUNCATED_SIZE_MIN && ascii_is_word(*at))
         at++;
     return at;
 }
@@ -70,8 +65,8 @@ static bool find(const char *body, const char *name, context_fn *counts)
     for (const char *at = body; (at = strcasestr(at, initial)) != NULL; at++) {
         const char *end = match(at, name);
 
-        if (end == NULL || (at > body && is_in_word(at[-1]) && is_in_word(at[0])) ||
-            (is_in_word(end[-1]) && is_in_word(end[0])))
+        if (end == NULL || (at > body && ascii_is_word(at[-1]) && ascii_is_word(at[0])) ||
+            (ascii_is_word(end[-1]) && ascii_is_word(end[0])))
             continue;
         if (counts == NULL || counts(body, at, end))
             return true;

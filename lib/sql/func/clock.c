@@ -1,6 +1,7 @@
 #include "sql/func/clock.h"
 
 #include "env/env.h"
+#include "sql/func/datetime/datetime.h"
 #include "sql/func/implement.h"
 #include "sql/routine_calls.h"
 #include "sql/types/type.h"
@@ -24,7 +25,7 @@ int64_t sql_clock_now(const struct sql_context *c)
 
 static uint64_t ticks_after(uint64_t last, int64_t now_us)
 {
-    uint64_t us = (uint64_t)MAX(now_us + US_1970_TO_2000, INT64_C(0));
+    uint64_t us = (uint64_t)MAX(now_us + UNIX_EPOCH_US, INT64_C(0));
 
     return MAX(us / 1000 * UUID_TICKS_PER_MS + us % 1000 * UUID_TICKS_PER_MS / 1000, last + 1);
 }

@@ -6,8 +6,6 @@
 
 enum { UUID_TICKS_PER_MS = 4096 };
 
-#define US_1970_TO_2000 INT64_C(946684800000000)
-
 /* The time of a statement that runs later than its turn: see routine_state.clock. */
 struct clock_reading {
     int64_t  now_us;

@@ -1,6 +1,7 @@
 /* UUIDs that are ordered by time, and what a UUID tells of itself (RFC 9562). */
 #include "env/env.h"
 #include "sql/func/clock.h"
+#include "sql/func/datetime/datetime.h"
 #include "sql/func/implement.h"
 #include "sql/types/type.h"
 
@@ -13,8 +14,7 @@ enum { FN_TIMESTAMPTZ_PLUS_INTERVAL = 1189 };
 static status shift(const struct fn_call *call, datum interval, uint64_t *ticks)
 {
     struct fn_call plus = *call;
-    datum          args[] = {{.i = (int64_t)(*ticks / UUID_TICKS_PER_MS) * 1000 - US_1970_TO_2000},
-                             interval},
+    datum args[] = {{.i = (int64_t)(*ticks / UUID_TICKS_PER_MS) * 1000 - UNIX_EPOCH_US}, interval},
           sum;
 
     plus.fn = function_by_oid(FN_TIMESTAMPTZ_PLUS_INTERVAL);
@@ -22,11 +22,11 @@ static status shift(const struct fn_call *call, datum interval, uint64_t *ticks)
     plus.arg_types = plus.fn->arg_types;
     plus.result_type = OID_TIMESTAMPTZ;
     TRY_RETURN(plus.fn->scalar(&plus, args, (bool[]){false, false}, &sum, &(bool){false}));
-    if (sum.i < -US_1970_TO_2000 || sum.i >= MS_END * 1000 - US_1970_TO_2000)
+    if (sum.i < -UNIX_EPOCH_US || sum.i >= MS_END * 1000 - UNIX_EPOCH_US)
         return status_hint(status_new(ST_DATETIME_OVERFLOW, "timestamp out of range for a UUID"),
                            "Version 7 has the years from 1970 to 10889.");
     *ticks =
-        (uint64_t)(sum.i + US_1970_TO_2000) / 1000 * UUID_TICKS_PER_MS + *ticks % UUID_TICKS_PER_MS;
+        (uint64_t)(sum.i + UNIX_EPOCH_US) / 1000 * UUID_TICKS_PER_MS + *ticks % UUID_TICKS_PER_MS;
     return STATUS_OK;
 }
 
@@ -60,7 +60,7 @@ FN(uuid_extract_timestamp)
     int      version = has_version(&args[0]) ? args[0].uuid[6] >> 4 : 0;
 
     if (version == 7) {
-        out->i = (int64_t)(high >> 16) * 1000 - US_1970_TO_2000;
+        out->i = (int64_t)(high >> 16) * 1000 - UNIX_EPOCH_US;
     } else if (version == 1) {
         uint64_t hundreds_of_ns = (high & 0x0fff) << 48 | (high & 0xffff0000) << 16 | high >> 32;
 

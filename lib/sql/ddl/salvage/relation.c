@@ -77,15 +77,10 @@ uint32_t missing_in_query(struct planner *p, const struct stored_query *q)
     return missing;
 }
 
-static bool is_in_word(char c)
-{
-    return ascii_is_letter(c) || ascii_is_digit(c) || c == '_';
-}
-
 static bool has_word(const char *text, const char *word)
 {
     for (const char *at = text; *at != '\0' && (at = strstr(at, word)) != NULL; at++)
-        if ((at == text || !is_in_word(at[-1])) && !is_in_word(at[strlen(word)]))
+        if ((at == text || !ascii_is_word(at[-1])) && !ascii_is_word(at[strlen(word)]))
             return true;
     return false;
 }
