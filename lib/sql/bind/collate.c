@@ -212,10 +212,23 @@ struct known_rule {
     struct rule        rule;
 };
 
+static struct rule rule_of_type(struct collating *g, uint32_t type);
+
+static struct rule rule_of_shape(struct collating *g, const struct record_shape *shape)
+{
+    struct rule *fields = ARENA_ARRAY(g->a, struct rule, shape->count + 1);
+
+    for (size_t i = 0; i < shape->count; i++)
+        fields[i] =
+            row_type_of(shape->types[i]) != 0
+                ? rule_of_type(g, row_type_of(shape->types[i]))
+                : rule_of(g, shape->collations != NULL ? shape->collations[i] : 0, shape->types[i]);
+    return rule_of_fields(g, fields, shape->count);
+}
+
 static struct rule rule_of_type(struct collating *g, uint32_t type)
 {
     const struct record_shape *shape = NULL;
-    struct rule               *fields;
     struct known_rule         *k;
 
     for (k = g->known; k != NULL; k = k->next)
@@ -225,14 +238,8 @@ static struct rule rule_of_type(struct collating *g, uint32_t type)
         g->st = record_shape_of(g->c, g->a, type, &shape);
     if (shape == NULL || !st_ok(g->st))
         return by_bytes;
-    fields = ARENA_ARRAY(g->a, struct rule, shape->count + 1);
-    for (size_t i = 0; i < shape->count; i++)
-        fields[i] =
-            row_type_of(shape->types[i]) != 0
-                ? rule_of_type(g, row_type_of(shape->types[i]))
-                : rule_of(g, shape->collations != NULL ? shape->collations[i] : 0, shape->types[i]);
     k = ARENA_NEW(g->a, struct known_rule);
-    *k = (struct known_rule){g->known, type, rule_of_fields(g, fields, shape->count)};
+    *k = (struct known_rule){g->known, type, rule_of_shape(g, shape)};
     g->known = k;
     return k->rule;
 }
@@ -309,6 +316,8 @@ static struct rule rule_of_record(struct collating *g, const struct nesting *at,
             fields[i] = rule_at(g, at, e->list.args[i]);
         return rule_of_fields(g, fields, e->list.count);
     }
+    if (e->kind == EXPR_PARAM && e->param.shape != NULL)
+        return rule_of_shape(g, e->param.shape);
     if (e->kind == EXPR_SUBQUERY)
         return rule_of_output(g, at, e->subquery.query, 0);
     if (e->kind == EXPR_COLUMN && (at = nesting_up(at, e->column.levels_up)) != NULL) {

@@ -88,7 +88,9 @@ struct expr {
             int   oid_of, levels_up;
         } constant;
         struct {
-            int number; /* from 1 */
+            int                        number; /* from 1 */
+            /* Of a routine's variable of type record, when it was bound; else NULL. */
+            const struct record_shape *shape;
         } param;
         struct {
             int          table;     /* position in query->tables */

@@ -245,7 +245,7 @@ status expr_fields(struct scope *s, const struct expr *e, const struct record_sh
         else if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL)
             *out = shape_of_call(a, e);
         else if (e->kind == EXPR_PARAM)
-            *out = variable_shape(s->b, e);
+            *out = e->param.shape;
         else if (e->kind == EXPR_COLUMN && e->column.column == 0)
             *out =
                 shape_of_entry(a, level_up(level, e->column.levels_up)->q->tables[e->column.table]);

@@ -14,12 +14,10 @@ status variable_or_column(struct scope *s, const PgQuery__ColumnRef *r, status s
 status variable_by_name(struct scope *s, const PgQuery__ColumnRef *r, struct expr **out) MUST_CHECK;
 status variable_by_number(struct scope *s, const PgQuery__ParamRef *r, struct expr **out)
     MUST_CHECK;
-/* The fields of a parameter of type record; NULL: unknown. */
-const struct record_shape *variable_shape(const struct binder *b, const struct expr *param);
 /* Give the binder the variables of `params`, or else of the context. */
-void                       variables_begin(struct binder *b);
+void   variables_begin(struct binder *b);
 /* The statement is bound. */
-status                     variables_end(struct binder *b, struct query *q) MUST_CHECK;
+status variables_end(struct binder *b, struct query *q) MUST_CHECK;
 
 /* ---- routine_call.c ---- */
 

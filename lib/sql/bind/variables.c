@@ -45,8 +45,9 @@ static status position_of(struct binder *b, const struct variable *v, size_t *ou
 /* A record becomes ROW(...), so that its fields are known. */
 static status constant_of(struct binder *b, const struct variable *v, struct expr **e)
 {
-    struct record_view row;
-    struct value       value;
+    const struct record_shape *shape;
+    struct record_view         row;
+    struct value               value;
 
     TRY_RETURN(b->variables->read(b->variables->frame, v->slot, &value));
     (*e)->kind = EXPR_CONST;
@@ -59,11 +60,17 @@ static status constant_of(struct binder *b, const struct variable *v, struct exp
     if (row.count != v->shape->count)
         return STATUS_OK;
     *e = expr_new(b->a, EXPR_ROW, OID_RECORD, -1, (*e)->location);
-    (*e)->list.names = copy_shape(b->a, v->shape)->names;
+    shape = copy_shape(b->a, v->shape);
+    (*e)->list.names = shape->names;
     (*e)->list.args = ARENA_ARRAY(b->a, struct expr *, row.count + 1);
-    for (const struct type *t; record_next(&row, &t, &value.datum, &value.null);)
-        (*e)->list.args[(*e)->list.count++] =
+    for (const struct type *t; record_next(&row, &t, &value.datum, &value.null);) {
+        struct expr *field =
             value.null ? expr_null(b->a, t->oid, -1) : expr_const(b->a, t->oid, value.datum, -1);
+
+        if (shape->collations[(*e)->list.count] != 0)
+            field->collation = shape->collations[(*e)->list.count];
+        (*e)->list.args[(*e)->list.count++] = field;
+    }
     return STATUS_OK;
 }
 
@@ -78,8 +85,10 @@ static status expr_of(struct binder *b, const struct variable *v, int location, 
         (*out)->collation = v->collation;
     if (b->variables->read != NULL)
         return constant_of(b, v, out);
-    if (!b->variables->keeps_numbers)
+    if (!b->variables->keeps_numbers) {
         TRY_RETURN(position_of(b, v, &position));
+        (*out)->param.shape = b->variables->used[position].shape;
+    }
     (*out)->param.number = (int)position + 1;
     return STATUS_OK;
 }
@@ -154,15 +163,6 @@ status variable_by_number(struct scope *s, const PgQuery__ParamRef *r, struct ex
             s->b, r->location,
             status_new(ST_UNDEFINED_PARAMETER, "there is no parameter $%d", r->number));
     return expr_of(s->b, &v, r->location, out);
-}
-
-const struct record_shape *variable_shape(const struct binder *b, const struct expr *param)
-{
-    size_t position = (size_t)param->param.number - 1;
-
-    return b->variables != NULL && position < b->variables->count
-               ? b->variables->used[position].shape
-               : NULL;
 }
 
 /* ---- whole statements ---- */

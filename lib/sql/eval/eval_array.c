@@ -140,11 +140,14 @@ status eval_row_value_one(struct eval *e, const struct eval_row *row, struct are
     struct record_shape shape = {.type = e->expr->type,
                                  .count = e->arg_count,
                                  .names = e->expr->list.names,
-                                 .types = ARENA_ARRAY(a, uint32_t, e->arg_count)};
+                                 .types = ARENA_ARRAY(a, uint32_t, 2 * e->arg_count)};
 
     *null = false;
-    for (size_t i = 0; i < e->arg_count; i++)
+    shape.collations = shape.types + e->arg_count;
+    for (size_t i = 0; i < e->arg_count; i++) {
         shape.types[i] = e->args[i]->expr->type;
+        shape.collations[i] = e->args[i]->expr->collation;
+    }
     TRY_RETURN(eval_args(e, row, a));
     return record_build_shaped(a, &shape, e->arg_values, e->arg_nulls, &out->s);
 }

@@ -16,24 +16,17 @@ struct pl_fields {
     bool                      *nulls;
 };
 
-/* The collations of the query columns that a record variable was filled from. */
-struct pl_collations {
-    uint32_t *items;
-    size_t    count, capacity; /* count 0: each field has that of its type */
-};
-
 /* A variable in one call. Its value lies in `bytes`, or is borrowed for the whole call. */
 struct pl_cell {
-    struct value         value;
-    struct buf           bytes;
-    struct pl_fields     fields;
-    struct pl_collations collations;
-    uint64_t             version; /* of the catalog, when a value that may hold rows was assigned */
-    struct row_history   history;
-    uint64_t             read_at;  /* pl_run.steps when its whole value was last read */
-    struct pl_array     *array;    /* its elements, unpacked; or NULL */
-    unsigned             searches; /* for an element in the packed value */
-    const void          *lender;   /* the loop whose rows `fields` can take as they are; or NULL */
+    struct value       value;
+    struct buf         bytes;
+    struct pl_fields   fields;
+    uint64_t           version; /* of the catalog, when a value that may hold rows was assigned */
+    struct row_history history;
+    uint64_t           read_at;  /* pl_run.steps when its whole value was last read */
+    struct pl_array   *array;    /* its elements, unpacked; or NULL */
+    unsigned           searches; /* for an element in the packed value */
+    const void        *lender;   /* the loop whose rows `fields` can take as they are; or NULL */
     bool is_stale; /* `array` or `fields` has the value, and value.datum an older one */
 };
 

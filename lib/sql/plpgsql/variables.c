@@ -243,6 +243,7 @@ static status derive_shape(struct pl_run *r, struct pl_fields *fields, struct re
     struct record_shape shape = {.type = OID_RECORD, .count = view.count};
 
     TRY_RETURN(record_names(r->f->c, a, &view, &shape.names));
+    shape.collations = record_collations(a, &view);
     shape.types = ARENA_ARRAY(a, uint32_t, shape.count);
     shape.typmods = ARENA_ARRAY(a, int32_t, shape.count);
     for (size_t i = 0; i < shape.count; i++) {
@@ -348,32 +349,6 @@ static status find_field(struct pl_run *r, struct pl_place *place, struct pl_fie
 }
 
 /* ---- assigning ---- */
-
-static uint32_t *resize_collations(struct pl_run *r, int variable, size_t count)
-{
-    struct pl_collations *list = &r->cells[variable].collations;
-
-    if (list->capacity < count) {
-        list->capacity = MAX(count, 2 * list->capacity);
-        list->items = ARENA_ARRAY(r->f->arena, uint32_t, list->capacity);
-    }
-    list->count = count;
-    return list->items;
-}
-
-/* A packed record has no collations. The value of another variable takes them from that variable. */
-static void inherit_collations(struct pl_run *r, int variable, slice record)
-{
-    struct pl_collations from = {0};
-    uint32_t            *to;
-
-    for (const struct pl_cell *c = r->cells; c < r->cells + r->program->variable_count; c++)
-        if (c->collations.count > 0 && !c->value.null && c->value.datum.s.data == record.data)
-            from = c->collations;
-    to = resize_collations(r, variable, from.count);
-    for (size_t i = 0; i < from.count; i++)
-        to[i] = from.items[i];
-}
 
 /* `record` has the fields of the variable's type, if that is not record. */
 static status store_record(struct pl_run *r, int variable, slice record, bool null)
@@ -499,15 +474,15 @@ static status assign_record(struct pl_run *r, int variable, const struct result_
     struct record_shape shape = {.type = OID_RECORD, .count = count};
     datum              *datums = ARENA_ARRAY(r->scratch, datum, count);
     bool               *nulls = ARENA_ARRAY(r->scratch, bool, count);
-    uint32_t           *collations = resize_collations(r, variable, count);
     slice               record;
 
     shape.names = ARENA_ARRAY(r->scratch, const char *, count);
     shape.types = ARENA_ARRAY(r->scratch, uint32_t, count);
+    shape.collations = ARENA_ARRAY(r->scratch, uint32_t, count);
     for (size_t i = 0; i < count; i++) {
         shape.names[i] = columns[i].name;
         shape.types[i] = columns[i].type;
-        collations[i] = columns[i].collation;
+        shape.collations[i] = columns[i].collation;
         datums[i] = value_at(values, count, i).datum;
         nulls[i] = value_at(values, count, i).null;
     }
@@ -528,8 +503,6 @@ static status assign_whole_row(struct pl_run *r, int variable, struct value v)
                           "cannot assign non-composite value to a record variable");
     if (!type_is_record(v.type))
         TRY_RETURN(convert(r, declared->type, -1, &v));
-    if (declared->type == OID_RECORD)
-        inherit_collations(r, variable, v.datum.s);
     if (declared->type == OID_RECORD || v.type == declared->type)
         return store_record(r, variable, v.datum.s, v.null);
     TRY_RETURN(pl_unpack(r, v.datum.s, &fields, &count));
@@ -733,22 +706,9 @@ static uint32_t system_field_type(const struct pl_run *r, const struct pl_place 
                : 0;
 }
 
-/* The variable's fields are current. */
-static const struct record_shape *shape_with_collations(struct pl_run *r, int variable)
-{
-    const struct pl_cell *cell = &r->cells[variable];
-    struct record_shape  *shape = ARENA_NEW(r->scratch, struct record_shape);
-
-    *shape = *cell->fields.shape;
-    if (shape->type == OID_RECORD && cell->collations.count == shape->count)
-        shape->collations = cell->collations.items;
-    return shape;
-}
-
 static status describe_field(struct pl_run *r, struct pl_place place, struct variable *out)
 {
     struct pl_fields *fields;
-    const uint32_t   *collations;
 
     if ((out->type = system_field_type(r, &place)) != 0) {
         out->slot = slot_of_field(r, &place);
@@ -760,9 +720,8 @@ static status describe_field(struct pl_run *r, struct pl_place place, struct var
     out->slot = slot_of_field(r, &place);
     out->type = fields->shape->types[place.position];
     out->typmod = fields->shape->typmods[place.position];
-    collations = shape_with_collations(r, place.variable)->collations;
-    if (collations != NULL)
-        out->collation = collations[place.position];
+    if (fields->shape->collations != NULL)
+        out->collation = fields->shape->collations[place.position];
     return STATUS_OK;
 }
 
@@ -778,7 +737,7 @@ static status describe_variable(struct pl_run *r, int variable, struct variable 
     if (out->type != OID_RECORD || cell->value.null)
         return STATUS_OK;
     TRY_RETURN(fields_of(r, variable, &fields));
-    out->shape = shape_with_collations(r, variable);
+    out->shape = fields->shape;
     return STATUS_OK;
 }
 

@@ -186,6 +186,7 @@ static status convert_anonymous(const struct conversion *x, struct record_view r
     const struct type  *t;
 
     TRY_RETURN(record_names(x->c, x->a, &row, &shape.names));
+    shape.collations = record_collations(x->a, &row);
     for (size_t i = 0; i < shape.count; i++) {
         if (!record_next(&row, &t, &values[i], &nulls[i]))
             return STATUS_OK; /* the type of the field was dropped */
@@ -370,6 +371,7 @@ static status shape_of_anonymous(const struct conversion *x, struct record_view 
                                  .types = ARENA_ARRAY(x->a, uint32_t, row.count + 1),
                                  .numbers = ARENA_ARRAY(x->a, int16_t, row.count + 1)};
     TRY_RETURN(record_names(x->c, x->a, &row, &out->names));
+    out->collations = record_collations(x->a, &row);
     for (; record_next(&row, &t, &(datum){0}, &(bool){false}); out->count++) {
         out->types[out->count] = t->oid;
         out->numbers[out->count] = (int16_t)out->count;

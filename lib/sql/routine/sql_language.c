@@ -213,10 +213,12 @@ static const struct record_shape *shape_of_columns(struct arena *a, const struct
                                    .names = ARENA_ARRAY(a, const char *, run->column_count + 1),
                                    .types = ARENA_ARRAY(a, uint32_t, run->column_count + 1),
                                    .typmods = ARENA_ARRAY(a, int32_t, run->column_count + 1)};
+    shape->collations = ARENA_ARRAY(a, uint32_t, run->column_count + 1);
     for (size_t i = 0; i < shape->count; i++) {
         shape->names[i] = arena_strdup(a, run->columns[i].name);
         shape->types[i] = run->columns[i].type;
         shape->typmods[i] = -1;
+        shape->collations[i] = run->columns[i].collation;
     }
     return shape;
 }

@@ -1,5 +1,7 @@
 #include "sql/types/record.h"
 
+#include <stdlib.h>
+
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/keyenc.h"
@@ -10,12 +12,41 @@
 #include "sql/types/quote.h"
 #include "sql/types/user.h"
 
+static bool has_own_collations(const struct record_shape *shape)
+{
+    for (size_t i = 0; shape->collations != NULL && i < shape->count; i++)
+        if (shape->collations[i] != 0 &&
+            shape->collations[i] != type_by_oid(shape->types[i])->collation)
+            return true;
+    return false;
+}
+
+static void put_names_and_collations(const struct record_shape *shape, struct buf *out)
+{
+    SCOPED(buf) struct buf list = {0};
+
+    buf_init_like(&list, out);
+    for (size_t i = 0; i < shape->count; i++)
+        if (shape->names != NULL)
+            buf_append(&list, shape->names[i], strlen(shape->names[i]) + 1);
+        else
+            buf_printf(&list, "f%zu%c", i + 1, '\0');
+    for (size_t i = 0; i < shape->count; i++)
+        buf_printf(&list, "%u%c", shape->collations[i], '\0');
+    buf_put_varint(out, list.size);
+    buf_append(out, list.data, list.size);
+}
+
 static void put_header(const struct record_shape *shape, struct buf *out)
 {
     size_t named = shape->type == OID_RECORD && shape->names != NULL ? shape->count : 0, size = 0;
 
     buf_put_varint(out, shape->count);
     buf_put_u32le(out, shape->type);
+    if (shape->type == OID_RECORD && has_own_collations(shape)) {
+        put_names_and_collations(shape, out);
+        return;
+    }
     for (size_t i = 0; i < named; i++)
         size += strlen(shape->names[i]) + 1;
     buf_put_varint(out, size);
@@ -74,6 +105,21 @@ status record_open(slice packed, struct record_view *out)
     *out =
         (struct record_view){.count = (size_t)count, .rest = packed, .type = type, .names = names};
     return STATUS_OK;
+}
+
+uint32_t *record_collations(struct arena *a, const struct record_view *v)
+{
+    uint32_t *collations = NULL;
+    slice     rest = v->names;
+
+    for (size_t i = 0; i < 2 * v->count && rest.size > 0; i++) {
+        if (i == v->count)
+            collations = ARENA_ARRAY(a, uint32_t, v->count);
+        if (collations != NULL)
+            collations[i - v->count] = (uint32_t)strtoul(rest.data, NULL, 10);
+        rest = slice_from(rest, strlen(rest.data) + 1);
+    }
+    return collations;
 }
 
 status record_names(struct sql_context *c, struct arena *a, const struct record_view *v,

@@ -4,8 +4,9 @@
  *     each closed by a zero byte | per field: its type's OID u32le, a byte that is 1 for null, and,
  *     unless null, type_value_encode()'s bytes
  *
- * Only a value of type record carries names, and only if they are not f1, f2 ... Dropped columns are
- * not among the fields. Names and the record's type do not count in comparisons. */
+ * Only a value of type record carries names, and only if they are not f1, f2 ... If a field's collation
+ * is not that of its type, the names are followed by the collation of each field, as a decimal OID and a
+ * zero byte. Dropped columns are not among the fields. The header does not count in comparisons. */
 #ifndef LINERA_SQL_TYPES_RECORD_H
 #define LINERA_SQL_TYPES_RECORD_H
 
@@ -35,7 +36,7 @@ struct record_shape {
 status record_shape_of(struct sql_context *c, struct arena *a, uint32_t type,
                        const struct record_shape **out) MUST_CHECK;
 
-/* Reads the shape's type, count, names and types. */
+/* Reads the shape's type, count, names, types and collations. */
 status record_build_shaped(struct arena *a, const struct record_shape *shape, const datum *values,
                            const bool *nulls, slice *out) MUST_CHECK;
 
@@ -44,9 +45,11 @@ status record_open(slice packed, struct record_view *out) MUST_CHECK;
 /* The next field; false behind the last, or where the bytes are damaged (count is not 0 then). */
 bool   record_next(struct record_view *v, const struct type **type, datum *out, bool *null);
 
+/* The collations that a view carries which was just opened, in `a`; NULL: those of the fields' types. */
+uint32_t *record_collations(struct arena *a, const struct record_view *v);
 /* The names of all fields of a view that was just opened, in `a` or in the value. MAY_YIELD. */
-status record_names(struct sql_context *c, struct arena *a, const struct record_view *v,
-                    const char ***out) MUST_CHECK;
+status    record_names(struct sql_context *c, struct arena *a, const struct record_view *v,
+                       const char ***out) MUST_CHECK;
 
 /* The operators' order: less than, equal to or greater than 0. 42804 where fields that decide are of
  * different types, or one record is longer. */

@@ -84,3 +84,35 @@ select * from fields() with ordinality;
 create function renumber() returns trigger language plpgsql as $$ begin if new.name = 'ULM' then new.id := 99; end if; return new; end $$;
 create trigger renumber before insert on city for each row when (eq(new.name, 'ulm')) execute function renumber();
 insert into city values (3, 'Ulm') returning id;
+-- A record keeps the collations of its fields wherever it is passed as one value.
+create function first_is_koln(r record) returns bool language plpgsql as $$ begin return r.f1 = 'KOLN'; end $$;
+create function name_is_koln(r record) returns bool language plpgsql as $$ begin return r.name = 'KOLN'; end $$;
+create function sql_pair(n int) returns record language sql as $$ select name, de from city where id = n $$;
+create function pl_pair(n int) returns record language plpgsql as $$
+declare r record;
+begin select name, de into r from city where id = n; return r; end $$;
+select id, first_is_koln(row(name, id)), first_is_koln(row(name || '', id)), name_is_koln(city) from city;
+select id, name_is_koln(s), name_is_koln(sql_pair(id)), name_is_koln(pl_pair(id)) from (select id, name from city offset 0) s;
+create function whole_records(x text) returns setof bool[] language plpgsql as $$
+declare
+    r record; other record; inner_row record;
+begin
+    r := row(x, 'ä'::text collate "sv-x-icu", 1);
+    return next array[r.f1 = 'KOLN', r.f2 < 'b', first_is_koln(r)];
+    r.f3 := 2;
+    other := coalesce(r, r);
+    return next array[r.f1 = 'KOLN', other.f1 = 'KOLN'];
+    r := (select s from (select name, de from city where id = 1) s);
+    return next array[r.name = 'KOLN', r.de < 'b'];
+    r := sql_pair(1);
+    other := pl_pair(1);
+    return next array[r.name = 'KOLN', other.name = 'KOLN', other.de < 'b'];
+    select row(name) as nested into r from city where id = 1;
+    inner_row := r.nested;
+    return next array[inner_row.f1 = 'KOLN'];
+    r := row(x);
+    other := row('KOLN'::text collate blind);
+    return next array[r = other, r <> other, r is distinct from other];
+end $$;
+select * from whole_records('Köln' collate blind) with ordinality;
+select id, row(name, de), to_json(row(name, de)), row(de) = row('ä'::text), row(de)::record *= row(de collate "C")::record from city;
