@@ -98,3 +98,11 @@ findings() {
     [ "$(q "select count(*) from line where owner > 0")" = 2 ]
     q "delete from owner where id = 1"
 }
+
+@test "the collation of a name yields to that of a column, on either side of a comparison" {
+    start_node
+    q "create collation blind (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
+       create table owner (who text collate blind);
+       insert into owner values (upper(current_user))"
+    [ "$(q 'select who = current_user::text, current_user::text = who from owner')" = 't|t' ]
+}

@@ -29,7 +29,12 @@ struct collating {
 struct choice {
     uint32_t oid;
     bool     is_explicit;
+    /* C, only because the type is name. PostgreSQL reports a conflict with another collation, but
+     * released versions use the other one, so this one yields. */
+    bool     is_weak;
 };
+
+static const struct choice weak_c = {.oid = OID_COLLATION_C, .is_weak = true};
 
 /* How strings are compared. */
 struct rule {
@@ -65,6 +70,27 @@ bool cast_sets_collation(const struct expr *e)
     return !expr_is_collate(e);
 }
 
+bool walk_collation_inputs(struct expr *e, bool (*visit)(struct expr **child, void *ctx), void *ctx)
+{
+    if ((e->kind != EXPR_CALL && e->kind != EXPR_SET_CALL) || e->call.written == NULL)
+        return expr_walk_children(e, visit, ctx);
+    for (size_t i = 0; i < e->call.written_count; i++)
+        if (!visit(&e->call.args[e->call.written[i]], ctx))
+            return false;
+    return true;
+}
+
+/* Whether it has the collation C of the type name, unless its operands give it one. */
+static bool makes_name(const struct expr *e)
+{
+    if ((e->type != OID_NAME && e->type != OID_NAME_ARRAY) || e->collation != OID_COLLATION_DEFAULT)
+        return false;
+    if (e->kind == EXPR_PARAM)
+        return !e->param.is_variable;
+    return e->kind == EXPR_CONST || e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL ||
+           (e->kind == EXPR_CAST && !expr_is_collate(e));
+}
+
 static bool choose(struct expr **child, void *ctx);
 
 static void choose_among(struct expr **list, size_t count, struct choice *own)
@@ -87,9 +113,12 @@ static void choose_from_operands(struct expr *e, struct choice *own)
         choose(&e->subscript.array, own);
         choose_among(&e->subscript.value, e->subscript.value != NULL, own);
     } else if (e->kind == EXPR_SUBQUERY) {
-        own->oid = e->subquery.query->targets[0].expr->collation;
+        struct expr *target = e->subquery.query->targets[0].expr;
+
+        own->oid = output_collation(target);
+        own->is_weak = own->oid != target->collation;
     } else if (!expr_is_collate(e) && !cast_sets_collation(e)) {
-        expr_walk_children(e, choose, own);
+        walk_collation_inputs(e, choose, own);
     }
 }
 
@@ -101,12 +130,26 @@ static bool choose(struct expr **child, void *ctx)
     if (e->collation == 0)
         return true;
     choose_from_operands(e, &own);
-    if (own.oid == 0 || (!own.is_explicit && own.oid == OID_COLLATION_DEFAULT))
-        own = (struct choice){e->collation, expr_is_collate(e)};
+    if (own.oid == 0 && makes_name(e))
+        own = weak_c;
+    else if (own.oid == 0 || (!own.is_explicit && own.oid == OID_COLLATION_DEFAULT) ||
+             (own.is_weak && e->collation != OID_COLLATION_DEFAULT))
+        own = (struct choice){.oid = e->collation, .is_explicit = expr_is_collate(e)};
     if (!around->is_explicit &&
-        (own.is_explicit || around->oid == 0 || around->oid == OID_COLLATION_DEFAULT))
+        (own.is_explicit || around->oid == 0 || around->oid == OID_COLLATION_DEFAULT ||
+         (around->is_weak && own.oid != OID_COLLATION_DEFAULT)))
         *around = own;
     return true;
+}
+
+uint32_t output_collation(struct expr *e)
+{
+    struct choice own = {0};
+
+    if (e->collation != OID_COLLATION_DEFAULT)
+        return e->collation;
+    choose(&e, &own);
+    return own.oid == OID_COLLATION_C ? own.oid : e->collation;
 }
 
 static bool is_string(uint32_t type)
@@ -1083,14 +1126,11 @@ static bool asks_locale(const struct function *fn)
            strstr(fn->name, "iclike") != NULL || strstr(fn->name, "icnlike") != NULL;
 }
 
-static bool has_locale_c(const struct collating *g, struct expr *call)
+static bool has_locale_c(const struct collating *g, uint32_t oid)
 {
-    struct choice    of_operands = {0};
     struct collation c;
 
-    expr_walk_children(call, choose, &of_operands);
-    return of_operands.oid > OID_COLLATION_DEFAULT &&
-           collation_by_oid(g->c->catalog, g->a, of_operands.oid, &c) &&
+    return oid > OID_COLLATION_DEFAULT && collation_by_oid(g->c->catalog, g->a, oid, &c) &&
            c.provider == PROVIDER_LIBC &&
            (strcmp(c.ctype, "C") == 0 || strcmp(c.ctype, "POSIX") == 0);
 }
@@ -1101,8 +1141,13 @@ static enum walk_step mark_ascii(struct expr **child, UNUSED int depth, void *ct
     const struct function *fn = e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL ? e->call.fn
                                 : e->kind == EXPR_ARRAY_OP                       ? e->binary.op->fn
                                                                                  : NULL;
+    struct choice          of_operands = {0};
 
-    e->is_ascii = fn != NULL && asks_locale(fn) && has_locale_c(ctx, e);
+    if (fn != NULL && asks_locale(fn))
+        expr_walk_children(e, choose, &of_operands);
+    e->is_ascii = has_locale_c(ctx, of_operands.oid);
+    if (of_operands.is_weak) /* for table/corrected.h: 1.0-alpha used the default */
+        e->input_collation = of_operands.oid;
     return WALK_INTO;
 }
 
@@ -1119,9 +1164,10 @@ static bool add_input(struct expr **arg, void *ctx)
     struct choice  own = {0};
 
     choose(arg, &own);
-    if (all->chosen.is_explicit || (!own.is_explicit && own.oid <= OID_COLLATION_DEFAULT))
+    if (all->chosen.is_explicit || (!own.is_explicit && own.oid <= OID_COLLATION_DEFAULT) ||
+        (own.is_weak && all->chosen.oid != OID_COLLATION_DEFAULT))
         return true;
-    all->has_conflict = !own.is_explicit &&
+    all->has_conflict = !own.is_explicit && !all->chosen.is_weak &&
                         (all->has_conflict ||
                          (all->chosen.oid != OID_COLLATION_DEFAULT && all->chosen.oid != own.oid));
     all->chosen = own;
@@ -1140,7 +1186,7 @@ static uint32_t collation_of_inputs(struct expr *e)
         for (size_t i = 0; i < e->window.arg_count; i++)
             add_input(&e->window.args[i], &all);
     } else {
-        expr_walk_children(e, add_input, &all);
+        walk_collation_inputs(e, add_input, &all);
     }
     if (e->kind == EXPR_SUBQUERY)
         add_input(&e->subquery.query->targets[0].expr, &all);
@@ -1173,7 +1219,7 @@ static enum walk_step survey(struct expr **e, UNUSED int depth, void *ctx)
 {
     struct survey *s = ctx;
 
-    s->has_other |= (*e)->collation > OID_COLLATION_DEFAULT;
+    s->has_other |= (*e)->collation > OID_COLLATION_DEFAULT || makes_name(*e);
     s->has_icu |= collation_may_be_icu((*e)->collation) || row_type_of((*e)->type) != 0 ||
                   ((*e)->kind == EXPR_CALL && (*e)->call.fn->oid == FN_COLLATION_FOR);
     return WALK_INTO;

@@ -19,6 +19,13 @@ status collate_expression(struct sql_context *c, struct arena *a, struct expr *e
  * As in PostgreSQL, COLLATE directly under casts counts as if it stood above them. */
 bool cast_sets_collation(const struct expr *e);
 
+/* expr_walk_children(), without the default values of a call: their collations do not count. */
+bool walk_collation_inputs(struct expr *e, bool (*visit)(struct expr **child, void *ctx),
+                           void        *ctx);
+
+/* The collation of a column that `e` computes. */
+uint32_t output_collation(struct expr *e);
+
 /* For an expression or the predicate of an index, whose entries may be older than `is_ascii`. */
 status collate_in_index(struct sql_context *c, struct arena *a, const struct index_desc *x,
                         struct expr *e) MUST_CHECK;

@@ -199,7 +199,7 @@ static void derive_parts(struct derivation *inner, struct expr *e)
         derive_alone(inner, e->window.filter);
         return;
     default:
-        expr_walk_children(e, derive_child, inner);
+        walk_collation_inputs(e, derive_child, inner);
         return;
     }
 }
@@ -312,8 +312,12 @@ status common_collation(struct binder *b, struct expr *const *list, size_t count
 
     for (size_t i = 0; i < count && !needed; i++)
         needed = !walk_expr(&(struct expr *){list[i]}, 0, &find_unusual);
-    if (!needed)
+    if (!needed) {
+        for (size_t i = 0; i < count && *out == OID_COLLATION_DEFAULT; i++)
+            if (output_collation(list[i]) == OID_COLLATION_C)
+                *out = OID_COLLATION_C;
         return STATUS_OK;
+    }
     for (size_t i = 0; i < count; i++) {
         struct expr *e = list[i];
 

@@ -78,7 +78,7 @@ struct expr {
     uint8_t        guard;
     bool           is_ascii; /* for fn_call.is_ascii: bind/collate.h sets it */
     /* A call of a routine: the collation of its arguments, if that differs from `collation`; else 0.
-     * bind/collate.h sets it. */
+     * Also of a built-in call that gets C from the type name. bind/collate.h sets it. */
     uint32_t       input_collation;
     union {
         struct {
@@ -88,7 +88,8 @@ struct expr {
             int   oid_of, levels_up;
         } constant;
         struct {
-            int                        number; /* from 1 */
+            int  number;      /* from 1 */
+            bool is_variable; /* of a routine, whose call decides its collation */
             /* Of a routine's variable of type record, when it was bound; else NULL. */
             const struct record_shape *shape;
         } param;

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/family.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/trigger.h"
@@ -51,14 +52,14 @@ struct table_ref *table_ref_of_query(struct binder *b, struct query *q, const ch
     struct table_ref    *t = table_ref_new(b, TABLE_REF_SUBQUERY, alias, count);
 
     for (size_t i = 0; i < count; i++) {
-        const struct expr *e = targets[i].expr;
+        struct expr *e = targets[i].expr;
 
         if (targets[i].hidden)
             continue;
         t->column_names[visible] = targets[i].name;
         t->column_types[visible] = e->type;
         t->column_typmods[visible] = e->typmod;
-        t->column_collations[visible++] = e->collation;
+        t->column_collations[visible++] = output_collation(e);
     }
     t->column_count = visible;
     t->query = q;

@@ -1,5 +1,6 @@
 /* Functions in FROM: one, or several side by side, and the columns that they give. */
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/collate.h"
 #include "sql/types/record.h"
 #include "sql/types/user.h"
 
@@ -58,8 +59,9 @@ static void describe_column(struct binder *b, const struct from_function *f, siz
             ? f->shape->collations[i]
             : expr_new(b->a, EXPR_CONST, t->column_types[at], -1, -1)->collation;
     if (t->column_collations[at] != 0 && f->shape == NULL &&
-        f->call->collation > OID_COLLATION_POSIX)
-        t->column_collations[at] = f->call->collation;
+        (f->call->collation > OID_COLLATION_POSIX ||
+         (f->item.column_count == 1 && output_collation(f->call) == OID_COLLATION_C)))
+        t->column_collations[at] = output_collation(f->call);
 }
 
 /* The columns of all functions in turn, then the ordinality. */

@@ -1,3 +1,4 @@
+#include "sql/bind/collate.h"
 #include "sql/bind/family.h"
 #include "sql/bind/parts.h"
 #include "cluster/version.h"
@@ -384,13 +385,21 @@ static status lay_out_arguments(struct binder *b, const struct call *c, const st
     return STATUS_OK;
 }
 
-static uint32_t collation_of(struct expr *const *args, size_t count)
+static bool merge_collation(struct expr **arg, void *ctx)
+{
+    uint32_t *found = ctx;
+
+    if ((*arg)->collation != 0 && (*found == 0 || *found == OID_COLLATION_DEFAULT))
+        *found = (*arg)->collation;
+    return true;
+}
+
+static uint32_t collation_of(struct expr **args, size_t count)
 {
     uint32_t found = 0;
 
     for (size_t i = 0; i < count; i++)
-        if (args[i]->collation != 0 && (found == 0 || found == OID_COLLATION_DEFAULT))
-            found = args[i]->collation;
+        merge_collation(&args[i], &found);
     return found;
 }
 
@@ -851,9 +860,12 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
         e->call.is_implicit = stored_field_number(c->name) == STORED_CAST_IMPLICIT;
     }
     e->call.sql_syntax = c->n->funcformat == PG_QUERY__COERCION_FORM__COERCE_SQL_SYNTAX;
-    e->collation = e->collation != 0 && count > 0 && collation_of(args, count) != 0
-                       ? collation_of(args, count)
-                       : e->collation;
+    if (e->collation != 0) {
+        uint32_t of_arguments = 0;
+
+        walk_collation_inputs(e, merge_collation, &of_arguments);
+        e->collation = of_arguments != 0 ? of_arguments : e->collation;
+    }
     *out = e;
     return STATUS_OK;
 }

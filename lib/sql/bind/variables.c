@@ -90,6 +90,7 @@ static status expr_of(struct binder *b, const struct variable *v, int location, 
         (*out)->param.shape = b->variables->used[position].shape;
     }
     (*out)->param.number = (int)position + 1;
+    (*out)->param.is_variable = b->variables->stored == NULL;
     return STATUS_OK;
 }
 

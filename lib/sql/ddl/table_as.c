@@ -1,5 +1,6 @@
 /* CREATE TABLE ... AS and SELECT ... INTO: a table made and filled from a query. */
 #include "sql/ddl/internal.h"
+#include "sql/bind/collate.h"
 #include "sql/ddl/shards.h"
 
 #include "sql/catalog/storage_ids.h"
@@ -34,7 +35,7 @@ status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *in
         c->type = targets[i].expr->type == OID_UNKNOWN ? OID_TEXT : targets[i].expr->type;
         TRY_RETURN(ddl_check(d, ACL_ON_TYPE, c->type, ACL_USAGE));
         c->typmod = targets[i].expr->typmod;
-        c->collation = targets[i].expr->collation;
+        c->collation = output_collation(targets[i].expr);
         if (c->collation == 0 && type_by_oid(c->type)->collatable)
             return status_hint(status_new(ST_INDETERMINATE_COLLATION,
                                           "no collation was derived for column \"%s\" with "

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "cluster/version.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/view_write.h"
 #include "sql/catalog/collation.h"
 #include "sql/catalog/rule.h"
@@ -319,7 +320,7 @@ static status view_columns(const struct ddl *d, const PgQuery__ViewStmt *s, stru
         c->name = target->name;
         c->type = target->expr->type == OID_UNKNOWN ? OID_TEXT : target->expr->type;
         c->typmod = target->expr->typmod;
-        c->collation = target->expr->collation;
+        c->collation = output_collation(target->expr);
     }
     if (s->n_aliases > named)
         return status_new(ST_SYNTAX_ERROR, "CREATE VIEW specifies more column names than columns");
@@ -348,7 +349,9 @@ static status check_replacement(const struct ddl *d, const struct table_desc *be
                               "cannot change data type of view column \"%s\" from %s to %s",
                               old->name, type_format(d->a, old->type, old->typmod),
                               type_format(d->a, new_->type, new_->typmod));
-        if (old->collation != new_->collation)
+        /* Earlier releases stored the default where the query gives C. */
+        if (old->collation != new_->collation &&
+            (old->collation != OID_COLLATION_DEFAULT || new_->collation != OID_COLLATION_C))
             return status_new(ST_INVALID_TABLE_DEFINITION,
                               "cannot change collation of view column \"%s\" from \"%s\" to \"%s\"",
                               old->name, collation_label(d->v, d->a, old->collation),

@@ -25,6 +25,17 @@ void pl_add_name(struct pl_parser *p, const char *name, int variable)
     push_name(p, name, variable, NULL);
 }
 
+static bool takes_strings(const struct routine *r)
+{
+    for (size_t i = 0; i < r->desc->arg_count; i++) {
+        const struct type *t = type_by_oid(r->arg_types[i]);
+
+        if (t != NULL && t->collatable)
+            return true;
+    }
+    return false;
+}
+
 status pl_add_variable(struct pl_parser *p, struct pl_variable v, int *out)
 {
     struct pl_program *program = p->program;
@@ -36,6 +47,9 @@ status pl_add_variable(struct pl_parser *p, struct pl_variable v, int *out)
         TRY_RETURN(record_shape_of(p->c, p->a, v.type, &v.shape));
     if (v.collation == 0 && (t == NULL || t->collatable))
         v.collation = p->routine->collation;
+    if (v.collation == 0 && (v.type == OID_NAME || v.type == OID_NAME_ARRAY) &&
+        !takes_strings(p->routine))
+        v.collation = OID_COLLATION_C;
     TRY_RETURN(row_layouts_add_type(p->c, p->a, v.type, &program->layouts));
     ARENA_GROW(p->a, program->variables, program->variable_count, p->variable_capacity);
     if (out != NULL)

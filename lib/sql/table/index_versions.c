@@ -292,7 +292,8 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     /* Whatever it calls today: a column's new type can change that. */
     if (computes(x) && !second_release_may_run(c->catalog))
         need(&n, FUNCTIONS);
-    if (calls_routine(&ix) && gate_is_open(catalog_view_txns(c->catalog), GATE_ROUTINE_COLLATIONS))
+    if ((calls_routine(&ix) || passes_collations(&ix)) &&
+        gate_is_open(catalog_view_txns(c->catalog), GATE_ROUTINE_COLLATIONS))
         need(&n, ROUTINES);
     x->versions = list_versions(c, a, n.names, n.count);
     return STATUS_OK;
