@@ -202,6 +202,32 @@ status ts_objects_list(struct sql_context *c, struct arena *a, enum object_kind 
     return STATUS_OK;
 }
 
+static const char *find_default(const struct stored_settings *settings, uint32_t database,
+                                const char *otherwise)
+{
+    for (size_t i = 0; i < settings->count; i++)
+        if (settings->items[i].database_oid == database &&
+            strcmp(settings->items[i].name, "default_text_search_config") == 0)
+            return settings->items[i].value;
+    return otherwise;
+}
+
+/* A job has no session, so it takes the value that is stored for its role or database; NULL: none. */
+static const char *stored_default(struct sql_context *c, struct arena *a)
+{
+    const struct database_desc *database =
+        c->catalog != NULL ? catalog_own_database(c->catalog) : NULL;
+
+    if (database == NULL)
+        return NULL;
+    const struct role_desc *role = catalog_peek_role(c->catalog, c->user_oid);
+    const char             *name = find_default(&database->settings, 0, NULL);
+
+    if (role != NULL)
+        name = find_default(&role->settings, database->oid, find_default(&role->settings, 0, name));
+    return arena_strdup(a, name);
+}
+
 status ts_default_config(struct sql_context *c, struct arena *a, uint32_t *oid)
 {
     const char              *name = NULL;
@@ -209,6 +235,8 @@ status ts_default_config(struct sql_context *c, struct arena *a, uint32_t *oid)
 
     if (c->setting_get != NULL)
         TRY_RETURN(c->setting_get(c, SLICE_LIT("default_text_search_config"), a, &name));
+    else
+        name = stored_default(c, a);
     TRY_RETURN(ts_object_by_text(c, a, OBJECT_SEARCH_CONFIG,
                                  slice_cstr(name != NULL ? name : "english"), &n));
     *oid = n->oid;
