@@ -98,6 +98,55 @@ END
     every_route_gives 'table @ => 4|2|2|2|2|2|2|2|2'
 }
 
+# The configuration "conf" drops stop words once this has run.
+STOP_WORDS='alter text search dictionary words (stopwords = english)'
+search_objects() {
+    q 'create text search dictionary words (template = simple); create text search configuration conf (copy = simple);
+        alter text search configuration conf alter mapping for asciiword with words'
+}
+
+@test "derived values follow text search objects whose names a function computes" {
+    search_objects
+    q "create function by_config(l text, w text) returns int immutable language sql as 'select length(to_tsvector(l::regconfig, w))';
+        create function by_dictionary(d text, w text) returns int immutable return cardinality(ts_lexize(d::regdictionary, w))"
+    remember "create table @ (l text, d text, w text, x int generated always as (by_config(l, w)) stored,
+        y int generated always as (by_dictionary(d, w)) stored); insert into @ values ('conf', 'words', 'the')"
+    q "create table indexed as select 'conf' l, 'the' w; create index on indexed (by_config(l, w))"
+    q 'drop table indexed'
+    q "$STOP_WORDS"
+    answers <<<'undrop table indexed ;; select w from indexed where by_config(l, w) = 0 => the'
+    every_route_gives 'select x, y from @ => 0|0'
+}
+
+@test "a function that uses the default text search configuration counts as one that reads a setting" {
+    search_objects
+    q "alter database postgres set default_text_search_config = 'public.conf';
+        create function f(w text) returns int immutable language sql as 'select length(to_tsvector(w))'"
+    remember "create table @ (w text, x int generated always as (f(w)) stored); create index on @ (f(w)); insert into @ values ('the')"
+    q 'create text search configuration unrelated (copy = simple)'
+    q "restore table t to system time $THEN as early"
+    answers <<<'select w from early where f(w) = 1 ;; drop table early => the'
+    q "$STOP_WORDS"
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'column "x" was not evaluated again'* ]]
+    every_route_gives 'select x from @ where f(w) = 0 => 1'
+}
+
+@test "derived values follow the names that reg values print, and the names that exist" {
+    q "create table o (); create schema s; create role r; create domain relation as regclass;
+        create function f(regclass) returns text immutable language sql as 'select \$1::text';
+        create function anything(anyelement) returns text immutable language sql as 'select \$1::text';
+        create function has(n text) returns bool immutable return to_regtype(n) is not null"
+    remember "create table @ (a regclass, b regnamespace, c regrole[], d relation, v text generated always as (f(a)) stored,
+        w text generated always as (anything(b)) stored, x text generated always as (anything(c)) stored,
+        y text generated always as (anything(d)) stored); insert into @ values ('o', 's', '{r}', 'o')"
+    q "create table probing (n text, z bool generated always as (has(n)) stored); insert into probing values ('later')"
+    q 'drop table probing'
+    answers <<<"create type later as enum () ;; undrop table probing ;; select z from probing => t"
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) != *recomputing* ]]
+    q 'alter table o rename to o2; alter schema s rename to s2; alter role r rename to r2'
+    every_route_gives 'select v = a::text, w = b::text, x = c::text, y = d::text from @ => t|t|t|t'
+}
+
 @test "they follow a cast that has been dropped" {
     q "create type size as enum ('s'); create function long_name(size) returns text return 'small'; create cast (size as text) with function long_name;
         $(define f "length('s'::size::text)")"

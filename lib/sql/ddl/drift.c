@@ -11,7 +11,30 @@ const char *drift_name(struct descriptor x)
 {
     return x.kind == OBJECT_TABLE         ? x.table->name
            : object_kind_is_named(x.kind) ? x.named->name
+           : x.kind == OBJECT_SCHEMA      ? x.schema->name
+           : x.kind == OBJECT_ROLE        ? x.role->name
                                           : NULL;
+}
+
+struct descriptor *drift_list_with_roles(struct catalog_view *v, struct arena *a, size_t *count)
+{
+    size_t                   stored_count, content_count;
+    const struct descriptor *stored = catalog_list_stored(v, a, &stored_count);
+    const struct descriptor *contents = catalog_list_contents(v, a, &content_count);
+    struct descriptor *all = ARENA_ARRAY(a, struct descriptor, stored_count + content_count + 1);
+
+    for (*count = 0; *count < content_count; ++*count)
+        all[*count] = contents[*count];
+    for (size_t i = 0; i < stored_count; i++)
+        if (stored[i].kind == OBJECT_ROLE)
+            all[(*count)++] = stored[i];
+    return all;
+}
+
+/* A body names a schema or a role only with another name, or as a value. */
+static bool is_scope(enum object_kind kind)
+{
+    return kind == OBJECT_SCHEMA || kind == OBJECT_ROLE;
 }
 
 static bool is_table_or_sequence(struct descriptor x)
@@ -95,6 +118,75 @@ static bool differs(struct heap *heap, struct descriptor old, struct descriptor 
     return !slice_eq(buf_slice(&x), buf_slice(&y));
 }
 
+/* ---- values that name objects ---- */
+
+/* A set of reg types has one bit for each entry. */
+static const struct reg_type {
+    uint32_t         oid;
+    enum object_kind kind;
+    const char      *name, *lookup; /* the function that tells whether a name exists */
+} reg_types[] = {
+    {OID_REGCLASS, OBJECT_TABLE, "regclass", "to_regclass"},
+    {OID_REGCOLLATION, OBJECT_COLLATION, "regcollation", "to_regcollation"},
+    {OID_REGCONFIG, OBJECT_SEARCH_CONFIG, "regconfig", NULL},
+    {OID_REGDICTIONARY, OBJECT_SEARCH_DICTIONARY, "regdictionary", NULL},
+    {OID_REGNAMESPACE, OBJECT_SCHEMA, "regnamespace", "to_regnamespace"},
+    {OID_REGOPER, OBJECT_OPERATOR, "regoper", "to_regoper"},
+    {OID_REGOPERATOR, OBJECT_OPERATOR, "regoperator", "to_regoperator"},
+    {OID_REGPROC, OBJECT_ROUTINE, "regproc", "to_regproc"},
+    {OID_REGPROCEDURE, OBJECT_ROUTINE, "regprocedure", "to_regprocedure"},
+    {OID_REGROLE, OBJECT_ROLE, "regrole", "to_regrole"},
+    {OID_REGTYPE, OBJECT_TYPE, "regtype", "to_regtype"},
+};
+
+/* A call with at most `default_arity` arguments may use default_text_search_config. */
+static const struct search_function {
+    const char *name;
+    size_t      default_arity;
+} search_functions[] = {
+    {"get_current_ts_config", 1},
+    {"json_to_tsvector", 2},
+    {"jsonb_to_tsvector", 2},
+    {"phraseto_tsquery", 1},
+    {"plainto_tsquery", 1},
+    {"to_tsquery", 1},
+    {"to_tsvector", 1},
+    {"ts_debug", 1},
+    {"ts_headline", 2},
+    {"ts_lexize", 0},
+    {"unaccent", 0},
+    {"websearch_to_tsquery", 1},
+    {"@@", 0},
+};
+
+/* The position of a reg type, or of the element of an array; ARRAY_LEN(reg_types) for other types. */
+static size_t find_reg_type(uint32_t oid)
+{
+    const struct type *t = type_oid_is_user(oid) ? NULL : type_by_oid(oid);
+    size_t             i = 0;
+
+    if (t != NULL && t->element_oid != 0)
+        oid = t->element_oid;
+    while (i < ARRAY_LEN(reg_types) && reg_types[i].oid != oid)
+        i++;
+    return i;
+}
+
+/* Whether a value of a type in the set may name such an object. A printed name may include a row
+ * type, or the types of arguments. */
+static bool may_name(unsigned set, enum object_kind kind)
+{
+    for (size_t i = 0; i < ARRAY_LEN(reg_types); i++) {
+        uint32_t oid = reg_types[i].oid;
+        bool has_types = oid == OID_REGTYPE || oid == OID_REGPROCEDURE || oid == OID_REGOPERATOR;
+
+        if ((set >> i & 1) != 0 && (reg_types[i].kind == kind ||
+                                    (has_types && (kind == OBJECT_TYPE || kind == OBJECT_TABLE))))
+            return true;
+    }
+    return false;
+}
+
 /* ---- walking ---- */
 
 struct walk {
@@ -105,8 +197,10 @@ struct walk {
     size_t               count, capacity;
     enum drift           drift;
     bool                 has_met_routine;
-    bool                 is_strict; /* only sure uses and replaced definitions count */
-    bool                 is_impure; /* a result may depend on rows, the clock or the session */
+    bool                 is_strict;  /* only sure uses and replaced definitions count */
+    bool                 is_impure;  /* a result may depend on rows, the clock or the session */
+    unsigned             reg_values; /* the reg types whose values a routine may print or look up */
+    unsigned             reg_lookups; /* those for which it may test whether a name exists */
 };
 
 /* A value of one of these two built-in types may name any text search object. */
@@ -121,6 +215,33 @@ static void reach(struct walk *w, uint32_t oid)
         return;
     ARENA_GROW(w->a, w->open, w->count, w->capacity);
     w->open[w->count++] = oid % OID_ARRAY_OFFSET;
+}
+
+static void reach_type(struct walk *w, uint32_t oid)
+{
+    size_t i = find_reg_type(oid);
+
+    if (i < ARRAY_LEN(reg_types))
+        w->reg_values |= 1U << i;
+    reach(w, i < ARRAY_LEN(reg_types) ? reg_types[i].oid : oid);
+}
+
+/* A text may compute a name at run time, so any object of that kind may be the one that it uses. */
+static void follow_computed_names(struct walk *w, const char *text)
+{
+    for (size_t i = 0; i < ARRAY_LEN(reg_types); i++) {
+        if (sql_text_computes_type(text, reg_types[i].name))
+            reach_type(w, reg_types[i].oid);
+        if (reg_types[i].lookup != NULL && sql_text_mentions(text, reg_types[i].lookup))
+            w->reg_lookups |= 1U << i;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(search_functions); i++) {
+        const struct search_function *f = &search_functions[i];
+
+        if (sql_text_mentions(text, f->name))
+            reach_type(w, OID_REGCONFIG);
+        w->is_impure |= sql_text_calls_with(text, f->name, f->default_arity);
+    }
 }
 
 /* Of a relation that is only read, the rows matter. They are no definition, unless it is a view. */
@@ -189,7 +310,7 @@ static bool serves(struct descriptor x, uint32_t oid, const struct routine_desc 
     if (!type_oid_is_user(oid))
         return x.kind == OBJECT_SEARCH_CONFIG || x.kind == OBJECT_SEARCH_DICTIONARY;
     if (x.kind != OBJECT_CAST)
-        return routine != NULL && drift_name(x) != NULL &&
+        return routine != NULL && drift_name(x) != NULL && !is_scope(x.kind) &&
                may_use(routine, drift_name(x), is_table_or_sequence(x));
     const struct cast_desc *cast = x.named->cast;
 
@@ -223,8 +344,9 @@ static status reach_unrecorded(struct walk *w, uint32_t oid, const struct routin
 }
 
 struct lost_name {
-    const char *name; /* NULL: a cast or an extension, which a body uses without naming it */
-    bool        is_table;
+    const char      *name; /* NULL: a cast or an extension, which a body uses without naming it */
+    enum object_kind kind;
+    bool             is_table;
 };
 
 static void add_lost_name(void *survey, struct descriptor old)
@@ -233,8 +355,17 @@ static void add_lost_name(void *survey, struct descriptor old)
     bool                 is_unnamed = old.kind == OBJECT_CAST || old.kind == OBJECT_EXTENSION;
 
     ARENA_GROW(s->d->a, s->lost_names, s->lost_count, s->lost_capacity);
-    s->lost_names[s->lost_count++] = (struct lost_name){
-        is_unnamed ? NULL : arena_strdup(s->d->a, drift_name(old)), is_table_or_sequence(old)};
+    s->lost_names[s->lost_count++] =
+        (struct lost_name){is_unnamed ? NULL : arena_strdup(s->d->a, drift_name(old)), old.kind,
+                           is_table_or_sequence(old)};
+}
+
+static status list_lost_names(struct drift_survey *s)
+{
+    if (!s->has_lost_names)
+        TRY_RETURN(s->old.list_lost_names(s->d, s->old.arg, add_lost_name, s));
+    s->has_lost_names = true;
+    return STATUS_OK;
 }
 
 /* A name in the body may have meant an object that the walk through today's catalog cannot reach. */
@@ -242,14 +373,40 @@ static status search_lost_names(struct walk *w, const struct routine_desc *r)
 {
     struct drift_survey *s = w->s;
 
-    if (!s->has_lost_names)
-        TRY_RETURN(s->old.list_lost_names(s->d, s->old.arg, add_lost_name, s));
-    s->has_lost_names = true;
+    TRY_RETURN(list_lost_names(s));
     for (size_t i = 0; i < s->lost_count; i++) {
         const struct lost_name *lost = &s->lost_names[i];
 
         TRY_RETURN(sql_turn(s->d->c));
+        if (is_scope(lost->kind))
+            continue;
         if (lost->name == NULL || may_use(r, lost->name, lost->is_table))
+            w->drift = DRIFT_FOUND;
+    }
+    return STATUS_OK;
+}
+
+/* A reg value may print as another name, and a name may give another value. */
+static status search_reg_names(struct walk *w)
+{
+    struct drift_survey     *s = w->s;
+    const struct descriptor *all = NULL;
+    size_t                   count = 0;
+
+    TRY_RETURN(list_lost_names(s));
+    for (size_t i = 0; i < s->lost_count; i++)
+        if (may_name(w->reg_values | w->reg_lookups, s->lost_names[i].kind))
+            w->drift = DRIFT_FOUND;
+    if (w->reg_lookups != 0)
+        all = drift_list_with_roles(s->d->v, w->a, &count);
+    for (size_t i = 0; i < count && w->drift != DRIFT_FOUND; i++) {
+        struct descriptor old;
+
+        TRY_RETURN(sql_turn(s->d->c));
+        if (!may_name(w->reg_lookups, all[i].kind))
+            continue;
+        TRY_RETURN(s->old.find(s->d, s->old.arg, all[i], &old));
+        if (old.any == NULL)
             w->drift = DRIFT_FOUND;
     }
     return STATUS_OK;
@@ -288,8 +445,14 @@ static status follow_routine(struct walk *w, const struct routine_desc *r)
     w->has_met_routine = true;
     w->is_impure |=
         may_read_session(r) || (routine_body_hides_names(r) && routine_body_mentions(r, "from"));
-    for (size_t i = 0; i < r->statement_count; i++)
+    for (size_t i = 0; i < r->statement_count; i++) {
         reach_views(w, r->statements[i].depends, r->statements[i].depends_count);
+        follow_computed_names(w, r->statements[i].text);
+    }
+    follow_computed_names(w, r->body);
+    for (size_t i = 0; i < r->arg_count; i++)
+        reach_type(w, r->args[i].type);
+    reach_type(w, r->result_type);
     if (may_read_relations(r))
         w->drift = MAX(w->drift, DRIFT_UNKNOWN);
     if (w->is_strict || !given(r->body))
@@ -304,9 +467,10 @@ static void follow_relation(struct walk *w, const struct table_desc *t)
     uint32_t oid;
 
     for (size_t i = 0; i < t->column_count; i++)
-        reach(w, t->columns[i].type);
+        reach_type(w, t->columns[i].type);
     if (t->kind != RELATION_VIEW)
         return;
+    follow_computed_names(w, t->view_text);
     for (const char *at = t->view_text; (oid = stored_text_next_object(&at)) != 0;)
         reach(w, oid);
     reach_views(w, t->depends, t->depends_count);
@@ -319,6 +483,8 @@ static void follow_named(struct walk *w, const struct named_desc *n)
 
     for (size_t i = 0; i < uses.count; i++)
         reach(w, uses.items[i].used);
+    if (n->kind == OBJECT_TYPE)
+        reach_type(w, n->type.over);
     for (slice rest = n->data; n->kind == OBJECT_SEARCH_CONFIG && ts_mapping_next(&rest, &mapping);)
         reach(w, mapping.dictionary);
     if (n->kind != OBJECT_TYPE && n->kind != OBJECT_COLLATION)
@@ -353,58 +519,78 @@ static status walk_from(struct walk *w, uint32_t oid)
     status st = STATUS_OK;
 
     umap_init(&w->seen, arena_heap(w->a));
-    reach(w, oid);
+    reach_type(w, oid);
     while (st_ok(st) && w->count > 0)
         st = visit(w, w->open[--w->count]);
+    if (st_ok(st) && w->has_met_routine && !w->is_strict && (w->reg_values | w->reg_lookups) != 0)
+        st = search_reg_names(w);
     umap_deinit(&w->seen);
     return st;
 }
 
-/* Recomputing a pure function needlessly costs only time. An impure one would change stored values. */
-static status judge(struct drift_survey *s, uint32_t oid)
+struct verdict {
+    enum drift drift;
+    unsigned   reg_values;
+};
+
+/* Recomputing a pure function needlessly costs only time. An impure one would change stored values.
+ * `reg_inputs` are the reg types that a routine may receive as polymorphic arguments. */
+static status judge(struct drift_survey *s, uint32_t oid, unsigned reg_inputs, struct verdict *out)
 {
+    uint64_t        key = (uint64_t)reg_inputs << 32 | oid;
+    struct verdict *known = umap_get(&s->verdicts, key);
+
+    *out = known != NULL ? *known : (struct verdict){DRIFT_IMPOSSIBLE, 0};
+    if (known != NULL || (!may_drift(oid) && find_reg_type(oid) == ARRAY_LEN(reg_types)))
+        return STATUS_OK;
     SCOPED(arena) struct arena *a = arena_new(arena_heap(s->d->a), NULL);
-    struct walk                 w = {.s = s, .a = a}, strict = {.s = s, .a = a, .is_strict = true};
+    struct walk                 w = {.s = s, .a = a, .reg_values = reg_inputs};
+    struct walk                 strict = {.s = s, .a = a, .is_strict = true};
 
     TRY_RETURN(walk_from(&w, oid));
     if (w.drift == DRIFT_FOUND && w.is_impure) {
         TRY_RETURN(walk_from(&strict, oid));
         w.drift = MAX(strict.drift, DRIFT_SUSPECTED);
     }
-    umap_put(&s->verdicts, oid, (void *)((uintptr_t)w.drift + 1));
+    known = ARENA_NEW(s->d->a, struct verdict);
+    *out = *known = (struct verdict){w.drift, w.reg_values};
+    umap_put(&s->verdicts, key, known);
     return STATUS_OK;
 }
 
 status drift_of_object(struct drift_survey *s, uint32_t oid, enum drift *drift)
 {
-    if (!may_drift(oid))
-        return STATUS_OK;
-    if (!umap_has(&s->verdicts, oid))
-        TRY_RETURN(judge(s, oid));
-    *drift = MAX(*drift, (enum drift)((uintptr_t)umap_get(&s->verdicts, oid) - 1));
+    struct verdict verdict;
+
+    TRY_RETURN(judge(s, oid, 0, &verdict));
+    *drift = MAX(*drift, verdict.drift);
     return STATUS_OK;
 }
 
 status drift_of_text(struct drift_survey *s, const struct table_desc *t, const char *text,
                      enum drift *drift)
 {
-    bool    *is_read = NULL;
-    uint32_t oid;
+    bool          *is_read = NULL;
+    unsigned       reg_inputs = 0;
+    struct verdict verdict;
+    uint32_t       oid;
 
-    for (const char *at = text; (oid = stored_text_next_object(&at)) != 0;)
-        TRY_RETURN(drift_of_object(s, oid, drift));
     for (size_t i = 0; text != NULL && i < t->column_count; i++) {
-        enum drift with_column = *drift;
-
-        TRY_RETURN(drift_of_object(s, t->columns[i].type, &with_column));
-        if (with_column == *drift)
+        TRY_RETURN(judge(s, t->columns[i].type, 0, &verdict));
+        if (verdict.drift <= *drift && verdict.reg_values == 0)
             continue;
         if (is_read == NULL) {
             is_read = ARENA_ARRAY(s->d->a, bool, COLUMNS_MAX);
             TRY_RETURN(text_columns(s->d, t, text, is_read));
         }
-        if (is_read[i])
-            *drift = with_column;
+        if (is_read[i]) {
+            *drift = MAX(*drift, verdict.drift);
+            reg_inputs |= verdict.reg_values;
+        }
+    }
+    for (const char *at = text; (oid = stored_text_next_object(&at)) != 0;) {
+        TRY_RETURN(judge(s, oid, reg_inputs, &verdict));
+        *drift = MAX(*drift, verdict.drift);
     }
     return STATUS_OK;
 }

@@ -17,7 +17,7 @@ enum drift {
 struct drift_survey {
     const struct ddl  *d;
     struct old_catalog old;
-    struct umap        verdicts; /* OID -> 1 + enum drift; the caller initializes and frees it */
+    struct umap        verdicts; /* a cache; the caller initializes and frees it */
     /* Listed on first use: the objects of the database, and the names that old objects have lost. */
     bool               has_objects, has_lost_names;
     struct descriptor *objects;
@@ -25,8 +25,10 @@ struct drift_survey {
     size_t             object_count, lost_count, lost_capacity;
 };
 
-/* NULL unless it is a relation or a named object. */
-const char *drift_name(struct descriptor x);
+/* NULL unless it is a relation, a named object, a schema or a role. */
+const char        *drift_name(struct descriptor x);
+/* The contents of the view's database, and all roles; in `a`. */
+struct descriptor *drift_list_with_roles(struct catalog_view *v, struct arena *a, size_t *count);
 
 /* Both raise *drift. The first takes a type or a named object of today, with all that it uses. The
  * second takes a stored expression (NULL: none) over `t`. */

@@ -49,7 +49,7 @@ static status list_lost_in_era(const struct ddl *d, void *era, old_name_fn *fn, 
 
     TRY_RETURN(catalog_view_open(catalog_view_catalog(d->v), ((struct era *)era)->reader,
                                  catalog_view_database(d->v), &past));
-    const struct descriptor *all = catalog_list_contents(past, d->a, &count);
+    const struct descriptor *all = drift_list_with_roles(past, d->a, &count);
 
     for (size_t i = 0; i < count; i++)
         if (drift_name(all[i]) != NULL && !has_kept_name(d, past, all[i]))

@@ -5,7 +5,7 @@
 
 #include "sql/ddl/undo.h"
 
-/* An old relation or named object that has been dropped or renamed, or whose schema has. */
+/* An old relation, named object, schema or role that has been dropped or renamed, or whose schema has. */
 typedef void old_name_fn(void *ctx, struct descriptor old);
 
 /* The definitions under which the rows were stored. */

@@ -41,6 +41,31 @@ static bool may_be_type(const char *body, const char *start, const char *end)
             strncasecmp(start - KEYWORD_SIZE, "join", KEYWORD_SIZE) != 0);
 }
 
+static bool is_not_cast_of_constant(const char *body, const char *start, const char *end)
+{
+    size_t size = strlen("'::");
+
+    (void)end;
+    return (size_t)(start - body) < size || strncmp(start - size, "'::", size) != 0;
+}
+
+/* `at` is before the opening parenthesis of a call. Counts no further than `limit`. */
+static size_t count_arguments(const char *at, size_t limit)
+{
+    size_t count = 1, depth = 1;
+    bool   is_quoted = false;
+
+    for (at = strchr(at, '(') + 1; *at != '\0' && depth > 0 && count < limit; at++) {
+        is_quoted ^= *at == '\'';
+        if (is_quoted)
+            continue;
+        depth += *at == '(' || *at == '[';
+        depth -= *at == ')' || *at == ']';
+        count += *at == ',' && depth == 1;
+    }
+    return count;
+}
+
 /* The end of the name if it begins at `at`, else NULL. */
 static const char *match(const char *at, const char *name)
 {
@@ -56,22 +81,29 @@ static const char *match(const char *at, const char *name)
     return at;
 }
 
-static bool find(const char *body, const char *name, context_fn *counts)
+/* The end of the first occurrence from `from` on that counts, else NULL. */
+static const char *find_from(const char *body, const char *from, const char *name,
+                             context_fn *counts)
 {
     const char initial[] = {name[0], '\0'};
 
     if (body == NULL || name[0] == '\0')
-        return false;
-    for (const char *at = body; (at = strcasestr(at, initial)) != NULL; at++) {
+        return NULL;
+    for (const char *at = from; (at = strcasestr(at, initial)) != NULL; at++) {
         const char *end = match(at, name);
 
         if (end == NULL || (at > body && ascii_is_word(at[-1]) && ascii_is_word(at[0])) ||
             (ascii_is_word(end[-1]) && ascii_is_word(end[0])))
             continue;
         if (counts == NULL || counts(body, at, end))
-            return true;
+            return end;
     }
-    return false;
+    return NULL;
+}
+
+static bool find(const char *body, const char *name, context_fn *counts)
+{
+    return find_from(body, body, name, counts) != NULL;
 }
 
 bool routine_body_mentions(const struct routine_desc *r, const char *name)
@@ -100,4 +132,22 @@ bool routine_body_calls(const struct routine_desc *r, const char *name)
 bool routine_body_mentions_type(const struct routine_desc *r, const char *name)
 {
     return find(r->body, name, may_be_type);
+}
+
+bool sql_text_mentions(const char *text, const char *name)
+{
+    return find(text, name, NULL);
+}
+
+bool sql_text_computes_type(const char *text, const char *name)
+{
+    return find(text, name, is_not_cast_of_constant);
+}
+
+bool sql_text_calls_with(const char *text, const char *name, size_t count)
+{
+    for (const char *at = text; (at = find_from(text, at, name, is_call)) != NULL;)
+        if (count_arguments(at, count + 1) <= count)
+            return true;
+    return false;
 }

@@ -16,4 +16,12 @@ bool routine_body_hides_names(const struct routine_desc *r);
 /* As routine_body_mentions(), but also in the statements of BEGIN ATOMIC and RETURN. */
 bool routine_text_mentions(const struct routine_desc *r, const char *name);
 
+/* ---- the same for any SQL text, which may be NULL ---- */
+
+bool sql_text_mentions(const char *text, const char *name);
+/* Whether it names the type other than in the cast of a string constant. */
+bool sql_text_computes_type(const char *text, const char *name);
+/* Whether it calls the function with at most `count` arguments. */
+bool sql_text_calls_with(const char *text, const char *name, size_t count);
+
 #endif

@@ -348,8 +348,7 @@ static status list_lost_names(const struct ddl *d, void *recovery, old_name_fn *
     const struct recovery *r = recovery;
 
     for (const struct item *it = r->items; it < r->items + r->item_count; it++)
-        if (it->use == ITEM_UNUSED && it->match == 0 &&
-            reference_to(it->old.kind) == REFERENCE_OBJECT)
+        if (it->use == ITEM_UNUSED && it->match == 0 && it->old.kind != OBJECT_DATABASE)
             fn(ctx, it->old);
     return sql_turn(d->c);
 }
