@@ -294,3 +294,18 @@ refused_until_defined_again() {
     run -0 admin restore "$BACKUPS/b" --table t --into copy
     [[ $output != *chatter* ]]
 }
+
+@test "a function that a job cannot run is named as the cause, and its old definition is a way out" {
+    with_cursor() {
+        q "create or replace function f(i int) returns int immutable language plpgsql as
+            \$\$declare c cursor for select $1; y int; begin open c; fetch c into y; close c; return y; end\$\$"
+    }
+    with_cursor i
+    remember 'create table @ (a int, b int generated always as (f(a)) stored); insert into @ values (1)'
+    with_cursor '2 * i'
+    run ! q "restore table t to system time $THEN"
+    echo "$output"
+    [[ $output == *'cannot evaluate a function'*'only queries and writes'*'old definition'* && $output != *'do not fit'* ]]
+    with_cursor i
+    every_route_gives 'table @ => 1|1'
+}

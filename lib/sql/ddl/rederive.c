@@ -380,6 +380,12 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
     umap_deinit(&r.survey.verdicts);
     if (!is_about_rows(st))
         return st;
+    if (status_code(st) == ST_FEATURE_NOT_SUPPORTED && d->c->host == NULL)
+        return status_hint(
+            status_wrap(
+                st, "cannot evaluate a function of the table again after a change of definitions"),
+            "Give the function its old definition first, or one that a job can run. Or bring "
+            "back the whole database under another name.");
     return status_hint(status_wrap(st, "the old rows do not fit today's definitions"),
                        "Give the functions and types that the table uses their old definitions "
                        "first, or bring back the whole database under another name.");
