@@ -59,6 +59,39 @@ audited_table() {
         create trigger gone after delete on t for each row execute function on_delete(); grant select (id) on t to reader"
 }
 
+@test "UNDROP under another name warns of foreign keys that join the copy to other tables" {
+    start_node
+    q 'create table customers (id int primary key); create table orders (id int primary key, up int references orders, c int references customers);
+        create table "Lines" (o int references orders on delete cascade) partition by list (o); create table rest partition of "Lines" default;
+        insert into orders values (1); insert into rest values (1)'
+    q 'drop table orders cascade'
+    [[ $(q 'begin; undrop table orders; rollback' 2>&1) != *WARNING* ]]
+    run -0 q 'undrop table orders as old'
+    echo "$output"
+    [[ $output == *'"orders_c_fkey" of table public.old references public.customers'* ]]
+    [[ $output == *'"Lines_o_fkey" of table public."Lines" references public.old'* ]]
+    [ "$(grep -c WARNING <<<"$output")" = 2 ]
+    q "$(grep -o 'ALTER TABLE.*' <<<"$output")"
+    answers <<<'delete from old ;; table rest => 1'
+}
+
+@test "UNDROP under another name warns of the triggers and keys of partitions, and of the tables of a schema" {
+    start_node
+    q 'create function nothing() returns trigger language plpgsql as $$begin return new; end$$;
+        create table live (n int primary key); create schema s;
+        create table s.p (n int primary key) partition by list (n); create table s.p1 partition of s.p default;
+        create table s.x (n int references s.p); create trigger g after insert on s.p1 for each row execute function nothing();
+        alter table s.p1 add constraint up foreign key (n) references live'
+    q 'drop schema s cascade'
+    run -0 q 'undrop schema s as old'
+    echo "$output"
+    [[ $output == *'"p1" keeps its triggers'*'ALTER TABLE old.p1 DROP CONSTRAINT up;'* && $output != *old.x* ]]
+    q 'drop table old.p cascade'
+    run -0 q 'undrop table old.p as back'
+    echo "$output"
+    [[ $output == *'"p1" keeps its triggers'*'DROP CONSTRAINT up;'* ]]
+}
+
 @test "a copy warns of its triggers and grants, and --isolated leaves them out" {
     audited_table
     q 'create rule changed as on update to t do also insert into log values (0)'

@@ -239,7 +239,7 @@ void copy_warn_of_actions(const struct ddl *d, const struct table_desc *t, const
         acts |= t->triggers[i].parent_oid == 0;
     if (acts)
         ddl_warning(d, status_new(ST_SUCCESS,
-                                  "table \"%s\" keeps its triggers and rules, so a write to it may "
+                                  "%s \"%s\" keeps its triggers and rules, so a write to it may "
                                   "change other tables: %s",
-                                  t->name, remedy));
+                                  relation_noun(t), t->name, remedy));
 }

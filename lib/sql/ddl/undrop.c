@@ -152,6 +152,10 @@ static void add_children(struct undrop *u, const struct revival *r)
         if (undrop_find(u, OBJECT_TABLE, oid) == NULL &&
             removed_by(r->deletion, OBJECT_TABLE, oid).any != NULL)
             add_with_parts(u, r->deletion, removed_by(r->deletion, OBJECT_TABLE, oid));
+        struct revival *child = undrop_find(u, OBJECT_TABLE, oid);
+
+        if (child != NULL)
+            child->is_below_asked |= r->is_asked_for || r->is_below_asked;
     }
 }
 
@@ -753,10 +757,8 @@ static status run(struct undrop *u, const struct own_syntax *s)
     if (x->object->kind == OBJECT_TABLE)
         TRY_RETURN(choose_table_schema(u, s->new_name));
     TRY_RETURN(bring_back(u));
-    if (x->object->kind == OBJECT_TABLE && s->new_name != NULL)
-        copy_warn_of_actions(u->d, catalog_peek_table(u->d->v, x->object->oid),
-                             "drop or disable them first");
-    return STATUS_OK;
+    return x->object->kind != OBJECT_DATABASE && s->new_name != NULL ? undrop_warn_of_links(u)
+                                                                     : STATUS_OK;
 }
 
 static void undrop_init(struct undrop *u, const struct ddl *d)

@@ -19,8 +19,9 @@ struct deletion {
 struct revival {
     struct descriptor was;
     struct deletion  *deletion;
-    bool              is_asked_for;  /* it is the named object, or belongs to it */
-    bool              has_lost_rows; /* its storage is gone */
+    bool              is_asked_for;   /* it is the named object, or belongs to it */
+    bool              is_below_asked; /* it is a partition or child of such a table, at any depth */
+    bool              has_lost_rows;  /* its storage is gone */
 };
 
 struct undrop {
@@ -56,5 +57,7 @@ uint32_t         descriptor_schema(struct descriptor x);
 
 /* When all revivals are put. */
 status MAY_YIELD undrop_around(struct undrop *u) MUST_CHECK;
+/* After an UNDROP under another name: warn of what lets writes pass between the copy and other tables. */
+status MAY_YIELD undrop_warn_of_links(const struct undrop *u) MUST_CHECK;
 
 #endif

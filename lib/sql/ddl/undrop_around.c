@@ -7,6 +7,7 @@
 #include "sql/ddl/operator.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/undrop.h"
+#include "sql/types/keywords.h"
 #include "sql/types/user.h"
 
 /* Takes `reason`. */
@@ -648,6 +649,71 @@ status undrop_around(struct undrop *u)
 
         for (size_t i = 0; i < record->n_changed; i++)
             TRY_RETURN(return_to(u, all.items[k], record->changed[i]));
+    }
+    return STATUS_OK;
+}
+
+/* ---- a copy under another name ---- */
+
+static bool is_in_copy(const struct undrop *u, uint32_t table)
+{
+    const struct revival *r = undrop_find(u, OBJECT_TABLE, table);
+
+    return r != NULL && (r->is_asked_for || r->is_below_asked);
+}
+
+static const char *quoted(const struct ddl *d, const char *name)
+{
+    SCOPED(buf) struct buf out = {.heap = arena_heap(d->a)};
+
+    reg_quote_identifier(slice_cstr(name), &out);
+    return arena_cstr(d->a, buf_slice(&out));
+}
+
+static const char *qualified(const struct ddl *d, const struct table_desc *t)
+{
+    return arena_printf(d->a, "%s.%s", quoted(d, catalog_peek_schema(d->v, t->schema_oid)->name),
+                        quoted(d, t->name));
+}
+
+/* The key of a partition goes with that of its parent, which has the warning. */
+static void warn_of_key(const struct undrop *u, uint32_t table, uint32_t key)
+{
+    const struct ddl             *d = u->d;
+    const struct table_desc      *t = catalog_peek_table(d->v, table);
+    const struct constraint_desc *k = t != NULL ? table_constraint_by_oid(t, key) : NULL;
+
+    if (k == NULL || k->kind != CONSTRAINT_FOREIGN || k->parent_oid != 0 ||
+        is_in_copy(u, table) == is_in_copy(u, k->ref_table_oid))
+        return;
+    const char *child = qualified(d, t);
+    const char *parent = qualified(d, catalog_peek_table(d->v, k->ref_table_oid));
+    status      warning = status_new(ST_SUCCESS,
+                                     "foreign key \"%s\" of table %s references %s, so a DELETE or "
+                                          "UPDATE there may change %s or fail",
+                                     k->name, child, parent, child);
+
+    ddl_warning(d, status_hint(warning,
+                               "To separate the tables, run: ALTER TABLE %s DROP CONSTRAINT %s;",
+                               child, quoted(d, k->name)));
+}
+
+status undrop_warn_of_links(const struct undrop *u)
+{
+    for (size_t i = 0; i < u->count; i++) {
+        const struct revival *r = u->revivals[i];
+
+        if (r->was.kind != OBJECT_TABLE || !is_in_copy(u, r->was.oid))
+            continue;
+        const struct table_desc *t = catalog_peek_table(u->d->v, r->was.oid);
+
+        copy_warn_of_actions(u->d, t, "drop or disable them first");
+        for (size_t k = 0; k < t->constraint_count; k++)
+            warn_of_key(u, t->oid, t->constraints[k].oid);
+        for (size_t k = 0; k < t->inbound_count; k++)
+            if (!is_in_copy(u, t->inbound[k].table_oid))
+                warn_of_key(u, t->inbound[k].table_oid, t->inbound[k].constraint_oid);
+        TRY_RETURN(sql_turn(u->d->c));
     }
     return STATUS_OK;
 }
