@@ -92,6 +92,14 @@ audited_table() {
     [[ $output == *'"p1" keeps its triggers'*'DROP CONSTRAINT up;'* ]]
 }
 
+@test "a copy from a backup warns of a sequence that it shares" {
+    new_node
+    q "create sequence shared; create table t (own serial, n int default nextval('shared'))"
+    admin backup create "$BACKUPS/b"
+    run -0 admin restore "$BACKUPS/b" --table t --into copy --isolated
+    [[ $output == *'"copy" uses the existing sequence "shared"'* && $output != *own_seq* ]]
+}
+
 @test "a copy warns of its triggers and grants, and --isolated leaves them out" {
     audited_table
     q 'create rule changed as on update to t do also insert into log values (0)'

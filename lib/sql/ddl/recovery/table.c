@@ -324,6 +324,17 @@ static void warn_of_copy(const struct ddl *d, const struct table_desc *t)
                                   t->name, remedy));
 }
 
+static status share_sequence(const struct recovery *r, const struct ddl *d, const struct item *it)
+{
+    if (r->is_isolated || is_copy(r))
+        ddl_warning(d,
+                    status_new(ST_SUCCESS,
+                               "table \"%s\" uses the existing sequence \"%s\", so a write to it "
+                               "may advance that sequence: change the default first",
+                               table_name(r), it->old.table->name));
+    return advance(r, d, it);
+}
+
 static status find_in_backup(const struct ddl *d, void *recovery, struct descriptor now,
                              struct descriptor *out)
 {
@@ -380,6 +391,6 @@ status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
     for (const struct item *it = r->items; it < r->items + r->item_count; it++)
         if (it->use == ITEM_EXISTING && it->old.kind == OBJECT_TABLE &&
             it->old.table->kind == RELATION_SEQUENCE)
-            TRY_RETURN(advance(r, d, it));
+            TRY_RETURN(share_sequence(r, d, it));
     return STATUS_OK;
 }
