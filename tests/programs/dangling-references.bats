@@ -19,6 +19,7 @@ repair() {
     linera-admin catalog repair -F ndjson | tee report
     jq -r '.statement // empty' report >statements
     [ "$(<statements)" = $'CREATE EXTENSION IF NOT EXISTS "citext"\nDROP TRIGGER g ON public.guarded\nDROP RULE r ON public.guarded' ]
+    [[ $(linera-admin doctor) == *'trigger "g"'*'rule "r"'* ]]
     q "$(paste -sd';' statements)"
 }
 

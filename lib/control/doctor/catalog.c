@@ -36,8 +36,10 @@ static status name_orphans(struct sql_context *c, struct arena *a, struct scene 
     struct names   names = {0};
 
     TRY_RETURN(orphans_find(c, a, &found));
+    /* One finding for each descriptor, and all those that a repair leaves to the operator. */
     for (size_t i = 0; i < found.finding_count; i++)
-        if (i == 0 || found.findings[i].oid != found.findings[i - 1].oid)
+        if (i == 0 || found.findings[i].oid != found.findings[i - 1].oid ||
+            found.findings[i].statement != NULL)
             add_name(s->a, &names, salvage_describe(a, &found.findings[i]));
     s->orphans = names_text(s->a, names);
     return STATUS_OK;
