@@ -81,6 +81,9 @@ is_healthy() {
     run -0 linera-admin restore "$PLACES/database" --table keyed --into single
     [[ $output == *'"keyed"'* && $output != *'"typed"'* ]]
     [ "$(q 'select a from single')" = 41 ]
+    run ! linera-admin restore "$PLACES/database" --table parts --into unreadable
+    echo "$output"
+    [[ $output == *'needs an object that is missing: '*'"parts"'*' lacks object '[0-9]* ]]
     linera-dump sql --backup backups/cluster --database postgres >dump.sql 2>warnings
     grep -q 'warning: orphan: view "reader"' warnings
     q 'create database dumped'

@@ -544,6 +544,20 @@ static status survey(struct recovery *r)
     return STATUS_OK;
 }
 
+/* Why the table cannot be restored. The backup has only the id of the missing object. */
+static const char *describe_loss(const struct recovery *r, uint32_t oid)
+{
+    static const char loss[] = "needs an object that is missing";
+
+    for (size_t i = r->salvage.finding_count; i-- > 0;) {
+        const struct salvage_finding *f = &r->salvage.findings[i];
+
+        if (f->kind == OBJECT_TABLE && f->oid == oid)
+            return arena_printf(r->a, "%s: %s", loss, salvage_describe(r->a, f));
+    }
+    return loss;
+}
+
 /* Replace the items by the result of the salvage. */
 static status take_salvaged(struct recovery *r)
 {
@@ -572,7 +586,7 @@ static status take_salvaged(struct recovery *r)
     r->table = item_by_old(r, REFERENCE_OBJECT, wanted.oid);
     return r->table != NULL && !r->table->is_unreadable
                ? STATUS_OK
-               : status_hint(backup_damaged(wanted, "needs an object that is missing"),
+               : status_hint(backup_damaged(wanted, describe_loss(r, wanted.oid)),
                              "Restore its database under another name instead.");
 }
 
