@@ -93,6 +93,30 @@ load cluster
     [ "$(xargs <<<"$output")" = "5000 7 5000 8 t" ]
 }
 
+@test "a hash join that spills does not fail for a row that it never reaches" {
+    local spill="set work_mem = '64kB'; set enable_nestloop = off; set enable_mergejoin = off" sql condition
+    start_node "$BATS_TEST_TMPDIR/db"
+    q "create table t as select g as n, g::text as s from generate_series(1, 20000) g; insert into t values (0, 'word');
+       create table u as select g as n from generate_series(1, 60000) g"
+    q 'analyze t, u'
+    # The last row of the build side fails, then the last row of the probe side.
+    for sql in 'select from u where n % 20000 + 1 in (select s::int from t)' \
+        'select from u a join t on t.s = (a.n / (a.n < 60000)::int)::text limit 3'; do
+        [[ $(q "$spill; explain analyze $sql") =~ Batches:\ ([0-9]+) ]]
+        ((BASH_REMATCH[1] > 1))
+    done
+    # Every kind of join raises the error once it reaches the row, whichever side has it.
+    for condition in 't.s::int = u.n' 't.s = (u.n / (u.n < 60000)::int)::text'; do
+        for sql in {'u join t','u left join t','u right join t','u full join t'}" on $condition" \
+            {'u where exists (select from t','u where not exists (select from t'}" where $condition)" \
+            {'t where exists (select from u','t where not exists (select from u'}" where $condition)"; do
+            run q "$spill; select count(*) from $sql"
+            echo "$sql: $output"
+            [[ $output == *'invalid input syntax'* || $output == *'division by zero'* ]]
+        done
+    done
+}
+
 @test "rows beyond work_mem go to temporary files that nothing leaves behind" {
     start_node "$BATS_TEST_TMPDIR/db"
     q "create table t (id int primary key, s text); insert into t select g, repeat('x', g % 50) || g from generate_series(1, 20000) g"

@@ -388,6 +388,15 @@ static status try_swap(struct hash_op *o, struct swap *w, const struct join_tabl
     return STATUS_OK;
 }
 
+/* Keep an error of the build side until a row needs it. False: it must be raised immediately. */
+static bool defer_build_failure(struct hash_op *o, status st)
+{
+    if (!error_may_wait(&o->op, st) || o->op.node->join.kind == JOIN_FULL)
+        return false;
+    *(is_swapped(o) ? &o->left_failure : &o->right_failure) = st;
+    return true;
+}
+
 /* ---- spilling ---- */
 
 /* Send the next batch of the side to the parts, and add its keys to `filters`, which may be NULL. A row
@@ -415,7 +424,8 @@ static status send_batch(struct hash_op *o, struct join_side *s, const struct jo
     for (size_t i = 0; i < live.count; i++) {
         size_t row = live_row(live, i);
 
-        if (s == o->probe && !s->keeps_unmatched && hash_parts_rows(o->parts, 0, hashes[row]) == 0)
+        if (s == o->probe && !s->keeps_unmatched && st_ok(o->right_failure) &&
+            hash_parts_rows(o->parts, 0, hashes[row]) == 0)
             continue;
         for (size_t k = 0; k < s->column_count; k++) {
             nulls[k] = b.columns[k].nulls[row];
@@ -446,10 +456,30 @@ static struct join_key *open_filters(struct hash_op *o, const struct join_table 
     return keys;
 }
 
+/* A join in memory returns the results of the probe rows before the one that fails. So does a join
+ * that spills. False: the error must be raised immediately. */
+static bool defer_probe_failure(struct hash_op *o, status st)
+{
+    enum join_kind kind = o->op.node->join.kind;
+
+    if (!error_may_wait(&o->op, st))
+        return false;
+    if (is_swapped(o) && (kind == JOIN_SEMI || kind == JOIN_ANTI)) {
+        o->right_failure = st;
+        return true;
+    }
+    if (o->build->keeps_unmatched) /* the unread rows may have partners for them */
+        return false;
+    st_clear(o->left_failure);
+    o->left_failure = st;
+    return true;
+}
+
 /* The table's rows and all others of both sides go to parts. */
 static status spill(struct hash_op *o, const struct join_table *t)
 {
     const struct join_key *filters = wants_filters(o) ? open_filters(o, t) : NULL;
+    status                 st;
 
     note_memory(o, t);
     if (o->left.shape.types == NULL) {
@@ -464,10 +494,14 @@ static status spill(struct hash_op *o, const struct join_table *t)
         TRY_RETURN(send_batch(o, o->build, filters));
     o->build->held = NULL;
     arena_reset(o->op.arena);
-    TRY_RETURN(send_rest(o, o->build, filters));
-    if (filters != NULL)
+    st = send_rest(o, o->build, filters);
+    if (!st_ok(st) && !defer_build_failure(o, st))
+        return st;
+    if (filters != NULL && st_ok(o->right_failure))
         push_filters(o, filters, o->ahead);
-    TRY_RETURN(send_rest(o, o->probe, NULL));
+    st = send_rest(o, o->probe, NULL);
+    if (!st_ok(st) && !defer_probe_failure(o, st))
+        return st;
     join_filters_withdraw(&o->filters);
     o->probe->held = NULL;
     arena_free(o->ahead);
@@ -576,9 +610,7 @@ static status make_table(struct hash_op *o)
     }
     if (st_ok(st))
         return spill(o, t);
-    if (error_may_wait(&o->op, st) && o->op.node->join.kind != JOIN_FULL)
-        *(is_swapped(o) ? &o->left_failure : &o->right_failure) = st;
-    else if (st != STATUS_NO_DATA)
+    if (st != STATUS_NO_DATA && !defer_build_failure(o, st))
         return st;
     o->op.stats.batches = 1;
     return finish_table(o, t);
@@ -639,10 +671,8 @@ static status next_rows(struct hash_op *o)
     if (!o->is_built)
         TRY_RETURN(build(o));
     st = o->table != NULL ? probe_next(o) : STATUS_NO_DATA;
-    while (st == STATUS_NO_DATA && o->parts != NULL) {
-        TRY_RETURN(next_part(o));
+    while (st == STATUS_NO_DATA && o->parts != NULL && st_ok(st = next_part(o)))
         st = probe_next(o);
-    }
     return st == STATUS_NO_DATA && !st_ok(o->left_failure) ? status_copy(o->left_failure) : st;
 }
 

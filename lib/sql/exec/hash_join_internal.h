@@ -75,7 +75,7 @@ struct hash_op {
 
     /* Errors that wait for the rows before them. */
     status right_failure; /* of the row behind the last right one */
-    status left_failure;  /* the same of the left side, in a swapped join */
+    status left_failure;  /* after all rows: of a swapped left side or a spilled probe side */
     status pair_failure;  /* of the condition */
 
     struct eval        *condition;
