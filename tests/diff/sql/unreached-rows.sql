@@ -34,7 +34,7 @@ select s.n from step s where exists (select from other o where 10 / (5 - o.n) + 
 select s.n from step s where not exists (select from other o where 10 / (5 - s.n) + o.n < s.k) limit 4;
 set enable_nestloop = off;
 set enable_hashjoin = on;
-select count(*) from (select from step s join other o on o.n = s.n and 10 / (10 - s.n - o.n) > 0 limit 4) x;
+/* default knobs */ select count(*) from (select from step s join other o on o.n = s.n and 10 / (10 - s.n - o.n) > 0 limit 4) x;
 select count(*) from (select from step s join other o on o.n = s.n and 10 / (10 - s.n - o.n) > 0 limit 5) x;
 set enable_hashjoin = off;
 set enable_mergejoin = on;
@@ -111,5 +111,5 @@ select n, exists (select from cell where content::int = c.n) from cell c where n
 select n, exists (select from cell where content::int = c.n) from cell c;
 select n from cell c where n > 9 and n in (select content::int from cell);
 analyze cell;
-select n from cell c where exists (select from cell where content::int = c.n) limit 2;
+/* default knobs */ select n from cell c where exists (select from cell where content::int = c.n) limit 2;
 select count(*) from cell c join cell d on d.content::int = c.n;
