@@ -8,6 +8,10 @@
 #include "kv/kv.h"
 #include "kv/lock/advisory_key.h"
 
+/* An upper bound of the bytes that the lock of `t` takes besides `t`, on all threads of this node and
+ * at its leaseholder. It grows when the lease moves to another node. */
+size_t kv_advisory_cost(const struct kv_txn *t);
+
 /* A session may hold thousands of locks. On a worker, each function here makes at most one call to the
  * store's thread for all of `txns`. */
 

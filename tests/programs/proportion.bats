@@ -34,3 +34,18 @@ address_space_mib() { awk '/^VmSize/ { print int($2 / 1024) }' "/proc/$(field_of
     done
     [[ $output == *'cannot spill'* ]]
 }
+
+@test "an advisory lock at another node counts for its claim and its visitor" {
+    three_nodes
+    lead_from 1
+    counted() { curl -s "http://$(field_of "$1" http)/metrics" | awk '$1 == "sql_memory_bytes" { print $2 }'; }
+    is_remote() { (($(counted "$1") > 2000 * 2400)); }
+    connect a 1
+    connect b 3
+    say a 'select count(pg_advisory_lock(i)) from generate_series(1, 2000) i' 2000
+    say b 'select count(pg_advisory_lock(-i)) from generate_series(1, 2000) i' 2000
+    (($(counted 1) < 2000 * 2400))
+    is_remote 3
+    lead_from 2
+    until_true 30 is_remote 1
+}

@@ -48,3 +48,12 @@ END
     q "create function down(n int) returns int language plpgsql as 'begin return down(n); end'"
     stays_within_limit 20 1 'select down(1)'
 }
+
+@test "advisory locks take no more memory than is counted for them" {
+    local before
+    before=$(resident_mib VmRSS)
+    run psql -X -v VERBOSITY=sqlstate -c 'select count(pg_advisory_lock(i)) from generate_series(1, 500000) i'
+    [[ $output == *53200* ]]
+    echo "from $before to $(resident_mib VmHWM) MiB"
+    (($(resident_mib VmHWM) - before <= 40))
+}

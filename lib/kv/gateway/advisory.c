@@ -3,6 +3,22 @@
 #include "kv/gateway/claims.h"
 #include "kv/gateway/relay.h"
 
+/* Bytes for each lock, with the allocator's overhead. tests/programs/resident-memory.bats checks them. */
+enum {
+    TABLE_COST = 256, /* its entry and bucket in the lock table */
+    PROXY_COST = 320, /* a worker's proxy at the store's thread, besides the struct kv_txn in it */
+    CLAIM_COST = 768, /* the gateway's contact and claim, and those of a commit under the lock */
+    VISITOR_COST = 768, /* its owner at another store */
+};
+
+size_t kv_advisory_cost(const struct kv_txn *t)
+{
+    bool is_remote = on_worker() ? t->relay.has_contacts : t->contacts != NULL;
+
+    return TABLE_COST + (on_worker() ? sizeof *t + PROXY_COST : 0) +
+           (is_remote ? CLAIM_COST + VISITOR_COST : 0);
+}
+
 /* A store takes the messages of a connection in order, so any answer shows that it has the news. */
 static void await_store(struct kv *kv, uint64_t node)
 {

@@ -7,7 +7,7 @@
 #include "sql/session/session_internal.h"
 
 enum {
-    LOCK_COST = 512,           /* bytes, with the lock table's part */
+    MAP_COST = 320,            /* bytes for a lock in `by_key`, with the allocator's overhead */
     BATCH_LOCKS = 256,         /* that are checked in one call to the store's thread */
     WATCH_US = 100 * 1000,     /* also for a client that has gone during a statement */
     UNPROVED_US = 1800 * 1000, /* a store keeps the locks of a silent node for two seconds */
@@ -19,6 +19,7 @@ struct advisory_lock {
     uint64_t         count;                      /* of the session's calls, less its unlocks */
     uint64_t         new_count;                  /* of these, in the running statement */
     bool             is_of_transaction;
+    uint16_t         cost;      /* bytes that the session is charged for it */
     txn_savepoint_id savepoint; /* the innermost one when the transaction first took it */
     uint64_t         held_us;   /* it is known to have been held then */
 };
@@ -68,11 +69,28 @@ static size_t next_holders(const struct sql_session *s, size_t *at, struct kv_tx
     return count;
 }
 
+static size_t cost_of(const struct kv_txn *holder)
+{
+    return sizeof(struct advisory_lock) + MAP_COST + kv_advisory_cost(holder);
+}
+
+/* Charge the session for what the lock takes at its current leaseholder. */
+static void charge(struct sql_session *s, struct advisory_lock *l)
+{
+    size_t cost = cost_of(&l->holder);
+
+    ASSERT(cost <= UINT16_MAX);
+    if (cost > l->cost) {
+        mem_account_charge(&s->account, cost - l->cost);
+        l->cost = (uint16_t)cost;
+    }
+}
+
 /* ---- releasing ---- */
 
 static void lock_free(struct sql_session *s, struct advisory_lock *l)
 {
-    mem_account_release(&s->account, LOCK_COST);
+    mem_account_release(&s->account, l->cost);
     heap_free(l);
 }
 
@@ -251,6 +269,7 @@ static bool may_be_lost(struct sql_session *s, struct kv_txn *const *holders, si
     for (size_t i = 0; i < count; i++) {
         struct advisory_lock *l = CONTAINER_OF(holders[i], struct advisory_lock, holder);
 
+        charge(s, l); /* the lease may have moved */
         l->held_us = MAX(l->held_us, held_us[i]);
         if (l->count > 0 && (l->holder.owner.lost || l->held_us + UNPROVED_US < now_us))
             return true;
@@ -318,8 +337,7 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
     status                st;
 
     TRY_RETURN(gate_require(s->server->txns, GATE_SIGNALS));
-    TRY_RETURN(mem_account_room(&s->account, LOCK_COST));
-    mem_account_charge(&s->account, LOCK_COST);
+    TRY_RETURN(mem_account_room(&s->account, cost_of(&(struct kv_txn){0})));
     l = heap_must_alloc(s->heap, 1, sizeof *l);
     memcpy(l->key, key.data, sizeof l->key);
     l->holder.owner.id = txn_system_next_id(s->server->txns);
@@ -327,6 +345,7 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
     request.key = key_of(l);
     request.hash = key_hash(request.key);
     st = kv_lock(kv_of(s), &l->holder, &request);
+    charge(s, l);
     if (st_ok(st) && request.granted) {
         l->held_us = env_mono_us(s->server->env);
         hmap_put(&s->advisory.by_key, key, l);
