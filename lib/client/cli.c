@@ -260,15 +260,44 @@ static bool take_letters(struct parse *p, const char *letters)
     return true;
 }
 
+/* Whether an argument after the current one is a value, or an option with an attached value. */
+static bool values_follow(const struct parse *p)
+{
+    for (int i = p->at + 1; i < p->argc; i++) {
+        const char *word = p->argv[i];
+
+        if (word[0] != '-' || word[1] == '\0' || strchr(word, '=') != NULL)
+            return true;
+        for (size_t k = 1; word[1] != '-' && word[k] != '\0'; k++) {
+            const struct cli_option *o = find_letter(p->c, word[k]);
+
+            if (o != NULL && o->kind != CLI_FLAG && word[k + 1] != '\0')
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool next_is_value(const struct parse *p)
+{
+    return p->at + 1 < p->argc && p->argv[p->at + 1][0] != '-';
+}
+
+/* `-h $HOST -p 5432` with an empty variable, in a program whose -h is the host. */
+static bool lacks_host(const struct parse *p)
+{
+    return strcmp(p->argv[p->at], "-h") == 0 && find_letter(p->c, 'h') != NULL &&
+           !next_is_value(p) && values_follow(p);
+}
+
 /* A program may give -h another meaning, as psql's host. Without a value it still asks for help.
  * With one it never does: a script would take the help for its result. */
 static bool asks_for_help(const struct parse *p)
 {
     const char *word = p->argv[p->at];
-    bool        has_value = p->at + 1 < p->argc && p->argv[p->at + 1][0] != '-';
 
     if (strcmp(word, "-h") == 0)
-        return !has_value;
+        return !next_is_value(p);
     return strcmp(word, "--help") == 0;
 }
 
@@ -284,6 +313,9 @@ bool cli_parse(const struct cli *c, int argc, char **argv, const char ***positio
 
         if (options && strcmp(word, "--") == 0) {
             options = false;
+        } else if (options && lacks_host(&p)) {
+            *exit = cli_usage_error(c->program, "-h needs a host before \"%s\"", argv[p.at + 1]);
+            return false;
         } else if (options && asks_for_help(&p)) {
             print_help(c);
             *exit = cli_finish(c->program, CLI_DONE);

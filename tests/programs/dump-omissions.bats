@@ -51,6 +51,22 @@ dump() { run -0 --separate-stderr linera-dump "$@"; }
     done
 }
 
+@test "-h without its host is a usage error when other values follow" {
+    local rest
+    for rest in '-p 1' -p1 --port=1 '--roles -U ann' '--roles postgres'; do
+        # shellcheck disable=SC2086 # several arguments
+        run -2 linera-dump sql -h $rest
+        [[ $output == *'-h needs a host'* ]]
+    done
+    run -2 linera-sql -h -p 1 -c 'select 1'
+    for rest in 'sql -h' 'sql postgres -p 1 -h' 'sql -h --roles' '-h --help'; do
+        # shellcheck disable=SC2086 # several arguments
+        run -0 linera-dump $rest
+        [[ $output == Usage:* ]]
+    done
+    run -0 linera-admin -h -F json
+}
+
 @test "programs that default to defaultdb name psql's default database once that has tables" {
     start_node mem: --user ann
     export PGUSER=ann
