@@ -151,6 +151,8 @@ struct catalog_view {
 
     struct catalog_snapshot *past;    /* NULL: it is a view of the present */
     struct catalog_view     *present; /* catalog_view_follow() */
+
+    const struct table_desc *draft; /* draft_name.h; may be NULL */
 };
 
 static inline uint64_t object_key(enum object_kind kind, uint32_t oid)

@@ -4,6 +4,7 @@
 
 #include "sql/catalog/types.h"
 #include "sql/catalog/collation.h"
+#include "sql/catalog/draft_name.h"
 
 status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema, const char *name,
                         uint32_t *oid)
@@ -20,7 +21,7 @@ status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema
     switch (type) {
     case OID_REGCLASS:
         TRY_RETURN(catalog_check_usage(c->catalog, schema));
-        *oid = catalog_relation_oid(c->catalog, schema, name);
+        *oid = catalog_regclass_oid(c->catalog, schema, name);
         return STATUS_OK;
     case OID_REGCOLLATION:
         return collation_find(c->catalog, schema, name, oid);

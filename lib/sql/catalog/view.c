@@ -1,6 +1,7 @@
 /* What one transaction sees of the catalog: its own changes over the committed descriptors. */
 #include "base/planted.h"
 #include "base/sort.h"
+#include "sql/catalog/draft_name.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named.h"
 #include "sql/catalog/news.h"
@@ -414,22 +415,36 @@ static size_t path_oids(const struct catalog_view *v, uint32_t *oids)
 
 enum { PATH_MAX_ON_STACK = 64 };
 
-static uint32_t relation_oid(struct catalog_view *v, const char *schema, const char *name)
+static uint32_t relation_in_schema(struct catalog_view *v, const struct table_desc *draft,
+                                   uint32_t schema_oid, const char *name)
+{
+    if (draft != NULL && draft->schema_oid == schema_oid && strcmp(draft->name, name) == 0)
+        return draft->oid;
+    return view_find_name(v, OBJECT_TABLE, schema_oid, name);
+}
+
+static uint32_t relation_or_draft_oid(struct catalog_view *v, const struct table_desc *draft,
+                                      const char *schema, const char *name)
 {
     uint32_t oids[PATH_MAX_ON_STACK + 1], oid = 0;
     size_t   count;
 
     if (schema != NULL) {
         oid = schema_oid_by_name(v, schema);
-        return oid == 0 ? 0 : view_find_name(v, OBJECT_TABLE, oid, name);
+        return oid == 0 ? 0 : relation_in_schema(v, draft, oid, name);
     }
     if (v->path_count >= PATH_MAX_ON_STACK)
         return 0;
     count = path_oids(v, oids);
     for (size_t i = 0; i < count && oid == 0; i++)
         if (oids[i] != 0)
-            oid = view_find_name(v, OBJECT_TABLE, oids[i], name);
+            oid = relation_in_schema(v, draft, oids[i], name);
     return oid;
+}
+
+static uint32_t relation_oid(struct catalog_view *v, const char *schema, const char *name)
+{
+    return relation_or_draft_oid(v, NULL, schema, name);
 }
 
 status catalog_guard_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
@@ -778,6 +793,21 @@ uint32_t catalog_relation_oid(struct catalog_view *v, const char *schema, const 
         return oid;
     st_clear(catalog_follow_older_nodes(v->catalog));
     return relation_oid(v, schema, name);
+}
+
+const struct table_desc *catalog_set_draft(struct catalog_view *v, const struct table_desc *t)
+{
+    const struct table_desc *previous = v->draft;
+
+    v->draft = t;
+    return previous;
+}
+
+uint32_t catalog_regclass_oid(struct catalog_view *v, const char *schema, const char *name)
+{
+    if (v->draft != NULL && relation_or_draft_oid(v, v->draft, schema, name) == v->draft->oid)
+        return v->draft->oid;
+    return catalog_relation_oid(v, schema, name);
 }
 
 status catalog_relation_missing(struct catalog_view *v, const char *schema, const char *name)

@@ -4,6 +4,7 @@
 #include "sql/ddl/shards.h"
 
 #include "range/keys.h"
+#include "sql/catalog/draft_name.h"
 #include "sql/catalog/storage_ids.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/statistics_object.h"
@@ -378,19 +379,14 @@ static status join_hierarchy(const struct ddl *d, const PgQuery__CreateStmt *s,
     return s->partbound != NULL ? partition_copy_parts(d, t, parents->items[0]) : STATUS_OK;
 }
 
-status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
+static status define_table(const struct ddl *d, const PgQuery__Node *n, struct table_desc *t,
+                           bool taken)
 {
     const PgQuery__CreateStmt *s = n->create_stmt;
-    struct table_desc         *t;
     struct pending             pending = {0};
     struct like_later         *likes = NULL, **tail = &likes;
     struct table_list          parents = {0};
-    bool                       taken;
 
-    TRY_RETURN(refuse_extras(d, s));
-    TRY_RETURN(table_begin(d, s->relation, s->if_not_exists, &taken, &t));
-    if (t == NULL)
-        return STATUS_OK;
     TRY_RETURN(table_set_on_commit(t, s->oncommit));
     TRY_RETURN(inherit_begin(d, s, t, &parents));
     TRY_RETURN(define_elements(d, t, s, taken, &pending, &tail));
@@ -404,4 +400,22 @@ status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     return like_statistics(d, t, likes);
+}
+
+status ddl_create_table(const struct ddl *d, const PgQuery__Node *n)
+{
+    const PgQuery__CreateStmt *s = n->create_stmt;
+    const struct table_desc   *previous;
+    struct table_desc         *t;
+    bool                       taken;
+    status                     st;
+
+    TRY_RETURN(refuse_extras(d, s));
+    TRY_RETURN(table_begin(d, s->relation, s->if_not_exists, &taken, &t));
+    if (t == NULL)
+        return STATUS_OK;
+    previous = catalog_set_draft(d->v, t);
+    st = define_table(d, n, t, taken);
+    (void)catalog_set_draft(d->v, previous);
+    return st;
 }
