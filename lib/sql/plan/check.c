@@ -2,6 +2,7 @@
 
 #include "base/sort.h"
 #include "sql/catalog/collation.h"
+#include "sql/func/text/collated.h"
 #include "sql/plan/planner_internal.h"
 
 #ifdef LINERA_DEBUG
@@ -17,7 +18,7 @@ struct checking {
     size_t             path_capacity;
     uint64_t          *owned; /* the addresses of all columns and queries */
     size_t             owned_count, owned_capacity;
-    size_t             volatile_calls;
+    size_t             volatile_calls, repeated_calls;
     const char        *fault;
 };
 
@@ -146,6 +147,24 @@ static enum walk_step check_query(struct query *q, int depth, void *ctx)
     return next_step(k);
 }
 
+static enum walk_step count_volatile(struct expr **e, UNUSED int depth, void *count)
+{
+    *(size_t *)count +=
+        (*e)->kind != EXPR_SUBQUERY && expr_own_volatility(*e) == VOLATILITY_VOLATILE;
+    return WALK_INTO;
+}
+
+/* Collations put copies of a key of GROUP BY into the targets. These read the key, and call nothing. */
+static bool repeats_collated_key(const struct query *q, const struct expr *e)
+{
+    if (e->kind != EXPR_CALL || !function_collates(e->call.fn->oid))
+        return false;
+    for (size_t i = 0; i < q->group_count; i++)
+        if (q->targets[q->group[i]].expr != e && expr_equal(q->targets[q->group[i]].expr, e))
+            return true;
+    return false;
+}
+
 static enum walk_step check_expr(struct expr **place, int depth, void *ctx)
 {
     struct checking   *k = ctx;
@@ -162,7 +181,10 @@ static enum walk_step check_expr(struct expr **place, int depth, void *ctx)
         else if (!owner->has_aggregates)
             k->fault = "an aggregate names a level that has none";
     }
-    k->volatile_calls += e->kind != EXPR_SUBQUERY && expr_own_volatility(e) == VOLATILITY_VOLATILE;
+    (void)count_volatile(place, depth, &k->volatile_calls);
+    if (repeats_collated_key(k->path[depth], e))
+        (void)walk_expr(place, 0,
+                        &(struct walker){.expr = count_volatile, .ctx = &k->repeated_calls});
     return next_step(k);
 }
 
@@ -183,7 +205,10 @@ status tree_check_after(struct tree_check *t, const char *rewrite)
     if (t->p->checked_nodes + 1 > CHECKED_NODES_MAX)
         return STATUS_OK;
     k.a = arena_new(arena_heap(t->p->a), NULL);
-    if (walk_query(t->q, 0, &(struct walker){check_expr, check_query, &k}))
+    bool is_whole = walk_query(t->q, 0, &(struct walker){check_expr, check_query, &k});
+
+    k.volatile_calls -= MIN(k.repeated_calls, k.volatile_calls);
+    if (is_whole)
         k.fault = k.volatile_calls > t->volatile_calls ? "a volatile expression was copied"
                                                        : sharing_fault(&k);
     arena_free(k.a);
