@@ -6,6 +6,8 @@
 #include "sql/func/text/collated.h"
 #include "sql/catalog/collation.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
+#include "sql/func/implement.h"
+#include "sql/types/array.h"
 #include "sql/types/record.h"
 #include "sql/types/user.h"
 
@@ -46,6 +48,7 @@ struct rule {
      * collation only makes ties in its order. */
     bool        is_folded, has_ties;
     bool        is_pattern; /* the strings are regular expressions */
+    bool        is_dynamic; /* only the rows know their collations, so the recipe has no fields */
 };
 
 static void refuse(struct collating *g, const char *what)
@@ -220,6 +223,33 @@ static bool may_descend(struct collating *g)
     return st_ok(g->st);
 }
 
+static slice empty_recipe(struct collating *g)
+{
+    slice recipe = SLICE_EMPTY;
+
+    if (st_ok(g->st))
+        g->st = record_build_shaped(g->a, &(struct record_shape){.type = OID_RECORD}, NULL, NULL,
+                                    &recipe);
+    return recipe;
+}
+
+/* For a record that a routine returns. Its fields may have any collation of the database. */
+static struct rule dynamic_rule(struct collating *g)
+{
+    struct rule               r = {.locale = "", .is_deterministic = true, .is_dynamic = true};
+    const struct named_desc **all = NULL;
+    size_t                    count = 0;
+    struct collation          c;
+
+    if (st_ok(g->st) && g->c->catalog != NULL)
+        g->st = catalog_list_named(g->c->catalog, g->a, OBJECT_COLLATION, &all, &count);
+    for (size_t i = 0; st_ok(g->st) && i < count; i++)
+        if (collation_by_oid(g->c->catalog, g->a, all[i]->oid, &c))
+            r.is_deterministic &= c.is_deterministic;
+    r.recipe = empty_recipe(g);
+    return st_ok(g->st) ? r : by_bytes;
+}
+
 static struct rule rule_of_fields(struct collating *g, const struct rule *fields, size_t count)
 {
     struct record_shape shape = {.type = OID_RECORD, .count = count};
@@ -228,6 +258,8 @@ static struct rule rule_of_fields(struct collating *g, const struct rule *fields
     bool               *nulls;
 
     for (size_t i = 0; i < count; i++) {
+        if (fields[i].is_dynamic)
+            return fields[i];
         all.locale = fields[i].locale != NULL ? "" : all.locale;
         all.is_deterministic &= fields[i].is_deterministic;
     }
@@ -321,6 +353,8 @@ static struct rule rule_of_column(struct collating *g, const struct nesting *at,
         return rule_at(g, at, t->values[0][column]);
     while (op != NULL && op->left_op != NULL)
         op = op->left_op;
+    if (t->kind == TABLE_REF_FUNCTION)
+        return dynamic_rule(g);
     if (t->kind != TABLE_REF_SUBQUERY || (t->query == NULL && op == NULL))
         return by_bytes;
     return rule_of_output(g, at, op != NULL ? op->left_query : t->query, column);
@@ -359,8 +393,9 @@ static struct rule rule_of_record(struct collating *g, const struct nesting *at,
             fields[i] = rule_at(g, at, e->list.args[i]);
         return rule_of_fields(g, fields, e->list.count);
     }
-    if (e->kind == EXPR_PARAM && e->param.shape != NULL)
-        return rule_of_shape(g, e->param.shape);
+    if ((expr_function(e) != NULL && expr_function(e)->user != NULL) || e->kind == EXPR_FIELD ||
+        (e->kind == EXPR_PARAM && e->param.is_variable))
+        return dynamic_rule(g);
     if (e->kind == EXPR_SUBQUERY)
         return rule_of_output(g, at, e->subquery.query, 0);
     if (e->kind == EXPR_COLUMN && (at = nesting_up(at, e->column.levels_up)) != NULL) {
@@ -369,8 +404,7 @@ static struct rule rule_of_record(struct collating *g, const struct nesting *at,
         return e->column.column == 0 ? rule_of_whole_row(g, at, t)
                                      : rule_of_column(g, at, t, (size_t)e->column.column - 1);
     }
-    if (e->kind != EXPR_FIELD)
-        (void)expr_walk_children(e, find_row, &source);
+    (void)expr_walk_children(e, find_row, &source);
     return source != NULL ? rule_at(g, at, source) : by_bytes;
 }
 
@@ -401,6 +435,80 @@ static struct rule rule_for(struct collating *g, struct expr **list, size_t coun
     }
     choose_among(list, count, &all);
     return rule_of(g, all.oid, count > 0 ? list[0]->type : 0);
+}
+
+/* ---- the collations that a record carries ---- */
+
+/* `v` is a record or an array of records. */
+static struct rule rule_of_value(struct collating *g, uint32_t type, datum v)
+{
+    struct record_view row = {0};
+    struct array_view  array = {0};
+    const struct type *t;
+    datum             *elements;
+    bool              *nulls, null;
+
+    if (!may_descend(g))
+        return by_bytes;
+    if (type == OID_RECORD_ARRAY) {
+        g->st = array_unpack(g->a, v.s, &array, &elements, &nulls);
+        for (size_t i = 0; st_ok(g->st) && i < array.count; i++)
+            if (!nulls[i])
+                return rule_of_value(g, OID_RECORD, elements[i]);
+        return by_bytes;
+    }
+    if (!st_ok(g->st = record_open(v.s, &row)))
+        return by_bytes;
+    if (row.type != OID_RECORD)
+        return rule_of_type(g, row.type);
+    const uint32_t *collations = record_collations(g->a, &row);
+    struct rule    *fields = ARENA_ARRAY(g->a, struct rule, row.count + 1);
+    size_t          count = 0;
+
+    for (; record_next(&row, &t, &v, &null); count++) {
+        uint32_t inner = row_type_of(t->oid);
+
+        if (inner == OID_RECORD)
+            fields[count] = null ? by_bytes : rule_of_value(g, t->oid, v);
+        else if (inner != 0)
+            fields[count] = rule_of_type(g, inner);
+        else
+            fields[count] =
+                rule_of(g, collations != NULL ? collations[count] : t->collation, t->oid);
+    }
+    return rule_of_fields(g, fields, count);
+}
+
+/* The recipe of a call of FN_COLLATED_ROW or FN_COLLATED_ROWS. */
+static status recipe_of(struct fn_call *call, uint32_t type, const datum *args, slice *out)
+{
+    struct collating   g = {.c = call->context, .a = call->arena};
+    struct record_view entries;
+
+    *out = args[1].s;
+    TRY_RETURN(record_open(*out, &entries));
+    if (entries.count == 0) {
+        struct rule r = rule_of_value(&g, type, args[0]);
+
+        *out = r.locale != NULL ? r.recipe : *out;
+    }
+    return g.st;
+}
+
+FN(collated_row)
+{
+    slice recipe;
+
+    TRY_RETURN(recipe_of(call, OID_RECORD, args, &recipe));
+    return collated_row_make(call, args[0].s, recipe, out);
+}
+
+FN(collated_rows)
+{
+    slice recipe;
+
+    TRY_RETURN(recipe_of(call, OID_RECORD_ARRAY, args, &recipe));
+    return collated_rows_make(call, args[0].s, recipe, out);
 }
 
 /* ---- to `collated` and back ---- */
@@ -721,7 +829,7 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         args[i] = e->aggregate.args[i];
         if (e->aggregate.distinct && !r.is_deterministic && counts)
             args[i] = wrap(g, r, args[i]);
-        else if (e->aggregate.distinct && !r.is_deterministic)
+        else if (e->aggregate.distinct && !r.is_deterministic && !r.is_dynamic)
             refuse(g, "DISTINCT in aggregates other than count");
     }
     for (size_t i = 0; i < e->aggregate.order_count; i++) {
@@ -975,6 +1083,8 @@ static void group_by_rule(struct collating *g, struct query *q, size_t position,
     struct expr      *wrapped = wrap(g, rule, expr_copy_deep(g->a, key));
     struct regrouping r = {g, key, expr_copy_deep(g->a, key)};
 
+    if (q->grouping != NULL && rule.is_dynamic)
+        return;
     if (q->grouping != NULL)
         refuse(g, "grouping sets");
     replace(r.from_group, unwrap(g, wrapped));

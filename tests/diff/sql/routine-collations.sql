@@ -116,3 +116,33 @@ begin
 end $$;
 select * from whole_records('Köln' collate blind) with ordinality;
 select id, row(name, de), to_json(row(name, de)), row(de) = row('ä'::text), row(de)::record *= row(de collate "C")::record from city;
+-- So it does when the caller compares it.
+insert into city values (4, 'KOLN', 'a', 'a', 'a'), (5, 'koln', 'A', 'a', 'a'), (6, null, null, null, null);
+create function german_of(n int) returns record language sql as $$ select de from city where id = n $$;
+create function name_of(n int) returns record language plpgsql as $$
+declare r record;
+begin select name, 1 as one into r from city where id = n; return r; end $$;
+create function names() returns setof record language sql as $$ select name, 1 from city $$;
+create function plain_of(n int) returns record language sql as $$ select n % 2, 'x'::text $$;
+select german_of(1) < german_of(2), name_of(1) = name_of(4), row(german_of(1)) < row(german_of(2)), array[german_of(1)] < array[german_of(2)];
+select german_of(id) from city where de is not null order by 1;
+select id, rank() over (order by german_of(id)), count(*) over (partition by name_of(id)) from city;
+select count(distinct name_of(id)), array_agg(id order by german_of(id), id), array_agg(distinct plain_of(id)) from city;
+select count(*) from city group by name_of(id);
+select count(*) from city group by rollup (plain_of(id));
+select count(*) from (select distinct name_of(id) from city) s;
+select count(*) from (select distinct n from (select names() n) a) s;
+select count(*) from (select name_of(1) union select name_of(4)) s;
+select count(*) from city a join city b on name_of(a.id) = name_of(b.id);
+select name_of(4) in (select name_of(1)), name_of(4) = any (array[name_of(1)]), greatest(german_of(1), german_of(2)), name_of(1) is distinct from name_of(5);
+select distinct plain_of(id), to_json(plain_of(id))::text, plain_of(id) = row(1, 'x'::text) from city order by 1;
+do $$ declare a record; b record; begin
+    select row(name) as n into a from city where id = 1;
+    select row(name) as n into b from city where id = 4;
+    assert a = b and a.n = b.n;
+end $$;
+-- A volatile key of GROUP BY is computed once for each row.
+create sequence calls;
+create function counted(x text) returns text language plpgsql as $$ begin perform nextval('calls'); return x; end $$;
+select length(counted(name)), count(*) from city group by counted(name) having counted(name) is not null order by counted(name);
+select currval('calls');

@@ -387,9 +387,9 @@ static status collate_row(struct fn_call *call, slice row, slice recipe, bool ke
     return record_build_shaped(call->arena, &shape, values, nulls, &out->s);
 }
 
-FN(collated_row)
+status collated_row_make(struct fn_call *call, slice row, slice recipe, datum *out)
 {
-    return collate_row(call, args[0].s, args[1].s, true, out);
+    return collate_row(call, row, recipe, true, out);
 }
 
 static status collate_element_row(struct fn_call *call, const void *recipe, datum *element)
@@ -397,9 +397,9 @@ static status collate_element_row(struct fn_call *call, const void *recipe, datu
     return collate_row(call, element->s, *(const slice *)recipe, true, element);
 }
 
-FN(collated_rows)
+status collated_rows_make(struct fn_call *call, slice rows, slice recipe, datum *out)
 {
-    return map_elements(call, args[0].s, collate_element_row, &args[1].s, OID_RECORD, out);
+    return map_elements(call, rows, collate_element_row, &recipe, OID_RECORD, out);
 }
 
 static status kept_row_of(slice collated, datum *out)

@@ -10,7 +10,8 @@
  * A row becomes a record with such values in the place of its texts, and with one more of which no byte
  * compares: it holds the row as it was. A recipe is a record that says of each field what to do with
  * it, or with its elements: null is nothing, a text is '0' plus the flags and then a locale, and a
- * record is the recipe for a row within the row. */
+ * record is the recipe for a row within the row. A call whose recipe has no fields takes it from the
+ * collations that the row carries. That needs the catalog, so bind/collate.c has these two functions. */
 #ifndef LINERA_SQL_FUNC_TEXT_COLLATED_H
 #define LINERA_SQL_FUNC_TEXT_COLLATED_H
 
@@ -49,6 +50,12 @@ static inline bool function_collates(uint32_t oid)
 {
     return oid == FN_COLLATED || oid == FN_COLLATED_ROW || oid == FN_COLLATED_ROWS;
 }
+
+struct fn_call;
+
+/* The results of FN_COLLATED_ROW and FN_COLLATED_ROWS, in the call's arena. */
+status collated_row_make(struct fn_call *call, slice row, slice recipe, datum *out) MUST_CHECK;
+status collated_rows_make(struct fn_call *call, slice rows, slice recipe, datum *out) MUST_CHECK;
 
 /* Replace a result of FN_COLLATED_ROW or FN_COLLATED_ROWS by the value of `type` that it was made
  * of. The result lies in `a` or in *v. */
