@@ -309,3 +309,31 @@ refused_until_defined_again() {
     with_cursor i
     every_route_gives 'table @ => 1|1'
 }
+
+@test "a copy is consistent if its indexes, checks or generated columns name the table itself" {
+    remember "create table @ (id serial primary key, r regclass default '@' check (r = '@'::regclass), s regclass default '@_id_seq',
+            g oid generated always as ('@'::regclass::oid) stored, o oid generated always as (tableoid) stored, v int);
+        create index on @ (v) where r <> '@'::regclass; create index on @ ((s = '@_id_seq'::regclass));
+        insert into @ (v) select generate_series(1, 200)"
+    every_route_gives "select count(*) from @ where r <> '@'::regclass and v = 7 ;; select count(*) from @ where (s = '@_id_seq'::regclass) = true ;; with u as (update @ set v = v returning 1) select count(*) from u => 0 200 200"
+    q "restore table t to system time $THEN as again"
+    answers <<<'select count(*) from again where r = tableoid and g = tableoid and o = tableoid => 200'
+    q 'drop table t'
+}
+
+@test "an index of a copy follows a constant although no column holds OIDs" {
+    remember "create table @ (v int); create index on @ ((v + '@'::regclass::oid::bigint)); insert into @ values (1), (2)"
+    every_route_gives "select v from @ where v + '@'::regclass::oid::bigint = 2 + '@'::regclass::oid::bigint => 2"
+}
+
+@test "a copy of partitions follows their OIDs, and a check of plain numbers becomes NOT VALID" {
+    q "create table p (k int, r regclass, n oid, o oid generated always as (tableoid) stored) partition by list (k);
+        create table p_1 partition of p for values in (1); alter table p add constraint plain check (n = 'p'::regclass::oid);
+        create index on p (k) where r = 'p_1'::regclass; insert into p values (1, 'p_1', 'p'::regclass)"
+    [[ $(q "restore table p to system time $(now) as c" 2>&1) == *'"plain" of table "c_1" is marked NOT VALID'* ]]
+    answers <<'SQL'
+select o = tableoid from c where k = 1 and r = 'c_1'::regclass => t
+select string_agg(conrelid::regclass::text, ',' order by conrelid) from pg_constraint where not convalidated => c,c_1
+SQL
+    admin range check
+}

@@ -8,6 +8,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/storage_ids.h"
 #include "sql/copier/internal.h"
+#include "sql/table/table.h"
 #include "sql/types/user.h"
 #include "txn/fresh.h"
 
@@ -19,6 +20,7 @@ struct copier {
     struct descriptor          *objects;
     size_t                      count;
     struct copier_filled        filled;
+    bool                        refills; /* the rows of the filled tables need the new ids */
     struct umap                 by_oid;  /* relations and types -> struct descriptor * */
     struct umap                 ids;     /* reference_key() -> the new id */
     struct umap                 roles;   /* that are held */
@@ -216,6 +218,60 @@ static status refuse_own_row_type(const struct table_desc *from, const struct ta
     return STATUS_OK;
 }
 
+/* Whether the copy changes a constant in the stored expression. */
+static bool changes_constant(struct copier *k, const char *text)
+{
+    if (text == NULL)
+        return false;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(k->a), k->c->account);
+
+    k->r.skips_constants = true;
+    const char *with_old_constants = text_walk(&k->r, a, text);
+
+    k->r.skips_constants = false;
+    return strcmp(with_old_constants, text_walk(&k->r, a, text)) != 0;
+}
+
+/* Whether its index entries, generated values or checks depend on an id that the copy changes. */
+static bool derives_from_ids(struct copier *k, const struct table_desc *t)
+{
+    bool derives = false;
+
+    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++)
+        if (c->generated_stored && !c->dropped)
+            derives |=
+                strstr(c->default_text, "tableoid") != NULL || changes_constant(k, c->default_text);
+    for (size_t i = 0; i < t->constraint_count; i++)
+        derives |= changes_constant(k, t->constraints[i].check_text);
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        derives |= changes_constant(k, x->predicate_text);
+        for (size_t i = 0; i < x->part_count; i++)
+            derives |= changes_constant(k, x->parts[i].expression_text);
+    }
+    return derives;
+}
+
+/* The job has copied the rows before the new ids were drawn. Replace them with translated rows. */
+static status refill(struct copier *k, const struct table_desc *from,
+                     const struct table_desc *filled)
+{
+    SCOPED(buf) struct buf   start = {.heap = arena_heap(k->a)}, end = {.heap = arena_heap(k->a)};
+    const struct table_desc *before = table_desc_copy(k->a, filled, 0);
+    struct table_desc       *to = table_desc_copy(k->a, filled, 0);
+    uint32_t                 storage;
+
+    TRY_RETURN(catalog_new_oid(k->c->catalog, &storage));
+    to->storage_id = storage;
+    TRY_RETURN(storage_id_settle(k->c->catalog, to));
+    TRY_RETURN(catalog_put_table(k->c->catalog, to));
+    TRY_RETURN(catalog_place(k->c->catalog, &(const struct table_desc *){to}, 1));
+    key_append_table(&start, to->storage_id);
+    key_append_table(&end, to->storage_id + 1);
+    TRY_RETURN(txn_mark_fresh(k->c->txn, buf_slice(&start), buf_slice(&end)));
+    TRY_RETURN(copier_copy_rows(k->c, k->a, &k->r, k->source, from, to, &(struct copier_piece){0}));
+    return table_wipe(k->c, before, SIZE_MAX);
+}
+
 static status copy_data(struct copier *k, const struct descriptor *d)
 {
     const struct table_desc *from = d->table,
@@ -228,8 +284,10 @@ static status copy_data(struct copier *k, const struct descriptor *d)
     }
     if (from->kind != RELATION_TABLE)
         return STATUS_OK;
-    if (d < k->objects + k->filled.count)
-        return refuse_own_row_type(from, to);
+    if (d < k->objects + k->filled.count) {
+        TRY_RETURN(refuse_own_row_type(from, to));
+        return k->refills && table_holds_ids(to) ? refill(k, from, to) : STATUS_OK;
+    }
     copier_warn_of_old_ids(k->c, to);
     return copier_copy_rows(k->c, k->a, &k->r, k->source, from, to, &(struct copier_piece){0});
 }
@@ -268,6 +326,10 @@ static status run(struct copier *k)
     }
     TRY_RETURN(place_storage(k));
     TRY_RETURN(mark_storage(k));
+    for (size_t i = 0; i < k->filled.count && !k->refills; i++) {
+        k->refills = derives_from_ids(k, k->objects[i].table);
+        TRY_RETURN(sql_turn(k->c));
+    }
     for (const struct descriptor *d = k->objects; d < end; d++) {
         if (d->kind == OBJECT_TABLE)
             TRY_RETURN(copy_data(k, d));

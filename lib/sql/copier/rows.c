@@ -108,16 +108,23 @@ status copier_copy_piece(struct sql_context *c, struct arena *a, const struct co
 
 /* ---- with new ids in their values ---- */
 
-bool column_generates_ids(const struct column_desc *c)
+/* Whether the stored expression has a constant such as 't'::regclass, or an array of them. */
+static bool has_id_constant(const char *text)
 {
     uint32_t oid;
 
+    for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
+        if ((oid == 0 || type_oid_is_user(oid)) &&
+            strncmp(at, "regconfig", strlen("regconfig")) != 0)
+            return true;
+    return false;
+}
+
+bool column_generates_ids(const struct column_desc *c)
+{
     if (!c->generated_stored || c->dropped || c->default_text == NULL)
         return false;
-    for (const char *at = c->default_text; stored_text_next_reg(c->default_text, &at, &oid);)
-        if (type_oid_is_user(oid) && strncmp(at, "regconfig", strlen("regconfig")) != 0)
-            return true;
-    return strstr(c->default_text, "tableoid") != NULL;
+    return has_id_constant(c->default_text) || strstr(c->default_text, "tableoid") != NULL;
 }
 
 bool table_holds_ids(const struct table_desc *t)
@@ -127,9 +134,12 @@ bool table_holds_ids(const struct table_desc *t)
     for (size_t i = 0; i < t->column_count; i++)
         holds |= (!t->columns[i].dropped && type_holds_ids(type_by_oid(t->columns[i].type))) ||
                  column_generates_ids(&t->columns[i]);
-    for (size_t i = 0; i < t->index_count; i++)
-        for (size_t k = 0; k < t->indexes[i].part_count; k++)
-            holds |= type_holds_ids(type_by_oid(t->indexes[i].parts[k].type));
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        holds |= has_id_constant(x->predicate_text);
+        for (size_t i = 0; i < x->part_count; i++)
+            holds |= type_holds_ids(type_by_oid(x->parts[i].type)) ||
+                     has_id_constant(x->parts[i].expression_text);
+    }
     return holds;
 }
 

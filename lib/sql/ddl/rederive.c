@@ -13,7 +13,7 @@
 struct rederiving {
     const struct ddl   *d;
     struct drift_survey survey;
-    bool                is_rehearsal;
+    bool                is_rehearsal, has_new_ids;
     enum drift          rebuilds_from;
 };
 
@@ -255,6 +255,55 @@ static status validate_checks(struct rederiving *r, const struct table_desc *t)
     return STATUS_OK;
 }
 
+/* A valid check of a parent would vouch for the rows of its children. */
+static status mark_not_valid(const struct ddl *d, uint32_t oid, const char *name)
+{
+    struct table_desc *t = table_desc_copy(d->a, catalog_pin_table(d->v, oid), 0);
+
+    for (struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
+         k++) {
+        if (!ddl_equal(k->name, name) || !k->validated)
+            continue;
+        k->validated = false;
+        TRY_RETURN(catalog_put_table(d->v, t));
+        for (size_t i = 0; k->inherit_count > 0 && i < t->hierarchy.parent_count; i++)
+            TRY_RETURN(mark_not_valid(d, t->hierarchy.parents[i], name));
+    }
+    return STATUS_OK;
+}
+
+/* A copy translates 't'::regclass, but not the plain number that a check may compare it with. */
+static status validate_checks_of_ids(const struct ddl *d, const struct table_desc *t)
+{
+    for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
+         k++) {
+        txn_savepoint_id start;
+
+        if (k->kind != CONSTRAINT_CHECK || !k->validated ||
+            (strstr(k->check_text, "'::regclass") == NULL &&
+             strstr(k->check_text, "'::regtype") == NULL &&
+             strstr(k->check_text, "tableoid") == NULL))
+            continue;
+        TRY_RETURN(txn_savepoint(d->c->txn, &start));
+        status st = verify_constraint(d, t, k, NULL);
+
+        if (status_code(st) == ST_CHECK_VIOLATION) {
+            st_clear(st);
+            ddl_warning(
+                d, status_new(ST_SUCCESS,
+                              "constraint \"%s\" of table \"%s\" is marked NOT VALID: it uses an "
+                              "OID, and some restored row violates it",
+                              k->name, t->name));
+            st = mark_not_valid(d, t->oid, k->name);
+        }
+        TRY_RETURN(
+            end_step(d, start, st, DRIFT_NONE,
+                     arena_printf(d->a, "the old rows were not validated against constraint \"%s\"",
+                                  k->name)));
+    }
+    return STATUS_OK;
+}
+
 static status validate_domain(struct rederiving *r, const struct table_desc *t,
                               const struct named_desc *domain)
 {
@@ -355,6 +404,8 @@ static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t co
         struct actor user = ddl_act_for(d, t);
         status       st = rederive(r, t, &is_rewritten[i]);
 
+        if (st_ok(st) && r->has_new_ids && !r->is_rehearsal)
+            st = validate_checks_of_ids(d, catalog_pin_table(d->v, oids[i]));
         ddl_act_again(d, user);
         TRY_RETURN(st);
         TRY_RETURN(sql_turn(d->c));
@@ -372,6 +423,7 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
         .d = d,
         .survey = {.d = d, .old = old},
         .is_rehearsal = (flags & REDERIVE_REHEARSE) != 0,
+        .has_new_ids = (flags & REDERIVE_NEW_IDS) != 0,
         .rebuilds_from = (flags & REDERIVE_DISTRUST_INDEXES) != 0 ? DRIFT_NONE : DRIFT_UNKNOWN};
 
     umap_init(&r.survey.verdicts, arena_heap(d->a));

@@ -24,6 +24,7 @@ enum {
     REDERIVE_REHEARSE = 1, /* only send the notices */
     /* The entries may have been stale at their own time, between a change and its REINDEX. */
     REDERIVE_DISTRUST_INDEXES = 2,
+    REDERIVE_NEW_IDS = 4, /* the tables are copies, whose constants may have other OIDs */
 };
 
 /* The tables have been put with their old rows and their foreign keys, and no other transaction can use

@@ -160,6 +160,8 @@ static status rederive_members(struct restore *r, const uint32_t *oids)
     for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
         if (m->now == NULL || m->now->next_key_id != m->then->next_key_id) /* perhaps a REINDEX */
             flags |= REDERIVE_DISTRUST_INDEXES;
+    if (r->plan->schema_oid != 0)
+        flags |= REDERIVE_NEW_IDS;
     r->is_rederiving = true;
     return rederive_tables(r->d, old_catalog_of_era(&r->era), oids, r->count, flags);
 }
@@ -526,6 +528,7 @@ static status add_table(struct copying *c, const struct restore_member *m)
     else
         TRY_RETURN(without_policies(d, m->then, &now));
     t = draft_table(r, m, now);
+    t->storage_id = m->then->storage_id; /* the copier may read the old rows again */
     t->hierarchy = m->then->hierarchy;
     TRY_RETURN(hierarchy_keep(d, t, old_member, r));
     rights_reset(t, now->owner_oid);
@@ -572,6 +575,16 @@ static status add_parts(struct copying *c, const struct table_desc *then, uint32
     return STATUS_OK;
 }
 
+static status scan_nothing(void *arg, slice start, slice end, copier_pair_fn *fn, void *fn_arg)
+{
+    (void)arg;
+    (void)start;
+    (void)end;
+    (void)fn;
+    (void)fn_arg;
+    return STATUS_OK;
+}
+
 static status copy_all(struct copying *c)
 {
     struct restore        *r = c->r;
@@ -580,6 +593,8 @@ static status copy_all(struct copying *c)
     struct copier_source   source = copier_source_of(&snapshot);
     uint32_t              *copies;
 
+    if (r->is_rehearsal)
+        source.scan = scan_nothing;
     for (size_t i = 0; i < r->count; i++)
         TRY_RETURN(add_table(c, &r->members[i]));
     for (size_t i = 0; i < r->count; i++)

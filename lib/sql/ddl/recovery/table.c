@@ -371,7 +371,7 @@ static status rederive_own(struct recovery *r, const struct ddl *d)
     for (size_t i = 0; i < r->table_count; i++)
         oids[i] = r->tables[i]->new.oid;
     return rederive_tables(d, (struct old_catalog){find_in_backup, list_lost_names, r}, oids,
-                           r->table_count, REDERIVE_DISTRUST_INDEXES);
+                           r->table_count, REDERIVE_DISTRUST_INDEXES | REDERIVE_NEW_IDS);
 }
 
 status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
