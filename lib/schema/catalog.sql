@@ -238,8 +238,12 @@ SELECT * FROM (
         FROM relations LEFT JOIN (SELECT attrelid, string_agg(format('NULL::%s%s AS %I', type, c.collation, attname), ', ' ORDER BY attnum) AS nulls
             FROM columns c GROUP BY 1) c ON attrelid = oid
         WHERE relkind IN ('v', 'm')
-    UNION ALL SELECT oid, name, NULL, false, rtrim(regexp_replace(pg_get_functiondef(oid), '^CREATE OR REPLACE', 'CREATE'), E'\n')
-        FROM routines WHERE prokind <> 'a'
+    -- A routine that names an index gets its constants after the indexes, unless something uses it before.
+    UNION ALL SELECT oid, name, CASE WHEN late THEN regexp_replace(sql, '(''[^'']*'')+::regclass', 'NULL::regclass', 'g') END, late, sql
+        FROM (SELECT oid, name, rtrim(regexp_replace(pg_get_functiondef(oid), '^CREATE OR REPLACE', 'CREATE'), E'\n') AS sql,
+                oid IN (SELECT objid FROM pg_depend JOIN indexes ON indexrelid = refobjid WHERE classid = 'pg_proc'::regclass AND NOT is_inline
+                    EXCEPT SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_proc'::regclass) AS late
+            FROM routines WHERE prokind <> 'a') r
     UNION ALL SELECT r.oid, name, NULL, false, format('CREATE AGGREGATE %s (%s)', name, concat_ws(', ', 'SFUNC = ' || aggtransfn::text,
             'STYPE = ' || aggtranstype::regtype, 'FINALFUNC = ' || nullif(aggfinalfn::oid, 0)::regproc, CASE WHEN aggfinalextra THEN 'FINALFUNC_EXTRA' END,
             'INITCOND = ' || quote_literal(agginitval), 'PARALLEL = ' || CASE proparallel WHEN 's' THEN 'safe' WHEN 'r' THEN 'restricted' END))
@@ -287,8 +291,13 @@ SELECT * FROM (
     UNION SELECT inhrelid, inhparent, false, inhparent::regclass::text FROM pg_inherits JOIN children ON oid = inhrelid WHERE NOT is_partition
     UNION SELECT objid, c.oid, false, c.name FROM pg_depend JOIN casts c ON castfunc = refobjid
         WHERE classid = 'pg_proc'::regclass AND refclassid = classid
-    UNION SELECT objid, refobjid, false, refobjid::regclass::text FROM pg_depend
-        WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_class'::regclass) n
+    UNION SELECT id, coalesce(relation, indrelid, refobjid), false, refobjid::regclass::text
+        FROM (SELECT objid AS id, refobjid FROM pg_depend WHERE refclassid = 'pg_class'::regclass AND (classid = 'pg_proc'::regclass
+                OR (classid = refclassid AND deptype = 'n' AND (objid, objsubid) IN (SELECT * FROM computed)
+                    AND (objid, refobjid) NOT IN (SELECT inhrelid, inhparent FROM pg_inherits)))
+            UNION ALL SELECT adrelid, refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid
+                WHERE refclassid = 'pg_class'::regclass AND (adrelid, adnum) IN (SELECT * FROM computed)) u
+            LEFT JOIN owned ON sequence = refobjid AND is_identity LEFT JOIN pg_index ON indexrelid = refobjid) n
 WHERE id <> needed ORDER BY id, by_query, name, needed
 
 --@ before: partitions, and how inherited columns differ from their parents'
@@ -324,9 +333,11 @@ WHERE relkind = 'r' ORDER BY name
 --@ sequences
 SELECT oid AS id, name, quote_literal(name) AS sql FROM sequences ORDER BY name
 
---@ after: indexes
+--@ after: indexes. One that names other indexes comes after them; they are older.
 SELECT name, pg_get_indexdef(indexrelid) AS sql FROM indexes
-WHERE indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p', 'u', 'x')) ORDER BY name
+WHERE indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p', 'u', 'x'))
+ORDER BY CASE WHEN indexrelid IN (SELECT objid FROM pg_depend JOIN pg_index i ON i.indexrelid = refobjid
+    WHERE classid = 'pg_class'::regclass AND refclassid = classid AND deptype = 'n') THEN indexrelid END NULLS FIRST, name
 
 --@ after: constraints that have an index
 SELECT format('%s.%I', owner_name, conname) AS name, format('ALTER TABLE %s ADD %s', only_name, definition) AS sql FROM constraints

@@ -286,6 +286,8 @@ static status take_turn(struct restore *r, PGconn *conn, struct step *s, bool *i
 {
     enum statement_kind kind = r->next.kind;
 
+    if (kind == STATEMENT_INDEX && strstr(r->next.text, "::regclass") != NULL)
+        kind = STATEMENT_SCAN; /* it may name an earlier index, so it runs alone */
     TRY_RETURN(read_step(r, s));
     if (kind != r->previous) {
         pthread_rwlock_wrlock(&r->running);

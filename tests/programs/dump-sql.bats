@@ -147,3 +147,26 @@ DIFF
     fails 2 '--roles does not go with --as-of' sql --roles --as-of -1s
     fails 2 '--jobs takes a number' restore --jobs 0
 }
+
+@test "a relation is dumped before the objects that name it in a constant" {
+    q 'create database named'
+    run_sql -d named <<'SQL'
+create table z (a int); create sequence zs; create view zv as select 1 as one; create index zi on z (a);
+create function f(r regclass default 'z', n bigint default nextval('zs'), v regclass default 'zv') returns text language sql as 'select r::text';
+create table y (id int generated always as identity primary key);
+create function of_parts(n bigint default nextval('y_id_seq'), k regclass default 'y_pkey') returns int language sql as 'select 1';
+create function of_index(i regclass default 'zi') returns int language sql as 'select 1';
+create function body() returns regclass return 'z'::regclass;
+create domain d as regclass default 'z' check (value <> 'zv'::regclass);
+create table a (r regclass default 'z' check (r <> 'zv'::regclass), g bool generated always as (r = 'z'::regclass) stored);
+create table b (n bigint default nextval('zs'), own regclass default 'b' check (own = 'b'::regclass));
+create table c (r regclass default 'a'); alter table a add check (r <> 'c'::regclass);
+create index ai on a (r) where r <> 'zi'::regclass;
+create policy p on a using (r = 'z'::regclass);
+create view av as select 'zv'::regclass;
+insert into a default values; insert into b default values;
+SQL
+    comes_back named
+    pg_dump named >named.sql
+    restore_plain plain named.sql
+}

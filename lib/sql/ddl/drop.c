@@ -10,6 +10,7 @@
 #include "sql/bind/policy.h"
 #include "sql/bind/rule.h"
 #include "sql/catalog/builtin/virtual.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/drop_absent.h"
 #include "sql/ddl/drop_readers.h"
@@ -476,6 +477,23 @@ static status add_domains(struct drop *p, const struct descriptors *users, uint3
     return STATUS_OK;
 }
 
+/* Routines that name the relation in the default of a parameter. */
+static status add_routines(struct drop *p, const struct descriptors *users, uint32_t relation,
+                           size_t cause)
+{
+    for (size_t i = 0; i < users->named_count; i++) {
+        const struct named_desc *n = users->named[i];
+        bool                     reads = false;
+
+        for (size_t k = 0; n->kind == OBJECT_ROUTINE && !reads && k < n->routine->arg_count; k++)
+            TRY_RETURN(text_names_relation(p->d, NULL, n->routine->args[k].default_text, relation,
+                                           &reads));
+        if (reads)
+            TRY_RETURN(add_item(p, DROP_NAMED, n->oid, 0, false, cause));
+    }
+    return STATUS_OK;
+}
+
 /* ---- dependents of each kind of item ---- */
 
 static status refuse_identity_sequence(struct drop *p, const struct table_desc *sequence)
@@ -502,6 +520,7 @@ static status add_naming(struct drop *p, uint32_t oid, size_t at)
     TRY_RETURN(add_defaults(p, &users, oid, at));
     TRY_RETURN(add_checks(p, &users, oid, at));
     TRY_RETURN(add_indexes(p, &users, oid, at));
+    TRY_RETURN(add_routines(p, &users, oid, at));
     return add_domains(p, &users, oid, at);
 }
 
@@ -510,6 +529,7 @@ static status add_index_users(struct drop *p, uint32_t index, size_t at)
     struct descriptors users = users_of(p, index);
 
     TRY_RETURN(add_readers(p, &users, index, 0, at));
+    TRY_RETURN(add_needing(p, &users, index, 0, at));
     return add_naming(p, index, at);
 }
 

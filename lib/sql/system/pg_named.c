@@ -1,9 +1,7 @@
 /* What types and the other named objects have in pg_constraint, pg_depend and pg_description. */
-#include <stdlib.h>
-
 #include "sql/bind/bind.h"
-#include "base/ascii.h"
 #include "sql/system/pg_extensions.h"
+#include "sql/catalog/routine.h"
 #include "sql/catalog/search.h"
 #include "sql/system/pg_triggers.h"
 #include "sql/system/type_rows.h"
@@ -170,6 +168,61 @@ static status depends_of_uses(struct rows *r, struct address whole, struct uses 
     return STATUS_OK;
 }
 
+static bool names_before(const char *text, const char *end, uint32_t relation)
+{
+    uint32_t oid;
+
+    for (const char *at = text; stored_text_next_reg(text, &at, &oid) && at < end;)
+        if (oid == relation)
+            return true;
+    return false;
+}
+
+/* The sequence of nextval('16400'::regclass), or any other relation or index that a stored text names
+ * so. `listed` has its row elsewhere; 0: none. */
+static status depends_of_text(struct rows *r, struct address from, const char *text,
+                              uint32_t listed)
+{
+    const char *name;
+    uint32_t    oid, schema;
+
+    for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
+        if (strncmp(at, "regclass", strlen("regclass")) == 0 && oid >= OID_FIRST_USER &&
+            oid != listed && !names_before(text, at, oid) &&
+            catalog_relation_name(r->v, oid, &schema, &name))
+            TRY_RETURN(depend(r, from, (struct address){CLASS_PG_CLASS, oid, 0}, 'n'));
+    return STATUS_OK;
+}
+
+/* Views, policies and rules store their own lists of relations. */
+static status depends_of_constants(struct rows *r, const struct table_desc *t)
+{
+    for (size_t i = 0; i < t->column_count; i++)
+        if (!t->columns[i].dropped)
+            TRY_RETURN(
+                depends_of_text(r, (struct address){CLASS_PG_ATTRDEF, default_oid(t->oid, i), 0},
+                                t->columns[i].default_text, t->columns[i].default_sequence_oid));
+    for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
+         k++)
+        if (!k->is_unfinished)
+            TRY_RETURN(depends_of_text(r, (struct address){CLASS_PG_CONSTRAINT, k->oid, 0},
+                                       k->check_text, t->oid));
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        struct address index = {CLASS_PG_CLASS, x->oid, 0};
+
+        TRY_RETURN(depends_of_text(r, index, x->predicate_text, t->oid));
+        for (size_t i = 0; i < x->part_count; i++)
+            TRY_RETURN(depends_of_text(r, index, x->parts[i].expression_text, t->oid));
+    }
+    for (const struct trigger_desc *g = t->triggers; g < t->triggers + t->trigger_count; g++)
+        TRY_RETURN(depends_of_text(r, (struct address){CLASS_PG_TRIGGER, g->oid, 0},
+                                   g->condition.text, t->oid));
+    for (size_t i = 0; i < t->hierarchy.partitioning.part_count; i++)
+        TRY_RETURN(depends_of_text(r, (struct address){CLASS_PG_CLASS, t->oid, 0},
+                                   t->hierarchy.partitioning.parts[i].expression_text, t->oid));
+    return STATUS_OK;
+}
+
 static status depends_of_table(struct rows *r, const struct table_desc *t)
 {
     struct address relation = {CLASS_PG_CLASS, t->oid, 0}, type = type_address(listed_row_type(t));
@@ -180,23 +233,8 @@ static status depends_of_table(struct rows *r, const struct table_desc *t)
     TRY_RETURN(t->kind == RELATION_COMPOSITE ? depend(r, relation, type, 'i')
                                              : depend(r, type, relation, 'i'));
     TRY_RETURN(depend(r, type_address(type.oid + OID_ARRAY_OFFSET), type, 'i'));
+    TRY_RETURN(depends_of_constants(r, t));
     return depends_of_uses(r, t->view_text != NULL ? rule : relation, table_uses(r->v, r->a, t));
-}
-
-/* The sequence of nextval('16400'::regclass), or any other relation that a stored text names so. */
-static status depends_of_text(struct rows *r, struct address from, const char *text)
-{
-    for (const char *at = text; at != NULL && (at = strstr(at, "'::regclass")) != NULL; at++) {
-        const char *digits = at;
-
-        while (digits > text && ascii_is_digit(digits[-1]))
-            digits--;
-        uint32_t oid = (uint32_t)strtoul(digits, NULL, 10);
-
-        if (catalog_peek_table(r->v, oid) != NULL)
-            TRY_RETURN(depend(r, from, (struct address){CLASS_PG_CLASS, oid, 0}, 'n'));
-    }
-    return STATUS_OK;
 }
 
 /* The scan holds nothing, so a table of the body may have gone, or be changing. */
@@ -234,9 +272,11 @@ static status depends_of_named(struct rows *r, const struct named_desc *n)
         struct address check = {CLASS_PG_CONSTRAINT, n->type.checks[i].oid, 0};
 
         TRY_RETURN(depend(r, check, self, 'a'));
-        TRY_RETURN(depends_of_text(r, check, n->type.checks[i].text));
+        TRY_RETURN(depends_of_text(r, check, n->type.checks[i].text, 0));
     }
-    TRY_RETURN(depends_of_text(r, self, n->type.default_text));
+    TRY_RETURN(depends_of_text(r, self, n->type.default_text, 0));
+    for (size_t i = 0; n->kind == OBJECT_ROUTINE && i < n->routine->arg_count; i++)
+        TRY_RETURN(depends_of_text(r, self, n->routine->args[i].default_text, 0));
     TRY_RETURN(depends_on_keys(r, self, n));
     return depends_of_uses(r, self, named_uses(r->v, r->a, n));
 }

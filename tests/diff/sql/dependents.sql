@@ -146,3 +146,27 @@ create view replaced as select 1 as one;
 revoke usage on type replaced from public;
 create or replace view replaced as select 2 as one;
 select typacl is null from pg_type where typname = 'replaced';
+
+-- A regclass constant is a dependency wherever it stands.
+create table target (a int primary key);
+create sequence ticket;
+create function of_table(r regclass default 'target') returns text language sql as 'select r::text';
+create function of_index(r regclass default 'target_pkey') returns text language sql as 'select r::text';
+create function in_body() returns regclass return 'target_pkey'::regclass;
+create procedure of_sequence(n bigint default nextval('ticket')) language sql as 'select n';
+create function passes() returns trigger language plpgsql as 'begin return new; end';
+create table naming (r regclass default 'target' check (r <> 'target'::regclass or r = 'target'::regclass));
+create index on naming (r) where r = 'target'::regclass;
+create trigger passes before insert on naming for each row when (new.r = 'target'::regclass) execute function passes();
+create policy named on naming using (r = 'target'::regclass);
+select classid::regclass::text, refobjid::regclass::text from pg_depend
+where refobjid in ('target'::regclass, 'target_pkey'::regclass, 'ticket'::regclass) and deptype = 'n' order by 1, 2;
+drop sequence ticket;
+alter table target drop constraint target_pkey;
+drop table naming;
+drop table target;
+set client_min_messages = warning;
+drop sequence ticket cascade;
+drop table target cascade;
+reset client_min_messages;
+select count(*) from pg_proc where proname in ('of_table', 'of_index', 'in_body', 'of_sequence');
