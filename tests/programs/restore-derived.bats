@@ -337,3 +337,14 @@ select string_agg(conrelid::regclass::text, ',' order by conrelid) from pg_const
 SQL
     admin range check
 }
+
+@test "a restored table warns of the columns that name objects which the target lacks" {
+    q "create text search configuration mine (copy = english); create table other ();
+        create table t (\"Cf\" regconfig, types regtype[], own regclass, builtin regconfig, empty regclass);
+        insert into t values ('mine', '{int4,other}', 't', 'english', null)"
+    admin backup create "$BACKUPS/b"
+    new_node
+    run -0 admin restore "$BACKUPS/b" --table t
+    [[ $output == *'column "Cf" of table "t" names objects'*'column "types"'* ]]
+    [ "$(grep -c 'names objects' <<<"$output")" = 2 ]
+}

@@ -3,6 +3,7 @@
 #include "sql/ddl/recovery/internal.h"
 #include "sql/ddl/hierarchy.h"
 #include "sql/ddl/rederive.h"
+#include "sql/types/keywords.h"
 
 /* ---- names ---- */
 
@@ -364,6 +365,42 @@ static status list_lost_names(const struct ddl *d, void *recovery, old_name_fn *
     return sql_turn(d->c);
 }
 
+/* Whether it is regclass or a similar type, or an array of one. */
+static bool names_objects(uint32_t type)
+{
+    uint32_t base = type_base_oid(type), element = type_element_oid(base);
+
+    base = element != 0 ? type_base_oid(element) : base;
+    return !type_oid_is_user(base) &&
+           strncmp(type_by_oid(base)->sql_name, "reg", strlen("reg")) == 0;
+}
+
+/* A value that names nothing prints as a number. */
+static status warn_of_lost_values(const struct ddl *d, const struct table_desc *t)
+{
+    if (t->kind != RELATION_TABLE || table_is_partitioned(t))
+        return STATUS_OK;
+    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++) {
+        SCOPED(buf) struct buf   is_lost = {.heap = arena_heap(d->a)};
+        const struct table_desc *offender = NULL;
+
+        if (c->dropped || !names_objects(c->type))
+            continue;
+        reg_quote_identifier(slice_cstr(c->name), &is_lost);
+        buf_append_cstr(&is_lost, "::text COLLATE \"C\" ~ '(^|[{,])[0-9]+($|[,}])'");
+        TRY_RETURN(
+            verify_condition(d, t, t, arena_cstr(d->a, buf_slice(&is_lost)), true, &offender));
+        if (offender != NULL)
+            ddl_warning(
+                d,
+                status_new(ST_SUCCESS,
+                           "column \"%s\" of table \"%s\" names objects that this database "
+                           "lacks, so it holds bare OIDs: create the objects and update the values",
+                           c->name, t->name));
+    }
+    return STATUS_OK;
+}
+
 static status rederive_own(struct recovery *r, const struct ddl *d)
 {
     uint32_t *oids = ARENA_ARRAY(d->a, uint32_t, r->table_count);
@@ -383,6 +420,9 @@ status table_settle(struct recovery *r, const struct ddl *d, bool is_rehearsal)
     TRY_RETURN(needs_warn_of_callees(r, d));
     for (size_t i = 0; (is_copy(r) || r->into_database != NULL) && i < r->table_count; i++)
         warn_of_copy(d, catalog_peek_table(d->v, r->tables[i]->new.oid));
+    txn_step_within_statement(d->c->txn);
+    for (size_t i = 0; i < r->table_count; i++)
+        TRY_RETURN(warn_of_lost_values(d, catalog_pin_table(d->v, r->tables[i]->new.oid)));
     TRY_RETURN(rederive_own(r, d));
     TRY_RETURN(link_parents(r, d, r->table));
     for (size_t i = 0; i < r->table_count; i++)
