@@ -79,8 +79,10 @@ bool job_error_may_pass(status st)
     case ST_CANNOT_CONNECT_NOW:
     case ST_CANCELLED:
     case ST_TIMED_OUT:
-    case ST_WRONG_STATE: /* of the node, such as a wall clock that was set back */
         return true;
+    case ST_WRONG_STATE:
+        /* Of the node, such as a wall clock that was set back. With a context it is a routine's. */
+        return status_fields(st)->context == NULL;
     default:
         return false;
     }

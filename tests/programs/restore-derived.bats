@@ -348,3 +348,16 @@ SQL
     [[ $output == *'column "Cf" of table "t" names objects'*'column "types"'* ]]
     [ "$(grep -c 'names objects' <<<"$output")" = 2 ]
 }
+
+@test "a check that fails with 55000 does not stall a restore" {
+    q "create function ready(i int) returns bool language plpgsql as \$\$ begin return true; end \$\$"
+    remember "create table @ (id serial primary key check (ready(id)));
+              alter table @ add check (id <= currval('@_id_seq'));
+              insert into @ default values"
+    admin restore "$BACKUPS/b" --table t --into from_backup
+    q "restore table t to system time $THEN as beside"
+    [ "$(q 'table from_backup union all table beside')" = $'1\n1' ]
+
+    q "create or replace function ready(i int) returns bool language plpgsql as \$\$ declare r record; begin return r.x; end \$\$"
+    answers <<<"restore table t to system time $THEN => 55000"
+}

@@ -77,8 +77,8 @@ audited_table() {
 
 @test "UNDROP under another name warns of the triggers and keys of partitions, and of the tables of a schema" {
     start_node
-    q 'create function nothing() returns trigger language plpgsql as $$begin return new; end$$;
-        create table live (n int primary key); create schema s;
+    q "create function nothing() returns trigger language plpgsql as 'begin return new; end'"
+    q 'create table live (n int primary key); create schema s;
         create table s.p (n int primary key) partition by list (n); create table s.p1 partition of s.p default;
         create table s.x (n int references s.p); create trigger g after insert on s.p1 for each row execute function nothing();
         alter table s.p1 add constraint up foreign key (n) references live'

@@ -68,7 +68,8 @@ struct old_catalog old_catalog_of_era(struct era *e)
 /* Whether an expression or a constraint has failed, rather than the cluster. */
 static bool is_about_rows(status st)
 {
-    return !st_ok(st) && !job_error_may_pass(st) && strchr("5X", status_sqlstate(st)[0]) == NULL;
+    return !st_ok(st) && !job_error_may_pass(st) &&
+           (status_code(st) == ST_WRONG_STATE || strchr("5X", status_sqlstate(st)[0]) == NULL);
 }
 
 /* A body names something that is dropped, or that only its callers have on their search path. */
