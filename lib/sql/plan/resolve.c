@@ -614,12 +614,23 @@ static bool is_ordering_key(const struct query *q, const struct expr *e)
     return false;
 }
 
-/* False if the expression contains a volatile key of ORDER BY or DISTINCT ON. */
+/* Of a window of the same query, at or below the node. */
+static bool is_window_key(const struct plan_node *top, const struct expr *e)
+{
+    for (const struct plan_node *n = top; n != NULL && n->query == top->query; n = n->left)
+        for (size_t i = 0; n->kind == PLAN_WINDOW && i < n->window.key_count; i++)
+            if (expr_equal(n->window.keys[i].expr, e))
+                return true;
+    return false;
+}
+
+/* False if the expression contains a volatile key of ORDER BY, DISTINCT ON or a window. */
 static bool lacks_volatile_key(struct expr **place, void *ctx)
 {
     const struct node_leaves *w = ctx;
 
-    return !(is_ordering_key(w->n->query, *place) && !expr_is_stable(*place)) &&
+    return !((is_ordering_key(w->n->query, *place) || is_window_key(w->n, *place)) &&
+             !expr_is_stable(*place)) &&
            plan_walk_children(*place, lacks_volatile_key, ctx);
 }
 
@@ -725,13 +736,7 @@ static bool computed_visit(struct expr **place, void *ctx)
 /* Side effects happen in the order of the last window's rows, unless a window is sorted by them. */
 static bool follows_windows(const struct node_leaves *w, struct expr *e)
 {
-    if (!expr_has_effects(w->leaves.p->plan, e))
-        return false;
-    for (const struct plan_node *n = w->n; n != NULL && n->query == w->n->query; n = n->left)
-        for (size_t i = 0; n->kind == PLAN_WINDOW && i < n->window.key_count; i++)
-            if (expr_equal(n->window.keys[i].expr, e))
-                return false;
-    return true;
+    return expr_has_effects(w->leaves.p->plan, e) && !is_window_key(w->n, e);
 }
 
 /* The parts of an expression that the node does not compute, as large as they come: results of

@@ -86,3 +86,8 @@ create function write_and_fail(n int) returns int language plpgsql as $$
 begin insert into trail values (-n); if n = 5 then raise 'five'; end if; return n; end $$;
 select 1 in (select write_and_fail(id) from t);
 select count(*) from trail where id < 0;
+-- A target that is the key of a window is not computed again after ORDER BY.
+create sequence window_key;
+select i, nextval('window_key'), rank() over (order by nextval('window_key')) from generate_series(1, 3) i order by i desc;
+select nextval('window_key'), count(*) over (partition by nextval('window_key')) from generate_series(1, 3) i order by -i limit 2;
+select currval('window_key');
