@@ -19,14 +19,6 @@ struct nesting {
     const struct nesting *outer;
 };
 
-struct collating {
-    struct sql_context   *c;
-    struct arena         *a;
-    const struct nesting *at; /* NULL: an expression of a table */
-    status                st;
-    struct known_rule *known; /* of composite types: the ways to one can double with each level */
-};
-
 /* The collation of an expression. The binder has refused conflicts. */
 struct choice {
     uint32_t oid;
@@ -49,6 +41,16 @@ struct rule {
     bool        is_folded, has_ties;
     bool        is_pattern; /* the strings are regular expressions */
     bool        is_dynamic; /* only the rows know their collations, so the recipe has no fields */
+};
+
+struct collating {
+    struct sql_context   *c;
+    struct arena         *a;
+    const struct nesting *at; /* NULL: an expression of a table */
+    status                st;
+    struct known_rule *known; /* of composite types: the ways to one can double with each level */
+    bool               names_icu; /* the statement has a collation that may be one of ICU */
+    struct rule        dynamic;   /* the result of dynamic_rule(), once `is_dynamic` is set */
 };
 
 static void refuse(struct collating *g, const char *what)
@@ -233,21 +235,62 @@ static slice empty_recipe(struct collating *g)
     return recipe;
 }
 
-/* For a record that a routine returns. Its fields may have any collation of the database. */
+static void allow_collation(const struct collating *g, uint32_t oid, struct rule *r)
+{
+    struct collation c;
+
+    if (collation_may_be_icu(oid) && collation_by_oid(g->c->catalog, g->a, oid, &c) &&
+        c.provider == PROVIDER_ICU) {
+        r->locale = "";
+        r->is_deterministic &= c.is_deterministic;
+    }
+}
+
+static bool may_say_collate(const struct routine_desc *r)
+{
+    bool found = r->body != NULL && strcasestr(r->body, "collate") != NULL;
+
+    for (size_t i = 0; i < r->statement_count; i++)
+        found |= strcasestr(r->statements[i].text, "collate") != NULL;
+    return found;
+}
+
+static status allow_used_collations(struct collating *g, struct rule *r)
+{
+    const struct table_desc **tables;
+    const struct named_desc **named;
+    size_t                    count;
+    bool                      may_use_any = g->names_icu;
+
+    TRY_RETURN(catalog_list_tables(g->c->catalog, g->a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < tables[i]->column_count; k++)
+            allow_collation(g, tables[i]->columns[k].collation, r);
+    TRY_RETURN(catalog_list_named(g->c->catalog, g->a, 0, &named, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (named[i]->kind == OBJECT_TYPE)
+            allow_collation(g, named[i]->type.collation, r);
+        may_use_any |= named[i]->kind == OBJECT_ROUTINE && may_say_collate(named[i]->routine);
+    }
+    r->locale = may_use_any ? "" : r->locale;
+    for (size_t i = 0; may_use_any && i < count; i++)
+        if (named[i]->kind == OBJECT_COLLATION)
+            allow_collation(g, named[i]->oid, r);
+    return STATUS_OK;
+}
+
+/* For a record whose fields are not known yet. They may have any collation that the statement or the
+ * database uses. Most databases use none of ICU, and are spared its cost and its limits. */
 static struct rule dynamic_rule(struct collating *g)
 {
-    struct rule               r = {.locale = "", .is_deterministic = true, .is_dynamic = true};
-    const struct named_desc **all = NULL;
-    size_t                    count = 0;
-    struct collation          c;
+    struct rule *r = &g->dynamic;
 
-    if (st_ok(g->st) && g->c->catalog != NULL)
-        g->st = catalog_list_named(g->c->catalog, g->a, OBJECT_COLLATION, &all, &count);
-    for (size_t i = 0; st_ok(g->st) && i < count; i++)
-        if (collation_by_oid(g->c->catalog, g->a, all[i]->oid, &c))
-            r.is_deterministic &= c.is_deterministic;
-    r.recipe = empty_recipe(g);
-    return st_ok(g->st) ? r : by_bytes;
+    if (!r->is_dynamic) {
+        *r = (struct rule){.is_deterministic = true, .is_dynamic = true, .recipe = empty_recipe(g)};
+        if (st_ok(g->st) && g->c->catalog != NULL)
+            g->st = allow_used_collations(g, r);
+    }
+    return st_ok(g->st) && r->locale != NULL ? *r : by_bytes;
 }
 
 static struct rule rule_of_fields(struct collating *g, const struct rule *fields, size_t count)
@@ -295,7 +338,8 @@ static struct rule rule_of_shape(struct collating *g, const struct record_shape 
 
     for (size_t i = 0; i < shape->count; i++)
         fields[i] =
-            row_type_of(shape->types[i]) != 0
+            row_type_of(shape->types[i]) == OID_RECORD ? dynamic_rule(g)
+            : row_type_of(shape->types[i]) != 0
                 ? rule_of_type(g, row_type_of(shape->types[i]))
                 : rule_of(g, shape->collations != NULL ? shape->collations[i] : 0, shape->types[i]);
     return rule_of_fields(g, fields, shape->count);
@@ -378,6 +422,19 @@ static bool find_row(struct expr **child, void *found)
     return *(struct expr **)found == NULL;
 }
 
+/* Output parameters tell the fields of a routine's record. Of them only rows can have collations. */
+static bool returns_unknown_fields(const struct expr *e)
+{
+    const struct function *fn = expr_function(e);
+
+    if (fn == NULL || fn->user == NULL)
+        return false;
+    for (size_t i = 0; i < fn->column_count; i++)
+        if (row_type_of(fn->column_types[i]) != 0)
+            return true;
+    return fn->column_count == 0;
+}
+
 /* For a value of type record: the collations are those of the expressions that it was made of. */
 static struct rule rule_of_record(struct collating *g, const struct nesting *at, struct expr *e)
 {
@@ -393,8 +450,10 @@ static struct rule rule_of_record(struct collating *g, const struct nesting *at,
             fields[i] = rule_at(g, at, e->list.args[i]);
         return rule_of_fields(g, fields, e->list.count);
     }
-    if ((expr_function(e) != NULL && expr_function(e)->user != NULL) || e->kind == EXPR_FIELD ||
-        (e->kind == EXPR_PARAM && e->param.is_variable))
+    if (e->kind == EXPR_PARAM && e->param.shape != NULL)
+        return rule_of_shape(g, e->param.shape);
+    if (e->kind == EXPR_FIELD || (e->kind == EXPR_PARAM && e->param.is_variable) ||
+        returns_unknown_fields(e))
         return dynamic_rule(g);
     if (e->kind == EXPR_SUBQUERY)
         return rule_of_output(g, at, e->subquery.query, 0);
@@ -829,7 +888,7 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         args[i] = e->aggregate.args[i];
         if (e->aggregate.distinct && !r.is_deterministic && counts)
             args[i] = wrap(g, r, args[i]);
-        else if (e->aggregate.distinct && !r.is_deterministic && !r.is_dynamic)
+        else if (e->aggregate.distinct && !r.is_deterministic)
             refuse(g, "DISTINCT in aggregates other than count");
     }
     for (size_t i = 0; i < e->aggregate.order_count; i++) {
@@ -1083,8 +1142,6 @@ static void group_by_rule(struct collating *g, struct query *q, size_t position,
     struct expr      *wrapped = wrap(g, rule, expr_copy_deep(g->a, key));
     struct regrouping r = {g, key, expr_copy_deep(g->a, key)};
 
-    if (q->grouping != NULL && rule.is_dynamic)
-        return;
     if (q->grouping != NULL)
         refuse(g, "grouping sets");
     replace(r.from_group, unwrap(g, wrapped));
@@ -1187,6 +1244,11 @@ static void apply_to_level(struct collating *g, struct query *q)
         rules[i] = rule_for(g, &q->targets[i].expr, 1);
     if (!query_walk_level(q, apply_to_clause, apply_to_inner, g))
         return;
+    /* A volatile target that is also the key of a window is computed once, in the wrapped key. */
+    for (size_t i = 0; q->has_windows && q->group_count == 0 && i < count; i++)
+        if (rules[i].locale != NULL && expr_calls_volatile(q->targets[i].expr))
+            replace(q->targets[i].expr,
+                    unwrap(g, wrap(g, rules[i], expr_copy_deep(g->a, q->targets[i].expr))));
     for (size_t i = 0; i < q->group_written_count; i++)
         if ((size_t)q->group[i] < count && !rules[q->group[i]].is_deterministic)
             group_by_rule(g, q, i, rules[q->group[i]]);
@@ -1323,6 +1385,7 @@ static enum walk_step mark_inputs(struct expr **place, UNUSED int depth, UNUSED 
 /* Which kinds of collations appear. */
 struct survey {
     bool has_other, has_icu; /* other than the default */
+    bool names_icu;          /* has_icu, without rows that may have one */
 };
 
 static enum walk_step survey(struct expr **e, UNUSED int depth, void *ctx)
@@ -1330,7 +1393,8 @@ static enum walk_step survey(struct expr **e, UNUSED int depth, void *ctx)
     struct survey *s = ctx;
 
     s->has_other |= (*e)->collation > OID_COLLATION_DEFAULT || makes_name(*e);
-    s->has_icu |= collation_may_be_icu((*e)->collation) || row_type_of((*e)->type) != 0 ||
+    s->names_icu |= collation_may_be_icu((*e)->collation);
+    s->has_icu |= s->names_icu || row_type_of((*e)->type) != 0 ||
                   ((*e)->kind == EXPR_CALL && (*e)->call.fn->oid == FN_COLLATION_FOR);
     return WALK_INTO;
 }
@@ -1351,6 +1415,7 @@ status collate_query(struct sql_context *c, struct arena *a, struct query *q)
         (void)walk_query(q, 0, &(struct walker){.expr = mark_inputs});
     if (s.has_other && heeds_locale_c(c))
         (void)walk_query(q, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
+    g.names_icu = s.names_icu;
     if (s.has_icu)
         apply_to_query(&g, q);
     return g.st;
@@ -1366,6 +1431,7 @@ static status collate(struct sql_context *c, struct arena *a, struct expr *e, bo
         (void)walk_expr(&e, 0, &(struct walker){.expr = mark_inputs});
     if (s.has_other && heeds_c)
         (void)walk_expr(&e, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
+    g.names_icu = s.names_icu;
     if (s.has_icu)
         apply(&e, &g);
     return g.st;

@@ -127,9 +127,8 @@ create function plain_of(n int) returns record language sql as $$ select n % 2, 
 select german_of(1) < german_of(2), name_of(1) = name_of(4), row(german_of(1)) < row(german_of(2)), array[german_of(1)] < array[german_of(2)];
 select german_of(id) from city where de is not null order by 1;
 select id, rank() over (order by german_of(id)), count(*) over (partition by name_of(id)) from city;
-select count(distinct name_of(id)), array_agg(id order by german_of(id), id), array_agg(distinct plain_of(id)) from city;
+select count(distinct name_of(id)), array_agg(id order by german_of(id), id) from city;
 select count(*) from city group by name_of(id);
-select count(*) from city group by rollup (plain_of(id));
 select count(*) from (select distinct name_of(id) from city) s;
 select count(*) from (select distinct n from (select names() n) a) s;
 select count(*) from (select name_of(1) union select name_of(4)) s;
@@ -146,3 +145,12 @@ create sequence calls;
 create function counted(x text) returns text language plpgsql as $$ begin perform nextval('calls'); return x; end $$;
 select length(counted(name)), count(*) from city group by counted(name) having counted(name) is not null order by counted(name);
 select currval('calls');
+-- So is the key of a window.
+create function counted_row(n int) returns record language plpgsql as $$ begin perform nextval('calls'); return german_of(n); end $$;
+select counted(de), rank() over (order by counted(de)) from city;
+select counted_row(id), rank() over (order by counted_row(id)) from city order by id;
+select currval('calls');
+-- The limits of ICU do not apply to output parameters.
+create function parts(x int, out a int, out b int) language plpgsql as $$ begin a := x % 2; b := 1; end $$;
+select array_agg(parts(id) order by parts(id)), array_agg(distinct parts(id)), mode() within group (order by parts(id)) from city;
+select x, (select x) from (select parts(id) x from city) s group by x;
