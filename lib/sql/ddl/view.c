@@ -327,9 +327,16 @@ static status view_columns(const struct ddl *d, const PgQuery__ViewStmt *s, stru
     return STATUS_OK;
 }
 
+/* Earlier releases stored the default collation where a name or a cast gives C. */
+static bool was_stored_as_default(const struct column_desc *c, const struct expr *e)
+{
+    return c->collation == OID_COLLATION_C &&
+           (e->collation == OID_COLLATION_DEFAULT || c->type == OID_NAME);
+}
+
 /* OR REPLACE may add columns behind those that are there, nothing else. */
 static status check_replacement(const struct ddl *d, const struct table_desc *before,
-                                const struct table_desc *t)
+                                const struct table_desc *t, const struct query *q)
 {
     if (before->kind != RELATION_VIEW)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a view", before->name);
@@ -349,9 +356,8 @@ static status check_replacement(const struct ddl *d, const struct table_desc *be
                               "cannot change data type of view column \"%s\" from %s to %s",
                               old->name, type_format(d->a, old->type, old->typmod),
                               type_format(d->a, new_->type, new_->typmod));
-        /* Earlier releases stored the default where the query gives C. */
-        if (old->collation != new_->collation &&
-            (old->collation != OID_COLLATION_DEFAULT || new_->collation != OID_COLLATION_C))
+        if (old->collation != new_->collation && (old->collation != OID_COLLATION_DEFAULT ||
+                                                  !was_stored_as_default(new_, q->targets[i].expr)))
             return status_new(ST_INVALID_TABLE_DEFINITION,
                               "cannot change collation of view column \"%s\" from \"%s\" to \"%s\"",
                               old->name, collation_label(d->v, d->a, old->collation),
@@ -556,7 +562,7 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
         TRY_RETURN(catalog_table_by_name_for_change(d->v, schema->name, s->view->relname, &before));
         if (before == NULL)
             return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a view", s->view->relname);
-        TRY_RETURN(check_replacement(d, before, t));
+        TRY_RETURN(check_replacement(d, before, t, q));
         t->oid = before->oid;
         t->owner_oid = before->owner_oid;
         t->comment = before->comment;
