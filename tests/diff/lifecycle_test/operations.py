@@ -89,14 +89,18 @@ def random_write(g, t):
     other, count = g.other_table(), g.pick(1, 3, 30, g.rows // 5)
     assignment = g.pick(f"k = ({t}.k + 3) % {KINDS}", *(f"{column} = {g.value(kind, f'{t}.id')}" for column, kind in t.writable.items()))
     # PostgreSQL lists a row that MERGE moves to another partition in the transition table of INSERT, unlike one that UPDATE moves.
-    merged = f"k = {t}.k" if t.partitions and assignment.startswith("k =") else assignment
+    merged = f"k = {t}.k" if (t.partitions or t.may_repeat_ids) and assignment.startswith("k =") else assignment
+    # If a row takes the key that another row gives up, PostgreSQL's answer depends on their physical order. So only one row of an id moves.
+    one_of_id = f" and (id, k) in (select id, min(k) from {t} group by id)" * t.may_repeat_ids
+    guard = one_of_id * assignment.startswith("k =")
     return g.pick(
         f"insert into {t} {g.new_rows(t, t.last_id + 1, count)}",
         f"insert into {t} {g.new_rows(t, g.randint(1, t.last_id + 1), count)} on conflict "
         + g.pick("do nothing", f"on constraint {t}_pkey do update set {assignment}"),
-        f"update {t} set {assignment} where {g.condition(t)}",
-        f"update {t} set {g.pick(assignment, 'id = -id')} where {g.id_range(t)} returning *",
-        f"update {t} set k = (select count(b.{g.column(other)}) from {other} b where b.k = {t}.k) % {KINDS} where {g.id_range(t)}",
+        f"update {t} set {assignment} where ({g.condition(t)}){guard}",
+        f"update {t} set {g.pick(assignment, 'id = -id')} where {g.id_range(t)}{guard} returning *",
+        f"update {t} set k = (select count(b.{g.column(other)}) from {other} b where b.k = {t}.k) % {KINDS} "
+        f"where {g.id_range(t)}{one_of_id}",
         f"delete from {t} where {g.pick(g.id_range(t), g.condition(t) + ' and id % 3 = 0')}",
         f"merge into {t} using (select distinct id from {other} where {g.id_range(t)}) s on s.id = {t}.id when matched and k = 1 then delete "
         f"when matched then update set {merged} when not matched then insert (id, k) values (s.id, 4)")
