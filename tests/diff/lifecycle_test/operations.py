@@ -93,12 +93,14 @@ def random_write(g, t):
     # If a row takes the key that another row gives up, PostgreSQL's answer depends on their physical order. So only one row of an id moves.
     one_of_id = f" and (id, k) in (select id, min(k) from {t} group by id)" * t.may_repeat_ids
     guard = one_of_id * assignment.startswith("k =")
+    # PostgreSQL 15 keeps a stale generated value if a row moves to another partition, and an INSERT trigger there changes its input.
+    new_id = "id = -id" + ", k = k" * bool(t.partitions)
     return g.pick(
         f"insert into {t} {g.new_rows(t, t.last_id + 1, count)}",
         f"insert into {t} {g.new_rows(t, g.randint(1, t.last_id + 1), count)} on conflict "
         + g.pick("do nothing", f"on constraint {t}_pkey do update set {assignment}"),
         f"update {t} set {assignment} where ({g.condition(t)}){guard}",
-        f"update {t} set {g.pick(assignment, 'id = -id')} where {g.id_range(t)}{guard} returning *",
+        f"update {t} set {g.pick(assignment, new_id)} where {g.id_range(t)}{guard} returning *",
         f"update {t} set k = (select count(b.{g.column(other)}) from {other} b where b.k = {t}.k) % {KINDS} "
         f"where {g.id_range(t)}{one_of_id}",
         f"delete from {t} where {g.pick(g.id_range(t), g.condition(t) + ' and id % 3 = 0')}",
