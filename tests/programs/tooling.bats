@@ -28,9 +28,9 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
 }
 
 @test "an unsupported libpg_query is refused before anything is compiled" {
-    echo '#define PG_VERSION_NUM 160001' >pg_query.h
+    echo '#define PG_VERSION_NUM 130003' >pg_query.h
     run -2 make -s -C "$ROOT" OUT="$PWD/out" CFLAGS="-I$PWD" "$PWD/out/lib/base/crc32c.o"
-    [[ $output == *'libpg_query is version 16'*'docs/development.md'* && ! -e out ]]
+    [[ $output == *'libpg_query is version 13'*'docs/development.md'* && ! -e out ]]
 }
 
 @test "without dpkg, deps succeeds if the libraries are present" {

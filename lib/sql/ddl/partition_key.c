@@ -8,6 +8,7 @@
 #include "sql/copier/copier.h"
 #include "sql/ddl/index.h"
 #include "sql/func/hash.h"
+#include "sql/parse/dialect.h"
 
 static status invalid(const char *message)
 {
@@ -129,15 +130,16 @@ status partition_key_define(const struct ddl *d, struct table_desc *t,
 {
     struct partitioning *p = &t->hierarchy.partitioning;
     struct index_part   *parts = ARENA_ARRAY(d->a, struct index_part, s->n_part_params);
+    const char          *strategy = dialect_partition_strategy(s);
 
     TRY_RETURN(hierarchy_admit(d, t));
-    p->strategy = strcasecmp(s->strategy, "range") == 0  ? PARTITION_RANGE
-                  : strcasecmp(s->strategy, "list") == 0 ? PARTITION_LIST
-                  : strcasecmp(s->strategy, "hash") == 0 ? PARTITION_HASH
-                                                         : PARTITION_NONE;
+    p->strategy = strcasecmp(strategy, "range") == 0  ? PARTITION_RANGE
+                  : strcasecmp(strategy, "list") == 0 ? PARTITION_LIST
+                  : strcasecmp(strategy, "hash") == 0 ? PARTITION_HASH
+                                                      : PARTITION_NONE;
     if (p->strategy == PARTITION_NONE)
         return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized partitioning strategy \"%s\"",
-                          s->strategy);
+                          strategy);
     if (s->n_part_params > INDEX_KEY_PARTS_MAX)
         return status_new(ST_TOO_MANY_COLUMNS, "cannot partition using more than %d columns",
                           INDEX_KEY_PARTS_MAX);

@@ -7,7 +7,9 @@
 #include "sql/parse/parse.h"
 #include "sql/parse/scan.h"
 
-#if PG_VERSION_NUM / 10000 == 15
+#define LIBRARY_VERSION (PG_VERSION_NUM / 10000)
+
+#if LIBRARY_VERSION == 15
 
 const char *dialect_mask(struct arena *a, slice text)
 {
@@ -33,34 +35,18 @@ status dialect_admit(PgQuery__ParseResult *tree, slice text)
     return STATUS_OK;
 }
 
-bool dialect_is_when_matched(const PgQuery__MergeWhenClause *when)
-{
-    return when->matched;
-}
-
-bool dialect_has_admin_option(const PgQuery__GrantRoleStmt *stmt)
-{
-    return stmt->admin_opt;
-}
-
-int dialect_statistics_target(const PgQuery__AlterStatsStmt *stmt)
-{
-    return stmt->stxstattarget;
-}
-
-#elif PG_VERSION_NUM / 10000 == 17
+#elif LIBRARY_VERSION == 16 || LIBRARY_VERSION == 17
 
 /* ---- words ---- */
 
-/* The keywords of 17 that 15 lacks. No two differ in their last letter alone. */
+/* The keywords of 16 and 17 that 15 lacks. No two differ in their last letter alone. PATH is left
+ * out: XMLTABLE needs it, and it is valid as a name. */
 static const char *const new_words[] = {
-    "absent",       "conditional",    "empty",      "error",         "format",
-    "indent",       "json",           "json_array", "json_arrayagg", "json_exists",
-    "json_object",  "json_objectagg", "json_query", "json_scalar",   "json_serialize",
-    "json_table",   "json_value",     "keep",       "keys",          "merge_action",
-    "nested",       "omit",           "path",       "plan",          "quotes",
-    "scalar",       "source",         "string",     "system_user",   "target",
-    "unconditional"};
+    "absent",     "conditional",  "empty",          "error",       "format",      "indent",
+    "json",       "json_array",   "json_arrayagg",  "json_exists", "json_object", "json_objectagg",
+    "json_query", "json_scalar",  "json_serialize", "json_table",  "json_value",  "keep",
+    "keys",       "merge_action", "nested",         "omit",        "plan",        "quotes",
+    "scalar",     "source",       "string",         "system_user", "target",      "unconditional"};
 
 /* Replaces a word's last letter. The scanner takes it for a letter, and UTF-8 never has it. */
 static const char MASK = (char)0xFF;
@@ -129,8 +115,10 @@ status dialect_explain(status syntax_error, slice text)
 static const char *newer_alter_table(const PgQuery__AlterTableCmd *cmd)
 {
     switch (cmd->subtype) {
+#if LIBRARY_VERSION >= 17
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetExpression:
         return "SET EXPRESSION";
+#endif
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics:
         return cmd->def == NULL ? "SET STATISTICS DEFAULT" : NULL;
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetAccessMethod:
@@ -169,8 +157,12 @@ static const char *newer_clause(const PgQuery__Node *n)
                            PG_QUERY__CONSTR_TYPE__CONSTR_NOTNULL
                    ? "ALTER DOMAIN ... ADD NOT NULL"
                    : NULL;
+#if LIBRARY_VERSION >= 17
     case PG_QUERY__NODE__NODE_ALTER_STATS_STMT:
         return n->alter_stats_stmt->stxstattarget == NULL ? "SET STATISTICS DEFAULT" : NULL;
+    case PG_QUERY__NODE__NODE_MERGE_STMT:
+        return n->merge_stmt->n_returning_list > 0 ? "MERGE ... RETURNING" : NULL;
+#endif
     case PG_QUERY__NODE__NODE_COLUMN_DEF:
         return n->column_def->storage_name[0] != '\0' ? "STORAGE in a column's definition" : NULL;
     case PG_QUERY__NODE__NODE_CREATE_STATS_STMT:
@@ -179,8 +171,6 @@ static const char *newer_clause(const PgQuery__Node *n)
         return is_at_local(n->func_call) ? "AT LOCAL" : NULL;
     case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
         return has_newer_option(n->grant_role_stmt) ? "this option of a membership" : NULL;
-    case PG_QUERY__NODE__NODE_MERGE_STMT:
-        return n->merge_stmt->n_returning_list > 0 ? "MERGE ... RETURNING" : NULL;
     case PG_QUERY__NODE__NODE_REINDEX_STMT:
         return n->reindex_stmt->relation == NULL && n->reindex_stmt->name[0] == '\0'
                    ? "REINDEX without a name"
@@ -269,23 +259,46 @@ status dialect_admit(PgQuery__ParseResult *tree, slice text)
     return admit_message(&tree->base);
 }
 
+#elif defined(PG_VERSION_NUM)
+#error "LineraDB needs libpg_query 15, 16 or 17. Another version needs changes in this file."
+#endif
+
 /* ---- fields ---- */
 
 bool dialect_is_when_matched(const PgQuery__MergeWhenClause *when)
 {
+#if LIBRARY_VERSION >= 17
     return when->match_kind == PG_QUERY__MERGE_MATCH_KIND__MERGE_WHEN_MATCHED;
+#else
+    return when->matched;
+#endif
 }
 
 bool dialect_has_admin_option(const PgQuery__GrantRoleStmt *stmt)
 {
+#if LIBRARY_VERSION >= 16
     return stmt->n_opt > 0;
+#else
+    return stmt->admin_opt;
+#endif
 }
 
 int dialect_statistics_target(const PgQuery__AlterStatsStmt *stmt)
 {
+#if LIBRARY_VERSION >= 17
     return stmt->stxstattarget->integer->ival;
+#else
+    return stmt->stxstattarget;
+#endif
 }
 
-#elif defined(PG_VERSION_NUM)
-#error "LineraDB needs libpg_query 15 or 17. Another version needs a section in this file."
+const char *dialect_partition_strategy(const PgQuery__PartitionSpec *spec)
+{
+#if LIBRARY_VERSION >= 16
+    return spec->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_RANGE  ? "range"
+           : spec->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_LIST ? "list"
+                                                                                     : "hash";
+#else
+    return spec->strategy;
 #endif
+}

@@ -27,8 +27,10 @@ status      dialect_admit(PgQuery__ParseResult *tree, slice text) MUST_CHECK;
 
 /* ---- fields that differ between the grammars ---- */
 
-bool dialect_is_when_matched(const PgQuery__MergeWhenClause *when);
-bool dialect_has_admin_option(const PgQuery__GrantRoleStmt *stmt);
-int  dialect_statistics_target(const PgQuery__AlterStatsStmt *stmt);
+bool        dialect_is_when_matched(const PgQuery__MergeWhenClause *when);
+bool        dialect_has_admin_option(const PgQuery__GrantRoleStmt *stmt);
+int         dialect_statistics_target(const PgQuery__AlterStatsStmt *stmt);
+/* The word after PARTITION BY. The grammar of 15 takes any word, in any case. */
+const char *dialect_partition_strategy(const PgQuery__PartitionSpec *spec);
 
 #endif

@@ -106,6 +106,7 @@ static const struct {
     {"aggregates cannot have output arguments", ST_FEATURE_NOT_SUPPORTED},
     {"an ordered-set aggregate with a VARIADIC", ST_FEATURE_NOT_SUPPORTED},
     {"unsafe use of string constant", ST_FEATURE_NOT_SUPPORTED},
+    {"unrecognized partitioning strategy", ST_INVALID_PARAMETER_VALUE},
 };
 
 static enum status_code error_code(const PgQueryError *e)

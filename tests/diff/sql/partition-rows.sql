@@ -226,3 +226,4 @@ begin;
 insert into lone_head values (4); update lone_head set id = 5 where id = 4; select count(*) from lone_part;
 merge into lone_head using (values (1), (2), (3)) s (k) on id = k when matched and id = 2 then delete when matched then update set id = id + 10;
 rollback;
+create table magic (a int) partition by magic (a);

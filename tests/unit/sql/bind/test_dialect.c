@@ -50,34 +50,38 @@ static void newer_words(void **state)
 
 static void newer_clauses(void **state)
 {
-    static const char *const texts[] = {
-        "select 0x1F",
-        "select 1_000",
-        "select $1a",
-        "select 1 is json",
-        "select json_object('a': 1)",
-        "select now() at local",
-        "merge into t using u on true when matched then delete returning *",
-        "merge into t using u on true when not matched by source then delete",
-        "merge into t using u on true when not matched by target then do nothing",
-        "grant a to b with inherit true",
-        "grant a to b with admin false",
-        "revoke set option for a from b",
-        "create table t (a text storage plain)",
-        "alter table t add a text storage plain",
-        "alter table t alter a set expression as (1)",
-        "alter table t alter a set statistics default",
-        "alter table t alter a set storage default",
-        "alter table t set access method default",
-        "alter statistics s set statistics default",
-        "create statistics on a, b from t",
-        "reindex database",
-        "alter domain d add not null",
-        "create view v as select (select now() at local)"};
+    static const struct {
+        int         since;
+        const char *text;
+    } clauses[] = {{16, "select 0x1F"},
+                   {16, "select 1_000"},
+                   {16, "select $1a"},
+                   {16, "select 1 is json"},
+                   {16, "select json_object('a': 1)"},
+                   {17, "select now() at local"},
+                   {17, "merge into t using u on true when matched then delete returning *"},
+                   {17, "merge into t using u on true when not matched by source then delete"},
+                   {17, "merge into t using u on true when not matched by target then do nothing"},
+                   {16, "grant a to b with inherit true"},
+                   {16, "grant a to b with admin false"},
+                   {16, "revoke set option for a from b"},
+                   {16, "create table t (a text storage plain)"},
+                   {16, "alter table t add a text storage plain"},
+                   {17, "alter table t alter a set expression as (1)"},
+                   {17, "alter table t alter a set statistics default"},
+                   {16, "alter table t alter a set storage default"},
+                   {17, "alter table t set access method default"},
+                   {17, "alter statistics s set statistics default"},
+                   {16, "create statistics on a, b from t"},
+                   {16, "reindex database"},
+                   {17, "alter domain d add not null"},
+                   {17, "create view v as select (select now() at local)"}};
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-        expect_error(texts[i], PG_VERSION_NUM < 160000 ? ST_SYNTAX_ERROR : ST_FEATURE_NOT_SUPPORTED,
+    for (size_t i = 0; i < ARRAY_LEN(clauses); i++)
+        expect_error(clauses[i].text,
+                     PG_VERSION_NUM / 10000 < clauses[i].since ? ST_SYNTAX_ERROR
+                                                               : ST_FEATURE_NOT_SUPPORTED,
                      "");
     expect_error("select * from (select 1)", ST_SYNTAX_ERROR,
                  "subquery in FROM must have an alias");
