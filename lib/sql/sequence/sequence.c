@@ -278,12 +278,6 @@ const struct function *sequence_identity_function(struct arena *a, const struct 
     return f;
 }
 
-/* A job would retry after WRONG_STATE, but it can never see the values of a client's session. */
-static enum status_code undefined_value_code(const struct sql_context *c)
-{
-    return c->session != NULL ? ST_WRONG_STATE : ST_FEATURE_NOT_SUPPORTED;
-}
-
 status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
 {
     const struct table_desc *d;
@@ -292,7 +286,7 @@ status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
     TRY_RETURN(find_sequence(c, oid, TO_READ, &d));
     t = umap_get(&c->sequences->taken, oid);
     if (t == NULL)
-        return status_new(undefined_value_code(c),
+        return status_new(ST_WRONG_STATE,
                           "currval of sequence \"%s\" is not yet defined in this session", d->name);
     *out = t->current;
     return STATUS_OK;
@@ -306,7 +300,7 @@ status sequence_last(struct sql_context *c, int64_t *out)
     if (oid != 0)
         TRY_RETURN(catalog_table_by_oid(c->catalog, oid, &d));
     if (d == NULL)
-        return status_new(undefined_value_code(c), "lastval is not yet defined in this session");
+        return status_new(ST_WRONG_STATE, "lastval is not yet defined in this session");
     return sequence_current(c, oid, out);
 }
 

@@ -54,6 +54,25 @@ static status check_interrupts(struct sql_context *c)
                                  : STATUS_OK;
 }
 
+/* A job would retry after WRONG_STATE, but it can never see the values of a client's session. */
+static status refuse_undefined(status st)
+{
+    if (status_code(st) != ST_WRONG_STATE)
+        return st;
+    st_clear(st);
+    return status_new(ST_FEATURE_NOT_SUPPORTED, "a job cannot read a session's sequence values");
+}
+
+static status current_value(struct sql_context *c, uint32_t oid, int64_t *out)
+{
+    return refuse_undefined(sequence_current(c, oid, out));
+}
+
+static status last_value(struct sql_context *c, int64_t *out)
+{
+    return refuse_undefined(sequence_last(c, out));
+}
+
 static void attempt_init(struct work *w)
 {
     const struct background *b = w->node;
@@ -83,8 +102,8 @@ static void attempt_init(struct work *w)
         .notice = w->options->refuses_warnings ? take_notice : drop_notice,
         .sequences = sequence_session_new(heap),
         .sequence_next = sequence_next,
-        .sequence_current = sequence_current,
-        .sequence_last = sequence_last,
+        .sequence_current = current_value,
+        .sequence_last = last_value,
         .sequence_set = sequence_set,
     };
     c->settings.work_mem = w->options->work_mem != 0 ? w->options->work_mem : WORK_MEM_DEFAULT;
