@@ -4,6 +4,7 @@ import json
 import re
 import time
 
+from three_nodes import wait_until
 from wire import escape
 
 from . import Finding
@@ -293,7 +294,14 @@ class Actions:
 
     def _check_indexes(self, table=None):
         """Compare indexes with their tables, and replicas with each other."""
-        self._admin("range", "check", *(["--table", f"{self.cluster.database}.public.{table}"] if table else []))
+        def is_complete():
+            done = self.cluster.admin("range", "check", *(["--table", f"{self.cluster.database}.public.{table}"] if table else []))
+            reasons = {finding["what"] for finding in json.loads(done.stdout or "{}").get("findings", [])}
+            # A replica that catches up by a snapshot skips the entry at which all are compared.
+            if done.returncode != 0 and reasons != {"the replica is behind its leader"}:
+                raise Finding("range check fails", (done.stderr + done.stdout)[:1500])
+            return done.returncode == 0
+        wait_until("all replicas have caught up for the range check", is_complete)
 
     def verify(self):
         """Once the jobs have ended, compare all rows, the catalogs at each node, and all indexes."""
