@@ -13,18 +13,18 @@ from .cluster import ATTEMPTS
 # What repeated DDL answers if its first attempt has committed: the object exists, or no longer does.
 ALREADY_DONE = {"42P07", "42701", "42710", "42P04", "42P01", "42703", "42704"}
 SHARDS = r" WITH \(shards.*?\)"                   # PostgreSQL lacks this option
-# A new partition numbers its indexes in the order of their parents' OIDs. The oracle loses that order when it loads a dump.
-NUMBERED = r"'(?<=_idx|_key)\d+', ''"
+# PostgreSQL names the indexes of partitions again in ALTER TYPE, and numbers them in an order that the oracle loses with a dump.
+CHOSEN_NAME = r"'(t\d+_p\d+)_\w+_(idx|key)\d*', '\1_\2'"
 CATALOGS = [
-    f"""select regexp_replace(relname, {NUMBERED}), relkind, pg_get_expr(relpartbound, oid),
+    f"""select regexp_replace(relname, {CHOSEN_NAME}), relkind, pg_get_expr(relpartbound, oid),
         (select inhparent::regclass from pg_inherits where inhrelid = c.oid)
        from pg_class c where relnamespace = 'public'::regnamespace""",
     """select table_name, column_name, rank() over (partition by table_name order by ordinal_position), udt_name, is_nullable, column_default,
        generation_expression from information_schema.columns where table_schema = 'public'""",
-    f"""select conrelid::regclass, regexp_replace(conname, {NUMBERED}), convalidated,
+    f"""select conrelid::regclass, regexp_replace(conname, {CHOSEN_NAME}), convalidated,
         regexp_replace(pg_get_constraintdef(oid), '{SHARDS}', '') from pg_constraint
         where connamespace = 'public'::regnamespace""",
-    f"""select regexp_replace(regexp_replace(pg_get_indexdef(indexrelid), '{SHARDS}', ''), {NUMBERED}), indisvalid
+    f"""select regexp_replace(regexp_replace(pg_get_indexdef(indexrelid), '{SHARDS}', ''), {CHOSEN_NAME}), indisvalid
         from pg_index join pg_class c on c.oid = indrelid where relnamespace = 'public'::regnamespace""",
     "select pg_get_triggerdef(oid) from pg_trigger where not tgisinternal",
     "select proname, prosrc from pg_proc where pronamespace = 'public'::regnamespace",

@@ -10,10 +10,11 @@ class Table:
 
     def __init__(self, oracle, name):
         self.name = name
-        columns = oracle.rows(f"""select attname, format_type(atttypid, atttypmod), attgenerated from pg_attribute
+        columns = oracle.rows(f"""select attname, format_type(atttypid, atttypmod), attgenerated, atthasdef from pg_attribute
                                   where attrelid = '{name}'::regclass and attnum > 0 and not attisdropped order by attnum""")
-        self.columns = {column: kind for column, kind, _ in columns}
-        self.writable = {column: kind for column, kind, generated in columns if not generated and column not in ("id", "k")}
+        self.columns = {column: kind for column, kind, _, _ in columns}
+        self.writable = {column: kind for column, kind, generated, _ in columns if not generated and column not in ("id", "k")}
+        self.with_default = {column for column, _, _, has_default in columns if has_default == "t"}
         self.last_id = int(oracle.values(f"select coalesce(max(abs(id)), 0) from {name}")[0])
         self.partitions = oracle.family(name)[1:]
         self.may_repeat_ids = not oracle.values(f"""select 1 from pg_constraint

@@ -140,9 +140,11 @@ def add_column(g):
 def alter_column(g):
     t, kind = g.table(), g.choice(list(COMPARABLE))
     for c in g.some(t.writable):
+        # A default that does not fit the new type fails in PostgreSQL when it plans an insert, even of no rows.
+        drop_default = f"alter {c} drop default, " * (c in t.with_default)
         yield "ddl", f"alter table {t} " + g.pick(
             f"drop {c}", f"rename {c} to {g.name('c')}", f"alter {c} {g.pick('set', 'drop')} not null", f"alter {c} type text",
-            f"alter {c} type {kind} using {g.value(kind, 'id')}", f"alter {c} set default {value(t.columns[c], 5)}")
+            f"{drop_default}alter {c} type {kind} using {g.value(kind, 'id')}", f"alter {c} set default {value(t.columns[c], 5)}")
 
 
 @operation(5, interrupt=3)
