@@ -90,6 +90,8 @@ def random_write(g, t):
     assignment = g.pick(f"k = ({t}.k + 3) % {KINDS}", *(f"{column} = {g.value(kind, f'{t}.id')}" for column, kind in t.writable.items()))
     # PostgreSQL lists a row that MERGE moves to another partition in the transition table of INSERT, unlike one that UPDATE moves.
     merged = f"k = {t}.k" if (t.partitions or t.may_repeat_ids) and assignment.startswith("k =") else assignment
+    # With partitions it also lists the last row that MERGE has inserted in place of each row that it updates.
+    actions = [f"when matched then update set {merged}", "when not matched then insert (id, k) values (s.id, 4)"]
     # If a row takes the key that another row gives up, PostgreSQL's answer depends on their physical order. So only one row of an id moves.
     one_of_id = f" and (id, k) in (select id, min(k) from {t} group by id)" * t.may_repeat_ids
     guard = one_of_id * assignment.startswith("k =")
@@ -105,7 +107,7 @@ def random_write(g, t):
         f"where {g.id_range(t)}{one_of_id}",
         f"delete from {t} where {g.pick(g.id_range(t), g.condition(t) + ' and id % 3 = 0')}",
         f"merge into {t} using (select distinct id from {other} where {g.id_range(t)}) s on s.id = {t}.id when matched and k = 1 then delete "
-        f"when matched then update set {merged} when not matched then insert (id, k) values (s.id, 4)")
+        + " ".join(g.sample(actions, 1) if t.partitions else actions))
 
 
 @operation(25)
