@@ -106,3 +106,15 @@ findings() {
        insert into owner values (upper(current_user))"
     [ "$(q 'select who = current_user::text, current_user::text = who from owner')" = 't|t' ]
 }
+
+@test "records of a routine are refused where a nondeterministic collation cannot work" {
+    start_node
+    q "create collation blind (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
+       create table word as select w collate blind as w from unnest('{a,A}'::text[]) w;
+       create function boxed(x text) returns record language sql as 'select x, 1 offset 0'"
+    [ "$(q 'select count(distinct boxed(w)) from word')" = 1 ]
+    run ! q 'select array_agg(distinct boxed(w)) from word'
+    [[ $output == *'nondeterministic collations are not supported for DISTINCT'* ]]
+    run ! q 'select count(*) from word group by rollup (boxed(w))'
+    [[ $output == *'nondeterministic collations are not supported for grouping sets'* ]]
+}
