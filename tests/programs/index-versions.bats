@@ -117,4 +117,24 @@ findings() {
     [[ $output == *'nondeterministic collations are not supported for DISTINCT'* ]]
     run ! q 'select count(*) from word group by rollup (boxed(w))'
     [[ $output == *'nondeterministic collations are not supported for grouping sets'* ]]
+    run ! q 'select count(*) from word group by rollup (boxed(w)) having count(*) = 2'
+    [[ $output == *'nondeterministic collations are not supported for grouping sets'* ]]
+    run ! q 'select (select r::text) from (select boxed(w) r from word offset 0) s group by r'
+    [[ $output == *'nondeterministic collations are not supported for a key of GROUP BY'* ]]
+    run ! q 'select array_agg(boxed(w) order by boxed(w)) from word'
+    [[ $output == *'cannot be ordered by its volatile argument'* ]]
+}
+
+@test "records without an ICU collation have none of its limits, in a database that uses one" {
+    start_node
+    q "create collation blind (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
+       create table word (w text, unused text collate blind); insert into word values ('a'), ('B'), ('A'), ('a'), (null);
+       create sequence calls;
+       create function boxed(x text) returns record strict language sql as \$\$select x, nextval('calls') * 0\$\$"
+    [ "$(q 'select array_agg(distinct boxed(w)) from word')" = '{"(A,0)","(B,0)","(a,0)",NULL}' ]
+    [ "$(q 'select array_agg(boxed(w) order by boxed(w) desc) from word')" = '{NULL,"(a,0)","(a,0)","(B,0)","(A,0)"}' ]
+    [ "$(q 'select array_agg(distinct array[boxed(w)] order by array[boxed(w)]) is null from word')" = f ]
+    [ "$(q 'select count(*) from word group by rollup (boxed(w)) order by 1' | xargs)" = '1 1 1 2 5' ]
+    [ "$(q 'select (select r::text) from (select boxed(w) r from word offset 0) s group by r having count(*) = 2')" = '(a,0)' ]
+    [ "$(q 'select last_value from calls')" = 20 ]
 }

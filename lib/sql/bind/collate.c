@@ -53,11 +53,12 @@ struct collating {
     struct rule        dynamic;   /* the result of dynamic_rule(), once `is_dynamic` is set */
 };
 
+#define NONDETERMINISTIC_FOR "nondeterministic collations are not supported for "
+
 static void refuse(struct collating *g, const char *what)
 {
     if (st_ok(g->st))
-        g->st = status_new(ST_FEATURE_NOT_SUPPORTED,
-                           "nondeterministic collations are not supported for %s", what);
+        g->st = status_new(ST_FEATURE_NOT_SUPPORTED, NONDETERMINISTIC_FOR "%s", what);
 }
 
 /* ---- which collation ---- */
@@ -570,6 +571,17 @@ FN(collated_rows)
     return collated_rows_make(call, args[0].s, recipe, out);
 }
 
+FN(collated_check)
+{
+    struct collating g = {.c = call->context, .a = call->arena};
+    struct rule      r = rule_of_value(&g, call->result_type, args[0]);
+
+    *out = args[0];
+    if (st_ok(g.st) && (args[2].i ? r.locale != NULL : !r.is_deterministic))
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "%.*s", (int)args[1].s.size, args[1].s.data);
+    return g.st;
+}
+
 /* ---- to `collated` and back ---- */
 
 static struct expr *new_call(const struct collating *g, uint32_t oid, struct expr *arg)
@@ -629,6 +641,21 @@ static struct expr *unwrap(const struct collating *g, struct expr *e)
         return new_call(g, e->type == OID_RECORD ? FN_COLLATED_FIELDS : FN_COLLATED_FIELDS_OF_EACH,
                         e);
     return new_call(g, e->type == OID_COLLATED ? FN_COLLATED_TEXT : FN_COLLATED_TEXTS, e);
+}
+
+/* `e` is used in a way that only works by bytes: for its order, or else for its equality. If only the
+ * values know their collations, they are checked one by one, and most have none to refuse. */
+static struct expr *require_bytes(struct collating *g, struct rule r, struct expr *e, bool orders,
+                                  const char *message)
+{
+    struct expr *call = new_call(g, FN_COLLATED_CHECK, e);
+
+    if (!r.is_dynamic && st_ok(g->st))
+        g->st = status_new(ST_FEATURE_NOT_SUPPORTED, "%s", message);
+    call->type = e->type;
+    call->call.args[1] = expr_const(g->a, OID_TEXT, (datum){.s = slice_cstr(message)}, -1);
+    call->call.args[2] = expr_const(g->a, OID_BOOL, (datum){.i = orders}, -1);
+    return call;
 }
 
 /* Put another node in the place of `e`, for all that point to it. It keeps what those rely on. */
@@ -888,8 +915,6 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         args[i] = e->aggregate.args[i];
         if (e->aggregate.distinct && !r.is_deterministic && counts)
             args[i] = wrap(g, r, args[i]);
-        else if (e->aggregate.distinct && !r.is_deterministic)
-            refuse(g, "DISTINCT in aggregates other than count");
     }
     for (size_t i = 0; i < e->aggregate.order_count; i++) {
         struct sort_key *key = &e->aggregate.order[i];
@@ -899,15 +924,23 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
             continue;
         if ((size_t)key->target >= e->aggregate.arg_count) { /* it is only sorted by */
             args[key->target] = wrap(g, r, args[key->target]);
+        } else if (expr_calls_volatile(args[key->target])) {
+            args[key->target] = require_bytes(
+                g, r, args[key->target], true,
+                "an aggregate cannot be ordered by its volatile argument under an ICU collation");
+            continue;
         } else {
-            if (expr_calls_volatile(args[key->target]) && st_ok(g->st))
-                g->st = status_new(ST_FEATURE_NOT_SUPPORTED,
-                                   "an aggregate cannot be ordered by its volatile argument under "
-                                   "an ICU collation");
             args[total] = wrap(g, r, expr_copy_deep(g->a, args[key->target]));
             key->target = (int)total++;
         }
         key->op = operator_for_order(args[key->target]->type, key->descending ? '>' : '<');
+    }
+    for (size_t i = 0; e->aggregate.distinct && !counts && i < e->aggregate.arg_count; i++) {
+        struct rule r = rule_for(g, &e->aggregate.args[i], 1);
+
+        if (!r.is_deterministic)
+            args[i] = require_bytes(g, r, args[i], false,
+                                    NONDETERMINISTIC_FOR "DISTINCT in aggregates other than count");
     }
     e->aggregate.args = args;
     e->aggregate.sort_arg_count = total - e->aggregate.arg_count;
@@ -1124,16 +1157,61 @@ static bool regroup(struct expr **child, void *ctx)
         replace(*child, expr_copy_deep(r->g->a, r->from_group));
         return true;
     }
+    return expr_walk_children(*child, regroup, r);
+}
+
+/* False if a subquery uses the key. */
+static bool can_regroup(struct expr **child, void *ctx)
+{
+    struct regrouping *r = ctx;
+
+    if (*child == NULL || (*child)->kind == EXPR_AGGREGATE)
+        return true;
     if ((*child)->kind == EXPR_SUBQUERY) {
         struct expr *inner = ARENA_NEW(r->g->a, struct expr);
 
         *inner = **child;
         inner->subquery.left_count = 0;
         if (!expr_walk_columns(&inner, is_not_key, r))
-            refuse(r->g, "a key of GROUP BY that a subquery uses");
+            return false;
     }
-    expr_walk_children(*child, regroup, r);
-    return true;
+    return expr_walk_children(*child, can_regroup, r);
+}
+
+/* Visit HAVING and the targets, except the keys other than that at `position`. */
+static bool walk_above_grouping(struct query *q, size_t                              position,
+                                bool (*visit)(struct expr **child, void *ctx), void *ctx)
+{
+    for (size_t i = 0; i < q->target_count; i++) {
+        bool is_other_key = false;
+
+        for (size_t k = 0; k < q->group_count; k++)
+            is_other_key |= k != position && q->group[k] == (int)i;
+        if (!is_other_key && !visit(&q->targets[i].expr, ctx))
+            return false;
+    }
+    return visit(&q->having, ctx);
+}
+
+/* HAVING sees the key of each group without computing it again. The new condition is always true,
+ * and CASE keeps it before those of the query. */
+static void group_by_bytes(struct collating *g, struct query *q, struct rule rule, struct expr *key,
+                           const char *message)
+{
+    struct expr *is_null = expr_new(g->a, EXPR_NULL_TEST, OID_BOOL, -1, -1);
+    struct expr *is_known = expr_new(g->a, EXPR_BOOL_TEST, OID_BOOL, -1, -1);
+    struct expr *in_order = expr_new(g->a, EXPR_CASE, OID_BOOL, -1, -1);
+
+    is_null->unary.arg = require_bytes(g, rule, key, false, message);
+    is_known->unary.arg = is_null;
+    is_known->unary.test = TEST_NOT_UNKNOWN;
+    in_order->case_when.count = 1;
+    in_order->case_when.conditions = ARENA_NEW(g->a, struct expr *);
+    in_order->case_when.conditions[0] = is_known;
+    in_order->case_when.results = ARENA_NEW(g->a, struct expr *);
+    in_order->case_when.results[0] = q->having;
+    in_order->case_when.otherwise = expr_null(g->a, OID_BOOL, -1);
+    q->having = q->having != NULL ? in_order : is_known;
 }
 
 static void group_by_rule(struct collating *g, struct query *q, size_t position, struct rule rule)
@@ -1142,19 +1220,16 @@ static void group_by_rule(struct collating *g, struct query *q, size_t position,
     struct expr      *wrapped = wrap(g, rule, expr_copy_deep(g->a, key));
     struct regrouping r = {g, key, expr_copy_deep(g->a, key)};
 
-    if (q->grouping != NULL)
-        refuse(g, "grouping sets");
-    replace(r.from_group, unwrap(g, wrapped));
-    for (size_t i = 0; i < q->target_count; i++) {
-        bool is_other_key = false;
-
-        for (size_t k = 0; k < q->group_count; k++)
-            is_other_key |= k != position && q->group[k] == (int)i;
-        if (!is_other_key)
-            regroup(&q->targets[i].expr, &r);
+    if (q->grouping != NULL) {
+        group_by_bytes(g, q, rule, key, NONDETERMINISTIC_FOR "grouping sets");
+    } else if (!walk_above_grouping(q, position, can_regroup, &r)) {
+        group_by_bytes(g, q, rule, key,
+                       NONDETERMINISTIC_FOR "a key of GROUP BY that a subquery uses");
+    } else {
+        replace(r.from_group, unwrap(g, wrapped));
+        (void)walk_above_grouping(q, position, regroup, &r);
+        q->group[position] = add_hidden(g, q, wrapped);
     }
-    regroup(&q->having, &r);
-    q->group[position] = add_hidden(g, q, wrapped);
 }
 
 static bool removes_duplicates(const struct set_op *op)

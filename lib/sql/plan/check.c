@@ -154,10 +154,12 @@ static enum walk_step count_volatile(struct expr **e, UNUSED int depth, void *co
     return WALK_INTO;
 }
 
-/* Collations put copies of a key of GROUP BY into the targets. These read the key, and call nothing. */
+/* Collations put copies of a key of GROUP BY above the grouping. These read the key, and call nothing. */
 static bool repeats_collated_key(const struct query *q, const struct expr *e)
 {
-    if (e->kind != EXPR_CALL || !function_collates(e->call.fn->oid))
+    if (e->kind == EXPR_CALL && e->call.fn->oid == FN_COLLATED_CHECK)
+        e = e->call.args[0];
+    else if (e->kind != EXPR_CALL || !function_collates(e->call.fn->oid))
         return false;
     for (size_t i = 0; i < q->group_count; i++)
         if (q->targets[q->group[i]].expr != e && expr_equal(q->targets[q->group[i]].expr, e))

@@ -11,7 +11,7 @@
  * compares: it holds the row as it was. A recipe is a record that says of each field what to do with
  * it, or with its elements: null is nothing, a text is '0' plus the flags and then a locale, and a
  * record is the recipe for a row within the row. A call whose recipe has no fields takes it from the
- * collations that the row carries. That needs the catalog, so bind/collate.c has these two functions. */
+ * collations that the row carries. That needs the catalog, so bind/collate.c has those functions. */
 #ifndef LINERA_SQL_FUNC_TEXT_COLLATED_H
 #define LINERA_SQL_FUNC_TEXT_COLLATED_H
 
@@ -31,6 +31,9 @@ enum {
     FN_COLLATED_FIELDS,                   /* back */
     FN_COLLATED_FIELDS_OF_EACH,           /* back, for each element */
     FN_COLLATED_KEY,                      /* the bytes of a `collated` that compare */
+    /* (row or rows, message, orders): the first argument, or 0A000 if bytes cannot tell its order or
+     * its equality. */
+    FN_COLLATED_CHECK,
 };
 
 /* Flags. */
