@@ -310,7 +310,7 @@ static status fill(struct piece *p, piece_tail_fn *tail, void *tail_arg, struct 
         return STATUS_OK;
     p->result->size = piece_size(p->w);
     /* Never inline: the receipt is stored under /system, where PURGE would not find its rows. */
-    TRY_RETURN(piece_finish(p->w, false, a, &receipt));
+    TRY_RETURN(piece_finish(p->w, a, &receipt));
     p->result->receipt = pb_bytes(receipt);
     metric_add(&m->bytes, p->result->size);
     metric_add(&m->pieces, 1);

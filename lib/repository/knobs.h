@@ -9,9 +9,7 @@
     /* The unit of compression and encryption. */                                                  \
     X(BACKUP_BLOCK_SIZE, 1 << 20, 512, 16 << 10)                                                   \
     /* The size at which a backup starts another object. */                                        \
-    X(BACKUP_FILE_SIZE, 8 << 20, 4 << 10, 64 << 10)                                                \
-    /* Less data is stored in the manifest instead of an object. */                                \
-    X(BACKUP_INLINE_SIZE_MAX, 64 << 10, 64, 4096)
+    X(BACKUP_FILE_SIZE, 8 << 20, 4 << 10, 64 << 10)
 
 REPOSITORY_KNOBS(KNOB_DECLARE)
 

@@ -61,8 +61,8 @@ status           piece_blame(status st, const struct block *b) MUST_CHECK;
 struct piece_writer *piece_writer_new_temp(struct env *env, struct env_file *temp,
                                            const struct seal_key *key);
 /* As piece_finish(), but the result is not sealed. */
-status MAY_YIELD     piece_describe(struct piece_writer *w, bool may_inline, struct arena *a,
-                                    slice *description) MUST_CHECK;
+status MAY_YIELD     piece_describe(struct piece_writer *w, struct arena *a, slice *description)
+    MUST_CHECK;
 
 /* ---- the entries of an extent ---- */
 

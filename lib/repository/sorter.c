@@ -134,7 +134,7 @@ static status make_run(struct sorter *s, unsigned level, bool is_in_file)
     w = piece_writer_new_temp(s->env, r.piece->temp, &s->key);
     TRY(st, piece_begin_section(w, &(struct link_section){.to = HLC_TS_MAX}), done);
     TRY(st, level == 0 ? write_buffer(s, w) : write_merged(s, w), done);
-    TRY(st, piece_describe(w, true, r.arena, &description), done);
+    TRY(st, piece_describe(w, r.arena, &description), done);
     TRY(st, piece_parse(s->env, description, r.arena, r.piece), done);
     push_run(s, r);
 done:

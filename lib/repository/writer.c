@@ -314,7 +314,7 @@ status piece_add(struct piece_writer *w, slice key, hlc_ts ts, bool is_tombstone
 
 /* ---- the end ---- */
 
-status piece_describe(struct piece_writer *w, bool may_inline, struct arena *a, slice *description)
+status piece_describe(struct piece_writer *w, struct arena *a, slice *description)
 {
     SCOPED(buf) struct buf b;
 
@@ -323,9 +323,7 @@ status piece_describe(struct piece_writer *w, bool may_inline, struct arena *a, 
     if (w->filling.size > 0)
         TRY_RETURN(end_block(w));
     TRY_RETURN(task_wait(&w->sealer));
-    may_inline = w->store == NULL || (may_inline && w->file_count == 0 &&
-                                      !KNOB_EXCEEDED(w->file.size, BACKUP_INLINE_SIZE_MAX));
-    if (w->file.size > 0 && !may_inline)
+    if (w->file.size > 0 && w->store != NULL)
         TRY_RETURN(end_file(w));
     TRY_RETURN(task_wait(&w->storer));
 
@@ -338,13 +336,13 @@ status piece_describe(struct piece_writer *w, bool may_inline, struct arena *a, 
     return arena_try_copy(a, buf_slice(&b), description);
 }
 
-status piece_finish(struct piece_writer *w, bool may_inline, struct arena *a, slice *receipt)
+status piece_finish(struct piece_writer *w, struct arena *a, slice *receipt)
 {
     SCOPED(arena) struct arena *scratch = arena_new(env_heap(w->env), NULL);
     struct seal_place           place = {.link = w->link, .piece = w->id, .number = SEAL_RECEIPT};
     slice                       description;
 
-    TRY_RETURN(piece_describe(w, may_inline, scratch, &description));
+    TRY_RETURN(piece_describe(w, scratch, &description));
     if (description.size > PIECE_DESCRIPTION_SIZE_MAX)
         return status_too_large("a receipt", description.size, PIECE_DESCRIPTION_SIZE_MAX);
     buf_reset(&w->file);

@@ -34,10 +34,8 @@ status MAY_YIELD piece_add(struct piece_writer *w, slice key, hlc_ts ts, bool is
 void             piece_cut_section(struct piece_writer *w, slice end);
 /* Bytes of keys and values so far. */
 uint64_t         piece_size(const struct piece_writer *w);
-/* Store what is left. *receipt, in `a`, describes the piece for link_finish(), and is small. With
- * `may_inline` little data stays in the receipt, and so in the manifest. */
-status MAY_YIELD piece_finish(struct piece_writer *w, bool may_inline, struct arena *a,
-                              slice *receipt) MUST_CHECK;
+/* Store what is left. *receipt, in `a`, describes the piece for link_finish(), and is small. */
+status MAY_YIELD piece_finish(struct piece_writer *w, struct arena *a, slice *receipt) MUST_CHECK;
 
 /* Check that the files of the receipts are there, and write the manifest. `extras` is the caller's
  * own, and is encrypted. If the link has a manifest already, that one stays and *header is its.

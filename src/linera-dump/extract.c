@@ -165,7 +165,7 @@ static status put_link(struct extraction *e, struct objstore *store)
     for (size_t i = 0; i < e->from.count; i++)
         if (e->from.descriptors[i].kind == OBJECT_TABLE)
             TRY_RETURN(put_table(e, e->from.descriptors[i].table));
-    TRY_RETURN(piece_finish(e->writer, false, a, &receipt));
+    TRY_RETURN(piece_finish(e->writer, a, &receipt));
     return link_finish(env, store, &header, &key, &receipt, 1, SLICE_EMPTY);
 }
 

@@ -71,7 +71,7 @@ status repo_try_link(struct repo *r, struct link_header h, const char *pairs)
     status               st = write_pairs(w, &h, pairs);
 
     if (st_ok(st))
-        st = piece_finish(w, h.kind == LINK_SEGMENT, r->arena, &receipt);
+        st = piece_finish(w, r->arena, &receipt);
     piece_writer_free(w);
     TRY_RETURN(st);
     h.cluster = MAX(h.cluster, 1);

@@ -30,8 +30,7 @@ void repo_run(uint64_t seed, void (*body)(struct repo *r));
 void repo_set_secret(struct repo *r, uint8_t fill);
 
 /* `pairs` is as "a=1 b=2", in order. A full backup has them as its image of ["a", "z"). Another link
- * has them as versions at its end, where "a=" is a tombstone. Cluster 0 means 1. Only segments are
- * inline. */
+ * has them as versions at its end, where "a=" is a tombstone. Cluster 0 means 1. */
 status repo_try_link(struct repo *r, struct link_header h, const char *pairs) MUST_CHECK;
 void   repo_link(struct repo *r, struct link_header h, const char *pairs);
 void   repo_full(struct repo *r, uint64_t id, uint64_t at, const char *pairs);

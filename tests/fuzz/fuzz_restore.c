@@ -259,7 +259,7 @@ static void write_changed(struct trial *t, struct env *env)
         must(piece_add(w, buf_slice(&key), 0, false, buf_slice(&value)));
         buf_set(&last, buf_slice(&key));
     }
-    must(piece_finish(w, true, a, &receipt));
+    must(piece_finish(w, a, &receipt));
     must(link_finish(env, store, &h, &no_key, &receipt, 1, buf_slice(&value)));
     piece_writer_free(w);
     objstore_close(store);

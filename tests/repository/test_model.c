@@ -60,8 +60,7 @@ static void make_history(struct model *m)
 
 static void end_piece(struct model *m)
 {
-    assert_st_ok(
-        piece_finish(m->writer, below(m, 2), m->r->arena, &m->receipts[m->receipt_count++]));
+    assert_st_ok(piece_finish(m->writer, m->r->arena, &m->receipts[m->receipt_count++]));
     piece_writer_free(m->writer);
     m->writer = NULL;
 }

@@ -249,7 +249,7 @@ static size_t finish(struct repo *r, struct piece_writer *w, struct link_header 
 {
     slice receipt;
 
-    assert_st_ok(piece_finish(w, false, r->arena, &receipt));
+    assert_st_ok(piece_finish(w, r->arena, &receipt));
     piece_writer_free(w);
     assert_st_ok(link_finish(r->env, r->store, h, &r->key, &receipt, 1, SLICE_EMPTY));
     return receipt.size;

@@ -153,11 +153,11 @@ REPO_TEST(segments)
     repo_segment(r, 0x13, 0x12, 2, now - 30, now - 20, "a=4");
     assert_int_equal(prune(r, false), 0);
     assert_string_equal(forget_id(r, 1), "2:not named");
-    assert_int_equal(prune(r, false), 3);
+    assert_int_equal(prune(r, false), 5);
     assert_string_equal(repo_read(r, (struct moment_request){0}), "a=4");
     assert_string_equal(forget_id(r, 2), "");
     assert_st_ok(env_sleep_us(r->env, UINT64_C(2) * DAY * 1000000));
-    assert_int_equal(prune(r, false), 2);
+    assert_int_equal(prune(r, false), 3);
     assert_null(repo_object(r, ""));
 }
 
