@@ -297,8 +297,8 @@ class Actions:
         def is_complete():
             done = self.cluster.admin("range", "check", *(["--table", f"{self.cluster.database}.public.{table}"] if table else []))
             reasons = {finding["what"] for finding in json.loads(done.stdout or "{}").get("findings", [])}
-            # A replica that catches up by a snapshot skips the entry at which all are compared.
-            if done.returncode != 0 and reasons != {"the replica is behind its leader"}:
+            # A replica that catches up by a snapshot skips the entry at which all are compared, and gossip takes a second to report a restart.
+            if done.returncode != 0 and not (reasons and reasons <= {"the replica is behind its leader", "the node is down"}):
                 raise Finding("range check fails", (done.stderr + done.stdout)[:1500])
             return done.returncode == 0
         wait_until("all replicas have caught up for the range check", is_complete)
