@@ -21,6 +21,11 @@ static inline bool list_empty(const struct list *l)
     return l->next == l;
 }
 
+/* A link may be a local variable that is removed before its function returns. gcc cannot see that. */
+#pragma GCC diagnostic push
+#if __GNUC__ >= 12
+#pragma GCC diagnostic ignored "-Wdangling-pointer"
+#endif
 static inline void list_insert_before(struct list *at, struct list *link)
 {
     link->prev = at->prev;
@@ -28,6 +33,7 @@ static inline void list_insert_before(struct list *at, struct list *link)
     at->prev->next = link;
     at->prev = link;
 }
+#pragma GCC diagnostic pop
 
 static inline void list_push_back(struct list *head, struct list *link)
 {
