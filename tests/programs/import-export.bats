@@ -16,7 +16,7 @@ tables() { q "select string_agg(relname, ' ' order by 1) from pg_class where rel
 
 @test "import makes the table of a spreadsheet's file, shows its types, and appends the second time" {
     printf 'Umsatz;;;\r\n\r\nNr;Straße;Preis;Tag\r\n007;"Am ""Hof""";1.234,50;31.01.2024\r\n8;;2;01.02.2024\r\n' |
-        iconv -t windows-1252 | gzip >Sales.CSV.gz
+        iconv -f utf-8 -t windows-1252 | gzip >Sales.CSV.gz
     dump import --dry-run Sales.CSV.gz
     [ "$output" = $'CREATE TABLE "sales" (\n    "Nr" text,\n    "Straße" text,\n    "Preis" numeric,\n    "Tag" date\n);' ]
     [ -z "$(tables)" ]
