@@ -5,6 +5,7 @@ load common
 load cluster
 
 plays() { # FILE ARGUMENT...
+    needs_postgres
     LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/sessions" "${@:2}" "$ROOT/tests/diff/$1" 3>&-
 }
 

@@ -4,6 +4,7 @@
 load common
 
 @test "large values stay whole when the store flushes and evicts during every yield" {
+    needs_postgres
     LINERA_BIN=${LINERA_BIN:-build/test/bin} run "$ROOT/tests/diff/yields" --rounds 0 large-values borrowed-names 3>&-
     echo "$output"
     [ "$status" -eq 0 ]
