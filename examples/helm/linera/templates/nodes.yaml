@@ -3,6 +3,7 @@
 {{- $backup := .Values.backup }}
 {{- $flags := toStrings .Values.flags }}
 {{- if and $backup.s3 (not $backup.secret) }}{{ fail "backup.s3 needs backup.secret" }}{{ end }}
+{{- if and $backup.secret (not $backup.s3) }}{{ fail "backup.secret needs backup.s3" }}{{ end }}
 {{- if $backup.s3 }}{{ $flags = concat $flags (list "--backup-to" $backup.s3 "--backup-credentials" "/backup-keys/credentials") }}{{ end }}
 {{- if $backup.claim }}{{ $flags = concat $flags (list "--backup-to" "/var/lib/linera-backups") }}{{ end }}
 {{- $join := .Values.join }}
