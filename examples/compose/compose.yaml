@@ -1,4 +1,5 @@
 # Three nodes with TLS on one machine, each labelled with a region. docs/deploy.md has the steps, and says what was never run.
+# A copy of this file also needs ../helm/linera/start-node.
 #
 #     docker compose up -d && docker compose run --rm sql
 name: linera
