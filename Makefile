@@ -109,7 +109,7 @@ REPLAY_BIN := $(FUZZ_SRC:tests/fuzz/%.c=$(OUT)/tests/fuzz/test_%)
 
 .PHONY: all programs tests help
 .DEFAULT_GOAL := all
-all: programs
+all: programs   ## build the programs in bin/ (the default)
 
 # Programs of the release build also stand in bin/, where users and tests look for them.
 programs: $(PROG_BIN) $(if $(filter release,$(BUILD)),$(PROGRAMS:%=bin/%))
@@ -139,7 +139,7 @@ $(GEN_HDR) $(GEN_SRC): | $(OUT)/libraries-checked
 $(OUT)/libraries-checked:
 	@$(CHECK_LIBRARIES)
 	@mkdir -p $(@D) && touch $@
-check-libraries:
+check-libraries: ## name the libraries that are missing or have an unsupported version
 	@$(CHECK_LIBRARIES)
 .PHONY: check-libraries
 
@@ -359,4 +359,4 @@ clean:          ## remove everything that was built
 	rm -rf build $(PROGRAMS:%=bin/%) linera_*.{deb,parts,sha256} linera-*.{tar.gz,sha256}
 
 help:           ## list the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:[^#]*##/\t/'
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F':[^#]*## ' '{ printf "%-16s %s\n", $$1, $$2 }'

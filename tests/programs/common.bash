@@ -116,7 +116,8 @@ needs_node_modules() {
     type node npm &>/dev/null || skip "Node.js or npm is not installed"
     cmp -s "$1/package-lock.json" "$1/node_modules/installed-lock.json" && return
     if ! errors=$(npm ci --prefix "$1" --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel error 2>&1); then
-        [[ ! $errors =~ code\ (ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT|ENOTCACHED) ]] || skip "npm cannot reach its registry"
+        [[ ! $errors =~ code\ (ENOTFOUND|EAI_AGAIN|ECONN|ENETUNREACH|ETIMEDOUT|ENOTCACHED|SELF_SIGNED_CERT|UNABLE_TO_) ]] ||
+            skip "npm cannot reach its registry"
         echo "$errors" >&2
         return 1
     fi

@@ -16,6 +16,14 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
     [ "$(grep -cP '^\d+\t\d+\t\./' report/files.tsv)" = 2 ]
 }
 
+@test "run-tests fails a unit program that exits with 0 before its last test" {
+    script test_whole 'echo "[==========] Running 1 test(s)."; echo "[       OK ] a"; echo "[==========] 1 test(s) run."'
+    script test_early 'echo "[==========] Running 2 test(s)."; echo "[       OK ] a"'
+    script test_silent true
+    LINERA_TEST_REPORT=report run -1 "$ROOT/scripts/run-tests" ./test_whole ./test_early ./test_silent
+    [ "$(<report/counts)" = '2 2 0' ]
+}
+
 @test ".ci/run ends with one line of counts, which includes the linters and a check that broke off" {
     install -D "$ROOT/.ci/run" .ci/run
     ci() { printf 'check:;@%s\nlint:;@%s\n' "$@" >Makefile && .ci/run; }
@@ -31,6 +39,15 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
     echo '#define PG_VERSION_NUM 130003' >pg_query.h
     run -2 make -s -C "$ROOT" OUT="$PWD/out" CFLAGS="-I$PWD" "$PWD/out/lib/base/crc32c.o"
     [[ $output == *'libpg_query is version 13'*'docs/development.md'* && ! -e out ]]
+}
+
+@test "a mistyped stage or compiler flag is named before anything runs" {
+    run -2 "$ROOT/scripts/check" release lint plantd
+    [[ $output == usage:*planted* ]]
+    run -2 "$ROOT/scripts/run-tests"
+    run -2 make -s -C "$ROOT" check-libraries CFLAGS=-Wbogus
+    [[ $output == *'empty program does not build'* && $output != *missing* ]]
+    make -s -C "$ROOT" check-libraries CFLAGS='-isystem "/no such/include"'
 }
 
 @test "without dpkg, deps succeeds if the libraries are present" {
