@@ -22,6 +22,8 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
     script test_silent true
     LINERA_TEST_REPORT=report run -1 "$ROOT/scripts/run-tests" ./test_whole ./test_early ./test_silent
     [ "$(<report/counts)" = '2 2 0' ]
+    LINERA_TEST=unknown LINERA_TEST_REPORT=report run -1 "$ROOT/scripts/run-tests" ./test_silent
+    [[ $output == *'no test has run'* ]]
 }
 
 @test ".ci/run ends with one line of counts, which includes the linters and a check that broke off" {
