@@ -19,7 +19,9 @@ install -D -m 755 /dev/stdin /etc/linera/refresh-s3-keys <<'END'
 #!/bin/bash
 set -euo pipefail
 keys=$(aws configure export-credentials --format process |
-    jq -er '"aws_access_key_id = \(.AccessKeyId)\naws_secret_access_key = \(.SecretAccessKey)\naws_session_token = \(.SessionToken)"')
+    jq -r 'select(.AccessKeyId and .SecretAccessKey and .SessionToken) |
+        "aws_access_key_id = \(.AccessKeyId)\naws_secret_access_key = \(.SecretAccessKey)\naws_session_token = \(.SessionToken)"')
+[ -n "$keys" ] || { echo "aws has printed no keys; /etc/linera/s3 is unchanged" >&2; exit 1; }
 printf '[default]\nregion = %s\n%s\n[retention]\n%s\n' "$1" "$keys" "$keys" | install -o linera -m 600 /dev/stdin /etc/linera/s3.new
 mv /etc/linera/s3.new /etc/linera/s3
 END

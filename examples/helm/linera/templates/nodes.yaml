@@ -1,7 +1,8 @@
 {{- $name := .Release.Name }}
 {{- $domain := printf "%s.svc.%s" .Release.Namespace .Values.clusterDomain }}
 {{- $backup := .Values.backup }}
-{{- $flags := toStrings .Values.flags }}
+{{- $flags := list }}
+{{- range .Values.flags }}{{ $flags = append $flags (ternary . (toJson .) (kindIs "string" .)) }}{{ end }}
 {{- if and $backup.s3 (not $backup.secret) }}{{ fail "backup.s3 needs backup.secret" }}{{ end }}
 {{- if and $backup.secret (not $backup.s3) }}{{ fail "backup.secret needs backup.s3" }}{{ end }}
 {{- if $backup.s3 }}{{ $flags = concat $flags (list "--backup-to" $backup.s3 "--backup-credentials" "/backup-keys/credentials") }}{{ end }}
