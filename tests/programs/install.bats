@@ -81,7 +81,8 @@ calls_of() {
 }
 
 @test "the unit may write backups, but neither waits for their directory nor takes it over" {
-    [ "$(grep '^[^#].*linera-backups' "$ROOT/examples/linera-node.service")" = ReadWritePaths=-/var/lib/linera-backups ]
+    # Both may fail. tests/install/systemd checks that the command changes only an unmounted mount point.
+    [ "$(grep '^[^#].*linera-backups' "$ROOT/examples/linera-node.service" | cut -d/ -f1 | xargs)" = 'ExecStartPre=-+ ReadWritePaths=-' ]
 }
 
 @test "an installation without recommended packages can verify an S3 server" {
