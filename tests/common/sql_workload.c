@@ -474,6 +474,16 @@ void sql_client_connect(struct sql_client *c)
     }
 }
 
+/* Pause after an error, so that a client does not spend all its transactions on one fault. A node
+ * whose clock has stepped back refuses statements for seconds. */
+static void back_off(struct env *env, struct sql_client *c)
+{
+    const char *sqlstate = c->pg != NULL ? pg_sqlstate(c->pg) : NULL;
+
+    if (sqlstate != NULL)
+        st_clear(env_sleep_us(env, below(c, strcmp(sqlstate, "55000") == 0 ? 500 * MS : 30 * MS)));
+}
+
 static void client_main(struct env *env, void *arg)
 {
     struct sql_client *c = arg;
@@ -492,9 +502,7 @@ static void client_main(struct env *env, void *arg)
             audit(c);
         else
             count(c);
-        /* Not all of it while the clock or the disk refuses. */
-        if (c->pg != NULL && pg_sqlstate(c->pg) != NULL)
-            st_clear(env_sleep_us(env, below(c, 30 * MS)));
+        back_off(env, c);
     }
     pg_close(c->pg);
     c->pg = NULL;
