@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/search.h"
 
 enum { RUN = 12 }; /* shorter runs are sorted by insertion */
 
@@ -100,19 +101,10 @@ status sort_yielding(struct arena *a, void *base, size_t count, size_t size,
 size_t sort_lower_bound(const void *base, size_t count, size_t size, const void *key,
                         sort_compare_fn *compare, void *ctx)
 {
-    size_t low = 0;
+    size_t at;
 
-    while (count > 0) {
-        size_t half = count / 2;
-
-        if (compare((const char *)base + (low + half) * size, key, ctx) < 0) {
-            low += half + 1;
-            count -= half + 1;
-        } else {
-            count = half;
-        }
-    }
-    return low;
+    LOWER_BOUND(at, count, compare((const char *)base + at * size, key, ctx) < 0);
+    return at;
 }
 
 int sort_compare_cstr(const void *a, const void *b, void *ctx)
