@@ -235,6 +235,30 @@ static void set_defaults(struct parsed *p)
                          }};
 }
 
+/* Fill in what the command line left open, and check the options against the workload. */
+static bool complete_options(struct parsed *p, const struct words *w)
+{
+    struct options *o = &p->options;
+
+    take_words(o, w);
+    if (w->certs != NULL)
+        setenv(CERTS_VARIABLE, w->certs, 1);
+    if (o->url == NULL) /* also for connections that specify their own host */
+        o->url = getenv("LINERA_URL");
+    if (p->demo && o->ranges == NOT_GIVEN)
+        o->ranges = DEMO_RANGES_DEFAULT;
+    tpch_defaults(p);
+    if (o->clients == NOT_GIVEN)
+        o->clients = CLIENTS_DEFAULT;
+    if (o->duration_us == NOT_GIVEN)
+        o->duration_us = DURATION_DEFAULT_US;
+    if (!take_scale(p, w->scale) || !own_numbers(p) || !own_words(p) || !accept(p))
+        return false;
+    if (o->procedures)
+        p->workload = &workload_tpcc_procedures;
+    return true;
+}
+
 bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
 {
     struct options         *o = &p->options;
@@ -342,25 +366,7 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
     if (!cli_parse(&cli, argc, argv, &positional, &count, exit))
         return false;
     *exit = CLI_USAGE;
-    if (!take_positional(p, positional, count))
-        return false;
-    take_words(o, &w);
-    if (w.certs != NULL)
-        setenv(CERTS_VARIABLE, w.certs, 1);
-    if (o->url == NULL) /* also for connections that specify their own host */
-        o->url = getenv("LINERA_URL");
-    if (p->demo && o->ranges == NOT_GIVEN)
-        o->ranges = DEMO_RANGES_DEFAULT;
-    tpch_defaults(p);
-    if (o->clients == NOT_GIVEN)
-        o->clients = CLIENTS_DEFAULT;
-    if (o->duration_us == NOT_GIVEN)
-        o->duration_us = DURATION_DEFAULT_US;
-    if (!take_scale(p, w.scale) || !own_numbers(p) || !own_words(p) || !accept(p))
-        return false;
-    if (o->procedures)
-        p->workload = &workload_tpcc_procedures;
-    return true;
+    return take_positional(p, positional, count) && complete_options(p, &w);
 }
 
 /* ---- JSON ---- */
