@@ -283,7 +283,7 @@ manual:         ## the manual, the design and the slides as web pages and PDF, i
 	@scripts/manual/build build/manual
 .PHONY: manual
 
-coverage:       ## line coverage of lib/ by a part of the tests; fails unless it is above 80 %
+coverage:       ## line coverage of lib/ by a part of the tests; fails unless it is above 85 %
 	@scripts/coverage
 
 FUZZ_BIN := $(FUZZ_SRC:tests/fuzz/%.c=build/fuzz/bin/%)
