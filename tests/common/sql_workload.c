@@ -53,6 +53,7 @@ static status refusal(struct sql_client *c, const char *sql)
         snprintf(w->unexpected, sizeof w->unexpected, "%s %s (%s)", sqlstate, pg_message(c->pg),
                  sql);
     w->conflicts += strcmp(sqlstate, "40001") == 0;
+    c->back_off_us = strcmp(sqlstate, "55000") == 0 ? 500 * MS : 30 * MS;
     return status_new(status_code_from_sqlstate(sqlstate), "%s", pg_message(c->pg));
 }
 
@@ -476,18 +477,18 @@ void sql_client_connect(struct sql_client *c)
 
 /* Pause after an error, so that a client does not spend all its transactions on one fault. A node
  * whose clock has stepped back refuses statements for seconds. */
-static void back_off(struct env *env, struct sql_client *c)
+static void back_off(struct sql_client *c)
 {
-    const char *sqlstate = c->pg != NULL ? pg_sqlstate(c->pg) : NULL;
-
-    if (sqlstate != NULL)
-        st_clear(env_sleep_us(env, below(c, strcmp(sqlstate, "55000") == 0 ? 500 * MS : 30 * MS)));
+    if (c->back_off_us != 0)
+        st_clear(env_sleep_us(c->env, below(c, c->back_off_us)));
+    c->back_off_us = 0;
 }
 
 static void client_main(struct env *env, void *arg)
 {
     struct sql_client *c = arg;
 
+    (void)env;
     for (; c->done < TXNS; c->done++) {
         uint64_t kind = below(c, 12);
 
@@ -502,7 +503,7 @@ static void client_main(struct env *env, void *arg)
             audit(c);
         else
             count(c);
-        back_off(env, c);
+        back_off(c);
     }
     pg_close(c->pg);
     c->pg = NULL;
@@ -632,6 +633,7 @@ void sql_audit_main(struct env *env, void *arg)
         st = look_at_all(&c);
         done = st_ok(st);
         end_list_txn(&c, st);
+        back_off(&c);
     }
     pg_close(c.pg);
     buf_deinit(&c.sql);

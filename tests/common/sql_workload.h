@@ -25,7 +25,8 @@ struct sql_client {
     size_t            txn;   /* in the history */
     const char       *level; /* of the running transaction */
     bool              committing;
-    uint64_t          counted, perhaps_counted; /* increments of the own counter */
+    uint64_t back_off_us; /* the longest pause before the next transaction; set by errors */
+    uint64_t counted, perhaps_counted; /* increments of the own counter */
 };
 
 struct sql_load {
