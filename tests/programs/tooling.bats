@@ -26,6 +26,12 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
     [[ $output == *'no test has run'* ]]
 }
 
+@test "run-tests fails a bats file without tests" {
+    echo '#!/usr/bin/env bats' >empty.bats
+    run -1 "$ROOT/scripts/run-tests" empty.bats
+    [[ $output == *'empty.bats has no test'* ]]
+}
+
 @test ".ci/run ends with one line of counts, which includes the linters and a check that broke off" {
     install -D "$ROOT/.ci/run" .ci/run
     ci() { printf 'check:;@%s\nlint:;@%s\n' "$@" >Makefile && .ci/run; }
