@@ -61,7 +61,7 @@ FN(xid_age)
         return STATUS_OK;
     return status_hint(
         status_new(ST_FEATURE_NOT_SUPPORTED, "age() of a row's xmin is not supported"),
-        "xmin is a checksum of the row. To find changed rows, use a change feed.");
+        "xmin is a checksum of the row. To find changed rows, use linera_changes().");
 }
 
 /* Null unless the client connected over TCP. */
