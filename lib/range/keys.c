@@ -17,7 +17,7 @@ size_t key_put_ordered_u64(void *p, uint64_t v)
     uint8_t *at = p;
     size_t   size = 0;
 
-    for (uint64_t rest = v; rest != 0; rest >>= 8)
+    while (size < sizeof v && v >> 8 * size != 0)
         size++;
     at[0] = (uint8_t)size;
     for (size_t i = size; i > 0; i--, v >>= 8)
