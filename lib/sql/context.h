@@ -30,6 +30,7 @@ struct sql_session;
 struct trigger_call; /* write/trigger.h */
 struct txn;
 struct undo_list; /* statement/undo.h */
+struct value_log; /* sql/value_log.h */
 
 enum date_order { DATE_ORDER_MDY, DATE_ORDER_DMY, DATE_ORDER_YMD };
 enum date_style { DATE_STYLE_ISO, DATE_STYLE_POSTGRES, DATE_STYLE_SQL, DATE_STYLE_GERMAN };
@@ -117,10 +118,11 @@ struct sql_context {
     uint32_t    process_id;       /* pg_backend_pid() */
     uint64_t    random_state[4];  /* random() and setseed() of this session */
     uint64_t    uuid_ticks;       /* of the last uuidv7() of this session, in 1/4096 ms */
+    struct value_log *values;     /* NULL: the transaction cannot be replayed */
     /* The statement had an effect that others can see and that no rollback undoes. */
-    bool        touched_outside;
-    bool        queried;      /* the transaction has begun to read or write */
-    uint32_t    planner_bugs; /* planted by tests: plan/rewrite/check.h */
+    bool              touched_outside;
+    bool              queried;      /* the transaction has begun to read or write */
+    uint32_t          planner_bugs; /* planted by tests: plan/rewrite/check.h */
 
     const struct routine_calls *routines;      /* NULL: user-defined functions are unavailable */
     const struct routine_host  *host;          /* NULL: routines can run only queries and DML */

@@ -9,6 +9,7 @@
 #include "sql/exec/prefetch.h"
 #include "sql/plan/recheck.h"
 #include "sql/table/partition_key.h"
+#include "sql/value_log.h"
 #include "txn/adaptive.h"
 #include "txn/exempt.h"
 #include "txn/nest.h"
@@ -238,6 +239,8 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
         TRY_RETURN(table_get_row_for(m != NULL ? m->table : o->tables[i], &keys->values[at].s,
                                      strength_of(l->strength), wait_of(l->wait), false, o->op.rows,
                                      m != NULL ? &m->row : &o->rows[i], &row));
+        if (row.found)
+            value_log_note_lock(o->op.x->c, PRIOR_EXPLICIT);
         if (m != NULL && row.found)
             row_to_ancestor(m->columns, l->layout->column_count, &m->row, &o->rows[i]);
         *take = row.found && !row.by_nested; /* by_nested: a called function replaced it */

@@ -9,6 +9,7 @@
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
 #include "sql/types/text/string.h"
+#include "sql/value_log.h"
 
 enum {
     INLINE_SIZE_MAX = 256 << 10, /* larger inputs are offloaded to a thread */
@@ -159,7 +160,7 @@ FN(pg_gen_salt)
         return status_new(ST_INVALID_PARAMETER_VALUE, "gen_salt: Unknown salt algorithm");
     if (rounds == 0 || methods[i].usual == 0)
         rounds = methods[i].usual;
-    env_random(call->context->env, random, sizeof random);
+    value_log_random(call->context, random, sizeof random);
     if (rounds < methods[i].min || rounds > methods[i].max ||
         crypt_gensalt_rn(methods[i].prefix, (unsigned long)rounds, random, sizeof random, salt,
                          sizeof salt) == NULL)
@@ -175,7 +176,7 @@ FN(pg_random_bytes)
     if (args[0].i < 1 || args[0].i > RANDOM_SIZE_MAX)
         return status_new(ST_EXTERNAL_ROUTINE, "Length not in range");
     TRY_RETURN(text_alloc(call, (size_t)args[0].i, &bytes));
-    env_random(call->context->env, bytes, (size_t)args[0].i);
+    value_log_random(call->context, bytes, (size_t)args[0].i);
     out->s = slice_make(bytes, (size_t)args[0].i);
     return STATUS_OK;
 }

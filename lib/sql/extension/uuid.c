@@ -2,8 +2,11 @@
 #include <openssl/evp.h>
 
 #include "env/env.h"
+#include "sql/func/datetime/datetime.h"
 #include "sql/func/implement.h"
+#include "sql/func/sysinfo/clock.h"
 #include "sql/func/text/text.h"
+#include "sql/value_log.h"
 
 static void set_version(uint8_t *uuid, unsigned version)
 {
@@ -36,9 +39,10 @@ NAME_SPACE(x500, 0x14)
 FN(uuid_generate_v1)
 {
     const uint64_t ticks_before_1970 = 122192928000000000u; /* of 100 ns, from 1582-10-15 */
-    uint64_t       ticks = env_wall_us(call->context->env) * 10 + ticks_before_1970;
+    uint64_t       ticks =
+        (uint64_t)(sql_clock_now(call->context) + UNIX_EPOCH_US) * 10 + ticks_before_1970;
 
-    env_random(call->context->env, out->uuid, sizeof out->uuid);
+    value_log_random(call->context, out->uuid, sizeof out->uuid);
     put_u32be(out->uuid, (uint32_t)ticks);
     put_u16be(out->uuid + 4, (uint16_t)(ticks >> 32));
     put_u16be(out->uuid + 6, (uint16_t)(ticks >> 48));

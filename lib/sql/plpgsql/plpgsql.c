@@ -99,13 +99,27 @@ static status init_arguments(struct pl_run *r)
 
 /* ---- the call ---- */
 
-static status run_body(struct pl_run *r)
+/* A procedure commits its last transaction itself, because only it can retry that one. */
+static status run_block(struct pl_run *r)
 {
-    pl_set_found(r, false);
-    TRY_RETURN(init_arguments(r));
     TRY_RETURN(pl_run_statements(r, r->program->block));
     r->statement = NULL;
-    return r->flow == FLOW_RETURN ? STATUS_OK : pl_return_at_end(r);
+    if (r->flow != FLOW_RETURN)
+        TRY_RETURN(pl_return_at_end(r));
+    return UNLIKELY(r->checkpoint != NULL) && r->f->outer == NULL && txn_has_writes(r->f->c->txn)
+               ? nested_commit(r->f, false)
+               : STATUS_OK;
+}
+
+static status run_body(struct pl_run *r)
+{
+    status st;
+
+    pl_set_found(r, false);
+    TRY_RETURN(init_arguments(r));
+    while (!st_ok(st = run_block(r)))
+        TRY_RETURN(pl_checkpoint_restore(r, st));
+    return STATUS_OK;
 }
 
 static status call(struct frame *f)
@@ -127,6 +141,7 @@ static status call(struct frame *f)
     st = run_body(&r);
     if (!st_ok(st))
         st = status_add_context(st, "%s", describe(&r, scratch));
+    pl_checkpoint_free(&r);
     pl_cells_free(&r);
     f->c->trigger = outer;
     f->describe = NULL;

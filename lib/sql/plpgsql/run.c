@@ -16,6 +16,8 @@ status pl_run_statements(struct pl_run *r, const struct pl_statement *s)
 #undef X
     };
 
+    if (UNLIKELY(r->is_resuming))
+        s = pl_checkpoint_skip(r, s);
     for (; s != NULL && r->flow == FLOW_NEXT; s = s->next) {
         r->statement = s;
         r->steps++;
@@ -123,7 +125,7 @@ status pl_run_block(struct pl_run *r, const struct pl_statement *s)
 {
     TRY_RETURN(sql_check_stack(r->f->c));
     for (int i = s->block.first_variable; i < s->block.end_variable; i++) {
-        if (!r->program->variables[i].is_argument)
+        if (!r->program->variables[i].is_argument && !r->is_resuming)
             TRY_RETURN(declare(r, i));
     }
     r->declaring = NULL;
@@ -135,7 +137,9 @@ status pl_run_block(struct pl_run *r, const struct pl_statement *s)
 
 status pl_run_end(struct pl_run *r, const struct pl_statement *s)
 {
-    return s->kind == PL_COMMIT ? nested_commit(r->f, s->chains) : nested_rollback(r->f, s->chains);
+    TRY_RETURN(s->kind == PL_COMMIT ? nested_commit(r->f, s->chains)
+                                    : nested_rollback(r->f, s->chains));
+    return pl_checkpoint_save(r);
 }
 
 /* ---- branches ---- */
@@ -143,7 +147,7 @@ status pl_run_end(struct pl_run *r, const struct pl_statement *s)
 status pl_run_choice(struct pl_run *r, const struct pl_statement *s)
 {
     TRY_RETURN(sql_check_stack(r->f->c));
-    if (s->value != NULL) {
+    if (s->value != NULL && !r->is_resuming) {
         struct value operand;
 
         TRY_RETURN(pl_value(r, s->value, &operand));
@@ -152,7 +156,9 @@ status pl_run_choice(struct pl_run *r, const struct pl_statement *s)
     for (const struct pl_branch *b = s->choice.branches; b != NULL; b = b->next) {
         bool holds = true;
 
-        if (b->condition != NULL)
+        if (UNLIKELY(r->is_resuming))
+            holds = pl_checkpoint_find(r, b->body) != NULL;
+        else if (b->condition != NULL)
             TRY_RETURN(pl_holds(r, b->condition, &holds));
         if (holds)
             return pl_run_statements(r, b->body);
@@ -195,7 +201,7 @@ status pl_run_loop(struct pl_run *r, const struct pl_statement *s)
 {
     TRY_RETURN(sql_check_stack(r->f->c));
     for (bool again = true; again;) {
-        if (s->value != NULL)
+        if (s->value != NULL && !r->is_resuming)
             TRY_RETURN(pl_holds(r, s->value, &again));
         if (again)
             TRY_RETURN(pl_run_round(r, s, &again));
@@ -213,27 +219,45 @@ static status bound_of(struct pl_run *r, struct pl_sql *sql, const char *what, i
                   : STATUS_OK;
 }
 
-status pl_run_for_integer(struct pl_run *r, const struct pl_statement *s)
+static status find_bounds(struct pl_run *r, const struct pl_statement *s, struct pl_loop *l)
 {
-    int64_t at, to, step = 1;
-    bool    again = true, found = false;
-
-    TRY_RETURN(sql_check_stack(r->f->c));
-    TRY_RETURN(bound_of(r, s->range.from, "lower bound", &at));
-    TRY_RETURN(bound_of(r, s->range.to, "upper bound", &to));
+    l->step = 1;
+    TRY_RETURN(bound_of(r, s->range.from, "lower bound", &l->at));
+    TRY_RETURN(bound_of(r, s->range.to, "upper bound", &l->to));
     if (s->range.step != NULL)
-        TRY_RETURN(bound_of(r, s->range.step, "BY value", &step));
-    if (step <= 0)
-        return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "BY value of FOR loop must be greater than zero");
-    for (; again && (s->range.is_reverse ? at >= to : at <= to);
-         at += s->range.is_reverse ? -step : step) {
+        TRY_RETURN(bound_of(r, s->range.step, "BY value", &l->step));
+    return l->step > 0 ? STATUS_OK
+                       : status_new(ST_INVALID_PARAMETER_VALUE,
+                                    "BY value of FOR loop must be greater than zero");
+}
+
+static status run_integers(struct pl_run *r, const struct pl_statement *s, struct pl_loop *l)
+{
+    bool again = true, found = false;
+
+    if (!r->is_resuming)
+        TRY_RETURN(find_bounds(r, s, l));
+    for (; again && (s->range.is_reverse ? l->at >= l->to : l->at <= l->to);
+         l->at += s->range.is_reverse ? -l->step : l->step) {
         found = true;
-        pl_set_ref(r, s->range.counter, (datum){.i = at}, false);
+        if (LIKELY(!r->is_resuming))
+            pl_set_ref(r, s->range.counter, (datum){.i = l->at}, false);
         TRY_RETURN(pl_run_round(r, s, &again));
     }
     pl_set_found(r, found);
     return STATUS_OK;
+}
+
+status pl_run_for_integer(struct pl_run *r, const struct pl_statement *s)
+{
+    struct pl_loop l;
+    status         st;
+
+    TRY_RETURN(sql_check_stack(r->f->c));
+    pl_loop_enter(r, s, &l);
+    st = run_integers(r, s, &l);
+    r->loop = l.outer;
+    return st;
 }
 
 /* ---- FOREACH ---- */
@@ -290,48 +314,78 @@ static status assign_element(struct pl_run *r, const struct pl_targets *to, stru
     return pl_assign_row(r, to, NULL, fields, count);
 }
 
-static status run_elements(struct pl_run *r, const struct pl_statement *s, struct value array,
+static status next_element(struct pl_run *r, const struct pl_statement *s, struct value array,
+                           struct array_view *view, struct value *out)
+{
+    *out = (struct value){.type = view->element->oid, .typmod = array.typmod};
+    if (s->slice_dimensions > 0) {
+        out->type = array.type;
+        return next_slice(r, view, s->slice_dimensions, &out->datum.s);
+    }
+    return array_next(view, &out->datum, &out->null)
+               ? STATUS_OK
+               : status_new(ST_CORRUPT, "a stored array is damaged");
+}
+
+static status run_elements(struct pl_run *r, const struct pl_statement *s, struct pl_loop *l,
                            const struct row_layouts *layouts)
 {
     uint64_t          version = catalog_version(r->f->c->catalog);
     struct array_view view;
+    struct value      v;
 
-    TRY_RETURN(array_open(array.datum.s, &view));
+    TRY_RETURN(array_open(l->array.datum.s, &view));
     TRY_RETURN(check_foreach(r, s, &view));
-    for (bool again = true; again && view.left > 0;) {
-        struct value v = {.type = view.element->oid, .typmod = array.typmod};
-
-        if (s->slice_dimensions > 0) {
-            v.type = array.type;
-            TRY_RETURN(next_slice(r, &view, s->slice_dimensions, &v.datum.s));
-        } else if (!array_next(&view, &v.datum, &v.null)) {
-            return status_new(ST_CORRUPT, "a stored array is damaged");
-        }
-        if (layouts != NULL && version != catalog_version(r->f->c->catalog))
+    for (int64_t i = 0; i < l->at; i++) { /* rounds before the checkpoint */
+        arena_reset(r->scratch);
+        TRY_RETURN(next_element(r, s, l->array, &view, &v));
+    }
+    for (bool again = true; again && view.left > 0; l->at++) {
+        TRY_RETURN(next_element(r, s, l->array, &view, &v));
+        l->is_fixed = layouts != NULL && version != catalog_version(r->f->c->catalog);
+        if (l->is_fixed)
             TRY_RETURN(row_layouts_convert(r->f, r->scratch, layouts, false, &v));
-        TRY_RETURN(assign_element(r, &s->into, v));
+        if (!r->is_resuming)
+            TRY_RETURN(assign_element(r, &s->into, v));
         TRY_RETURN(pl_run_round(r, s, &again));
     }
     pl_set_found(r, view.count > 0);
     return STATUS_OK;
 }
 
-status pl_run_foreach(struct pl_run *r, const struct pl_statement *s)
+static status find_array(struct pl_run *r, const struct pl_statement *s, struct value *out)
 {
-    SCOPED(arena) struct arena *a = arena_new(arena_heap(r->scratch), arena_account(r->scratch));
-    struct value                array;
-    const struct row_layouts   *layouts = NULL;
-
-    TRY_RETURN(sql_check_stack(r->f->c));
-    TRY_RETURN(pl_value(r, s->value, &array));
-    if (array.null)
+    TRY_RETURN(pl_value(r, s->value, out));
+    if (out->null)
         return status_new(ST_NULL_NOT_ALLOWED, "FOREACH expression must not be null");
-    array.type = type_base_oid(array.type);
-    if (type_element_oid(array.type) == 0)
+    out->type = type_base_oid(out->type);
+    if (type_element_oid(out->type) == 0)
         return status_new(ST_DATATYPE_MISMATCH,
                           "FOREACH expression must yield an array, not type %s",
-                          catalog_type_format(r->f->c->catalog, a, array.type, -1));
-    TRY_RETURN(arena_try_copy(a, array.datum.s, &array.datum.s));
-    TRY_RETURN(row_layouts_add(r->f->c, a, array, &layouts));
-    return run_elements(r, s, array, layouts);
+                          catalog_type_format(r->f->c->catalog, r->scratch, out->type, -1));
+    return STATUS_OK;
+}
+
+static status run_array(struct pl_run *r, const struct pl_statement *s, struct pl_loop *l)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(r->scratch), arena_account(r->scratch));
+    const struct row_layouts   *layouts = NULL;
+
+    if (!r->is_resuming)
+        TRY_RETURN(find_array(r, s, &l->array));
+    TRY_RETURN(arena_try_copy(a, l->array.datum.s, &l->array.datum.s));
+    TRY_RETURN(row_layouts_add(r->f->c, a, l->array, &layouts));
+    return run_elements(r, s, l, layouts);
+}
+
+status pl_run_foreach(struct pl_run *r, const struct pl_statement *s)
+{
+    struct pl_loop l;
+    status         st;
+
+    TRY_RETURN(sql_check_stack(r->f->c));
+    pl_loop_enter(r, s, &l);
+    st = run_array(r, s, &l);
+    r->loop = l.outer;
+    return st;
 }

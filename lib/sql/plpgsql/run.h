@@ -39,6 +39,18 @@ struct pl_caught {
 /* Why statements are being skipped. */
 enum pl_flow { FLOW_NEXT, FLOW_EXIT, FLOW_CONTINUE, FLOW_RETURN };
 
+/* A running FOR or FOREACH loop, as far as a checkpoint must save it. */
+struct pl_loop {
+    struct pl_loop            *outer;
+    const struct pl_statement *statement;
+    int64_t                    at, to, step; /* over integers; FOREACH counts its rounds in `at` */
+    struct nested_loop        *rows;         /* over a query ... */
+    size_t                     unread;       /* ... rows of its current batch */
+    uint64_t                   position;     /* ... in a checkpoint: of its next row */
+    struct value               array;        /* FOREACH */
+    bool                       is_fixed;     /* it cannot be resumed */
+};
+
 struct pl_run {
     struct frame              *f;
     struct pl_program         *program;
@@ -55,9 +67,13 @@ struct pl_run {
     struct arena              *layouts_arena; /* NULL: they are in the frame's arena */
     struct arena              *history_arena; /* of all cells; may be NULL */
     uint64_t                   steps;         /* counts statements and declarations */
-    uint64_t      layout_version;             /* their catalog version plus 1; 0: none can change */
-    bool          knows_checks;               /* the next two are read from the settings */
-    enum pl_check too_many_rows, uneven_rows;
+    uint64_t              layout_version;     /* their catalog version plus 1; 0: none can change */
+    bool                  knows_checks;       /* the next two are read from the settings */
+    enum pl_check         too_many_rows, uneven_rows;
+    struct pl_loop       *loop;         /* the innermost one */
+    struct pl_checkpoint *checkpoint;   /* NULL: the transaction cannot be retried from here */
+    bool                  is_resuming;  /* statements are skipped up to the checkpoint */
+    bool                  is_too_large; /* for checkpoints */
 };
 
 typedef status pl_run_fn(struct pl_run *r, const struct pl_statement *s);
@@ -71,6 +87,22 @@ PL_STATEMENTS(X)
 status pl_run_statements(struct pl_run *r, const struct pl_statement *first) MUST_CHECK;
 /* Run the body of a loop once. *again: the loop continues. */
 status pl_run_round(struct pl_run *r, const struct pl_statement *loop, bool *again) MUST_CHECK;
+
+/* ---- checkpoint.c: retrying a transaction that COMMIT or ROLLBACK has begun ---- */
+
+/* Save the state after the running statement, which has begun a transaction. */
+status                     pl_checkpoint_save(struct pl_run *r) MUST_CHECK;
+void                       pl_checkpoint_free(struct pl_run *r);
+/* The body has failed with `st`, of which this takes ownership. OK: the transaction and the
+ * variables are back at the checkpoint, and is_resuming is set, so run the body again. */
+status                     pl_checkpoint_restore(struct pl_run *r, status st) MUST_CHECK;
+/* While resuming: the statement of this list that contains the checkpoint, or NULL. */
+const struct pl_statement *pl_checkpoint_find(const struct pl_run       *r,
+                                              const struct pl_statement *list);
+/* While resuming: the statement of this list that runs first. Ends resuming at the checkpoint. */
+const struct pl_statement *pl_checkpoint_skip(struct pl_run *r, const struct pl_statement *list);
+/* Make `l` the innermost loop, with its saved state if resuming. The caller restores r->loop. */
+void pl_loop_enter(struct pl_run *r, const struct pl_statement *s, struct pl_loop *l);
 
 /* ---- variables.c ---- */
 
@@ -95,6 +127,10 @@ status pl_assign_row(struct pl_run *r, const struct pl_targets *to,
 status pl_set_field_refs(struct pl_run *r, const struct pl_targets *to, const void *source_loop,
                          const struct result_column *columns, const struct batch *b, size_t at,
                          size_t count) MUST_CHECK;
+/* Whether the variable's current value is a slice. */
+bool   pl_has_slice(const struct pl_run *r, int variable);
+/* Set the variable to a copy of a value that it has had, without conversions or checks. */
+status pl_restore(struct pl_run *r, int variable, struct value v) MUST_CHECK;
 /* Bring cell.value up to date. */
 status pl_pack(struct pl_run *r, int variable) MUST_CHECK;
 /* After a statement that may have altered row types: convert the rows in all variables to the new

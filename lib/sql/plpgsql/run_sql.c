@@ -269,6 +269,7 @@ static status run_batch(struct pl_run *r, const struct pl_statement *s, struct n
         st = nested_loop_follow_types(loop, b, batch_live_row(b, i));
         if (st_ok(st))
             st = pl_set_field_refs(r, &s->into, loop, columns, b, batch_live_row(b, i), count);
+        r->loop->unread = batch_live_count(b) - i - 1;
         if (st_ok(st))
             st = pl_run_round(r, s, again);
     }
@@ -283,10 +284,12 @@ static status run_rows(struct pl_run *r, const struct pl_statement *s, struct ne
 {
     size_t                      count;
     const struct result_column *columns = nested_loop_columns(loop, &count);
-    bool                        again = true, found = false;
+    bool                        again = true, found = r->is_resuming;
 
     r->cells[s->into.places->variable].source_loop =
         NULL; /* an earlier loop may have had its address */
+    if (r->is_resuming)
+        TRY_RETURN(pl_run_round(r, s, &again));
     while (again) {
         const struct batch *b;
         status              st = nested_loop_next(loop, &b);
@@ -301,19 +304,33 @@ static status run_rows(struct pl_run *r, const struct pl_statement *s, struct ne
     return found ? STATUS_OK : pl_assign_row(r, &s->into, columns, NULL, count);
 }
 
-status pl_run_for_query(struct pl_run *r, const struct pl_statement *s)
+static status open_rows(struct pl_run *r, const struct pl_statement *s, struct pl_loop *l)
 {
-    struct nested_loop *loop = NULL;
-    struct pl_ready     ready;
-    status              st;
+    struct pl_ready ready;
+    status          st;
 
-    TRY_RETURN(sql_check_stack(r->f->c));
+    if (r->is_resuming) {
+        nested_loop_seek(nested_loop_ref(l->rows), l->position);
+        return STATUS_OK;
+    }
     st = pl_ready_begin(r, &s->query, &ready);
     if (st_ok(st))
-        st = nested_loop_open(r->f, ready.nested, &loop);
+        st = nested_loop_open(r->f, ready.nested, &l->rows);
     pl_ready_end(&ready);
+    return st;
+}
+
+status pl_run_for_query(struct pl_run *r, const struct pl_statement *s)
+{
+    struct pl_loop l;
+    status         st;
+
+    TRY_RETURN(sql_check_stack(r->f->c));
+    pl_loop_enter(r, s, &l);
+    st = open_rows(r, s, &l);
     if (st_ok(st))
-        st = run_rows(r, s, loop);
-    nested_loop_close(loop);
+        st = run_rows(r, s, l.rows);
+    nested_loop_close(l.rows);
+    r->loop = l.outer;
     return st;
 }

@@ -163,6 +163,26 @@ static status store(struct pl_run *r, int variable, struct value v)
     return st_ok(st) && type_may_hold_rows(cell->value.type) ? note_layouts(r, variable) : st;
 }
 
+bool pl_has_slice(const struct pl_run *r, int variable)
+{
+    const struct pl_variable *declared = &r->program->variables[variable];
+    const struct value       *v = &r->cells[variable].value;
+
+    return !v->null && (declared->type != 0 ? declared->is_slice
+                                            : type_by_oid(v->type)->datum_kind == DATUM_SLICE);
+}
+
+status pl_restore(struct pl_run *r, int variable, struct value v)
+{
+    struct pl_cell *cell = &r->cells[variable];
+
+    cell->value = v;
+    cell->fields.is_current = cell->is_stale = false;
+    cell->source_loop = NULL;
+    pl_array_forget(cell);
+    return pl_has_slice(r, variable) ? copy_bytes(r, cell, v.datum.s) : STATUS_OK;
+}
+
 /* If memory runs out, the value is lost. */
 status pl_pack(struct pl_run *r, int variable)
 {

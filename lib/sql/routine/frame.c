@@ -12,6 +12,7 @@
 #include "sql/types/text/keywords.h"
 #include "sql/types/datetime/timezone.h"
 #include "sql/types/user.h"
+#include "sql/value_log.h"
 #include "sql/write/trigger.h"
 #include "sql/write/trigger_batch.h"
 
@@ -377,6 +378,17 @@ status nested_rollback(struct frame *f, bool chain)
     return end_transaction(f, false, chain);
 }
 
+uint64_t nested_transaction_number(const struct frame *f)
+{
+    return f->c->host->transaction_number(f->c);
+}
+
+status nested_restart(struct frame *f, uint64_t number, status st)
+{
+    ASSERT(number != 0);
+    return number == nested_transaction_number(f) ? f->c->host->restart_transaction(f->c, st) : st;
+}
+
 /* ---- running ---- */
 
 /* By position among all arguments. */
@@ -507,9 +519,12 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     c->maintenance = (struct maintenance){0};
     c->variables = NULL;
     c->trigger = call->trigger != NULL ? call->trigger : c->trigger;
+    uint32_t caller = value_log_set_routine(c, r->oid);
+
     st = sql_maybe_yield(c);
     if (st_ok(st))
         st = run_body(&f, call, &outside);
+    (void)value_log_set_routine(c, caller);
     c->frame = f.outer;
     c->routine_state->batch = batch;
     c->maintenance = outside.maintenance;

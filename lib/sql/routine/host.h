@@ -39,6 +39,10 @@ struct routine_host {
     void (*MAY_YIELD note_caught)(struct sql_context *c, status st);
     /* Commit or roll back, and begin the next transaction. */
     status (*end_transaction)(struct sql_context *c, bool commits, bool chain);
+    /* How many transactions the client's statement has ended. */
+    uint64_t (*transaction_number)(struct sql_context *c);
+    /* For a transaction after the first. See nested_restart(). */
+    status (*restart_transaction)(struct sql_context *c, status st);
 };
 
 /* The members of struct routine_calls, except `language`. */

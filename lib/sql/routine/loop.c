@@ -2,6 +2,7 @@
  * completion and has its rows materialized, and so does a query whose transaction is about to
  * end. */
 #include "sql/exec/cursor_rows.h"
+#include "base/assert.h"
 #include "sql/routine/internal.h"
 #include "sql/routine/row_layouts.h"
 
@@ -11,6 +12,7 @@ struct nested_loop {
     struct arena             *arena;     /* contains this struct */
     struct nested            *statement; /* an owned reference */
     size_t                    mark_count;
+    int                       references;
     struct result_column     *columns;
     size_t                    column_count;
     struct runner             runner;
@@ -34,7 +36,7 @@ void nested_loop_close(struct nested_loop *l)
 {
     struct nested_loop **link;
 
-    if (l == NULL)
+    if (l == NULL || --l->references > 0)
         return;
     for (link = &l->frame->private->loops; *link != l;)
         link = &(*link)->next;
@@ -113,6 +115,7 @@ status nested_loop_open(struct frame *f, struct nested *n, struct nested_loop **
                               .frame = f,
                               .arena = a,
                               .statement = n,
+                              .references = 1,
                               .mark_count = f->private->mark_count};
     n->references++;
     f->private->loops = l;
@@ -203,13 +206,33 @@ status nested_loop_follow_types(struct nested_loop *l, const struct batch *b, si
     return STATUS_OK;
 }
 
+struct nested_loop *nested_loop_ref(struct nested_loop *l)
+{
+    l->references++;
+    return l;
+}
+
+uint64_t nested_loop_tell(const struct nested_loop *l, size_t unread)
+{
+    ASSERT(!l->has_runner && unread <= l->position);
+    return l->position - unread;
+}
+
+void nested_loop_seek(struct nested_loop *l, uint64_t position)
+{
+    ASSERT(!l->has_runner && position <= l->row_count);
+    l->position = position;
+}
+
+/* The current batch is stored too, so that the loop can return to its rows. */
 static status hold(struct nested_loop *l)
 {
     const struct batch *b;
-    status              st;
+    status              st = l->batch.rows > 0 ? keep_rows(l, &l->batch) : STATUS_OK;
 
-    while (st_ok(st = execution_next(l->runner.execution, 0, &b)) && st_ok(st = keep_rows(l, b))) {
-    }
+    l->position = l->row_count;
+    while (st_ok(st) && st_ok(st = execution_next(l->runner.execution, 0, &b)))
+        st = keep_rows(l, b);
     stop(l);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }

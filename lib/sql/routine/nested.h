@@ -128,8 +128,14 @@ status nested_loop_next(struct nested_loop *l, const struct batch **out) MUST_CH
 /* Call once before using row `at` of that batch. Converts it if row types have changed since the
  * loop was opened. */
 status nested_loop_follow_types(struct nested_loop *l, const struct batch *b, size_t at) MUST_CHECK;
+/* For a loop that has survived the end of a transaction: the position of its next row, if the last
+ * `unread` rows of the current batch are still to come; and a return to that position. */
+uint64_t            nested_loop_tell(const struct nested_loop *l, size_t unread);
+void                nested_loop_seek(struct nested_loop *l, uint64_t position);
+/* Add a reference, which nested_loop_close() drops. Returns `l`. */
+struct nested_loop *nested_loop_ref(struct nested_loop *l);
 /* Accepts NULL. Close a loop before rolling back to an older mark. */
-void   nested_loop_close(struct nested_loop *l);
+void                nested_loop_close(struct nested_loop *l);
 
 /* ---- cursors: those of the session, which the client can use by name too ---- */
 
@@ -161,7 +167,13 @@ bool   nested_may_catch(status st);
 
 /* End the transaction and begin another. Fails with 2D000 unless the call stack has only CALL and
  * DO, outside a transaction block and any subtransaction. Committed work is never retried. */
-status nested_commit(struct frame *f, bool chain) MUST_CHECK;
-status nested_rollback(struct frame *f, bool chain) MUST_CHECK;
+status   nested_commit(struct frame *f, bool chain) MUST_CHECK;
+status   nested_rollback(struct frame *f, bool chain) MUST_CHECK;
+/* After one of these two: the number of the new transaction, from 1. */
+uint64_t nested_transaction_number(const struct frame *f);
+/* The transaction with this number has failed with `st`, of which this takes ownership. The caller
+ * has closed all loops and marks that it has opened since. OK: it has been rolled back and begun
+ * again, so the caller repeats its work. Otherwise returns the error for the client. */
+status   nested_restart(struct frame *f, uint64_t number, status st) MUST_CHECK;
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "sql/catalog/internal.h"
 #include "sql/sequence/session_values.h"
+#include "sql/value_log.h"
 
 enum {
     LOG_MAX = 16384, /* entries; more than the rows of a full queue of deferred locks need */
@@ -334,13 +335,14 @@ static struct guess *guess_of(const struct sequence_session *s, uint32_t oid)
 static void rewind_first(struct sequence_session *s, const struct logged_calls *e, struct taken *t)
 {
     s->last_oid = e->last_oid_before;
+    value_log_rewind(s->values, t->storage_id, 1);
     if (e->source == VALUE_CACHED) {
         t->current = e->before.current;
         return;
     }
     if (e->source == VALUE_DRAWN) {
         add_spare(s, t, run_of(t, t->current));
-    } else {
+    } else if (e->source == VALUE_GUESSED) {
         struct guess *g = guess_of(s, e->oid);
 
         if (--g->takes == 0)
@@ -361,6 +363,7 @@ void sequence_rewind(struct sequence_session *s, uint64_t position)
 
         s->version++;
         t->current = stepped_back(&t->definition, t->current, cached);
+        value_log_rewind(s->values, t->storage_id, cached);
         e->count -= cached;
         s->calls -= cached;
         if (s->calls == position)
@@ -413,6 +416,7 @@ bool guess_take(struct sequence_session *s, const struct table_desc *d, struct s
         (g != NULL && g->takes == SEQUENCE_TAKES_MAX) ||
         !sequence_take(&d->sequence, &(struct sequence_position){t->last, true}, out))
         return false;
+    out->origin.sets = t->origin.sets;
     if (g == NULL) {
         HEAP_GROW(s->heap, s->guesses, s->guess_count, s->guess_capacity);
         g = &s->guesses[s->guess_count++];

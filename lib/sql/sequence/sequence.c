@@ -9,6 +9,7 @@
 #include "sql/facts.h"
 #include "sql/func/function.h"
 #include "sql/sequence/session_values.h"
+#include "sql/value_log.h"
 #include "txn/speculate.h"
 
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
@@ -219,25 +220,52 @@ static status draw(struct sql_context *c, const struct table_desc *d, struct seq
     return STATUS_OK;
 }
 
+/* The value that this call had before a replay; out->count is 0 if there is none. RESTART gives a
+ * sequence new storage, and so a new source. After setval(), others may draw the value again. */
+static status find_logged(struct sql_context *c, const struct table_desc *d,
+                          struct sequence_run *out)
+{
+    bool                       is_first;
+    const struct logged_value *v = value_log_take(c, d->storage_id, &is_first);
+    uint32_t                   sets;
+
+    if (LIKELY(v == NULL))
+        return STATUS_OK;
+    *out = (struct sequence_run){(int64_t)v->bits, (int64_t)v->bits, 1, {.sets = v->epoch}};
+    if (!is_first)
+        return STATUS_OK;
+    status st = txn_refuse_attempt(c->txn);
+
+    if (st_ok(st))
+        st = sequence_ask_sets(catalog_view_catalog(c->catalog), d, &sets);
+    if (!st_ok(st) || sets != out->origin.sets) {
+        value_log_close(c, d->storage_id);
+        out->count = 0;
+    }
+    return st;
+}
+
 static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t *out)
 {
     struct sequence_session *s = c->sequences;
     const struct table_desc *d;
     struct taken            *t;
+    struct sequence_run      run = {0};
 
     TRY_RETURN(find_sequence(c, oid, any, &d));
     TRY_RETURN(refuse_read_only(c, d, "nextval"));
+    TRY_RETURN(find_logged(c, d, &run));
     t = umap_get(&s->taken, oid);
-    if (t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
+    if (run.count == 0 && t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
         sequence_steps_alike(&t->definition, &d->sequence)) {
         log_call(s, oid, t, VALUE_CACHED);
         t->current += d->sequence.increment;
         s->version++;
     } else {
-        struct sequence_run run;
-        enum value_source   source;
+        enum value_source source = VALUE_REUSED;
 
-        TRY_RETURN(draw(c, d, &run, &source));
+        if (run.count == 0)
+            TRY_RETURN(draw(c, d, &run, &source));
         log_call(s, oid, t, source);
         t = taken_of(s, oid);
         *t = (struct taken){.storage_id = d->storage_id,
@@ -250,6 +278,8 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
     }
     s->expected -= s->expected > 0;
     s->last_oid = oid;
+    s->values = c->values;
+    value_log_add(c, d->storage_id, (uint64_t)t->current, t->origin.sets);
     *out = t->current;
     return STATUS_OK;
 }

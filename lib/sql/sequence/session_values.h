@@ -19,16 +19,17 @@ struct taken {
     const void            *taker;            /* the execution that was running; only compared */
 };
 
-enum value_source { VALUE_CACHED, VALUE_DRAWN, VALUE_GUESSED };
+enum value_source { VALUE_CACHED, VALUE_DRAWN, VALUE_GUESSED, VALUE_REUSED };
 
 struct sequence_session {
-    struct heap *heap;
-    struct umap  taken; /* OID -> struct taken * */
-    uint32_t     last_oid;
-    uint64_t     version;
-    size_t       expected; /* sequence_expect() */
-    bool         has_prefetched;
-    uint64_t     round_trips;
+    struct heap      *heap;
+    struct umap       taken; /* OID -> struct taken * */
+    uint32_t          last_oid;
+    uint64_t          version;
+    size_t            expected; /* sequence_expect() */
+    bool              has_prefetched;
+    uint64_t          round_trips;
+    struct value_log *values; /* where the last call was logged for a replay; or NULL */
 
     /* rewind.c */
     uint64_t             calls;

@@ -5,6 +5,7 @@
 #include "kv/util/hash.h"
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
+#include "sql/value_log.h"
 
 enum {
     MAP_COST = 320,               /* bytes for a lock in `by_key`, with the allocator's overhead */
@@ -103,6 +104,8 @@ static void release(struct sql_session *s, struct kv_txn *const *holders, size_t
 
         hmap_remove(&s->advisory.by_key, slice_make(l->key, sizeof l->key));
     }
+    if (count > 0 && s->txn != NULL)
+        value_log_cancel(&s->context);
     kv_end_and_wait(kv_of(s), holders, count);
     for (size_t i = 0; i < count; i++)
         lock_free(s, CONTAINER_OF(holders[i], struct advisory_lock, holder));
@@ -351,6 +354,8 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
         l->held_us = env_mono_us(s->server->env);
         hmap_put(&s->advisory.by_key, key, l);
         s->advisory.has_acquired = true;
+        if (replay_is_running(s)) /* the logged values are older than this lock */
+            value_log_note_lock(&s->context, PRIOR_EXPLICIT);
         session_watch_by(s->server, l->held_us + WATCH_US);
         *out = l;
         return STATUS_OK;

@@ -2,12 +2,14 @@
  * noticing.
  *
  * Each statement is recorded as a step, with a digest of its output. After 40001 or 40P01 the
- * transaction restarts at a later timestamp, with the same now(), and the steps run into a silent
- * sink. Output that the client has received must be identical. Output that has not been sent is
- * replaced. Then the failed statement runs again. */
+ * transaction restarts at a later timestamp, and the steps run into a silent sink, with the same
+ * now() and the values of sql/value_log.h. Output that the client has received must be identical.
+ * Output that has not been sent is replaced. Then the failed statement runs again. */
 #include "base/assert.h"
+#include "sql/session/retry_locks.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
+#include "sql/value_log.h"
 #include "txn/adaptive.h"
 
 enum {
@@ -21,20 +23,22 @@ struct step {
     int64_t        start_us;
     uint64_t       digest;
     size_t         mark, end; /* in the sink */
+    size_t         drawn_in;  /* the step that has drawn its values: pipelined inserts share one */
 };
 
 struct replay {
-    struct arena    *arena; /* texts */
-    struct step     *steps;
-    size_t           count, capacity, bytes, mark;
-    struct retry     retry;
-    struct txn_trace trace; /* adaptive locks learn from conflicts that no replay resolves */
-    bool             off;   /* this transaction cannot be replayed */
-    bool             has_opening;
-    struct txn_modes opening;
-    bool             has_undone; /* a step is ROLLBACK TO */
-    bool             running;
-    bool             retrying; /* the failed statement is running again */
+    struct arena     *arena; /* texts */
+    struct step      *steps;
+    size_t            count, capacity, bytes, mark, drawn_in;
+    struct value_log *values;
+    struct retry      retry;
+    struct txn_trace  trace; /* adaptive locks learn from conflicts that no replay resolves */
+    bool              off;   /* this transaction cannot be replayed */
+    bool              has_opening;
+    struct txn_modes  opening;
+    bool              has_undone; /* a step is ROLLBACK TO */
+    bool              running;
+    bool              retrying; /* the failed statement is running again */
 };
 
 struct replay *replay_new(struct heap *heap)
@@ -42,6 +46,7 @@ struct replay *replay_new(struct heap *heap)
     struct replay *r = heap_must_alloc(heap, 1, sizeof *r);
 
     r->arena = arena_new(heap, NULL);
+    r->values = value_log_new(heap);
     return r;
 }
 
@@ -61,6 +66,8 @@ void replay_free(struct sql_session *s)
     if (s->replay == NULL)
         return;
     drop_steps(s);
+    s->context.values = NULL;
+    value_log_free(s->replay->values);
     heap_free(s->replay->steps);
     arena_free(s->replay->arena);
     heap_free(s->replay);
@@ -73,6 +80,9 @@ void replay_reset(struct sql_session *s)
 
     ASSERT(!r->running);
     drop_steps(s);
+    value_log_reset(r->values);
+    s->context.values = s->is_alone ? NULL : r->values;
+    r->drawn_in = 0;
     r->retry = (struct retry){0};
     r->off = r->retrying = r->has_opening = r->has_undone = false;
 }
@@ -100,6 +110,7 @@ void replay_off(struct sql_session *s)
         return;
     drop_steps(s);
     s->replay->off = true;
+    s->context.values = NULL;
 }
 
 /* ---- recording steps ---- */
@@ -116,8 +127,14 @@ static void follow(struct sql_session *s)
 
 void replay_begin(struct sql_session *s)
 {
+    struct replay *r = s->replay;
+
     follow(s);
-    s->replay->mark = s->sink->mark(s->sink);
+    if (s->pipelined_inserts == NULL)
+        r->drawn_in = r->count;
+    value_log_set_step(r->values, r->drawn_in);
+    s->context.values = r->off ? NULL : r->values;
+    r->mark = s->sink->mark(s->sink);
     s->context.touched_outside = false;
     s->sink->digest_begin(s->sink);
 }
@@ -143,6 +160,7 @@ static void keep(struct sql_session *s, slice text, struct portal *x)
     *e = (struct step){.portal = x,
                        .start_us = s->context.statement_start_us,
                        .mark = r->mark,
+                       .drawn_in = r->drawn_in,
                        .end = s->sink->mark(s->sink),
                        .digest = s->sink->digest_end(s->sink)};
     if (x != NULL)
@@ -231,6 +249,7 @@ static status run_steps(struct sql_session *s, struct result_sink *sink)
         s->sink = sink->silent(sink);
         s->sink->digest_begin(s->sink);
         follow(s);
+        value_log_set_step(r->values, e->drawn_in);
         st = run_step(s, e);
         digest = s->sink->digest_end(s->sink);
         TRY_RETURN(st);
@@ -242,7 +261,7 @@ static status run_steps(struct sql_session *s, struct result_sink *sink)
     return STATUS_OK;
 }
 
-static status run_again(struct sql_session *s)
+static status run_once(struct sql_session *s)
 {
     struct replay      *r = s->replay;
     struct result_sink *sink = s->sink;
@@ -252,17 +271,29 @@ static status run_again(struct sql_session *s)
     s->sink = sink->silent(sink);
     r->running = true;
     start_over(s);
+    value_log_begin_replay(r->values);
     st = r->has_opening ? transaction_open_block(s, &r->opening) : STATUS_OK;
     if (st_ok(st))
         st = run_steps(s, sink);
+    value_log_end_replay(r->values, st_ok(st));
     r->running = false;
     s->sink = sink;
     s->context.statement_start_us = now_us;
     return st;
 }
 
+static status run_again(struct sql_session *s)
+{
+    status st = run_once(s);
+
+    if (st_ok(st) || statement_error_is_final(st) || !value_log_reuse_more(s->replay->values))
+        return st;
+    st_clear(st);
+    return run_once(s);
+}
+
 /* The replayed steps may hit a conflict too. */
-static status run_until_done(struct sql_session *s)
+static status run_until_done(struct sql_session *s, bool stays_open)
 {
     for (;;) {
         status st;
@@ -272,6 +303,7 @@ static status run_until_done(struct sql_session *s)
         st = session_limit_replay(s, run_again);
         if (!session_may_retry(s, &s->replay->retry, st))
             return st;
+        retry_locks_note_loss(s, st, stays_open);
         st_clear(st);
     }
 }
@@ -293,7 +325,9 @@ static bool may_replay(struct sql_session *s, status st, const PgQuery__Node *no
         return false;
     if (r->count > 0 && txn_is_lock_loss(st))
         return false; /* the client may have relied on the locks of earlier statements */
-    return r->count > 0 || (s->txn != NULL && txn_isolation(s->txn) != TXN_READ_COMMITTED);
+    if (r->count == 0 && s->txn == NULL) /* a procedure's first COMMIT may have failed */
+        return statement_is(node, STATEMENT_CALL) || statement_is(node, STATEMENT_DO);
+    return r->count > 0 || txn_isolation(s->txn) != TXN_READ_COMMITTED;
 }
 
 /* Pin the running transaction's snapshot, in case it must be restored. */
@@ -349,7 +383,8 @@ static status try_replay(struct sql_session *s, status st, const PgQuery__Node *
         make_ready(x);
     if (s->savepoints != NULL)
         kept = keep_snapshot(s);
-    again = run_until_done(s);
+    retry_locks_note_loss(s, st, was == BLOCK_EXPLICIT);
+    again = run_until_done(s, was == BLOCK_EXPLICIT);
     if (st_ok(again) && x != NULL && x->run.planned != NULL)
         again = hold_again(s, x);
     if (st_ok(again)) {

@@ -5,8 +5,10 @@
 #include "sql/exec/cursor_rows.h"
 #include "sql/bind/routines/bind_routine.h"
 #include "sql/routine/host.h"
+#include "sql/session/retry_locks.h"
 #include "sql/session/routines.h"
 #include "sql/session/commands/utility.h"
+#include "sql/statement/retry.h"
 
 static const struct language *find_language(uint32_t oid)
 {
@@ -31,6 +33,24 @@ const struct routine_calls session_routine_calls = {.language = find_language,
 
 /* ---- CALL and DO ---- */
 
+/* A transaction that a procedure has begun with COMMIT or ROLLBACK. */
+struct later_txn {
+    uint64_t         number; /* counts from 1 */
+    struct txn_modes modes;
+    bool             is_chained;
+    size_t           mark; /* in the sink */
+    struct retry     retry;
+};
+
+/* The whole statement can be retried only until one of its transactions has ended. */
+static status end_routine(struct sql_session *s, status st)
+{
+    s->is_final |= s->later_txn != NULL;
+    heap_free(s->later_txn);
+    s->later_txn = NULL;
+    return st;
+}
+
 /* If the session reads at a historical timestamp, so does the whole routine. */
 static status begin_routine(struct sql_session *s, bool *may_commit)
 {
@@ -48,7 +68,7 @@ status utility_do(struct sql_session *s, struct utility_call *u)
     bool may_commit;
 
     TRY_RETURN(begin_routine(s, &may_commit));
-    return block_run(&s->context, u->node->do_stmt, may_commit);
+    return end_routine(s, block_run(&s->context, u->node->do_stmt, may_commit));
 }
 
 /* `p` has the types of the parameters; NULL: there are none. */
@@ -125,7 +145,7 @@ status utility_call_procedure(struct sql_session *s, struct utility_call *u)
         result = procedure_columns(a, call);
         TRY_RETURN(check_columns(x, &result));
     }
-    TRY_RETURN(procedure_run(&s->context, a, call, &values, may_commit, &result));
+    TRY_RETURN(end_routine(s, procedure_run(&s->context, a, call, &values, may_commit, &result)));
     if (result.count == 0)
         return STATUS_OK;
     if (u->describe)
@@ -135,45 +155,98 @@ status utility_call_procedure(struct sql_session *s, struct utility_call *u)
 
 /* ---- COMMIT and ROLLBACK ---- */
 
+static status begin_later(struct sql_session *s)
+{
+    const struct later_txn *x = s->later_txn;
+    int64_t                 start_us = s->context.statement_start_us;
+    status                  st =
+        x->is_chained ? transaction_open_block(s, &x->modes) : transaction_begin_statement(s);
+
+    if (s->block != BLOCK_NONE)
+        s->block = BLOCK_IMPLICIT;
+    s->context.statement_start_us = start_us;
+    replay_off(s);
+    return st;
+}
+
 static status end_and_begin(struct sql_session *s, bool commits, bool chain)
 {
-    struct txn_modes opening = transaction_modes(s);
-    int64_t          start_us = s->context.statement_start_us;
+    struct later_txn next = {.modes = transaction_modes(s), .is_chained = chain};
     status           st = STATUS_OK;
 
     if (commits)
         st = transaction_commit(s);
     else
         transaction_rollback(s);
-    /* The statement can be retried only until one of its transactions has ended. */
-    s->is_final |= st_ok(st) || status_code(st) == ST_OUTCOME_UNKNOWN;
+    s->is_final |= status_code(st) == ST_OUTCOME_UNKNOWN;
     TRY_RETURN(st);
+    if (s->later_txn == NULL)
+        s->later_txn = heap_must_alloc(s->heap, 1, sizeof *s->later_txn);
+    next.number = s->later_txn->number + 1;
+    *s->later_txn = next;
+    s->is_final = false;
+    s->retry_until_us = 0;
+    retry_locks_end(s);
     replay_reset(s);
     advisory_sweep(s);
     if (s->place.is_remote) /* the gateway must learn that the statement cannot restart */
         TRY_RETURN(s->server->hooks->between_statements(s));
-    TRY_RETURN(chain ? transaction_open_block(s, &opening) : transaction_begin_statement(s));
-    s->block = BLOCK_IMPLICIT;
-    s->context.statement_start_us = start_us;
-    replay_off(s);
-    return STATUS_OK;
+    s->later_txn->mark = s->sink->mark(s->sink);
+    return begin_later(s);
 }
 
-/* The portal of the CALL outlives the transaction. */
-static status end_transaction(struct sql_context *c, bool commits, bool chain)
+/* The portal of the CALL outlives the transaction. Returns it, or NULL. */
+static struct portal *detach_own_portal(struct sql_session *s)
 {
-    struct sql_session *s = c->session;
-    struct portal      *own = s->utility != NULL ? portal_find(s, s->utility->name) : NULL;
-    status              st;
+    struct portal *own = s->utility != NULL ? portal_find(s, s->utility->name) : NULL;
 
-    if (replay_is_running(s))
-        return session_diverged();
     if (own != NULL)
         hmap_remove(&s->portals, slice_cstr(own->name));
-    st = end_and_begin(s, commits, chain);
+    return own;
+}
+
+static status attach_own_portal(struct sql_session *s, struct portal *own, status st)
+{
     if (own != NULL)
         hmap_put(&s->portals, slice_cstr(own->name), own);
     return st;
+}
+
+static status end_transaction(struct sql_context *c, bool commits, bool chain)
+{
+    struct sql_session *s = c->session;
+
+    if (replay_is_running(s))
+        return session_diverged();
+    struct portal *own = detach_own_portal(s);
+
+    return attach_own_portal(s, own, end_and_begin(s, commits, chain));
+}
+
+static uint64_t transaction_number(struct sql_context *c)
+{
+    return c->session->later_txn != NULL ? c->session->later_txn->number : 0;
+}
+
+/* Beginning the transaction may hit a conflict too. */
+static status restart_later(struct sql_session *s, status st)
+{
+    struct later_txn *x = s->later_txn;
+
+    while (status_is_conflict(st) && !s->is_final) {
+        TRY_RETURN(session_restart(s, st, &x->retry, x->mark));
+        advisory_undo_statement(s);
+        s->log.replays++;
+        st = begin_later(s);
+    }
+    return st;
+}
+
+static status restart_transaction(struct sql_context *c, status st)
+{
+    struct portal *own = detach_own_portal(c->session);
+
+    return attach_own_portal(c->session, own, restart_later(c->session, st));
 }
 
 /* ---- role and settings ---- */
@@ -252,4 +325,6 @@ const struct routine_host session_routine_host = {.begin_statement = begin_state
                                                   .has_cursor = nested_cursor_exists,
                                                   .open_cursor = nested_cursor_declare,
                                                   .note_caught = note_caught,
-                                                  .end_transaction = end_transaction};
+                                                  .end_transaction = end_transaction,
+                                                  .transaction_number = transaction_number,
+                                                  .restart_transaction = restart_transaction};

@@ -4,6 +4,7 @@
 #include "sql/parse/own_syntax.h"
 #include "sql/parse/respell.h"
 #include "sql/session/portal_run.h"
+#include "sql/session/retry_locks.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/server/workers_internal.h"
@@ -166,19 +167,18 @@ struct request {
     bool                 is_retry;
 };
 
-/* Like replay_retry(), for a request that is a whole transaction. It has no earlier statements to
- * replay, and may restart at any isolation level unless output after `mark` has been sent. */
-static status restart(struct sql_session *s, status st, struct retry *retry, size_t mark)
+status session_restart(struct sql_session *s, status st, struct retry *retry, size_t mark)
 {
     st_clear(transaction_end_statement(s, true));
     if (!session_may_retry(s, retry, st) || !s->sink->rewind(s->sink, mark))
         return st;
+    retry_locks_note_loss(s, st, false);
     st_clear(st);
     return retry_pause(retry, s->server->env);
 }
 
 /* Attempt the request until it succeeds or its client must see the error. */
-static inline status run_request(struct sql_session *s, struct request *q)
+static inline status run_attempts(struct sql_session *s, struct request *q)
 {
     struct retry retry = {0};
 
@@ -200,7 +200,7 @@ static inline status run_request(struct sql_session *s, struct request *q)
         if (UNLIKELY(s->is_final))
             replay_off(s);
         else
-            st = q->is_alone ? restart(s, st, &retry, mark)
+            st = q->is_alone ? session_restart(s, st, &retry, mark)
                              : replay_retry(s, st, q->node, q->portal);
         if (!st_ok(st)) {
             s->context.busy_table = 0; /* the client's next transaction may not use that table */
@@ -209,6 +209,15 @@ static inline status run_request(struct sql_session *s, struct request *q)
         advisory_undo_statement(s);
         s->log.replays++;
     }
+}
+
+static inline status run_request(struct sql_session *s, struct request *q)
+{
+    status st = run_attempts(s, q);
+
+    if (UNLIKELY(s->retry_locks != NULL))
+        retry_locks_end(s);
+    return st;
 }
 
 /* ---- the extended protocol ---- */

@@ -302,6 +302,8 @@ struct sql_session {
     uint64_t statements_version, unnamed_version; /* incremented when prepared statements change */
     bool is_untouched; /* no statement has begun since BEGIN, or since lib/forward has set this */
     struct routine_state routines;
+    struct later_txn    *later_txn;   /* routines.c; NULL: no procedure has ended a transaction */
+    struct retry_locks  *retry_locks; /* NULL: the running request has lost no conflict */
     const struct portal
         *calling_portal;     /* the outer `utility`, while its routine runs a utility statement */
     bool is_changing_schema; /* DDL runs, other than the query of a new table */
@@ -337,6 +339,10 @@ void             session_share_search_path(struct sql_session *s, struct catalog
 /* run.c: for pg_stat_activity. */
 void             session_show_text(struct sql_session *s, slice text);
 
+/* run.c: like replay_retry(), for work that is a whole transaction. It has no earlier statements to
+ * replay, and may restart at any isolation level unless output after `mark` has been sent. */
+status MAY_YIELD session_restart(struct sql_session *s, status st, struct retry *retry, size_t mark)
+    MUST_CHECK;
 /* run.c: true for errors that running the statement in another way would not avoid, or would not
  * reproduce. */
 bool statement_error_is_final(status st);

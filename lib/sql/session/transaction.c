@@ -3,6 +3,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/temporary.h"
+#include "sql/session/retry_locks.h"
 #include "sql/write/trigger.h"
 #include "sql/session/statement_retry.h"
 #include "sql/session/commands/utility.h"
@@ -152,6 +153,8 @@ static void savepoint_pop(struct sql_session *s)
 
 static void forget(struct sql_session *s)
 {
+    if (UNLIKELY(s->retry_locks != NULL))
+        retry_locks_note_reads(s);
     historical_end_transaction(s);
     while (s->savepoints != NULL)
         savepoint_pop(s);
@@ -220,7 +223,9 @@ status transaction_begin_statement(struct sql_session *s)
         }
         TRY_RETURN(begin(s));
         TRY_RETURN(advisory_confirm(s));
-        return LIKELY(s->context.busy_table == 0) ? STATUS_OK : await_busy_table(s);
+        if (UNLIKELY(s->context.busy_table != 0))
+            TRY_RETURN(await_busy_table(s));
+        return LIKELY(s->retry_locks == NULL) ? STATUS_OK : retry_locks_take(s);
     }
     if (!s->context.queried)
         txn_set_certainty(s->txn, certainty_of(s));

@@ -91,6 +91,21 @@ status sequence_ask_position(struct catalog *c, const struct table_desc *d,
     return STATUS_OK;
 }
 
+STORE_THREAD_CALL(status, sequence_ask_sets, (struct catalog *, c), (const struct table_desc *, d),
+                  (uint32_t *, out));
+
+status sequence_ask_sets(struct catalog *c, const struct table_desc *d, uint32_t *out)
+{
+    Sequence__Request  q = SEQUENCE__REQUEST__INIT;
+    Sequence__Position p = SEQUENCE__POSITION__INIT;
+
+    if (c->node_catalog != NULL)
+        return sequence_ask_sets_on_store_thread(c->node_catalog, d, out);
+    TRY_RETURN(ask(c, d, &q, &p));
+    *out = p.sets;
+    return STATUS_OK;
+}
+
 STORE_THREAD_CALL(status, sequence_ask_set, (struct catalog *, c), (const struct table_desc *, d),
                   (struct sequence_position, to));
 

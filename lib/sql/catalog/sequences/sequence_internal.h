@@ -64,6 +64,9 @@ status MAY_YIELD sequence_ask_next(struct catalog *c, const struct table_desc *d
                                    struct sequence_run *out) MUST_CHECK;
 status MAY_YIELD sequence_ask_position(struct catalog *c, const struct table_desc *d,
                                        struct sequence_position *out) MUST_CHECK;
+/* How often setval() has set the sequence. */
+status MAY_YIELD sequence_ask_sets(struct catalog *c, const struct table_desc *d, uint32_t *out)
+    MUST_CHECK;
 /* Return unused values to the sequence, unless it has changed since the last of them was allocated.
  * Takes effect at most once; after an error the outcome is unknown. */
 status MAY_YIELD sequence_ask_return(struct catalog *c, const struct table_desc *d,

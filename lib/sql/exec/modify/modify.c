@@ -11,6 +11,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/exec/modify/modify_internal.h"
 #include "sql/sequence/sequence.h"
+#include "sql/value_log.h"
 #include "sql/write/speculation.h"
 #include "txn/adaptive.h"
 #include "txn/speculate.h"
@@ -144,6 +145,8 @@ static status modify_open(struct op *op)
     if (!m->layout->desc->is_temporary)
         TRY_RETURN(refuse_in_read_only(x, command_name(o)));
     txn_note_target(x->c->txn, m->layout->desc->oid);
+    if (m->kind != QUERY_INSERT || m->on_conflict != NULL)
+        value_log_note_lock(x->c, PRIOR_WRITE);
     o->columns = m->layout->column_count;
     o->inputs = op->node->left->output_count;
     width = o->columns + MAX(o->inputs, o->columns + 1);

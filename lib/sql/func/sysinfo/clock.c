@@ -2,6 +2,7 @@
 
 #include "sql/func/datetime/datetime.h"
 #include "sql/routine_calls.h"
+#include "sql/value_log.h"
 
 enum { RESERVED_TICKS = 4 }; /* one microsecond, so that UUIDs do not run ahead of the clock */
 
@@ -13,11 +14,16 @@ static struct clock_reading *recorded(const struct sql_context *c)
     return c->frame != NULL && s->clock.frame == c->frame ? s->clock.reading : NULL;
 }
 
-int64_t sql_clock_now(const struct sql_context *c)
+static int64_t read_clock(const struct sql_context *c)
 {
     const struct clock_reading *r = recorded(c);
 
     return r != NULL ? r->now_us : sql_now_us(c->env) + c->clock_offset_us;
+}
+
+int64_t sql_clock_now(const struct sql_context *c)
+{
+    return (int64_t)value_log_exchange(c, SOURCE_CLOCK, (uint64_t)read_clock(c));
 }
 
 static uint64_t ticks_after(uint64_t last, int64_t now_us)
@@ -32,12 +38,13 @@ uint64_t sql_clock_next_ticks(struct sql_context *c)
     struct clock_reading *r = recorded(c);
     uint64_t             *last = r != NULL ? &r->uuid_ticks : &c->uuid_ticks;
 
-    return *last = ticks_after(*last, sql_clock_now(c));
+    *last = ticks_after(*last, read_clock(c));
+    return value_log_exchange(c, SOURCE_UUID_TICKS, *last);
 }
 
 struct clock_reading sql_clock_record(struct sql_context *c)
 {
-    struct clock_reading r = {sql_clock_now(c), c->uuid_ticks};
+    struct clock_reading r = {read_clock(c), c->uuid_ticks};
 
     c->uuid_ticks = ticks_after(r.uuid_ticks, r.now_us) + RESERVED_TICKS - 1;
     return r;

@@ -10,6 +10,7 @@
 #include "sql/types/ops.h"
 #include "sql/func/text/text.h"
 #include "sql/types/number/numeric.h"
+#include "sql/value_log.h"
 
 status fn_clock_timestamp(FN_ARGS);
 
@@ -115,7 +116,12 @@ static struct prng *session_random(struct sql_context *c)
 
 FN(drandom)
 {
+    uint64_t bits;
+
     out->f = prng_double(session_random(call->context));
+    memcpy(&bits, &out->f, sizeof bits);
+    bits = value_log_exchange(call->context, SOURCE_RANDOM, bits);
+    memcpy(&out->f, &bits, sizeof bits);
     return STATUS_OK;
 }
 
@@ -141,7 +147,7 @@ FN(gen_random_uuid)
     if (call->context->env == NULL)
         prng_bytes(session_random(call->context), out->uuid, sizeof out->uuid);
     else
-        env_random(call->context->env, out->uuid, sizeof out->uuid);
+        value_log_random(call->context, out->uuid, sizeof out->uuid);
     out->uuid[6] = (uint8_t)((out->uuid[6] & 0x0f) | 0x40);
     out->uuid[8] = (uint8_t)((out->uuid[8] & 0x3f) | 0x80);
     return STATUS_OK;

@@ -4,6 +4,7 @@
 #include "sql/func/datetime/datetime.h"
 #include "sql/func/implement.h"
 #include "sql/types/type.h"
+#include "sql/value_log.h"
 
 enum { FN_TIMESTAMPTZ_PLUS_INTERVAL = 1189 };
 
@@ -37,7 +38,7 @@ FN(uuidv7)
     if (call->arg_count > 0)
         TRY_RETURN(shift(call, args[0], &ticks));
     put_u64be(out->uuid, ticks / UUID_TICKS_PER_MS << 16 | 0x7000 | ticks % UUID_TICKS_PER_MS);
-    env_random(call->context->env, out->uuid + 8, 8);
+    value_log_random(call->context, out->uuid + 8, 8);
     out->uuid[8] = (uint8_t)((out->uuid[8] & 0x3f) | 0x80);
     return STATUS_OK;
 }

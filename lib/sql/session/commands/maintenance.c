@@ -7,6 +7,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/session/commands/utility.h"
 #include "sql/catalog/partition.h"
+#include "sql/value_log.h"
 
 /* ---- ANALYZE and VACUUM ---- */
 
@@ -308,6 +309,7 @@ status utility_lock(struct sql_session *s, struct utility_call *u)
     if (!transaction_is_block(s))
         return status_new(ST_NO_ACTIVE_TRANSACTION,
                           "LOCK TABLE can only be used in transaction blocks");
+    value_log_note_lock(&s->context, PRIOR_EXPLICIT);
     txn_set_lock_timeout(s->txn, stmt->nowait ? TXN_NO_WAIT_US : timeout_us);
     for (size_t i = 0; i < stmt->n_relations && st_ok(st); i++) {
         const PgQuery__RangeVar *r = stmt->relations[i]->range_var;

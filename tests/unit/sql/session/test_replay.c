@@ -163,20 +163,154 @@ static void time_stands(void **state)
     play(time_scenario, 1);
 }
 
-static void sequence_scenario(struct scenario *s)
+/* Run `sql` in a transaction of `a` that then has to be replayed, after `b` has run `meanwhile`.
+ * Returns the error of the commit, or NULL. `shown` gets the first value that `sql` has returned. */
+static const char *replay_after(struct scenario *s, const char *sql, const char *meanwhile,
+                                char shown[static 256])
 {
-    a_does(s, "begin");
-    a_does(s, "select count(*) from t");
-    a_does(s, "insert into t values (8, 0) returning s"); /* a number that is gone for good */
-    conflict(s);
-    assert_string_equal(a_tries(s, "update t set n = 2 where id = 5"), "40001");
-    a_does(s, "rollback");
+    a_does(s, "select count(*) from t where id <= 5");
+    a_does(s, sql);
+    snprintf(shown, 256, "%s", pg_row_count(s->a) > 0 ? pg_value(s->a, 0, 0) : "");
+    b_does(s, meanwhile);
+    b_does(s, "update t set n = n + 1 where id = 1");
+    b_does(s, "select * from t");
+    return a_tries(s, "commit");
 }
 
-static void sequence_shown(void **state)
+#define INSERT_SHOWING_SERIAL "insert into t values (8, 0) returning s"
+
+static void reuse_scenario(struct scenario *s)
+{
+    char shown[256];
+
+    b_does(s,
+           "create extension if not exists pgcrypto; create extension if not exists \"uuid-ossp\"");
+    b_does(s, "alter table t add v text");
+    a_does(s, "begin");
+    assert_null(replay_after(
+        s,
+        "insert into t (id, v) values (8, concat_ws(' ', random(), gen_random_uuid(), uuidv7(), "
+        "clock_timestamp(), gen_random_bytes(3), uuid_generate_v1())) returning v || s",
+        "insert into t values (9, 0)", shown));
+    b_has(s, "select v || s from t where id = 8", shown);
+    b_has(s, "select string_agg(s::text, ' ' order by id) from t where id > 5", "6 7");
+    a_does(s, "select currval('t_s_seq'), nextval('t_s_seq')");
+    assert_string_equal(pg_value(s->a, 0, 0), "6");
+    assert_string_equal(pg_value(s->a, 0, 1), "8");
+}
+
+static void reuse(void **state)
 {
     (void)state;
-    play(sequence_scenario, 0);
+    play(reuse_scenario, 1);
+}
+
+static void cached_scenario(struct scenario *s)
+{
+    char shown[256];
+
+    b_does(s, "alter sequence t_s_seq cache 10");
+    a_does(s, "begin");
+    assert_null(replay_after(s, "insert into t select generate_series(11, 13) returning s",
+                             "select 1", shown));
+    a_does(s, "insert into t select generate_series(21, 40)");
+    b_has(s, "select count(distinct s) from t", "28");
+}
+
+static void cached(void **state)
+{
+    (void)state;
+    play(cached_scenario, 1);
+}
+
+static void no_reuse_scenario(struct scenario *s)
+{
+    static const char *const cases[][2] = {
+        {"select from t where id = 2 for update", "select 1"},
+        {"select from t where id = 2 for share", "select 1"},
+        {"lock table other", "select 1"},
+        {"do 'begin perform pg_advisory_xact_lock(1); perform nextval(''t_s_seq''); raise ''no''; "
+         "exception when others then null; end'",
+         "select 1"},
+        {"select 1", "select setval('t_s_seq', 3)"},
+    };
+    char shown[256];
+
+    b_does(s, "create table if not exists other ()");
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        a_does(s, "begin");
+        a_does(s, cases[i][0]);
+        assert_string_equal(replay_after(s, INSERT_SHOWING_SERIAL, cases[i][1], shown), "40001");
+    }
+}
+
+static void no_reuse(void **state)
+{
+    (void)state;
+    play(no_reuse_scenario, 0);
+}
+
+static void kept_lock_scenario(struct scenario *s)
+{
+    char shown[256];
+
+    a_does(s, "begin");
+    a_does(s, "select pg_advisory_xact_lock(1)");
+    a_does(s, "select from t where id = 99 for update");
+    assert_null(replay_after(s, INSERT_SHOWING_SERIAL, "select nextval('t_s_seq')", shown));
+    b_has(s, "select s from t where id = 8", shown);
+}
+
+static void kept_lock(void **state)
+{
+    (void)state;
+    play(kept_lock_scenario, 1);
+}
+
+static void after_write_scenario(struct scenario *s)
+{
+    char shown[256];
+
+    a_does(s, "begin");
+    a_does(s, "update t set n = 1 where id = 2");
+    assert_null(replay_after(s, INSERT_SHOWING_SERIAL, "select nextval('t_s_seq')", shown));
+    b_has(s, "select s from t where id = 8", "6");
+    b_does(s, "select setval('t_s_seq', 19)");
+    a_does(s, "begin");
+    a_does(s, "update t set n = 2 where id = 2");
+    assert_null(replay_after(s, "insert into t values (9, 0)", "select nextval('t_s_seq')", shown));
+    b_has(s, "select s from t where id = 9", "22");
+}
+
+static void after_write(void **state)
+{
+    (void)state;
+    play(after_write_scenario, 2);
+}
+
+/* In the replay, the first statement draws a value too. */
+static void other_call_scenario(struct scenario *s)
+{
+    char shown[256];
+
+    b_does(s, "alter table t add r float8");
+    a_does(s, "begin");
+    a_does(s, "insert into t (id, s, r) select 7, 0, case when n > 0 then random() end from t "
+              "where id = 1");
+    assert_null(replay_after(s, "insert into t (id, r) values (8, random()) returning r",
+                             "select 1", shown));
+    b_has(s, "select count(distinct r) from t", "2");
+    a_does(s, "begin");
+    a_does(s, "insert into t (id, s) select 10, case when n > 1 then nextval('t_s_seq') else 0 end "
+              "from t where id = 1");
+    assert_string_equal(replay_after(s, "insert into t values (11) returning s", "select 1", shown),
+                        "40001");
+}
+
+static void other_call(void **state)
+{
+    (void)state;
+    play(other_call_scenario, 1);
 }
 
 static void unseen_sequence_scenario(struct scenario *s)
@@ -380,8 +514,14 @@ int main(void)
         T("40001 when what the client has read is no longer so", seen),
         T("results that have not left for the client are replaced", unsent),
         T("now() and statement_timestamp() stand still when a transaction runs again", time_stands),
-        T("40001 when the client was shown a sequence's number", sequence_shown),
-        T("a sequence's number that nobody has seen may become another one", sequence_unseen),
+        T("a replay reuses sequence values, random numbers and clock readings", reuse),
+        T("a reused value does not bring back the cached values after it", cached),
+        T("no value is reused after a lock that the replay releases, or after setval()", no_reuse),
+        T("an advisory lock, or FOR UPDATE without rows, does not prevent reuse", kept_lock),
+        T("after an UPDATE, a sequence value is reused only if the client has seen it",
+          after_write),
+        T("another call gets a new value, and no older sequence value follows it", other_call),
+        T("a transaction that has drawn an unseen sequence value is replayed", sequence_unseen),
         T("what changes things outside of the transaction does not run twice", touched_outside),
         T("savepoints and settings come back", savepoints),
         T("a transaction with a cursor does not run again", cursors),
