@@ -4,7 +4,10 @@
  *
  * All listeners must receive the same sequence, each a contiguous part of it. The sequence keeps
  * the numbers of each commit together, and agrees with real time. A listener may stop at any
- * point. */
+ * point.
+ *
+ * `tickets [repeated, changed]` counts the sequence and random values that were committed twice, and
+ * the rows whose values are not those that RETURNING has shown. Both must be 0. */
 #include <inttypes.h>
 
 #include "base/sort.h"
@@ -65,8 +68,14 @@ static status take(struct notices *n, uint32_t id)
     if (slice_eq_cstr(op->name, "notify") && check_integer(second, &count) && count > 0) {
         n->sends[n->send_count++] = (struct send){.first = first, .count = count, .op = id};
         n->sent += op->outcome == HISTORY_OK ? (size_t)count : 0;
+    } else if (slice_eq_cstr(op->name, "tickets") && check_integer(second, &count)) {
+        if (op->outcome == HISTORY_OK && (first != 0 || count != 0))
+            check_found(n->c, ELLE_READ_COMMITTED, first != 0 ? "repeated value" : "changed value",
+                        id, CHECK_NOBODY,
+                        "T%u found %" PRId64 " repeated and %" PRId64 " changed values", id, first,
+                        count);
     } else if (!slice_eq_cstr(op->name, "hear") || second->kind != VALUE_LIST) {
-        return check_unknown_op(op, "the operations on notifications are notify and hear");
+        return check_unknown_op(op, "the operations on notifications are notify, hear and tickets");
     } else if (op->outcome == HISTORY_OK) {
         n->reports[n->report_count++] = (struct report){first, id};
     }

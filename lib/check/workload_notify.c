@@ -1,12 +1,16 @@
-/* Every connection listens, and sends unique numbers. */
+/* Every connection listens, and sends unique numbers. Its transactions also draw *tickets*: rows
+ * with a sequence value and a random value, which a replay must neither change nor share. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "check/workload.h"
 
 enum { BATCH_MAX = 40 };
 
 static const char *const tables[] = {
-    "drop table if exists chaos_notify",
+    "drop table if exists chaos_notify, chaos_ticket",
+    "create table chaos_ticket (number int8 primary key, id bigserial, "
+    "nonce uuid default gen_random_uuid(), shown text)",
     "create table chaos_notify (id int8 primary key, n int8)",
     "insert into chaos_notify select i, 0 from generate_series(0, %d - 1) i",
     NULL,
@@ -38,17 +42,31 @@ static bool send_numbers(struct client *c, uint64_t first, uint64_t count)
                       first, first + count - 1);
 }
 
+/* Store what RETURNING has shown next to the values themselves. */
+static bool draw_ticket(struct client *c, uint64_t number)
+{
+    char shown[80];
+
+    if (!client_run(c, "insert into chaos_ticket values (%" PRIu64 ") returning id || nonce::text",
+                    number))
+        return false;
+    snprintf(shown, sizeof shown, "%s", client_text(c, 0, 0));
+    return client_run(c, "update chaos_ticket set shown = '%s' where number = %" PRIu64, shown,
+                      number);
+}
+
 /* Includes a write to another range, occasional conflicts, and a part that is rolled back. */
 static bool send_in_transaction(struct client *c, uint64_t first, uint64_t count)
 {
     uint64_t key = client_below(c, c->work->options.keys);
 
-    return client_begin(c) && send_numbers(c, first, count) &&
+    return client_begin(c) && send_numbers(c, first, count) && draw_ticket(c, first) &&
            client_run(c, "select from chaos_notify where id = %" PRIu64,
                       client_below(c, c->work->options.keys)) &&
            client_run(c, "savepoint s") && client_run(c, "notify chaos, '-1'") &&
            client_run(c, "rollback to s") &&
-           client_run(c, "update chaos_notify set n = n + 1 where id = %" PRIu64, key);
+           client_run(c, "update chaos_notify set n = n + 1 where id = %" PRIu64, key) &&
+           (count == 1 || draw_ticket(c, first + 1));
 }
 
 static void notify(struct client *c)
@@ -77,12 +95,28 @@ static void operate(struct client *c)
         notify(c);
 }
 
+/* The numbers of repeated values, and of tickets that differ from what the client has seen. */
+static void audit_tickets(struct client *c)
+{
+    c->reads = true;
+    buf_append_cstr(&c->value, "[0,0]");
+    client_invoke(c, "tickets");
+    if (!client_run(
+            c,
+            "select 2 * count(*) - count(distinct id) - count(distinct nonce), "
+            "count(*) filter (where shown is distinct from id || nonce::text) from chaos_ticket"))
+        return;
+    buf_printf(&c->answer, "[%lld,%lld]", client_cell(c, 0, 0), client_cell(c, 0, 1));
+    client_succeed(c);
+}
+
 static bool read_last(struct client *c, uint64_t i)
 {
-    if (i >= 3)
-        return false;
-    operate(c);
-    return true;
+    if (i < 3)
+        operate(c);
+    else if (i == 3)
+        audit_tickets(c);
+    return i <= 3;
 }
 
 const struct workload workload_notify = {

@@ -239,6 +239,8 @@ static void notify(void **state)
     planted(NULL, "out of order", SENT "9-10 ok hear [0,[3,1,2]]");
     planted(NULL, "out of order", SENT "9-10 ok hear [0,[1,2,3,4]]\n11-12 ok hear [1,[1,2,4,3]]");
     planted(NULL, "aborted notification", "1-2 fail notify [1,1]\n3-4 ok hear [0,[1]]");
+    planted(NULL, "repeated value", "1-2 fail notify [1,1]\n3-4 ok tickets [1,0]");
+    planted(NULL, "changed value", "1-2 fail notify [1,1]\n3-4 ok tickets [0,1]");
 #undef SENT
 }
 
