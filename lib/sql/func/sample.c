@@ -7,6 +7,7 @@
 
 #include "env/env.h"
 #include "sql/types/type.h"
+#include "sql/value_log.h"
 
 /* The last step of SplitMix64 (Steele, Lea and Flood 2014). */
 static uint64_t mix(uint64_t x)
@@ -21,7 +22,8 @@ static uint64_t random_seed(struct fn_call *call)
 {
     if (call->state == NULL) {
         call->state = ARENA_NEW(call->call_arena, uint64_t);
-        *(uint64_t *)call->state = env_rand64(call->context->env);
+        *(uint64_t *)call->state =
+            value_log_exchange(call->context, SOURCE_RANDOM, env_rand64(call->context->env));
     }
     return *(const uint64_t *)call->state;
 }
