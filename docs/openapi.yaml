@@ -626,6 +626,54 @@ paths:
                         statement: {type: [string, "null"]}
                         definition: {type: [string, "null"]}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/tables:
+    get:
+      summary: "List the tables of all databases, with their size and use."
+      description: "The counts are sums over all nodes, as in pg_stat_user_tables. Each node counts since it started, or since pg_stat_reset(). A size
+        is an estimate for one replica, without old row versions. It may be a minute old, and is null until it has been measured: repeat the request.
+        Temporary tables are omitted, and a partitioned table appears as its partitions. Requires a superuser or a member of pg_monitor."
+      parameters:
+        - {name: database, in: query, description: "Only those of this database.", schema: {type: string}}
+        - {name: table, in: query, description: "Only those of the table with this OID.", schema: {type: integer, minimum: 1, maximum: 4294967295}}
+        -
+          name: search
+          in: query
+          description: "Only those with this text in schema.table or in the index's name, in any case."
+          schema: {type: string}
+        -
+          name: sort
+          in: query
+          description: "Sort key, descending except for name; default size_bytes."
+          schema: {type: string, enum: [size_bytes, name, rows, full_scans, full_scan_rows, index_scans, writes]}
+        - {name: limit, in: query, description: "Entries per page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the previous page.", schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: "Success.", content: {application/json: {schema: {$ref: "#/components/schemas/TablePage"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/indexes:
+    get:
+      summary: "List the indexes of all databases, with their size and use."
+      description: "Counts and sizes are as in /api/v1/tables. An index is unused if no node has counted a scan of it, and no constraint needs it.
+        While a node does not respond, no index counts as unused. Requires a superuser or a member of pg_monitor."
+      parameters:
+        - {name: database, in: query, description: "Only those of this database.", schema: {type: string}}
+        - {name: table, in: query, description: "Only those of the table with this OID.", schema: {type: integer, minimum: 1, maximum: 4294967295}}
+        -
+          name: search
+          in: query
+          description: "Only those with this text in schema.table or in the index's name, in any case."
+          schema: {type: string}
+        - {name: unused, in: query, description: "Only the unused indexes.", schema: {type: boolean}}
+        -
+          name: sort
+          in: query
+          description: "Sort key, descending except for name; default size_bytes."
+          schema: {type: string, enum: [size_bytes, name, scans, rows_read, table_writes]}
+        - {name: limit, in: query, description: "Entries per page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the previous page.", schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: "Success.", content: {application/json: {schema: {$ref: "#/components/schemas/IndexPage"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/zones:
     get:
       summary: "List the zone rules."
@@ -2492,6 +2540,21 @@ paths:
       responses:
         "200": {description: "Success.", content: {application/json: {schema: {$ref: "#/components/schemas/Throughput"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/resources:
+    get:
+      summary: "CPU, memory and connections per node, for up to a day."
+      description: "The samples are kept with those of /api/v1/throughput. Nodes are sorted by id. Requires a superuser or a member of pg_monitor."
+      parameters:
+        -
+          name: window
+          in: query
+          description: "The resolution is 2 s for 10m, otherwise a minute; default 10m."
+          schema: {type: string, enum: ["10m", "1h", "24h"]}
+        - {name: limit, in: query, description: "Entries per page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: cursor, in: query, description: "The next_cursor of the previous page.", schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: "Success.", content: {application/json: {schema: {$ref: "#/components/schemas/Resources"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/traces:
     get:
       summary: "List the traced statements of all nodes, newest first."
@@ -3041,8 +3104,8 @@ components:
         applied: {type: [integer, "null"]}
         last: {type: [integer, "null"]}
         size_bytes: {type: [integer, "null"], description: "An estimate."}
-        reads_per_second: {type: [integer, "null"]}
-        writes_per_second: {type: [integer, "null"]}
+        reads_per_second: {type: [integer, "null"], description: "Lease checks at the leaseholder, which reads, locks and writes all make."}
+        writes_per_second: {type: [integer, "null"], description: "Raft proposals, including internal ones."}
     Replica:
       type: object
       properties:
@@ -3220,6 +3283,90 @@ components:
               p50_us: {$ref: "#/components/schemas/Steps"}
               p99_us: {$ref: "#/components/schemas/Steps"}
     Steps: {type: array, items: {type: [integer, "null"]}, description: "Per step from start, over the statements that ended in it; null if unknown."}
+    Resources:
+      type: object
+      properties:
+        version: {type: integer}
+        start: {$ref: "#/components/schemas/Time"}
+        step_us: {type: integer}
+        nodes:
+          type: array
+          items:
+            type: object
+            description: The arrays have a value for each step from start; null if unknown.
+            properties:
+              node: {type: integer}
+              answered: {type: boolean, description: "If false, the figures are a cached copy that lacks the last seconds, and the limits are null."}
+              cores: {type: [integer, "null"]}
+              memory_limit_bytes: {type: [integer, "null"]}
+              connection_limit: {type: [integer, "null"]}
+              cpu_us: {type: array, items: {type: [integer, "null"]}, description: "The process's mean CPU time per second; 1000000 is one core."}
+              memory_kib: {type: array, items: {type: [integer, "null"]}, description: "The highest reading of resident memory."}
+              connections: {type: array, items: {type: [integer, "null"]}, description: "The highest reading of open SQL sessions."}
+        next_cursor: {$ref: "#/components/schemas/NextCursor"}
+    RelationPage:
+      type: object
+      properties:
+        version: {type: integer}
+        total: {type: integer, description: The entries of all pages.}
+        totals:
+          type: object
+          description: Of the chosen database or table, regardless of search and unused. Sizes omit what is not measured yet.
+          properties:
+            tables: {type: integer}
+            unmeasured_tables: {type: integer}
+            size_bytes: {type: integer, description: Of the tables with their indexes.}
+            indexes: {type: integer}
+            index_bytes: {type: integer}
+            unused_indexes: {type: integer}
+            unused_bytes: {type: integer}
+        databases: {type: array, items: {type: string}, description: The names of all databases.}
+        counted_since: {type: [string, "null"], format: date-time, description: "The last start of a node, or reset of a database's counts."}
+        missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+        next_cursor: {$ref: "#/components/schemas/NextCursor"}
+    TablePage:
+      allOf:
+        - {$ref: "#/components/schemas/RelationPage"}
+        - {type: object, properties: {tables: {type: array, items: {$ref: "#/components/schemas/TableUsage"}}}}
+    IndexPage:
+      allOf:
+        - {$ref: "#/components/schemas/RelationPage"}
+        - {type: object, properties: {indexes: {type: array, items: {$ref: "#/components/schemas/IndexUsage"}}}}
+    TableUsage:
+      type: object
+      properties:
+        oid: {type: integer}
+        database: {type: string}
+        schema: {type: string}
+        name: {type: string}
+        size_bytes: {type: [integer, "null"], description: With its indexes.}
+        index_bytes: {type: [integer, "null"]}
+        rows: {type: integer, description: "An estimate, from the last ANALYZE and the writes since."}
+        indexes: {type: integer}
+        unused_indexes: {type: integer}
+        full_scans: {type: integer}
+        full_scan_rows: {type: integer, description: The rows that full scans have read.}
+        index_scans: {type: integer}
+        writes: {type: integer, description: "The sum of inserted, updated and deleted."}
+        inserted: {type: integer}
+        updated: {type: integer}
+        deleted: {type: integer}
+    IndexUsage:
+      type: object
+      properties:
+        oid: {type: integer}
+        database: {type: string}
+        schema: {type: string}
+        name: {type: string}
+        table: {type: string}
+        table_oid: {type: integer}
+        key: {type: string, description: Its columns and expressions.}
+        purpose: {type: string, enum: [queries, primary key, unique, exclusion, foreign key, invalid], description: Invalid means not fully built.}
+        unused: {type: boolean}
+        size_bytes: {type: [integer, "null"], description: "0 for a primary key, which stores the table's rows."}
+        scans: {type: integer}
+        rows_read: {type: integer}
+        table_writes: {type: integer, description: "The rows inserted, updated or deleted in its table."}
     SqlAnswer:
       type: object
       properties:
@@ -3261,4 +3408,8 @@ components:
         sqlstate: {type: string, description: Optional.}
         hint: {type: string, description: Optional.}
         sql_detail: {type: string, description: "For /api/v1/sql, the SQL error's detail, if any."}
+        reason:
+          type: string
+          enum: [before_oldest_readable_time]
+          description: "For /api/v1/sql, identifies an error that shares its SQLSTATE with others. Optional; later releases may add values."
         position: {type: integer, description: "The 1-based character position of the error in the statement."}

@@ -3,6 +3,7 @@
 #include "audit/audit.h"
 #include "control/guard.h"
 #include "control/monitor/replica_lag.h"
+#include "control/monitor/sizes.h"
 #include "control/monitor/throughput.h"
 #include "env/env.h"
 #include "http/idempotency.h"
@@ -13,11 +14,13 @@ void control_plane_init(struct control_plane *p, struct env *env)
     *p = (struct control_plane){.env = env,
                                 .done = idempotency_new(env_heap(env)),
                                 .throughput = throughput_new(env_heap(env)),
-                                .lags = lags_new(env_heap(env))};
+                                .lags = lags_new(env_heap(env)),
+                                .sizes = sizes_new(env)};
 }
 
 void control_plane_deinit(struct control_plane *p)
 {
+    sizes_free(p->sizes);
     lags_free(p->lags);
     throughput_free(p->throughput);
     idempotency_free(p->done);

@@ -47,6 +47,7 @@ struct control_plane {
     struct idempotency *done;        /* owned */
     struct throughput  *throughput;  /* owned */
     struct lags        *lags;        /* owned */
+    struct sizes       *sizes;       /* owned */
     size_t              sql_request_count; /* in progress */
 };
 

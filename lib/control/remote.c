@@ -2,7 +2,9 @@
 
 #include "cluster/membership.h"
 #include "control/remote.pb-c.h"
+#include "env/process.h"
 #include "rpc/version.h"
+#include "sql/session/monitor/timing.h"
 
 enum { VERSION_CONSOLE = 3, TIMEOUT_US = 750 * 1000 };
 
@@ -19,6 +21,16 @@ static status malformed(void)
     return status_new(ST_PROTOCOL_VIOLATION, "a request of another node's console is malformed");
 }
 
+static void tell_limits(const struct control_plane *p, answer_message *out)
+{
+    struct process_usage process = env_process_usage(p->env);
+
+    out->cores = process.cores;
+    out->memory_limit_bytes = process.memory_limit_bytes;
+    if (p->sql != NULL)
+        out->connection_limit = sql_server_sessions_limit(p->sql);
+}
+
 static status tell_samples(const struct control_plane *p, const slots_message *m, struct arena *a,
                            answer_message *out)
 {
@@ -28,6 +40,8 @@ static status tell_samples(const struct control_plane *p, const slots_message *m
 
     if (m->count > THROUGHPUT_COARSE_SLOTS)
         return malformed();
+    if (m->with_limits)
+        tell_limits(p, out);
     out->samples = ARENA_ARRAY(a, sample_message *, m->count + 1);
     for (uint32_t i = 0; t != NULL && i < m->count; i++) {
         const struct throughput_sample *s = throughput_at(t, m->step_us, m->first + i);
@@ -42,6 +56,9 @@ static status tell_samples(const struct control_plane *p, const slots_message *m
         to->errors = s->errors;
         to->p50_us = s->p50_us;
         to->p99_us = s->p99_us;
+        to->cpu_us = s->cpu_us;
+        to->memory_kib = s->memory_kib;
+        to->connections = s->connections;
     }
     return STATUS_OK;
 }
@@ -125,16 +142,21 @@ status remote_throughput(struct control_plane *p, uint64_t node_id,
     wanted.first = slots->first;
     wanted.count = slots->count;
     wanted.owner_id = slots->owner_id;
+    wanted.with_limits = slots->limits != NULL;
     m.what_case = LINERA__REMOTE__REQUEST__WHAT_SLOTS;
     m.slots = &wanted;
     TRY_RETURN(ask(p, node_id, &m, a, &message));
     answer = (const answer_message *)message;
+    if (slots->limits != NULL)
+        *slots->limits = (struct remote_limits){answer->cores, answer->memory_limit_bytes,
+                                                answer->connection_limit};
     for (size_t i = 0; i < answer->n_samples; i++) {
         const sample_message *s = answer->samples[i];
 
         if (s->slot - slots->first < slots->count)
             out[s->slot - slots->first] =
-                (struct throughput_sample){s->slot, s->statements, s->errors, s->p50_us, s->p99_us};
+                (struct throughput_sample){s->slot,   s->statements, s->errors,     s->p50_us,
+                                           s->p99_us, s->cpu_us,     s->memory_kib, s->connections};
     }
     return STATUS_OK;
 }

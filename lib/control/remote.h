@@ -15,10 +15,16 @@ void           remote_start(struct control_plane *p);
 /* Accepts a plane that was not started. */
 void MAY_YIELD remote_stop(struct control_plane *p);
 
+/* What a node may use; 0: unknown. */
+struct remote_limits {
+    uint64_t cores, memory_bytes, connections;
+};
+
 struct remote_slots {
-    uint64_t step_us, first;
-    uint32_t count;    /* at most THROUGHPUT_COARSE_SLOTS */
-    uint64_t owner_id; /* whose samples; 0: those of the queried node */
+    uint64_t              step_us, first;
+    uint32_t              count;    /* at most THROUGHPUT_COARSE_SLOTS */
+    uint64_t              owner_id; /* whose samples; 0: those of the queried node */
+    struct remote_limits *limits;   /* receives those of the queried node; may be NULL */
 };
 
 /* Fill in out[i] for the slot `first + i`. The other items are unchanged. */

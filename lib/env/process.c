@@ -43,25 +43,34 @@ static uint64_t count_descriptors(void)
     return count - MIN(count, (uint64_t)1); /* excluding the descriptor of `dir` */
 }
 
-struct process_usage env_process_usage(struct env *env)
+struct process_usage env_process_load(struct env *env)
 {
     SCOPED(arena) struct arena *a = arena_new(env->heap, NULL);
     struct process_usage        u = {0};
     struct rusage               used;
-    struct rlimit               limit;
     slice                       text;
 
     if (env->ops->http == NULL) /* a simulation */
         return u;
     if (getrusage(RUSAGE_SELF, &used) == 0)
         u.cpu_us = us_of(used.ru_utime) + us_of(used.ru_stime);
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        u.max_fds = MIN((uint64_t)limit.rlim_cur, (uint64_t)INT64_MAX);
     if (system_file_read("/proc/self/status", STATUS_SIZE_MAX, a, &text)) {
         u.resident_bytes = number_behind(text, "\nVmRSS:") * 1024;
         u.virtual_bytes = number_behind(text, "\nVmSize:") * 1024;
         u.threads = number_behind(text, "\nThreads:");
     }
+    return u;
+}
+
+struct process_usage env_process_usage(struct env *env)
+{
+    struct process_usage u = env_process_load(env);
+    struct rlimit        limit;
+
+    if (env->ops->http == NULL) /* a simulation */
+        return u;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+        u.max_fds = MIN((uint64_t)limit.rlim_cur, (uint64_t)INT64_MAX);
     u.memory_limit_bytes = env_memory_size();
     u.cores = env_core_count(env);
     u.open_fds = count_descriptors();

@@ -15,5 +15,7 @@ struct process_usage {
 
 /* Reads small files of /proc, and does not yield. */
 struct process_usage env_process_usage(struct env *env);
+/* A cheaper variant that fills in only the CPU time, the memory in use and the threads. */
+struct process_usage env_process_load(struct env *env);
 
 #endif

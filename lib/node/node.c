@@ -15,6 +15,7 @@
 #include "control/refusals.h"
 #include "control/monitor/throughput_copier.h"
 #include "control/remote.h"
+#include "control/monitor/sizes.h"
 #include "control/monitor/survey.h"
 #include "control/shard_spreader.h"
 #include "env/env.h"
@@ -183,6 +184,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     copier_stop(n->copier);
     remote_stop(&n->control);
     survey_stop(&n->control);
+    sizes_stop(n->control.sizes);
     spreader_stop(n->spreader);
     login_free(n->login);
     faults_stop(n->faults);

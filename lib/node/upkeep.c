@@ -4,6 +4,7 @@
 #include "control/monitor/throughput.h"
 #include "env/env.h"
 #include "env/file.h"
+#include "env/process.h"
 #include "hlc/hlc.h"
 #include "node/crash_notes.h"
 #include "node/node_internal.h"
@@ -62,12 +63,18 @@ static void leave_descriptors(struct node *n)
 /* Only the control plane reports this. */
 static void note_throughput(struct node *n)
 {
-    struct sql_counters counters;
+    struct sql_counters  counters;
+    struct process_usage process;
+    uint64_t             wall_us;
 
     if (n->http == NULL || n->control.sql == NULL || n->control.is_stopping)
         return;
+    wall_us = env_wall_us(n->env);
+    if (!throughput_is_due(n->control.throughput, wall_us))
+        return;
     sql_server_counters(n->sql, &counters);
-    throughput_note(n->control.throughput, env_wall_us(n->env), &counters);
+    process = env_process_load(n->env);
+    throughput_note(n->control.throughput, wall_us, &counters, &process);
 }
 
 void node_upkeep(struct env *env, void *arg)

@@ -197,9 +197,12 @@ static status before_beginning(hlc_ts oldest)
 
     format_time_us(&text, hlc_wall_us(oldest) + (hlc_logical(oldest) != 0));
     return status_detail(
-        status_new(ST_INVALID_PARAMETER_VALUE,
-                   "the cluster has no history yet at that time: the oldest readable time is %s",
-                   buf_cstr(&text)),
+        status_with_cause(
+            status_new(
+                ST_INVALID_PARAMETER_VALUE,
+                "the cluster has no history yet at that time: the oldest readable time is %s",
+                buf_cstr(&text)),
+            CAUSE_HISTORY_LOST),
         "The cluster was bootstrapped then, or its upgrade was finalized, or all history was "
         "erased.");
 }

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/metrics.h"
+#include "env/process.h"
 #include "sql/session/session.h"
 
 /* The newest slot is requested slightly late, and the oldest must then still exist. */
@@ -16,6 +17,8 @@ struct ring {
     struct throughput_sample *samples; /* by slot, modulo `count` */
     /* The slot that is open, and the totals at its beginning. */
     uint64_t                  slot, statements, errors, buckets[METRIC_BUCKETS];
+    uint64_t                  wall_us, cpu_us;
+    uint64_t                  memory_max, connections_max; /* of the reports since then */
 };
 
 struct throughput {
@@ -69,6 +72,18 @@ static struct throughput_sample take_difference(struct ring *r, const struct sql
     return s;
 }
 
+static void take_resources(struct ring *r, uint64_t wall_us, uint64_t cpu_us,
+                           struct throughput_sample *s)
+{
+    if (wall_us > r->wall_us)
+        s->cpu_us = capped((cpu_us - r->cpu_us) * 1000000 / (wall_us - r->wall_us));
+    s->memory_kib = capped(r->memory_max / 1024);
+    s->connections = capped(r->connections_max);
+    r->wall_us = wall_us;
+    r->cpu_us = cpu_us;
+    r->memory_max = r->connections_max = 0;
+}
+
 /* The share of part `i` of `parts`; the shares add up to `total`. */
 static uint32_t share(uint32_t total, uint64_t i, uint64_t parts)
 {
@@ -76,25 +91,42 @@ static uint32_t share(uint32_t total, uint64_t i, uint64_t parts)
 }
 
 /* A stalled node reports late. Its statements are spread over the slots that it has missed. */
-static void close_slots(struct ring *r, uint64_t now_slot, const struct sql_counters *totals)
+static void close_slots(struct ring *r, uint64_t now_slot, const struct throughput_sample *all)
 {
-    struct throughput_sample all = take_difference(r, totals);
-    uint64_t                 first = r->slot, parts = now_slot - first;
+    uint64_t first = r->slot, parts = now_slot - first;
 
     r->slot = now_slot;
     if (first == 0 || now_slot < first || parts > GAP_MAX_US / r->step_us)
         return;
-    for (uint64_t i = 0; i < parts; i++)
-        r->samples[(first + i) % r->count] =
-            (struct throughput_sample){first + i, share(all.statements, i, parts),
-                                       share(all.errors, i, parts), all.p50_us, all.p99_us};
+    for (uint64_t i = 0; i < parts; i++) {
+        struct throughput_sample *s = &r->samples[(first + i) % r->count];
+
+        *s = *all;
+        s->slot = first + i;
+        s->statements = share(all->statements, i, parts);
+        s->errors = share(all->errors, i, parts);
+    }
 }
 
-void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_counters *totals)
+bool throughput_is_due(const struct throughput *t, uint64_t wall_us)
 {
-    for (struct ring *r = t->rings; r < t->rings + ARRAY_LEN(t->rings); r++)
-        if (wall_us / r->step_us != r->slot)
-            close_slots(r, wall_us / r->step_us, totals);
+    return wall_us / t->rings[0].step_us != t->rings[0].slot;
+}
+
+void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_counters *totals,
+                     const struct process_usage *process)
+{
+    for (struct ring *r = t->rings; r < t->rings + ARRAY_LEN(t->rings); r++) {
+        struct throughput_sample all;
+
+        r->memory_max = MAX(r->memory_max, process->resident_bytes);
+        r->connections_max = MAX(r->connections_max, totals->sessions);
+        if (wall_us / r->step_us == r->slot)
+            continue;
+        all = take_difference(r, totals);
+        take_resources(r, wall_us, process->cpu_us, &all);
+        close_slots(r, wall_us / r->step_us, &all);
+    }
 }
 
 const struct throughput_sample *throughput_at(const struct throughput *t, uint64_t step_us,

@@ -1,5 +1,5 @@
-/* lib/control/monitor/throughput.h: a one-day time series of this node's statement counts and
- * latencies, for the console.
+/* lib/control/monitor/throughput.h: a one-day time series of this node's statement counts,
+ * latencies, CPU, memory and connections, for the console.
  *
  * It is in memory only, so it works without a quorum and with a full disk. Time is divided into
  * *slots* of one step, counted from 1970, so the slots of all nodes line up. */
@@ -8,6 +8,7 @@
 
 #include "base/heap.h"
 
+struct process_usage;
 struct sql_counters;
 struct throughput;
 
@@ -20,17 +21,23 @@ enum {
     THROUGHPUT_COPIES = 2, /* of other nodes' samples (throughput_copier.h) */
 };
 
-/* Of the statements that have ended in one slot. The quantiles are 0 if there was none. */
 struct throughput_sample {
     uint64_t slot;
+    /* Of the statements that have ended in the slot. The quantiles are 0 if there was none. */
     uint32_t statements, errors, p50_us, p99_us;
+    /* The mean CPU time per second, and the highest readings. If `memory_kib` is 0, all three are
+     * unknown: an older release took or copied the sample. */
+    uint32_t cpu_us, memory_kib, connections;
 };
 
 struct throughput *throughput_new(struct heap *heap);
 void               throughput_free(struct throughput *t);
 
-/* Report the totals, several times in each fine step. A slot gets its sample when it ends. */
-void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_counters *totals);
+/* Whether a slot has ended. Check this several times in each fine step. */
+bool throughput_is_due(const struct throughput *t, uint64_t wall_us);
+/* Report the totals. Each slot that has ended gets its sample. */
+void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_counters *totals,
+                     const struct process_usage *process);
 
 /* Valid until the next throughput_note(). NULL: the node has no such step, or does not know that
  * slot. */

@@ -103,7 +103,7 @@ status serve_console_logout(struct call *c)
     return STATUS_OK;
 }
 
-/* ---- throughput ---- */
+/* ---- throughput and resources ---- */
 
 struct question {
     struct control_plane      *plane;
@@ -111,6 +111,7 @@ struct question {
     const struct cluster_node *node, *neighbours[THROUGHPUT_COPIES];
     size_t                     neighbour_count;
     struct throughput_sample  *samples;
+    struct remote_limits      *limits; /* NULL: only the throughput is wanted */
     bool                       is_answered;
 };
 
@@ -123,6 +124,7 @@ static bool ask_node(const struct question *q, const struct cluster_node *asked)
     if (!asked->live)
         return false;
     slots.owner_id = q->node->id;
+    slots.limits = asked == q->node ? q->limits : NULL;
     st = remote_throughput(q->plane, asked->id, &slots, q->samples);
     is_answered = st_ok(st);
     st_clear(st);
@@ -150,7 +152,7 @@ static void add_column(cJSON *o, const char *name, const struct question *q, siz
 
         memcpy(&value, (const char *)&q->samples[i] + offset, sizeof value);
         buf_put_u8(&text, i == 0 ? '[' : ',');
-        if (q->samples[i].slot != 0)
+        if (q->limits != NULL ? q->samples[i].memory_kib != 0 : q->samples[i].slot != 0)
             buf_printf(&text, "%" PRIu32, value);
         else
             buf_append_cstr(&text, "null");
@@ -159,12 +161,26 @@ static void add_column(cJSON *o, const char *name, const struct question *q, siz
     cJSON_AddRawToObject(o, name, buf_cstr(&text));
 }
 
+static void add_limit(cJSON *o, const char *name, uint64_t limit)
+{
+    http_add_number(o, name, limit != 0 ? limit : HTTP_UNKNOWN);
+}
+
 static cJSON *describe_samples(const struct question *q)
 {
     cJSON *o = cJSON_CreateObject();
 
     http_add_number(o, "node", q->node->id);
     cJSON_AddBoolToObject(o, "answered", q->is_answered);
+    if (q->limits != NULL) {
+        add_limit(o, "cores", q->limits->cores);
+        add_limit(o, "memory_limit_bytes", q->limits->memory_bytes);
+        add_limit(o, "connection_limit", q->limits->connections);
+        add_column(o, "cpu_us", q, offsetof(struct throughput_sample, cpu_us));
+        add_column(o, "memory_kib", q, offsetof(struct throughput_sample, memory_kib));
+        add_column(o, "connections", q, offsetof(struct throughput_sample, connections));
+        return o;
+    }
     add_column(o, "statements", q, offsetof(struct throughput_sample, statements));
     add_column(o, "errors", q, offsetof(struct throughput_sample, errors));
     add_column(o, "p50_us", q, offsetof(struct throughput_sample, p50_us));
@@ -186,22 +202,35 @@ static struct remote_slots choose_slots(const struct call *c)
     return slots;
 }
 
-status serve_throughput(struct call *c)
+/* Which members to query: at most `limit`, with ids above `after`. */
+struct node_page {
+    uint64_t after;
+    size_t   limit;
+    bool     wants_resources;
+};
+
+/* Returns the cursor of the next page, or NULL. */
+static const char *add_samples(struct call *c, struct node_page page)
 {
     struct remote_slots  slots = choose_slots(c);
     size_t               node_count, count = 0;
     struct cluster_node *nodes = state_list_nodes(c->plane, c->arena, &node_count);
     struct question     *all = ARENA_ARRAY(c->arena, struct question, node_count + 1);
+    bool                 has_more = false;
     cJSON               *list;
 
     for (size_t i = 0; i < node_count; i++) {
         struct question *q = &all[count];
 
-        if (nodes[i].state >= NODE_LOST)
+        if (nodes[i].state >= NODE_LOST || nodes[i].id <= page.after)
             continue;
+        has_more = count == page.limit;
+        if (has_more)
+            break;
         *q = (struct question){c->plane, &slots, &nodes[i],
                                .samples =
                                    ARENA_ARRAY(c->arena, struct throughput_sample, slots.count)};
+        q->limits = page.wants_resources ? ARENA_NEW(c->arena, struct remote_limits) : NULL;
         q->neighbour_count = copier_find_neighbours(nodes, node_count, i, q->neighbours);
         count++;
     }
@@ -214,5 +243,19 @@ status serve_throughput(struct call *c)
         cJSON_AddItemToArray(list, describe_samples(&all[i]));
         env_yield(c->plane->env);
     }
+    return has_more ? arena_printf(c->arena, "%" PRIu64, all[count - 1].node->id) : NULL;
+}
+
+status serve_throughput(struct call *c)
+{
+    (void)add_samples(c, (struct node_page){.limit = SIZE_MAX});
+    return STATUS_OK;
+}
+
+status serve_resources(struct call *c)
+{
+    struct node_page page = {call_number(c, "cursor", 0), call_limit(c), .wants_resources = true};
+
+    http_add_cursor(c->answer, add_samples(c, page));
     return STATUS_OK;
 }

@@ -157,6 +157,8 @@ static void answer_failure(struct call *c, status st)
         cJSON_AddItemToObject(more, "sql_detail", http_valid_text(slice_cstr(f->detail)));
     if (f->position > 0)
         http_add_number(more, "position", f->position);
+    if (status_cause(st) == CAUSE_HISTORY_LOST)
+        http_add_text(more, "reason", "before_oldest_readable_time");
     http_problem_with(c->reply, failures[i].code, failures[i].title, st, more);
 }
 

@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "cluster/membership.h"
 #include "control/monitor/throughput_copier.h"
+#include "env/process.h"
 #include "login/login_internal.h"
 #include "sql/session/session.h"
 #include "tests/common/control_world.h"
@@ -122,6 +123,8 @@ static void only_own_state(void **state)
     assert_true(sim_now_us(w->sim) - before_us < SECOND_US);
     assert_has(ask(n, &session, "GET /api/v1/findings"), "quorum-lost");
     assert_has(ask(n, &session, "GET /api/v1/throughput"), "\"node\":2,\"answered\":false");
+    assert_has(ask(n, &session, "GET /api/v1/resources"), "\"node\":2,\"answered\":false");
+    assert_has(ask(n, &session, "GET /api/v1/tables"), "\"missing_nodes\":[2,3]");
 
     assert_has(ask(n, &session, "GET /api/v1/ranges?key=/table/1"), "403 {");
     assert_has(ask(n, &session, "GET /api/v1/settings"), "503 {");
@@ -186,12 +189,13 @@ static void keeps_a_day(void **state)
     const uint64_t          start_us = 20000 * 24 * 60 * MINUTE_US, day_us = 24 * 60 * MINUTE_US;
     struct metric_histogram times = {0};
     struct sql_counters     totals = {.statement_us = &times};
+    struct process_usage    process = {0};
     struct throughput      *t = throughput_new(NULL);
     uint64_t                now_us = start_us;
 
     (void)state;
     for (; now_us <= start_us + day_us; now_us += FINE) {
-        throughput_note(t, now_us, &totals);
+        throughput_note(t, now_us, &totals, &process);
         metric_observe(&times, now_us < start_us + COARSE ? 1023 : 7);
         totals.statements++;
     }
@@ -202,14 +206,46 @@ static void keeps_a_day(void **state)
     assert_null(throughput_at(t, COARSE, now_us / COARSE));
 
     totals.statements += 8; /* a stall of two slots */
-    throughput_note(t, now_us + 2 * FINE, &totals);
+    throughput_note(t, now_us + 2 * FINE, &totals, &process);
     for (uint64_t slot = now_us / FINE - 1; slot <= now_us / FINE + 1; slot++)
         assert_int_equal(throughput_at(t, FINE, slot)->statements, 3);
 
-    throughput_note(t, now_us + 1000 * day_us, &totals); /* the clock jumps, and returns */
-    throughput_note(t, now_us + 3 * FINE, &totals);
+    throughput_note(t, now_us + 1000 * day_us, &totals,
+                    &process); /* the clock jumps, and returns */
+    throughput_note(t, now_us + 3 * FINE, &totals, &process);
     assert_null(throughput_at(t, FINE, now_us / FINE + 2));
     assert_non_null(throughput_at(t, FINE, now_us / FINE));
+    throughput_free(t);
+}
+
+static void keeps_resources(void **state)
+{
+    const uint64_t                  start_us = 20000 * 24 * 60 * MINUTE_US;
+    struct metric_histogram         times = {0};
+    struct sql_counters             totals = {.statement_us = &times};
+    struct process_usage            process = {.cpu_us = 1000 * SECOND_US};
+    struct throughput              *t = throughput_new(NULL);
+    const struct throughput_sample *s;
+
+    (void)state;
+    for (uint64_t i = 0; i <= 2 * COARSE / FINE; i++) {
+        bool is_peak = i == 5;
+
+        process.cpu_us += is_peak ? 31 * SECOND_US : SECOND_US;
+        process.resident_bytes = is_peak ? UINT64_C(8) << 30 : 1 << 20;
+        totals.sessions = is_peak ? 90 : 3;
+        assert_true(throughput_is_due(t, start_us + i * FINE));
+        throughput_note(t, start_us + i * FINE, &totals, &process);
+        assert_false(throughput_is_due(t, start_us + (i + 1) * FINE - 1));
+    }
+    assert_int_equal(throughput_at(t, FINE, start_us / FINE)->cpu_us, SECOND_US / 2);
+    s = throughput_at(t, COARSE, start_us / COARSE);
+    assert_int_equal(s->cpu_us, SECOND_US);
+    assert_int_equal(s->memory_kib, 8 << 20);
+    assert_int_equal(s->connections, 90);
+    s = throughput_at(t, COARSE, start_us / COARSE + 1);
+    assert_int_equal(s->memory_kib, 1024);
+    assert_int_equal(s->connections, 3);
     throughput_free(t);
 }
 
@@ -254,6 +290,7 @@ int main(void)
         T("a node remembers a token for an hour, however often it is used", only_an_hour),
         T("a login link expires after 15 minutes, and a session after 12 hours", tokens_expire),
         T("the throughput of a day is kept, through stalls and jumps of the clock", keeps_a_day),
+        T("a sample has the mean CPU time, and the most memory and connections", keeps_resources),
         T("a copied sample replaces no newer one, and a copy belongs to one node", fills_only_gaps),
         T("a node's neighbours are the members before and after it", neighbours_are_members),
     };
