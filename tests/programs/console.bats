@@ -25,6 +25,9 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
     needs_browser console-pages
     one_node
     q 'create table t (k int primary key); insert into t values (1)'
+    q 'create table u (k int primary key, v int); create index on u (v)'
+    q 'create database many'
+    PGDATABASE=many q "$(printf 'create table m%d ();' {10..69})"
     node "$BROWSER/pages.js" "$(linera-admin console)"
 }
 
@@ -125,6 +128,8 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
     before=$(q 'select linera_hlc()')
     [ "$(q 'delete from t returning k' | xargs)" = '1 2' ]
     http_sql 'select count(*) from t' "as_of: \"$before\"" | jq -e '.results[0].rows == [["2"]]'
+    http_sql 'table t' 'as_of: "-1h"' | jq -e '.sqlstate == "22023" and .reason == "before_oldest_readable_time"'
+    http_sql 'table t' 'as_of: "1h"' | jq -e '.sqlstate != null and (has("reason") | not)'
     [ "$(failure 'delete from t' "as_of: \"$before\"")" = '400 25006' ]
 
     run -28 http_sql 'select pg_sleep(600)' '' --max-time 0.5
@@ -163,11 +168,50 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
     api ranges | jq -e '.ranges | length == 3 and .[1].start_values == null'
 }
 
+@test "tables and indexes have the counts of pg_stat and the sizes of pg_relation_size; only an index that nothing needs is unused" {
+    one_node
+    q 'create table parent (k int primary key); create table t (k int primary key, a int, b int, c int unique, p int references parent);
+       create index used on t (a); create index idle on t (b, (a + 1)); create index on t (p);
+       create table parts (k int) partition by range (k); create table part partition of parts default; create view v as select 1'
+    api tables | jq -e '(.tables | map(.name)) == ["parent", "part", "t"] and .totals.size_bytes == 0'
+    q 'insert into t select i, i, i, i from generate_series(1, 2000) i'
+    q 'update t set b = 0 where k <= 3; delete from t where k = 4; select k from t where a = 7; select count(*) from t where b + c = 1'
+    local expected
+    expected=$(q "select json_build_array(pg_table_size(relid), pg_indexes_size(relid), n_live_tup, seq_scan, seq_tup_read, idx_scan)
+                  from pg_stat_user_tables where relname = 't'")
+    api tables | jq -e --argjson expected "$expected" '.tables[0] | .name == "t" and .size_bytes > .index_bytes and .index_bytes > 0 and
+        [.size_bytes - .index_bytes, .index_bytes, .rows, .full_scans, .full_scan_rows, .index_scans] == $expected and
+        [.inserted, .updated, .deleted, .writes, .indexes, .unused_indexes] == [2000, 3, 1, 2004, 5, 1]'
+    api "indexes?sort=name&table=$(q "select 't'::regclass::oid")" | jq -e '.indexes | map([.name, .purpose, .unused]) ==
+        [["idle", "queries", true], ["t_c_key", "unique", false], ["t_p_idx", "foreign key", false], ["t_pkey", "primary key", false],
+         ["used", "queries", false]]'
+    api 'indexes?unused=true' | jq -e --argjson size "$(q "select pg_relation_size('idle')")" '.totals.unused_bytes == $size and
+        (.indexes | map([.key, .size_bytes, .table_writes])) == [["b, (a + 1)", $size, 2004]]'
+    q 'truncate t'
+    api tables | jq -e '.totals.size_bytes == 0'
+    [ "$(code tables "${AS[@]}")" = 403 ]
+}
+
+@test "tables are filtered by database and name, sorted, and listed in pages" {
+    one_node
+    q 'create table here ()'
+    q 'create database many'
+    PGDATABASE=many q "create schema s; $(printf 'create table s.m%d (k int);' {10..39}) insert into s.m25 values (1)"
+    api 'tables?limit=1' | jq -e '.total == 31 and .tables[0].name == "m25" and (.databases | contains(["defaultdb", "many"]))'
+    api 'tables?database=defaultdb' | jq -e '.totals.tables == 1 and .tables[0].name == "here"'
+    api 'tables?search=S.M1&sort=name&limit=6' | jq -e '.total == 10 and .totals.tables == 31 and .tables[0].name == "m10" and .next_cursor == "6"'
+    api 'tables?search=S.M1&sort=name&limit=6&cursor=6' | jq -e '(.tables | map(.name)) == ["m16", "m17", "m18", "m19"] and .next_cursor == null'
+    api 'tables?cursor=999' | jq -e '.tables == [] and .next_cursor == null'
+    [ "$(code 'tables?database=nowhere')" = 404 ]
+    [ "$(code 'tables?sort=scans')" = 400 ]
+}
+
 @test "other nodes stand in for the throughput of a silent node, and give it back after its restart" {
     local end=$((SECONDS + 90))
     export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     eval "$(linera-cluster start 3>&-)"
     LINERA_HTTP=${LINERA_HTTP%%,*}
+    linera-cluster sql 1 -- -c 'create table t (k int); create index on t (k)'
     has_errors() { api throughput | jq -e ".nodes[1] | .answered == $1 and (.errors | add) >= 1" >/dev/null; }
     until has_errors true; do
         run linera-cluster sql 2 -- -c 'select 1 / (random() * 0)::int'
@@ -179,6 +223,8 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
         ((SECONDS < end))
         sleep 1
     done
+    api 'resources?limit=1&cursor=1' | jq -e '.next_cursor == "2" and (.nodes[0] | .node == 2 and .cores == null and (.memory_kib | max) > 0)'
+    api indexes | jq -e '.missing_nodes == [2] and .indexes[0].scans == 0 and .totals.unused_indexes == 0'
     linera-cluster kill 2
     linera-cluster restart 2 3>&-
     until has_errors true; do
@@ -199,4 +245,14 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
         sleep 0.2
     done
     api 'throughput?window=24h' | jq -e '.step_us == 60000000 and (.nodes[0].statements | length) == 1440'
+}
+
+@test "a node's resources have its CPU time, memory and connections, and their limits" {
+    one_node --connections 17
+    psql -Xqc 'select pg_sleep(600)' 2>/dev/null 3>&- &
+    local psql=$!
+    counted() { api resources | jq -e '.nodes[0] | (.cpu_us | max) > 0 and (.memory_kib | max) > 1000 and .connections[-1] == 1' >/dev/null; }
+    until_true 60 counted
+    api resources | jq -e '.nodes[0] | .connection_limit == 17 and .cores >= 1 and .memory_limit_bytes > 1024 * (.memory_kib | max)'
+    kill "$psql"
 }

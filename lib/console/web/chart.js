@@ -3,8 +3,10 @@ import {h, replace, svg, update} from './dom.js';
 import * as format from './format.js';
 import uPlot from './uplot.js';
 
+export const STEPS_MIN = 30; // of a time axis, however few have data
+
 const HEIGHT = 190;
-const MARGIN = {top: 10, right: 30, bottom: 28, left: 58};
+const MARGIN = {top: 10, right: 30, bottom: 28, left: 64};
 const TIME_STEPS = [10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200]; // seconds between two labels
 
 // A scale maps a value to its height and back, and chooses the heights of the grid's lines. The first and last are the ends of the axis.
@@ -15,6 +17,16 @@ export const LINEAR = {
         const most = Math.max(1.8, ...heights); // an idle cluster gets the grid 0, 1, 2
         const unit = 10 ** Math.floor(Math.log10(most));
         const top = unit * [1.2, 1.6, 2, 3, 4, 6, 8, 10, 12].find(factor => factor * unit >= 1.05 * most);
+
+        return [0, top / 2, top];
+    },
+};
+
+// The grid's lines are powers of two, which are round sizes and whole counts.
+export const BINARY = {
+    ...LINEAR,
+    grid(heights) {
+        const top = 2 ** Math.ceil(Math.log2(1.05 * Math.max(1, ...heights)));
 
         return [0, top / 2, top];
     },
@@ -110,11 +122,13 @@ function paintPlain(place, lines, label) {
 }
 
 // `lines` are {name, tone, isFilled, isRare}. `text` and `label` format a value for the legend and for the axis. The element's show()
-// takes the times in seconds and a column for each line; null is a gap.
+// takes the times in seconds and a column for each line; null is a gap. Its mark() takes a label and the times of events.
 export function chart(page, {name, lines, scale, text, label = text}) {
     const legend = h('div.legend');
     const place = h('div.plot', {'role': 'img', 'aria-label': name});
-    const element = h('div.chart', legend, place);
+    const marks = h('div.marks', {style: {left: `${MARGIN.left}px`, right: `${MARGIN.right}px`, bottom: `${MARGIN.bottom}px`}});
+    const element = h('div.chart', legend, place, marks);
+    let events = [];
     let data = null;
     let painter = null;
     let cursor = null;
@@ -124,6 +138,16 @@ export function chart(page, {name, lines, scale, text, label = text}) {
         const values = lines.map((line, i) => h('span', h(`span.swatch.${line.tone}`), `${line.name} `, h('b', text(data[i + 1][at]))));
 
         update(legend, values, h('span.when', format.time(1000 * data[0][at])));
+    }
+
+    // An event is drawn at the step that contains it.
+    function drawMarks() {
+        const steps = events.map(({seconds, caption}) => ({caption, at: data[0].findLastIndex(time => time <= seconds)})).filter(({at}) => at >= 0);
+
+        update(
+            marks,
+            steps.map(({caption, at}) => h('span', {style: {left: `${(100 * at) / (data[0].length - 1)}%`}}, h('span.unseen', caption))),
+        );
     }
 
     function onCursor(at) {
@@ -138,6 +162,7 @@ export function chart(page, {name, lines, scale, text, label = text}) {
             .map((column, i) => (lines[i].isRare ? withoutZeros(column) : column).map(value => (value === null ? null : scale.height(value))));
 
         drawLegend();
+        drawMarks();
         painter ??= (uPlot ? paintWithUPlot : paintPlain)(place, lines, height => label(scale.value(height)), onCursor);
         painter.draw([data[0], ...columns], scale.grid(columns.flat().filter(height => height !== null)));
     }
@@ -158,6 +183,10 @@ export function chart(page, {name, lines, scale, text, label = text}) {
         data = columns;
         place.setAttribute('aria-label', `${name} since ${format.time(1000 * data[0][0], false)}. ${peaks.join('. ')}.`);
         draw();
+    };
+    element.mark = (what, times) => {
+        events = times.map(seconds => ({seconds, caption: `${what} at ${format.time(1000 * seconds)}.`}));
+        if (data !== null) drawMarks();
     };
     return element;
 }

@@ -15,7 +15,7 @@ const toMinute = dates({hour: '2-digit', minute: '2-digit'}),
 const short = value => (value < 1 ? twoDigits : value < 100 ? threeDigits : whole)(value);
 
 export const number = value => (value == null ? UNKNOWN : short(value));
-export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
+export const count = (value, noun, plural = `${noun}s`) => `${number(value)} ${value === 1 ? noun : plural}`;
 export const compact = numbers({notation: 'compact', maximumSignificantDigits: 3});
 
 function scaled(value, units) {
@@ -41,6 +41,9 @@ export const duration = us =>
               [3600e6, 'h'],
               [86400e6, 'd'],
           ]);
+
+// For a logarithmic axis: powers of ten are not whole minutes.
+export const durationPower = us => (us < 60e6 ? duration(us) : `${compact(us / 1e6)}\u00a0s`);
 
 // For ages, where a fraction would only flicker.
 export function roughly(us) {

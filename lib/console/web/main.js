@@ -7,17 +7,21 @@ import * as format from './format.js';
 import {jobs} from './jobs.js';
 import {login} from './login.js';
 import {map} from './map.js';
+import {nodes} from './nodes.js';
 import {overview} from './overview.js';
 import {sessions} from './sessions.js';
 import {closeEditor, forgetDraft, sql} from './sql.js';
 import {statements} from './statements.js';
+import {tables} from './tables.js';
 import {traces} from './traces.js';
 import {empty, explain, heading, isMember, note, repeat, toast} from './ui.js';
 
 // A page is a function of {signal, id, restart} that returns its elements. The signal aborts its requests. "#/traces/ID" gives it the id.
 const PAGES = [
     ['', 'Overview', overview],
+    ['nodes', 'Nodes', nodes],
     ['map', 'Map', map],
+    ['tables', 'Tables', tables],
     ['statements', 'Statements', statements],
     ['sessions', 'Sessions', sessions],
     ['traces', 'Traces', traces],

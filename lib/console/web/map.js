@@ -2,7 +2,7 @@
 import {state} from './api.js';
 import {h, replace, update} from './dom.js';
 import * as format from './format.js';
-import {action, badge, card, code, dotted, empty, facts, heading, isMember, live, missing, nodeBadge, regionOf, table} from './ui.js';
+import {action, badge, card, code, dotted, empty, facts, heading, isMember, live, missing, nodeBadge, pager, regionOf, table} from './ui.js';
 
 const RANGES_SHOWN = 120,
     MOVES_SHOWN = 6,
@@ -193,8 +193,8 @@ function drawRanges(ranges) {
             ],
             ['Replicas', range => range.nodes.toSorted((a, b) => a - b).join(', '), 'minor'],
             ['Size', range => format.bytes(range.size_bytes), 'number minor'],
-            ['Reads/s', range => format.number(range.reads_per_second), 'number minor'],
-            ['Writes/s', range => format.number(range.writes_per_second), 'number minor'],
+            ['Lease checks/s', range => format.number(range.reads_per_second), 'number minor'],
+            ['Raft proposals/s', range => format.number(range.writes_per_second), 'number minor'],
         ],
         ranges,
         range => range.id,
@@ -219,8 +219,8 @@ function drawBusiest({ranges, missing_nodes}) {
                           'wide',
                       ],
                       ['Busiest key', hottest, 'number'],
-                      ['Reads/s', range => format.number(range.reads_per_second), 'number minor'],
-                      ['Writes/s', range => format.number(range.writes_per_second), 'number minor'],
+                      ['Sampled reads/s', range => format.number(range.reads_per_second), 'number minor'],
+                      ['Sampled commits/s', range => format.number(range.writes_per_second), 'number minor'],
                   ],
                   ranges,
                   range => range.id,
@@ -229,6 +229,8 @@ function drawBusiest({ranges, missing_nodes}) {
 }
 
 const bound = (key, values) => (values ? [values, h('small', key)] : key);
+
+const describeWork = range => `${format.count(range.reads_per_second, 'lease check')} and ${format.count(range.writes_per_second, 'Raft proposal')}`;
 
 function oneRange(page) {
     return [
@@ -250,10 +252,7 @@ function oneRange(page) {
                             ['Lease', range.leaseholder ? `node ${range.leaseholder}` : 'none'],
                             ['Size', format.bytes(range.size_bytes)],
                             ['Replicas', range.replicas.map(r => `node ${r.node} (${r.type}${r.live ? '' : ', silent'})`).join(', ')],
-                            [
-                                'Load',
-                                `${format.count(range.reads_per_second, 'read')} and ${format.count(range.writes_per_second, 'write')} per second`,
-                            ],
+                            ['Per second', describeWork(range)],
                         ),
                     ),
                     card(
@@ -279,24 +278,18 @@ export function map(page) {
     if (page.id !== null) return oneRange(page);
     const moves = new Moves(),
         list = h('div.stack'),
-        pager = h('div.buttons');
-    const filter = h('input', {type: 'search', placeholder: 'All tables', onchange: () => goToPage([])});
-    let cursors = []; // of the pages before this one, and of this one
-
-    function goToPage(next) {
-        cursors = next;
-        picture.refresh();
-    }
+        pages = pager(RANGES_SHOWN, () => picture.refresh());
+    const filter = h('input', {type: 'search', placeholder: 'All tables', onchange: pages.restart});
 
     const load = ask =>
         Promise.all([
             ask('cluster'),
-            ask('ranges', {limit: RANGES_SHOWN, table: filter.value.trim(), cursor: cursors.at(-1)}),
+            ask('ranges', {limit: RANGES_SHOWN, table: filter.value.trim(), cursor: pages.cursor()}),
             state.caller.chaos ? ask('faults') : {faults: []},
         ]).catch(problem => {
             if (problem.status >= 400 && problem.status < 500) {
                 replace(list, empty('None.'));
-                replace(pager);
+                replace(pages);
             }
             throw problem;
         });
@@ -306,17 +299,7 @@ export function map(page) {
         ([cluster, {ranges, next_cursor}, {faults}]) => {
             moves.compare(ranges);
             update(list, drawRanges(ranges));
-            update(
-                pager,
-                (cursors.length > 0 || next_cursor !== null) && [
-                    h(
-                        'span.lead',
-                        `Ranges ${cursors.length * RANGES_SHOWN + 1} to ${cursors.length * RANGES_SHOWN + ranges.length}, in key order`,
-                    ),
-                    h('button.small', {disabled: cursors.length === 0, onclick: () => goToPage(cursors.slice(0, -1))}, 'Previous'),
-                    h('button.small', {disabled: next_cursor === null, onclick: () => goToPage([...cursors, next_cursor])}, 'Next'),
-                ],
-            );
+            pages.show(ranges.length, next_cursor, span => `Ranges ${span}, in key order`);
             return [
                 drawFaults(faults),
                 drawRegions(cluster, ranges, moves),
@@ -343,13 +326,19 @@ export function map(page) {
     };
     return [
         top,
-        h('div.toolbar', h('label.inline', 'Table', filter), pager),
+        h('div.toolbar', h('label.inline', 'Table', filter), pages),
         picture,
         card(
             'Busiest ranges',
-            'A busy range splits automatically, unless one key gets most of its requests.',
+            'Estimated from a sample of recent requests at all replicas. ' +
+                'A busy range splits automatically, unless one key gets most of its requests.',
             live(page, ask => ask('hot-ranges', {limit: 5}), drawBusiest, 4000),
         ),
-        card('Ranges on the map', null, list),
+        card(
+            'Ranges on the map',
+            'Counted at the leaseholder over about a second, so these figures differ from the samples above. ' +
+                "Reads, locks, writes and the cluster's own work all check the lease.",
+            list,
+        ),
     ];
 }

@@ -67,9 +67,9 @@ function drawResult({command, columns, rows, truncated}) {
 }
 
 // The node's hint does not know about the slider and the buttons.
-function hintFor({sqlstate, message, hint}, text, prefix, isPast) {
+function hintFor({sqlstate, reason, hint}, text, prefix, isPast) {
     if (isPast && sqlstate === '25006') return 'Move the slider back to "now" to write.';
-    if (isPast && /oldest readable time|no longer kept/.test(message)) return 'Move the slider to the right.';
+    if (isPast && reason === 'before_oldest_readable_time') return 'Move the slider to the right.';
     if (sqlstate !== '42601') return hint;
     if (/^\s*\\/.test(text)) return 'Commands with a backslash belong to psql and linera-sql. Here, select from pg_tables or information_schema.';
     if (prefix.startsWith('EXPLAIN') && !PLANNED.test(text)) return 'Only queries and DML statements have a plan. For your own EXPLAIN, press Run.';

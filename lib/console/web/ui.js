@@ -60,18 +60,18 @@ export function table(name, columns, rows, keyOf = () => null) {
     );
 }
 
-// Radio buttons that look like one control. `options` maps values to labels; the first is chosen. Returns it with a `value`.
-export function choice(name, options, onChange) {
+// Radio buttons that look like one control. `options` maps values to labels; returns the control, which has a `value`.
+export function choice(name, options, onChange, initial = Object.keys(options)[0]) {
     const group = h(
         'div.choice',
         {'role': 'radiogroup', 'aria-label': name},
-        Object.entries(options).map(([value, label], i) =>
+        Object.entries(options).map(([value, label]) =>
             h(
                 'label',
                 h('input', {
                     type: 'radio',
                     name,
-                    checked: i === 0,
+                    checked: value === initial,
                     onchange() {
                         group.value = value;
                         onChange();
@@ -82,8 +82,51 @@ export function choice(name, options, onChange) {
         ),
     );
 
-    group.value = Object.keys(options)[0];
+    group.value = initial;
     return group;
+}
+
+// A drop-down list. Its offer() takes the options as [value, label], and the chosen value.
+export function menu(onchange) {
+    const element = h('select', {onchange});
+
+    element.offer = (options, chosen) => {
+        update(
+            element,
+            options.map(([value, label]) => h('option', {value, 'data-key': value}, label)),
+        );
+        if (element.value !== chosen) element.value = chosen;
+    };
+    return element;
+}
+
+// "Previous" and "Next" for a list with `size` entries per page. Request a page with cursor(), and report the response to show().
+// There, `describe` turns "51 to 100" into the caption. restart() goes to the first page.
+export function pager(size, onChange) {
+    const element = h('div.buttons.pager');
+    let cursors = []; // of the pages before this one, and of this one
+
+    function goTo(next) {
+        cursors = next;
+        onChange();
+    }
+
+    element.cursor = () => cursors.at(-1);
+    element.restart = () => goTo([]);
+    element.show = (count, next, describe) => {
+        const shown = cursors,
+            before = shown.length * size;
+
+        update(
+            element,
+            (shown.length > 0 || next !== null) && [
+                h('span.lead', count > 0 && describe(`${format.number(before + 1)} to ${format.number(before + count)}`)),
+                h('button.small', {disabled: shown.length === 0, onclick: () => goTo(shown.slice(0, -1))}, 'Previous'),
+                h('button.small', {disabled: next === null, onclick: () => goTo([...shown, next])}, 'Next'),
+            ],
+        );
+    };
+    return element;
 }
 
 export function explain(problem) {
