@@ -38,6 +38,14 @@ drive() { node "$BROWSER/drive.js" ${SCENES:-$*} 2>&1 3>&- | sed 's/^/# /' >&3; 
     drive pages details large
 }
 
+@test "the list of tables stays short with thousands of them" {
+    drive tables
+}
+
+@test "the first page names a slower plan, and the statement's page shows its history, errors and plans" {
+    drive history
+}
+
 @test "the SQL box and the keyboard work; a page shows what its reader may see, and takes foreign text as text" {
     drive sql editor keyboard rights markup origin
 }

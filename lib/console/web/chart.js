@@ -107,13 +107,14 @@ function paintPlain(place, lines, label) {
         const bottom = HEIGHT - MARGIN.bottom;
         const x = i => (MARGIN.left + ((right - MARGIN.left) * i) / (times.length - 1)).toFixed(1);
         const y = height => (bottom - ((bottom - MARGIN.top) * (height - grid[0])) / (grid.at(-1) - grid[0])).toFixed(1);
-        const path = column => column.map((height, i) => (height === null ? '' : `${column[i - 1] == null ? 'M' : 'L'}${x(i)} ${y(height)}h0`));
+        const path = column => column.map((height, i) => (height === null ? '' : `${column[i - 1] == null ? 'M' : 'L'}${x(i)} ${y(height)}`));
         const parts = [
             grid.map(height => svg('path', {class: 'grid', d: `M${MARGIN.left} ${y(height)}H${right}`})),
             grid.map(height => svg('text', {'x': MARGIN.left - 6, 'y': y(height), 'dy': 4, 'text-anchor': 'end'}, label(height))),
             svg('text', {x: MARGIN.left, y: HEIGHT - 8}, format.time(1000 * times[0], false)),
             svg('text', {'x': right, 'y': HEIGHT - 8, 'text-anchor': 'end'}, format.time(1000 * times.at(-1), false)),
             columns.map((column, i) => svg('path', {class: `line ${lines[i].tone}`, d: path(column).join('')})),
+            columns.map((column, i) => loneValues(column).map(at => svg('circle', {class: lines[i].tone, cx: x(at), cy: y(column[at]), r: 3}))),
         ];
 
         replace(place, svg('svg', {width: place.clientWidth, height: HEIGHT}, parts));

@@ -1,6 +1,6 @@
 // The Overview page: the cluster's health, throughput, latency and nodes.
 import {state} from './api.js';
-import {LINEAR, LOGARITHMIC, chart} from './chart.js';
+import {LINEAR, LOGARITHMIC, STEPS_MIN, chart} from './chart.js';
 import {h, update} from './dom.js';
 import * as format from './format.js';
 import {badge, card, choice, endButton, heading, isMember, live, nodeBadge, note, regionOf, table, tiles} from './ui.js';
@@ -29,6 +29,14 @@ const HEADLINES = {
     'clock-skew': 'A clock is wrong',
     'job-failed': 'A job has failed',
     'schedule-failing': 'Scheduled backups are failing',
+    'connection-leak': 'An application is leaking connections',
+    'connections-full': 'A node is running out of connections',
+    'error-burst': 'A statement keeps failing',
+    'no-retry': 'An application does not retry after conflicts',
+    'sequence-near-end': 'A sequence is running out of values',
+    'plan-regressed': 'A statement has a slower plan than before',
+    'full-scans': 'A statement keeps scanning a whole table',
+    'backup-vanished': 'A backup has vanished',
 };
 const PAGE_OF_RULE = {
     'blocker': 'sessions',
@@ -41,6 +49,10 @@ const PAGE_OF_RULE = {
     'job-failed': 'jobs',
     'job-paused': 'jobs',
     'schedule-failing': 'backups',
+    'connection-leak': 'sessions',
+    'connections-full': 'nodes',
+    'full-scans': 'tables',
+    'backup-vanished': 'backups',
 };
 const TONES = {error: 'bad', warning: 'warning', note: 'plain'};
 
@@ -57,19 +69,21 @@ function fold(findings) {
     return [...groups.values()];
 }
 
-// The doctor puts a command after a colon.
-const withCommands = text => text.split(/(?<=: )(linera-[^;,]+)/).map((part, i) => (i % 2 === 1 ? h('code', part) : part));
+// The doctor puts a command after a colon. SQL ends where the prose continues.
+const COMMAND = /(?<=: )(linera-[^;,]+|(?:CREATE|ALTER) (?:(?!; [a-z]).)+)/;
+const withCommands = text => text.split(COMMAND).map((part, i) => (i % 2 === 1 ? h('code', part) : part));
 
 function advice(finding) {
     const page = PAGE_OF_RULE[finding.rule];
 
     return [
         finding.advice && h('p.advice', h('b', 'What to do: '), withCommands(format.sentence(finding.advice))),
-        (page || finding.session) &&
+        (page || finding.session || finding.statement) &&
             h(
                 'div.buttons',
                 {'data-key': `${finding.session}`},
                 finding.session && endButton(finding.session),
+                finding.statement && h('a', {href: `#/statements/${finding.statement}`}, 'See the statement'),
                 page && h('a', {href: `#/${page}`}, `See the ${page}`),
             ),
     ];
@@ -87,10 +101,12 @@ function drawUnknown() {
     );
 }
 
-function drawHealth({findings, notes}) {
-    const [worst, ...others] = fold(findings),
+const problemsOf = ({findings, workload = []}) => [...fold(findings), ...workload];
+
+function drawHealth(answer) {
+    const [worst, ...others] = problemsOf(answer),
         tone = worst ? TONES[worst.severity] : 'good',
-        rest = [...others, ...notes];
+        rest = [...others, ...answer.notes];
     const headline = worst ? HEADLINES[worst.rule] : 'The cluster is healthy';
 
     return h(
@@ -100,7 +116,7 @@ function drawHealth({findings, notes}) {
             headline ? h('h2', headline) : h('h2.long', what(worst)),
             worst
                 ? [headline && h('p', what(worst)), advice(worst)]
-                : h('p', 'The doctor has checked the nodes, ranges, disks, clocks, sessions and jobs, and found no problems.'),
+                : h('p', 'The doctor has checked the nodes, ranges, disks, clocks, sessions, jobs and workload, and found no problems.'),
         ),
         rest.length > 0 &&
             h(
@@ -118,7 +134,7 @@ function health(page) {
         try {
             const answer = await ask('findings');
 
-            wasHealthy = answer.findings.length === 0;
+            wasHealthy = problemsOf(answer).length === 0;
             return answer;
         } catch (problem) {
             if (problem.status !== 0 || !wasHealthy) throw problem;
@@ -132,8 +148,7 @@ function health(page) {
 
 // The copies of a dead node's samples lack its last seconds, so this tab keeps what it has seen: step -> node -> slot -> sample.
 const seen = new Map();
-const STEPS_MIN = 30,
-    STEPS_MAX = 1440;
+const STEPS_MAX = 1440;
 
 function remember(answer) {
     const first = (Date.parse(answer.start) * 1000) / answer.step_us,
@@ -181,7 +196,7 @@ function workload(page, onFigures) {
         ],
         scale: LOGARITHMIC,
         text: format.duration,
-        label: us => (us < 60e6 ? format.duration(us) : `${format.compact(us / 1e6)}\u00a0s`), // powers of ten are not whole minutes
+        label: format.durationPower,
     });
     const period = choice('Period', {'10m': '10 minutes', '1h': 'Hour', '24h': 'Day'}, () => gaps.refresh());
     const gaps = live(

@@ -36,7 +36,7 @@ export async function openTab(browser, url, files) {
     tab.on('console', line => line.type() === 'error' && !line.text().startsWith('Failed to load resource') && tab.faults.push(line.text()));
     tab.on('request', request => new URL(request.url()).origin === new URL(url).origin || tab.faults.push(request.url()));
     if (files !== undefined)
-        await tab.route(/\/(?!uplot)\w+\.(js|css)$/, route => route.fulfill({path: `${files}/${route.request().url().split('/').at(-1)}`}));
+        await tab.route(/\/(?!uplot)[\w-]+\.(js|css)$/, route => route.fulfill({path: `${files}/${route.request().url().split('/').at(-1)}`}));
     await tab.goto(url);
     return tab;
 }

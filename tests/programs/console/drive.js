@@ -156,6 +156,7 @@ const scenes = {
 
         for (const [title, link, detail, part] of [
             ['Map', /^2$/, 'Range 2', 'dd:has-text("id = 500")'],
+            ['Tables', /^public.orders$/, 'Table', 'td:has-text("orders_account_idx")'],
             ['Statements', /pg_sleep.*JOIN orders/, 'Statement', '.step'],
             ['Traces', /UPDATE.*pg_sleep/, 'Trace', '.track'],
         ]) {
@@ -165,6 +166,55 @@ const scenes = {
             await tab.locator(part).first().waitFor();
             await inspect(tab, `one-${detail.split(' ')[0].toLowerCase()}`);
         }
+    },
+
+    async 'tables'() {
+        await sql('CREATE DATABASE tenants', 'CREATE INDEX ON accounts (owner)');
+        await sql(
+            '\\connect tenants',
+            "DO $$ BEGIN FOR i IN 1..2000 LOOP EXECUTE format('CREATE TABLE t%s (k int PRIMARY KEY, v int UNIQUE)', i); END LOOP; END $$",
+            'INSERT INTO t1234 SELECT i, i FROM generate_series(1, 20000) i',
+        );
+        const tab = await logIn('watcher');
+
+        await visit(tab, 'Tables');
+        await tab.locator('tbody tr:first-child', {hasText: 't1234'}).waitFor();
+        assert.equal(await tab.locator('tbody tr').count(), 50);
+        await inspect(tab, 'many-tables');
+        await tab.getByLabel('Database').selectOption('defaultdb');
+        for (const [view, name] of Object.entries({'Indexes': 'indexes', 'Unused indexes': 'unused-indexes'})) {
+            await Promise.all([tab.waitForResponse(/v1\/indexes/), tab.getByRole('radiogroup').getByText(view, {exact: true}).click()]);
+            await tab.getByRole('row', {name: /accounts_owner_idx unused/}).waitFor();
+            await inspect(tab, name);
+        }
+        await sql('DROP DATABASE tenants');
+    },
+
+    // A statement loses its index, and some of its calls fail.
+    async 'history'() {
+        await sql('CREATE TABLE visits AS SELECT i AS k FROM generate_series(1, 50000) i', 'CREATE INDEX ON visits (k)', 'ANALYZE visits');
+        const calls = (count, divisor) => sql(...Array(count).fill(`SELECT k / ${divisor} FROM visits WHERE k = 7`));
+
+        await calls(300, 1);
+        await sql('DROP INDEX visits_k_idx');
+        await calls(300, 1);
+        await assert.rejects(calls(1, 0));
+        const tab = await logIn('watcher');
+
+        await headline(tab, /slower plan|scanning a whole table/, 90);
+        await inspect(tab, 'workload');
+        await tab.getByRole('link', {name: 'See the statement'}).first().click();
+        await settle(tab, 'Statement');
+        await tab.getByRole('row', {name: /22012 division by zero/}).waitFor();
+        await tab.locator('.card', {hasText: 'Former plan'}).getByText(/visits_k_idx/).waitFor();
+        await tab.getByText(/^New plan at/).waitFor({state: 'attached'});
+        await assertNoTrouble(tab);
+        await inspect(tab, 'statement-history');
+        await visit(tab, 'Statements');
+        await tab.getByText('Hour', {exact: true}).click();
+        await tab.getByRole('row', {name: /FROM visits WHERE/i}).locator('.minor .sparkline').waitFor();
+        await inspect(tab, 'statements-hour');
+        await sql('DROP TABLE visits');
     },
 
     async 'sql'() {
@@ -306,7 +356,7 @@ const scenes = {
         client(`UPDATE ${name} SET v = v`);
         const tab = await logIn('postgres');
 
-        for (const title of ['Map', 'Statements', 'Sessions', 'Traces', 'Jobs', 'Events']) {
+        for (const title of ['Map', 'Tables', 'Statements', 'Sessions', 'Traces', 'Jobs', 'Events']) {
             await visit(tab, title);
             await tab.getByText(MARKUP).first().waitFor();
             assert.equal(await tab.locator('main script, main img').count(), 0);
@@ -481,7 +531,7 @@ const scenes = {
         await tab.reload();
         await settle(tab, 'Overview');
         await inspect(tab, 'quorum-lost');
-        for (const title of ['Map', 'Statements', 'Sessions', 'Traces', 'Events', 'Overview']) {
+        for (const title of ['Nodes', 'Map', 'Tables', 'Statements', 'Sessions', 'Traces', 'Events', 'Overview']) {
             await visit(tab, title);
             await assertNoTrouble(tab);
         }
