@@ -270,7 +270,7 @@ teardown() {
 
 @test "every page that docs/openapi.yaml describes is there for a cluster, with every field it names" {
     one_node "$BATS_TEST_TMPDIR/store"
-    psql -Xqc 'select 1'
+    psql -Xqc 'create table t (k int primary key)' # a table and an index to be listed
     psql -Xqc 'select pg_sleep(30)' 2>/dev/null 3>&- & # a session to be listed
     local psql=$!
     has_session() { [ "$(curl -s "$LINERA_HTTP/api/v1/sessions" | jq '.sessions | length')" = 1 ]; }

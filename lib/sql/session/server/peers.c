@@ -462,7 +462,7 @@ static void warn_of_old_nodes(struct sql_session *s, const uint64_t *ids, size_t
 }
 
 /* A node of version 2 answers without its counters and its id. Lists such nodes, and returns their
- * number. */
+ * number. A node in memory has no id either, but it is this node. */
 static size_t list_old_nodes(const struct survey *v, uint64_t *out)
 {
     size_t count = 0;
@@ -470,7 +470,7 @@ static size_t list_old_nodes(const struct survey *v, uint64_t *out)
     if (!v->request.query->counters && !v->request.query->statements)
         return 0;
     for (const struct call *call = v->calls; call < v->calls + v->count; call++)
-        if (call->answer != NULL && call->answer->node_id == 0)
+        if (call->answer != NULL && call->answer->node_id == 0 && call->node_id != 0)
             out[count++] = call->node_id;
     if (count > 0 && v->session != NULL)
         warn_of_old_nodes(v->session, out, count);
