@@ -473,22 +473,19 @@ static status bind_range_subselect(struct scope *s, const PgQuery__RangeSubselec
     struct table_ref *t;
     status            st;
 
-    if (r->alias == NULL) {
-        bool values = r->subquery->node_case == NODE(SELECT_STMT) &&
-                      r->subquery->select_stmt->n_values_lists > 0;
-
-        return status_hint(status_new(ST_SYNTAX_ERROR, values
-                                                           ? "VALUES in FROM must have an alias"
-                                                           : "subquery in FROM must have an alias"),
-                           values ? "For example, FROM (VALUES ...) [AS] foo."
-                                  : "For example, FROM (SELECT ...) [AS] foo.");
-    }
     s->lateral_active = r->lateral;
     st = bind_query_node(s->b, s, r->subquery, false, CLAUSE_FROM_SUBSELECT, &q);
     s->lateral_active = saved;
     TRY_RETURN(st);
-    t = table_ref_of_query(s->b, q, r->alias->aliasname);
+    t = table_ref_of_query(s->b, q, "unnamed_subquery");
     t->lateral = r->lateral;
+    if (r->alias ==
+        NULL) { /* its name is only printed: no other item can refer to it or clash with it */
+        *out = from_table(s->b, scope_add_table(s, t));
+        scope_push_item(s, (*out)->table);
+        s->items[s->item_count - 1].name_visible = false;
+        return STATUS_OK;
+    }
     TRY_RETURN(apply_alias(s->b, t, r->alias));
     return add_to_from(s, t, out);
 }

@@ -181,57 +181,9 @@ static const char *newer_clause(const PgQuery__Node *n)
     }
 }
 
-/* The offset of the query's first target or value; -1: unknown. */
-static int first_location(const PgQuery__SelectStmt *s)
-{
-    if (s->with_clause != NULL)
-        return s->with_clause->location;
-    if (s->larg != NULL)
-        return first_location(s->larg);
-    if (s->n_values_lists == 0)
-        return s->n_target_list > 0 ? s->target_list[0]->res_target->location : -1;
-    const PgQuery__Node *value = s->values_lists[0]->list->items[0];
+static status admit_message(ProtobufCMessage *m);
 
-    return value->node_case == PG_QUERY__NODE__NODE_A_CONST ? value->a_const->location : -1;
-}
-
-/* The tree lacks the location of a subquery's parenthesis. Find the last one before `inside` that
- * opens a query. */
-static int opening_position(slice text, int inside)
-{
-    struct sql_scanner scanner;
-    struct token       t;
-    int                first = -1, found = -1;
-
-    sql_scanner_init(&scanner, text, true);
-    while (sql_scanner_next(&scanner, &t),
-           t.kind != TOKEN_END && t.kind != TOKEN_BAD && t.start - text.data <= inside) {
-        if (first >= 0 && (token_is_word(&t, "select") || token_is_word(&t, "values") ||
-                           token_is_word(&t, "with")))
-            found = first;
-        if (t.start[0] != '(')
-            first = -1;
-        else if (first < 0)
-            first = (int)(t.start - text.data);
-    }
-    return found >= 0 ? parse_position(text, found) : 0;
-}
-
-/* The grammar of version 15 has a specific error for this. */
-static status missing_alias(const PgQuery__RangeSubselect *from, slice text)
-{
-    const PgQuery__SelectStmt *s = from->subquery->select_stmt;
-    bool                       is_values = s->n_values_lists > 0;
-    status                     st = status_new(ST_SYNTAX_ERROR, "%s in FROM must have an alias",
-                           is_values ? "VALUES" : "subquery");
-
-    return status_hint(status_at(st, opening_position(text, first_location(s))),
-                       "For example, FROM (%s ...) [AS] foo.", is_values ? "VALUES" : "SELECT");
-}
-
-static status admit_message(ProtobufCMessage *m, slice text);
-
-static status admit_field(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, slice text)
+static status admit_field(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
 {
     void **items = (void **)((char *)m + f->offset);
     size_t count = 1;
@@ -249,12 +201,12 @@ static status admit_field(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f
         if (f->type == PROTOBUF_C_TYPE_STRING)
             dialect_unmask(items[i]);
         else
-            TRY_RETURN(admit_message(items[i], text));
+            TRY_RETURN(admit_message(items[i]));
     }
     return STATUS_OK;
 }
 
-static status admit_node(PgQuery__Node *n, slice text)
+static status admit_node(PgQuery__Node *n)
 {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field(n->base.descriptor, n->node_case);
@@ -262,17 +214,15 @@ static status admit_node(PgQuery__Node *n, slice text)
 
     if (clause != NULL)
         return refuse(clause);
-    if (n->node_case == PG_QUERY__NODE__NODE_RANGE_SUBSELECT && n->range_subselect->alias == NULL)
-        return missing_alias(n->range_subselect, text);
-    return f != NULL ? admit_field(&n->base, f, text) : STATUS_OK;
+    return f != NULL ? admit_field(&n->base, f) : STATUS_OK;
 }
 
-static status admit_message(ProtobufCMessage *m, slice text)
+static status admit_message(ProtobufCMessage *m)
 {
     if (m->descriptor == &pg_query__node__descriptor)
-        return admit_node((PgQuery__Node *)m, text);
+        return admit_node((PgQuery__Node *)m);
     for (unsigned i = 0; i < m->descriptor->n_fields; i++)
-        TRY_RETURN(admit_field(m, &m->descriptor->fields[i], text));
+        TRY_RETURN(admit_field(m, &m->descriptor->fields[i]));
     return STATUS_OK;
 }
 
@@ -294,7 +244,7 @@ static status admit_numbers(slice text)
 status dialect_admit(PgQuery__ParseResult *tree, slice text)
 {
     TRY_RETURN(admit_numbers(text));
-    return admit_message(&tree->base, text);
+    return admit_message(&tree->base);
 }
 
 #elif defined(PG_VERSION_NUM)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/ascii.h"
+#include "sql/parse/own_syntax.h"
 #include "sql/parse/scan.h"
 #include "sql/types/type.h"
 
@@ -397,7 +398,7 @@ static bool scan_statement(struct run *r)
         if (token_is_symbol(&t, ';'))
             return r->depth == 0 && r->last.kind != TOKEN_END && only_semicolons(r);
         w = t.kind == TOKEN_WORD ? classify(&t) : W_OTHER;
-        if (w == W_TYPE && token_is_word(&r->last, "system") && token_is_word(&t, "time"))
+        if (w == W_TYPE && own_syntax_time_follows(&r->last, &t))
             w = W_CLAUSE; /* AS OF SYSTEM TIME: all times share one plan */
         /* A long name must raise its truncation notice on every execution. */
         if ((r->last.kind == TOKEN_END && w != W_STATEMENT) || token_is_long_name(&t))

@@ -62,15 +62,6 @@ static bool at_end(const struct reader *r)
     return r->t.kind == TOKEN_END || r->t.kind == TOKEN_BAD || token_is_symbol(&r->t, ';');
 }
 
-/* Each word in `words` is followed by a space. */
-static bool is_one_of(const struct token *t, const char *words)
-{
-    for (const char *w = words; t->kind == TOKEN_WORD && *w != '\0'; w = strchr(w, ' ') + 1)
-        if (strcspn(w, " ") == t->size && strncasecmp(w, t->start, t->size) == 0)
-            return true;
-    return false;
-}
-
 /* Consume these words if they all come next. */
 static bool accept(struct reader *r, const char *words)
 {
@@ -158,11 +149,12 @@ static bool ends_time(const struct reader *r)
     if (r->t.kind != TOKEN_WORD || last->kind == TOKEN_OPERATOR ||
         (last->kind == TOKEN_SYMBOL && nesting_of(last) == 0))
         return false;
-    if (is_one_of(last, "at with without time ") || is_one_of(&r->t, FIELDS "precision "))
+    if (token_is_one_of(last, "at with without time ") ||
+        token_is_one_of(&r->t, FIELDS "precision "))
         return false;
     return !comes_next(r, "at time zone") && !comes_next(r, "with time zone") &&
            !comes_next(r, "without time zone") &&
-           !(is_one_of(last, FIELDS) && token_is_word(&r->t, "to"));
+           !(token_is_one_of(last, FIELDS) && token_is_word(&r->t, "to"));
 }
 
 /* Consume the expression that follows SYSTEM TIME. */
@@ -181,8 +173,8 @@ static status read_time(struct reader *r, slice *out)
     return STATUS_OK;
 }
 
-/* `words` is where TO SYSTEM TIME or AS OF SYSTEM TIME begins. They are long enough to be
- * overwritten with the SELECT prefix. */
+/* `words` is where TO SYSTEM TIME, AS OF SYSTEM TIME or AS OF TIMESTAMP begins. They are long
+ * enough to be overwritten with the SELECT prefix. */
 static void keep_time(struct reader *r, struct found *f, const char *words, slice time)
 {
     static const char  prefix[] = ";SELECT WHERE";
@@ -452,7 +444,7 @@ static status read_placement_clause(struct reader *r, bool of_database, struct o
         return at_end(r) ? STATUS_OK : unexpected(r, &r->t);
     }
     /* The name of the database, or the value of an option. */
-    if (r->last.kind == TOKEN_OPERATOR || is_one_of(&r->last, "database owner template "))
+    if (r->last.kind == TOKEN_OPERATOR || token_is_one_of(&r->last, "database owner template "))
         return STATUS_NO_DATA;
     if (p->region_count > 0 || (!accept(r, "regions") && !accept(r, "region")))
         return read_database_clause(r, p);
@@ -486,8 +478,8 @@ static status misplaced(const struct reader *r, const struct token *t)
 static bool may_follow_time(const struct reader *r)
 {
     return at_end(r) || token_is_symbol(&r->t, ')') ||
-           is_one_of(&r->t, "where group having window order limit offset fetch for union "
-                            "intersect except with on returning ");
+           token_is_one_of(&r->t, "where group having window order limit offset fetch for union "
+                                  "intersect except with on returning ");
 }
 
 /* Called after the words AS OF SYSTEM TIME, which begin at `word`. A query may repeat the clause in
@@ -590,7 +582,7 @@ static status read_clauses(struct reader *r)
     if (st != STATUS_NO_DATA)
         return st;
     x.may_place = token_is_word(&r->t, "create");
-    if (is_one_of(&r->t, "begin start set "))
+    if (token_is_one_of(&r->t, "begin start set "))
         x.as_of_kind = OWN_AS_OF_BEGIN;
     else if (comes_next(r, "create database"))
         x.as_of_kind = OWN_AS_OF_TEMPLATE;
@@ -598,7 +590,8 @@ static status read_clauses(struct reader *r)
     while (!at_end(r) || (x.depth > 0 && r->t.kind == TOKEN_SYMBOL)) {
         struct token word = r->t;
 
-        if (token_is_word(&word, "as") && accept(r, "as of system time")) {
+        if (token_is_word(&word, "as") &&
+            (accept(r, "as of system time") || accept(r, "as of timestamp"))) {
             TRY_RETURN(read_as_of(r, &x, word));
             continue;
         }
@@ -606,7 +599,7 @@ static status read_clauses(struct reader *r)
             TRY_RETURN(st);
             continue;
         }
-        if (x.depth == x.top && is_one_of(&word, "union intersect except "))
+        if (x.depth == x.top && token_is_one_of(&word, "union intersect except "))
             x.governs = false;
         x.depth += nesting_of(&word);
         x.param_count = MAX(x.param_count, param_number(&word));
@@ -817,6 +810,12 @@ static status read_trees(struct reader *r, PgQuery__ParseResult **out)
     return STATUS_OK;
 }
 
+bool own_syntax_time_follows(const struct token *first, const struct token *second)
+{
+    return (token_is_word(first, "system") && token_is_word(second, "time")) ||
+           (token_is_word(first, "of") && token_is_word(second, "timestamp"));
+}
+
 bool own_syntax_mentions_time(slice text)
 {
     struct reader r = {0};
@@ -825,7 +824,7 @@ bool own_syntax_mentions_time(slice text)
     do
         advance(&r);
     while (r.t.kind != TOKEN_END && r.t.kind != TOKEN_BAD &&
-           !(token_is_word(&r.t, "time") && token_is_word(&r.last, "system")));
+           !own_syntax_time_follows(&r.last, &r.t));
     return r.t.kind == TOKEN_WORD;
 }
 

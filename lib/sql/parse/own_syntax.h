@@ -85,7 +85,11 @@ static inline bool own_syntax_is_about_history(const struct own_syntax *own)
     return own->kind != OWN_PLACEMENT && own->kind != OWN_SHOW_REGIONS;
 }
 
-/* Whether the text contains the words SYSTEM TIME. The text need not be valid SQL. */
+struct token;
+
+/* Whether the two tokens are SYSTEM TIME or OF TIMESTAMP. */
+bool own_syntax_time_follows(const struct token *first, const struct token *second);
+/* Whether the text contains such tokens. The text need not be valid SQL. */
 bool own_syntax_mentions_time(slice text);
 
 /* ---- for parse.c ---- */

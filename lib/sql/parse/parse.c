@@ -10,6 +10,7 @@
 #include "sql/parse/depth_guard.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/own_syntax.h"
+#include "sql/parse/respell.h"
 #include "sql/parse/scan.h"
 
 /* Some tokens make several levels of messages (a subquery in an expression makes seven with two),
@@ -57,8 +58,6 @@ static const struct {
     const char *message, *function; /* NULL: any */
     const char *hint;
 } hints[] = {
-    {"subquery in FROM must have an alias", NULL, "For example, FROM (SELECT ...) [AS] foo."},
-    {"VALUES in FROM must have an alias", NULL, "For example, FROM (VALUES ...) [AS] foo."},
     {"LIMIT #,# syntax is not supported", NULL, "Use separate LIMIT and OFFSET clauses."},
     {"UNENCRYPTED PASSWORD is no longer supported", NULL,
      "Remove UNENCRYPTED to store the password in encrypted form instead."},
@@ -178,7 +177,7 @@ static slice copy_text(struct arena *a, slice text)
 
 /* Neither libpg_query (longjmp, thread-local memory contexts) nor protobuf-c tolerates a yield.
  * Nothing in this function yields. */
-static status make_postgres_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree)
+static status call_library(struct arena *a, slice copy, PgQuery__ParseResult **tree)
 {
     ProtobufCAllocator allocator = {
         .alloc = arena_protobuf_alloc, .free = arena_protobuf_free, .allocator_data = a};
@@ -200,6 +199,24 @@ static status make_postgres_tree(struct arena *a, slice copy, PgQuery__ParseResu
     }
     pg_query_free_protobuf_parse_result(raw);
     return st;
+}
+
+/* The grammar of version 15 requires an alias for a subquery in FROM. Later ones do not. */
+static status make_postgres_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree)
+{
+    status               st = call_library(a, copy, tree);
+    struct added_aliases added;
+
+    if (status_code(st) != ST_SYNTAX_ERROR ||
+        strstr(status_message(st), " in FROM must have an alias") == NULL)
+        return st;
+    st_clear(st);
+    added = respell_aliases(a, copy);
+    st = call_library(a, added.text, tree);
+    if (!st_ok(st))
+        return respell_aliases_position(&added, st);
+    respell_aliases_undo(&added, &(*tree)->base);
+    return STATUS_OK;
 }
 
 static status make_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree)

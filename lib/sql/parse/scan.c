@@ -1,6 +1,7 @@
 #include "sql/parse/scan.h"
 
 #include <string.h>
+#include <strings.h>
 
 enum {
     C_SPACE = 1,
@@ -356,4 +357,12 @@ bool token_is_word(const struct token *t, const char *lower)
             return false;
     }
     return lower[t->size] == '\0';
+}
+
+bool token_is_one_of(const struct token *t, const char *words)
+{
+    for (const char *w = words; t->kind == TOKEN_WORD && *w != '\0'; w = strchr(w, ' ') + 1)
+        if (strcspn(w, " ") == t->size && strncasecmp(w, t->start, t->size) == 0)
+            return true;
+    return false;
 }

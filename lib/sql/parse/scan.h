@@ -57,6 +57,8 @@ static inline bool token_is_long_name(const struct token *t)
 
 /* Whether the token is this word, ignoring case. `lower` is in lower case. */
 bool               token_is_word(const struct token *t, const char *lower);
+/* The same for a list, in which each word is followed by a space. */
+bool               token_is_one_of(const struct token *t, const char *words);
 static inline bool token_is_symbol(const struct token *t, char c)
 {
     return t->kind == TOKEN_SYMBOL && t->size == 1 && t->start[0] == c;

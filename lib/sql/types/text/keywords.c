@@ -117,7 +117,7 @@ static int compare(slice word, const char *lower)
     return lower[word.size] == '\0' ? 0 : -1;
 }
 
-bool sql_is_keyword(slice word)
+const struct sql_keyword *sql_keyword_find(slice word)
 {
     size_t low = 0, high = ARRAY_LEN(keywords);
 
@@ -126,13 +126,20 @@ bool sql_is_keyword(slice word)
         int    c = compare(word, keywords[middle].word);
 
         if (c == 0)
-            return keywords[middle].category != 'U';
+            return &keywords[middle];
         if (c > 0)
             low = middle + 1;
         else
             high = middle;
     }
-    return false;
+    return NULL;
+}
+
+bool sql_is_keyword(slice word)
+{
+    const struct sql_keyword *k = sql_keyword_find(word);
+
+    return k != NULL && k->category != 'U';
 }
 
 /* ---- quoting ---- */

@@ -18,6 +18,8 @@ struct sql_keyword {
 
 /* Returns NULL past the end. */
 const struct sql_keyword *sql_keyword_at(size_t position);
+/* Ignores letter case. Returns NULL if the word is not a keyword. */
+const struct sql_keyword *sql_keyword_find(slice word);
 
 /* Whether the word, in any letter case, is a keyword that must be quoted to be an identifier. */
 bool sql_is_keyword(slice word);

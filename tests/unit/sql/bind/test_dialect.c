@@ -1,4 +1,4 @@
-/* The language is PostgreSQL 15's with every libpg_query. */
+/* The language is the same with every libpg_query. */
 #include <pg_query.h>
 
 #include "sql/parse/parse.h"
@@ -83,15 +83,48 @@ static void newer_clauses(void **state)
                      PG_VERSION_NUM / 10000 < clauses[i].since ? ST_SYNTAX_ERROR
                                                                : ST_FEATURE_NOT_SUPPORTED,
                      "");
-    expect_error("select * from (select 1)", ST_SYNTAX_ERROR,
-                 "subquery in FROM must have an alias");
-    expect_error("select * from t, (values (1))", ST_SYNTAX_ERROR,
-                 "VALUES in FROM must have an alias");
+}
+
+static void missing_aliases(void **state)
+{
+    static const char *const valid[] = {
+        "select from ((select) join ((values (1)) order by 1) on true), lateral (table t) x, "
+        "(select)",
+        "select trim(from (select)), 1 is distinct from (select), t.from, (select) from (select) "
+        "t, (select)",
+        "select from (values join (select) using (a)) group by 1, (select) order by 1, (select)",
+        "select from (select) union values (1), ((select)); select 1 rows from (select) for update",
+        "delete from t using (select), (select) where join((select)) returning 1, (select)",
+        "prepare p as merge into t using (select) on true when matched then delete",
+        "create rule r as on delete to t do (select from (select); select 1, (select))",
+        "create policy p on t for delete using ((select from (select)))",
+        "select from (select), t as of timestamp (select from (select))"};
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const char         *text = "select from (select); select from (select é), (select) where x";
+    struct parse_result r;
+    status              st;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(valid); i++)
+        assert_st_ok(parse_statements(NULL, a, slice_cstr(valid[i]), &r));
+    assert_st_ok(parse_statements(NULL, a, slice_cstr(text), &r));
+    const PgQuery__SelectStmt *second = r.statements[1].node->select_stmt;
+
+    assert_true(slice_eq_cstr(r.statements[0].text, "select from (select)"));
+    assert_true(slice_eq_cstr(r.statements[1].text, strchr(text, ';') + 2));
+    assert_null(second->from_clause[1]->range_subselect->alias);
+    assert_int_equal(second->where_clause->column_ref->location, strlen(text) - 1);
+    st = parse_statements(NULL, a, SLICE_LIT("select from (select é), (select)(a)"), &r);
+    assert_string_equal(status_message(st), "syntax error at or near \"(\"");
+    assert_int_equal(status_fields(st)->position, 33);
+    st_clear(st);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T("a subquery in FROM needs no alias, and locations stay those of the text",
+          missing_aliases),
         T("words that only a newer grammar knows are names", newer_words),
         T("no clause of a newer grammar reaches the binder", newer_clauses),
     };
