@@ -278,7 +278,8 @@ status scratch_connect(const struct scratch *s, const char *database, PGconn **o
         arena_printf(s->arena, "%s/certs/client.%s.crt", s->directory, s->superuser),
         arena_printf(s->arena, "%s/certs/client.%s.key", s->directory, s->superuser),
         "UTF8",
-        "-c statement_timeout=0 -c search_path=pg_catalog -c linera.as_of=",
+        "-c statement_timeout=0 -c transaction_timeout=0 -c search_path=pg_catalog -c "
+        "linera.as_of=",
         NULL};
     PGconn *conn = PQconnectdbParams(names, values, 0);
     status  st = PQstatus(conn) == CONNECTION_OK ? STATUS_OK : connect_failure(conn);

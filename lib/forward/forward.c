@@ -13,6 +13,7 @@
 #include "forward/forward.pb-c.h"
 #include "forward/remote_session.h"
 #include "forward/forward_internal.h"
+#include "sql/session/transaction_timer.h"
 
 enum {
     MS = 1000,
@@ -381,6 +382,7 @@ static status take_answer(struct exchange *x, const Forward__Answer *a)
     x->has_permit = false;
     put_output(c, a);
     forward_set_remote_status(c->session, (char)a->transaction_state, a->idle_limit_us);
+    transaction_timer_set_left_us(c->session, a->transaction_left_us);
     h->is_at_rest = a->is_ready || (h->is_at_rest && x->batch.size == 0);
     h->is_pinned = a->is_pinned;
     if (a->is_pinned || a->would_pin)
@@ -622,6 +624,7 @@ static void activate_remote(struct exchange *x, uint64_t node_id)
     state_transfer_pack(c->session, l->peer, PACK_ALL, &h->state);
     x->request.state = pb_bytes(buf_slice(&h->state));
     x->request.is_cautious = forward_is_cautious(c->session);
+    x->request.transaction_left_us = transaction_timer_left_us(c->session);
     if (l->number == 0)
         return;
     forward_make_permit(c->session, node_id, &h->permit);

@@ -142,6 +142,7 @@ void forward_begin_waiting(struct sql_session *s, slice text)
     if (session_transaction_state(s) == 'I')
         s->context.txn_start_us = s->state_change_us;
     s->running = true; /* the remote session enforces the timeouts */
+    transaction_timer_pause(s, true);
     session_watch_by(s->server, 0);
 }
 
@@ -150,6 +151,7 @@ void forward_end_waiting(struct sql_session *s)
     (void)forward_take_cancel(s);
     s->running = false;
     s->interrupt = INTERRUPT_NONE;
+    transaction_timer_pause(s, false);
     s->state_change_us = sql_now_us(s->server->env);
 }
 
@@ -172,6 +174,7 @@ void forward_set_remote_status(struct sql_session *s, char state, uint64_t idle_
     }
     s->place.remote_state = state;
     s->place.idle_limit_us = idle_limit_us;
+    transaction_timer_stop(s);
 }
 
 void forward_end_remote(struct sql_session *s)

@@ -16,6 +16,7 @@
 #include "forward/knobs.h"
 #include "forward/forward.pb-c.h"
 #include "forward/forward_internal.h"
+#include "sql/session/transaction_timer.h"
 
 enum {
     /* Keepalives that may be missed. They are counted, not timed, because this node may be the one
@@ -60,7 +61,8 @@ struct remote_session {
     struct buf      input, state_in, permit;
     size_t          input_at;
     int64_t         now_us;
-    Forward__Answer answer; /* points into the next three, `output` and the session */
+    uint64_t        transaction_left_us; /* when it became active */
+    Forward__Answer answer;              /* points into the next three, `output` and the session */
     struct buf      state_out, tentative, token;
     struct buf      output; /* flushed by the connection, and not yet sent */
 
@@ -146,6 +148,7 @@ static Forward__Answer *begin_answer(struct remote_session *t, Forward__Answer__
     a->is_ready = t->c.at_rest;
     a->transaction_state = (uint8_t)session_transaction_state(s);
     a->idle_limit_us = session_idle_limit_us(s);
+    a->transaction_left_us = transaction_timer_left_us(s);
     a->would_pin = forward_is_pinned(s);
     a->is_pinned = a->would_pin && forward_stays_pinned(s);
     a->listens = session_is_listening(s);
@@ -340,6 +343,7 @@ static status run_transaction(struct remote_session *t)
     t->may_decline = true;
     TRY_RETURN(state_transfer_unpack(t->c.session, t->primary, buf_slice(&t->state_in)));
     reset_buffer(&t->state_in);
+    transaction_timer_set_left_us(t->c.session, t->transaction_left_us);
     forward_set_permit(t->c.session, buf_slice(&t->permit));
     t->sequence_version = forward_sequence_version(t->c.session);
     for (;;) {
@@ -480,6 +484,7 @@ static void take_request(struct remote_session *t, const Forward__Request *q)
     if (!t->is_active) {
         buf_set(&t->state_in, pb_slice(q->state));
         t->is_cautious = q->is_cautious;
+        t->transaction_left_us = q->transaction_left_us;
         /* A delayed copy of the first request may restart a session, which must not commit on its
          * own. */
         buf_set(&t->permit, q->number > 1 ? pb_slice(q->permit) : SLICE_EMPTY);

@@ -32,7 +32,9 @@ status server_connect(const struct transfer_options *o, PGconn **out)
         "SET client_encoding = 'UTF8'; SET DateStyle = 'ISO, YMD'; "
         "SET IntervalStyle = 'postgres'; SET extra_float_digits = 3; "
         "SET bytea_output = 'hex'; SET array_nulls = on; SET statement_timeout = 0; "
-        "SET idle_in_transaction_session_timeout = 0",
+        "SET idle_in_transaction_session_timeout = 0; "
+        "SELECT pg_catalog.set_config(name, '0', false) FROM pg_catalog.pg_settings "
+        "WHERE name = 'transaction_timeout'", /* which not every server has */
         NULL);
 }
 

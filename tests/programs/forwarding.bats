@@ -296,3 +296,20 @@ RELEASES=('unlisten *' 'select from pg_advisory_unlock_all()' 'drop table x' 'cl
     linera-cluster kill 2
     [ "$(on 3 'select n from c where k = 2 for update' 60s)" = 0 ]
 }
+
+# The session may end before it has read all its input.
+send_last() { (send "$@") || true; }
+
+@test "transaction_timeout ends a forwarded transaction, idle or running, and frees its locks" {
+    start
+    connect b 2
+    begin_at a 1
+    send_last a "set local transaction_timeout = '100ms'"
+    on 3 'update c set n = 1 where k = 0'
+    until_true 60 prints 2 "select count(*) from pg_stat_activity where state = 'idle in transaction'" 0
+    begin_at b 1
+    send_last b "set local transaction_timeout = '100ms' \\; select pg_sleep(1000)"
+    on 3 'update c set n = 2 where k = 0'
+    send_last a 'select 1'
+    for name in a b; do timeout 60 grep -qm 1 'FATAL:  25P04' <&"${!name#* }"; done
+}

@@ -38,10 +38,12 @@ static uint64_t check_sessions(struct sql_server *server)
 
     LIST_FOR_EACH (it, &server->sessions) {
         struct sql_session *s = CONTAINER_OF(it, struct sql_session, link);
-        uint64_t            at_us = advisory_watch(s);
+        uint64_t            at_us = advisory_watch(s), timer_us = transaction_timer_watch(s);
 
         if (at_us == 0)
             at_us = now_us + CHECK_US;
+        if (timer_us != 0)
+            at_us = MIN(at_us, timer_us);
         s->is_long |=
             s->running && s->log.text.data != NULL && s->statement_mono_us + LONG_US <= now_us;
         if (s->running && s->deadline_us != 0 && s->deadline_us <= now_us)
@@ -107,6 +109,7 @@ void interruptible_begin(struct sql_session *s)
     struct sql_server *server = s->server;
     uint64_t           limit_us = choose_time_limit_us(s);
 
+    transaction_timer_settle(s);
     s->running = true;
     s->checks = 0;
     s->requested_reclaim = false;
@@ -175,6 +178,7 @@ status interruptible_end(struct sql_session *s, status st)
     (void)env_set_task(s->server->env, SLICE_EMPTY);
     s->interrupt = INTERRUPT_NONE;
     s->deadline_us = 0;
+    transaction_timer_settle(s);
     if (status_code(st) == ST_CANCELLED &&
         (why != INTERRUPT_NONE || env_cancelled(s->server->env))) {
         st_clear(st);
@@ -220,6 +224,8 @@ status session_check_interrupts(struct sql_context *c)
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&
         env_mono_us(s->server->env) > s->deadline_us)
         interrupt(s, s->deadline_kind);
+    if (UNLIKELY(s->timer.deadline_us != 0))
+        (void)transaction_timer_watch(s);
     if (!env_cancelled(s->server->env))
         return STATUS_OK;
     return status_new(ST_CANCELLED,

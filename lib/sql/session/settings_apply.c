@@ -324,7 +324,6 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
     case SETTING_RESTRICT_RELATION_KIND:
         return apply_restricted_kinds(s, value);
     case SETTING_DEFAULT_WITH_OIDS:
-    case SETTING_TRANSACTION_TIMEOUT:
     case SETTING_ARRAY_NULLS:
     case SETTING_TRANSFORM_NULL_EQUALS:
         if (strcmp(value, setting_def_at(id)->fallback) != 0)
@@ -353,6 +352,8 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
     case SETTING_ROW_SECURITY:
         s->context.settings.row_security = strcmp(value, "on") == 0;
         break;
+    case SETTING_TRANSACTION_TIMEOUT:
+        return transaction_timer_apply(s, (uint64_t)atoll(value));
     case SETTING_LOCK_TIMEOUT:
         if (s->txn != NULL)
             txn_set_lock_timeout(s->txn, (uint64_t)atoll(value) * 1000);

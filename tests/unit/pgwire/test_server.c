@@ -280,6 +280,73 @@ static void idle_in_transaction(struct scenario *s)
     wire_client_close(&a);
 }
 
+#define TRANSACTION_TIMED_OUT                                                                      \
+    "E FATAL 25P04 terminating connection due to transaction timeout\nclosed\n"
+
+/* The session of `a` ends in `seconds`, and no sooner. */
+static void expect_transaction_timeout(struct scenario *s, struct wire_client *a, uint64_t seconds)
+{
+    wait_us(s, seconds * 1000 * 1000 - 400 * 1000);
+    assert_string_equal(hear(a), "");
+    wait_us(s, 500 * 1000);
+    assert_string_equal(hear(a), TRANSACTION_TIMED_OUT);
+    wire_client_close(a);
+}
+
+static void long_transaction(struct scenario *s)
+{
+    struct wire_client a;
+
+    log_in(s, &a);
+    ask(&a, "Q create table t (a int); set transaction_timeout = '10s'");
+    wait_us(s, 60 * 1000 * 1000);
+    ask(&a, "Q begin; insert into t values (1)");
+    wait_us(s, 6 * 1000 * 1000);
+    ask(&a, "Q commit and chain");
+    wait_us(s, 6 * 1000 * 1000);
+    ask(&a, "Q insert into t values (2); savepoint p; select 1 / 0");
+    expect_transaction_timeout(s, &a, 4);
+
+    log_in(s, &a);
+    assert_string_equal(ask(&a, "Q table t"), "T a:23:0\nD 1\nC SELECT 1\nZ I\n");
+    ask(&a, "Q set transaction_timeout = '10s'");
+    ask(&a, "Q begin; select 1 / 0"); /* it holds nothing, so it has no limit */
+    wait_us(s, 60 * 1000 * 1000);
+    assert_string_equal(ask(&a, "Q rollback"), "C ROLLBACK\nZ I\n");
+    ask(&a, "Q begin; set local transaction_timeout = 0");
+    wait_us(s, 60 * 1000 * 1000);
+    ask(&a, "Q set local transaction_timeout = '3s'");
+    expect_transaction_timeout(s, &a, 3);
+}
+
+static void long_procedure(struct scenario *s)
+{
+    struct wire_client a;
+
+    log_in(s, &a);
+    ask(&a, "Q set transaction_timeout = '10s'");
+    ask(&a,
+        "Q do 'begin perform pg_sleep(6); commit; perform pg_sleep(6); rollback; "
+        "begin perform pg_sleep(60); exception when query_canceled or others then null; end; end'");
+    expect_transaction_timeout(s, &a, 22);
+}
+
+/* The conflict makes the server replay the transaction, including its SET. */
+static void long_replay(struct scenario *s)
+{
+    struct wire_client a, b;
+
+    log_in(s, &a);
+    log_in(s, &b);
+    ask(&a, "Q create table t (k int primary key, n int); insert into t values (1, 0)");
+    ask(&a, "Q begin; set local transaction_timeout = '10s'; select k from t");
+    wait_us(s, 6 * 1000 * 1000);
+    ask(&b, "Q update t set n = 1");
+    assert_string_equal(ask(&a, "Q update t set n = n + 1"), "C UPDATE 1\nZ T\n");
+    expect_transaction_timeout(s, &a, 4);
+    wire_client_close(&b);
+}
+
 static void idle_session(struct scenario *s)
 {
     struct wire_client a;
@@ -480,6 +547,9 @@ SCENARIO(timeout_of_copy)
 SCENARIO(timeout_of_sleep)
 SCENARIO(lock_timeouts)
 SCENARIO(idle_in_transaction)
+SCENARIO(long_transaction)
+SCENARIO(long_procedure)
+SCENARIO(long_replay)
 SCENARIO(idle_session)
 SCENARIO(silent_start)
 SCENARIO(slow_reader)
@@ -502,6 +572,10 @@ int main(void)
         T("lock_timeout holds from where it is set to the end of its scope", test_lock_timeouts),
         T("idle_in_transaction_session_timeout ends the session and its transaction",
           test_idle_in_transaction),
+        T("transaction_timeout counts from the start of a transaction, or from its SET",
+          test_long_transaction),
+        T("transaction_timeout limits each transaction of a procedure", test_long_procedure),
+        T("a replay does not restart transaction_timeout", test_long_replay),
         T("idle_session_timeout counts outside of transactions only", test_idle_session),
         T("a client that says nothing is thrown out after the start-up's limit", test_silent_start),
         T("a client that does not read its rows costs no memory", test_slow_reader),
