@@ -99,7 +99,13 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
     local gated=("restore table two, three to system time $(q 'select linera_hlc()')"
         'create table keyed (s text collate caseless primary key)'
         'alter table one add primary key using index one_s'
-        'create rule counted as on delete to two do instead select count(old.n)')
+        'create rule counted as on delete to two do instead select count(old.n)'
+        'create view any_n as select (select any_value(n) over () from two)' 'alter table two alter n set default random(1, 6)'
+        "create view named as select 'erf'::regproc" 'create function bits(n int) returns text return to_bin(n)'
+        'create aggregate later(interval) (sfunc = date_add, stype = timestamptz, initcond = epoch)'
+        'create operator @ (rightarg = bytea, function = crc32)'
+        "set transaction_timeout = '1h'" "alter role all set transaction_timeout = '1h'")
+    q 'create view unnamed as select * from (select 1); select to_bin(1), random(1, 2); set transaction_timeout = 0'
     local isolated=(linera-admin restore "$PLACES/main" --database books --table ledger --into ledger_copy --isolated)
     for sql in "${gated[@]}"; do [[ $(psql -X -v VERBOSITY=verbose -c "$sql" 2>&1) == *55000*'upgrade finalize'* ]]; done
     [[ $("${isolated[@]}" 2>&1) == *'upgrade finalize'* ]]

@@ -277,7 +277,7 @@ static status find_functions(struct sql_context *c, struct arena *a, slice text,
             catalog_find_routines(c->catalog, a, schema, name.parts[name.count - 1], &routines));
     *found = 0;
     for (size_t i = 0; i < count && (schema == NULL || strcmp(schema, "pg_catalog") == 0); i++)
-        if (takes(builtin[i], types, type_count) && (*found)++ == 0)
+        if (!builtin[i]->is_recent && takes(builtin[i], types, type_count) && (*found)++ == 0)
             *oid = builtin[i]->oid;
     for (size_t i = 0; i < routines.count; i++) {
         const struct named_desc *n = routines.items[i].named;
@@ -288,6 +288,11 @@ static status find_functions(struct sql_context *c, struct arena *a, slice text,
         *oid = n->oid;
         ++*found;
     }
+    if (*found > 0 || (schema != NULL && strcmp(schema, "pg_catalog") != 0))
+        return STATUS_OK;
+    for (size_t i = 0; i < count; i++) /* only recent ones can match */
+        if (takes(builtin[i], types, type_count) && (*found)++ == 0)
+            *oid = builtin[i]->oid;
     return STATUS_OK;
 }
 
@@ -452,16 +457,32 @@ static const char *type_name(uint32_t oid)
     return oid == 0 ? "NONE" : t != NULL ? t->sql_name : "???";
 }
 
-static bool output_function(uint32_t oid, bool with_types, struct buf *out)
+static size_t count_builtins(const char *name, bool with_recent)
+{
+    size_t                        count, counted = 0;
+    const struct function *const *all = functions_by_name(slice_cstr(name), &count);
+
+    for (size_t i = 0; i < count; i++)
+        counted += with_recent || !all[i]->is_recent;
+    return counted;
+}
+
+/* Whether a routine takes precedence over the function, or might do so later. */
+static bool may_be_hidden(const struct sql_context *c, const struct function *f)
+{
+    return f->is_recent && c != NULL && c->catalog != NULL &&
+           (c->settings.is_for_storage || catalog_knows_routine(c->catalog, f->name));
+}
+
+static bool output_function(const struct sql_context *c, uint32_t oid, bool with_types,
+                            struct buf *out)
 {
     const struct function *f = function_by_oid(oid);
-    size_t                 count;
 
     if (f == NULL)
         return false;
     /* Qualify the name if it would not resolve to this function otherwise. */
-    functions_by_name(slice_cstr(f->name), &count);
-    if (!with_types && count > 1)
+    if (may_be_hidden(c, f) || (!with_types && count_builtins(f->name, f->is_recent) > 1))
         buf_append_cstr(out, "pg_catalog.");
     reg_quote_identifier(slice_cstr(f->name), out);
     if (!with_types)
@@ -476,17 +497,16 @@ static bool output_routine(struct sql_context *c, uint32_t oid, bool with_types,
 {
     const struct named_desc *n = c != NULL ? catalog_pin_routine(c->catalog, oid) : NULL;
     struct routines          namesakes = {0};
-    size_t                   builtin;
 
     if (n == NULL)
         return false;
     SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
 
-    (void)functions_by_name(slice_cstr(n->name), &builtin);
     st_clear(catalog_find_routines(c->catalog, a, NULL, n->name, &namesakes));
     buf_append_cstr(out, with_types
                              ? routine_signature(c->catalog, a, n)
-                             : routine_name(c->catalog, a, n, builtin + namesakes.count > 1));
+                             : routine_name(c->catalog, a, n,
+                                            count_builtins(n->name, false) + namesakes.count > 1));
     return true;
 }
 
@@ -535,7 +555,7 @@ static status output_name(struct sql_context *c, uint32_t type, uint32_t oid, st
         return STATUS_OK;
     case OID_REGPROC:
     case OID_REGPROCEDURE:
-        *found = output_function(oid, type == OID_REGPROCEDURE, out) ||
+        *found = output_function(c, oid, type == OID_REGPROCEDURE, out) ||
                  output_routine(c, oid, type == OID_REGPROCEDURE, out);
         return STATUS_OK;
     case OID_REGOPER:

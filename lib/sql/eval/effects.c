@@ -25,7 +25,9 @@ static bool sends_notices(const struct routine_desc *d)
 /* Most volatile functions change or read state, as nextval() and currval() do. */
 bool function_has_effects(const struct function *fn, struct statement_effects statement)
 {
-    static const char *const harmless[] = {"random", "gen_random_uuid", "uuidv4", "uuidv7"};
+    static const char *const harmless[] = {"random",        "random_normal",   "array_sample",
+                                           "array_shuffle", "gen_random_uuid", "uuidv4",
+                                           "uuidv7"};
 
     if (fn->volatility != VOLATILITY_VOLATILE)
         return fn->user != NULL && sends_notices(fn->user->routine);

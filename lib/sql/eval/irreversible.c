@@ -14,9 +14,9 @@ struct guarded {
  * default. */
 static bool is_irreversible(const struct function *fn)
 {
-    static const char *const prefixes[] = {"nextval",         "currval",   "lastval", "random",
-                                           "clock_timestamp", "timeofday", "uuid",    "gen_",
-                                           "current_query",   "pg_notify"};
+    static const char *const prefixes[] = {
+        "nextval", "currval", "lastval",       "random",    "clock_timestamp", "timeofday",
+        "uuid",    "gen_",    "current_query", "pg_notify", "array_sample",    "array_shuffle"};
 
     if (fn->volatility != VOLATILITY_VOLATILE || fn->user != NULL)
         return false;

@@ -94,6 +94,9 @@ struct function {
     uint32_t                 result_type;
     uint8_t                  arg_count;
     uint8_t                  default_count; /* how many trailing arguments may be left out */
+    /* Added after release 1.0-alpha, so existing programs may have a routine with its name. A name
+     * refers to such a function only if it has no other meaning. */
+    bool                     is_recent;
     const uint32_t          *arg_types;
     const char *const       *arg_names; /* NULL: none */
     const datum             *defaults;  /* values of the trailing defaults; NULL: none */

@@ -436,6 +436,27 @@ FN(to_reg)
     return find_or_null(call, call->result_type, args[0].s, out, null);
 }
 
+FN(to_regtypemod)
+{
+    uint32_t oid;
+    int32_t  typmod = -1;
+    status   st = reg_type_parse(call->context, call->arena, args[0].s, &oid, &typmod);
+
+    *null = status_code(st) == ST_UNDEFINED_OBJECT || status_code(st) == ST_UNDEFINED_SCHEMA;
+    out->i = typmod;
+    if (!*null)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+FN(pg_basetype)
+{
+    *null = type_by_oid((uint32_t)args[0].i) == NULL;
+    out->i = *null ? 0 : type_base_oid((uint32_t)args[0].i);
+    return STATUS_OK;
+}
+
 FN(text_regclass)
 {
     uint32_t oid = 0;

@@ -269,6 +269,22 @@ FN(xmlcomment)
     return text_join(call, text, SLICE_LIT("-->"), &out->s);
 }
 
+FN(xmltext)
+{
+    struct buf built SCOPED(buf);
+
+    buf_init_in(&built, call->arena);
+    TRY_RETURN(xml_admit(call->context));
+    for (const char *c = args[0].s.data; c < args[0].s.data + args[0].s.size; c++) {
+        if (*c == '"' || *c == '\r')
+            buf_append_cstr(&built, *c == '"' ? "&quot;" : "&#13;");
+        else
+            xml_put_escaped(slice_make(c, 1), &built);
+        TRY_RETURN(fn_work(call, 1));
+    }
+    return fn_return_text(call, buf_slice(&built), out);
+}
+
 FN(xmlpi)
 {
     struct buf built SCOPED(buf);

@@ -370,6 +370,9 @@ static void put_operator_name(struct deparse *d, const struct operator_def *op)
 
 void deparse_put_function(struct deparse *d, const struct function *f)
 {
+    if (f->is_recent && !d->qualify && d->c->catalog != NULL &&
+        catalog_knows_routine(d->c->catalog, f->name))
+        put(d, "pg_catalog."); /* the routine would take precedence */
     if (f->user == NULL || d->qualify)
         deparse_put_name(d, f->name);
     else

@@ -7,6 +7,7 @@
 #include "sql/catalog/builtin/virtual.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/second_release.h"
+#include "sql/catalog/third_release.h"
 #include "sql/types/container/array.h"
 
 /* The first feature found that an older release lacks. */
@@ -275,13 +276,14 @@ static bool is_old_query(struct query *q, struct table_ref *t, void *missing)
 
 /* ---- release 0.2.0 ---- */
 
-static bool is_second_function(uint32_t oid, struct missing_feature *n)
+static bool is_second_function(uint32_t oid, void *n)
 {
     return !second_release_lacks_function(oid) || found(n, "function", function_by_oid(oid)->name);
 }
 
 /* A value of regproc or regprocedure must name a function that the release has. */
-static bool is_second_constant(const struct expr *e, struct missing_feature *n)
+static bool names_known_functions(const struct expr *e, bool (*is_known)(uint32_t oid, void *ctx),
+                                  void              *ctx)
 {
     const struct type *t = type_by_oid(type_base_oid(e->type));
     uint32_t           element = t->element_oid != 0 ? t->element_oid : t->oid;
@@ -293,10 +295,10 @@ static bool is_second_constant(const struct expr *e, struct missing_feature *n)
     if (e->constant.is_null || (element != OID_REGPROC && element != OID_REGPROCEDURE))
         return true;
     if (t->element_oid == 0)
-        return is_second_function((uint32_t)v.i, n);
+        return is_known((uint32_t)v.i, ctx);
     st = array_open(v.s, &array);
     while (st_ok(st) && array_next(&array, &v, &null))
-        if (!null && !is_second_function((uint32_t)v.i, n))
+        if (!null && !is_known((uint32_t)v.i, ctx))
             return false;
     st_clear(st);
     return true;
@@ -401,7 +403,9 @@ static enum walk_step stop_at_third(struct expr **at, UNUSED int depth, void *mi
         return is_second_function(e->aggregate.fn->oid, missing) ? WALK_INTO : WALK_STOP;
     if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL)
         return is_second_function(e->call.fn->oid, missing) ? WALK_INTO : WALK_STOP;
-    return e->kind != EXPR_CONST || is_second_constant(e, missing) ? WALK_INTO : WALK_STOP;
+    return e->kind != EXPR_CONST || names_known_functions(e, is_second_function, missing)
+               ? WALK_INTO
+               : WALK_STOP;
 }
 
 static enum walk_step stop_at_own_view(struct query *q, UNUSED int depth, void *missing)
@@ -415,15 +419,42 @@ static enum walk_step stop_at_own_view(struct query *q, UNUSED int depth, void *
     return WALK_INTO;
 }
 
+/* ---- release 1.0-alpha ---- */
+
+static bool is_third_function(uint32_t oid, void *recent)
+{
+    const struct function *f = function_by_oid(oid);
+
+    if (f == NULL || !f->is_recent)
+        return true;
+    *(const struct function **)recent = f;
+    return false;
+}
+
+static enum walk_step stop_at_recent(struct expr **at, UNUSED int depth, void *recent)
+{
+    const struct function *f = expr_function(*at);
+
+    if (f != NULL)
+        return is_third_function(f->oid, recent) ? WALK_INTO : WALK_STOP;
+    return (*at)->kind != EXPR_CONST || names_known_functions(*at, is_third_function, recent)
+               ? WALK_INTO
+               : WALK_STOP;
+}
+
 /* ---- entry points. The walkers take mutable trees, but these only read ---- */
 
 status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
 {
     struct expr           *top = (struct expr *)(uintptr_t)e;
     struct missing_feature n = {0};
+    const struct function *recent = NULL;
 
     if (first_release_may_run(c->catalog) && !is_old_expr(&top, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+    if (third_release_may_run(c->catalog) &&
+        !walk_expr(&top, 0, &(struct walker){.expr = stop_at_recent, .ctx = &recent}))
+        return third_release_admit_function(c->catalog, recent);
     if (!second_release_may_run(c->catalog))
         return STATUS_OK;
     if (!walk_expr(&top, 0, &(struct walker){stop_at_third, stop_at_own_view, &n}))
@@ -437,9 +468,13 @@ status stored_form_admit_query(const struct sql_context *c, const struct query *
 {
     struct query          *top = (struct query *)(uintptr_t)q;
     struct missing_feature n = {0};
+    const struct function *recent = NULL;
 
     if (first_release_may_run(c->catalog) && !is_old_query(top, NULL, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
+    if (third_release_may_run(c->catalog) &&
+        !walk_query(top, 0, &(struct walker){.expr = stop_at_recent, .ctx = &recent}))
+        return third_release_admit_function(c->catalog, recent);
     if (!second_release_may_run(c->catalog))
         return STATUS_OK;
     if (!walk_query(top, 0, &(struct walker){stop_at_third, stop_at_own_view, &n}))

@@ -221,12 +221,27 @@ status call_make_window(struct scope *s, const struct call *c, const struct func
     return bind_window_call(s, c->n, w);
 }
 
+static status check_bound_argument(struct binder *b, struct expr *arg)
+{
+    const struct expr *set = expr_find(arg, EXPR_SET_CALL), *window = expr_find(arg, EXPR_WINDOW);
+
+    if (set != NULL)
+        return call_refuse_set_in_aggregate(b, set->location);
+    return window == NULL
+               ? STATUS_OK
+               : binder_at(b, window->location,
+                           status_new(ST_GROUPING_ERROR, "aggregate function calls cannot "
+                                                         "contain window function calls"));
+}
+
 status call_make_aggregate(struct scope *s, const struct call *c, const struct function *f,
                            struct expr **args, size_t count, uint32_t result, struct expr **out)
 {
     const PgQuery__FuncCall *n = c->n;
     struct binder           *b = s->b;
     struct expr             *e;
+    /* The name alone did not show that the arguments are those of an aggregate. */
+    bool                     is_unexpected = (f->user != NULL || f->is_recent) && n->over == NULL;
 
     TRY_RETURN(check_within_group(b, c, f));
     if (c->count == 0 && !n->agg_star)
@@ -236,12 +251,9 @@ status call_make_aggregate(struct scope *s, const struct call *c, const struct f
                                     c->shown));
     if (f->returns_set)
         return binder_unsupported(b, n->location, "aggregates may not return sets");
-    for (size_t i = 0; f->user != NULL && n->over == NULL && i < count; i++)
-        if (expr_contains(args[i], EXPR_SET_CALL))
-            return binder_unsupported(
-                b, args[i]->location,
-                "aggregate function calls cannot contain set-returning function calls");
-    s->in_aggregate |= f->user != NULL && n->over == NULL; /* for its ORDER BY */
+    for (size_t i = 0; is_unexpected && i < count; i++)
+        TRY_RETURN(check_bound_argument(b, args[i]));
+    s->in_aggregate |= is_unexpected; /* for its ORDER BY */
     if (n->over != NULL)
         return call_make_window(s, c, f, args, count, result, out);
     e = expr_new(b->a, EXPR_AGGREGATE, result, -1, n->location);

@@ -6,6 +6,7 @@
 #include "sql/bind/routines/routine_internal.h"
 #include "sql/bind/expressions/user_cast.h"
 #include "sql/catalog/named/named.h"
+#include "sql/catalog/third_release.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
 
 /* A candidate function, with its parameters mapped to the call's arguments. */
@@ -116,7 +117,8 @@ static void add_match(struct match *m, size_t *count, const struct match *new, s
 }
 
 static size_t gather_matches(struct binder *b, const struct call *c,
-                             const struct ranked_functions *fns, struct match **out)
+                             const struct ranked_functions *fns, bool with_recent,
+                             struct match **out)
 {
     size_t        count = 0;
     struct match *m = ARENA_ARRAY(b->a, struct match, fns->count * 2 + 1);
@@ -126,6 +128,8 @@ static size_t gather_matches(struct binder *b, const struct call *c,
         struct match new = {.fn = f, .rank = fns->ranks[i % fns->count]};
         bool ok;
 
+        if (f->is_recent && !with_recent)
+            continue;
         new.types = ARENA_ARRAY(b->a, uint32_t, c->count + 1);
         new.places = ARENA_ARRAY(b->a, int, c->count + 1);
         if (c->named_count > 0)
@@ -227,7 +231,10 @@ static size_t filter_by_ancestors(struct binder *b, const struct call *c, const 
     return left;
 }
 
-static status choose_among(struct scope *s, const struct call *c, bool is_last_try,
+/* Each search has more candidates than the one before. */
+enum search { SEARCH_CACHED, SEARCH_VALIDATED, SEARCH_WITH_RECENT };
+
+static status choose_among(struct scope *s, const struct call *c, enum search search,
                            const struct match **out, struct expr **as_cast)
 {
     struct binder          *b = s->b;
@@ -236,11 +243,12 @@ static status choose_among(struct scope *s, const struct call *c, bool is_last_t
     size_t                  count, left;
     struct candidate       *candidates;
     const struct candidate *best;
+    bool                    is_last_try = search != SEARCH_CACHED;
 
     *out = NULL;
     TRY_RETURN(functions_and_routines(b, c->is_internal ? "pg_catalog" : c->schema, c->name,
                                       is_last_try, &fns));
-    count = gather_matches(b, c, &fns, &m);
+    count = gather_matches(b, c, &fns, search == SEARCH_WITH_RECENT, &m);
     candidates = ARENA_ARRAY(b->a, struct candidate, count + 1);
     for (size_t i = 0; i < count; i++) {
         if (memcmp(m[i].types, c->types, c->count * sizeof *m->types) == 0) {
@@ -267,15 +275,19 @@ static status choose_among(struct scope *s, const struct call *c, bool is_last_t
 }
 
 /* A call of a built-in function checks other nodes for new overloads only if it would otherwise
- * fail. */
+ * fail. Recent functions come last, so that they change no call that worked without them. */
 static status choose(struct scope *s, const struct call *c, const struct match **out,
                      struct expr **as_cast)
 {
-    status st = choose_among(s, c, false, out, as_cast);
+    status st = choose_among(s, c, SEARCH_CACHED, out, as_cast);
 
     if (status_code(st) == ST_UNDEFINED_FUNCTION || status_code(st) == ST_AMBIGUOUS_FUNCTION) {
         st_clear(st);
-        st = choose_among(s, c, true, out, as_cast);
+        st = choose_among(s, c, SEARCH_VALIDATED, out, as_cast);
+    }
+    if (status_code(st) == ST_UNDEFINED_FUNCTION) {
+        st_clear(st);
+        st = choose_among(s, c, SEARCH_WITH_RECENT, out, as_cast);
     }
     return st_ok(st) && *out != NULL && (*out)->is_ambiguous ? call_no_such_function(s->b, c, true)
                                                              : st;
@@ -413,15 +425,20 @@ static status check_plain_call(struct binder *b, const struct call *c)
     return STATUS_OK;
 }
 
+status call_refuse_set_in_aggregate(struct binder *b, int location)
+{
+    return binder_at(
+        b, location,
+        status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED,
+                       "aggregate function calls cannot contain set-returning function calls"),
+            "You might be able to move the set-returning function into a LATERAL FROM item."));
+}
+
 static status check_set_allowed(struct scope *s, const struct call *c)
 {
     if (s->in_aggregate)
-        return binder_at(
-            s->b, c->n->location,
-            status_hint(
-                status_new(ST_FEATURE_NOT_SUPPORTED,
-                           "aggregate function calls cannot contain set-returning function calls"),
-                "You might be able to move the set-returning function into a LATERAL FROM item."));
+        return call_refuse_set_in_aggregate(s->b, c->n->location);
     if (clause_allows_sets(s->clause)) {
         if (s->q != NULL && s->clause != CLAUSE_FROM_FUNCTION)
             s->q->has_set_calls = true;
@@ -640,7 +657,7 @@ static status bind_written_call(struct scope *s, const PgQuery__FuncCall *n, boo
     c.schema = n->n_funcname > 1 ? node_string(n->funcname[n->n_funcname - 2]) : NULL;
     const struct function *const *fns = functions_by_name(slice_cstr(c.name), &fn_count);
 
-    is_aggregate = n->over == NULL && fn_count > 0 &&
+    is_aggregate = n->over == NULL && fn_count > 0 && !fns[0]->is_recent &&
                    (n->agg_within_group || fns[0]->kind == FUNCTION_AGGREGATE);
     s->in_aggregate = was_in_aggregate || is_aggregate;
     st = bind_arguments(s, &c);
@@ -687,6 +704,7 @@ status choose_support_function(struct binder *b, PgQuery__Node *const *name, siz
     n.agg_star = true; /* so that it is not taken for a cast */
     TRY_RETURN(choose(scope_new(b, NULL, QUERY_SELECT), &c, &m, &as_cast));
     *out = m->fn;
+    TRY_RETURN(third_release_admit_function(b->c->catalog, m->fn));
     if (m->fn->kind != FUNCTION_SCALAR || m->fn->arg_count != count || m->expanded ||
         (m->fn->user != NULL && m->fn->user->routine->kind != ROUTINE_FUNCTION))
         return call_no_such_function(b, &c, false);

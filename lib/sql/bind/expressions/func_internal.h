@@ -23,6 +23,7 @@ struct call {
 
 /* The error for a call that matches no function, or several if `ambiguous`. */
 status call_no_such_function(struct binder *b, const struct call *c, bool ambiguous) MUST_CHECK;
+status call_refuse_set_in_aggregate(struct binder *b, int location) MUST_CHECK;
 
 /* A visitor of arguments. Leaves in the uint32_t at `ctx`, which starts as 0, the first collation
  * other than the default, or else the default if an argument has it. */

@@ -191,7 +191,7 @@ static bool hides(const struct function *f, const struct routine_desc *d)
         if (arg_is_input(&d->args[i]) &&
             (count == f->arg_count || f->arg_types[count++] != d->args[i].type))
             return false;
-    return count == f->arg_count && f->oid < OID_FIRST_EXTENSION;
+    return count == f->arg_count && f->oid < OID_FIRST_EXTENSION && !f->is_recent;
 }
 
 bool catalog_routine_is_visible(struct catalog_view *v, const struct named_desc *n)

@@ -279,6 +279,7 @@ static bool may_read_session(const struct routine_desc *r)
                                         "nextval",
                                         "now",
                                         "random",
+                                        "random_normal",
                                         "session_user",
                                         "statement_timestamp",
                                         "transaction_timestamp",

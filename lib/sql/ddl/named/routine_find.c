@@ -1,6 +1,7 @@
 /* Finding the routine that a statement names, and DROP. */
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/named/routine.h"
+#include "sql/catalog/third_release.h"
 
 #define OBJECT(kind) PG_QUERY__OBJECT_TYPE__OBJECT_##kind
 
@@ -148,8 +149,9 @@ static status judge(const struct search *s)
     return STATUS_OK;
 }
 
-status routine_find(const struct ddl *d, const PgQuery__ObjectWithArgs *o, PgQuery__ObjectType kind,
-                    uint32_t *oid)
+/* A recent function is found only if nothing else matches, and `with_recent` is set. */
+static status find(const struct ddl *d, const PgQuery__ObjectWithArgs *o, PgQuery__ObjectType kind,
+                   bool with_recent, uint32_t *oid)
 {
     struct written_name           name = name_of_parts(o->objname, o->n_objname);
     struct search                 s = {.written = o, .kind = kind};
@@ -163,13 +165,23 @@ status routine_find(const struct ddl *d, const PgQuery__ObjectWithArgs *o, PgQue
         TRY_RETURN(ddl_schema_oid(d, name.schema, &(uint32_t){0}));
     TRY_RETURN(catalog_find_routines(d->v, d->a, name.schema, name.name, &routines));
     for (size_t i = 0; i < count; i++)
-        if (catalog_builtin_is_in(d->v, builtin[i]->oid, name.schema))
+        if (!builtin[i]->is_recent && catalog_builtin_is_in(d->v, builtin[i]->oid, name.schema))
             consider(&s, builtin[i], routines.builtin_rank);
     for (size_t i = 0; i < routines.count; i++)
         consider(&s, routine_as_function(d->a, routines.items[i].named), routines.items[i].rank);
+    with_recent &= s.found == NULL;
+    for (size_t i = 0; i < count && with_recent; i++)
+        if (catalog_builtin_is_in(d->v, builtin[i]->oid, name.schema))
+            consider(&s, builtin[i], routines.builtin_rank);
     TRY_RETURN(judge(&s));
     *oid = s.found->oid;
-    return STATUS_OK;
+    return third_release_admit_function(d->v, s.found);
+}
+
+status routine_find(const struct ddl *d, const PgQuery__ObjectWithArgs *o, PgQuery__ObjectType kind,
+                    uint32_t *oid)
+{
+    return find(d, o, kind, true, oid);
 }
 
 status routine_for_change(const struct ddl *d, const PgQuery__ObjectWithArgs *o,
@@ -257,7 +269,7 @@ status routine_drop(const struct ddl *d, const PgQuery__DropStmt *s)
         uint32_t                       oid = 0;
 
         TRY_RETURN(sql_maybe_yield(d->c));
-        TRY_RETURN(skip_if_absent(d, s, o, routine_find(d, o, s->remove_type, &oid)));
+        TRY_RETURN(skip_if_absent(d, s, o, find(d, o, s->remove_type, !s->missing_ok, &oid)));
         if (oid == 0)
             continue;
         TRY_RETURN(lock_to_drop(d, s, oid));

@@ -158,7 +158,7 @@ static void put_aggregate_call(struct writer *w, const struct plan_aggregate *g)
     const struct expr *e = g->expr;
 
     w->is_refused = w->is_refused || g->grouping != NULL || e->aggregate.distinct ||
-                    e->aggregate.order_count > 0 ||
+                    e->aggregate.order_count > 0 || e->aggregate.fn->is_recent ||
                     aggregate_partial_type(e->aggregate.fn, e->type) == 0;
     if (w->is_refused)
         return;

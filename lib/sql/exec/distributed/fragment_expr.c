@@ -41,9 +41,11 @@ static bool is_built_in(const struct function *fn)
     return fn->user == NULL && fn->volatility != VOLATILITY_VOLATILE && fn->scalar != NULL;
 }
 
+/* A node of an older release may run the fragment, so recent functions stay at the gateway. */
 static bool is_of_core(const struct function *fn)
 {
-    return is_built_in(fn) && fn->oid < OID_FIRST_NOT_BUILT_IN && function_by_oid(fn->oid) == fn;
+    return is_built_in(fn) && !fn->is_recent && fn->oid < OID_FIRST_NOT_BUILT_IN &&
+           function_by_oid(fn->oid) == fn;
 }
 
 /* Among the operators on plain types, only text @@ text needs the catalog, for its search

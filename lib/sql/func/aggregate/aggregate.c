@@ -2,6 +2,7 @@
  * the boolean and bitwise aggregates. */
 #include "sql/func/aggregate/aggregate_states.h"
 #include "sql/func/implement.h"
+#include "sql/types/container/record.h"
 #include "sql/types/order.h"
 #include "sql/types/type.h"
 
@@ -166,6 +167,65 @@ const struct aggregate agg_min = {
     .state_size = sizeof(struct extreme),
     .update = min_update,
     .combine = min_combine,
+    .is_compact = true,
+    .finish = extreme_finish,
+};
+
+/* Unlike other values, two records may turn out not to be comparable. */
+static status record_consider(struct fn_call *call, struct extreme *e, datum v, int sign)
+{
+    int order = sign;
+
+    if (e->any)
+        TRY_RETURN(record_compare_alike(arena_account(call->arena), v, e->value, &order));
+    return sign * order < 0 ? STATUS_OK : extreme_keep(call, extreme_type(call), e, v);
+}
+
+static status max_record_update(struct fn_call *call, void *state, const datum *args,
+                                UNUSED const bool *nulls)
+{
+    return record_consider(call, state, args[0], 1);
+}
+
+static status min_record_update(struct fn_call *call, void *state, const datum *args,
+                                UNUSED const bool *nulls)
+{
+    return record_consider(call, state, args[0], -1);
+}
+
+AGGREGATE(max_record) = {
+    .state_size = sizeof(struct extreme),
+    .update = max_record_update,
+    .finish = extreme_finish,
+};
+
+AGGREGATE(min_record) = {
+    .state_size = sizeof(struct extreme),
+    .update = min_record_update,
+    .finish = extreme_finish,
+};
+
+/* ---- any_value: the first value that is not null ---- */
+
+static status any_value_update(struct fn_call *call, void *state, const datum *args,
+                               UNUSED const bool *nulls)
+{
+    struct extreme *e = state;
+
+    return e->any ? STATUS_OK : extreme_keep(call, extreme_type(call), e, args[0]);
+}
+
+static status any_value_combine(struct fn_call *call, void *state, const void *other)
+{
+    const struct extreme *o = other;
+
+    return o->any ? any_value_update(call, state, &o->value, NULL) : STATUS_OK;
+}
+
+AGGREGATE(any_value) = {
+    .state_size = sizeof(struct extreme),
+    .update = any_value_update,
+    .combine = any_value_combine,
     .is_compact = true,
     .finish = extreme_finish,
 };

@@ -73,6 +73,25 @@ FN(timestamptz_mi_interval)
                                     &out->i);
 }
 
+static status add_at_zone(struct fn_call *call, int64_t at, struct interval i, slice zone,
+                          datum *out)
+{
+    const struct time_zone *tz;
+
+    TRY_RETURN(zone_by_name(call, zone, &tz));
+    return timestamptz_add_interval(tz, at, i, &out->i);
+}
+
+FN(timestamptz_pl_interval_at_zone)
+{
+    return add_at_zone(call, args[0].i, args[1].iv, args[2].s, out);
+}
+
+FN(timestamptz_mi_interval_at_zone)
+{
+    return add_at_zone(call, args[0].i, interval_negated(args[1].iv), args[2].s, out);
+}
+
 FN(interval_pl_timestamp)
 {
     return timestamp_add_interval(args[1].i, args[0].iv, &out->i);
@@ -192,16 +211,19 @@ struct series {
 static status series_next(struct fn_call *call, void **cursor, const datum *args, bool zone,
                           datum *out)
 {
-    struct series *s = *cursor;
-    int128_t       step = interval_span(args[2].iv);
+    struct series          *s = *cursor;
+    int128_t                step = interval_span(args[2].iv);
+    const struct time_zone *tz = zone_of(call);
 
+    if (call->arg_count > 3)
+        TRY_RETURN(zone_by_name(call, args[3].s, &tz));
     if (s == NULL) {
         if (step == 0)
             return status_new(ST_INVALID_PARAMETER_VALUE, "step size cannot equal zero");
         s = *cursor = ARENA_NEW(call->call_arena, struct series);
         s->at = args[0].i;
     } else {
-        TRY_RETURN(zone ? timestamptz_add_interval(zone_of(call), s->at, args[2].iv, &s->at)
+        TRY_RETURN(zone ? timestamptz_add_interval(tz, s->at, args[2].iv, &s->at)
                         : timestamp_add_interval(s->at, args[2].iv, &s->at));
     }
     if (step > 0 ? s->at > args[1].i : s->at < args[1].i)

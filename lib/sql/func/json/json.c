@@ -216,6 +216,8 @@ FN(json_strip_nulls)
             if (event == JSON_NULL)
                 continue;
         }
+        if (event == JSON_NULL && text.size > 0 && call->arg_count > 1 && args[1].b)
+            continue; /* an element of an array */
         if (follows_value && event <= JSON_OPEN_OBJECT)
             buf_put_u8(&text, ',');
         if (key.size > 0) {

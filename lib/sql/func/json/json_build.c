@@ -1,6 +1,7 @@
 /* Building json and jsonb from SQL values: to_json(), the builders and the aggregates (PostgreSQL
  * 15, sections 9.16.1 and 9.21). Most functions implement both types and choose by their result
  * type. The white space of json results matches PostgreSQL's. */
+#include "base/sort.h"
 #include "sql/func/cast_call.h"
 #include "sql/func/json/json.h"
 #include "sql/types/container/array.h"
@@ -525,4 +526,119 @@ AGGREGATE(json_object_agg) = {
     .update = members_update,
     .combine = parts_combine,
     .finish = members_finish,
+};
+
+/* ---- the strict and unique aggregates ----
+ *
+ * An empty part stands for a null that a strict aggregate skips. Such a row still makes the result
+ * non-null, and its key must still be unique. */
+
+/* Copy the elements (`step` 1) or members (`step` 2) that are not skipped. */
+static status without_skipped(struct fn_call *call, const struct jsonb_list *all, size_t step,
+                              struct jsonb_list *out)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        TRY_RETURN(fn_work(call, 1));
+        if (all->items[i - i % step + step - 1].size > 0)
+            TRY_RETURN(jsonb_list_add(call->arena, out, all->items[i]));
+    }
+    return STATUS_OK;
+}
+
+static status strict_elements_update(struct fn_call *call, void *state, const datum *args,
+                                     const bool *nulls)
+{
+    return nulls[0] ? jsonb_list_add(call->arena, state, SLICE_EMPTY)
+                    : elements_update(call, state, args, nulls);
+}
+
+static status strict_elements_finish(struct fn_call *call, void *state, datum *out, bool *null)
+{
+    const struct jsonb_list *all = state;
+    struct jsonb_list        kept = {0};
+
+    *null = all->count == 0;
+    TRY_RETURN(without_skipped(call, all, 1, &kept));
+    return *null ? STATUS_OK
+                 : return_array(call, &kept, form_of(arg_type(call, 0)) >= FORM_ARRAY, out);
+}
+
+AGGREGATE(json_agg_strict) = {
+    .state_size = sizeof(struct jsonb_list),
+    .update = strict_elements_update,
+    .combine = parts_combine,
+    .finish = strict_elements_finish,
+};
+
+static status strict_members_update(struct fn_call *call, void *state, const datum *args,
+                                    const bool *nulls)
+{
+    if (nulls[0] || !nulls[1])
+        return members_update(call, state, args, nulls);
+    TRY_RETURN(add_key(call, state, arg_type(call, 0), args[0]));
+    return jsonb_list_add(call->arena, state, SLICE_EMPTY);
+}
+
+static status strict_members_finish(struct fn_call *call, void *state, datum *out, bool *null)
+{
+    const struct jsonb_list *all = state;
+    struct jsonb_list        kept = {0};
+
+    *null = all->count == 0;
+    TRY_RETURN(without_skipped(call, all, 2, &kept));
+    return *null ? STATUS_OK : return_object(call, &kept, " ", out);
+}
+
+static status duplicate_key(const struct fn_call *call, slice key)
+{
+    struct buf text SCOPED(buf);
+
+    buf_init_in(&text, call->arena);
+    if (!wants_jsonb(call)) {
+        buf_append_cstr(&text, ": ");
+        json_quote(key, &text);
+    }
+    return status_show_as(
+        status_new(ST_DATA_EXCEPTION, "duplicate JSON object key value%s", buf_cstr(&text)),
+        "22030");
+}
+
+static status unique_members_finish(struct fn_call *call, void *state, datum *out, bool *null)
+{
+    const struct jsonb_list *all = state;
+    struct jsonb_list        keys = {0};
+
+    for (size_t i = 0; i < all->count; i += 2) {
+        TRY_RETURN(fn_work(call, 1));
+        TRY_RETURN(jsonb_list_add(call->arena, &keys, all->items[i]));
+    }
+    TRY_RETURN(sort_yielding(call->arena, keys.items, keys.count, sizeof *keys.items,
+                             sort_compare_slice, NULL));
+    for (size_t i = 1; i < keys.count; i++) {
+        TRY_RETURN(fn_work(call, 1));
+        if (slice_eq(keys.items[i - 1], keys.items[i]))
+            return duplicate_key(call, keys.items[i]);
+    }
+    return strict_members_finish(call, state, out, null);
+}
+
+AGGREGATE(json_object_agg_strict) = {
+    .state_size = sizeof(struct jsonb_list),
+    .update = strict_members_update,
+    .combine = parts_combine,
+    .finish = strict_members_finish,
+};
+
+AGGREGATE(json_object_agg_unique) = {
+    .state_size = sizeof(struct jsonb_list),
+    .update = members_update,
+    .combine = parts_combine,
+    .finish = unique_members_finish,
+};
+
+AGGREGATE(json_object_agg_unique_strict) = {
+    .state_size = sizeof(struct jsonb_list),
+    .update = strict_members_update,
+    .combine = parts_combine,
+    .finish = unique_members_finish,
 };

@@ -312,7 +312,7 @@ FN(jsonb_delete_idx)
                  &out->s);
 }
 
-static status strip_nulls(struct fn_call *call, slice v, slice *out)
+static status strip_nulls(struct fn_call *call, slice v, bool in_arrays, slice *out)
 {
     struct jsonb_view view = jsonb_open(v);
     struct jsonb_list l = {0};
@@ -323,14 +323,14 @@ static status strip_nulls(struct fn_call *call, slice v, slice *out)
         slice part = jsonb_at(&view, i), *kept;
 
         TRY_RETURN(fn_work(call, 8));
-        if (view.is_object && jsonb_kind(part) == JSONB_NULL) {
+        if ((view.is_object || in_arrays) && jsonb_kind(part) == JSONB_NULL) {
             is_changed = true;
             continue;
         }
         TRY_RETURN(jsonb_list_add_range(call->arena, &l, &view, i, i + 1));
         kept = &l.items[l.count - 1];
         if (!jsonb_is_scalar(part))
-            TRY_RETURN(strip_nulls(call, part, kept));
+            TRY_RETURN(strip_nulls(call, part, in_arrays, kept));
         is_changed |= kept->data != part.data;
     }
     *out = v;
@@ -339,5 +339,7 @@ static status strip_nulls(struct fn_call *call, slice v, slice *out)
 
 FN(jsonb_strip_nulls)
 {
-    return strip_nulls(call, args[0].s, &out->s);
+    bool in_arrays = call->arg_count > 1 && args[1].b && !jsonb_is_scalar(args[0].s);
+
+    return strip_nulls(call, args[0].s, in_arrays, &out->s);
 }

@@ -223,6 +223,29 @@ FN(dexp)
     return store(exp(x), isinf(x) && x > 0, isinf(x) && x < 0, out);
 }
 
+FN(derf)
+{
+    return store(erf(args[0].f), false, true, out);
+}
+
+FN(derfc)
+{
+    return store(erfc(args[0].f), false, true, out);
+}
+
+/* PostgreSQL reports the poles, at zero and the negative integers, as overflows. */
+FN(dgamma)
+{
+    double x = args[0].f;
+
+    return x <= 0 && x == floor(x) ? overflow() : store(tgamma(x), isinf(x), false, out);
+}
+
+FN(dlgamma)
+{
+    return store(lgamma_r(args[0].f, &(int){0}), isinf(args[0].f), true, out);
+}
+
 /* Logarithms of zero and of negative numbers have specific errors. */
 static status log_domain(double x)
 {

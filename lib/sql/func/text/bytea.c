@@ -1,4 +1,7 @@
 /* Functions on bytea beyond those it shares with text (PostgreSQL 15, section 9.5). */
+#include <zlib.h>
+
+#include "base/crc32c.h"
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
 
@@ -82,4 +85,44 @@ FN(byteaSetBit)
     p[at / 8] = (char)(args[2].i == 1 ? p[at / 8] | mask : p[at / 8] & ~mask);
     out->s = slice_make(p, args[0].s.size);
     return STATUS_OK;
+}
+
+FN(bytea_reverse)
+{
+    slice s = args[0].s;
+    char *p;
+
+    TRY_RETURN(text_alloc(call, s.size, &p));
+    for (size_t i = 0; i < s.size; i++) {
+        p[i] = s.data[s.size - 1 - i];
+        TRY_RETURN(fn_work(call, 1));
+    }
+    out->s = slice_make(p, s.size);
+    return STATUS_OK;
+}
+
+static status checksum(struct fn_call *call, slice s, bool is_castagnoli, datum *out)
+{
+    enum { CHUNK_SIZE = 64 << 10 };
+    uint32_t crc = 0;
+
+    for (size_t at = 0; at < s.size; at += CHUNK_SIZE) {
+        size_t size = MIN(s.size - at, (size_t)CHUNK_SIZE);
+
+        crc = is_castagnoli ? crc32c(crc, s.data + at, size)
+                            : (uint32_t)crc32_z(crc, (const Bytef *)s.data + at, size);
+        TRY_RETURN(fn_work(call, size));
+    }
+    out->i = crc;
+    return STATUS_OK;
+}
+
+FN(crc32_bytea)
+{
+    return checksum(call, args[0].s, false, out);
+}
+
+FN(crc32c_bytea)
+{
+    return checksum(call, args[0].s, true, out);
 }

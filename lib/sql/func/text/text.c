@@ -620,3 +620,26 @@ FN(to_hex64)
     out->s = slice_cstr(arena_printf(call->arena, "%llx", (unsigned long long)args[0].i));
     return STATUS_OK;
 }
+
+/* The argument in two's complement, with `bits` bits for each digit. */
+static status to_digits(struct fn_call *call, int64_t v, unsigned bits, datum *out)
+{
+    uint64_t rest = call->fn->arg_types[0] == OID_INT4 ? (uint32_t)v : (uint64_t)v;
+    char     digits[64];
+    size_t   at = sizeof digits;
+
+    do
+        digits[--at] = (char)('0' + rest % (1u << bits));
+    while ((rest >>= bits) > 0);
+    return fn_return_text(call, slice_make(digits + at, sizeof digits - at), out);
+}
+
+FN(to_bin)
+{
+    return to_digits(call, args[0].i, 1, out);
+}
+
+FN(to_oct)
+{
+    return to_digits(call, args[0].i, 3, out);
+}

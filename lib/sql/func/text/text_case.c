@@ -1,5 +1,5 @@
-/* lower, upper, initcap: character by character, by Unicode's simple mappings (ICU's data), as the
- * C.UTF-8 locale does. The locale C knows only the letters of ASCII. */
+/* lower, upper, initcap, casefold: character by character, by Unicode's simple mappings (ICU's
+ * data), as the C.UTF-8 locale does. The locale C knows only the letters of ASCII. */
 #include <unicode/uchar.h>
 
 #include "base/utf8.h"
@@ -8,7 +8,7 @@
 
 enum { ASCII_RUN_MAX = 4096 }; /* leading bytes that are mapped without decoding or yielding */
 
-enum text_case { CASE_LOWER, CASE_UPPER, CASE_INITCAP };
+enum text_case { CASE_LOWER, CASE_UPPER, CASE_INITCAP, CASE_FOLD };
 
 static uint32_t map_case(uint32_t c, enum text_case how, bool in_word)
 {
@@ -19,6 +19,8 @@ static uint32_t map_case(uint32_t c, enum text_case how, bool in_word)
             return c >= 'a' && c <= 'z' ? c - 32 : c;
         return c >= 'A' && c <= 'Z' ? c + 32 : c;
     }
+    if (how == CASE_FOLD)
+        return (uint32_t)u_foldCase((UChar32)c, U_FOLD_CASE_DEFAULT);
     return (uint32_t)(upper ? u_toupper((UChar32)c) : u_tolower((UChar32)c));
 }
 
@@ -67,4 +69,9 @@ FN(upper)
 FN(initcap)
 {
     return change_case(call, args[0].s, CASE_INITCAP, &out->s);
+}
+
+FN(casefold)
+{
+    return change_case(call, args[0].s, CASE_FOLD, &out->s);
 }

@@ -2,6 +2,7 @@
 #include "sql/func/text/text_unicode.h"
 
 #include <strings.h>
+#include <unicode/uchar.h>
 #include <unicode/unorm2.h>
 #include <unicode/ustring.h>
 
@@ -328,4 +329,27 @@ FN(parse_ident)
         rest = ascii_skip_space(slice_from(rest, 1));
     }
     return array_build(call->arena, type_by_oid(OID_TEXT), names, NULL, count, &out->s);
+}
+
+FN(unicode_assigned)
+{
+    slice    rest = args[0].s;
+    uint32_t c;
+
+    out->b = true;
+    while (out->b && utf8_take(&rest, &c)) {
+        out->b = u_charType((UChar32)c) != U_UNASSIGNED;
+        TRY_RETURN(fn_work(call, 1));
+    }
+    return STATUS_OK;
+}
+
+/* All Unicode data comes from ICU. */
+FN(unicode_version)
+{
+    UVersionInfo version;
+
+    u_getUnicodeVersion(version);
+    out->s = slice_cstr(arena_printf(call->arena, "%u.%u", version[0], version[1]));
+    return STATUS_OK;
 }
