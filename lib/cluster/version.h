@@ -56,7 +56,9 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(COLLATED_PRIMARY_KEYS, 4, "a primary key with a nondeterministic collation")                 \
     X(FOURTH_QUERIES, 4, "this form of query in a stored definition")                              \
     X(RESTORE_LISTS, 4, "RESTORE TABLE with several tables")                                       \
-    X(ISOLATED_RESTORES, 4, "an isolated restore")
+    X(ISOLATED_RESTORES, 4, "an isolated restore")                                                 \
+    X(FOURTH_FUNCTIONS, 4, "this function in a stored definition")                                 \
+    X(TRANSACTION_TIMEOUT, 4, "transaction_timeout")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

@@ -187,6 +187,7 @@ static status end_and_begin(struct sql_session *s, bool commits, bool chain)
     s->is_final = false;
     s->retry_until_us = 0;
     retry_locks_end(s);
+    transaction_timer_stop(s);
     replay_reset(s);
     advisory_sweep(s);
     if (s->place.is_remote) /* the gateway must learn that the statement cannot restart */

@@ -21,6 +21,7 @@
 #include "sql/session/server/process_id.h"
 #include "sql/session/session.h"
 #include "sql/session/settings.h"
+#include "sql/session/transaction_timer.h"
 #include "sql/session/monitor/statement_log.h"
 #include "sql/session/server/temp_sweeper.h"
 #include "sql/session/server/write_pause.h"
@@ -320,6 +321,8 @@ struct sql_session {
     bool is_long;           /* the running statement sends its notices immediately */
     bool has_notices;       /* the running statement has unsent notices in the sink */
     bool is_forwarded;      /* in a remote session: no statement has begun since the last request */
+
+    struct transaction_timer timer;
 };
 
 /* session.c: create a session that has not logged in. Fails like session_open(). */

@@ -220,6 +220,7 @@ status transaction_begin_statement(struct sql_session *s)
         if (!replaying) {
             s->context.txn_start_us = s->context.statement_start_us;
             replay_new_transaction(s);
+            transaction_timer_start(s);
         }
         TRY_RETURN(begin(s));
         TRY_RETURN(advisory_confirm(s));
@@ -257,6 +258,7 @@ static void count_and_roll_back(struct sql_session *s)
 {
     if (s->txn != NULL)
         session_count(s, COUNT_ROLLBACKS);
+    transaction_timer_stop(s);
     transaction_rollback(s);
 }
 
@@ -291,6 +293,7 @@ static status commit_now(struct sql_session *s)
 {
     TRY_RETURN(notify_before_commit(s->notifier));
     TRY_RETURN(advisory_before_commit(s));
+    TRY_RETURN(transaction_timer_enter_commit(s));
     if (s->forward != NULL)
         TRY_RETURN(s->server->hooks->before_commit(s));
     bool   has_writes = txn_has_writes(s->txn);
@@ -326,6 +329,7 @@ status transaction_commit(struct sql_session *s)
     st = s->txn != NULL     ? commit(s)
          : s->place.is_lost ? s->server->hooks->commit_lost(s)
                             : STATUS_OK;
+    transaction_timer_leave_commit(s, st_ok(st));
     portals_close_all(s);
     if (!st_ok(st) && s->txn != NULL)
         txn_rollback(s->txn);
@@ -347,6 +351,7 @@ static status fail_block(struct sql_session *s)
     replay_off(s);
     if (s->savepoints != NULL)
         return undo_to(&s->context, &s->savepoints->mark, UNDO_ERROR);
+    transaction_timer_stop(s);
     undo_all(&s->context, UNDO_ERROR);
     return STATUS_OK;
 }
@@ -565,6 +570,7 @@ static status chain(struct sql_session *s, bool wanted, const struct txn_modes *
     s->block = BLOCK_EXPLICIT;
     set_own_settings(s, o->isolation, o->read_only, o->deferrable);
     s->context.txn_start_us = s->context.statement_start_us;
+    transaction_timer_start(s);
     TRY_RETURN(begin(s));
     return o->as_of != 0 ? historical_set_block(s, o->as_of) : STATUS_OK;
 }

@@ -172,9 +172,9 @@ static void need_zone(struct needs *n, const struct expr *e)
 
 static bool reads_letters(const struct function *fn)
 {
-    static const char *const words[] = {"lower",  "upper",     "initcap",   "regex",
-                                        "iclike", "icnlike",   "substring", "normalize",
-                                        "citext", "similarity"};
+    static const char *const words[] = {"lower",  "upper",      "initcap",   "regex",
+                                        "iclike", "icnlike",    "substring", "normalize",
+                                        "citext", "similarity", "casefold",  "unicode_assigned"};
 
     for (size_t i = 0; fn->arg_count > 0 && i < ARRAY_LEN(words); i++)
         if (strstr(fn->name, words[i]) != NULL)
@@ -189,7 +189,9 @@ static void need_of_call(struct needs *n, const struct expr *e)
 
     if (strcmp(fn->name, "timezone") == 0 && fn->arg_types[0] == OID_TEXT)
         need_zone(n, e->call.args[0]);
-    if (strcmp(fn->name, "date_trunc") == 0 && fn->arg_count == 3)
+    if (fn->arg_count == 3 &&
+        (strcmp(fn->name, "date_trunc") == 0 || strcmp(fn->name, "date_add") == 0 ||
+         strcmp(fn->name, "date_subtract") == 0))
         need_zone(n, e->call.args[2]);
     if (strncmp(fn->name, "collated", strlen("collated")) == 0)
         need(n, ICU);

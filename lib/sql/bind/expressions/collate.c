@@ -13,7 +13,7 @@
 /* The built-in functions for case conversion, ILIKE and regular expressions. */
 static bool asks_locale(const struct function *fn)
 {
-    static const char *const names[] = {"lower", "upper", "initcap", NULL};
+    static const char *const names[] = {"lower", "upper", "initcap", "casefold", NULL};
 
     if (fn->oid >= OID_FIRST_EXTENSION || fn->arg_count == 0 || !is_string(fn->arg_types[0]))
         return false;

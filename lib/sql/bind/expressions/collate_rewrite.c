@@ -211,7 +211,8 @@ static void apply_to_elements(struct collating *g, struct expr *e, size_t count,
         return;
     for (size_t i = 0; i < count; i++)
         e->call.args[i] = collate_wrap(g, r, e->call.args[i]);
-    if (e->call.fn->result_type == OID_ANYCOMPATIBLEARRAY)
+    if (e->call.fn->result_type == OID_ANYCOMPATIBLEARRAY ||
+        e->call.fn->result_type == OID_ANYARRAY)
         unwrap_result(g, e);
 }
 
@@ -228,7 +229,7 @@ static void apply_to_call(struct collating *g, struct expr *e)
 {
     static const char *const hashes[] = {"hashtext", "hashtextextended", "hashbpchar",
                                          "hashbpcharextended", NULL};
-    static const char *const cases[] = {"lower", "upper", "initcap", NULL};
+    static const char *const cases[] = {"lower", "upper", "initcap", "casefold", NULL};
     static const char *const searches[] = {"strpos",          "position",    "replace",
                                            "split_part",      "starts_with", "string_to_array",
                                            "string_to_table", NULL};
@@ -254,6 +255,8 @@ static void apply_to_call(struct collating *g, struct expr *e)
         apply_to_elements(g, e, 2, false);
     else if (strcmp(name, "array_replace") == 0)
         apply_to_elements(g, e, 3, false);
+    else if (strcmp(name, "array_sort") == 0)
+        apply_to_elements(g, e, 1, true);
     else if (strcmp(name, "width_bucket") == 0)
         apply_to_elements(g, e, 2, true);
     else if (e->call.fn->oid < OID_FIRST_USER && is_one_of(name, hashes))
@@ -265,6 +268,7 @@ static void apply_to_call(struct collating *g, struct expr *e)
         struct expr *by = with_locale(g, FN_COLLATED_CASE, e->call.args[0], r.locale,
                                       name[0] == 'u'   ? COLLATED_UPPER
                                       : name[0] == 'i' ? COLLATED_TITLE
+                                      : name[0] == 'c' ? COLLATED_CASEFOLD
                                                        : 0);
 
         replace(e, by);

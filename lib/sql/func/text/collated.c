@@ -460,11 +460,17 @@ struct case_job {
 static void change_case(void *arg)
 {
     struct case_job *j = arg;
-    UCaseMap        *map = ucasemap_open(j->locale, 0, &j->error);
-    int32_t          size = (int32_t)j->text.size;
+    size_t           language = strcspn(j->locale, "-_@");
+    bool             is_turkic =
+        language == 2 && (memcmp(j->locale, "tr", 2) == 0 || memcmp(j->locale, "az", 2) == 0);
+    UCaseMap *map =
+        ucasemap_open(j->locale, is_turkic ? U_FOLD_CASE_EXCLUDE_SPECIAL_I : 0, &j->error);
+    int32_t size = (int32_t)j->text.size;
 
     if (j->flags & COLLATED_TITLE)
         j->size = ucasemap_utf8ToTitle(map, j->result, j->capacity, j->text.data, size, &j->error);
+    else if (j->flags & COLLATED_CASEFOLD)
+        j->size = ucasemap_utf8FoldCase(map, j->result, j->capacity, j->text.data, size, &j->error);
     else
         j->size = (j->flags & COLLATED_UPPER ? ucasemap_utf8ToUpper : ucasemap_utf8ToLower)(
             map, j->result, j->capacity, j->text.data, size, &j->error);

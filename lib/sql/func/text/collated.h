@@ -49,6 +49,7 @@ enum {
     COLLATED_FOLDED = 32, /* for citext: compare in lower case */
     COLLATED_PATTERN =
         64, /* a regular expression: no compared bytes, by which regex.h recognizes it */
+    COLLATED_CASEFOLD = 128,
 };
 
 /* Whether the function computes the sort keys of a text, a row or an array of rows. */
