@@ -1,7 +1,8 @@
-/* TABLESAMPLE method (percentage) REPEATABLE (seed). */
+/* TABLESAMPLE method (argument) REPEATABLE (seed). */
 #include "sql/func/sample.h"
 
 #include "sql/bind/bind_internal.h"
+#include "sql/catalog/named/named.h"
 
 static status bind_argument(struct scope *s, const PgQuery__Node *n, uint32_t type,
                             const char *construct, struct expr *call)
@@ -23,14 +24,22 @@ static status find_method(struct scope *s, const PgQuery__RangeTableSample *n,
                           const struct function **out)
 {
     const char *name = names_join(s->b->a, n->method, n->n_method);
-    bool is_builtin = n->n_method == 1 || strcmp(node_string(n->method[0]), "pg_catalog") == 0;
+    const char *method = node_string(n->method[n->n_method - 1]);
+    const char *schema = n->n_method > 1 ? node_string(n->method[n->n_method - 2]) : NULL;
+    const struct function *by_count = function_by_oid(FN_SYSTEM_ROWS);
 
-    *out = is_builtin ? sample_method(node_string(n->method[n->n_method - 1])) : NULL;
+    *out = schema == NULL || strcmp(schema, "pg_catalog") == 0 ? sample_method(method) : NULL;
+    if (strcmp(method, by_count->name) == 0 &&
+        catalog_builtin_is_in(s->b->c->catalog, by_count->oid, schema))
+        *out = by_count;
     if (*out == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "tablesample method %s does not exist", name);
     if (n->n_args != 1)
         return status_new(ST_INVALID_SAMPLE_ARGUMENT,
                           "tablesample method %s requires 1 argument, not %zu", name, n->n_args);
+    if (*out == by_count && n->repeatable != NULL)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "tablesample method %s does not support REPEATABLE", name);
     return STATUS_OK;
 }
 
@@ -49,7 +58,9 @@ status bind_table_sample(struct scope *s, const PgQuery__RangeTableSample *n,
             "TABLESAMPLE clause can only be applied to tables and materialized views");
     TRY_RETURN(binder_at(s->b, n->location, find_method(s, n, &call->call.fn)));
     call->call.args = ARENA_ARRAY(s->b->a, struct expr *, 2);
-    TRY_RETURN(bind_argument(s, n->args[0], OID_FLOAT4, "TABLESAMPLE", call));
+    TRY_RETURN(bind_argument(s, n->args[0],
+                             call->call.fn->oid == FN_SYSTEM_ROWS ? OID_INT8 : OID_FLOAT4,
+                             "TABLESAMPLE", call));
     if (n->repeatable != NULL)
         TRY_RETURN(bind_argument(s, n->repeatable, OID_FLOAT8, "REPEATABLE", call));
     t->function = call;

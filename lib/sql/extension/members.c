@@ -27,6 +27,8 @@ static const struct extension extensions[] = {
     {14, "moddatetime", "1.0", false, "a trigger that stores the time of an update", NULL, NULL},
     {15, "intarray", "1.5", true, "functions and operators for arrays of integers", NULL, NULL},
     {16, "fuzzystrmatch", "1.1", true, "distances between strings, and Soundex", NULL, NULL},
+    {17, "tsm_system_rows", "1.0", true, "a TABLESAMPLE method that takes a number of rows", NULL,
+     NULL},
 };
 
 const struct extension *extension_at(size_t number)

@@ -28,6 +28,18 @@ static uint64_t random_seed(struct fn_call *call)
     return *(const uint64_t *)call->state;
 }
 
+static uint64_t hash_of_row(uint64_t seed, slice key)
+{
+    for (size_t i = 0; i < key.size; i++)
+        seed = mix(seed + (uint8_t)key.data[i] + 1);
+    return seed;
+}
+
+static status null_argument(void)
+{
+    return status_new(ST_INVALID_SAMPLE_ARGUMENT, "TABLESAMPLE parameter cannot be null");
+}
+
 static status is_in_sample(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
                            bool *null)
 {
@@ -37,16 +49,15 @@ static status is_in_sample(struct fn_call *call, const datum *args, const bool *
 
     (void)null;
     if (nulls[0])
-        return status_new(ST_INVALID_SAMPLE_ARGUMENT, "TABLESAMPLE parameter cannot be null");
+        return null_argument();
     if (is_repeatable && nulls[1])
         return status_new(ST_INVALID_SAMPLE_REPEAT,
                           "TABLESAMPLE REPEATABLE parameter cannot be null");
     if (!(args[0].f >= 0 && args[0].f <= 100))
         return status_new(ST_INVALID_SAMPLE_ARGUMENT,
                           "sample percentage must be between 0 and 100");
-    hash = is_repeatable ? type_by_oid(OID_FLOAT8)->hash(args[1]) : random_seed(call);
-    for (size_t i = 0; i < key.size; i++)
-        hash = mix(hash + (uint8_t)key.data[i] + 1);
+    hash = hash_of_row(is_repeatable ? type_by_oid(OID_FLOAT8)->hash(args[1]) : random_seed(call),
+                       key);
     out->b = (double)(hash >> 11) * 0x1p-53 * 100 < args[0].f;
     return STATUS_OK;
 }
@@ -66,3 +77,33 @@ const struct function *sample_method(const char *name)
             return &methods[i];
     return NULL;
 }
+
+/* ---- system_rows ---- */
+
+static status sample_size(UNUSED struct fn_call *call, const datum *args, const bool *nulls,
+                          datum *out, UNUSED bool *null)
+{
+    if (nulls[0])
+        return null_argument();
+    if (args[0].i < 0)
+        return status_new(ST_INVALID_SAMPLE_ARGUMENT, "sample size must not be negative");
+    *out = args[0];
+    return STATUS_OK;
+}
+
+static status sample_rank(struct fn_call *call, const datum *args, UNUSED const bool *nulls,
+                          datum *out, UNUSED bool *null)
+{
+    out->i = (int64_t)hash_of_row(random_seed(call), args[0].s);
+    return STATUS_OK;
+}
+
+const struct function sample_size_function = {.name = "sample_size",
+                                              .volatility = VOLATILITY_STABLE,
+                                              .result_type = OID_INT8,
+                                              .scalar = sample_size};
+const struct function sample_rank_function = {.name = "sample_rank",
+                                              .volatility = VOLATILITY_STABLE,
+                                              .strict = true,
+                                              .result_type = OID_INT8,
+                                              .scalar = sample_rank};

@@ -279,13 +279,8 @@ status plan_level_from(struct level *lv, struct path_set *out)
     }
     TRY_RETURN(build_join_tree(lv, &tree));
     TRY_RETURN(prepare_targets(lv));
-    for (size_t i = 0; i < lv->rel_count; i++) {
-        struct rel *r = &lv->rels[i];
-
-        TRY_RETURN(rel_setup(lv, r));
-        if (r->ref->kind == TABLE_REF_RELATION && r->ref->function != NULL)
-            TRY_RETURN(plan_sample(lv, r));
-    }
+    for (size_t i = 0; i < lv->rel_count; i++)
+        TRY_RETURN(rel_setup(lv, &lv->rels[i]));
     find_needed(lv, tree);
     choose_wanted(lv);
     find_extremes(lv, tree);

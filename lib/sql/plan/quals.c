@@ -520,6 +520,8 @@ static status place_guards(struct level *lv, struct rel *r)
 {
     const struct table_ref *t = r->ref;
 
+    if (t->kind == TABLE_REF_RELATION && t->function != NULL)
+        TRY_RETURN(plan_sample(lv, r)); /* it may copy the guards, so they are not prepared yet */
     TRY_RETURN(add_guard(lv, r, t->visible, GUARD_POLICY));
     for (size_t i = 1; i <= t->barrier_count; i++)
         TRY_RETURN(add_guard(lv, r, t->barriers[t->barrier_count - i], GUARD_POLICY + i));

@@ -1,4 +1,8 @@
 /* TABLESAMPLE is a condition on the key of each row (func/sample.h), so every path can serve it. */
+#include "sql/func/sample.h"
+
+#include "sql/bind/system_column.h"
+#include "sql/bind/walk.h"
 #include "sql/eval/eval.h"
 #include "sql/plan/planner_internal.h"
 
@@ -18,10 +22,87 @@ static status check_constants(struct level *lv, const struct expr *condition)
     return eval_constant(lv->p->c, lv->p->a, probe, &value, &null);
 }
 
+/* ---- system_rows ---- */
+
+static struct expr *call_with(struct arena *a, const struct function *f, struct expr *arg)
+{
+    struct expr *e = expr_new(a, EXPR_CALL, f->result_type, -1, -1);
+
+    e->call.fn = f;
+    e->call.args = ARENA_NEW(a, struct expr *);
+    e->call.args[e->call.arg_count++] = arg;
+    return e;
+}
+
+static struct expr *ctid_in(struct arena *a, const struct table_ref *t, int table)
+{
+    return ctid_of(a, t, expr_column(a, t, table, ROW_KEY_COLUMN));
+}
+
+static bool move_to_first_table(struct expr **column, UNUSED void *ctx)
+{
+    (*column)->column.table = 0;
+    return true;
+}
+
+/* SELECT ctid FROM t ORDER BY sample_rank(ctid) LIMIT n. It keeps the table's row security, so the
+ * size of the sample reveals nothing about hidden rows. */
+static struct query *draw_rows(struct arena *a, const struct table_ref *from)
+{
+    struct table_ref t = *from, *tables = &t;
+    struct target    targets[] = {{.expr = ctid_in(a, from, 0), .name = "ctid"},
+                                  {.expr = call_with(a, &sample_rank_function, ctid_in(a, from, 0)),
+                                   .name = "rank",
+                                   .hidden = true}};
+    struct query    *q;
+
+    t.function = NULL;
+    q = query_copy(a, &(struct query){.kind = QUERY_SELECT,
+                                      .arena = a,
+                                      .source_table = -1,
+                                      .has_subqueries = true,
+                                      .table_count = 1,
+                                      .tables = &tables,
+                                      .from = &(struct from_node){.kind = FROM_TABLE},
+                                      .target_count = ARRAY_LEN(targets),
+                                      .targets = targets,
+                                      .sort_count = 1,
+                                      .sort = &(struct sort_key){
+                                          .target = 1, .op = operator_for_order(OID_INT8, '<')}});
+    (void)query_walk_columns(q, move_to_first_table, NULL);
+    q->limit = call_with(a, &sample_size_function, plan_copy_expr(a, from->function->call.args[0]));
+    expr_shift(q->limit, 0, 1);
+    return q;
+}
+
+/* The condition is ctid = ANY (ARRAY(subquery)), so the scan fetches only the drawn rows. */
+static status plan_row_count(struct level *lv, struct rel *r)
+{
+    enum { OID_TIDS = 1010 };
+    struct arena *a = lv->p->a;
+    struct expr  *drawn = expr_new(a, EXPR_SUBQUERY, OID_TIDS, -1, -1);
+    struct expr  *condition = expr_new(a, EXPR_ARRAY_OP, OID_BOOL, -1, -1);
+
+    drawn->subquery.kind = SUBQUERY_ARRAY;
+    drawn->subquery.query = draw_rows(a, r->ref);
+    drawn->subquery.correlated =
+        !walk_query(drawn->subquery.query, 0, &(struct walker){.expr = walk_stop_at_outer});
+    condition->binary.op = operator_for_order(OID_TID, '=');
+    condition->binary.left = ctid_in(a, r->ref, r->table);
+    condition->binary.right = drawn;
+    TRY_RETURN(prepare_expr(lv, &condition));
+    exprs_add(a, &r->quals, condition);
+    return prepare_expr(lv, &r->ref->function->call.args[0]); /* for EXPLAIN */
+}
+
+/* ---- all methods ---- */
+
 status plan_sample(struct level *lv, struct rel *r)
 {
     struct expr *call = r->ref->function, *condition;
 
+    if (call->call.fn->oid == FN_SYSTEM_ROWS)
+        return plan_row_count(lv, r);
     for (size_t i = 0; i < call->call.arg_count; i++)
         TRY_RETURN(prepare_expr(lv, &call->call.args[i]));
     condition = expr_new(lv->p->a, EXPR_CALL, OID_BOOL, -1, call->location);

@@ -84,6 +84,7 @@ void        deparse_put_key(struct deparse *d, const struct expr *e);
 const char *deparse_column_name(const struct deparse *d, const struct expr *e);
 /* The sort options after an ORDER BY expression. */
 void        deparse_put_order(struct deparse *d, bool descending, bool nulls_first);
+void        deparse_put_sort_order(struct deparse *d, const struct sort_key *k);
 
 /* ---- deparse_cast.c: constants and casts ---- */
 

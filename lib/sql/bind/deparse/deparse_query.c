@@ -367,7 +367,12 @@ static bool needs_alias(const struct deparse *d, const struct table_ref *t,
 
 static void put_sample(struct deparse *d, const struct expr *call)
 {
-    buf_printf(d->out, " TABLESAMPLE %s (", call->call.fn->name);
+    put(d, " TABLESAMPLE ");
+    if (call->call.fn->oid >= OID_FIRST_EXTENSION) { /* it may need its schema */
+        deparse_put_shown(d, call, false);
+        return;
+    }
+    buf_printf(d->out, "%s (", call->call.fn->name);
     for (size_t i = 0; i < call->call.arg_count; i++) {
         put(d, i > 0 ? " REPEATABLE (" : "");
         deparse_put_shown(d, call->call.args[i], false);
@@ -527,7 +532,7 @@ static void put_sort(struct deparse *d)
     for (size_t i = 0; i < q->sort_count; i++) {
         put(d, i > 0 ? ", " : "");
         deparse_put_by_target(d, q->sort[i].target);
-        deparse_put_order(d, q->sort[i].descending, q->sort[i].nulls_first);
+        deparse_put_sort_order(d, &q->sort[i]);
     }
 }
 

@@ -2,10 +2,19 @@
 #include "sql/bind/deparse/deparse.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/bind/expressions/window.h"
+#include "sql/bind/pattern_order.h"
 
 static void put(struct deparse *d, const char *text)
 {
     buf_append_cstr(d->out, text);
+}
+
+void deparse_put_sort_order(struct deparse *d, const struct sort_key *k)
+{
+    if (operator_ignores_collation(k->op))
+        buf_printf(d->out, " USING %s NULLS %s", k->op->name, k->nulls_first ? "FIRST" : "LAST");
+    else
+        deparse_put_order(d, k->descending, k->nulls_first);
 }
 
 /* Also closes the argument list. */
@@ -37,7 +46,7 @@ void deparse_put_aggregate(struct deparse *d, const struct expr *e)
 
         put(d, i > 0 ? ", " : is_ordered_set ? "ORDER BY " : " ORDER BY ");
         deparse_put_key(d, e->aggregate.args[k->target]);
-        deparse_put_order(d, k->descending, k->nulls_first);
+        deparse_put_sort_order(d, k);
     }
     put_filter(d, e->aggregate.filter);
 }

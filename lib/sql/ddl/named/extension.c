@@ -227,7 +227,9 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     TRY_RETURN(check_version(d, e, options[VERSION]));
     TRY_RETURN(check_may_create(d, e));
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_EXTENSIONS));
-    if (e->number >= EXTENSION_FIRST_OF_VERSION_3 && second_release_may_run(d->v))
+    if ((e->number >= EXTENSION_FIRST_OF_VERSION_3 && second_release_may_run(d->v)) ||
+        (e->number >= EXTENSION_FIRST_OF_VERSION_4 &&
+         !gate_is_open(catalog_view_txns(d->v), GATE_FOURTH_QUERIES)))
         return status_hint(
             status_new(ST_WRONG_STATE,
                        "cannot use the extension \"%s\" before the upgrade is finalized", e->name),
