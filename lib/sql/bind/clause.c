@@ -97,6 +97,32 @@ static void unknown_to_text(struct scope *s, int target)
 
 /* ---- ORDER BY ---- */
 
+/* The operator of USING. *out is NULL for < and > if the type has no order. */
+static status find_sort_operator(struct binder *b, const char *name, uint32_t type,
+                                 const struct operator_def **out)
+{
+    size_t                            count;
+    const struct operator_def *const *named = operators_by_name(slice_cstr(name), &count);
+
+    *out = operator_for_order(type, name[0] == '>' ? '>' : '<');
+    if (strcmp(name, "<") == 0 || strcmp(name, ">") == 0)
+        return STATUS_OK;
+    if (type_is_record(type) && (strcmp(name, "*<") == 0 || strcmp(name, "*>") == 0))
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "ORDER BY ... USING %s is not supported", name);
+    if (strcmp(name, "~<~") != 0 && strcmp(name, "~>~") != 0)
+        return status_hint(
+            status_new(ST_WRONG_OBJECT_TYPE, "operator %s is not a valid ordering operator", name),
+            "Ordering operators must be \"<\" or \">\" members of btree operator families.");
+    for (size_t i = 0; *out != NULL && i < count; i++) {
+        if (named[i]->left_type == (*out)->left_type) {
+            *out = named[i];
+            return STATUS_OK;
+        }
+    }
+    return status_new(ST_UNDEFINED_FUNCTION, "operator does not exist: %s %s %s",
+                      type_text(b, type), name, type_text(b, type));
+}
+
 status sort_key_for(struct scope *s, const PgQuery__SortBy *by, int target, struct expr *e,
                     struct sort_key *out)
 {
@@ -108,20 +134,14 @@ status sort_key_for(struct scope *s, const PgQuery__SortBy *by, int target, stru
 
     *out = (struct sort_key){.target = target};
     if (by != NULL && by->sortby_dir == PG_QUERY__SORT_BY_DIR__SORTBY_USING) {
-        const char *op = by->n_use_op > 0 ? node_string(by->use_op[by->n_use_op - 1]) : "";
-
-        if (strcmp(op, "<") != 0 && strcmp(op, ">") != 0)
-            return binder_at(
-                s->b, location,
-                status_hint(status_new(ST_WRONG_OBJECT_TYPE,
-                                       "operator %s is not a valid ordering operator", op),
-                            "Ordering operators must be \"<\" or \">\" members of "
-                            "btree operator families."));
-        out->descending = op[0] == '>';
+        TRY_RETURN(binder_at(s->b, location,
+                             find_sort_operator(s->b, node_string(by->use_op[by->n_use_op - 1]),
+                                                e->type, &out->op)));
+        out->descending = out->op != NULL && out->op->order == '>';
     } else {
         out->descending = by != NULL && by->sortby_dir == PG_QUERY__SORT_BY_DIR__SORTBY_DESC;
+        out->op = operator_for_order(e->type, out->descending ? '>' : '<');
     }
-    out->op = operator_for_order(e->type, out->descending ? '>' : '<');
     TRY_RETURN(fields_have_order(s->b, e->type, &has_order));
     if (out->op == NULL || !has_order)
         return binder_at(

@@ -1,5 +1,6 @@
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/bind/pattern_order.h"
 #include "sql/catalog/named/collation.h"
 
 /* Collation derivation (PostgreSQL 15 section 24.2.1). This file reports collation conflicts, and
@@ -206,7 +207,8 @@ static void derive_parts(struct derivation *inner, struct expr *e)
 
 static bool compares(const struct expr *e)
 {
-    return (e->kind == EXPR_CALL && e->call.op != NULL && e->call.op->order != 0) ||
+    return (e->kind == EXPR_CALL && e->call.op != NULL && e->call.op->order != 0 &&
+            !operator_ignores_collation(e->call.op)) ||
            e->kind == EXPR_NULLIF || e->kind == EXPR_DISTINCT || e->kind == EXPR_ARRAY_OP ||
            e->kind == EXPR_MINMAX;
 }

@@ -2,6 +2,7 @@
 #include "sql/bind/expressions/window.h"
 
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/pattern_order.h"
 
 /* The bits of WindowDef.frame_options. Each end bit is the next above its start bit. */
 enum {
@@ -108,6 +109,18 @@ static bool has_order_key(const struct expr *w, const struct expr *e, bool desce
     return false;
 }
 
+/* e COLLATE "C" */
+static struct expr *in_byte_order(struct binder *b, struct expr *e)
+{
+    struct expr *collated = expr_new(b->a, EXPR_CAST, e->type, e->typmod, e->location);
+
+    collated->cast.arg = e;
+    collated->cast.method = CAST_RELABEL;
+    collated->cast.collates = b->collates = true;
+    collated->collation = OID_COLLATION_C;
+    return collated;
+}
+
 /* `by` NULL: a key of PARTITION BY. */
 static status bind_key(struct scope *s, const PgQuery__Node *node, const PgQuery__SortBy *by,
                        struct expr *w)
@@ -121,6 +134,8 @@ static status bind_key(struct scope *s, const PgQuery__Node *node, const PgQuery
     if (e->type == OID_UNKNOWN)
         TRY_RETURN(coerce_type(s->b, e, OID_TEXT, -1, CAST_IMPLICIT, true, e->location, &e));
     TRY_RETURN(sort_key_for(s, by, 0, e, &key));
+    if (operator_ignores_collation(key.op)) /* the keys of a window have no operators */
+        e = in_byte_order(s->b, e);
     if (by != NULL && has_order_key(w, e, key.descending))
         return STATUS_OK;
     w->window.keys[at] = e;
