@@ -168,6 +168,8 @@ static uint32_t note_need(struct references *r, enum reference_kind kind, uint32
 {
     struct needs *n = CONTAINER_OF(r, struct needs, r);
 
+    if (id % OID_ARRAY_OFFSET < OID_FIRST_USER) /* the row type of a system table never changes */
+        return id;
     if (kind == REFERENCE_OBJECT && type_oid_is_user(id) && id % OID_ARRAY_OFFSET != n->user.oid &&
         umap_put(&n->seen, user_type_element(id), n) == NULL) {
         ARENA_GROW(n->d->a, n->open, n->count, n->capacity);
