@@ -120,7 +120,8 @@ status row_acl_of(struct rows *r, size_t at, enum acl_kind kind, uint32_t oid, i
     struct acl_target target = {.kind = kind, .oid = oid, .column = column};
     struct securable  s;
 
-    return securable_find(r->v, target, &s) ? row_acl(r, at, s.acl) : STATUS_OK;
+    return rows_want_column(r, at) && securable_find(r->v, target, &s) ? row_acl(r, at, s.acl)
+                                                                       : STATUS_OK;
 }
 
 /* ---- reading ---- */

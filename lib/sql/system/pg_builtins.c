@@ -104,6 +104,8 @@ status scan_pg_aggregate(struct rows *r)
             if (r->table->columns[at].not_null)
                 row_int(r, at, 0);
         row_int(r, COLUMN_AT(pg_aggregate, aggfnoid), f->oid);
+        /* A built-in aggregate has no separate transition function. */
+        row_int(r, COLUMN_AT(pg_aggregate, aggtransfn), f->oid);
         row_char(r, COLUMN_AT(pg_aggregate, aggkind), f->ordered_set ? 'o' : 'n');
         row_int(r, COLUMN_AT(pg_aggregate, aggnumdirectargs),
                 f->ordered_set ? f->arg_count - 1 : 0);
@@ -226,7 +228,7 @@ struct amop {
 
 static status amop_row(struct rows *r, const struct amop *o)
 {
-    if (!known(o->left) || !known(o->right))
+    if (operator_by_oid(o->op) == NULL)
         return STATUS_OK;
     row_begin(r);
     row_int(r, COLUMN_AT(pg_amop, oid), o->oid);

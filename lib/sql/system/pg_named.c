@@ -226,10 +226,11 @@ static status depends_of_constants(struct rows *r, const struct table_desc *t)
 
 static status depends_of_table(struct rows *r, const struct table_desc *t)
 {
-    struct address relation = {CLASS_PG_CLASS, t->oid, 0}, type = type_address(listed_row_type(t));
+    struct address relation = {CLASS_PG_CLASS, t->oid, 0},
+                   type = type_address(relation_row_type(t));
     struct address rule = {CLASS_PG_REWRITE, t->oid | OID_MADE_UP, 0};
 
-    if (type.oid == 0)
+    if (type.oid == 0 || t->oid < OID_FIRST_USER)
         return STATUS_OK;
     TRY_RETURN(t->kind == RELATION_COMPOSITE ? depend(r, relation, type, 'i')
                                              : depend(r, type, relation, 'i'));

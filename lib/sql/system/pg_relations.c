@@ -25,11 +25,10 @@ enum {
     CLASS_PG_ATTRDEF = 2604
 };
 
-/* List the tables to scan: one if `key_at` is the key column, otherwise all. A scan whose key is
- * the OID of an index or constraint visits all tables. */
+/* List the tables to scan: one if `key_at` is the key column, otherwise all. */
 static status tables(struct rows *r, size_t key_at, const struct table_desc ***out, size_t *count)
 {
-    const struct object *o;
+    struct object *o;
 
     if (r->key_column != (int)key_at)
         return catalog_list_tables(r->v, r->a, out, count);
@@ -38,15 +37,13 @@ static status tables(struct rows *r, size_t key_at, const struct table_desc ***o
     *count = o != NULL && view_lists(r->v, o) &&
              (o->table->database_oid == 0 || o->table->database_oid == r->v->database_oid);
     if (*count > 0) {
-        if (!object_is_builtin(o))
-            view_pin(r->v, view_peek(r->v, OBJECT_TABLE, o->oid));
+        view_pin_newest(r->v, o);
         (*out)[0] = o->table;
     }
     return STATUS_OK;
 }
 
-/* The same for a key that may be an index. Its whole table is returned, and the filter above the
- * scan selects the index. */
+/* The same for a key that may be an index. It lists the table of that index. */
 static status tables_of_relation(struct rows *r, size_t key_at, const struct table_desc ***out,
                                  size_t *count)
 {
@@ -121,7 +118,7 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_begin(r);
     class_common(r);
     row_int(r, COLUMN_AT(pg_class, oid), t->oid);
-    row_int(r, COLUMN_AT(pg_class, reltype), listed_row_type(t));
+    row_int(r, COLUMN_AT(pg_class, reltype), relation_row_type(t));
     row_int(r, COLUMN_AT(pg_class, reloftype),
             t->of_type != 0 ? t->of_type + OID_ROW_TYPE_OFFSET : 0);
     row_text(r, COLUMN_AT(pg_class, relname), t->name);
@@ -178,13 +175,23 @@ static status class_of_index(struct rows *r, const struct table_desc *t, const s
 status scan_pg_class(struct rows *r)
 {
     const struct table_desc **list;
-    size_t                    count;
+    size_t                    count, key_at = COLUMN_AT(pg_class, oid);
+    struct rows               by_oid = *r;
+    datum                     relation;
 
-    TRY_RETURN(tables_of_relation(r, COLUMN_AT(pg_class, oid), &list, &count));
+    /* Indexes and sequences have the row type 0. */
+    if (r->key_column == (int)COLUMN_AT(pg_class, reltype) && r->key->i != 0) {
+        relation.i = row_type_relation((uint32_t)r->key->i);
+        by_oid.key = &relation;
+        by_oid.key_column = (int)key_at;
+        r = &by_oid;
+    }
+    TRY_RETURN(tables_of_relation(r, key_at, &list, &count));
     for (size_t i = 0; i < count; i++) {
-        TRY_RETURN(class_of_table(r, list[i]));
+        if (rows_want_int(r, key_at, list[i]->oid))
+            TRY_RETURN(class_of_table(r, list[i]));
         for (size_t j = 0; j < list[i]->index_count; j++)
-            if (list[i]->indexes[j].oid != 0)
+            if (list[i]->indexes[j].oid != 0 && rows_want_int(r, key_at, list[i]->indexes[j].oid))
                 TRY_RETURN(class_of_index(r, list[i], &list[i]->indexes[j]));
     }
     return STATUS_OK;
@@ -273,13 +280,14 @@ static status attributes_of_index(struct rows *r, const struct table_desc *t,
 status scan_pg_attribute(struct rows *r)
 {
     const struct table_desc **list;
-    size_t                    count;
+    size_t                    count, key_at = COLUMN_AT(pg_attribute, attrelid);
 
-    TRY_RETURN(tables_of_relation(r, COLUMN_AT(pg_attribute, attrelid), &list, &count));
+    TRY_RETURN(tables_of_relation(r, key_at, &list, &count));
     for (size_t i = 0; i < count; i++) {
-        TRY_RETURN(attributes_of_table(r, list[i]));
+        if (rows_want_int(r, key_at, list[i]->oid))
+            TRY_RETURN(attributes_of_table(r, list[i]));
         for (size_t j = 0; j < list[i]->index_count; j++)
-            if (list[i]->indexes[j].oid != 0)
+            if (list[i]->indexes[j].oid != 0 && rows_want_int(r, key_at, list[i]->indexes[j].oid))
                 TRY_RETURN(attributes_of_index(r, list[i], &list[i]->indexes[j]));
     }
     return STATUS_OK;
@@ -387,7 +395,9 @@ status scan_pg_index(struct rows *r)
     const struct table_desc **list;
     size_t                    count;
 
-    TRY_RETURN(tables(r, COLUMN_AT(pg_index, indrelid), &list, &count));
+    TRY_RETURN(r->key_column == (int)COLUMN_AT(pg_index, indexrelid)
+                   ? tables_of_relation(r, COLUMN_AT(pg_index, indexrelid), &list, &count)
+                   : tables(r, COLUMN_AT(pg_index, indrelid), &list, &count));
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < list[i]->index_count; j++)
             if (list[i]->indexes[j].oid != 0 &&
@@ -566,6 +576,11 @@ status scan_pg_rewrite(struct rows *r)
 
 status depend_row(struct rows *r, struct depend d)
 {
+    uint32_t relation = d.ref_class == CLASS_PG_CLASS ? (uint32_t)d.ref_object
+                                                      : row_type_relation((uint32_t)d.ref_object);
+
+    if (relation_is_unlisted(r, relation))
+        return STATUS_OK;
     row_begin(r);
     row_int(r, COLUMN_AT(pg_depend, classid), d.class);
     row_int(r, COLUMN_AT(pg_depend, objid), d.object);

@@ -27,14 +27,16 @@ static status domain_columns(struct rows *r, const struct named_desc *domain)
 
 static status type_row(struct rows *r, const struct type *t)
 {
-    struct type_io    io = type_io_of(t);
+    struct type_io    io;
     struct type_place place;
 
     if (!rows_want_int(r, AT(oid), t->oid) || !catalog_type_place(r->v, t->oid, &place))
         return STATUS_OK;
+    io = type_io_of(t);
     row_begin(r);
     row_int(r, AT(oid), t->oid);
-    row_text(r, AT(typname), catalog_type_name(r->v, r->a, t->oid));
+    if (rows_want_column(r, AT(typname)))
+        row_text(r, AT(typname), catalog_type_name(r->v, r->a, t->oid));
     row_int(r, AT(typnamespace), place.schema_oid);
     row_int(r, AT(typowner), place.owner_oid);
     row_int(r, AT(typlen), t->size);
@@ -90,7 +92,7 @@ static status user_type_rows(struct rows *r, uint32_t oid)
     const struct type *t;
 
     if (row_type_relation(oid) != 0)
-        return row_type_relation(oid) >= OID_FIRST_USER ? row_type_rows(r, oid) : STATUS_OK;
+        return relation_is_unlisted(r, row_type_relation(oid)) ? STATUS_OK : row_type_rows(r, oid);
     if ((t = type_by_oid(oid)) == NULL)
         return STATUS_OK;
     TRY_RETURN(type_row(r, t));
@@ -107,16 +109,16 @@ status scan_pg_type(struct rows *r)
     TRY_RETURN(catalog_view_validate(r->v));
     if (r->key_column == (int)AT(oid) && type_oid_is_user((uint32_t)r->key->i))
         return user_type_rows(r, user_type_element((uint32_t)r->key->i));
+    if (r->key_column == (int)AT(oid))
+        return (t = type_by_oid((uint32_t)r->key->i)) != NULL ? type_row(r, t) : STATUS_OK;
     for (size_t i = 0; (t = type_at(i)) != NULL; i++)
         TRY_RETURN(type_row(r, t));
-    if (r->key_column == (int)AT(oid))
-        return STATUS_OK;
     TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_TYPE, &types, &count));
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(user_type_rows(r, types[i]->oid));
     TRY_RETURN(catalog_list_tables(r->v, r->a, &tables, &count));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(user_type_rows(r, listed_row_type(tables[i])));
+        TRY_RETURN(user_type_rows(r, relation_row_type(tables[i])));
     return STATUS_OK;
 }
 

@@ -82,6 +82,8 @@ status row_input(struct rows *r, size_t at, const char *text)
 {
     const struct type *type = type_by_oid(r->table->columns[at].type);
 
+    if (!rows_want_column(r, at))
+        return STATUS_OK;
     return type->input(r->c, r->a, type, slice_cstr(text), -1, row_set(r, at));
 }
 
@@ -89,6 +91,8 @@ status row_numbers(struct rows *r, size_t at, const int64_t *numbers, size_t cou
 {
     SCOPED(buf) struct buf text = {0};
 
+    if (!rows_want_column(r, at))
+        return STATUS_OK;
     buf_init(&text, NULL);
     buf_append_cstr(&text, vector ? "" : "{");
     for (size_t i = 0; i < count; i++)

@@ -58,6 +58,12 @@ void row_collation_name(struct rows *r, size_t at, uint32_t oid);
  * none. */
 bool rows_want_int(const struct rows *r, size_t at, int64_t v);
 
+/* Whether anything reads this column. If not, an expensive value need not be computed. */
+static inline bool rows_want_column(const struct rows *r, size_t at)
+{
+    return r->sink->reads == NULL || r->sink->reads[at];
+}
+
 /* ---- row visibility in linera_catalog: by the current user, even inside a user's view ---- */
 
 /* Whether the user has the privileges of `owner`, as a superuser always has. */

@@ -51,3 +51,32 @@ status system_scan(struct sql_context *c, struct arena *a, const struct table_de
     r.nulls = ARENA_ARRAY(a, bool, table->column_count + 1);
     return table->kind == RELATION_SEQUENCE ? scan_sequence(&r) : scan_of(table->name)(&r);
 }
+
+enum key_use system_key_use(const struct table_desc *table, int key_column)
+{
+#define KEY(relation, column, use)                                                                 \
+    {                                                                                              \
+#relation, COLUMN_AT(relation, column), use                                                \
+    }
+    static const struct {
+        const char  *relation;
+        int          column;
+        enum key_use use;
+    } keys[] = {
+        KEY(pg_attrdef, adrelid, KEY_LOOKS_UP),     KEY(pg_attribute, attrelid, KEY_LOOKS_UP),
+        KEY(pg_class, oid, KEY_LOOKS_UP),           KEY(pg_class, reltype, KEY_LOOKS_UP),
+        KEY(pg_constraint, conrelid, KEY_LOOKS_UP), KEY(pg_index, indexrelid, KEY_LOOKS_UP),
+        KEY(pg_index, indrelid, KEY_LOOKS_UP),      KEY(pg_rewrite, ev_class, KEY_LOOKS_UP),
+        KEY(pg_sequence, seqrelid, KEY_LOOKS_UP),   KEY(pg_type, oid, KEY_LOOKS_UP),
+        KEY(pg_collation, oid, KEY_FILTERS),        KEY(pg_constraint, oid, KEY_FILTERS),
+        KEY(pg_policy, polrelid, KEY_FILTERS),      KEY(pg_proc, oid, KEY_FILTERS),
+        KEY(pg_statistic, starelid, KEY_FILTERS),   KEY(pg_trigger, tgrelid, KEY_FILTERS),
+        KEY(columns, table_name, KEY_FILTERS),
+    };
+#undef KEY
+
+    for (size_t i = 0; table->kind != RELATION_SEQUENCE && i < ARRAY_LEN(keys); i++)
+        if (keys[i].column == key_column && strcmp(keys[i].relation, table->name) == 0)
+            return keys[i].use;
+    return KEY_IGNORED;
+}

@@ -9,6 +9,7 @@
 /* Receives rows. The receiver must copy any values that it needs after the call returns. */
 struct row_sink {
     status (*row)(struct row_sink *sink, const datum *values, const bool *nulls);
+    const bool *reads; /* by column: the scan may leave the others null. NULL: it reads all */
 };
 
 /* Emit all rows of `table`, which must have a virtual_table. `key_column` (from 0) and `key` are a
@@ -17,5 +18,14 @@ struct row_sink {
  * ends the scan and is returned. */
 status MAY_YIELD system_scan(struct sql_context *c, struct arena *a, const struct table_desc *table,
                              int key_column, const datum *key, struct row_sink *sink) MUST_CHECK;
+
+/* What a scan does with a key. */
+enum key_use {
+    KEY_IGNORED,
+    KEY_FILTERS,  /* it visits every object, but builds only the matching rows */
+    KEY_LOOKS_UP, /* its cost does not depend on the size of the catalog */
+};
+
+enum key_use system_key_use(const struct table_desc *table, int key_column);
 
 #endif

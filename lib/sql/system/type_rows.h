@@ -6,10 +6,12 @@
 #include "sql/system/rows.h"
 #include "sql/catalog/named/types.h"
 
-/* pg_class.reltype. The row types of system tables are not listed. */
-static inline uint32_t listed_row_type(const struct table_desc *t)
+/* Whether it is a view of linera_catalog that the catalogs omit for this session. */
+static inline bool relation_is_unlisted(const struct rows *r, uint32_t oid)
 {
-    return t->oid >= OID_FIRST_USER ? relation_row_type(t) : 0;
+    const struct object *o = oid < OID_FIRST_USER ? view_peek(r->v, OBJECT_TABLE, oid) : NULL;
+
+    return o != NULL && !view_lists(r->v, o);
 }
 
 /* The synthetic pg_attrdef.oid of the column at this position. It never equals an allocated OID. */
