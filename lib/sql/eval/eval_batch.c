@@ -18,14 +18,14 @@ static struct column *result_column(struct eval *e)
 }
 
 /* Broadcast a value that is the same for every row to a column. It is filled to capacity once,
- * since any rows may be selected. Outer values change, so they are broadcast again. */
-static const struct column *spread(struct eval *e, datum v, bool null, bool changes)
+ * since any rows may be selected. */
+static const struct column *spread(struct eval *e, datum v, bool null)
 {
     size_t capacity = e->context->batch_rows;
 
     if (e->fixed.values == NULL)
         column_init(&e->fixed, e->context->arena, e->expr->type, capacity);
-    if (e->fixed_count == 0 || changes) {
+    if (e->fixed_count == 0) {
         for (size_t i = 0; i < capacity; i++) {
             e->fixed.values[i] = v;
             e->fixed.nulls[i] = null;
@@ -34,6 +34,21 @@ static const struct column *spread(struct eval *e, datum v, bool null, bool chan
         e->fixed_count = capacity;
     }
     return &e->fixed;
+}
+
+/* An outer value changes with each run, and most runs have few rows. So fill only those. */
+static const struct column *spread_outer(struct eval *e, const uint16_t *selected, size_t count)
+{
+    struct column *r = result_column(e);
+    datum          v = e->context->outer[e->expr->outer.position];
+    bool           null = e->context->outer_nulls[e->expr->outer.position];
+
+    for (size_t i = 0; i < count; i++) {
+        r->values[row_at(selected, i)] = v;
+        r->nulls[row_at(selected, i)] = null;
+    }
+    r->may_be_null = null;
+    return r;
 }
 
 /* The fallback for nodes without a batch form: row by row. */
@@ -220,7 +235,7 @@ static status batch_once(struct eval *e, const struct column *columns, const uin
         return STATUS_OK;
     }
     TRY_RETURN(e->one(e, &row, a, &v, &null));
-    *out = spread(e, v, null, false);
+    *out = spread(e, v, null);
     return STATUS_OK;
 }
 
@@ -233,14 +248,13 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
     case EXPR_PARAM:
         if (e->context->params_vary)
             return batch_by_rows(e, columns, selected, count, a, out);
-        *out = spread(e, e->constant, e->constant_null, false);
+        *out = spread(e, e->constant, e->constant_null);
         return STATUS_OK;
     case EXPR_CONST:
-        *out = spread(e, e->constant, e->constant_null, false);
+        *out = spread(e, e->constant, e->constant_null);
         return STATUS_OK;
     case EXPR_OUTER:
-        *out = spread(e, e->context->outer[e->expr->outer.position],
-                      e->context->outer_nulls[e->expr->outer.position], true);
+        *out = spread_outer(e, selected, count);
         return STATUS_OK;
     case EXPR_SLOT:
         *out = &columns[e->expr->slot.position];
