@@ -2,6 +2,7 @@
  * scans. Also Materialize and subquery scans. */
 #include <string.h>
 
+#include "base/sort.h"
 #include "sql/exec/prefetch.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/sorted_set.h"
@@ -9,6 +10,7 @@
 #include "sql/plan/rescan.h"
 #include "sql/sequence/sequence.h"
 #include "sql/system/scan.h"
+#include "sql/types/container/array.h"
 #include "sql/types/container/record.h"
 
 /* ---- result ---- */
@@ -202,15 +204,13 @@ struct kept_op {
     struct kept_row     *rows;
     size_t               count, capacity, at;
     bool                 filled;
-    struct eval         *key;
     struct arena        *kept; /* survives rewinds */
     /* The rows after those in memory. `file` is NULL if the tape is borrowed from a WITH query. */
     struct spill_file   *file;
     struct spill_tape   *tape;
     struct spill_reader *reader;
-    size_t               tape_at;           /* rows read from it */
-    bool                 input_fails;       /* after the kept rows */
-    uint64_t             sequences_version; /* when a system table was read */
+    size_t               tape_at;     /* rows read from it */
+    bool                 input_fails; /* after the kept rows */
 };
 
 static void kept_add(struct kept_op *o, struct kept_row r)
@@ -597,9 +597,27 @@ const struct op_class op_function_scan = {.size = sizeof(struct function_op),
 
 /* ---- system tables ---- */
 
+/* The scan keeps its rows between runs. A scan with a key first passes each key to system_scan().
+ * Once that has cost as much as reading all rows, it reads them all and hashes them by the key. */
+struct virtual_op {
+    struct kept_op kept;
+    bool          *reads;             /* by column of the table */
+    uint64_t       sequences_version; /* when the rows were read */
+    struct eval   *key;
+    bool           has_list;        /* the key is an array of OIDs to look up */
+    size_t         key_slot;        /* of the key column in a kept row */
+    size_t         keyed_runs_left; /* before the rows are hashed */
+    /* The hash table. Its links are row positions plus 1, and 0 ends a chain. */
+    uint32_t      *buckets, *chains;
+    size_t         bucket_mask;
+    uint32_t       candidate; /* the next row of this run */
+    bool           has_started;
+};
+
 struct virtual_sink {
     struct row_sink sink;
     struct kept_op *o;
+    const datum    *oid; /* keep only the rows with this key; NULL: all */
     size_t          seen;
 };
 
@@ -609,6 +627,8 @@ static status virtual_row(struct row_sink *sink, const datum *values, const bool
     struct kept_op      *o = s->o;
     struct kept_row      r;
 
+    if (s->oid != NULL && values[o->op.node->virtual_scan.key_column].i != s->oid->i)
+        return STATUS_OK;
     r.values = arena_alloc(o->kept, o->shape.count * (sizeof(datum) + sizeof(bool)) + 1);
     r.nulls = (bool *)(r.values + o->shape.count);
     for (size_t i = 0; i < o->shape.count; i++) {
@@ -626,14 +646,33 @@ static status virtual_row(struct row_sink *sink, const datum *values, const bool
     return mem_account_check(&o->op.x->account);
 }
 
+static size_t keyed_runs_max(const struct plan_node *n, const struct type *key_type)
+{
+    enum { FILTERED_RUNS_MAX = 16 };
+    enum key_use use = system_key_use(n->virtual_scan.desc, n->virtual_scan.key_column);
+
+    if (use == KEY_LOOKS_UP || key_type->hash == NULL)
+        return SIZE_MAX;
+    return use == KEY_FILTERS ? FILTERED_RUNS_MAX : 0;
+}
+
 static status virtual_open(struct op *op)
 {
-    struct kept_op *o = (struct kept_op *)op;
+    struct virtual_op      *o = (struct virtual_op *)op;
+    const struct plan_node *n = op->node;
 
     TRY_RETURN(kept_open(op));
-    if (op->node->virtual_scan.key != NULL)
-        return eval_compile(&op->x->eval, op->node->virtual_scan.key, &o->key);
-    return STATUS_OK;
+    o->reads = ARENA_ARRAY(op->x->arena, bool, n->virtual_scan.desc->column_count);
+    for (size_t i = 0; i < n->virtual_scan.column_count; i++)
+        o->reads[n->virtual_scan.columns[i] - 1] = true;
+    if (n->virtual_scan.key == NULL)
+        return STATUS_OK;
+    for (; n->virtual_scan.columns[o->key_slot] != n->virtual_scan.key_column + 1; o->key_slot++)
+        ASSERT(o->key_slot + 1 < n->virtual_scan.column_count); /* the filter reads it */
+    o->keyed_runs_left = keyed_runs_max(n, o->kept.shape.types[o->key_slot]);
+    o->has_list = o->kept.shape.types[o->key_slot]->oid == OID_OID &&
+                  n->virtual_scan.key->type == type_by_oid(OID_OID)->array_oid;
+    return eval_compile(&op->x->eval, n->virtual_scan.key, &o->key);
 }
 
 /* Grows when the session changes what the table shows. */
@@ -646,47 +685,132 @@ static uint64_t sequences_version(const struct op *op)
                : 0;
 }
 
-static status virtual_fill(struct kept_op *o)
+/* `key` NULL: all rows. */
+static status virtual_fill(struct virtual_op *o, const datum *key)
 {
-    const struct plan_node  *n = o->op.node;
-    const struct table_desc *desc = n->virtual_scan.desc;
-    struct virtual_sink      sink = {.sink = {.row = virtual_row}, .o = o};
-    struct eval_row          none = {0};
-    datum                    key;
-    bool                     null = false;
+    struct op               *op = &o->kept.op;
+    const struct table_desc *desc = op->node->virtual_scan.desc;
+    struct virtual_sink      sink = {.sink = {.row = virtual_row, .reads = o->reads},
+                                     .o = &o->kept,
+                                     .oid = o->has_list ? key : NULL};
 
-    o->filled = true;
-    o->sequences_version = sequences_version(&o->op);
-    if (o->key != NULL)
-        TRY_RETURN(eval_one(o->key, &none, o->op.arena, &key, &null));
+    o->kept.filled = true;
+    o->sequences_version = sequences_version(op);
+    return system_scan(execution_context_for(op->x, desc), op->rows, desc,
+                       op->node->virtual_scan.key_column, key, &sink.sink);
+}
+
+static int compare_oids(const void *x, const void *y, UNUSED void *ctx)
+{
+    return (((const datum *)x)->i > ((const datum *)y)->i) -
+           (((const datum *)x)->i < ((const datum *)y)->i);
+}
+
+static status virtual_fill_list(struct virtual_op *o, slice list)
+{
+    struct array_view array;
+    datum            *oids = NULL, oid;
+    size_t            count = 0, capacity = 0;
+    bool              null;
+
+    TRY_RETURN(array_open(list, &array));
+    while (array_next(&array, &oid, &null)) {
+        ARENA_GROW(o->kept.kept, oids, count, capacity);
+        if (!null)
+            oids[count++] = oid;
+    }
+    TRY_RETURN(sort_yielding(o->kept.kept, oids, count, sizeof *oids, compare_oids, NULL));
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(sql_maybe_yield(o->kept.op.x->c));
+        if (i == 0 || oids[i].i != oids[i - 1].i)
+            TRY_RETURN(virtual_fill(o, &oids[i]));
+    }
+    return STATUS_OK;
+}
+
+static uint32_t *virtual_bucket(const struct virtual_op *o, datum key)
+{
+    return &o->buckets[o->kept.shape.types[o->key_slot]->hash(key) & o->bucket_mask];
+}
+
+/* Each chain has its rows in the order of the scan. */
+static void virtual_hash(struct virtual_op *o)
+{
+    for (o->bucket_mask = 0; o->bucket_mask < o->kept.count;)
+        o->bucket_mask = 2 * o->bucket_mask + 1;
+    o->buckets = ARENA_ARRAY(o->kept.kept, uint32_t, o->bucket_mask + 1);
+    o->chains = ARENA_ARRAY(o->kept.kept, uint32_t, o->kept.count + 1);
+    for (uint32_t link = (uint32_t)o->kept.count; link > 0; link--) {
+        const struct kept_row *r = &o->kept.rows[link - 1];
+
+        if (r->nulls[o->key_slot])
+            continue;
+        uint32_t *bucket = virtual_bucket(o, r->values[o->key_slot]);
+
+        o->chains[link] = *bucket;
+        *bucket = link;
+    }
+}
+
+static status virtual_start(struct virtual_op *o)
+{
+    datum key;
+    bool  null;
+
+    o->has_started = true;
+    o->candidate = 0;
+    if (o->key == NULL)
+        return o->kept.filled ? STATUS_OK : virtual_fill(o, NULL);
+    TRY_RETURN(eval_one(o->key, &(struct eval_row){0}, o->kept.op.arena, &key, &null));
     if (null)
         return STATUS_OK; /* nothing equals null */
-    return system_scan(execution_context_for(o->op.x, desc), o->op.rows, desc,
-                       o->key != NULL ? n->virtual_scan.key_column : -1,
-                       o->key != NULL ? &key : NULL, &sink.sink);
+    if (o->has_list)
+        return virtual_fill_list(o, key.s);
+    if (o->keyed_runs_left > 0) {
+        o->keyed_runs_left--;
+        return virtual_fill(o, &key);
+    }
+    if (o->buckets == NULL) {
+        TRY_RETURN(virtual_fill(o, NULL));
+        virtual_hash(o);
+    }
+    o->candidate = *virtual_bucket(o, key);
+    return STATUS_OK;
 }
 
 static status virtual_rewind(struct op *op)
 {
-    struct kept_op *o = (struct kept_op *)op;
+    struct virtual_op *o = (struct virtual_op *)op;
 
-    o->at = 0;
+    o->kept.at = 0;
+    o->has_started = false;
     /* The key may be an outer value. */
-    if (o->key != NULL || o->sequences_version != sequences_version(op))
-        kept_reset(o);
+    if ((o->key != NULL && o->buckets == NULL) || o->sequences_version != sequences_version(op)) {
+        kept_reset(&o->kept);
+        o->buckets = NULL;
+    }
     return STATUS_OK;
 }
 
+/* A chain may also have rows with other keys. The filter removes them. */
 static status virtual_next(struct op *op, const struct batch **out)
 {
-    struct kept_op *o = (struct kept_op *)op;
+    struct virtual_op *o = (struct virtual_op *)op;
+    struct batch      *raw = &o->kept.raw;
 
-    if (!o->filled)
-        TRY_RETURN(virtual_fill(o));
-    return kept_next(o, out);
+    if (!o->has_started)
+        TRY_RETURN(virtual_start(o));
+    if (o->buckets == NULL)
+        return kept_next(&o->kept, out);
+    for (raw->rows = 0; raw->rows < op->x->eval.batch_rows && o->candidate != 0; raw->rows++) {
+        row_put(&o->kept.rows[o->candidate - 1], o->kept.shape.count, raw->columns, raw->rows);
+        o->candidate = o->chains[o->candidate];
+    }
+    *out = raw;
+    return raw->rows > 0 ? STATUS_OK : STATUS_NO_DATA;
 }
 
-const struct op_class op_virtual_scan = {.size = sizeof(struct kept_op),
+const struct op_class op_virtual_scan = {.size = sizeof(struct virtual_op),
                                          .open = virtual_open,
                                          .rewind = virtual_rewind,
                                          .next = virtual_next,

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "sql/plan/cost/bulk.h"
 #include "sql/plan/inherit.h"
+#include "sql/plan/system_paths.h"
 #include "sql/plan/index_match.h"
 #include "sql/plan/join/joins_internal.h"
 #include "sql/table/table_regions.h"
@@ -481,12 +482,14 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
     struct exprs      conds = {0};
     struct plan_node *best = NULL;
 
-    if (r->layout == NULL)
+    if (r->layout == NULL && !rel_is_virtual(r))
         return NULL;
     if (r->ref->has_members)
         return inherit_param_path(lv, r, more);
     exprs_add_all(lv->p->a, &conds, &r->quals);
     exprs_add_all(lv->p->a, &conds, more);
+    if (r->layout == NULL)
+        return system_path(lv, r, &conds, outer_rels);
     for (size_t i = 0; i < r->layout->index_count; i++) {
         const struct index_layout *ix = &r->layout->indexes[i];
         struct index_match         m;
@@ -540,43 +543,6 @@ static void filter_rel(struct level *lv, struct rel *r, struct plan_node *n)
     n->filter = rest_filter(lv, &r->quals, &none);
     if (n->filter != NULL)
         n->rows = clamp_rows(n->rows * selectivity(lv, n->filter));
-    /* Nearly all rows of pg_depend have one class, and a nested loop over them is quadratic. */
-    if (n->kind == PLAN_VIRTUAL_SCAN && n->virtual_scan.key != NULL &&
-        strstr(n->virtual_scan.desc->columns[n->virtual_scan.key_column].name, "classid") != NULL)
-        n->rows = ROWS_DEFAULT;
-}
-
-static struct plan_node *virtual_node(struct level *lv, struct rel *r)
-{
-    struct plan_node *n = node_new(lv->p, PLAN_VIRTUAL_SCAN);
-
-    n->virtual_scan.table = r->table;
-    n->virtual_scan.desc = r->ref->table;
-    n->virtual_scan.alias = r->ref->alias;
-    n->virtual_scan.key_column = -1;
-    for (size_t i = 0; i < r->quals.count; i++) {
-        struct expr *x, *y;
-
-        if (!is_equality(r->quals.items[i], &x, &y))
-            continue;
-        if (expr_is_fixed(lv, x)) {
-            struct expr *t = x;
-
-            x = y;
-            y = t;
-        }
-        x = expr_strip(x);
-        if (x->kind != EXPR_COLUMN || x->column.table != r->table || x->column.levels_up != 0 ||
-            !expr_is_fixed(lv, y) || x->column.column <= 0 ||
-            type_by_oid(x->type)->compare != type_by_oid(y->type)->compare)
-            continue;
-        n->virtual_scan.key_column = x->column.column - 1;
-        n->virtual_scan.key = plan_copy_expr(lv->p->a, y);
-        break;
-    }
-    n->rows = n->virtual_scan.key != NULL ? 5 : ROWS_DEFAULT;
-    n->total = n->virtual_scan.key != NULL ? 100 : ROWS_DEFAULT * COST_ROW;
-    return n;
 }
 
 static struct plan_node *function_node(struct level *lv, struct rel *r)
@@ -698,9 +664,6 @@ status rel_setup(struct level *lv, struct rel *r)
 static status other_path(struct level *lv, struct rel *r, struct plan_node **out)
 {
     switch (r->ref->kind) {
-    case TABLE_REF_RELATION:
-        *out = virtual_node(lv, r);
-        return STATUS_OK;
     case TABLE_REF_SUBQUERY:
         *out = subquery_node(lv, r);
         return STATUS_OK;
@@ -712,6 +675,7 @@ static status other_path(struct level *lv, struct rel *r, struct plan_node **out
         return STATUS_OK;
     case TABLE_REF_CTE:
         return cte_node(lv, r, out);
+    case TABLE_REF_RELATION:
     case TABLE_REF_JOIN:
         break;
     }
@@ -725,6 +689,8 @@ status rel_paths(struct level *lv, struct rel *r, struct path_set *out)
         TRY_RETURN(inherit_paths(lv, r, out));
     } else if (r->layout != NULL) {
         table_paths(lv, r, out);
+    } else if (rel_is_virtual(r)) {
+        path_add(lv, out, system_path(lv, r, &r->quals, 0));
     } else {
         struct plan_node *n = NULL;
 

@@ -6,6 +6,7 @@
 
 #include "sql/plan/join/adaptive.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/system_paths.h"
 
 struct plan_node *node_new(struct planner *p, enum plan_kind kind)
 {
@@ -222,6 +223,8 @@ static void parameterise(struct to_outer *w, struct plan_node *scan)
                 to_outer_visit(&scan->scan.bounds[i].values[k], w);
         }
     }
+    if (scan->kind == PLAN_VIRTUAL_SCAN)
+        to_outer_visit(&scan->virtual_scan.key, w);
     if (scan->filter != NULL)
         to_outer_visit(&scan->filter, w);
 }
@@ -252,7 +255,7 @@ static bool wants_one(const struct join_args *j)
 static double cost_of_look_ups(const struct level *lv, const struct join_args *j, double runs,
                                const struct plan_node *inner)
 {
-    double cost = cost_of_runs(lv, inner, runs, wants_one(j));
+    double cost = cost_of_runs(lv, inner, runs, wants_one(j)) + system_setup_cost(inner);
 
     if (j->kind == JOIN_INNER && inner->kind == PLAN_SCAN && !inner->scan.covering)
         cost += in_bulk(lv, j->rows - runs * inner->rows) * BULK_LOOKUP;
@@ -341,6 +344,16 @@ static void add_lateral_loop(struct level *lv, const struct join_args *j, struct
     path_add(lv, out, n);
 }
 
+/* The estimates for system tables are guesses, and a loop that wrongly expects one row on a side
+ * takes quadratic time. */
+static double loop_pairs(const struct level *lv, double outer_rows, double inner_rows)
+{
+    enum { GUESSED_ROWS_MIN = 20 };
+    double least = plan_reads_system_tables(lv->p->plan) ? GUESSED_ROWS_MIN : 0;
+
+    return MAX(outer_rows, least) * MAX(inner_rows, least);
+}
+
 static void add_plain_loop(struct level *lv, const struct join_args *j, struct plan_node *outer,
                            struct path_set *out)
 {
@@ -351,8 +364,9 @@ static void add_plain_loop(struct level *lv, const struct join_args *j, struct p
     probe.order = outer->order;
     probe.order_count = outer->order_count;
     probe.startup = outer->startup + inner->startup + avoided(lv->p->c->settings.no_nestloop);
-    probe.total = outer->total + inner->total + avoided(lv->p->c->settings.no_nestloop) +
-                  outer->rows * inner->rows * COST_OPERATOR * (double)(1 + j->clauses.count);
+    probe.total =
+        outer->total + inner->total + avoided(lv->p->c->settings.no_nestloop) +
+        loop_pairs(lv, outer->rows, inner->rows) * COST_OPERATOR * (double)(1 + j->clauses.count);
     probe.total += in_bulk(lv, outer->rows) * BULK_LOOP + in_bulk(lv, inner->rows) * BULK_BUILD +
                    in_bulk(lv, outer->rows * inner->rows) * BULK_PAIR;
     if (!path_is_wanted(lv, out, &probe))

@@ -17,13 +17,17 @@ static bool targets_have_set_calls_or_volatile(const struct query *q)
     return false;
 }
 
-bool query_is_simple(const struct query *q)
+static bool has_simple_clauses(const struct query *q)
 {
     return q->kind == QUERY_SELECT && q->from != NULL && !q->has_aggregates && !q->has_group &&
            q->having == NULL && !q->distinct && q->distinct_on_count == 0 && q->sort_count == 0 &&
            q->limit == NULL && q->offset == NULL && q->set_op == NULL && q->cte_count == 0 &&
-           q->lock_count == 0 && !q->has_set_calls && !q->has_windows &&
-           !targets_have_set_calls_or_volatile(q);
+           q->lock_count == 0 && !q->has_set_calls && !q->has_windows;
+}
+
+bool query_is_simple(const struct query *q)
+{
+    return has_simple_clauses(q) && !targets_have_set_calls_or_volatile(q);
 }
 
 static bool targets_are_columns(const struct query *q)
@@ -203,11 +207,54 @@ static bool passes_computed_key(struct query *q, int table)
     return !walk_expr(&q->having, 0, &w);
 }
 
-static bool may_pull_up(struct level *lv, const struct table_ref *ref, bool nullable)
-{
-    const struct query *sub = ref->query;
+struct unstable_uses {
+    const struct query *sub;
+    int                 table;
+    size_t              count;
+};
 
-    if (ref->kind != TABLE_REF_SUBQUERY || ref->lateral || ref->is_barrier || !query_is_simple(sub))
+static struct expr *count_unstable_use(struct expr *e, int depth, void *ctx)
+{
+    struct unstable_uses *u = ctx;
+
+    if (e->kind == EXPR_COLUMN && e->column.levels_up == depth && e->column.table == u->table)
+        u->count +=
+            e->column.column <= 0 || !expr_is_stable(u->sub->targets[e->column.column - 1].expr);
+    return e;
+}
+
+/* A subquery in a target normally prevents the pull-up, because a join could then multiply its
+ * runs. But drivers join such queries over whole system tables, and rely on PostgreSQL computing
+ * the targets only for the joined rows. So they may move, if `q` only returns them. */
+static bool may_move_subqueries(struct query *q, int table)
+{
+    struct unstable_uses all = {q->tables[table]->query, table, 0}, returned = all;
+    const struct query  *sub = all.sub;
+
+    if (!has_simple_clauses(sub) || q->kind != QUERY_SELECT || q->has_group || q->has_aggregates)
+        return false;
+    for (size_t i = 0; i < sub->table_count; i++)
+        if (sub->tables[i]->kind != TABLE_REF_JOIN &&
+            (sub->tables[i]->kind != TABLE_REF_RELATION ||
+             sub->tables[i]->table->oid >= OID_FIRST_USER))
+            return false;
+    for (size_t i = 0; i < sub->target_count; i++)
+        if (expr_calls_volatile(sub->targets[i].expr))
+            return false;
+    query_map_columns(q, 0, count_unstable_use, &all);
+    for (size_t i = 0; i < q->target_count; i++)
+        if (q->targets[i].expr->kind == EXPR_COLUMN && q->targets[i].expr->column.column > 0)
+            (void)count_unstable_use(q->targets[i].expr, 0, &returned);
+    return all.count == returned.count;
+}
+
+static bool may_pull_up(struct level *lv, int table, bool nullable)
+{
+    const struct table_ref *ref = lv->q->tables[table];
+    const struct query     *sub = ref->query;
+
+    if (ref->kind != TABLE_REF_SUBQUERY || ref->lateral || ref->is_barrier ||
+        !(query_is_simple(sub) || may_move_subqueries(lv->q, table)))
         return false;
     /* Grouping sets make keys null, so a key must not turn into a constant or into another key. */
     if (lv->q->grouping_set_count > 0)
@@ -297,7 +344,7 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
         struct table_ref *ref = lv->q->tables[f->table];
 
         inline_cte(lv, ref);
-        if (may_pull_up(lv, ref, nullable) && !is_locked(lv->q, f->table) &&
+        if (may_pull_up(lv, f->table, nullable) && !is_locked(lv->q, f->table) &&
             !passes_computed_key(lv->q, f->table) && afford_copies(lv, f->table, NULL)) {
             pull_up(lv, place, nullable, hoist);
             pull_up_from(lv, place, nullable, hoist); /* it may contain further subqueries */
