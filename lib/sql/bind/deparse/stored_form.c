@@ -2,9 +2,11 @@
 
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/grouping_sets.h"
+#include "sql/bind/pattern_order.h"
 #include "sql/bind/walk.h"
 #include "sql/bind/expressions/window.h"
 #include "sql/catalog/builtin/virtual.h"
+#include "sql/catalog/change.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/second_release.h"
 #include "sql/catalog/third_release.h"
@@ -274,6 +276,38 @@ static bool is_old_query(struct query *q, struct table_ref *t, void *missing)
     return is_old;
 }
 
+/* ---- ORDER BY ... USING ~<~, which release 1.0-alpha lacks ---- */
+
+static enum walk_step stop_at_pattern_key(const struct sort_key *keys, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (operator_ignores_collation(keys[i].op))
+            return WALK_STOP;
+    return WALK_INTO;
+}
+
+static enum walk_step stop_at_pattern_aggregate(struct expr **e, UNUSED int depth, UNUSED void *ctx)
+{
+    return (*e)->kind == EXPR_AGGREGATE
+               ? stop_at_pattern_key((*e)->aggregate.order, (*e)->aggregate.order_count)
+               : WALK_INTO;
+}
+
+static enum walk_step stop_at_pattern_sort(struct query *q, UNUSED int depth, UNUSED void *ctx)
+{
+    return stop_at_pattern_key(q->sort, q->sort_count);
+}
+
+static const struct walker find_pattern_order = {.expr = stop_at_pattern_aggregate,
+                                                 .query = stop_at_pattern_sort};
+
+static status admit_pattern_order(const struct catalog_view *v)
+{
+    return v != NULL && catalog_view_txns(v) != NULL
+               ? gate_require(catalog_view_txns(v), GATE_FOURTH_QUERIES)
+               : STATUS_OK;
+}
+
 /* ---- release 0.2.0 ---- */
 
 static bool is_second_function(uint32_t oid, void *n)
@@ -450,6 +484,8 @@ status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
     struct missing_feature n = {0};
     const struct function *recent = NULL;
 
+    if (!walk_expr(&top, 0, &find_pattern_order))
+        TRY_RETURN(admit_pattern_order(c->catalog));
     if (first_release_may_run(c->catalog) && !is_old_expr(&top, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
     if (third_release_may_run(c->catalog) &&
@@ -470,6 +506,8 @@ status stored_form_admit_query(const struct sql_context *c, const struct query *
     struct missing_feature n = {0};
     const struct function *recent = NULL;
 
+    if (!walk_query(top, 0, &find_pattern_order))
+        TRY_RETURN(admit_pattern_order(c->catalog));
     if (first_release_may_run(c->catalog) && !is_old_query(top, NULL, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
     if (third_release_may_run(c->catalog) &&

@@ -3,6 +3,7 @@
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/expressions/collate_internal.h"
+#include "sql/bind/pattern_order.h"
 #include "sql/func/text/collated.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
 
@@ -321,7 +322,7 @@ static void apply_to_hypothetical(struct collating *g, struct expr *e)
         struct expr    **direct = &e->aggregate.args[i], **sorted = &e->aggregate.args[key->target];
         struct rule      r = collate_rule_for(g, (struct expr *[]){*sorted, *direct}, 2);
 
-        if (r.locale == NULL)
+        if (r.locale == NULL || operator_ignores_collation(key->op))
             continue;
         *direct = collate_wrap(g, r, *direct);
         *sorted = collate_wrap(g, r, *sorted);
@@ -354,7 +355,7 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         struct sort_key *key = &e->aggregate.order[i];
         struct rule      r = collate_rule_for(g, &args[key->target], 1);
 
-        if (r.locale == NULL)
+        if (r.locale == NULL || operator_ignores_collation(key->op))
             continue;
         if ((size_t)key->target >= e->aggregate.arg_count) { /* used only for sorting */
             args[key->target] = collate_wrap(g, r, args[key->target]);
@@ -677,7 +678,8 @@ static bool is_ordered_by(const struct query *q, int target)
     bool found = false;
 
     for (size_t i = 0; i < q->sort_count; i++)
-        found |= q->sort[i].target == target;
+        if (q->sort[i].target == target)
+            return !operator_ignores_collation(q->sort[i].op);
     for (size_t i = 0; i < q->distinct_on_count; i++)
         found |= q->distinct_on[i] == target;
     return found;

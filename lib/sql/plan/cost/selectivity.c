@@ -11,6 +11,7 @@
 #include "sql/plan/index_match.h"
 #include "sql/plan/join/joins_internal.h"
 #include "sql/plan/cost/eval_selectivity.h"
+#include "sql/plan/system_paths.h"
 #include "sql/types/container/array.h"
 
 #define EQUAL_DEFAULT   0.005
@@ -74,6 +75,8 @@ double distinct_values(struct level *lv, struct expr *e)
     const struct column_statistics *s = statistics_of_column(lv, e);
     const struct rel               *r = rel_of_column(lv, expr_strip(e));
 
+    if (r != NULL && rel_is_virtual(r))
+        return system_distinct_values(r->ref->table, expr_strip(e)->column.column);
     return s != NULL && s->distinct != 0 ? distinct_of(s, r->raw_rows) : 0;
 }
 
@@ -487,7 +490,7 @@ static double distinct_or_rows(struct level *lv, struct expr *e, double *not_nul
     }
     if (r != NULL && r->subquery != NULL && in_bulk(lv, r->subquery->rows) > 0)
         return r->subquery->rows;
-    return r != NULL && r->layout != NULL ? r->raw_rows : 0;
+    return r != NULL && r->layout != NULL ? r->raw_rows : distinct_values(lv, e);
 }
 
 double clause_selectivity(struct level *lv, struct expr *e)
