@@ -55,6 +55,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(ROUTINE_COLLATIONS, 4, "indexes that pass collations to routines")                           \
     X(COLLATED_PRIMARY_KEYS, 4, "a primary key with a nondeterministic collation")                 \
     X(FOURTH_QUERIES, 4, "this form of query in a stored definition")                              \
+    X(ICU_DATABASES, 4, "a database with an ICU locale")                                           \
     X(RESTORE_LISTS, 4, "RESTORE TABLE with several tables")                                       \
     X(ISOLATED_RESTORES, 4, "an isolated restore")                                                 \
     X(FOURTH_FUNCTIONS, 4, "this function in a stored definition")                                 \

@@ -13,6 +13,7 @@
 #include "sql/catalog/placement/row_regions.h"
 #include "sql/context.h"
 #include "sql/eval/services.h"
+#include "sql/func/text/collated.h"
 #include "sql/table/table.h"
 
 struct tables {
@@ -312,6 +313,14 @@ status tables_next_indexed(const struct tables *t, struct arena *a, const char *
 
 /* ---- rows ---- */
 
+/* The ICU locale whose sort keys the index stores for a column, by the default collation. */
+static const char *locale_of(const struct table_desc *d, const struct index_desc *x,
+                             const struct index_part *part)
+{
+    return !x->primary && collation_default_orders(d, x, part, OID_COLLATION_DEFAULT) ? x->locale
+                                                                                      : NULL;
+}
+
 /* Only types whose values can be decoded from keys, and printed without a session. */
 static bool is_printable(const struct table_desc *d, const struct index_part *part)
 {
@@ -340,7 +349,8 @@ static bool print_parts(const struct table_desc *d, const struct index_desc *x,
             return false;
         key = slice_from(key, !x->primary); /* the marker; after that of a null, decoding fails */
         buf_printf(out, "%s%s = ", out->size > 0 ? ", " : "", d->columns[part->column - 1].name);
-        st = type->key_decode(a, &key, &value);
+        st =
+            (locale_of(d, x, part) != NULL ? collated_key_take : type->key_decode)(a, &key, &value);
         if (st_ok(st))
             st = type->output(c, type, value, out);
         if (!st_ok(st)) {
@@ -369,14 +379,15 @@ const char *tables_print_key(const struct tables *t, struct env *env, struct are
 }
 
 /* Append a value in its key encoding. */
-static status append_part(const struct index_desc *x, size_t at, struct sql_context *c,
-                          struct arena *a, const char *text, struct buf *key)
+static status append_part(const struct table_desc *d, const struct index_desc *x, size_t at,
+                          struct sql_context *c, struct arena *a, const char *text, struct buf *key)
 {
     const struct index_part *part = &x->parts[at];
     struct layout_part       p = {.column = part->column,
                                   .descending = part->descending,
                                   .nulls_first = part->nulls_first,
-                                  .type = type_by_oid(part->type)};
+                                  .type = type_by_oid(part->type),
+                                  .locale = locale_of(d, x, part)};
     datum                    value;
 
     TRY_RETURN(p.type->input(c, a, p.type, slice_cstr(text), -1, &value));
@@ -422,7 +433,7 @@ status tables_find_row(const struct tables *t, struct env *env, struct arena *a,
         return status_new(ST_SYNTAX_ERROR, "the key of \"%.100s\" has %zu columns, not %zu", name,
                           x->part_count, count);
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(append_part(x, i, &c, a, values[i], &parts));
+        TRY_RETURN(append_part(at.table, x, i, &c, a, values[i], &parts));
     TRY_RETURN(find_regions(at.table, x, values, count, &regions));
     *keys = NULL;
     *key_count = 0;

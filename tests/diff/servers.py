@@ -235,6 +235,22 @@ class DurablePostgres(Postgres):
             self.host, self.port = probe.getsockname()
 
 
+def locale_clause(icu_locale):
+    """The options of CREATE DATABASE for this default collation, which may be None."""
+    return f" template template0 locale_provider icu icu_locale '{icu_locale}'" if icu_locale else ""
+
+
+def database_with(server, icu_locale):
+    """The name of an empty database with this default collation. A new server has one for None."""
+    if not icu_locale:
+        return "postgres"
+    with server.connect() as c:
+        result = c.query("create database icu" + locale_clause(icu_locale))[-1]
+    if result.state is not None:
+        sys.exit(f"{type(server).__name__}: {result.message}")
+    return "icu"
+
+
 def can_judge(postgres, sql):
     """Whether this connection's PostgreSQL knows the right answer. A statement that has the comment /* since 15.N */ needs that version."""
     since = re.search(r"/\* since 15\.(\d+) \*/", sql)

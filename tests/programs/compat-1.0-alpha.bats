@@ -99,6 +99,7 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
     local gated=("restore table two, three to system time $(q 'select linera_hlc()')"
         'create table keyed (s text collate caseless primary key)'
         'alter table one add primary key using index one_s'
+        "create database english locale_provider icu icu_locale 'en'"
         'create extension tsm_system_rows' 'create view by_bytes as select s from one order by s using ~<~'
         'create rule counted as on delete to two do instead select count(old.n)'
         'create view any_n as select (select any_value(n) over () from two)' 'alter table two alter n set default random(1, 6)'

@@ -121,8 +121,7 @@ findings() {
     [[ $output == *'nondeterministic collations are not supported for grouping sets'* ]]
     run ! q 'select (select r::text) from (select boxed(w) r from word offset 0) s group by r'
     [[ $output == *'nondeterministic collations are not supported for a key of GROUP BY'* ]]
-    run ! q 'select array_agg(boxed(w) order by boxed(w)) from word'
-    [[ $output == *'cannot be ordered by its volatile argument'* ]]
+    [ "$(q "select array_agg(boxed(x) order by boxed(x)) from (select w from word where w = 'a' collate \"C\" union all select 'B') s (x)")" = '{"(a,1)","(B,1)"}' ]
 }
 
 @test "records without an ICU collation have none of its limits, in a database that uses one" {

@@ -46,6 +46,7 @@ static void put_key(const struct condition *k, size_t part)
     buf_append_cstr(k->out, k->keys[part]);
     if (p->collation == 0 ||
         (k->order.parts[part].locale == NULL &&
+         collation_default_locale(k->c->catalog, k->a) == NULL &&
          (p->column == 0 || !collation_may_be_icu(k->parent->columns[p->column - 1].collation))))
         return;
     buf_append_cstr(k->out, " COLLATE ");

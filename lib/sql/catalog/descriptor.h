@@ -217,6 +217,9 @@ struct index_desc {
     /* The versions of the libraries that it was built with (table/index_versions.h); NULL:
      * unknown. */
     const char                  *versions;
+    /* The ICU locale that the default collation had when the index was built, and the version of
+     * its collator. Both are NULL if that collation was bytewise. */
+    const char                  *locale, *collator_version;
     uint32_t                     shard_count; /* range/shard.h; 0: the keys have no shard */
     const char                  *zone; /* CONFIGURE ZONE: cluster/zones/zone_rule.h; NULL: none */
     uint32_t                     parent_oid;    /* the index that it is a partition of; 0: none */
@@ -529,6 +532,9 @@ struct database_desc {
     int32_t                      connection_limit;
     bool                         refuses_connections; /* ALLOW_CONNECTIONS false */
     bool                         is_template;
+    /* The ICU locale of the default collation, and pg_database.datcollversion. Both are NULL if the
+     * default collation is bytewise. */
+    const char                  *locale, *collator_version;
     /* See catalog/placement/placement.h. Both strings are NULL in a database without regions. */
     const char                  *primary_region;
     const char                  *regions; /* sorted and comma-separated */

@@ -139,11 +139,14 @@ static void order_part(const struct catalog_view *v, struct arena *a,
                        const struct table_desc *parent, size_t part, struct bound_order *out)
 {
     uint32_t         oid = partition_collation(parent, part);
-    struct collation c;
+    struct collation c = {.is_deterministic = true};
 
     out->type = type_base(type_by_oid(parent->hierarchy.partitioning.parts[part].type));
-    if (!collation_may_be_icu(oid) || !collation_by_oid(v, a, oid, &c) ||
-        c.provider != PROVIDER_ICU)
+    /* A list needs only equality, so it does not depend on the default collation. */
+    if (oid == OID_COLLATION_DEFAULT && parent->hierarchy.partitioning.strategy == PARTITION_RANGE)
+        c.locale = collation_default_locale(v, a);
+    else if (!collation_may_be_icu(oid) || !collation_by_oid(v, a, oid, &c) ||
+             c.provider != PROVIDER_ICU)
         return;
     out->locale = c.locale;
     out->flags = (c.is_deterministic ? COLLATED_DETERMINISTIC : 0) |

@@ -23,6 +23,7 @@ static status add_default(struct copy_filter *f, const struct column_desc *colum
         return status_new(ST_INVALID_COLUMN_REFERENCE,
                           "generated columns are not supported in COPY FROM WHERE conditions");
     TRY_RETURN(bind_omitted_value(c->context, c->arena, c->table, column, &e));
+    TRY_RETURN(collate_expression(c->context, c->arena, e));
     c->columns[c->column_count + c->computed_count] = column;
     return eval_compile(&f->context, e, &f->defaults[c->computed_count++]);
 }

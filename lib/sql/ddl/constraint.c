@@ -116,7 +116,11 @@ static status set_key_kind(const struct ddl *d, const PgQuery__Constraint *k, st
 static status choose_row_storage(const struct ddl *d, const struct table_desc *t,
                                  struct index_desc *x)
 {
-    if (!x->primary || !collation_needs_sort_keys(d->v, t, x))
+    bool has_sort_keys = x->primary && collation_needs_sort_keys(d->v, t, x);
+
+    for (size_t i = 0; collation_default_locale(d->v, d->a) != NULL && i < x->part_count; i++)
+        has_sort_keys |= collation_default_orders(t, x, &x->parts[i], 0);
+    if (!x->primary || !has_sort_keys)
         return STATUS_OK;
     x->primary = false;
     return gate_require(catalog_view_txns(d->v), GATE_COLLATED_PRIMARY_KEYS);

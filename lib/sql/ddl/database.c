@@ -3,6 +3,8 @@
 
 #include "cluster/version.h"
 #include "env/env.h"
+#include "sql/catalog/named/collation.h"
+#include "sql/ddl/database_locale.h"
 #include "sql/facts.h"
 #include "sql/catalog/default_databases.h"
 #include "sql/catalog/builtin/virtual.h"
@@ -161,36 +163,20 @@ static status apply_is_template(const struct ddl *d, const PgQuery__DefElem *e,
     return e->arg != NULL ? defelem_bool(d, e, &out->is_template) : STATUS_OK;
 }
 
-/* Whether the value is the only one that is supported for the option. */
-static bool is_only_choice(const char *option, const char *text)
-{
-    if (text == NULL || ddl_equal(option, "strategy"))
-        return true;
-    if (ddl_equal(option, "tablespace"))
-        return ddl_equal(text, "pg_default");
-    if (ddl_equal(option, "locale_provider"))
-        return strcasecmp(text, "libc") == 0;
-    return ddl_equal(text, "C") || ddl_equal(text, "POSIX") || strcasecmp(text, "C.UTF-8") == 0 ||
-           strcasecmp(text, "C.utf8") == 0;
-}
-
 static status apply_inert(const struct ddl *d, const PgQuery__DefElem *e)
 {
-    static const char *const names[] = {
-        "collation_version", "icu_locale", "lc_collate", "lc_ctype", "locale",
-        "locale_provider",   "location",   "oid",        "strategy", "tablespace"};
+    const char *text = defelem_text(d, e);
+    bool        is_tablespace = ddl_equal(e->defname, "tablespace");
 
-    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        if (!ddl_equal(e->defname, names[i]))
-            continue;
-        if (!is_only_choice(e->defname, defelem_text(d, e)))
-            ddl_notice(d,
-                       status_detail(
-                           status_new(ST_SUCCESS, "option \"%s\" has no effect", e->defname),
-                           "Every database has the locale C.UTF-8 and the tablespace pg_default."));
+    if (ddl_equal(e->defname, "strategy"))
         return STATUS_OK;
-    }
-    return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", e->defname);
+    if (!is_tablespace && !ddl_equal(e->defname, "location") && !ddl_equal(e->defname, "oid"))
+        return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", e->defname);
+    if (text != NULL && !(is_tablespace && ddl_equal(text, "pg_default")))
+        ddl_notice(d,
+                   status_detail(status_new(ST_SUCCESS, "option \"%s\" has no effect", e->defname),
+                                 "Every database has the tablespace pg_default."));
+    return STATUS_OK;
 }
 
 static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
@@ -257,6 +243,20 @@ static status find_template(const struct ddl *d, const PgQuery__CreatedbStmt *s,
     return !is_past && (ddl_equal(name, "template0") || ddl_equal(name, "template1"))
                ? STATUS_OK
                : status_new(ST_UNDEFINED_DATABASE, "template database \"%s\" does not exist", name);
+}
+
+/* The template's rows and indexes are copied as they are. Unlike PostgreSQL, this accepts any empty
+ * template, because earlier releases did. */
+static status check_template_locale(const struct ddl *d, const struct database_desc *template,
+                                    bool is_past, const struct database_desc *database)
+{
+    bool may_differ = false;
+
+    if (template == NULL || collation_same_locale(template->locale, database->locale))
+        return STATUS_OK;
+    if (!is_past)
+        TRY_RETURN(is_empty(d, template->oid, &may_differ));
+    return may_differ ? STATUS_OK : database_refuse_locale(template, database);
 }
 
 /* Until the upgrade is finalized, no snapshot can be pinned. An empty template needs none. */
@@ -567,11 +567,14 @@ status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
     bool is_automatic, is_adopted = false;
 
     for (size_t i = 0; i < s->n_options; i++)
-        TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
+        if (!database_option_is_locale(s->options[i]->def_elem))
+            TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
     TRY_RETURN(database_need_create(d, "create"));
     TRY_RETURN(role_check_member(d, database.owner_oid));
     TRY_RETURN(regions_of_new_database(d, own_placement_of(n), &database));
     TRY_RETURN(find_template(d, s, time != NULL, &template));
+    TRY_RETURN(database_choose_locale(d, s, template, &database));
+    TRY_RETURN(check_template_locale(d, template, time != NULL, &database));
     TRY_RETURN(role_lock(d, database.owner_oid));
     TRY_RETURN(claim_name(d, database.name, &is_automatic));
     if (is_automatic)

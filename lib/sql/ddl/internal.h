@@ -435,6 +435,8 @@ status ddl_create_schema(const struct ddl *d, const PgQuery__CreateSchemaStmt *s
 status ddl_create_database(const struct ddl *d, const PgQuery__Node *n) MUST_CHECK;
 status ddl_drop_database(const struct ddl *d, const PgQuery__DropdbStmt *s) MUST_CHECK;
 status ddl_alter_database(const struct ddl *d, const PgQuery__AlterDatabaseStmt *s) MUST_CHECK;
+status ddl_refresh_database_collation(const struct ddl                            *d,
+                                      const PgQuery__AlterDatabaseRefreshCollStmt *s) MUST_CHECK;
 status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s) MUST_CHECK;
 status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s) MUST_CHECK;
 status ddl_drop_role(const struct ddl *d, const PgQuery__DropRoleStmt *s) MUST_CHECK;

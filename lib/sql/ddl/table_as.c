@@ -90,6 +90,7 @@ static status take_arguments(const struct ddl *d, const PgQuery__ExecuteStmt *s,
 
         TRY_RETURN(bind_expression_node(d->c, r->arena, s->params[i], d->text, NULL,
                                         p->param_types[i], -1, "EXECUTE parameters", &e));
+        TRY_RETURN(collate_expression(d->c, r->arena, e));
         TRY_RETURN(eval_constant(d->c, r->arena, e, &r->params[i], &r->param_nulls[i]));
     }
     return STATUS_OK;

@@ -326,10 +326,10 @@ static status view_columns(const struct ddl *d, const PgQuery__ViewStmt *s, stru
     return STATUS_OK;
 }
 
-/* Earlier releases stored the default collation where a name or a cast gives C. */
+/* Earlier releases stored the default collation where a name or a cast gives C or POSIX. */
 static bool was_stored_as_default(const struct column_desc *c, const struct expr *e)
 {
-    return c->collation == OID_COLLATION_C &&
+    return (c->collation == OID_COLLATION_C || c->collation == OID_COLLATION_POSIX) &&
            (e->collation == OID_COLLATION_DEFAULT || c->type == OID_NAME);
 }
 

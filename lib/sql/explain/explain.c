@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/expressions/collate.h"
 #include "sql/bind/rewrite/authorize.h"
 #include "sql/bind/deparse/deparse.h"
 #include "sql/catalog/named/routine.h"
@@ -83,6 +84,7 @@ void explain_expr(struct explain *x, const struct plan_node *n, const struct exp
     struct expr         *copy = expr_copy(x->a, e);
     size_t               from = x->out->size;
 
+    collate_hide_default(x->c, x->a, &copy);
     name_outer_visit(&copy, &w);
     /* Columns of the only table are printed unqualified, unless a subquery has other tables. */
     if (n->query->table_count == 1 && n->query->tables[0]->kind == TABLE_REF_RELATION &&
@@ -116,7 +118,10 @@ static void put_property(struct explain *x, const struct plan_node *n, int inden
 
 void explain_key(struct explain *x, const struct plan_node *n, const struct plan_key *k)
 {
-    bool computed = k->expr->kind != EXPR_COLUMN; /* below: PostgreSQL puts parentheses around */
+    struct expr *shown = expr_copy(x->a, k->expr);
+
+    collate_hide_default(x->c, x->a, &shown);
+    bool computed = shown->kind != EXPR_COLUMN; /* below: PostgreSQL puts parentheses around */
 
     if (computed)
         buf_put_u8(x->out, '(');

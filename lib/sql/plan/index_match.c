@@ -4,6 +4,7 @@
 
 #include "sql/bind/system_column.h"
 #include "sql/extension/ltree.h"
+#include "sql/func/text/collated.h"
 #include "sql/plan/cost/inverted_search.h"
 #include "sql/table/table_regions.h"
 #include "sql/table/terms.h"
@@ -51,7 +52,7 @@ static bool encodes_alike(const struct layout_part *p, const struct expr *e)
 bool is_key_of_part(struct level *lv, const struct rel *r, const struct layout_part *p,
                     struct expr *e)
 {
-    return matches_part(lv, r, p, e) && encodes_alike(p, e);
+    return matches_part(lv, r, part_in_order(p), e) && encodes_alike(part_in_order(p), e);
 }
 
 /* May it be computed once per scan instead of once per row? An uncorrelated subquery runs once
@@ -228,7 +229,8 @@ static bool match_exact_end(struct range_match *w, struct expr *e)
     struct expr *value;
     char         order;
 
-    return comparison_with_part(w->lv, w->r, w->part, e, w->outer_rels, &order, &value) &&
+    return comparison_with_part(w->lv, w->r, part_in_order(w->part), e, w->outer_rels, &order,
+                                &value) &&
            order != '=' &&
            take_end(w, order == '<' || order == 'l', value, order == 'g' || order == 'l', e);
 }
@@ -240,7 +242,7 @@ static bool is_key_of(const struct range_match *w, const struct layout_part *p, 
 
 static bool is_value_of(const struct range_match *w, const struct layout_part *p, struct expr *e)
 {
-    return e != NULL && usable_value(w->lv, e, w->outer_rels) && encodes_alike(p, e);
+    return e != NULL && usable_value(w->lv, e, w->outer_rels) && encodes_alike(part_in_order(p), e);
 }
 
 /* Extend a bound from a row comparison as far as the index has its columns in the same
@@ -368,6 +370,25 @@ static bool relates_paths(const struct operator_def *op)
            (op->right_type == OID_LTREE || op->right_type == OID_LQUERY);
 }
 
+/* Under ICU, ILIKE has become LIKE on lower() of both sides. Trigrams ignore case too. */
+static bool match_folded_like(struct level *lv, const struct rel *r, const struct layout_part *p,
+                              const struct expr *e, uint64_t outer_rels, struct part_bound *b)
+{
+    const struct expr *text = e->call.args[0];
+
+    if (p->terms != TERMS_TRIGRAM || strcmp(e->call.op->name, "~~") != 0 ||
+        text->kind != EXPR_CALL || text->call.fn->oid != FN_COLLATED_CASE ||
+        (text->call.args[2]->constant.value.i & (COLLATED_UPPER | COLLATED_TITLE)) != 0 ||
+        locale_has_own_case(arena_cstr(lv->p->a, text->call.args[1]->constant.value.s)) ||
+        !matches_part(lv, r, p, text->call.args[0]) ||
+        !usable_value(lv, e->call.args[1], outer_rels))
+        return false;
+    b->operator_name = terms_operator(p->terms, "~~*", false);
+    b->values = ARENA_NEW(lv->p->a, struct expr *);
+    b->values[0] = like_without_special_case(lv->p->a, e->call.args[1]);
+    return true;
+}
+
 /* Match `part op value` or its commuted form, for an operator that the part's terms support. */
 static bool match_operator(struct level *lv, const struct rel *r, const struct layout_part *p,
                            struct expr *e, uint64_t outer_rels, struct part_bound *b)
@@ -391,7 +412,7 @@ static bool match_operator(struct level *lv, const struct rel *r, const struct l
             usable_value(lv, b->values[0], outer_rels))
             return true;
     }
-    return false;
+    return match_folded_like(lv, r, p, e, outer_rels, b);
 }
 
 static bool match_list(struct level *lv, const struct rel *r, const struct layout_part *p,

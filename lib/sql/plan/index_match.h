@@ -38,6 +38,10 @@ bool match_ctid(struct level *lv, const struct rel *r, struct expr *e, uint64_t 
 bool is_key_of_part(struct level *lv, const struct rel *r, const struct layout_part *p,
                     struct expr *e);
 
+/* loose_range.c: the LIKE pattern with % for each character that ICU's lower() produces where
+ * Unicode's simple case mapping produces another one. */
+struct expr *like_without_special_case(struct arena *a, struct expr *pattern);
+
 /* A copy of an expression that is stored with the table, in this query's terms. */
 struct expr *table_expr(struct level *lv, const struct rel *r, const struct expr *e);
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "sql/func/datetime/datetime.h"
-#include "sql/plan/planner_internal.h"
+#include "sql/plan/index_match.h"
 
 enum { OPERATOR_TEXT_LIKE = 1209 };
 
@@ -75,9 +75,35 @@ static datum has_prefix(struct fn_call *call, datum pattern)
     return (datum){.b = like_low(call, pattern).s.size > 0};
 }
 
+/* These are the final sigma, and the dot that remains of a dotted capital I. */
+static datum simple_case(struct fn_call *call, datum pattern)
+{
+    char  *out = arena_alloc(call->arena, pattern.s.size + 1);
+    size_t size = 0;
+
+    for (slice rest = pattern.s; rest.size > 0;) {
+        size_t escape = rest.data[0] == '\\' && rest.size > 1;
+        slice  next = slice_from(rest, escape);
+        bool   is_special = slice_starts_with(next, SLICE_LIT("\xcf\x82")) ||
+                          slice_starts_with(next, SLICE_LIT("\xcc\x87"));
+
+        if (escape && !is_special)
+            out[size++] = '\\';
+        out[size++] = is_special ? '%' : next.data[0];
+        rest = slice_from(next, is_special ? 2 : 1);
+    }
+    return (datum){.s = slice_make(out, size)};
+}
+
+PRIVATE_FUNCTION(simple_case);
 PRIVATE_FUNCTION(like_low);
 PRIVATE_FUNCTION(like_high);
 PRIVATE_FUNCTION(has_prefix);
+
+struct expr *like_without_special_case(struct arena *a, struct expr *pattern)
+{
+    return call_of(a, &simple_case_function, OID_TEXT, pattern);
+}
 
 static void like_range(struct level *lv, struct expr *pattern, struct expr *ends[2])
 {

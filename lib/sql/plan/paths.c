@@ -99,8 +99,8 @@ static void scan_order(struct level *lv, struct rel *r, const struct index_layou
         const struct layout_part *p = &ix->parts[i];
         struct path_key          *k = &n->order[n->order_count++];
 
-        k->expr = p->column != 0 ? expr_column(lv->p->a, r->ref, r->table, p->column)
-                                 : table_expr(lv, r, p->expression);
+        k->expr = part_in_order(p)->column != 0 ? expr_column(lv->p->a, r->ref, r->table, p->column)
+                                                : table_expr(lv, r, part_in_order(p)->expression);
         k->descending = p->descending != reverse;
         k->nulls_first = p->nulls_first != reverse;
         for (size_t w = 0; w < lv->wanted.count && column_not_null(r, p->column); w++) {

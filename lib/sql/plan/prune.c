@@ -11,6 +11,7 @@
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/partition_bound.h"
 #include "sql/func/hash.h"
+#include "sql/func/text/collated.h"
 #include "sql/types/container/array.h"
 
 struct step;
@@ -22,13 +23,14 @@ struct steps { /* all must hold */
 
 struct step {
     enum { STEP_COMPARE, STEP_ANY, STEP_IS_NULL, STEP_NOT_NULL, STEP_OR } kind;
-    size_t             part;
-    const struct type *type;  /* of the part */
-    char               order; /* COMPARE, ANY: as seen from the part */
-    struct expr       *value; /* of ANY an array */
-    struct eval       *compiled;
-    size_t             arm_count;
-    struct steps      *arms;
+    size_t                    part;
+    const struct type        *type;  /* of the part */
+    char                      order; /* COMPARE, ANY: as seen from the part */
+    struct expr              *value; /* of ANY an array */
+    struct eval              *compiled;
+    const struct bound_order *icu; /* the order of the part, unless that is the type's */
+    size_t                    arm_count;
+    struct steps             *arms;
 };
 
 /* What the steps so far imply for one key part. */
@@ -96,6 +98,9 @@ static bool find_part(const struct matching *m, struct expr *e, struct step *s)
                 ? e->kind == EXPR_COLUMN && e->column.column == key->column.column
                 : expr_equal_for_values(m->p->in->lv, e, key)) {
             s->type = type_base(type_by_oid(m->p->order.of->parts[s->part].type));
+            if (m->p->order.of->strategy != PARTITION_HASH &&
+                m->p->order.parts[s->part].locale != NULL)
+                s->icu = &m->p->order.parts[s->part];
             return true;
         }
     }
@@ -134,6 +139,21 @@ static void add_comparison(const struct matching *m, struct steps *l, struct ste
     add_step(m, l, &s);
 }
 
+/* A comparison of the part's sort key under the collation of the bounds. */
+static void match_sort_key(const struct matching *m, const struct expr *e, int side,
+                           struct steps *l)
+{
+    const struct expr *key = e->call.args[side];
+    struct step        s = {.kind = STEP_COMPARE, .value = e->call.args[1 - side]};
+
+    s.order = side == 0 ? e->call.op->order : order_mirrored(e->call.op->order);
+    if (s.order != 0 && key->kind == EXPR_CALL && key->call.fn->oid == FN_COLLATED &&
+        !expr_has_kind(s.value, EXPR_COLUMN) && find_part(m, key->call.args[0], &s) &&
+        s.icu != NULL && slice_eq_cstr(key->call.args[1]->constant.value.s, s.icu->locale) &&
+        key->call.args[2]->constant.value.i == s.icu->flags)
+        add_step(m, l, &s);
+}
+
 static void match_operator(const struct matching *m, struct expr *e, struct steps *l)
 {
     bool is_binary = e->kind == EXPR_CALL && e->call.op != NULL && e->call.arg_count == 2;
@@ -146,6 +166,8 @@ static void match_operator(const struct matching *m, struct expr *e, struct step
             add_comparison(m, l, s,
                            side == 0 ? e->call.op->order : order_mirrored(e->call.op->order),
                            e->call.args[1 - side]);
+        if (is_binary)
+            match_sort_key(m, e, side, l);
         if (operand == NULL || m->columns != NULL || !find_part(m, operand, &s))
             continue;
         loose_range_ends(m->p->in->lv, e, side, ends);
@@ -330,26 +352,39 @@ static status compute(const struct run *r, struct step *s, datum *value, enum va
     return STATUS_OK;
 }
 
+/* If ICU refuses a value, the search of the bounds raises that error. */
+static int compare(const struct step *s, datum x, datum y)
+{
+    int order = 0;
+
+    if (s->icu == NULL)
+        return s->type->compare(x, y);
+    st_clear(collator_compare(s->icu->locale, s->icu->flags, x.s, y.s, &order));
+    return order;
+}
+
 /* False: no value is left. */
 static bool narrow(struct limit *l, const struct step *s, datum v)
 {
     bool is_open = s->order == '<' || s->order == '>';
     int  order;
 
+    if (s->value->type == OID_COLLATED)
+        v.s = collated_text_of(v);
     l->not_null = true;
     if (s->order != '<' && s->order != 'l') {
-        order = l->has_low ? s->type->compare(v, l->low) : 1;
+        order = l->has_low ? compare(s, v, l->low) : 1;
         l->low_is_open = order > 0 ? is_open : l->low_is_open || (order == 0 && is_open);
         l->low = order > 0 ? v : l->low;
         l->has_low = true;
     }
     if (s->order != '>' && s->order != 'g') {
-        order = l->has_high ? s->type->compare(v, l->high) : -1;
+        order = l->has_high ? compare(s, v, l->high) : -1;
         l->high_is_open = order < 0 ? is_open : l->high_is_open || (order == 0 && is_open);
         l->high = order < 0 ? v : l->high;
         l->has_high = true;
     }
-    order = l->has_low && l->has_high ? s->type->compare(l->low, l->high) : -1;
+    order = l->has_low && l->has_high ? compare(s, l->low, l->high) : -1;
     l->is_point = order == 0;
     return !l->is_null && (order < 0 || (order == 0 && !l->low_is_open && !l->high_is_open));
 }

@@ -10,6 +10,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
 #include "sql/eval/services.h"
+#include "sql/func/text/collated.h"
 #include "sql/sequence/sequence.h"
 #include "sql/session/server/parallel.h"
 #include "sql/session/routines.h"
@@ -99,6 +100,26 @@ static uint32_t next_process_id(struct sql_server *s)
     return id;
 }
 
+static void warn_of_other_collator(struct sql_session *s, const struct database_desc *database)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    const char                 *version = NULL;
+    status                      st;
+
+    st_clear(collator_version(a, database->locale, &version));
+    if (version == NULL || database->collator_version == NULL ||
+        strcmp(version, database->collator_version) == 0)
+        return;
+    st = status_new(ST_SUCCESS, "database \"%s\" has a collation version mismatch", database->name);
+    st = status_detail(
+        st, "The database was created using collation version %s, but ICU provides version %s.",
+        database->collator_version, version);
+    s->context.notice(
+        &s->context, "WARNING",
+        status_hint(
+            st, "Run REINDEX DATABASE, and then ALTER DATABASE ... REFRESH COLLATION VERSION."));
+}
+
 static status enter_database(struct sql_session *s)
 {
     const struct database_desc *database;
@@ -115,6 +136,8 @@ static status enter_database(struct sql_session *s)
                              "User does not have CONNECT privilege.");
     s->context.database_oid = database->oid;
     TRY_RETURN(limits_admit_connection(s, database));
+    if (database->locale != NULL)
+        warn_of_other_collator(s, database);
     return stored_settings_apply(s, database);
 }
 

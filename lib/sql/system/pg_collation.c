@@ -110,3 +110,19 @@ FN(pg_collation_actual_version)
     out->s = slice_cstr(c.version);
     return STATUS_OK;
 }
+
+FN(pg_database_collation_actual_version)
+{
+    const struct database_desc *d;
+    const char                 *version = "";
+
+    TRY_RETURN(catalog_database_by_oid(call->context->catalog, (uint32_t)args[0].i, &d));
+    if (d == NULL)
+        return status_new(ST_UNDEFINED_OBJECT, "database with OID %u does not exist",
+                          (uint32_t)args[0].i);
+    *null = d->locale == NULL;
+    if (!*null)
+        TRY_RETURN(collator_version(call->arena, d->locale, &version));
+    out->s = slice_cstr(version);
+    return STATUS_OK;
+}

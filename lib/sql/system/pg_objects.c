@@ -35,7 +35,7 @@ status scan_pg_database(struct rows *r)
         row_text(r, COLUMN_AT(pg_database, datname), list[i]->name);
         row_int(r, COLUMN_AT(pg_database, datdba), list[i]->owner_oid);
         row_int(r, COLUMN_AT(pg_database, encoding), ENCODING_UTF8);
-        row_char(r, COLUMN_AT(pg_database, datlocprovider), 'c');
+        row_char(r, COLUMN_AT(pg_database, datlocprovider), list[i]->locale != NULL ? 'i' : 'c');
         row_bool(r, COLUMN_AT(pg_database, datistemplate), list[i]->is_template);
         row_bool(r, COLUMN_AT(pg_database, datallowconn), !list[i]->refuses_connections);
         row_int(r, COLUMN_AT(pg_database, datconnlimit),
@@ -46,6 +46,8 @@ status scan_pg_database(struct rows *r)
         row_int(r, COLUMN_AT(pg_database, dattablespace), OID_TABLESPACE_DEFAULT);
         row_text(r, COLUMN_AT(pg_database, datcollate), "C.UTF-8");
         row_text(r, COLUMN_AT(pg_database, datctype), "C.UTF-8");
+        row_text(r, COLUMN_AT(pg_database, daticulocale), list[i]->locale);
+        row_text(r, COLUMN_AT(pg_database, datcollversion), list[i]->collator_version);
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;

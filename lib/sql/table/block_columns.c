@@ -25,7 +25,8 @@ static bool is_primary(const struct column_request *r)
 /* The values of a unique index begin with the row's key, which is not a field. */
 bool block_columns_serve(const struct column_request *r)
 {
-    return is_primary(r) || (!r->index->desc->unique && !index_is_inverted(r->index->desc));
+    return is_primary(r) || (!r->index->desc->unique && !index_is_inverted(r->index->desc) &&
+                             !index_has_locale(r->index, r->index->part_count));
 }
 
 static bool is_numeric(const struct type *t)

@@ -24,6 +24,7 @@
 #define UNICODE   "Unicode"
 #define STEMMERS  "Snowball"
 #define FUNCTIONS "built-in functions"
+#define COLLATOR  "the collator for "
 #define ROUTINES  "collations in routines"
 
 /* ---- the versions of this node ---- */
@@ -70,6 +71,14 @@ static const char *zone_version(struct time_zones *zones, struct arena *a, slice
     return "missing";
 }
 
+static const char *collator_version_or_missing(struct arena *a, const char *locale)
+{
+    const char *version = "missing";
+
+    st_clear(collator_version(a, locale, &version));
+    return version;
+}
+
 /* NULL: not known here. */
 static const char *version_of(struct sql_context *c, struct arena *a, slice name)
 {
@@ -87,6 +96,8 @@ static const char *version_of(struct sql_context *c, struct arena *a, slice name
         return "3"; /* the cluster version that last corrected a result */
     if (slice_eq_cstr(name, ROUTINES))
         return "2";
+    if (slice_starts_with(name, SLICE_LIT(COLLATOR)))
+        return collator_version_or_missing(a, arena_cstr(a, slice_from(name, strlen(COLLATOR))));
     if (slice_eq_cstr(name, STEMMERS))
         return hash_text(a, stemmers_fingerprint());
     if (c->time_zones != NULL && slice_eq_cstr(name, ALL_ZONES))
@@ -124,8 +135,8 @@ const char *library_changes(struct sql_context *c, struct arena *a, const char *
     const char *text = NULL, *sign, *end;
 
     *matters = false;
-    for (const char *line = versions;
-         line != NULL && (sign = strchr(line, '=')) != NULL && (end = strchr(sign, '\n')) != NULL;
+    for (const char *line = versions; line != NULL && (end = strchr(line, '\n')) != NULL &&
+                                      (sign = memrchr(line, '=', (size_t)(end - line))) != NULL;
          line = end + 1) {
         slice       name = slice_make(line, (size_t)(sign - line));
         slice       then = slice_make(sign + 1, (size_t)(end - sign - 1));
@@ -149,6 +160,7 @@ struct needs {
     const char   *names[ZONES_MAX + 6];
     size_t        count;
     bool          has_stale_collator;
+    bool          has_icu_default;
 };
 
 static void need(struct needs *n, const char *name)
@@ -193,8 +205,9 @@ static void need_of_call(struct needs *n, const struct expr *e)
         (strcmp(fn->name, "date_trunc") == 0 || strcmp(fn->name, "date_add") == 0 ||
          strcmp(fn->name, "date_subtract") == 0))
         need_zone(n, e->call.args[2]);
+    /* An index on lower(email) should be as cheap with an ICU default collation as without. */
     if (strncmp(fn->name, "collated", strlen("collated")) == 0)
-        need(n, ICU);
+        need(n, fn->oid == FN_COLLATED_CASE && n->has_icu_default ? UNICODE : ICU);
     if (e->type == OID_COLLATED && fn->arg_count == 3 && e->call.args[2]->kind == EXPR_CONST)
         n->has_stale_collator |= (e->call.args[2]->constant.value.i & COLLATED_STALE) != 0;
     if (fn->arg_count > 0 &&
@@ -215,7 +228,7 @@ static bool needs_visit(struct expr **place, void *ctx)
 
 static struct needs needs_of(struct arena *a, struct index_layout *ix)
 {
-    struct needs n = {.a = a};
+    struct needs n = {.a = a, .has_icu_default = ix->desc->locale != NULL};
 
     for (size_t i = 0; i < ix->part_count; i++) {
         if (ix->parts[i].expression != NULL)
@@ -287,9 +300,15 @@ static bool calls_routine(struct index_layout *ix)
 status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                              struct index_desc *x)
 {
-    struct index_layout ix = {0};
-    struct needs        n;
+    const struct database_desc *database = catalog_peek_database(c->catalog, t->database_oid);
+    struct index_layout         ix = {0};
+    struct needs                n;
 
+    x->locale =
+        database != NULL && database->locale != NULL ? arena_strdup(a, database->locale) : NULL;
+    x->collator_version = NULL;
+    if (x->locale != NULL)
+        TRY_RETURN(collator_version(a, x->locale, &x->collator_version));
     TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
     n = needs_of(a, &ix);
     /* Regardless of what it calls now, because a change of a column's type can change that. */
@@ -302,14 +321,23 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     return STATUS_OK;
 }
 
+static bool has_other_collator(const struct index_layout *ix)
+{
+    for (size_t i = 0; i < ix->part_count; i++)
+        if (ix->parts[i].has_other_collator)
+            return true;
+    return false;
+}
+
 /* Equal versions prove nothing, because a node with other versions may have written entries. Only
  * the Unicode tables are trusted then, so that lower(email) stays cheap: their updates affect only
- * new characters. */
+ * new characters. The default collation is trusted too, because a node with another collator cannot
+ * write its keys. */
 void index_versions_judge(struct sql_context *c, struct arena *a, struct index_layout *ix)
 {
     struct needs n = needs_of(a, ix);
 
-    ix->is_outdated = has_older_results(c, ix) || has_lost_collations(ix);
+    ix->is_outdated = has_older_results(c, ix) || has_lost_collations(ix) || has_other_collator(ix);
     ix->may_be_stale = ix->is_outdated || calls_routine(ix);
     if (n.count == 0 || ix->is_outdated)
         return;
@@ -349,6 +377,13 @@ bool index_must_keep_bytes(const struct catalog_view *v, const struct table_desc
 
 bool index_versions_hide_reasons(const struct table_desc *t, const struct index_desc *x)
 {
+    if (x->locale != NULL) {
+        SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+
+        if (x->collator_version == NULL ||
+            strcmp(collator_version_or_missing(a, x->locale), x->collator_version) != 0)
+            return true;
+    }
     for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++) {
         const struct column_desc *column = p->column != 0 ? &t->columns[p->column - 1] : NULL;
 
@@ -404,6 +439,10 @@ status index_versions_examine(struct sql_context *c, struct arena *a, const stru
         out->versions =
             arena_printf(a, "%s" FUNCTIONS "=%d\n", x->versions != NULL ? x->versions : "",
                          folds_all_letters ? 1 : 2);
+    if (has_other_collator(&ix))
+        out->versions =
+            arena_printf(a, "%s" COLLATOR "%s=%s\n", out->versions != NULL ? out->versions : "",
+                         x->locale, x->collator_version != NULL ? x->collator_version : "");
     if (has_lost_collations(&ix))
         out->versions =
             arena_printf(a, "%s" ROUTINES "=1\n", out->versions != NULL ? out->versions : "");

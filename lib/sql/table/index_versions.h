@@ -10,7 +10,8 @@
 
 #include "sql/table/table.h"
 
-/* Call before an index of `t` is filled: sets x->versions to this node's versions, in `a`. */
+/* Call before an index of `t` is filled: sets x->versions to this node's versions, and x->locale
+ * to that of the database, in `a`. */
 status MAY_YIELD index_versions_record(struct sql_context *c, struct arena *a,
                                        const struct table_desc *t, struct index_desc *x) MUST_CHECK;
 

@@ -21,6 +21,9 @@
  * the value is encoded like a row, and has the lossy parts, the lossy primary key columns and the
  * INCLUDE columns.
  *
+ * If an ICU default collation orders a part, its key bytes are those of the text's sort key, a zero
+ * byte and the text. The primary index has no such parts.
+ *
  * In a sharded index, the shard (range/shard.h) of the parts precedes them. The shard of the
  * primary index is part of the primary key's bytes, wherever these appear.
  *
@@ -55,7 +58,17 @@ struct layout_part {
     const struct type *type;
     enum term_kind     terms;
     struct expr       *expression; /* bound over the table's columns, as EXPR_COLUMN of entry 0 */
+    /* Set if an ICU default collation orders the keys. Equality still works on the plain values. */
+    const char        *locale;
+    bool               has_other_collator; /* than this node, so its keys cannot be computed */
+    const struct layout_part *collated;    /* the same keys, as a part of type `collated` */
 };
+
+/* The part as ORDER BY and range conditions see it. */
+static inline const struct layout_part *part_in_order(const struct layout_part *p)
+{
+    return p->collated != NULL ? p->collated : p;
+}
 
 struct index_layout {
     const struct index_desc *desc;
@@ -69,6 +82,15 @@ struct index_layout {
     bool                     may_be_stale;
     bool                     is_outdated; /* this node computes other keys, so no query uses it */
 };
+
+/* Whether an ICU default collation orders any of the first `count` parts. */
+static inline bool index_has_locale(const struct index_layout *ix, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (ix->parts[i].locale != NULL)
+            return true;
+    return false;
+}
 
 /* A set of region partitions, by their labels (range/region_partition.h). */
 struct region_partitions {

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "range/shard.h"
+#include "sql/func/text/collated.h"
 #include "sql/table/table_internal.h"
 #include "sql/table/table_key_head.h"
 #include "sql/types/tid.h"
@@ -11,38 +12,6 @@ static void invert(char *p, size_t size)
 {
     for (size_t i = 0; i < size; i++)
         p[i] = (char)~p[i];
-}
-
-void table_encode_part(const struct layout_part *p, bool primary, datum value, bool null,
-                       struct buf *out, bool *inexact)
-{
-    bool exact = true;
-
-    if (null) {
-        ASSERT(!primary);
-        buf_put_u8(out, p->nulls_first ? MARK_NULL_FIRST : MARK_NULL_LAST);
-        return;
-    }
-    if (!primary)
-        buf_put_u8(out, MARK_VALUE);
-    size_t from = out->size;
-    p->type->key_encode(value, out, &exact);
-    if (p->descending)
-        invert(out->data + from, out->size - from);
-    if (!exact && inexact != NULL)
-        *inexact = true;
-}
-
-void table_encode_parts(const struct index_layout *ix, const datum *values, const bool *nulls,
-                        size_t count, struct buf *out, bool *inexact)
-{
-    size_t from = out->size;
-
-    ASSERT(count <= ix->part_count);
-    for (size_t i = 0; i < count; i++)
-        table_encode_part(&ix->parts[i], ix->desc->primary, values[i], nulls[i], out, inexact);
-    if (UNLIKELY(ix->desc->shard_count > 0) && count == ix->part_count)
-        shard_insert(out, from, ix->desc->shard_count);
 }
 
 /* Whether the key encoding of this value is lossy. */
@@ -65,6 +34,48 @@ static bool part_is_inexact(const struct layout_part *p, datum value)
     p->type->key_encode(value, &b, &exact);
     buf_deinit(&b);
     return !exact;
+}
+
+static bool is_padded(const struct layout_part *p)
+{
+    return type_base(p->type)->oid == OID_BPCHAR;
+}
+
+void table_encode_part(const struct layout_part *p, bool primary, datum value, bool null,
+                       struct buf *out, bool *inexact)
+{
+    bool exact = true;
+
+    if (null) {
+        ASSERT(!primary);
+        buf_put_u8(out, p->nulls_first ? MARK_NULL_FIRST : MARK_NULL_LAST);
+        return;
+    }
+    if (!primary)
+        buf_put_u8(out, MARK_VALUE);
+    size_t from = out->size;
+    if (UNLIKELY(p->locale != NULL)) {
+        collated_key_put(p->locale, is_padded(p), value.s, out);
+        exact = inexact == NULL || !part_is_inexact(p, value);
+    } else {
+        p->type->key_encode(value, out, &exact);
+    }
+    if (p->descending)
+        invert(out->data + from, out->size - from);
+    if (!exact && inexact != NULL)
+        *inexact = true;
+}
+
+void table_encode_parts(const struct index_layout *ix, const datum *values, const bool *nulls,
+                        size_t count, struct buf *out, bool *inexact)
+{
+    size_t from = out->size;
+
+    ASSERT(count <= ix->part_count);
+    for (size_t i = 0; i < count; i++)
+        table_encode_part(&ix->parts[i], ix->desc->primary, values[i], nulls[i], out, inexact);
+    if (UNLIKELY(ix->desc->shard_count > 0) && count == ix->part_count)
+        shard_insert(out, from, ix->desc->shard_count);
 }
 
 /* ---- row values ---- */
@@ -170,6 +181,19 @@ static void set_slots(struct eval_row *r, const struct table_row *row)
     *r = (struct eval_row){.values = row->values, .nulls = row->nulls};
 }
 
+status index_check_collator(const struct index_layout *ix)
+{
+    for (size_t i = 0; i < ix->part_count; i++)
+        if (UNLIKELY(ix->parts[i].has_other_collator))
+            return status_hint(
+                status_new(ST_WRONG_STATE,
+                           "index \"%s\" was built with another version of the collator for "
+                           "locale \"%s\"",
+                           ix->desc->name, ix->parts[i].locale),
+                "Install the same version of ICU on all nodes, and run REINDEX DATABASE.");
+    return STATUS_OK;
+}
+
 status entry_compute(struct table *t, size_t index, const struct table_row *row, struct entry *out)
 {
     const struct index_layout *ix = &t->layout->indexes[index];
@@ -195,6 +219,10 @@ status entry_compute(struct table *t, size_t index, const struct table_row *row,
                                 &out->nulls[i]));
         }
         out->has_null |= out->nulls[i];
+        if (UNLIKELY(ix->parts[i].locale != NULL))
+            TRY_RETURN(index_check_collator(ix));
+        if (UNLIKELY(ix->parts[i].locale != NULL) && !out->nulls[i])
+            TRY_RETURN(collated_key_check(t->c, is_padded(&ix->parts[i]), out->values[i].s));
     }
     return STATUS_OK;
 }
@@ -275,15 +303,18 @@ static status corrupt(const struct table_layout *l, const char *what)
 static status decode_part_value(const struct layout_part *p, struct arena *a, slice *key,
                                 datum *out)
 {
+    status (*decode)(struct arena *, slice *, datum *) =
+        p->locale != NULL ? collated_key_take : p->type->key_decode;
+
     if (!p->descending)
-        return p->type->key_decode(a, key, out);
+        return decode(a, key, out);
 
     char *copy = arena_alloc(a, key->size + 1);
     slice rest = slice_make(copy, key->size);
 
     memcpy(copy, key->data, key->size);
     invert(copy, key->size);
-    TRY_RETURN(p->type->key_decode(a, &rest, out));
+    TRY_RETURN(decode(a, &rest, out));
     *key = slice_from(*key, key->size - rest.size);
     return STATUS_OK;
 }

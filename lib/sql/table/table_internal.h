@@ -63,8 +63,10 @@ bool entries_are_same(const struct index_layout *ix, const struct entry *x, cons
 void entry_encode(const struct table_layout *l, const struct index_layout *ix,
                   const struct entry *e, const struct table_row *row, struct buf *key,
                   struct buf *value);
+/* WRONG_STATE if this node cannot compute the index's keys, because its ICU differs. */
+status index_check_collator(const struct index_layout *ix) MUST_CHECK;
 /* A unique entry's key is complete without the row's key. */
-bool entry_key_is_unique(const struct index_layout *ix, bool has_null);
+bool   entry_key_is_unique(const struct index_layout *ix, bool has_null);
 
 /* Decode the parts of a whole key of an ordered index, as far as its bytes preserve them; in
  * `a`. */

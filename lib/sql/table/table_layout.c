@@ -35,10 +35,30 @@ static status layout_columns(struct sql_context *c, struct arena *a, struct tabl
     return STATUS_OK;
 }
 
+static status layout_order(struct arena *a, const struct index_desc *x, struct expr *order,
+                           struct layout_part *p)
+{
+    struct layout_part *collated = ARENA_NEW(a, struct layout_part);
+    const char         *version;
+
+    TRY_RETURN(collator_version(a, x->locale, &version));
+    *collated = (struct layout_part){.descending = p->descending,
+                                     .nulls_first = p->nulls_first,
+                                     .type = type_by_oid(OID_COLLATED),
+                                     .expression = order};
+    p->collated = collated;
+    p->locale = x->locale;
+    p->has_other_collator =
+        x->collator_version == NULL || strcmp(version, x->collator_version) != 0;
+    return STATUS_OK;
+}
+
 static status layout_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
                           const struct index_desc *x, const struct index_part *in,
                           struct layout_part *out)
 {
+    struct expr *order = NULL;
+
     out->column = in->column;
     out->descending = in->descending;
     out->nulls_first = in->nulls_first;
@@ -47,7 +67,9 @@ static status layout_part(struct sql_context *c, struct arena *a, const struct t
     if (in->column == 0)
         TRY_RETURN(
             bind_expression_text(c, a, in->expression_text, t, in->type, -1, &out->expression));
-    TRY_RETURN(collate_index_part(c, a, t, x, in, &out->expression));
+    TRY_RETURN(collate_index_part(c, a, t, x, in, &out->expression, &order));
+    if (order != NULL)
+        TRY_RETURN(layout_order(a, x, order, out));
     if (out->expression != NULL && out->expression->kind == EXPR_CALL &&
         function_collates(out->expression->call.fn->oid)) {
         out->column = 0;

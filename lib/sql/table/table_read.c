@@ -209,6 +209,7 @@ status table_find_unique(struct table *t, const struct index_layout *ix, const d
         has_null |= nulls[i];
     if (has_null && (!ix->desc->nulls_not_distinct || ix->desc->primary))
         return STATUS_OK;
+    TRY_RETURN(index_check_collator(ix));
     TRY_RETURN(find_key(t, ix, parts, nulls, a, &value, found));
     if (!*found)
         return STATUS_OK;

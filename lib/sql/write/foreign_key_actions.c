@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sql/bind/default.h"
+#include "sql/bind/expressions/collate.h"
 #include "sql/facts.h"
 #include "sql/routine_calls.h"
 #include "sql/table/table_prefetch.h"
@@ -34,6 +35,7 @@ static status default_of(const struct write_target *t, int16_t column, struct ar
     if (t->named != NULL)
         d = table_column_by_name(t->named->plan->layout->desc, d->name);
     TRY_RETURN(bind_default_value(t->session->c, a, d, &e));
+    TRY_RETURN(collate_expression(t->session->c, a, e));
     return eval_constant(t->session->c, a, e, value, null);
 }
 

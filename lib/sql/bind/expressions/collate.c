@@ -132,7 +132,7 @@ static bool heeds_locale_c(const struct sql_context *c)
 
 status collate_query(struct sql_context *c, struct arena *a, struct query *q)
 {
-    struct collating g = {.c = c, .a = a};
+    struct collating g = collating_in(c, a);
     struct survey    s = {0};
 
     (void)walk_query(q, 0, &(struct walker){.expr = survey, .ctx = &s});
@@ -141,15 +141,14 @@ status collate_query(struct sql_context *c, struct arena *a, struct query *q)
     if (s.has_other && heeds_locale_c(c))
         (void)walk_query(q, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
     g.names_icu = s.names_icu;
-    if (s.has_icu)
+    if (s.has_icu || g.default_locale != NULL)
         collate_apply_to_query(&g, q);
     return g.st;
 }
 
-static status collate(struct sql_context *c, struct arena *a, struct expr *e, bool heeds_c)
+static status collate(struct collating g, struct expr *e, bool heeds_c)
 {
-    struct collating g = {.c = c, .a = a};
-    struct survey    s = {0};
+    struct survey s = {0};
 
     (void)walk_expr(&e, 0, &(struct walker){.expr = survey, .ctx = &s});
     if (s.has_other)
@@ -157,20 +156,34 @@ static status collate(struct sql_context *c, struct arena *a, struct expr *e, bo
     if (s.has_other && heeds_c)
         (void)walk_expr(&e, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
     g.names_icu = s.names_icu;
-    if (s.has_icu)
+    if (s.has_icu || g.default_locale != NULL)
         collate_apply(&e, &g);
     return g.st;
 }
 
 status collate_expression(struct sql_context *c, struct arena *a, struct expr *e)
 {
-    return collate(c, a, e, heeds_locale_c(c));
+    return collate(collating_in(c, a), e, heeds_locale_c(c));
+}
+
+bool collate_follows_default(struct sql_context *c, struct arena *a, uint32_t type,
+                             uint32_t collation)
+{
+    struct collating with = {.c = c, .a = a, .default_locale = ""}, without = {.c = c, .a = a};
+    bool             follows = collate_rule_of_declared(&with, type, collation).locale != NULL &&
+                   collate_rule_of_declared(&without, type, collation).locale == NULL;
+
+    follows |= !st_ok(with.st);
+    st_clear(with.st);
+    st_clear(without.st);
+    return follows;
 }
 
 status collate_in_index(struct sql_context *c, struct arena *a, const struct index_desc *x,
                         struct expr *e)
 {
-    return collate(c, a, e, x->heeds_locale_c);
+    return collate((struct collating){.c = c, .a = a, .default_locale = x->locale}, e,
+                   x->heeds_locale_c);
 }
 
 static bool keeps_sort_keys(const struct index_desc *x, const struct index_part *part,
@@ -187,9 +200,10 @@ static bool keeps_sort_keys(const struct index_desc *x, const struct index_part 
 
 status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
                           const struct index_desc *x, const struct index_part *part,
-                          struct expr **e)
+                          struct expr **e, struct expr **order)
 {
-    struct collating g = {.c = c, .a = a};
+    struct collating g = {.c = c, .a = a, .default_locale = x->locale};
+    bool             has_order;
     struct expr     *key = *e;
     struct rule      r;
     struct collation stored;
@@ -210,7 +224,8 @@ status collate_index_part(struct sql_context *c, struct arena *a, const struct t
     } else {
         r = collate_rule_of(&g, named, t->columns[part->column - 1].type);
     }
-    if (!st_ok(g.st) || x == t->indexes || !keeps_sort_keys(x, part, r))
+    has_order = r.locale != NULL && collation_default_orders(t, x, part, r.oid);
+    if (!st_ok(g.st) || x == t->indexes || !(has_order || keeps_sort_keys(x, part, r)))
         return g.st;
     if (key == NULL) {
         const struct column_desc *column = &t->columns[part->column - 1];
@@ -219,12 +234,53 @@ status collate_index_part(struct sql_context *c, struct arena *a, const struct t
         key->collation = column->collation;
         key->column.column = part->column;
     }
-    *e = collate_wrap(&g, r, key);
-    if (r.recipe.size > 0)
+    *(has_order ? order : e) = collate_wrap(&g, r, key);
+    if (has_order || r.recipe.size > 0)
         return STATUS_OK;
     collation_by_oid(c->catalog, a, r.oid, &stored);
     TRY_RETURN(collator_version(a, r.locale, &version));
     if (strcmp(version, stored.version) != 0)
         (*e)->call.args[2]->constant.value.i |= COLLATED_STALE;
     return STATUS_OK;
+}
+
+/* ---- EXPLAIN ---- */
+
+static bool is_call_in(const struct expr *e, uint32_t oid, const char *locale)
+{
+    return e->kind == EXPR_CALL && e->call.fn->oid == oid && e->call.args[1]->kind == EXPR_CONST &&
+           e->call.args[2]->kind == EXPR_CONST &&
+           slice_eq_cstr(e->call.args[1]->constant.value.s, locale);
+}
+
+static bool hide_default(struct expr **place, void *locale)
+{
+    enum { FN_LOWER = 870, FN_UPPER, FN_INITCAP };
+    struct expr *e = *place;
+
+    (void)expr_walk_children(e, hide_default, locale);
+    if (is_call_in(e, FN_COLLATED, locale) || is_call_in(e, FN_COLLATED_ARRAY, locale) ||
+        (e->kind == EXPR_CALL && e->call.fn->oid == FN_COLLATED_TEXT)) {
+        *place = e->call.args[0];
+    } else if (is_call_in(e, FN_COLLATED_CASE, locale)) {
+        int64_t flags = e->call.args[2]->constant.value.i;
+
+        e->call.fn = function_by_oid(flags & COLLATED_UPPER   ? FN_UPPER
+                                     : flags & COLLATED_TITLE ? FN_INITCAP
+                                                              : FN_LOWER);
+        e->call.arg_count = 1;
+        e->call.written = NULL;
+    } else if (e->kind == EXPR_CONST && e->type == OID_COLLATED && !e->constant.is_null) {
+        e->type = collated_type_of(e->constant.value);
+        e->constant.value.s = collated_text_of(e->constant.value);
+    }
+    return true;
+}
+
+void collate_hide_default(struct sql_context *c, struct arena *a, struct expr **e)
+{
+    const char *locale = collation_default_locale(c->catalog, a);
+
+    if (locale != NULL)
+        (void)hide_default(e, arena_strdup(a, locale));
 }

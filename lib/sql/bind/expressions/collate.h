@@ -16,6 +16,13 @@
 status collate_query(struct sql_context *c, struct arena *a, struct query *q) MUST_CHECK;
 status collate_expression(struct sql_context *c, struct arena *a, struct expr *e) MUST_CHECK;
 
+/* For EXPLAIN: remove the wrappers of the default collation from a copy of a planned expression. */
+void collate_hide_default(struct sql_context *c, struct arena *a, struct expr **e);
+
+/* Whether the order of a column's values would change with the database's default collation. */
+bool MAY_YIELD collate_follows_default(struct sql_context *c, struct arena *a, uint32_t type,
+                                       uint32_t collation);
+
 /* Whether `e` is a cast to a domain with a collation, which overrides the operand's. As in
  * PostgreSQL, COLLATE directly under casts is treated as if it were above them. */
 bool cast_sets_collation(const struct expr *e);
@@ -35,9 +42,12 @@ status collate_in_index(struct sql_context *c, struct arena *a, const struct ind
  * whose values the index stores, and stays NULL if these are the column's values. An index stores
  * sort keys in three cases: for a stored nondeterministic collation, for a stored collation that a
  * part of a non-unique index names, and for rows that have a field with a nondeterministic
- * collation. It stores none for citext. */
+ * collation. It stores none for citext.
+ *
+ * If an ICU default collation orders the part, the index stores the plain values, and *order
+ * becomes the expression by which queries sort them. Otherwise *order is unchanged. */
 status collate_index_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
                           const struct index_desc *x, const struct index_part *part,
-                          struct expr **e) MUST_CHECK;
+                          struct expr **e, struct expr **order) MUST_CHECK;
 
 #endif

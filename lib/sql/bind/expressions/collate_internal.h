@@ -1,9 +1,9 @@
-/* lib/sql/bind/expressions/collate_internal.h: what collate.c, collate_rules.c and
- * collate_rewrite.c share. */
+/* lib/sql/bind/expressions/collate_internal.h: what the files of the collation pass share. */
 #ifndef LINERA_SQL_BIND_EXPRESSIONS_COLLATE_INTERNAL_H
 #define LINERA_SQL_BIND_EXPRESSIONS_COLLATE_INTERNAL_H
 
 #include "sql/bind/bind_internal.h"
+#include "sql/catalog/named/collation.h"
 #include "sql/func/text/collated.h"
 #include "sql/types/user.h"
 
@@ -33,6 +33,7 @@ struct rule {
     /* citext equality ignores the collation, so its rule is deterministic. A nondeterministic
      * collation only causes ties in its order. */
     bool        is_folded, has_ties;
+    bool        is_jsonb;   /* the strings are inside documents */
     bool        is_pattern; /* the strings are regular expressions */
     bool        is_dynamic; /* only the values know their collations, so the recipe has no fields */
 };
@@ -40,7 +41,8 @@ struct rule {
 struct collating {
     struct sql_context   *c;
     struct arena         *a;
-    const struct nesting *at; /* NULL: an expression of a table */
+    const char           *default_locale; /* NULL: the default collation is bytewise */
+    const struct nesting *at;             /* NULL: an expression of a table */
     status                st;
     struct known_rule *known; /* memoized for composite types: paths to one can double per level */
     bool               names_icu; /* the statement has a collation that may be ICU */
@@ -56,6 +58,28 @@ static inline bool is_string(uint32_t type)
            type == TYPE_CITEXT;
 }
 
+/* Whether a value of the type is wrapped as one `collated`, unlike an array or a row. */
+static inline bool is_wrapped_whole(uint32_t type)
+{
+    return is_string(type) || type_base_oid(type) == OID_JSONB;
+}
+
+/* The function that recovers the original from a wrapped value of this type. */
+static inline uint32_t unwrapping_function(uint32_t wrapped)
+{
+    return wrapped == OID_COLLATED         ? FN_COLLATED_TEXT
+           : wrapped == OID_COLLATED_ARRAY ? FN_COLLATED_TEXTS
+           : wrapped == OID_RECORD         ? FN_COLLATED_FIELDS
+                                           : FN_COLLATED_FIELDS_OF_EACH;
+}
+
+/* The start of a pass in the database of `c`. */
+static inline struct collating collating_in(struct sql_context *c, struct arena *a)
+{
+    return (struct collating){
+        .c = c, .a = a, .default_locale = collation_default_locale(c->catalog, a)};
+}
+
 /* For values that are only ordered, and never tested for equality. */
 static inline struct rule with_ties(struct rule r)
 {
@@ -66,7 +90,8 @@ static inline struct rule with_ties(struct rule r)
 static inline int flags_of(struct rule r)
 {
     return (r.is_deterministic ? COLLATED_DETERMINISTIC : 0) | (r.is_padded ? COLLATED_PADDED : 0) |
-           (r.is_folded ? COLLATED_FOLDED : 0) | (r.is_pattern ? COLLATED_PATTERN : 0);
+           (r.is_folded ? COLLATED_FOLDED : 0) | (r.is_pattern ? COLLATED_PATTERN : 0) |
+           (r.is_jsonb ? COLLATED_JSONB : 0);
 }
 
 static inline bool is_one_of(const char *name, const char *const *names)
@@ -90,8 +115,12 @@ bool collate_choose(struct expr **child, void *ctx);
 uint32_t collate_row_type(uint32_t type);
 
 /* For strings of `type`, or arrays of them, under the collation `oid`. Bytewise unless that is
- * ICU. */
+ * ICU. The strings in jsonb always have the default collation. */
 struct rule collate_rule_of(const struct collating *g, uint32_t oid, uint32_t type);
+
+/* For a field or column whose declaration has its collations. A record's does not. `collation` 0:
+ * that of the type. */
+struct rule collate_rule_of_declared(struct collating *g, uint32_t type, uint32_t collation);
 
 /* For the composite type `type`, by the collations of its fields. */
 struct rule collate_rule_of_type(struct collating *g, uint32_t type);
@@ -118,5 +147,11 @@ bool collate_apply(struct expr **child, void *ctx);
 
 /* The same for a query that is nested in g->at. An error is stored in g->st. */
 void collate_apply_to_query(struct collating *g, struct query *q);
+
+/* ---- collate_aggregate.c ---- */
+
+/* Make the aggregate call `e` accept a wrapped value for the argument at `position`, which is not
+ * wrapped yet. */
+void collate_unwrap_argument(const struct collating *g, struct expr *e, size_t position);
 
 #endif

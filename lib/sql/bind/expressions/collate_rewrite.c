@@ -54,7 +54,7 @@ static uint32_t wrapped_type(uint32_t type)
 {
     if (collate_row_type(type) != 0)
         return type_is_record(type_base_oid(type)) ? OID_RECORD : OID_RECORD_ARRAY;
-    return is_string(type) ? OID_COLLATED : OID_COLLATED_ARRAY;
+    return is_wrapped_whole(type) ? OID_COLLATED : OID_COLLATED_ARRAY;
 }
 
 struct expr *collate_wrap(const struct collating *g, struct rule r, struct expr *e)
@@ -62,8 +62,8 @@ struct expr *collate_wrap(const struct collating *g, struct rule r, struct expr 
     struct expr *call;
 
     if (r.recipe.size == 0)
-        return with_locale(g, is_string(e->type) ? FN_COLLATED : FN_COLLATED_ARRAY, e, r.locale,
-                           flags_of(r));
+        return with_locale(g, is_wrapped_whole(e->type) ? FN_COLLATED : FN_COLLATED_ARRAY, e,
+                           r.locale, flags_of(r));
     call = new_call(g, wrapped_type(e->type) == OID_RECORD ? FN_COLLATED_ROW : FN_COLLATED_ROWS, e);
     call->call.args[1] = expr_const(g->a, OID_RECORD, (datum){.s = r.recipe}, -1);
     return call;
@@ -71,15 +71,12 @@ struct expr *collate_wrap(const struct collating *g, struct rule r, struct expr 
 
 static struct expr *unwrap(const struct collating *g, struct expr *e)
 {
-    if (collate_row_type(e->type) != 0)
-        return new_call(g, e->type == OID_RECORD ? FN_COLLATED_FIELDS : FN_COLLATED_FIELDS_OF_EACH,
-                        e);
-    return new_call(g, e->type == OID_COLLATED ? FN_COLLATED_TEXT : FN_COLLATED_TEXTS, e);
+    return new_call(g, unwrapping_function(e->type), e);
 }
 
-/* `e` is used in a way that needs bytewise order (`orders`) or bytewise equality. If only the
+/* `e` is used in a way that needs bytewise equality. If only the
  * values know their collations, each is checked at run time, and most pass. */
-static struct expr *require_bytes(struct collating *g, struct rule r, struct expr *e, bool orders,
+static struct expr *require_bytes(struct collating *g, struct rule r, struct expr *e,
                                   const char *message)
 {
     struct expr *call = new_call(g, FN_COLLATED_CHECK, e);
@@ -88,7 +85,6 @@ static struct expr *require_bytes(struct collating *g, struct rule r, struct exp
         refuse(g, message);
     call->type = e->type;
     call->call.args[1] = expr_const(g->a, OID_TEXT, (datum){.s = slice_cstr(message)}, -1);
-    call->call.args[2] = expr_const(g->a, OID_BOOL, (datum){.i = orders}, -1);
     return call;
 }
 
@@ -131,7 +127,7 @@ static bool compare_by(struct collating *g, struct rule r, const struct operator
         ((*op)->oid >= OID_FIRST_EXTENSION && (!r.is_folded || (*op)->order == 0)))
         return false;
     if (r.locale == NULL || (*op)->result_type != OID_BOOL || name[0] == '*' ||
-        !(is_string((*op)->right_type) || (*op)->right_type == OID_ANYARRAY ||
+        !(is_wrapped_whole((*op)->right_type) || (*op)->right_type == OID_ANYARRAY ||
           (*op)->right_type == OID_RECORD))
         return false;
     if (!has_parts && named[count - 1]->left_type != OID_COLLATED) {
@@ -178,7 +174,8 @@ static void apply_to_ilike(struct collating *g, struct expr *e)
 /* Whether the function's second argument is a regular expression. */
 static bool takes_pattern(const struct function *fn)
 {
-    return fn->arg_count >= 2 && is_string(fn->arg_types[0]) && is_string(fn->arg_types[1]) &&
+    return fn->user == NULL && fn->arg_count >= 2 && is_string(fn->arg_types[0]) &&
+           is_string(fn->arg_types[1]) &&
            (strstr(fn->name, "regex") != NULL || strcmp(fn->name, "substring") == 0);
 }
 
@@ -226,6 +223,44 @@ static void apply_to_hash(struct collating *g, struct expr *e)
         e->call.args[0] = new_call(g, FN_COLLATED_KEY, collate_wrap(g, r, e->call.args[0]));
 }
 
+/* text_lt(), bttextcmp() and similar, when they are called by name. */
+static void apply_to_order_function(struct collating *g, struct expr *e)
+{
+    static const char *const names[][FN_COLLATED_CMP - FN_COLLATED_LT + 1] = {
+        {"text_lt", "text_le", "text_ge", "text_gt", "bttextcmp"},
+        {"bpcharlt", "bpcharle", "bpcharge", "bpchargt", "bpcharcmp"},
+        {"jsonb_lt", "jsonb_le", "jsonb_ge", "jsonb_gt", "jsonb_cmp"}};
+
+    for (size_t type = 0; e->call.arg_count == 2 && type < ARRAY_LEN(names); type++) {
+        for (uint32_t i = 0; i < ARRAY_LEN(*names); i++) {
+            struct rule r = strcmp(e->call.fn->name, names[type][i]) == 0
+                                ? collate_rule_for(g, e->call.args, 2)
+                                : by_bytes;
+
+            if (r.locale == NULL)
+                continue;
+            e->call.fn = function_by_oid(FN_COLLATED_LT + i);
+            e->call.args[0] = collate_wrap(g, r, e->call.args[0]);
+            e->call.args[1] = collate_wrap(g, r, e->call.args[1]);
+        }
+    }
+}
+
+/* text_larger() and similar. The function that replaces them takes any type. */
+static void apply_to_extreme_function(struct collating *g, struct expr *e)
+{
+    enum { FN_BPCHAR_LARGER = 1063, FN_BPCHAR_SMALLER = 1064 };
+    struct rule r = collate_rule_for(g, e->call.args, 2);
+
+    if (r.locale == NULL)
+        return;
+    e->call.fn = function_by_oid(strstr(e->call.fn->name, "larger") != NULL ? FN_BPCHAR_LARGER
+                                                                            : FN_BPCHAR_SMALLER);
+    for (size_t i = 0; i < 2; i++)
+        e->call.args[i] = collate_wrap(g, r, e->call.args[i]);
+    unwrap_result(g, e);
+}
+
 static void apply_to_call(struct collating *g, struct expr *e)
 {
     static const char *const hashes[] = {"hashtext", "hashtextextended", "hashbpchar",
@@ -235,6 +270,13 @@ static void apply_to_call(struct collating *g, struct expr *e)
                                            "split_part",      "starts_with", "string_to_array",
                                            "string_to_table", NULL};
     static const char *const finds[] = {"array_position", "array_positions", "array_remove", NULL};
+    static const char *const extremes[] = {"text_larger",
+                                           "text_smaller",
+                                           "bpchar_larger",
+                                           "bpchar_smaller",
+                                           "array_larger",
+                                           "array_smaller",
+                                           NULL};
     const char              *name = e->call.fn->name;
     struct rule              r;
 
@@ -252,7 +294,12 @@ static void apply_to_call(struct collating *g, struct expr *e)
             e->call.fn = e->call.op->fn;
         return;
     }
-    if (is_one_of(name, finds))
+    if (e->call.fn->user != NULL)
+        return;
+    apply_to_order_function(g, e);
+    if (is_one_of(name, extremes))
+        apply_to_extreme_function(g, e);
+    else if (is_one_of(name, finds))
         apply_to_elements(g, e, 2, false);
     else if (strcmp(name, "array_replace") == 0)
         apply_to_elements(g, e, 3, false);
@@ -310,7 +357,7 @@ static void apply_to_case(struct expr *e)
 
 static bool is_extreme(const struct function *fn)
 {
-    return fn != NULL && fn->kind == FUNCTION_AGGREGATE &&
+    return fn != NULL && fn->user == NULL && fn->kind == FUNCTION_AGGREGATE &&
            (strcmp(fn->name, "min") == 0 || strcmp(fn->name, "max") == 0);
 }
 
@@ -330,10 +377,31 @@ static void apply_to_hypothetical(struct collating *g, struct expr *e)
     }
 }
 
+/* PostgreSQL sorts the input of a DISTINCT aggregate, and applications rely on that order. */
+static void order_distinct_input(struct collating *g, struct expr *e)
+{
+    bool is_collated = false;
+
+    for (size_t i = 0; i < e->aggregate.arg_count; i++) {
+        struct rule r = collate_rule_for(g, &e->aggregate.args[i], 1);
+
+        if (!r.is_deterministic || operator_for_order(e->aggregate.args[i]->type, '<') == NULL)
+            return;
+        is_collated |= r.locale != NULL;
+    }
+    if (!is_collated)
+        return;
+    e->aggregate.order_count = e->aggregate.arg_count;
+    e->aggregate.order = ARENA_ARRAY(g->a, struct sort_key, e->aggregate.order_count);
+    for (size_t i = 0; i < e->aggregate.order_count; i++)
+        e->aggregate.order[i] = (struct sort_key){
+            .target = (int)i, .op = operator_for_order(e->aggregate.args[i]->type, '<')};
+}
+
 static void apply_to_aggregate(struct collating *g, struct expr *e)
 {
     size_t        total = e->aggregate.arg_count + e->aggregate.sort_arg_count;
-    struct expr **args = ARENA_ARRAY(g->a, struct expr *, total + e->aggregate.order_count + 1);
+    struct expr **args;
     bool          counts = strcmp(e->aggregate.fn->name, "count") == 0;
 
     if (is_extreme(e->aggregate.fn)) {
@@ -344,6 +412,9 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         apply_to_hypothetical(g, e);
         return;
     }
+    if (e->aggregate.distinct && !counts && e->aggregate.order_count == 0)
+        order_distinct_input(g, e);
+    args = ARENA_ARRAY(g->a, struct expr *, total + e->aggregate.order_count + 1);
     for (size_t i = 0; i < total; i++) {
         struct rule r = collate_rule_for(g, &e->aggregate.args[i], 1);
 
@@ -360,10 +431,8 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         if ((size_t)key->target >= e->aggregate.arg_count) { /* used only for sorting */
             args[key->target] = collate_wrap(g, r, args[key->target]);
         } else if (expr_calls_volatile(args[key->target])) {
-            args[key->target] = require_bytes(
-                g, r, args[key->target], true,
-                "an aggregate cannot be ordered by its volatile argument under an ICU collation");
-            continue;
+            collate_unwrap_argument(g, e, (size_t)key->target);
+            args[key->target] = collate_wrap(g, r, args[key->target]);
         } else {
             args[total] = collate_wrap(g, r, expr_copy_deep(g->a, args[key->target]));
             key->target = (int)total++;
@@ -374,7 +443,7 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
         struct rule r = collate_rule_for(g, &e->aggregate.args[i], 1);
 
         if (!r.is_deterministic)
-            args[i] = require_bytes(g, r, args[i], false,
+            args[i] = require_bytes(g, r, args[i],
                                     NONDETERMINISTIC_FOR "DISTINCT in aggregates other than count");
     }
     e->aggregate.args = args;
@@ -637,7 +706,7 @@ static void group_by_bytes(struct collating *g, struct query *q, struct rule rul
     struct expr *is_known = expr_new(g->a, EXPR_BOOL_TEST, OID_BOOL, -1, -1);
     struct expr *in_order = expr_new(g->a, EXPR_CASE, OID_BOOL, -1, -1);
 
-    is_null->unary.arg = require_bytes(g, rule, key, false, message);
+    is_null->unary.arg = require_bytes(g, rule, key, message);
     is_known->unary.arg = is_null;
     is_known->unary.test = TEST_NOT_UNKNOWN;
     in_order->case_when.count = 1;

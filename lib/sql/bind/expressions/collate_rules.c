@@ -105,27 +105,37 @@ uint32_t output_collation(struct expr *e)
     if (e->collation != OID_COLLATION_DEFAULT)
         return e->collation;
     collate_choose(&e, &own);
-    return own.oid == OID_COLLATION_C ? own.oid : e->collation;
+    return own.oid == OID_COLLATION_C || own.oid == OID_COLLATION_POSIX ? own.oid : e->collation;
+}
+
+/* For a collation other than the default. */
+static bool is_icu(const struct collating *g, uint32_t oid, struct collation *out)
+{
+    return collation_may_be_icu(oid) && collation_by_oid(g->c->catalog, g->a, oid, out) &&
+           out->provider == PROVIDER_ICU;
 }
 
 struct rule collate_rule_of(const struct collating *g, uint32_t oid, uint32_t type)
 {
-    struct collation   c;
+    struct collation   c = {.locale = g->default_locale, .is_deterministic = true};
     const struct type *t = type_by_oid(type_base_oid(type));
     bool               is_array = t != NULL && t->category == 'A';
 
     type = is_array ? t->element_oid : type;
-    if (!collation_may_be_icu(oid) || !is_string(type) ||
-        !collation_by_oid(g->c->catalog, g->a, oid, &c) || c.provider != PROVIDER_ICU)
-        return (struct rule){.is_deterministic = true};
     bool is_folded = type_base_oid(type) == TYPE_CITEXT;
+    bool is_jsonb = type_base_oid(type) == OID_JSONB;
 
+    oid = is_jsonb ? OID_COLLATION_DEFAULT : oid;
+    if (!is_wrapped_whole(type) ||
+        !(oid == OID_COLLATION_DEFAULT ? c.locale != NULL : is_icu(g, oid, &c)))
+        return by_bytes;
     return (struct rule){.locale = c.locale,
                          .oid = oid,
                          .is_deterministic = c.is_deterministic || is_folded,
                          .is_padded = type_base_oid(type) == OID_BPCHAR,
                          .is_array = is_array,
                          .is_folded = is_folded,
+                         .is_jsonb = is_jsonb,
                          .has_ties = is_folded && !c.is_deterministic};
 }
 
@@ -167,8 +177,7 @@ static void allow_collation(const struct collating *g, uint32_t oid, struct rule
 {
     struct collation c;
 
-    if (collation_may_be_icu(oid) && collation_by_oid(g->c->catalog, g->a, oid, &c) &&
-        c.provider == PROVIDER_ICU) {
+    if (is_icu(g, oid, &c)) {
         r->locale = "";
         r->is_deterministic &= c.is_deterministic;
     }
@@ -200,7 +209,7 @@ static status allow_used_collations(struct collating *g, struct rule *r)
             allow_collation(g, named[i]->type.collation, r);
         may_use_any |= named[i]->kind == OBJECT_ROUTINE && may_say_collate(named[i]->routine);
     }
-    r->locale = may_use_any ? "" : r->locale;
+    r->locale = may_use_any || g->default_locale != NULL ? "" : r->locale;
     for (size_t i = 0; may_use_any && i < count; i++)
         if (named[i]->kind == OBJECT_COLLATION)
             allow_collation(g, named[i]->oid, r);
@@ -258,11 +267,12 @@ struct known_rule {
     struct rule        rule;
 };
 
-/* For a field or column whose declaration has its collations. A record's does not. */
-static struct rule rule_of_declared(struct collating *g, uint32_t type, uint32_t collation)
+struct rule collate_rule_of_declared(struct collating *g, uint32_t type, uint32_t collation)
 {
     uint32_t row = collate_row_type(type);
 
+    if (collation == 0 && type_by_oid(type) != NULL)
+        collation = type_by_oid(type)->collation;
     return row != 0 ? collate_rule_of_type(g, row) : collate_rule_of(g, collation, type);
 }
 
@@ -276,7 +286,7 @@ static struct rule rule_of_shape(struct collating *g, const struct record_shape 
         if (collate_row_type(shape->types[i]) == OID_RECORD)
             fields[i] = dynamic_rule(g);
         else
-            fields[i] = rule_of_declared(g, shape->types[i], collation);
+            fields[i] = collate_rule_of_declared(g, shape->types[i], collation);
     }
     return rule_of_fields(g, fields, shape->count);
 }
@@ -319,7 +329,7 @@ static struct rule rule_of_column(struct collating *g, const struct nesting *at,
     const struct set_op *op = at->q->set_op;
 
     if (collate_row_type(t->column_types[column]) != OID_RECORD)
-        return rule_of_declared(g, t->column_types[column], t->column_collations[column]);
+        return collate_rule_of_declared(g, t->column_types[column], t->column_collations[column]);
     if (t->kind == TABLE_REF_CTE) {
         at = nesting_up(at, t->cte_levels_up);
         return collate_rule_of_output(g, at, at->q->ctes[t->cte].query, column);
@@ -462,7 +472,7 @@ static struct rule rule_of_value(struct collating *g, uint32_t type, datum v)
         if (collate_row_type(t->oid) == OID_RECORD)
             fields[count] = null ? by_bytes : rule_of_value(g, t->oid, v);
         else
-            fields[count] = rule_of_declared(g, t->oid, collation);
+            fields[count] = collate_rule_of_declared(g, t->oid, collation);
     }
     return rule_of_fields(g, fields, count);
 }
@@ -470,7 +480,7 @@ static struct rule rule_of_value(struct collating *g, uint32_t type, datum v)
 /* The recipe of a call of FN_COLLATED_ROW or FN_COLLATED_ROWS. */
 static status recipe_of(struct fn_call *call, uint32_t type, const datum *args, slice *out)
 {
-    struct collating   g = {.c = call->context, .a = call->arena};
+    struct collating   g = collating_in(call->context, call->arena);
     struct record_view entries;
 
     *out = args[1].s;
@@ -501,11 +511,11 @@ FN(collated_rows)
 
 FN(collated_check)
 {
-    struct collating g = {.c = call->context, .a = call->arena};
+    struct collating g = collating_in(call->context, call->arena);
     struct rule      r = rule_of_value(&g, call->result_type, args[0]);
 
     *out = args[0];
-    if (st_ok(g.st) && (args[2].i ? r.locale != NULL : !r.is_deterministic))
+    if (st_ok(g.st) && !r.is_deterministic)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "%.*s", (int)args[1].s.size, args[1].s.data);
     return g.st;
 }

@@ -65,6 +65,18 @@ slice collation_data(struct arena *a, const struct collation *c)
     return arena_copy(a, buf_slice(&data));
 }
 
+const char *collation_default_locale(const struct catalog_view *v, struct arena *a)
+{
+    const struct database_desc *d = v != NULL ? catalog_own_database(v) : NULL;
+
+    return d != NULL && d->locale != NULL ? arena_strdup(a, d->locale) : NULL;
+}
+
+bool collation_same_locale(const char *x, const char *y)
+{
+    return x == NULL || y == NULL ? x == y : strcmp(x, y) == 0;
+}
+
 bool collation_by_oid(const struct catalog_view *v, struct arena *a, uint32_t oid,
                       struct collation *out)
 {
@@ -225,6 +237,20 @@ static bool needs_bytes(const struct table_desc *t, const struct index_desc *x,
 static uint32_t collation_of_part(const struct table_desc *t, const struct index_part *p)
 {
     return p->collation != 0 || p->column == 0 ? p->collation : t->columns[p->column - 1].collation;
+}
+
+/* The pattern classes order by bytes, so that they support LIKE. */
+bool collation_default_orders(const struct table_desc *t, const struct index_desc *x,
+                              const struct index_part *p, uint32_t collation)
+{
+    uint32_t type = type_base_oid(p->column != 0 ? t->columns[p->column - 1].type : p->type);
+
+    if (p->column != 0 || p->collation != 0)
+        collation = collation_of_part(t, p);
+    return collation == OID_COLLATION_DEFAULT && x->method == METHOD_BTREE &&
+           p->exclusion_operator == 0 &&
+           (p->operator_class == NULL || strstr(p->operator_class, "_pattern_ops") == NULL) &&
+           (type == OID_TEXT || type == OID_VARCHAR || type == OID_BPCHAR || type == OID_NAME);
 }
 
 bool collation_needs_sort_keys(const struct catalog_view *v, const struct table_desc *t,

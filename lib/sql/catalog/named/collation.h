@@ -1,5 +1,6 @@
 /* lib/sql/catalog/named/collation.h: built-in and user-defined collations. Collations of the
- * provider libc order by bytes; ICU collations order by sort keys (func/text/collated.h).
+ * provider libc order by bytes; ICU collations order by sort keys (func/text/collated.h). The
+ * default collation is one or the other, depending on the database, and is always deterministic.
  *
  * The `data` of a stored collation is: provider u8 | is deterministic u8 | locale, ctype and
  * version, each zero-terminated. Every function accepts a NULL view, and then finds only built-in
@@ -21,11 +22,16 @@ struct collation {
     const char             *version; /* of the collator, when it was stored; empty: none */
 };
 
-/* Whether the OID may be that of an ICU collation. */
+/* Whether the OID may be that of an ICU collation other than the default. */
 static inline bool collation_may_be_icu(uint32_t oid)
 {
     return oid > OID_COLLATION_POSIX;
 }
+
+/* The ICU locale of the default collation in the view's database, in `a`. NULL: it is bytewise. */
+const char *collation_default_locale(const struct catalog_view *v, struct arena *a);
+/* Whether two such locales are the same. */
+bool        collation_same_locale(const char *x, const char *y);
 
 /* The strings of *out are allocated in `a`. False if the collation does not exist. */
 bool             collation_by_oid(const struct catalog_view *v, struct arena *a, uint32_t oid,
@@ -47,6 +53,10 @@ void MAY_YIELD   collation_put_name(struct catalog_view *v, struct arena *a, uin
 bool MAY_YIELD   collation_put_known_name(struct catalog_view *v, uint32_t oid, struct buf *out);
 slice            collation_data(struct arena *a, const struct collation *c);
 
+/* Whether an ICU default collation orders the keys of this part of a secondary index. `collation`
+ * is that of the part's expression; a column has its own. */
+bool   collation_default_orders(const struct table_desc *t, const struct index_desc *x,
+                                const struct index_part *p, uint32_t collation);
 /* Whether the index uses a nondeterministic collation, even in a field of a record. Such an index
  * cannot be the one that stores the rows. */
 bool   collation_needs_sort_keys(const struct catalog_view *v, const struct table_desc *t,

@@ -68,6 +68,8 @@ struct unknown_fields {
     N(heeds_locale_c)                                                                              \
     N(collates_fields)                                                                             \
     S(versions)                                                                                    \
+    S(locale)                                                                                      \
+    S(collator_version)                                                                            \
     N(parent_oid)                                                                                  \
     N(is_incomplete)                                                                               \
     N(shard_count)                                                                                 \
@@ -146,6 +148,8 @@ struct unknown_fields {
     S(regions)                                                                                     \
     N(survives_region)                                                                             \
     N(is_restricted)                                                                               \
+    S(locale)                                                                                      \
+    S(collator_version)                                                                            \
     S(zone)                                                                                        \
     S(name)                                                                                        \
     N(owner_oid)                                                                                   \

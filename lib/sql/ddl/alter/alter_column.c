@@ -1,4 +1,5 @@
 /* ALTER TABLE: adding, dropping and changing columns. */
+#include "sql/bind/expressions/collate.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/regional_by_row.h"
@@ -46,6 +47,7 @@ static status default_for_rows(const struct ddl *d, struct table_desc *t, struct
     if (expr_volatility(e) == VOLATILITY_VOLATILE ||
         (type_oid_is_user(c->type) && type_by_oid(user_type_element(c->type))->kind != TYPE_ENUM))
         return alter_new_storage(d, t);
+    TRY_RETURN(collate_expression(d->c, d->a, e));
     TRY_RETURN(eval_constant(d->c, d->a, e, &v, &null));
     if (null)
         return STATUS_OK;

@@ -1,5 +1,6 @@
 /* ALTER TABLE ... ALTER COLUMN ... TYPE: builds the column's new value as an expression over the
  * old row, and updates everything else that is defined in terms of the column. */
+#include "sql/catalog/named/collation.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/regional_by_row.h"
 
@@ -181,12 +182,15 @@ status alter_prepare_type(const struct ddl *d, int16_t number, const PgQuery__Co
 }
 
 /* Widening a text type does not change stored data. */
-static bool is_relabel(const struct column_desc *from, const struct column_desc *to)
+static bool is_relabel(const struct ddl *d, const struct column_desc *from,
+                       const struct column_desc *to)
 {
     bool strings = (from->type == OID_TEXT || from->type == OID_VARCHAR) &&
                    (to->type == OID_TEXT || to->type == OID_VARCHAR);
 
-    if (from->collation != to->collation && MAX(from->collation, to->collation) >= OID_FIRST_USER)
+    if (from->collation != to->collation &&
+        (MAX(from->collation, to->collation) >= OID_FIRST_USER ||
+         collation_default_locale(d->v, d->a) != NULL))
         return false; /* indexes may store sort keys */
     if (from->type == to->type && from->typmod == to->typmod)
         return true;
@@ -274,7 +278,7 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
         TRY_RETURN(retype_identity(d, c));
     TRY_RETURN(convert_default(d, now, c));
     d->alteration->retyped[number - 1] = true;
-    if (def->raw_default != NULL || !is_relabel(old, c))
+    if (def->raw_default != NULL || !is_relabel(d, old, c))
         TRY_RETURN(alter_new_storage(d, t));
     return catalog_put_table(d->v, t);
 }

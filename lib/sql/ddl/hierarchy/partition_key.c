@@ -3,6 +3,7 @@
 
 #include <strings.h>
 
+#include "sql/bind/expressions/collate.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/copier/copier.h"
 #include "sql/ddl/index.h"
@@ -86,12 +87,19 @@ static status check_support(const struct ddl *d, enum partition_strategy strateg
         return ddl_unsupported("a %spartition key of type %s is not supported",
                                strategy == PARTITION_HASH ? "hash " : "",
                                ddl_type_name(d, part->type));
-    if (!collation_by_oid(d->v, d->a, collation, &c) || c.provider != PROVIDER_ICU)
-        return STATUS_OK;
-    if (strategy == PARTITION_HASH
-            ? c.is_deterministic
-            : part->operator_class == NULL &&
-                  (type->oid == OID_TEXT || type->oid == OID_VARCHAR || type->oid == OID_BPCHAR))
+    bool is_plain_text =
+        part->operator_class == NULL &&
+        (type->oid == OID_TEXT || type->oid == OID_VARCHAR || type->oid == OID_BPCHAR);
+
+    if (strategy == PARTITION_RANGE && !is_plain_text &&
+        collation_default_locale(d->v, d->a) != NULL &&
+        collate_follows_default(d->c, d->a, part->type, collation))
+        return status_hint(
+            ddl_unsupported(
+                "this range partition key is not supported with an ICU default collation"),
+            "Use a key of type text, or COLLATE \"C\".");
+    if (!collation_by_oid(d->v, d->a, collation, &c) || c.provider != PROVIDER_ICU ||
+        (strategy == PARTITION_HASH ? c.is_deterministic : is_plain_text))
         return STATUS_OK;
     return ddl_unsupported("this partition key is not supported with collation \"%s\"", c.name);
 }

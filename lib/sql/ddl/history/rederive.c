@@ -13,7 +13,7 @@
 struct rederiving {
     const struct ddl   *d;
     struct drift_survey survey;
-    bool                is_dry_run, has_new_ids;
+    bool                is_dry_run, has_new_ids, has_other_collation;
     enum drift          rebuilds_from;
 };
 
@@ -119,11 +119,20 @@ static const struct table_desc *pin_parent(const struct ddl *d, const struct tab
     return t->hierarchy.is_partition ? hierarchy_pin(d->v, t->hierarchy.parents[0]) : NULL;
 }
 
+/* Any expression may depend on the default collation. */
+static status drift_of_expression(struct rederiving *r, const struct table_desc *t,
+                                  const char *text, enum drift *drift)
+{
+    if (text != NULL && r->has_other_collation)
+        *drift = DRIFT_FOUND;
+    return drift_of_text(&r->survey, t, text, drift);
+}
+
 static status drift_of_parts(struct rederiving *r, const struct table_desc *t,
                              const struct index_part *parts, size_t count, enum drift *drift)
 {
     for (size_t i = 0; i < count; i++) {
-        TRY_RETURN(drift_of_text(&r->survey, t, parts[i].expression_text, drift));
+        TRY_RETURN(drift_of_expression(r, t, parts[i].expression_text, drift));
         TRY_RETURN(drift_of_object(&r->survey, parts[i].exclusion_operator, drift));
     }
     return STATUS_OK;
@@ -160,7 +169,7 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
         enum drift                drift = DRIFT_IMPOSSIBLE;
 
         if (c->generated_stored && !c->dropped)
-            TRY_RETURN(drift_of_text(&r->survey, t, c->default_text, &drift));
+            TRY_RETURN(drift_of_expression(r, t, c->default_text, &drift));
         if (!is_due(r, drift, "generated column", c->name))
             continue;
         ddl_notice(
@@ -209,7 +218,7 @@ static status rebuild_indexes(struct rederiving *r, const struct table_desc *t)
         enum drift               drift = DRIFT_IMPOSSIBLE;
 
         TRY_RETURN(drift_of_parts(r, t, x->parts, x->part_count, &drift));
-        TRY_RETURN(drift_of_text(&r->survey, t, x->predicate_text, &drift));
+        TRY_RETURN(drift_of_expression(r, t, x->predicate_text, &drift));
         if (drift == DRIFT_FOUND)
             ddl_notice(d,
                        status_new(ST_SUCCESS,
@@ -249,7 +258,7 @@ static status validate_checks(struct rederiving *r, const struct table_desc *t)
         txn_savepoint_id              start;
 
         if (k->kind == CONSTRAINT_CHECK && k->validated)
-            TRY_RETURN(drift_of_text(&r->survey, t, k->check_text, &drift));
+            TRY_RETURN(drift_of_expression(r, t, k->check_text, &drift));
         if (!is_due(r, drift, "constraint", k->name))
             continue;
         TRY_RETURN(txn_savepoint(r->d->c->txn, &start));
@@ -319,7 +328,7 @@ static status validate_domain(struct rederiving *r, const struct table_desc *t,
         txn_savepoint_id           start;
 
         if (k->validated)
-            TRY_RETURN(drift_of_text(&r->survey, domain_as_table(d->a, domain), k->text, &drift));
+            TRY_RETURN(drift_of_expression(r, domain_as_table(d->a, domain), k->text, &drift));
         if (!is_due(r, drift, "constraint", k->name))
             continue;
         TRY_RETURN(txn_savepoint(d->c->txn, &start));
@@ -339,7 +348,7 @@ static status validate_domains(struct rederiving *r, const struct table_desc *t)
     for (size_t i = 0; i < t->column_count; i++)
         if (!t->columns[i].dropped)
             TRY_RETURN(drift_of_object(&r->survey, t->columns[i].type, &drift));
-    if (drift < DRIFT_SUSPECTED)
+    if (drift < DRIFT_SUSPECTED && !r->has_other_collation)
         return STATUS_OK;
     TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_TYPE, &types, &count));
     for (size_t i = 0; i < count; i++) {
@@ -428,6 +437,7 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
         .survey = {.d = d, .old = old},
         .is_dry_run = (flags & REDERIVE_DRY_RUN) != 0,
         .has_new_ids = (flags & REDERIVE_NEW_IDS) != 0,
+        .has_other_collation = (flags & REDERIVE_OTHER_COLLATION) != 0,
         .rebuilds_from = (flags & REDERIVE_DISTRUST_INDEXES) != 0 ? DRIFT_NONE : DRIFT_UNKNOWN};
 
     umap_init(&r.survey.findings, arena_heap(d->a));

@@ -26,7 +26,8 @@ enum {
     REDERIVE_DRY_RUN = 1, /* only send the notices */
     /* Index entries may already have been stale back then, between a change and its REINDEX. */
     REDERIVE_DISTRUST_INDEXES = 2,
-    REDERIVE_NEW_IDS = 4, /* the tables are copies, whose constants may have other OIDs */
+    REDERIVE_NEW_IDS = 4,         /* the tables are copies, whose constants may have other OIDs */
+    REDERIVE_OTHER_COLLATION = 8, /* the rows come from a database with another default collation */
 };
 
 /* The tables have been put with their old rows and their foreign keys, and no other transaction can

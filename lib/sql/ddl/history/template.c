@@ -3,6 +3,7 @@
 #include "env/env.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/named/collation.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/regions.h"
@@ -276,6 +277,10 @@ static status copy_past(struct copying *k, const struct database_desc *template,
         return status_new(ST_UNDEFINED_DATABASE, "template database \"%s\" did not exist at %s",
                           template->name, system_time_text(d->c, d->a, k->pin.ts));
     TRY_RETURN(template_check_right(d, then));
+    if (!collation_same_locale(then->locale, template->locale)) { /* a restore has replaced it */
+        database.locale = then->locale;
+        database.collator_version = then->collator_version;
+    }
     database.oid = template->oid;
     database.entries = is_past ? past_entries(d, then->entries, template->entries) : then->entries;
     regions_inherit(&database, template);

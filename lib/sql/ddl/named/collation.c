@@ -7,7 +7,6 @@
 #include "sql/ddl/named/extension.h"
 
 enum { FROM, LOCALE, COLLATE, CTYPE, PROVIDER, DETERMINISTIC, VERSION, OPTIONS_END };
-enum { LOCALE_SIZE_MAX = 150 }; /* ICU's buffers take a few bytes more */
 
 static status conflict(const char *detail)
 {

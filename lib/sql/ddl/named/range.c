@@ -1,5 +1,7 @@
 /* CREATE TYPE ... AS RANGE: two descriptors, the range and its multirange, which is a part of
  * it. */
+#include "sql/bind/expressions/collate.h"
+#include "sql/catalog/named/collation.h"
 #include "sql/ddl/named/named.h"
 
 enum {
@@ -74,6 +76,11 @@ static status check_order(const struct ddl *d, struct type_desc *t, const PgQuer
         clause.n_collname = collation->type_name->n_names;
     }
     TRY_RETURN(column_collation(d, &clause, t->over, &t->collation));
+    if (collation_default_locale(d->v, d->a) != NULL &&
+        collate_follows_default(d->c, d->a, t->over, t->collation))
+        return status_hint(
+            ddl_unsupported("ranges that order by an ICU default collation are not supported"),
+            "Use collation = \"C\".");
     return t->collation <= OID_COLLATION_POSIX
                ? STATUS_OK
                : ddl_unsupported("ranges that order by a language's collation are not supported");

@@ -4,6 +4,7 @@
  * everything that its expressions name. So each chunk puts these descriptors in a second
  * transaction, which never commits, and writes the rows through the first. */
 #include "range/keys.h"
+#include "sql/catalog/named/collation.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/ddl/restore/internal.h"
 #include "sql/ddl/named/routine_body.h"
@@ -53,10 +54,13 @@ static status stage_open_items(struct stage *s)
 {
     while (s->count > 0) {
         struct descriptor x = s->open[--s->count]->new;
+        struct descriptor now = catalog_peek(s->c.catalog, x.kind, x.oid);
 
-        if (catalog_peek(s->c.catalog, x.kind, x.oid).any != NULL)
+        /* An existing database gets the default collation of the backup. */
+        if (now.any != NULL && (x.kind != OBJECT_DATABASE ||
+                                collation_same_locale(now.database->locale, x.database->locale)))
             continue;
-        TRY_RETURN(catalog_adopt(s->c.catalog, x, ADOPT_NEW));
+        TRY_RETURN(catalog_adopt(s->c.catalog, x, now.any != NULL ? ADOPT_AGAIN : ADOPT_NEW));
         TRY_RETURN(source_list_ids(s->r, x, false, note, s));
         if (x.kind == OBJECT_ROUTINE && x.named->routine->result_type != OID_TRIGGER)
             note_mentioned(s, x.named->routine);

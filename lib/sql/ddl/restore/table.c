@@ -1,5 +1,8 @@
 /* Integrates a single restored table into an existing database: names, sequences and foreign keys.
  * Its partitions and children are restored with it. */
+#include "sql/bind/expressions/collate.h"
+#include "sql/catalog/named/collation.h"
+#include "sql/ddl/index.h"
 #include "sql/ddl/restore/internal.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 #include "sql/ddl/history/rederive.h"
@@ -408,20 +411,75 @@ static status warn_of_lost_values(const struct ddl *d, const struct table_desc *
     return STATUS_OK;
 }
 
+static bool has_other_collation(const struct catalog_restore *r, const struct ddl *d)
+{
+    return !collation_same_locale(r->database->old.database->locale,
+                                  collation_default_locale(d->v, d->a));
+}
+
+/* Whether it stores values in the order of the default collation, apart from its indexes. */
+static bool keeps_default_order(const struct ddl *d, struct descriptor x)
+{
+    if (x.kind == OBJECT_TYPE)
+        return x.named->type.kind == TYPE_RANGE &&
+               collate_follows_default(d->c, d->a, x.named->type.over, x.named->type.collation);
+    if (x.kind != OBJECT_TABLE || x.table->hierarchy.partitioning.strategy != PARTITION_RANGE)
+        return false;
+    for (size_t i = 0; i < x.table->hierarchy.partitioning.part_count; i++)
+        if (collate_follows_default(d->c, d->a, x.table->hierarchy.partitioning.parts[i].type,
+                                    partition_collation(x.table, i)))
+            return true;
+    return false;
+}
+
+static status refuse_other_order(const struct catalog_restore *r, const struct ddl *d)
+{
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++)
+        if (it->use == ITEM_BROUGHT && keeps_default_order(d, it->new))
+            return status_hint(
+                ddl_unsupported("restoring %s into a database with another default collation is "
+                                "not supported, because its ranges depend on that collation",
+                                descriptor_label(d, it->new)),
+                "Restore it into a new database, and copy the rows from there.");
+    return STATUS_OK;
+}
+
+/* The indexes follow the default collation of their new database. */
+static status rebuild_own(const struct catalog_restore *r, const struct ddl *d)
+{
+    for (size_t i = 0; i < r->table_count; i++) {
+        struct table_desc *t =
+            table_desc_copy(d->a, catalog_pin_table(d->v, r->tables[i]->new.oid), 0);
+
+        for (size_t k = 1; k < t->index_count; k++)
+            TRY_RETURN(status_wrap(index_rebuild(d, t, k),
+                                   "cannot rebuild index \"%s\" for the default collation",
+                                   t->indexes[k].name));
+    }
+    return STATUS_OK;
+}
+
 static status rederive_own(struct catalog_restore *r, const struct ddl *d)
 {
     uint32_t *oids = ARENA_ARRAY(d->a, uint32_t, r->table_count);
+    unsigned  flags = REDERIVE_DISTRUST_INDEXES | REDERIVE_NEW_IDS;
 
+    if (has_other_collation(r, d)) {
+        TRY_RETURN(rebuild_own(r, d));
+        flags |= REDERIVE_OTHER_COLLATION;
+    }
     for (size_t i = 0; i < r->table_count; i++)
         oids[i] = r->tables[i]->new.oid;
     return rederive_tables(d, (struct old_catalog){find_in_backup, list_lost_names, r}, oids,
-                           r->table_count, REDERIVE_DISTRUST_INDEXES | REDERIVE_NEW_IDS);
+                           r->table_count, flags);
 }
 
 status table_settle(struct catalog_restore *r, const struct ddl *d, bool is_dry_run)
 {
     for (size_t i = 0; i < r->table_count; i++)
         TRY_RETURN(table_follow_name(d, r->tables[i]->new.oid, r->tables[i]->new.table->name));
+    if (has_other_collation(r, d))
+        TRY_RETURN(refuse_other_order(r, d));
     if (is_dry_run)
         return STATUS_OK;
     TRY_RETURN(needs_warn_of_callees(r, d));

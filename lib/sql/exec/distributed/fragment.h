@@ -14,7 +14,7 @@
  *                 needs the row, is unique
  *     column    = 0 | 1, type, is dropped, missing value
  *     index     = sized name, sized prefix, shards, is primary, is unique, nulls not distinct,
- *                 [column, descending, type]
+ *                 [column, descending, the type `collated` if its keys begin with sort keys, type]
  *     scan      = sized table | tail | is a partition | if so, the tail of its parent
  *     join      = kind | 0, [type] of the right side, [left key, right key, type] | condition | tail
  *                 kind | 1, sized table, [value of a key part], the inner filter | condition | tail

@@ -1,6 +1,7 @@
 /* Decodes a serialized fragment (fragment.h) into a plan. */
 #include "sql/exec/distributed/fragment_internal.h"
 #include "sql/func/aggregate/aggregate_split.h"
+#include "sql/func/text/collated.h"
 #include "sql/types/datetime/timezone.h"
 
 /* A node whose rules for the time zone differ must refuse the fragment. */
@@ -46,6 +47,11 @@ static void take_index(struct reader *r, size_t column_count, struct index_layou
         ix->parts[i].column = (int16_t)take_number(r, column_count);
         ix->parts[i].descending = take_flag(r);
         ix->parts[i].type = take_type(r);
+        if (ix->parts[i].type->oid == OID_COLLATED) { /* its keys are only decoded here */
+            ix->parts[i].locale = "";
+            ix->parts[i].type = take_type(r);
+            r->is_bad |= ix->parts[i].type->category != 'S';
+        }
         r->is_bad |= ix->parts[i].type->key_decode == NULL;
     }
 }
@@ -230,7 +236,7 @@ static struct plan_node *take_lookups(struct reader *r, struct plan_node *left,
                                   .parts = t->index->parts,
                                   .has_markers = !t->index->desc->primary};
     o->keys.values = take_exprs(r, left->output_count, &o->keys.count);
-    r->is_bad |= o->keys.count > t->index->part_count;
+    r->is_bad |= o->keys.count > t->index->part_count || index_has_locale(t->index, o->keys.count);
     o->filter = take_optional_expr(r, n->raw_count);
     o->condition = take_optional_expr(r, n->raw_count);
     n->row_source = probe_join_source(r->a, o);

@@ -1,6 +1,7 @@
 /* Serializes running operators as a fragment (fragment.h). */
 #include "sql/exec/distributed/fragment_internal.h"
 #include "sql/func/aggregate/aggregate_split.h"
+#include "sql/func/text/collated.h"
 #include "sql/types/tid.h"
 #include "sql/types/datetime/timezone.h"
 
@@ -56,6 +57,8 @@ static void put_index(struct writer *w, const struct index_layout *ix)
     for (size_t i = 0; i < ix->part_count; i++) {
         put_number(w, (uint64_t)ix->parts[i].column);
         put_number(w, ix->parts[i].descending);
+        if (ix->parts[i].locale != NULL)
+            put_type(w, OID_COLLATED);
         put_type(w, ix->parts[i].type->oid);
     }
 }

@@ -7,7 +7,10 @@
  * current_setting(). */
 #include <string.h>
 
+#include "cluster/version.h"
 #include "sql/exec/distributed/fragment_internal.h"
+#include "sql/func/text/collated.h"
+#include "txn/historical.h"
 
 enum { DEPTH_MAX = 100, OID_FIRST_NOT_BUILT_IN = 16384 };
 
@@ -25,7 +28,7 @@ bool type_is_plain(uint32_t oid)
         OID_BOOL,     OID_INT2,   OID_INT4,    OID_INT8,   OID_FLOAT4,    OID_FLOAT8,
         OID_NUMERIC,  OID_TEXT,   OID_VARCHAR, OID_BPCHAR, OID_NAME,      OID_CHAR,
         OID_BYTEA,    OID_OID,    OID_DATE,    OID_TIME,   OID_TIMESTAMP, OID_TIMESTAMPTZ,
-        OID_INTERVAL, OID_TIMETZ, OID_UUID,    OID_JSON,   OID_JSONB};
+        OID_INTERVAL, OID_TIMETZ, OID_UUID,    OID_JSON,   OID_JSONB,     OID_COLLATED};
 
     for (size_t i = 0; i < ARRAY_LEN(plain); i++)
         if (oid == plain[i])
@@ -41,11 +44,17 @@ static bool is_built_in(const struct function *fn)
     return fn->user == NULL && fn->volatility != VOLATILITY_VOLATILE && fn->scalar != NULL;
 }
 
+/* The functions for rows are excluded, because they may read the catalog. */
+static bool is_of_icu(const struct function *fn)
+{
+    return fn->oid >= FN_COLLATED && fn->oid <= FN_COLLATED_CMP;
+}
+
 /* A node of an older release may run the fragment, so recent functions stay at the gateway. */
 static bool is_of_core(const struct function *fn)
 {
-    return is_built_in(fn) && !fn->is_recent && fn->oid < OID_FIRST_NOT_BUILT_IN &&
-           function_by_oid(fn->oid) == fn;
+    return is_built_in(fn) && !fn->is_recent &&
+           (fn->oid < OID_FIRST_NOT_BUILT_IN || is_of_icu(fn)) && function_by_oid(fn->oid) == fn;
 }
 
 /* Among the operators on plain types, only text @@ text needs the catalog, for its search
@@ -165,8 +174,9 @@ bool call_is_portable(const struct expr *e)
 {
     if (!is_of_core(e->call.fn) || e->call.shape != NULL)
         return false;
-    return e->call.op != NULL ? operator_is_portable(e->call.op)
-                              : e->call.is_cast || is_self_contained(e->call.fn);
+    return e->call.op != NULL
+               ? operator_is_portable(e->call.op)
+               : e->call.is_cast || is_of_icu(e->call.fn) || is_self_contained(e->call.fn);
 }
 
 /* Whether the gateway can evaluate it in advance: it needs no row, and runs no user-defined
@@ -218,8 +228,15 @@ void put_number(struct writer *w, uint64_t n)
     buf_put_varint(w->out, n);
 }
 
+static void need_icu_gate(struct writer *w)
+{
+    w->is_refused |= !gate_is_open(txn_system_of(w->eval->c->txn), GATE_ICU_DATABASES);
+}
+
 void put_type(struct writer *w, uint32_t oid)
 {
+    if (oid == OID_COLLATED || oid == OID_COLLATED_ARRAY)
+        need_icu_gate(w);
     w->is_refused |= !type_is_plain(oid);
     put_number(w, oid);
 }
@@ -292,6 +309,10 @@ static void put_call(struct writer *w, const struct expr *e)
     put_number(w, e->call.is_cast);
     put_number(w, e->call.variadic_array);
     put_exprs(w, e->call.args, e->call.arg_count);
+    if (is_of_icu(e->call.fn)) { /* another version may compute other sort keys */
+        need_icu_gate(w);
+        put_number(w, icu_version());
+    }
 }
 
 bool cast_is_portable(uint64_t method)
@@ -493,6 +514,8 @@ static void take_call(struct reader *r, size_t width, struct expr *e)
     e->call.variadic_array = take_flag(r);
     e->call.args = take_exprs(r, width, &e->call.arg_count);
     r->is_bad |= e->call.fn == NULL || !call_is_portable(e);
+    if (!r->is_bad && is_of_icu(e->call.fn))
+        r->is_bad = take_number(r, UINT32_MAX) != icu_version();
 }
 
 static void take_case(struct reader *r, size_t width, struct expr *e)

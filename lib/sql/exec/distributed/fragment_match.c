@@ -102,7 +102,7 @@ static bool is_lookup(const struct op *inner)
     const struct plan_scan *s = &inner->node->scan;
 
     if (!is_plain_scan(inner) || s->bound_count == 0 || s->index->desc->shard_count > 0 ||
-        table_has_regions(s->layout))
+        table_has_regions(s->layout) || index_has_locale(s->index, s->bound_count))
         return false;
     for (size_t i = 0; i < s->bound_count; i++)
         if (s->bounds[i].kind != PART_EQUAL)

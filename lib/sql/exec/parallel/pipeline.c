@@ -249,6 +249,15 @@ static struct expr **copy_exprs(struct copier *k, struct expr *const *list, size
 
 /* ---- tables ---- */
 
+static void copy_collated_part(const struct copier *k, struct layout_part *p)
+{
+    struct layout_part *collated = COPY_ARRAY(k, p->collated, 1);
+
+    collated->expression = NULL;
+    p->collated = collated;
+    p->locale = arena_strdup(k->a, p->locale);
+}
+
 static void copy_index(struct copier *k, const struct table_layout *l,
                        const struct index_layout *from, struct index_layout *ix)
 {
@@ -266,6 +275,8 @@ static void copy_index(struct copier *k, const struct table_layout *l,
     for (size_t i = 0; i < ix->part_count; i++) {
         need(k, type_is_plain(ix->parts[i].type->oid));
         ix->parts[i].expression = NULL;
+        if (ix->parts[i].locale != NULL)
+            copy_collated_part(k, &ix->parts[i]);
     }
 }
 

@@ -111,7 +111,7 @@ static status read_end(const struct bound_reader *r, size_t side, struct key_spa
             s->count = 0;
         if (null)
             break;
-        table_encode_part(&r->part[parts++], r->is_primary, v, false, r->text, NULL);
+        table_encode_part(part_in_order(&r->part[parts++]), r->is_primary, v, false, r->text, NULL);
     }
     if (parts == 0 && !r->is_primary)
         buf_put_u8(r->text, MARK_VALUE); /* nulls are outside the range */

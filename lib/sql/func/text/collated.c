@@ -1,9 +1,12 @@
 #include "sql/func/text/collated.h"
 
+#include <strings.h>
 #include <unicode/ucasemap.h>
 #include <unicode/ucol.h>
 #include <unicode/ustring.h>
+#include <unicode/uversion.h>
 
+#include "base/assert.h"
 #include "base/keyenc.h"
 #include "env/env.h"
 #include "sql/func/comparisons.h"
@@ -11,12 +14,14 @@
 #include "sql/func/text/text_unicode.h"
 #include "sql/types/container/array.h"
 #include "sql/types/container/record.h"
+#include "sql/types/json/jsonb.h"
 #include "sql/types/text/string.h"
 
 /* ICU processes a text in a single call, which cannot be cancelled. */
 enum {
     COLLATED_SIZE_MAX = 16 << 20,
     INLINE_LENGTH_MAX = 8 << 10, /* longer texts are offloaded to a thread */
+    JSONB_MARK = 1 << 30,        /* in the number of compared bytes */
 };
 
 /* ---- the type ---- */
@@ -26,26 +31,35 @@ static datum compared(datum v)
     slice rest = slice_from(v.s, 4);
 
     return (datum){
-        .s = slice_make(rest.data, v.s.size < 4 ? 0 : MIN(get_u32le(v.s.data), rest.size))};
+        .s = slice_make(rest.data,
+                        v.s.size < 4 ? 0 : MIN(get_u32le(v.s.data) & ~JSONB_MARK, rest.size))};
 }
 
-static slice text_of(datum v)
+slice collated_text_of(datum v)
 {
     slice rest = slice_from(v.s, 4);
 
     return rest.size > 0 ? slice_from(rest, strnlen(rest.data, rest.size) + 1) : rest;
 }
 
-status collated_output(UNUSED struct sql_context *c, UNUSED const struct type *t, datum v,
-                       struct buf *out)
+uint32_t collated_type_of(datum v)
 {
-    buf_append_slice(out, text_of(v));
+    return v.s.size >= 4 && get_u32le(v.s.data) / JSONB_MARK == 1 ? OID_JSONB : OID_TEXT;
+}
+
+status collated_output(struct sql_context *c, UNUSED const struct type *t, datum v, struct buf *out)
+{
+    if (collated_type_of(v) == OID_JSONB)
+        return jsonb_print(c, collated_text_of(v), false, out);
+    buf_append_slice(out, collated_text_of(v));
     return STATUS_OK;
 }
 
 int collated_compare(datum a, datum b)
 {
-    return text_compare(compared(a), compared(b));
+    int order = text_compare(compared(a), compared(b));
+
+    return (order > 0) - (order < 0); /* bttextcmp() shows it */
 }
 
 uint64_t collated_hash(datum v)
@@ -92,13 +106,13 @@ static status map_elements(struct fn_call *call, slice array, element_fn *change
 
 static status element_to_text(UNUSED struct fn_call *call, UNUSED const void *how, datum *element)
 {
-    element->s = text_of(*element);
+    element->s = collated_text_of(*element);
     return STATUS_OK;
 }
 
 FN(collated_text)
 {
-    out->s = text_of(args[0]);
+    out->s = collated_text_of(args[0]);
     return STATUS_OK;
 }
 
@@ -142,6 +156,14 @@ static status collator_open(const char *locale, int64_t flags, struct collator *
         return STATUS_OK;
     return status_new(ST_INVALID_PARAMETER_VALUE, "could not open collator for locale \"%s\": %s",
                       locale, u_errorName(error));
+}
+
+uint32_t icu_version(void)
+{
+    UVersionInfo version;
+
+    u_getVersion(version);
+    return get_u32le(version);
 }
 
 status collator_version(struct arena *a, const char *locale, const char **out)
@@ -276,8 +298,50 @@ static status with_key_of_lower(struct fn_call *call, const struct collator *c, 
     return STATUS_OK;
 }
 
+struct document_keys {
+    struct fn_call        *call;
+    const struct collator *collator;
+};
+
+static status key_of_string(void *document_keys, slice *string)
+{
+    const struct document_keys *k = document_keys;
+    datum                       keyed;
+
+    TRY_RETURN(with_key(k->call, k->collator, *string, &keyed));
+    *string = compared(keyed).s;
+    return STATUS_OK;
+}
+
+/* A zero byte ends the key, so the bytes 0 and 1 are escaped in a way that keeps their order. */
+static status with_key_of_jsonb(struct fn_call *call, const struct collator *c, slice document,
+                                datum *out)
+{
+    struct buf key SCOPED(buf), value SCOPED(buf);
+
+    buf_init_in(&key, call->arena);
+    buf_init_in(&value, call->arena);
+    TRY_RETURN(check_size(document));
+    TRY_RETURN(jsonb_order_key(document, key_of_string, &(struct document_keys){call, c}, &key));
+    buf_put_u32le(&value, 0);
+    for (size_t i = 0; i < key.size; i++) {
+        uint8_t byte = (uint8_t)key.data[i];
+
+        if (byte <= 1)
+            buf_put_u8(&value, 1);
+        buf_put_u8(&value, byte <= 1 ? byte + 1 : byte);
+    }
+    put_u32le(value.data, ((uint32_t)value.size - 4) | JSONB_MARK);
+    buf_put_u8(&value, 0);
+    buf_append_slice(&value, document);
+    TRY_RETURN(fn_return_text(call, buf_slice(&value), out));
+    return fn_work(call, key.size);
+}
+
 static status collate(struct fn_call *call, const struct collator *c, slice text, datum *out)
 {
+    if (c->flags & COLLATED_JSONB)
+        return with_key_of_jsonb(call, c, text, out);
     if (c->flags & COLLATED_PATTERN)
         return without_key(call, text, out);
     return (c->flags & COLLATED_FOLDED ? with_key_of_lower : with_key)(call, c, text, out);
@@ -321,6 +385,70 @@ FN(collated_array)
     return map_elements(call, args[0].s, collate_element, &c, OID_COLLATED, out);
 }
 
+/* ---- index keys ---- */
+
+/* No key is longer than INLINE_LENGTH_MAX, so a longer text needs no sort key. */
+static bool may_be_key(slice text)
+{
+    return text.size <= INLINE_LENGTH_MAX && !text_has_long_mark_run(text);
+}
+
+status collated_key_check(struct sql_context *c, bool is_padded, slice text)
+{
+    text = is_padded ? bpchar_trim(text) : text;
+    return text.size <= INLINE_LENGTH_MAX ? text_check_marks(&(struct fn_call){.context = c}, text)
+                                          : STATUS_OK;
+}
+
+/* Append the sort key and its zero byte. */
+static void put_sort_key(const char *locale, slice text, struct buf *out)
+{
+    UErrorCode        error = U_ZERO_ERROR;
+    struct collator c SCOPED(collator) = {.icu = ucol_open(locale, &error)};
+    struct buf wide   SCOPED(buf);
+    struct key_job    j = {.icu = c.icu, .size = 2 * (int32_t)text.size + 16};
+    UChar            *units;
+
+    buf_init_like(&wide, out);
+    j.text = units = buf_reserve(&wide, (text.size + 1) * sizeof *units);
+    u_strFromUTF8WithSub(units, (int32_t)text.size + 1, &j.length, text.data, (int32_t)text.size,
+                         0xfffd, NULL, &error);
+    ASSERT(U_SUCCESS(error)); /* the index's layout has opened this collator */
+    while (j.size > j.capacity) {
+        j.capacity = j.size;
+        j.key = buf_reserve(out, (size_t)j.capacity);
+        make_key(&j);
+    }
+    ASSERT(j.size > 0);
+    buf_advance(out, (size_t)j.size);
+}
+
+void collated_key_put(const char *locale, bool is_padded, slice text, struct buf *out)
+{
+    struct buf bytes SCOPED(buf);
+
+    buf_init_like(&bytes, out);
+    text = is_padded ? bpchar_trim(text) : text;
+    if (may_be_key(text))
+        put_sort_key(locale, text, &bytes);
+    else
+        buf_put_u8(&bytes, 0);
+    buf_append_slice(&bytes, text);
+    keyenc_put_bytes(out, buf_slice(&bytes), KEY_ASC);
+}
+
+status collated_key_take(struct arena *a, slice *key, datum *out)
+{
+    size_t size;
+
+    TRY_RETURN(text_key_decode(a, key, out));
+    size = out->s.size > 0 ? strnlen(out->s.data, out->s.size) : 0;
+    if (size == out->s.size)
+        return key_corrupt("collated text");
+    out->s = slice_from(out->s, size + 1);
+    return STATUS_OK;
+}
+
 /* ---- rows ---- */
 
 static status collate_row(struct fn_call *call, slice row, slice recipe, bool keeps_row,
@@ -340,7 +468,7 @@ static status collate_single(struct fn_call *call, const void *recipe_entry, dat
     if (e->how->oid == OID_RECORD)
         return collate_row(call, v->s, e->entry, false, v);
     TRY_RETURN(collator_open(arena_cstr(call->arena, slice_from(e->entry, 1)),
-                             *(const char *)e->entry.data - '0', &c));
+                             *(const uint8_t *)e->entry.data - '0', &c));
     return collate(call, &c, v->s, v);
 }
 
@@ -354,7 +482,10 @@ static status collate_field(struct fn_call *call, const struct type *how, slice 
     uint32_t                  single = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
     bool                      is_row = how->oid == OID_RECORD;
 
-    if (is_row ? !type_is_record(single) : type_by_oid(single)->category != 'S')
+    if (is_row ? !type_is_record(single)
+        : (*(const uint8_t *)entry.data - '0') & COLLATED_JSONB
+            ? single != OID_JSONB
+            : type_by_oid(single)->category != 'S')
         return STATUS_OK;
     *type = t->category == 'A' ? (is_row ? OID_RECORD_ARRAY : OID_COLLATED_ARRAY)
                                : (is_row ? OID_RECORD : OID_COLLATED);
@@ -413,7 +544,7 @@ static status kept_row_of(slice collated, datum *out)
     TRY_RETURN(record_open(collated, &fields));
     while (record_next(&fields, &type, out, &null))
         continue;
-    out->s = text_of(*out);
+    out->s = collated_text_of(*out);
     return STATUS_OK;
 }
 
@@ -477,6 +608,35 @@ static void change_case(void *arg)
     ucasemap_close(map);
 }
 
+bool locale_has_own_case(const char *locale)
+{
+    static const char languages[][4] = {"tr", "tur", "az", "aze", "lt", "lit"};
+    size_t            size = strcspn(locale, "-_.@");
+
+    for (size_t i = 0; i < ARRAY_LEN(languages); i++)
+        if (size == strlen(languages[i]) && strncasecmp(locale, languages[i], size) == 0)
+            return true;
+    return false;
+}
+
+/* Most texts are ASCII, and ICU is much slower. False: the job needs ICU. */
+static bool change_ascii_case(struct case_job *j)
+{
+    char first = j->flags & COLLATED_UPPER ? 'a' : 'A';
+
+    if (j->flags & COLLATED_TITLE || locale_has_own_case(j->locale))
+        return false;
+    for (size_t i = 0; i < j->text.size; i++) {
+        char c = j->text.data[i];
+
+        if ((uint8_t)c >= 0x80)
+            return false;
+        j->result[i] = c >= first && c < first + 26 ? (char)(c ^ 0x20) : c;
+    }
+    j->size = (int32_t)j->text.size;
+    return true;
+}
+
 FN(collated_case)
 {
     slice           text = args[0].s;
@@ -488,7 +648,7 @@ FN(collated_case)
     TRY_RETURN(text_alloc(call, (size_t)j.capacity, &j.result));
     if (text.size > INLINE_LENGTH_MAX && call->context->env != NULL)
         env_offload(call->context->env, ENV_POOL_CPU, change_case, &j);
-    else
+    else if (!change_ascii_case(&j))
         change_case(&j);
     if (U_FAILURE(j.error))
         return status_new(ST_INTERNAL, "case conversion failed: %s", u_errorName(j.error));

@@ -22,25 +22,52 @@ static status icu_failed(UErrorCode error)
 /* Real writing needs at most 30 marks (UAX #15), but people stack more for fun, and one such row
  * must not make sorting its table fail. A mark is any character whose decomposition begins with a
  * combining mark. */
-status text_check_marks(struct fn_call *call, slice s)
+enum { MARK_RUN_MAX = 250 };
+
+/* Consume up to `count` characters, and stop once the run of combining marks at *run is too long. */
+static void take_marks(slice *s, size_t count, size_t *run)
 {
-    enum { MARK_RUN_MAX = 250, FIRST_MARK = 0x300, YIELD_CHARACTERS = 4096 };
+    enum { FIRST_MARK = 0x300 };
     UErrorCode          error = U_ZERO_ERROR;
-    const UNormalizer2 *form;
+    const UNormalizer2 *form = unorm2_getNFKDInstance(&error);
     uint32_t            c;
 
-    if (s.size <= 2 * MARK_RUN_MAX) /* a mark takes two bytes at least */
+    for (; count > 0 && *run <= MARK_RUN_MAX && utf8_take(s, &c); count--) {
+        bool is_mark =
+            c >= FIRST_MARK && (form == NULL || !unorm2_hasBoundaryBefore(form, (UChar32)c));
+
+        *run = is_mark ? *run + 1 : 0;
+    }
+}
+
+/* A mark takes two bytes at least. */
+static bool is_short(slice s)
+{
+    return s.size <= 2 * MARK_RUN_MAX;
+}
+
+bool text_has_long_mark_run(slice s)
+{
+    size_t run = 0;
+
+    if (!is_short(s))
+        take_marks(&s, SIZE_MAX, &run);
+    return run > MARK_RUN_MAX;
+}
+
+status text_check_marks(struct fn_call *call, slice s)
+{
+    enum { YIELD_CHARACTERS = 4096 };
+
+    if (is_short(s))
         return STATUS_OK;
-    form = unorm2_getNFKDInstance(&error);
-    if (U_FAILURE(error))
-        return icu_failed(error);
-    for (size_t seen = 1, run = 0; utf8_take(&s, &c); seen++) {
-        run = c < FIRST_MARK || unorm2_hasBoundaryBefore(form, (UChar32)c) ? 0 : run + 1;
+    for (size_t run = 0, left = 0; s.size != left;) {
+        left = s.size;
+        take_marks(&s, YIELD_CHARACTERS, &run);
         if (run > MARK_RUN_MAX)
             return status_new(ST_LIMIT_EXCEEDED, "text has more than %d combining marks in a row",
                               MARK_RUN_MAX);
-        if (seen % YIELD_CHARACTERS == 0)
-            TRY_RETURN(fn_work(call, YIELD_CHARACTERS));
+        TRY_RETURN(fn_work(call, left - s.size));
     }
     return STATUS_OK;
 }

@@ -6,6 +6,7 @@
  * PostgreSQL's too: most common values are looked up, and the histogram covers the rest. Conditions
  * are assumed to be independent, except for the two ends of one range. */
 #include "base/search.h"
+#include "sql/func/text/collated.h"
 #include "sql/plan/cost/bulk.h"
 #include "sql/plan/cost/extended_stats.h"
 #include "sql/plan/index_match.h"
@@ -30,6 +31,8 @@ struct comparison {
     const datum                    *value; /* NULL: not known yet */
     datum                           computed;
     bool                            is_null;
+    const char                     *locale; /* of an ICU collation; NULL: the type's order */
+    int64_t                         flags;  /* func/text/collated.h */
 };
 
 /* ---- columns ---- */
@@ -105,9 +108,36 @@ static void note_comparison(struct level *lv, const struct rel *r, const struct 
                                                      .rows = comparison_fraction(c) * c->rows});
 }
 
+/* The text whose sort key `e` computes; `e` itself if it is something else. */
+static struct expr *without_sort_key(struct expr *e)
+{
+    e = expr_strip(e);
+    return e->kind == EXPR_CALL && e->call.fn->oid == FN_COLLATED &&
+                   (e->call.args[2]->constant.value.i & ~COLLATED_PADDED) == COLLATED_DETERMINISTIC
+               ? e->call.args[0]
+               : e;
+}
+
+/* `key` computes the sort key of the column. Whether the plan suits another value of a parameter
+ * is decided by bytes, which is cheaper. */
+static void take_collated_value(struct level *lv, const struct rel *rel, const struct expr *key,
+                                struct expr *value, struct comparison *out)
+{
+    bool varies;
+
+    if (known_value(lv, value, &out->computed, &out->is_null, &varies) && !out->is_null) {
+        out->computed.s = collated_text_of(out->computed);
+        out->value = &out->computed;
+    }
+    if (varies && value_matters(out) && without_sort_key(value) != value)
+        note_comparison(lv, rel, out, without_sort_key(value));
+    out->locale = arena_cstr(lv->p->a, key->call.args[1]->constant.value.s);
+    out->flags = key->call.args[2]->constant.value.i;
+}
+
 static bool as_comparison(struct level *lv, struct expr *e, struct comparison *out)
 {
-    struct expr       *value;
+    struct expr       *key, *value;
     const struct type *t;
     const struct rel  *rel;
     bool               varies;
@@ -116,10 +146,10 @@ static bool as_comparison(struct level *lv, struct expr *e, struct comparison *o
         e->call.arg_count != 2)
         return false;
     out->order = e->call.op->order;
-    out->column = expr_strip(e->call.args[0]);
+    out->column = without_sort_key(key = e->call.args[0]);
     value = e->call.args[1];
     if (rel_of_column(lv, out->column) == NULL || expr_rels(lv, value) != 0) {
-        out->column = expr_strip(value);
+        out->column = without_sort_key(key = value);
         value = e->call.args[0];
         out->order = order_mirrored(out->order);
     }
@@ -131,9 +161,14 @@ static bool as_comparison(struct level *lv, struct expr *e, struct comparison *o
     out->type = type_by_oid(out->column->type);
     out->value = NULL;
     out->is_null = false;
+    out->locale = NULL;
     if (out->stats == NULL)
         return false;
     value = expr_strip(value);
+    if (expr_strip(key) != out->column) {
+        take_collated_value(lv, rel, expr_strip(key), value, out);
+        return true;
+    }
     t = type_by_oid(value->type);
     if (t == NULL || out->type == NULL || t->compare == NULL || t->compare != out->type->compare)
         return true;
@@ -184,6 +219,26 @@ static double within_bucket(const struct type *t, datum low, datum high, datum v
     return h > l && x >= l && x <= h ? (x - l) / (h - l) : 0.5;
 }
 
+static int compare_with_value(const struct comparison *c, datum v)
+{
+    int order = 0;
+
+    if (c->locale == NULL)
+        return c->type->compare(v, *c->value);
+    st_clear(collator_compare(c->locale, c->flags, v.s, c->value->s, &order));
+    return order;
+}
+
+/* The bounds are in byte order. For another order, they serve as a sample of the rows. */
+static double sample_below(const struct comparison *c)
+{
+    size_t below = 0;
+
+    for (size_t i = 0; i < c->stats->bound_count; i++)
+        below += compare_with_value(c, c->stats->bounds[i]) < 0;
+    return (double)below / (double)c->stats->bound_count;
+}
+
 /* The fraction of the histogram's rows below the value. */
 static double histogram_below(const struct comparison *c)
 {
@@ -192,6 +247,8 @@ static double histogram_below(const struct comparison *c)
 
     if (s->bound_count < 2)
         return RANGE_DEFAULT;
+    if (c->locale != NULL)
+        return sample_below(c);
     LOWER_BOUND(at, s->bound_count, c->type->compare(s->bounds[at], *c->value) < 0);
     if (at == 0)
         return 0;
@@ -211,7 +268,7 @@ static double range_fraction(const struct comparison *c)
     if (c->value == NULL)
         return RANGE_DEFAULT * (1 - s->null_fraction);
     for (size_t i = 0; i < s->common_count; i++) {
-        int d = c->type->compare(s->common[i], *c->value);
+        int d = compare_with_value(c, s->common[i]);
 
         if ((below && d < 0) || (!below && d > 0) || (inclusive && d == 0))
             common += s->common_fractions[i];

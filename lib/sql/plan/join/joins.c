@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "sql/func/text/collated.h"
 #include "sql/plan/join/adaptive.h"
 #include "sql/plan/cost/bulk.h"
 #include "sql/plan/system_paths.h"
@@ -40,6 +41,13 @@ double cost_sort(double rows)
 
 /* ---- path sets ---- */
 
+/* Equal texts have equal sort keys. */
+static bool is_bound(const struct level *lv, const struct expr *e)
+{
+    return exprs_have(&lv->bound, e) || (e->kind == EXPR_CALL && e->call.fn->oid == FN_COLLATED &&
+                                         exprs_have(&lv->bound, e->call.args[0]));
+}
+
 size_t order_prefix(const struct level *lv, const struct path_keys *wanted,
                     const struct plan_node *n)
 {
@@ -48,9 +56,9 @@ size_t order_prefix(const struct level *lv, const struct path_keys *wanted,
     for (size_t i = 0; i < wanted->count; i++) {
         const struct path_key *w = &wanted->keys[i];
 
-        if (exprs_have(&lv->bound, w->expr))
+        if (is_bound(lv, w->expr))
             continue; /* the same in every row */
-        while (at < n->order_count && exprs_have(&lv->bound, n->order[at].expr))
+        while (at < n->order_count && is_bound(lv, n->order[at].expr))
             at++;
         if (at == n->order_count || !exprs_equal_in(lv, n->order[at].expr, w->expr) ||
             n->order[at].descending != w->descending || n->order[at].nulls_first != w->nulls_first)

@@ -1,6 +1,7 @@
 /* PREPARE, EXECUTE and DEALLOCATE. statements.c keeps the statements. */
 #include "base/assert.h"
 #include "sql/bind/bind.h"
+#include "sql/bind/expressions/collate.h"
 #include "sql/eval/eval.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/session/commands/utility.h"
@@ -60,6 +61,7 @@ static status eval_param(struct sql_session *s, const PgQuery__ExecuteStmt *stmt
 
     TRY_RETURN(bind_expression_node(&s->context, r->arena, stmt->params[i], text.data, NULL,
                                     r->statement->param_types[i], -1, "EXECUTE parameters", &e));
+    TRY_RETURN(collate_expression(&s->context, r->arena, e));
     return eval_constant(&s->context, r->arena, e, &r->params[i], &r->param_nulls[i]);
 }
 

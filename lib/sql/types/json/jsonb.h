@@ -190,4 +190,9 @@ int      jsonb_scalar_compare(slice a, slice b);
 /* Equal scalars have equal hashes. */
 uint64_t jsonb_scalar_hash(slice v);
 
+/* Append bytes whose order is that of the documents. `convert` may be NULL. Otherwise it replaces
+ * each key and string with the bytes that order it, and only it can fail. */
+typedef status jsonb_string_fn(void *ctx, slice *string);
+status jsonb_order_key(slice v, jsonb_string_fn *convert, void *ctx, struct buf *out) MUST_CHECK;
+
 #endif

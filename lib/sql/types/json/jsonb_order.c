@@ -91,36 +91,53 @@ uint64_t jsonb_hash_yielding(struct mem_account *account, datum v)
     return integer_hash((datum){.i = (int64_t)h});
 }
 
-static void encode_step(const struct jsonb_walk *w, struct buf *out)
+static status encode_string(slice string, jsonb_string_fn *convert, void *ctx, struct buf *out)
+{
+    if (convert != NULL)
+        TRY_RETURN(convert(ctx, &string));
+    keyenc_put_bytes(out, string, KEY_ASC);
+    return STATUS_OK;
+}
+
+static status encode_step(const struct jsonb_walk *w, jsonb_string_fn *convert, void *ctx,
+                          struct buf *out)
 {
     enum jsonb_kind kind = jsonb_kind(w->value);
     bool            exact;
 
     if (w->is_member)
-        keyenc_put_bytes(out, w->key, KEY_ASC);
+        TRY_RETURN(encode_string(w->key, convert, ctx, out));
     buf_put_u8(out, (uint8_t)(1 + kind));
     if (kind == JSONB_STRING)
-        keyenc_put_bytes(out, jsonb_string(w->value), KEY_ASC);
-    else if (kind == JSONB_NUMBER)
+        return encode_string(jsonb_string(w->value), convert, ctx, out);
+    if (kind == JSONB_NUMBER)
         numeric_key_encode((datum){.s = jsonb_number(w->value)}, out, &exact);
     else if (kind == JSONB_BOOL)
         keyenc_put_bool(out, jsonb_is_true(w->value), KEY_ASC);
     else if (kind != JSONB_NULL)
         keyenc_put_uint64(out, jsonb_open(w->value).count, KEY_ASC);
+    return STATUS_OK;
+}
+
+status jsonb_order_key(slice v, jsonb_string_fn *convert, void *ctx, struct buf *out)
+{
+    struct jsonb_walk w SCOPED(jsonb_walk);
+
+    jsonb_walk_init(&w, v);
+    while (!is_least(v) && jsonb_walk_next(&w)) {
+        if (!w.closes)
+            TRY_RETURN(encode_step(&w, convert, ctx, out));
+    }
+    return STATUS_OK;
 }
 
 /* All steps are wrapped in one string, so that keyenc_skip() skips the whole value. */
 void jsonb_key_encode(datum v, struct buf *out, bool *exact)
 {
-    struct jsonb_walk w SCOPED(jsonb_walk);
-    struct buf steps    SCOPED(buf);
+    struct buf steps SCOPED(buf);
 
     buf_init_like(&steps, out);
-    jsonb_walk_init(&w, v.s);
-    while (!is_least(v.s) && jsonb_walk_next(&w)) {
-        if (!w.closes)
-            encode_step(&w, &steps);
-    }
+    st_clear(jsonb_order_key(v.s, NULL, NULL, &steps));
     keyenc_put_bytes(out, buf_slice(&steps), KEY_ASC);
     *exact = false;
 }
