@@ -3,7 +3,7 @@ import itertools
 import re
 import subprocess
 
-from servers import PG_BIN
+from servers import PG_BIN, locale_clause
 
 
 def rows_of(client, sql):
@@ -14,11 +14,14 @@ def rows_of(client, sql):
 
 
 class Oracle:
-    def __init__(self, postgres):
+    def __init__(self, postgres, icu_locale):
         self.postgres, self.admin = postgres, postgres.connect()
         self.names = (f"db{n}" for n in itertools.count())
         self.log, self.replayed = [], {0: "template0"}           # position in the log -> database
-        self.database = self.copy_of("template0")
+        if icu_locale:
+            self.replayed[0] = next(self.names)
+            rows_of(self.admin, f"create database {self.replayed[0]}{locale_clause(icu_locale)}")
+        self.database = self.copy_of(self.replayed[0])
         self.client = postgres.connect(self.database)
 
     def close(self):
