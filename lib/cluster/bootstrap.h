@@ -14,7 +14,9 @@ enum bootstrap_state { BOOTSTRAP_WAITING, BOOTSTRAP_ORDERED, BOOTSTRAP_DONE, BOO
 /* Initialise with zeroes. */
 struct bootstrap {
     enum bootstrap_state state;
-    size_t               stores;       /* new stores seen in the last round, including this one */
+    /* New stores, including this one: those seen in the last round, and after the wait those that
+     * agreed to bootstrap the cluster. */
+    size_t               stores;
     bool                 force;        /* of the order */
     char                 refusal[400]; /* of the last order */
 };

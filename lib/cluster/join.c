@@ -12,6 +12,10 @@
  * have received its own view from the other. But a store keeps its view during a round, and is a
  * node after the round in which it bootstraps. None of this state needs to survive a restart.
  *
+ * A store may ask for a node id. One that asks for id 1 takes precedence over the lowest store id,
+ * and the view then also names the chosen store. Any other is admitted only after the node with the
+ * previous id, so the counter of ids reaches the wanted id.
+ *
  * An operator's order (bootstrap.h) takes one round. The store reports VIEW_ORDERED from before
  * that round on, and bootstraps if every other store reports the view 0. Of two stores that poll
  * each other, the later one sees the other's view, so they never both bootstrap. */
@@ -41,6 +45,7 @@ static status ask(struct cluster *c, const struct address *a, struct arena *aren
     ProtobufCMessage    *answer;
 
     request.store_id = id_data(c->store_id);
+    request.wanted_id = c->options.wanted_id;
     if (c->node_id != 0)
         request.known = gossip_copy(c, arena);
     TRY_RETURN(rpc_call_address(c->options.rpc, a->host, a->port, RPC_JOIN, &request.base,
@@ -76,17 +81,22 @@ void join_ask_again(struct cluster *c)
 struct round {
     size_t   count;
     uint8_t  ids[ADDRESSES_MAX + 1][CLUSTER_ID_SIZE];
-    uint64_t view;           /* the view that all of them report, */
-    bool     disagree;       /* unless they disagree */
+    bool     has_volunteer;              /* a store asks to become node 1 */
+    uint8_t  volunteer[CLUSTER_ID_SIZE]; /* the lowest id of those */
+    uint64_t view;                       /* the view that all of them report, */
+    bool     disagree;                   /* unless they disagree */
     status   error;          /* of the last address that failed; NULL if all responded */
     size_t   asked, refused; /* addresses; refused because of a bad or missing certificate */
     bool     has_competitor; /* another store may bootstrap, or an address returned an error */
 };
 
-static void newcomer_add(struct round *r, const uint8_t *id, uint64_t view)
+static void newcomer_add(struct round *r, const uint8_t *id, uint64_t view, bool is_volunteer)
 {
     size_t at = 0;
 
+    if (is_volunteer && (!r->has_volunteer || memcmp(id, r->volunteer, CLUSTER_ID_SIZE) < 0))
+        memcpy(r->volunteer, id, CLUSTER_ID_SIZE);
+    r->has_volunteer |= is_volunteer;
     r->disagree |= r->count > 0 && view != r->view;
     r->view = view;
     while (at < r->count && memcmp(r->ids[at], id, CLUSTER_ID_SIZE) < 0)
@@ -116,13 +126,15 @@ static void create_cluster(struct cluster *c)
 /* Called when no address belonged to an existing node. */
 static void bootstrap_if_agreed(struct cluster *c, const struct round *r)
 {
-    uint64_t view = hash_bytes(r->ids, r->count * CLUSTER_ID_SIZE, 0);
+    const uint8_t *chosen = r->has_volunteer ? r->volunteer : r->ids[0];
+    uint64_t       seed = r->has_volunteer ? hash_bytes(chosen, CLUSTER_ID_SIZE, 0) : 0;
+    uint64_t       view = hash_bytes(r->ids, r->count * CLUSTER_ID_SIZE, seed);
 
     if (c->options.expect == 0 || r->count < c->options.expect || !st_ok(r->error))
         c->view = 0;
     else if (r->disagree || r->view != view)
         c->view = view;
-    else if (memcmp(r->ids[0], c->store_id, CLUSTER_ID_SIZE) == 0)
+    else if (memcmp(chosen, c->store_id, CLUSTER_ID_SIZE) == 0)
         create_cluster(c);
 }
 
@@ -173,7 +185,7 @@ static void ask_one(struct cluster *c, const struct address *a, struct round *r)
     if (answer->cluster_id.len != CLUSTER_ID_SIZE || answer->node_id == 0) {
         r->has_competitor |=
             answer->view != 0 && memcmp(answer->store_id.data, c->store_id, CLUSTER_ID_SIZE) != 0;
-        newcomer_add(r, answer->store_id.data, answer->view);
+        newcomer_add(r, answer->store_id.data, answer->view, answer->wants_first_id);
         return;
     }
     become(c, answer->cluster_id.data, answer->node_id);
@@ -194,7 +206,7 @@ static status run_round(struct cluster *c, const struct addresses *all, struct r
 
     if (is_ordered)
         c->view = VIEW_ORDERED;
-    newcomer_add(r, c->store_id, c->view);
+    newcomer_add(r, c->store_id, c->view, c->options.wanted_id == 1);
     for (size_t i = 0; i < all->count && c->node_id == 0; i++) {
         const struct address *a = &all->list[(start + i) % all->count];
 
@@ -226,7 +238,7 @@ static status tell_waiting(struct cluster *c, const struct round *r)
 static status join_in_rounds(struct cluster *c, const struct addresses *all, struct round *r)
 {
     uint64_t pause_us = ROUND_FIRST_US;
-    size_t   seen = 0;
+    size_t   seen = 0, in_view = 0;
 
     for (;;) {
         status st;
@@ -236,8 +248,11 @@ static status join_in_rounds(struct cluster *c, const struct addresses *all, str
         if (st_ok(st) && c->node_id == 0)
             st = tell_waiting(c, r);
         st_clear(r->error);
+        if (c->node_id != 0 && c->options.bootstrap != NULL)
+            c->options.bootstrap->stores = in_view;
         if (!st_ok(st) || c->node_id != 0)
             return st;
+        in_view = c->view != 0 ? r->count : in_view;
         pause_us = r->count != seen || c->view != 0 ? ROUND_FIRST_US
                                                     : MIN(2 * pause_us, (uint64_t)ROUND_MAX_US);
         seen = r->count;
@@ -273,8 +288,13 @@ status join_or_bootstrap(struct cluster *c)
 
 /* ---- serving ---- */
 
-static status admit(struct cluster *c, Cluster__JoinAnswer *a)
+static status admit(struct cluster *c, uint64_t wanted_id, Cluster__JoinAnswer *a)
 {
+    struct cluster_node previous;
+
+    if (wanted_id > 2 && !cluster_next_node(c, wanted_id - 2, &previous))
+        return status_new(ST_CANNOT_CONNECT_NOW, "node %llu can join only after node %llu",
+                          (unsigned long long)wanted_id, (unsigned long long)wanted_id - 1);
     if (c->allocate == NULL)
         return status_new(ST_CANNOT_CONNECT_NOW, "node %llu is starting",
                           (unsigned long long)c->node_id);
@@ -293,10 +313,11 @@ status join_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage
     *answer = &a->base;
     if (!c->is_node) {
         a->view = c->view;
+        a->wants_first_id = c->options.wanted_id == 1;
         return STATUS_OK;
     }
     if (from->node_id == 0)
-        TRY_RETURN(admit(c, a));
+        TRY_RETURN(admit(c, request->wanted_id, a));
     else if (request->known != NULL)
         gossip_merge(c, request->known);
     a->cluster_id = id_data(c->cluster_id);

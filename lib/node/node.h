@@ -37,13 +37,15 @@ struct node_options {
     const char *user;     /* first superuser of a new store */
     const char *password; /* for that user if it has none; may be NULL. Used only by node_start() */
     bool        user_is_given; /* by the operator: warn if the first superuser has another name */
-    const char *temp_dir;      /* for temporary files of an in-memory store; NULL: "/tmp" */
+    const char *default_isolation; /* of a new cluster, such as "read committed"; may be NULL */
+    const char *temp_dir;          /* for temporary files of an in-memory store; NULL: "/tmp" */
     struct node_address sql, http; /* http.host NULL: no HTTP server */
     /* For a store on disk. An in-memory store is always a standalone database. */
     struct node_address rpc;          /* where other nodes reach this one; host NULL: 127.0.0.1 */
     bool                rpc_may_move; /* use a free port if its own is taken */
     const char         *join;      /* "host:port,...": nodes of the cluster to join; NULL: none */
     unsigned            expect;    /* new stores that bootstrap a cluster together; 0: disabled */
+    uint64_t            wanted_id; /* the node id that a new store asks for; 0: any */
     const char         *advertise; /* the name others reach this node by; NULL: rpc.host */
     const char         *locality;  /* "region=a,zone=b"; may be NULL */
     bool                insecure;  /* plaintext connections without passwords, from any address */

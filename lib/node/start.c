@@ -306,11 +306,16 @@ static status start_replication(struct node *n)
     if (n->former.node_id == 0) { /* a replacement store never bootstraps a cluster */
         c.bootstrap = &n->control.bootstrap;
         c.waiting = start_http;
+        c.wanted_id = o->wanted_id;
     }
     TRY_RETURN(cluster_open(n->env, &c, &n->cluster));
     cluster_on_change(n->cluster, node_on_cluster_change, n);
     n->peers_are_stale = true;
     s.node_id = cluster_self(n->cluster);
+    if (o->wanted_id != 0 && o->wanted_id != s.node_id)
+        log_warn(env_log(n->env),
+                 "--node-id is ignored: the cluster has given this store another id",
+                 kv_u64("wanted", o->wanted_id), kv_u64("node", s.node_id));
     TRY_RETURN(store_open(n->env, &s, s.node_id == 1, &n->store));
     store_register_metrics(n->store, n->metrics, NULL);
     return STATUS_OK;
@@ -514,7 +519,8 @@ status node_open_catalog(const struct node *n, struct env *env, struct txn_syste
     struct log_limit limit = {.interval_us = LOG_INTERVAL_US};
 
     for (;;) {
-        status st = env == n->env ? catalog_open(env, txns, n->options.user, out)
+        status st = env == n->env ? catalog_open_with_isolation(env, txns, n->options.user,
+                                                                n->options.default_isolation, out)
                                   : catalog_open_for_worker(env, txns, n->catalog, out);
 
         if (env == n->env ? !may_pass(n, st) : status_code(st) != ST_CONNECTION_FAILURE)
@@ -673,11 +679,12 @@ static void tell_addresses(struct node *n)
 static status await_copies(struct node *n)
 {
     struct log_limit limit = {.interval_us = LOG_INTERVAL_US};
+    size_t           nodes = MAX((size_t)n->options.expect, n->control.bootstrap.stores);
     status           st;
 
     if (is_in_memory(n) || n->options.expect == 0 || !engine_identity(n->engine)->is_new)
         return STATUS_OK;
-    while (!st_ok(st = ranges_check_copies(n->ranges, n->options.expect))) {
+    while (!st_ok(st = ranges_check_copies(n->ranges, nodes))) {
         log_warn_limited(env_log(n->env), &limit, "the data waits for its copies", kv_status(st));
         st_clear(st);
         TRY_RETURN(env_sleep_us(n->env, COPIES_LOOK_US));

@@ -1,14 +1,18 @@
 #include "arguments.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "client/store_key.h"
+#include "cluster/address.h"
 #include "config_file.h"
 #include "env/clock_ahead.h"
 #include "env/cpu.h"
 #include "env/worker.h"
 #include "knobs.h"
 #include "trace/exporter.h"
+
+#define ISOLATION_LEVELS "serializable|repeatable-read|read-committed"
 
 static const struct arguments defaults = {.store = STORE_DEFAULT,
                                           .key_timeout_us = STORE_KEY_TIMEOUT_US,
@@ -34,6 +38,9 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
          &a->http},
         {"user", 'U', CLI_TEXT, "NAME",
          "bootstrap superuser of a new store (default: your user name)", NULL, &a->user},
+        {"default-isolation", 0, CLI_TEXT, "LEVEL",
+         "default isolation level of a new cluster; default: serializable", ISOLATION_LEVELS,
+         &a->default_isolation},
         {"sql-memory", 0, CLI_SIZE, "SIZE",
          "memory for running statements (default: 1/4 of the machine's or container's memory)",
          NULL, &a->sql_memory},
@@ -78,6 +85,11 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
         {"expect", 0, CLI_NUMBER, "N",
          "with --join and new stores: bootstrap a cluster once N nodes see each other", NULL,
          &a->expect},
+        {"peers", 0, CLI_TEXT, "HOST:PORT,...",
+         "--rpc addresses of the nodes that form a cluster together; replaces --join and --expect",
+         NULL, &a->peers},
+        {"node-id", 0, CLI_NUMBER, "N",
+         "ID of a new node, counted from 1 (default: assigned by the cluster)", NULL, &a->node_id},
         {"advertise", 0, CLI_TEXT, "HOST",
          "host name at which other nodes and clients reach this node", NULL, &a->advertise},
         {"locality", 0, CLI_TEXT, "KEY=VALUE,...",
@@ -115,8 +127,49 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
     return memcpy(arena_alloc(arena, sizeof options), options, sizeof options);
 }
 
+/* Also accepts SQL's spellings, such as "READ COMMITTED". */
+static status take_isolation(struct arguments *a)
+{
+    static const char *const levels[] = {"serializable", "repeatable read", "read committed",
+                                         "read uncommitted"};
+    char                    *words = arena_strdup(a->arena, a->default_isolation);
+
+    for (char *at = words; (at = strpbrk(at, "-_")) != NULL;)
+        *at = ' ';
+    for (size_t i = 0; i < ARRAY_LEN(levels); i++) {
+        if (strcasecmp(words, levels[i]) == 0) {
+            a->isolation_level = levels[i];
+            return STATUS_OK;
+        }
+    }
+    return status_new(ST_CONFIG_ERROR,
+                      "--default-isolation must be one of " ISOLATION_LEVELS ", not \"%s\"",
+                      a->default_isolation);
+}
+
+/* The list may omit this node. A cluster is bootstrapped only when all listed addresses respond, so
+ * their number suffices for --expect in both cases. */
+static status take_peers(struct arguments *a)
+{
+    struct addresses *peers = ARENA_NEW(a->arena, struct addresses);
+
+    if (a->join != NULL || a->expect != 0)
+        return status_new(ST_CONFIG_ERROR, "--peers cannot be used with --join or --expect");
+    TRY_RETURN(status_wrap(parse_addresses(a->peers, peers), "--peers"));
+    if (a->node_id > peers->count + 1)
+        return status_new(ST_CONFIG_ERROR, "--node-id is %llu, but --peers lists only %zu nodes",
+                          (unsigned long long)a->node_id, peers->count);
+    a->join = a->peers;
+    a->expect = peers->count;
+    return STATUS_OK;
+}
+
 static status check(struct arguments *a)
 {
+    if (a->node_id > 1 && a->peers == NULL && a->join == NULL)
+        return status_new(ST_CONFIG_ERROR, "--node-id above 1 requires --peers or --join");
+    if (a->default_isolation != NULL)
+        TRY_RETURN(take_isolation(a));
     if (a->admin_only && a->insecure)
         return status_new(ST_CONFIG_ERROR, "--admin-only and --insecure cannot be used together");
     if (a->workers > WORKERS_MAX)
@@ -191,7 +244,7 @@ bool arguments_read(int argc, char **argv, struct arguments *a, int *exit)
     }
     env_set_clock_ahead(a->clock_ahead_us);
     if (!a->prints_config)
-        return true;
+        return a->peers == NULL || accept_or_refuse(take_peers(a), exit);
     config_file_print(options);
     *exit = cli_finish(PROGRAM, CLI_DONE);
     return false;

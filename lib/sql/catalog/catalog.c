@@ -127,22 +127,30 @@ static const struct acl_item template_items[] = {
     {OID_ROLE_BOOTSTRAP, OID_ROLE_BOOTSTRAP, ACL_CREATE | ACL_TEMPORARY | ACL_CONNECT}};
 static const struct acl template_acl = {ARRAY_LEN(template_items), template_items};
 
+/* What the operator chooses about the contents of a new store. */
+struct first_choices {
+    const char *superuser, *isolation;
+};
+
 /* The initial contents of a new store. They have PostgreSQL's OIDs where PostgreSQL defines one. */
-static status put_first_descriptors(struct catalog_view *v, const char *superuser)
+static status put_first_descriptors(struct catalog_view *v, const struct first_choices *first)
 {
-    const struct database_desc databases[] = {
-        {.oid = 5,
-         .name = "postgres",
-         .owner_oid = OID_ROLE_BOOTSTRAP,
-         .comment = "default administrative connection database"},
-        {.oid = 6, .name = "defaultdb", .owner_oid = OID_ROLE_BOOTSTRAP},
-        {.oid = OID_DATABASE_TEMPLATE1,
-         .name = "template1",
-         .owner_oid = OID_ROLE_BOOTSTRAP,
-         .comment = "default template for new databases",
-         .acl = &template_acl,
-         .is_template = true},
-        {.oid = OID_DATABASE_BOOTSTRAP, .name = superuser, .owner_oid = OID_ROLE_BOOTSTRAP},
+    const char                 *superuser = first->superuser;
+    const struct stored_setting isolation = {STORED_FOR_EVERYBODY, "default_transaction_isolation",
+                                             first->isolation};
+    const struct database_desc  databases[] = {
+         {.oid = 5,
+          .name = "postgres",
+          .owner_oid = OID_ROLE_BOOTSTRAP,
+          .comment = "default administrative connection database"},
+         {.oid = 6, .name = "defaultdb", .owner_oid = OID_ROLE_BOOTSTRAP},
+         {.oid = OID_DATABASE_TEMPLATE1,
+          .name = "template1",
+          .owner_oid = OID_ROLE_BOOTSTRAP,
+          .comment = "default template for new databases",
+          .acl = &template_acl,
+          .is_template = true},
+         {.oid = OID_DATABASE_BOOTSTRAP, .name = superuser, .owner_oid = OID_ROLE_BOOTSTRAP},
     };
     struct role_desc role = {.oid = OID_ROLE_BOOTSTRAP,
                              .name = superuser,
@@ -155,7 +163,10 @@ static status put_first_descriptors(struct catalog_view *v, const char *superuse
                              .bypass_rls = true,
                              .connection_limit = -1};
 
+    if (first->isolation != NULL)
+        role.settings = (struct stored_settings){.count = 1, .items = &isolation};
     TRY_RETURN(catalog_put_role(v, &role));
+    role.settings = (struct stored_settings){0};
     role.oid = OID_ROLE_POSTGRES; /* dumps and scripts assume this role exists */
     role.name = "postgres";
     if (strcmp(superuser, role.name) != 0)
@@ -180,7 +191,7 @@ static bool is_new_store(const struct catalog *c)
     return c->head_version == 0 && c->version == 1; /* no descriptor has been installed */
 }
 
-static status open_contents(struct catalog *c, const char *superuser)
+static status open_contents(struct catalog *c, const struct first_choices *first)
 {
     struct txn          *t = NULL;
     struct catalog_view *v = NULL;
@@ -197,7 +208,7 @@ static status open_contents(struct catalog *c, const char *superuser)
     if (is_new_store(c)) {
         TRY(st, catalog_view_open(c, t, 0, &v), done);
         v->is_first = true;
-        TRY(st, put_first_descriptors(v, superuser), done);
+        TRY(st, put_first_descriptors(v, first), done);
     }
     st = txn_commit(t);
 done:
@@ -207,8 +218,9 @@ done:
     return st;
 }
 
-static status open_cache(struct env *env, struct txn_system *txns, const char *superuser,
-                         struct catalog *node_catalog, struct catalog **out)
+static status open_cache(struct env *env, struct txn_system *txns,
+                         const struct first_choices *first, struct catalog *node_catalog,
+                         struct catalog **out)
 {
     struct catalog *c = heap_zalloc(env_heap(env), sizeof *c);
     status          st;
@@ -234,7 +246,7 @@ static status open_cache(struct env *env, struct txn_system *txns, const char *s
     list_init(&c->snapshots);
     virtual_install(c);
     catalog_churn_start(c);
-    while (status_code(st = open_contents(c, superuser)) == ST_SERIALIZATION)
+    while (status_code(st = open_contents(c, first)) == ST_SERIALIZATION)
         st_clear(st);
     if (!st_ok(st))
         goto fail;
@@ -249,7 +261,13 @@ fail:
 status catalog_open(struct env *env, struct txn_system *txns, const char *superuser,
                     struct catalog **out)
 {
-    return open_cache(env, txns, superuser, NULL, out);
+    return catalog_open_with_isolation(env, txns, superuser, NULL, out);
+}
+
+status catalog_open_with_isolation(struct env *env, struct txn_system *txns, const char *superuser,
+                                   const char *isolation, struct catalog **out)
+{
+    return open_cache(env, txns, &(struct first_choices){superuser, isolation}, NULL, out);
 }
 
 status catalog_open_for_worker(struct env *env, struct txn_system *txns,

@@ -30,6 +30,10 @@ struct catalog_view;
  * and the databases "defaultdb", "postgres" and "template1". MAY_YIELD. */
 status catalog_open(struct env *env, struct txn_system *txns, const char *superuser,
                     struct catalog **out) MUST_CHECK;
+/* The same, but a new store also gets this default_transaction_isolation for all roles, in the
+ * transaction that creates its catalog. `isolation` is a valid value of that setting, or NULL. */
+status catalog_open_with_isolation(struct env *env, struct txn_system *txns, const char *superuser,
+                                   const char *isolation, struct catalog **out) MUST_CHECK;
 void   catalog_close(struct catalog *c);
 
 /* Declare that other nodes change descriptors too. From now on, each statement validates the cache
