@@ -12,17 +12,20 @@ static struct buf *current_text(struct shell *s)
     return shell_pending(s) ? &s->buffer : &s->previous;
 }
 
-static bool run_editor(struct shell *s, const char *path)
+static bool run_editor(struct shell *s, const char *path, int line)
 {
     const char *names[] = {"LINERA_EDITOR", "PSQL_EDITOR", "EDITOR", "VISUAL"};
-    const char *editor = NULL;
+    const char *editor = NULL, *line_option = getenv("PSQL_EDITOR_LINENUMBER_ARG");
     struct buf  command;
     int         code;
 
     for (size_t i = 0; i < ARRAY_LEN(names) && editor == NULL; i++)
         editor = getenv(names[i]);
     buf_init(&command, NULL);
-    buf_printf(&command, "exec %s '%s'", editor != NULL ? editor : "vi", path);
+    buf_printf(&command, "exec %s", editor != NULL ? editor : "vi");
+    if (line > 0)
+        buf_printf(&command, " %s%d", line_option != NULL ? line_option : "+", line);
+    buf_printf(&command, " '%s'", path);
     fflush(s->out);
     code = system(buf_cstr(&command));
     buf_deinit(&command);
@@ -67,34 +70,67 @@ static bool read_back(struct shell *s, const char *path)
     return keep_going;
 }
 
+static bool file_has_text(const char *path, const struct buf *text)
+{
+    FILE  *f = fopen(path, "r");
+    size_t at = 0;
+    bool   is_same;
+
+    if (f == NULL)
+        return false;
+    while (at < text->size && getc(f) == (unsigned char)text->data[at])
+        at++;
+    is_same = at == text->size && getc(f) == EOF;
+    fclose(f);
+    return is_same;
+}
+
+bool edit_text(struct shell *s, const struct buf *text, int line, bool needs_change)
+{
+    SCOPED(buf) struct buf path = {0};
+    const char            *directory = getenv("TMPDIR");
+    bool                   keep_going = true;
+    int                    fd;
+
+    buf_printf(&path, "%s/linera-sql.XXXXXX.sql", directory != NULL ? directory : "/tmp");
+    buf_cstr(&path); /* mkstemps() needs a writable, terminated string */
+    fd = mkstemps(path.data, strlen(".sql"));
+    if (fd < 0 || close(fd) != 0 || !write_text(path.data, text)) {
+        keep_going = shell_failed(s, "\\e: could not write \"%s\": %s", path.data, strerror(errno));
+    } else if (run_editor(s, path.data, line)) {
+        if (needs_change && file_has_text(path.data, text))
+            fputs("No changes\n", s->out);
+        else
+            keep_going = read_back(s, path.data);
+    }
+    if (fd >= 0)
+        unlink(path.data);
+    return keep_going;
+}
+
+/* 0 if `word` is NULL or not a line number. */
+static int line_number(const char *word)
+{
+    if (word == NULL || word[strspn(word, "0123456789")] != '\0')
+        return 0;
+    return (int)MIN(strtol(word, NULL, 10), (long)LINE_NUMBER_MAX);
+}
+
+/* \e [FILE] [LINE] */
 bool do_edit(struct shell *s, const char *name, const char **args)
 {
-    char       *own = word_next(s, args);
-    const char *directory = getenv("TMPDIR");
-    struct buf  path;
-    bool        keep_going = true;
-    int         fd = -1;
+    char *first = word_next(s, args), *second = word_next(s, args);
+    bool  keep_going = true;
 
     (void)name;
-    buf_init(&path, NULL);
-    if (own != NULL) {
-        buf_append_cstr(&path, own);
-    } else {
-        buf_printf(&path, "%s/linera-sql.XXXXXX", directory != NULL ? directory : "/tmp");
-        buf_cstr(&path); /* mkstemp() needs a writable, terminated string */
-        fd = mkstemp(path.data);
-        if (fd >= 0)
-            close(fd);
-    }
-    if (own == NULL && (fd < 0 || !write_text(buf_cstr(&path), current_text(s))))
-        keep_going =
-            shell_failed(s, "\\e: could not write \"%s\": %s", buf_cstr(&path), strerror(errno));
-    else if (run_editor(s, buf_cstr(&path)))
-        keep_going = read_back(s, buf_cstr(&path));
-    if (own == NULL)
-        unlink(buf_cstr(&path));
-    buf_deinit(&path);
-    free(own);
+    if (second != NULL && line_number(second) == 0)
+        keep_going = shell_failed(s, "invalid line number: %s", second);
+    else if (first == NULL || (second == NULL && line_number(first) > 0))
+        keep_going = edit_text(s, current_text(s), line_number(first), false);
+    else if (run_editor(s, first, line_number(second)))
+        keep_going = read_back(s, first);
+    free(first);
+    free(second);
     return keep_going;
 }
 

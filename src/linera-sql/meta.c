@@ -309,8 +309,10 @@ static const struct meta {
     {"bind", do_bind, "[VALUE]...", "set the parameters $1 ... for the next query", false},
     {"explain", do_explain, "", "execute the query with EXPLAIN ANALYZE", false},
     {"watch", do_watch, "[SECONDS] [c=RUNS]", "execute the query repeatedly", false},
-    {"e", do_edit, "[FILE]", "edit the query buffer or a file with EDITOR", false},
+    {"e", do_edit, "[FILE] [LINE]", "edit the query buffer or a file with EDITOR", false},
     {"edit", do_edit, "", NULL, false},
+    {"ef", do_edit_definition, "[FUNCTION [LINE]]", "edit the definition of a function with EDITOR", true},
+    {"ev", do_edit_definition, "[VIEW [LINE]]", "edit the definition of a view with EDITOR", true},
     {"p", do_print_buffer, "", "show the query buffer", false},
     {"print", do_print_buffer, "", NULL, false},
     {"r", do_reset, "", "reset (clear) the query buffer", false},
@@ -332,26 +334,59 @@ static const struct meta {
     {"else", do_condition, "", NULL, false},
     {"endif", do_condition, "", NULL, false},
 
-    {"d", do_describe, "[NAME]", "describe a table, view, index or sequence, or list them", false},
+    {"d", do_list, "[NAME]", "describe a relation, or list them; in all lists, S adds system objects and + adds details", false},
+    {"da", do_list, "[PATTERN]", "list aggregates", false},
+    {"dA", do_list, "[PATTERN]", "list access methods", false},
+    {"dAc", do_list, "[METHOD [TYPE]]", "list operator classes", false},
+    {"dAf", do_list, "[METHOD [TYPE]]", "list operator families", false},
+    {"dAo", do_list, "[METHOD [FAMILY]]", "list the operators of operator families", false},
+    {"dAp", do_list, "[METHOD [FAMILY]]", "list the support functions of operator families", false},
+    {"db", do_list, "[PATTERN]", "list tablespaces", false},
+    {"dc", do_list, "[PATTERN]", "list conversions", false},
+    {"dconfig", do_list, "[PATTERN]", "list configuration parameters", false},
+    {"dC", do_list, "[PATTERN]", "list casts", false},
+    {"dd", do_list, "[PATTERN]", "list the comments on constraints, rules, triggers and operator classes", false},
     {"ddp", do_list, "[PATTERN]", "list default privileges", false},
     {"dD", do_list, "[PATTERN]", "list domains", false},
-    {"df", do_list, "[PATTERN]", "list functions; S includes system functions", false},
+    {"dE", do_list, "[PATTERN]", "list foreign tables", false},
+    {"des", do_list, "[PATTERN]", "list foreign servers", false},
+    {"det", do_list, "[PATTERN]", "list foreign tables with their servers", false},
+    {"deu", do_list, "[PATTERN]", "list user mappings", false},
+    {"dew", do_list, "[PATTERN]", "list foreign-data wrappers", false},
+    {"df", do_list, "[PATTERN [TYPE]...]", "list functions; \\dfa, \\dfn, \\dfp, \\dft, \\dfw: only aggregate, normal, procedure, trigger, window", false},
     {"dF", do_list, "[PATTERN]", "list text search configurations", false},
-    {"dg", do_list, "", NULL, false},
+    {"dFd", do_list, "[PATTERN]", "list text search dictionaries", false},
+    {"dFp", do_list, "[PATTERN]", "list text search parsers", false},
+    {"dFt", do_list, "[PATTERN]", "list text search templates", false},
     {"di", do_list, "[PATTERN]", "list indexes", false},
+    {"dl", do_list, "", "list large objects", false},
+    {"lo_list", do_list, "", NULL, false},
+    {"dL", do_list, "[PATTERN]", "list procedural languages", false},
+    {"dm", do_list, "[PATTERN]", "list materialized views", false},
     {"dn", do_list, "[PATTERN]", "list schemas", false},
-    {"dO", do_list, "[PATTERN]", "list collations; S includes system collations", false},
+    {"do", do_list, "[PATTERN [TYPE [TYPE]]]", "list operators", false},
+    {"dO", do_list, "[PATTERN]", "list collations", false},
     {"dp", do_list, "[PATTERN]", "list privileges and policies of tables, views and sequences; also \\z", false},
     {"z", do_list, "", NULL, false},
-    {"drds", do_role_settings, "[ROLE [DATABASE]]", "list per-role and per-database settings", false},
+    {"dP", do_list, "[PATTERN]", "list partitioned relations; \\dPt: tables, \\dPi: indexes, \\dPn: also nested ones", false},
+    {"drds", do_list, "[ROLE [DATABASE]]", "list per-role and per-database settings", false},
+    {"dRp", do_list, "[PATTERN]", "list publications", false},
+    {"dRs", do_list, "[PATTERN]", "list subscriptions", false},
     {"ds", do_list, "[PATTERN]", "list sequences", false},
     {"dt", do_list, "[PATTERN]", "list tables", false},
     {"dT", do_list, "[PATTERN]", "list data types", false},
     {"du", do_list, "[PATTERN]", "list roles", false},
+    {"dg", do_list, "", NULL, false},
     {"dv", do_list, "[PATTERN]", "list views", false},
     {"dx", do_list, "[PATTERN]", "list installed extensions", false},
     {"dX", do_list, "[PATTERN]", "list extended statistics", false},
+    {"dy", do_list, "[PATTERN]", "list event triggers", false},
     {"l", do_list, "[PATTERN]", "list databases", false},
+    {"list", do_list, "", NULL, false},
+    {"sf", do_show_definition, "FUNCTION", "show the definition of a function; \\sf+ numbers the lines", true},
+    {"sf+", do_show_definition, "", NULL, true},
+    {"sv", do_show_definition, "VIEW", "show the definition of a view; \\sv+ numbers the lines", true},
+    {"sv+", do_show_definition, "", NULL, true},
     {"nodes", do_nodes, "", "list nodes, from the control plane at LINERA_HTTP", false},
     {"ranges", do_ranges, "[TABLE]", "list all ranges, or those of a table", false},
 
@@ -409,26 +444,25 @@ static bool do_help(struct shell *s, const char *name, const char **args)
     return true;
 }
 
-/* \d with any letters, S and +, and \l+. The table does not list every combination. */
+/* A list command with further letters, S and +. The table does not have every combination. */
 static bool is_list(const char *name)
 {
-    return name[0] == 'd' || (name[0] == 'l' && name[strspn(name, "lS+")] == '\0');
-}
+    char stem[32];
 
-static bool is_describe(const char *name)
-{
-    return name[0] == 'd' && name[1 + strspn(name + 1, "S+")] == '\0';
+    snprintf(stem, sizeof stem, "%.*s", (int)strcspn(name, "S+"), name);
+    return name[0] == 'd' || strcmp(stem, "l") == 0 || strcmp(stem, "list") == 0 ||
+           strcmp(stem, "lo_list") == 0 || strcmp(stem, "z") == 0;
 }
 
 static const struct meta *find(const char *name)
 {
-    static const struct meta list = {.run = do_list}, describe = {.run = do_describe};
+    static const struct meta list = {.run = do_list};
 
     for (size_t i = 0; i < ARRAY_LEN(metas); i++) {
         if (strcmp(metas[i].name, name) == 0)
             return &metas[i];
     }
-    return is_describe(name) ? &describe : is_list(name) ? &list : NULL;
+    return is_list(name) ? &list : NULL;
 }
 
 /* After the arguments, "\\" returns to SQL, and a single backslash begins another command. */

@@ -47,6 +47,11 @@ bool shell_failed(struct shell *s, const char *fmt, ...)
     va_start(args, fmt);
     say(s, fmt, args);
     va_end(args);
+    return shell_note_failure(s);
+}
+
+bool shell_note_failure(struct shell *s)
+{
     s->failed = true;
     if (s->stop_on_error)
         s->exit = CLI_FAILED;

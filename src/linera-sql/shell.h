@@ -101,6 +101,8 @@ void shell_error(struct shell *s, const char *fmt, ...) PRINTF(2, 3);
 void message_put(const char *text);
 /* Like shell_error(); returns whether to continue. */
 bool shell_failed(struct shell *s, const char *fmt, ...) PRINTF(2, 3);
+/* The same for an error that has already been printed. */
+bool shell_note_failure(struct shell *s);
 
 const char *variable_get(const struct shell *s, const char *name);
 void        variable_set(struct shell *s, const char *name, const char *value); /* NULL: unset */
@@ -258,18 +260,26 @@ const char *meta_name(size_t position);
 
 typedef bool meta_fn(struct shell *s, const char *name, const char **args);
 
-meta_fn do_connect, do_conninfo;                                     /* connection.c */
-meta_fn do_password;                                                 /* password.c */
-meta_fn do_status;                                                   /* status.c */
-meta_fn do_describe, do_list, do_role_settings, do_nodes, do_ranges; /* describe.c */
-meta_fn do_go, do_explain, do_watch, do_bind;                        /* go.c */
-meta_fn do_copy;                                                     /* copy.c */
-meta_fn do_edit, do_print_buffer, do_write_buffer, do_reset;         /* edit.c */
+meta_fn do_connect, do_conninfo;                             /* connection.c */
+meta_fn do_password;                                         /* password.c */
+meta_fn do_status;                                           /* status.c */
+meta_fn do_list, do_nodes, do_ranges;                        /* describe.c */
+meta_fn do_show_definition, do_edit_definition;              /* definition.c */
+meta_fn do_go, do_explain, do_watch, do_bind;                /* go.c */
+meta_fn do_copy;                                             /* copy.c */
+meta_fn do_edit, do_print_buffer, do_write_buffer, do_reset; /* edit.c */
 meta_fn do_pset, do_aligned, do_tuples_only, do_separator, do_html, do_expanded, do_format,
     do_title; /* pset.c */
 /* Free the strings that the settings own. */
 void    printing_free(struct printing *p);
 meta_fn do_sql_help; /* help.c */
+
+enum { LINE_NUMBER_MAX = 1000 * 1000 * 1000 };
+
+/* edit.c: edit `text`, starting at `line` unless that is 0. The result replaces the query buffer,
+ * and its complete statements run. With `needs_change`, an unchanged text is discarded. Returns
+ * false to stop. */
+bool edit_text(struct shell *s, const struct buf *text, int line, bool needs_change);
 
 /* ---- interactive.c, history.c, complete.c: the terminal ---- */
 

@@ -63,6 +63,7 @@ static PGresult *check_query(const char *sql)
 
 #include "src/linera-sql/complete.c"
 #include "src/linera-sql/copy.c"
+#include "src/linera-sql/definition.c"
 #include "src/linera-sql/describe.c"
 #include "src/linera-sql/go.c"
 #include "src/linera-sql/help.c"
@@ -73,6 +74,7 @@ static PGresult *check_query(const char *sql)
 #include "src/linera-sql/pset.c"
 #include "src/linera-sql/substitute.c"
 #include "src/linera-sql/shell.c"
+#include "src/linera-sql/template.c"
 #include "src/linera-sql/transaction.c"
 #include "src/linera-sql/words.c"
 
@@ -119,6 +121,7 @@ void go_reset(struct shell *s)
 
 /* clang-format off */
 bool shell_reconnect(UNUSED struct shell *s, UNUSED bool sent) { return true; }
+bool edit_text(UNUSED struct shell *s, UNUSED const struct buf *text, UNUSED int line, UNUSED bool needs_change) { return true; }
 FILE *target_open(UNUSED struct shell *s, UNUSED const char *target, UNUSED bool *pipe) { return NULL; }
 void target_close(UNUSED struct shell *s, UNUSED FILE *f, UNUSED bool pipe) {}
 double now_ms(void) { return 0; }

@@ -96,8 +96,7 @@ END
     psql -X -q -v ON_ERROR_STOP=1 -f "$BATS_TEST_DIRNAME/scripts/privileges.sql"
     local command
     for command in '\dp' '\z notes' '\ddp' '\ddp ann' '\drds' '\drds ann postgres' '\d notes' '\d locked' '\d unused' '\du'; do
-        # psql does not count roles.
-        diff <(psql -X -c "$command") <(linera-sql -F table -c "$command" | if [ "$command" = '\du' ]; then grep -v ' rows)$'; else cat; fi)
+        diff <(psql -X -c "$command") <(linera-sql -F table -c "$command")
     done
 }
 
@@ -202,6 +201,8 @@ offered() {
     q 'create role ann; create schema shop; create table shop.orders (total int)'
     local case commands='' cases=(
         'update people set |id name'
+        'undrop t|table'
+        'select * from people as of s|system time'
         'insert into people (id, |id name'
         'select * from pe|people persons pets'
         'select * from shop.|shop.orders'
