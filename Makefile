@@ -340,10 +340,13 @@ DOCDIR  ?= $(PREFIX)/share/doc/linera
 UNITDIR ?= $(PREFIX)/lib/systemd/system
 ZSHDIR  ?= $(PREFIX)/share/zsh/site-functions
 INSTALL_ENV = $(foreach v,DESTDIR PREFIX BINDIR DOCDIR UNITDIR ZSHDIR VERSION OUT PROGRAMS,$(v)='$(subst ','\'',$($(v)))')
-.PHONY: install uninstall dist deb release
+.PHONY: install install-strip uninstall dist deb release
 
 install: $(PROG_BIN) ## install programs, man pages, completions, documents, examples and the systemd unit under PREFIX (/usr/local)
 	@$(INSTALL_ENV) scripts/install-files
+
+install-strip: $(PROG_BIN) ## like install, but without debug information
+	@$(INSTALL_ENV) scripts/install-files --strip
 
 uninstall:      ## remove what install has installed; stores and the user linera stay
 	@$(INSTALL_ENV) scripts/install-files --remove

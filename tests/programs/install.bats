@@ -19,6 +19,7 @@ version() { linera-node --version | cut -d' ' -f2; }
         [ -x "$prefix/bin/${program##*/}" ]
         head -1 "$prefix/share/man/man1/${program##*/}.1" | grep -qF "\"LineraDB $(version)\""
     done
+    [ -s "$prefix/share/man/man1/linera.1" ]
     [[ -s $prefix/share/man/man7/linera-runbook.7 && -s $prefix/share/man/man5/linera.conf.5 ]]
     grep -q '^ExecStart="/opt/my linera/bin/linera-node" ' "$prefix/lib/systemd/system/linera-node.service"
     grep -q '^u linera ' "$prefix/lib/sysusers.d/linera.conf"
@@ -35,6 +36,13 @@ version() { linera-node --version | cut -d' ' -f2; }
     touch "$prefix/bin/other"
     in_tree "$ROOT" uninstall DESTDIR="$stage" PREFIX='/opt/my linera'
     [ "$(find "$stage" -type f -o -name '*linera*' -not -name 'my linera')" = "$prefix/bin/other" ]
+}
+
+@test "make install-strip drops debug information, and keeps the symbols that crash reports need" {
+    local bin=$BATS_TEST_TMPDIR/usr/bin
+    in_tree "$ROOT" install-strip DESTDIR="$BATS_TEST_TMPDIR" PREFIX=/usr PROGRAMS='linera-node linera-sql'
+    [[ $(readelf -S "$bin/linera-node") == *.symtab* && $(readelf -S "$bin"/linera-{node,sql}) != *.debug_info* ]]
+    "$bin/linera-sql" --version
 }
 
 @test "make dist packs the sources under the programs' version, and the tarball packs itself to the same bytes" {
