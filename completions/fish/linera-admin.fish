@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --every --format --from --full-every --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --of --out --outcome --password-file --public-key --schema --slower-than --sort --state --table --timeout --to --user --uses --valid --valid-until -F -U -n -t
+        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --of --out --outcome --password-file --port --public-key --schema --slower-than --sort --state --table --timeout --to --url --user --uses --valid --valid-until -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -43,13 +43,16 @@ function __linera_admin_words
         case 'settings/set/'; set found ':settings'
         case 'settings/reset/*-'; set found '--force'
         case 'settings/reset/'; set found ':settings'
+        case 'node/list/*-'; set found '--watch --interval'
         case 'node/show/'; set found ':node list'
+        case 'node/latency/*-'; set found '--watch --interval'
         case 'node/drain/*-'; set found '--allow-underreplicated'
         case 'node/drain/'; set found ':node list'
         case 'node/undrain/'; set found ':node list'
         case 'node/decommission/*-'; set found '--allow-underreplicated --yes'
         case 'node/decommission/'; set found ':node list'
         case 'node/recommission/'; set found ':node list'
+        case 'statement/list/*-'; set found '--watch --interval'
         case 'statement/allow/'; set found ':statement list'
         case 'range/list/*-'; set found '--table --hot --values --watch --interval'
         case 'range/show/'; set found ':range list'
@@ -63,9 +66,11 @@ function __linera_admin_words
         case 'range/lease/*-'; set found '--to'
         case 'range/lease/'; set found ':range list'
         case 'range/check/*-'; set found '--table'
+        case 'zone/list/*-'; set found '--watch --interval'
         case 'zone/set/*-'; set found '--database --table'
         case 'zone/reset/*-'; set found '--database --table'
-        case 'zone/check/*-'; set found '--table --musts'
+        case 'zone/check/*-'; set found '--table --musts --watch --interval'
+        case 'job/list/*-'; set found '--watch --interval'
         case 'job/show/'; set found ':job list'
         case 'job/pause/'; set found ':job list'
         case 'job/resume/'; set found ':job list'
@@ -74,6 +79,8 @@ function __linera_admin_words
         case 'backup/create/*-'; set found '--database --table --incremental --key --public-key --with-restricted --detach'
         case 'backup/archive/*--key'; set found ':files'
         case 'backup/archive/*-'; set found '--key --public-key --with-restricted --interval'
+        case 'backup/status/*-'; set found '--watch --interval'
+        case 'backup/list/*-'; set found '--watch --interval'
         case 'backup/verify/*--key'; set found ':files'
         case 'backup/verify/*--backup-credentials'; set found ':files'
         case 'backup/verify/*-'; set found '--key --restore --as-of --backup-credentials'
@@ -83,9 +90,11 @@ function __linera_admin_words
         case 'backup/public-key/*-'; set found '--key'
         case 'backup/schedule/create/*--key'; set found ':files'
         case 'backup/schedule/create/*-'; set found '--every --full-every --at --database --table --keep-last --keep-hourly --keep-daily --keep-weekly --keep-monthly --keep-yearly --keep-within --key --public-key --with-restricted'
+        case 'backup/schedule/list/*-'; set found '--watch --interval'
         case 'backup/schedule/pause/'; set found ':backup schedule list'
         case 'backup/schedule/resume/'; set found ':backup schedule list'
         case 'backup/schedule/remove/'; set found ':backup schedule list'
+        case 'user/list/*-'; set found '--watch --interval'
         case 'user/create/*--password-file'; set found ':files'
         case 'user/create/*-'; set found '--password --password-file --no-password --valid-until --connection-limit'
         case 'user/create/*/'; set found 'login nologin superuser nosuperuser createdb nocreatedb createrole nocreaterole inherit noinherit replication noreplication bypassrls nobypassrls'
@@ -101,6 +110,7 @@ function __linera_admin_words
         case 'user/revoke/*-'; set found '--table --all-tables --schema --database --grant-option'
         case 'user/revoke/*/'; set found ''
         case 'user/revoke/'; set found ':user list'
+        case 'role/list/*-'; set found '--watch --interval'
         case 'role/create/*--password-file'; set found ':files'
         case 'role/create/*-'; set found '--password --password-file --no-password --valid-until --connection-limit'
         case 'role/create/*/'; set found 'login nologin superuser nosuperuser createdb nocreatedb createrole nocreaterole inherit noinherit replication noreplication bypassrls nobypassrls'
@@ -122,13 +132,17 @@ function __linera_admin_words
         case 'cert/create-node/*-'; set found '--valid --out'
         case 'cert/create-client/*--out'; set found ':files'
         case 'cert/create-client/*-'; set found '--admin --valid --out'
+        case 'cert/list/*-'; set found '--watch --interval'
         case 'cert/rotate/*-'; set found '--authority'
         case 'cert/revoke/*-'; set found '--force --yes'
         case 'join-token/create/*-'; set found '--uses --valid'
+        case 'join-token/list/*-'; set found '--watch --interval'
         case 'join-token/revoke/'; set found ':join-token list'
         case 'token/create/*-'; set found '--valid --note'
         case 'token/create/'; set found ':user list'
+        case 'token/list/*-'; set found '--watch --interval'
         case 'token/revoke/'; set found ':token list'
+        case 'key/list/*-'; set found '--watch --interval'
         case 'key/rotate/*--node'; set found ':node list'
         case 'key/rotate/*-'; set found '--node'
         case 'audit/tail/*--node'; set found ':node list'
@@ -137,6 +151,7 @@ function __linera_admin_words
         case 'audit/tail/*-'; set found '--lines --node --after --by --class --outcome'
         case 'audit/verify/*--node'; set found ':node list'
         case 'audit/verify/*-'; set found '--node'
+        case 'upgrade/status/*-'; set found '--watch --interval'
         case 'session/list/*--state'; set found 'active idle open waiting'
         case 'session/list/*-'; set found '--state --of --watch --interval'
         case 'session/cancel/'; set found ':session list'
@@ -147,11 +162,14 @@ function __linera_admin_words
         case 'check/disk/*-'; set found '--watch --interval'
         case 'debug/zip/*-'; set found '--watch --interval'
         case 'debug/zip/'; set found ':files'
-        case 'trace/list/*-'; set found '--slower-than --limit'
+        case 'trace/list/*-'; set found '--slower-than --limit --watch --interval'
         case 'init/*-'; set found '--force'
+        case 'status/*-'; set found '--watch --interval'
         case 'doctor/*-'; set found '--watch --interval'
         case 'recover/*-'; set found '--dry-run --yes'
         case 'events/*-'; set found '--follow --watch --interval'
+        case 'settings/*-'; set found '--watch --interval'
+        case 'clock/*-'; set found '--watch --interval'
         case 'restore/*--key'; set found ':files'
         case 'restore/*-'; set found '--as-of --backup --database --table --into --isolated --without-placement --key --detach'
         case 'locks/*-'; set found '--watch --interval'
@@ -160,7 +178,7 @@ function __linera_admin_words
         case '*--certs'; set found ':files'
         case '*-F' '*--format'; set found 'table csv tsv json ndjson markdown vertical unaligned html'
     end
-    test "$option" = -; and set found "--http --certs --user --prompt --format --no-header --wide --timeout --help --version $found"
+    test "$option" = -; and set found "--url --host --port --user --dbname --http --certs --prompt --format --no-header --wide --timeout --help --version $found"
     switch "$found"
         case :files; __fish_complete_path "$current"
         case ':*'; linera-admin --format tsv --no-header (string sub -s 2 $found | string split ' ') 2>/dev/null | cut -f 1

@@ -39,7 +39,7 @@ complete -c linera-bench -l procedures -d 'tpcc: each transaction is one CALL'
 complete -c linera-bench -l think -d 'tpcc: keying and think times'
 complete -c linera-bench -l shards -x -d 'insert: a hash-sharded key'
 complete -c linera-bench -l ranges -x -d 'demo: number of ranges'
-complete -c linera-bench -l http -x -d 'demo: control plane URL'
+complete -c linera-bench -l http -x -d 'control plane addresses'
 complete -c linera-bench -s h -l help -d help
 complete -c linera-bench -l version -d version
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l path -x -a '(__fish_complete_directories)' -d 'store directory'
@@ -52,3 +52,8 @@ complete -c linera-bench -l scan-length -x -d 'rows per scan, or entries per see
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l cache -x -d 'block cache size'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l store-key -r -d 'encrypt the store'
 complete -c linera-bench -n '__fish_seen_subcommand_from engine' -l memtable-size -x -d 'memtable size that triggers a flush'
+complete -c linera-bench -l host -x -d 'host of the node'
+complete -c linera-bench -l port -x -d 'SQL port of the node'
+complete -c linera-bench -l user -x -d 'role to connect as'
+complete -c linera-bench -l dbname -x -d 'database to connect to'
+complete -c linera-bench -l prompt -d 'prompt for the password'

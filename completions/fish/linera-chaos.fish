@@ -8,7 +8,6 @@ complete -c linera-chaos -n '__fish_is_nth_token 2; and __fish_seen_subcommand_f
 complete -c linera-chaos -n '__fish_is_nth_token 2; and __fish_seen_subcommand_from inject' -f -a 'kill pause partition isolate delay loss clock-skew disk-slow disk-full disk-error corrupt-sst'
 complete -c linera-chaos -n '__fish_is_nth_token 3; and __fish_seen_subcommand_from inject' -f -a 'leader random all halves majority ring bridge one-way'
 complete -c linera-chaos -n '__fish_seen_subcommand_from run inject heal status' -l cluster -r -d 'directory or addresses'
-complete -c linera-chaos -n '__fish_seen_subcommand_from run workload' -l url -x -d servers
 complete -c linera-chaos -n '__fish_seen_subcommand_from run workload' -s c -l clients -x -d 'number of concurrent clients'
 complete -c linera-chaos -n '__fish_seen_subcommand_from run workload' -s d -l duration -x -d 'duration'
 complete -c linera-chaos -n '__fish_seen_subcommand_from run workload' -s r -l rate -x -d 'operations per second'
@@ -57,3 +56,11 @@ complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s F -l format -x
 complete -c linera-chaos -n '__fish_seen_subcommand_from soak' -s p -l progress -d 'print progress on stderr'
 complete -c linera-chaos -s h -l help -d help
 complete -c linera-chaos -l version -d version
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l url -x -d 'connection URL'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l host -x -d 'host of the node'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l port -x -d 'SQL port of the node'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l user -x -d 'role to connect as'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l dbname -x -d 'database to connect to'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l http -x -d 'control plane addresses'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l certs -r -d 'certificate directory'
+complete -c linera-chaos -n '__fish_seen_subcommand_from run workload inject heal status' -l prompt -d 'prompt for the password'

@@ -51,3 +51,8 @@ complete -c linera-dump -s F -l format -x -a 'table csv tsv json ndjson markdown
 complete -c linera-dump -l no-header -d 'omit column names'
 complete -c linera-dump -l help -d help
 complete -c linera-dump -l version -d version
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -l user -x -d 'role to connect as'
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -l dbname -x -d 'database to connect to'
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -l http -x -d 'control plane addresses'
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -l certs -r -d 'certificate directory'
+complete -c linera-dump -n '__fish_seen_subcommand_from import sql schema restore csv ndjson' -l prompt -d 'prompt for the password'

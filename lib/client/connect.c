@@ -243,12 +243,28 @@ static bool has_answered(const char *message)
            strstr(message, "certificate") != NULL;
 }
 
+/* The client certificate in the connection's parameters. */
+static status check_expiry(const PGconn *conn)
+{
+    PQconninfoOption *options = PQconninfo((PGconn *)(uintptr_t)conn); /* it only reads */
+    status            st = STATUS_OK;
+
+    for (const PQconninfoOption *o = options; o != NULL && o->keyword != NULL; o++) {
+        if (strcmp(o->keyword, "sslcert") == 0 && o->val != NULL)
+            st = credentials_check_expiry(o->val);
+    }
+    PQconninfoFree(options);
+    return st;
+}
+
 status connect_failure(const PGconn *conn)
 {
     SCOPED(buf) struct buf text = {0};
     enum status_code       code = ST_CONNECTION_REFUSED;
     status                 st;
 
+    if (strstr(PQerrorMessage(conn), "certificate expired") != NULL)
+        TRY_RETURN(check_expiry(conn));
     join_lines(PQerrorMessage(conn), &text);
     drop_quoted_url(&text);
     /* libpq does not expose the SQLSTATE of a failed login. */
@@ -256,7 +272,7 @@ status connect_failure(const PGconn *conn)
         strstr(PQerrorMessage(conn), "authentication failed") != NULL)
         code = ST_INVALID_AUTHORIZATION;
     st = status_new(code, "%s", buf_cstr(&text));
-    if (has_answered(buf_cstr(&text)))
+    if (code == ST_INVALID_AUTHORIZATION || has_answered(buf_cstr(&text)))
         return st;
     return status_hint(st, "is a node running there? Use --url to specify the server");
 }

@@ -233,6 +233,11 @@ static bool is_about_certificates(const struct control *c, CURLcode code)
            code == CURLE_SSL_CACERT_BADFILE || strstr(c->error, " alert ") != NULL;
 }
 
+static bool uses_tls(const struct control *c, const struct exchange *x)
+{
+    return is_https(x->address) || is_https(scheme_for(c, x->address));
+}
+
 static status no_answer(const struct exchange *x)
 {
     return status_new(ST_TIMED_OUT, "%s did not respond within %" PRIu64 " ms",
@@ -243,6 +248,10 @@ static status failure(struct control *c, const struct exchange *x, CURLcode code
 {
     const char *address = without_password(x->address);
 
+    /* A reset can arrive before the node's alert, so the error text may not name the certificate. */
+    if (code != CURLE_PEER_FAILED_VERIFICATION && code != CURLE_OPERATION_TIMEDOUT &&
+        !was_not_sent(c, code) && uses_tls(c, x))
+        TRY_RETURN(credentials_check_expiry(c->files.certificate));
     if (is_about_certificates(c, code))
         return status_hint(status_new(ST_INVALID_AUTHORIZATION, "%s: %s", address, c->error),
                            "set --certs or " CERTS_VARIABLE
@@ -300,11 +309,24 @@ static status read_answer(struct exchange *x, cJSON **out)
 
 /* ---- requests ---- */
 
+static const char *from_host_on(const char *address)
+{
+    return without_password(strstr(address, "://") != NULL ? strstr(address, "://") + 3 : address);
+}
+
+void control_current_host(const struct control *c, char *out, size_t size)
+{
+    const char *host = from_host_on(c->addresses[c->current]);
+    bool        has_brackets = host[0] == '[';
+
+    host += has_brackets;
+    snprintf(out, size, "%.*s", (int)strcspn(host, has_brackets ? "]" : ":/"), host);
+}
+
 static bool has_port(const char *address)
 {
-    const char *host = strstr(address, "://") != NULL ? strstr(address, "://") + 3 : address;
+    const char *host = from_host_on(address);
 
-    host = without_password(host);
     return strchr(host[0] == '[' ? host + strcspn(host, "]") : host, ':') != NULL;
 }
 

@@ -35,6 +35,9 @@ status control_call(struct control *c, const char *method, const char *path, con
  * down. */
 void control_try_another(struct control *c);
 
+/* Copy the host of the address that responded last, without brackets. */
+void control_current_host(const struct control *c, char *out, size_t size);
+
 /* Receives each chunk of a response as it arrives. Returning false ends the request. */
 typedef bool control_part_fn(void *ctx, slice part);
 /* GET a long-lived streaming response. Errors as for control_call(). */

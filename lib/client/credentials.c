@@ -6,7 +6,10 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
+
+#include <openssl/pem.h>
 
 #include "auth/password.h"
 
@@ -58,6 +61,26 @@ void credentials_find(const char *user, struct certificate_files *out)
     getpwuid_r(geteuid(), &entry, texts, sizeof texts, &me);
     if (me == NULL || !take_certificate(dir, slice_cstr(me->pw_name), out))
         take_only_certificate(dir, out);
+}
+
+status credentials_check_expiry(const char *path)
+{
+    FILE     *f = fopen(path, "re");
+    X509     *x = f != NULL ? PEM_read_X509(f, NULL, NULL, NULL) : NULL;
+    struct tm end;
+    bool      has_expired = x != NULL && X509_cmp_current_time(X509_get0_notAfter(x)) < 0 &&
+                       ASN1_TIME_to_tm(X509_get0_notAfter(x), &end) == 1;
+    char date[32];
+
+    X509_free(x);
+    if (f != NULL)
+        fclose(f);
+    if (!has_expired)
+        return STATUS_OK;
+    strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", &end);
+    return status_hint(status_new(ST_INVALID_AUTHORIZATION,
+                                  "the client certificate \"%s\" expired at %s", path, date),
+                       CERTIFICATE_ADVICE);
 }
 
 status credentials_read_secret(const char *path, const char *origin, struct buf *out)

@@ -12,6 +12,8 @@
 #define PASSWORD_VARIABLE "LINERA_PASSWORD"
 #define USER_VARIABLE     "LINERA_USER"
 
+#define CERTIFICATE_ADVICE "create a new one with \"linera-admin cert create-client\""
+
 /* File paths; empty if the file is missing. */
 struct certificate_files {
     char authority[PATH_MAX], certificate[PATH_MAX], key[PATH_MAX];
@@ -22,6 +24,10 @@ struct certificate_files {
  * If `user` is NULL, use the certificate of the operating system user, or else the only one
  * there. */
 void credentials_find(const char *user, struct certificate_files *out);
+
+/* INVALID_AUTHORIZATION, with advice: the client certificate in this file has expired. A file that
+ * cannot be read is no error. */
+status credentials_check_expiry(const char *path) MUST_CHECK;
 
 /* Append the first line of a file, without the newline. CONFIG_ERROR: the file is unreadable, or
  * the line is empty or too long. The error for an unreadable file names `origin` (a flag or

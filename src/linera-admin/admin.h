@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "client/cli.h"
+#include "client/connection_flags.h"
 #include "client/control.h"
 #include "client/table.h"
 #include "control/operation.h"
@@ -17,13 +18,13 @@ enum { API_TIMEOUT_US = 10 * 1000 * 1000 }; /* for requests that only read state
 
 /* Options common to all verbs. */
 struct options {
-    const char       *http, *certs, *user;
-    const char       *format_name;
-    uint64_t          timeout_us;  /* for operations that do work; 0: no limit */
-    bool              has_timeout; /* --timeout was given */
-    bool              no_header, wide, asks_password;
-    enum table_format format;
-    bool              header;
+    struct connection_flags connection;
+    const char             *format_name;
+    uint64_t                timeout_us;  /* for operations that do work; 0: no limit */
+    bool                    has_timeout; /* --timeout was given */
+    bool                    no_header, wide;
+    enum table_format       format;
+    bool                    header;
 };
 
 struct admin {

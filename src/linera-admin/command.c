@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/format.h"
 
-enum { WORDS_MAX = 256, OPTIONS_MAX = 48, TIMEOUT_US = 600 * 1000 * 1000 };
+enum { WORDS_MAX = 256, OPTIONS_MAX = 52, TIMEOUT_US = 600 * 1000 * 1000 };
 
 int report_error(status st)
 {
@@ -58,14 +58,7 @@ struct cli_option *list_options(struct admin *a, const struct operation *operati
 {
     struct options         *o = &a->options;
     const struct cli_option common[] = {
-        {"http", 0, CLI_TEXT, "URL,...",
-         "control plane addresses (default: LINERA_HTTP, or this machine)", NULL, &o->http},
-        {"certs", 0, CLI_TEXT, "DIR", "certificate directory (default: LINERA_CERTS)", NULL,
-         &o->certs},
-        {"user", 'U', CLI_TEXT, "ROLE",
-         "role to connect as (default: LINERA_USER, or the certificate's role)", NULL, &o->user},
-        {"prompt", 'W', CLI_FLAG, NULL,
-         "prompt for the role's password (default: use LINERA_PASSWORD)", NULL, &o->asks_password},
+        CONNECTION_OPTIONS(&o->connection, false),
         {"format", 'F', CLI_CHOICE, "FORMAT", "output format; default: table, or tsv in a pipe",
          TABLE_FORMATS, &o->format_name},
         {"no-header", 0, CLI_FLAG, NULL, "omit the column headers", NULL, &o->no_header},
@@ -168,15 +161,47 @@ static const char *find_group(struct admin *a, char *const *argv)
     return is_group(two) ? two : is_group(one) ? one : NULL;
 }
 
+/* Whether the texts differ only in one place, by at most two characters. */
+static bool is_misspelling(const char *a, const char *b)
+{
+    size_t m, n;
+
+    for (; *a != '\0' && *a == *b; a++)
+        b++;
+    for (m = strlen(a), n = strlen(b); m > 0 && n > 0 && a[m - 1] == b[n - 1]; m--)
+        n--;
+    return m <= 2 && n <= 2;
+}
+
+/* The longest verb that the first of these words resemble; NULL: none. */
+static const char *suggest_verb(struct arena *a, const char *const *words, size_t count)
+{
+    const char *typed = "", *found = NULL;
+
+    for (size_t k = 0; k < count; k++) {
+        typed = arena_printf(a, "%s%s%s", typed, k > 0 ? " " : "", words[k]);
+        for (size_t i = 0; i < control_operation_count; i++) {
+            const char *verb = control_operations[i].verb;
+
+            if (verb != NULL && count_words(verb) == k + 1 && is_misspelling(typed, verb))
+                found = verb;
+        }
+    }
+    return found;
+}
+
 static status no_such_verb(struct arena *a, const char *const *words, size_t count)
 {
-    const char *verb;
+    const char *verb, *meant = suggest_verb(a, words, count);
 
     if (count == 0)
         return status_new(ST_SYNTAX_ERROR, "missing command");
     verb = count > 1 ? arena_printf(a, "%s %s", words[0], words[1]) : words[0];
     if (count > 2 && is_group(verb))
         verb = arena_printf(a, "%s %s", verb, words[2]);
+    if (meant != NULL)
+        return status_new(ST_SYNTAX_ERROR, "unknown command \"%s\" (did you mean \"%s\"?)", verb,
+                          meant);
     return status_new(ST_SYNTAX_ERROR, "unknown command \"%s\"", verb);
 }
 

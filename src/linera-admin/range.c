@@ -129,17 +129,32 @@ static status print_hot(struct admin *a, cJSON *answer, int *exit)
     return STATUS_OK;
 }
 
+/* "table" is the table of a range's first key. If that key has none, show the tables that follow it. */
+static void name_tables(cJSON *ranges)
+{
+    cJSON *range;
+
+    cJSON_ArrayForEach(range, ranges)
+    {
+        if (text_of(range, "table") == NULL && text_of(range, "tables") != NULL)
+            cJSON_ReplaceItemInObject(range, "table", cJSON_CreateString(text_of(range, "tables")));
+    }
+}
+
 status verb_range_list(struct admin *a, int *exit)
 {
     cJSON *answer;
-    status st;
+    status st = STATUS_OK;
 
     if (flag_of(a->values, "values") && !flag_of(a->values, "hot"))
         return status_new(ST_SYNTAX_ERROR, "--values requires --hot");
-    if (!flag_of(a->values, "hot"))
-        return verb_plain(a, exit);
     TRY_RETURN(send_request(a, &answer));
-    st = print_hot(a, answer, exit);
+    if (is_human_format(a))
+        name_tables(cJSON_GetObjectItem(answer, "ranges"));
+    if (flag_of(a->values, "hot"))
+        st = print_hot(a, answer, exit);
+    else
+        print_answer(a, answer, exit);
     cJSON_Delete(answer);
     return st;
 }

@@ -355,7 +355,7 @@ static void record_in_cluster(struct restore_test *p)
     cJSON *body;
     status st;
 
-    if (p->target.is_part || (p->a->options.http == NULL && getenv("LINERA_HTTP") == NULL))
+    if (p->target.is_part || getenv("LINERA_HTTP") == NULL)
         return;
     body = cJSON_CreateObject();
     add_given(body, "url", p->node.backup_url);

@@ -59,7 +59,6 @@ struct options {
     uint64_t    shards;      /* insert */
     uint64_t    scan_length; /* scan */
     uint64_t    ranges;      /* demo */
-    const char *http;
 };
 
 struct workload;

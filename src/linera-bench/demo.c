@@ -232,7 +232,7 @@ static status perform(struct demo *d)
     uint64_t              began_ns;
 
     TRY_RETURN(connect_nearest(o->url, PROGRAM, &d->conn));
-    TRY_RETURN(control_open(o->http, &d->control));
+    TRY_RETURN(control_open(NULL, &d->control));
     TRY_RETURN(control_call(d->control, "GET", "/api/v1/nodes", NULL, ASK_US, &d->nodes));
     TRY_RETURN(load_drop_existing(d->bench, d->conn));
     TRY_RETURN(scan_create_table(d->conn));

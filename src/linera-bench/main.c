@@ -195,15 +195,16 @@ static void run_deinit(struct run *run)
 
 int main(int argc, char **argv)
 {
-    struct parsed parsed;
-    struct run    run = {0};
-    int           code;
+    SCOPED(arena) struct arena *arena = arena_new(NULL, NULL);
+    struct parsed               parsed;
+    struct run                  run = {0};
+    int                         code;
 
     cli_start();
     cli_use_utf8();
     if (argc > 1 && strcmp(argv[1], "engine") == 0)
         return engine_main(argc - 1, argv + 1);
-    if (!parameters_parse(argc, argv, &parsed, &code))
+    if (!parameters_parse(arena, argc, argv, &parsed, &code))
         return code;
     run.bench = (struct bench){.options = &parsed.options, .workload = parsed.workload};
     run.runner.epoll = run.runner.timer = run.runner.signals = -1;

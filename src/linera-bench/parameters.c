@@ -16,7 +16,7 @@ enum { CLIENTS_DEFAULT = 8, CLIENTS_MAX = 20000, DURATION_DEFAULT_US = 30000000 
 
 /* Raw values that the parser fills in addition to struct options. */
 struct words {
-    const char *protocol, *isolation, *on_error, *format, *scale, *certs;
+    const char *protocol, *isolation, *on_error, *format, *scale;
     bool        no_header;
 };
 
@@ -188,8 +188,8 @@ static bool accept(const struct parsed *p)
         return refused(cli_usage_error(PROGRAM, "--drop applies only to init"));
     if (o->shards != NOT_GIVEN && p->run)
         return refused(cli_usage_error(PROGRAM, "--shards applies only to init"));
-    if (!p->demo && (o->ranges != NOT_GIVEN || o->http != NULL))
-        return refused(cli_usage_error(PROGRAM, "--ranges and --http apply only to demo"));
+    if (!p->demo && o->ranges != NOT_GIVEN)
+        return refused(cli_usage_error(PROGRAM, "--ranges applies only to demo"));
     if (p->demo && (o->ranges < 1 || o->ranges > MIN(o->keys, (uint64_t)DEMO_RANGES_MAX)))
         return refused(cli_usage_error(PROGRAM, "--ranges must be from 1 to %d, and at most --keys",
                                        DEMO_RANGES_MAX));
@@ -241,10 +241,6 @@ static bool complete_options(struct parsed *p, const struct words *w)
     struct options *o = &p->options;
 
     take_words(o, w);
-    if (w->certs != NULL)
-        setenv(CERTS_VARIABLE, w->certs, 1);
-    if (o->url == NULL) /* also for connections that specify their own host */
-        o->url = getenv("LINERA_URL");
     if (p->demo && o->ranges == NOT_GIVEN)
         o->ranges = DEMO_RANGES_DEFAULT;
     tpch_defaults(p);
@@ -259,17 +255,24 @@ static bool complete_options(struct parsed *p, const struct words *w)
     return true;
 }
 
-bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
+/* Returns CLI_DONE, or the exit code. */
+static int take_connection(struct arena *arena, struct parsed *p)
+{
+    struct connection_flags *f = &p->connection;
+    int code = connection_flags_apply(f, PROGRAM, p->demo ? CONNECTION_BOTH : CONNECTION_SQL);
+
+    /* Connections that specify their own host need LINERA_URL too. */
+    p->options.url = connection_flags_merge(
+        arena, f, connection_flags_name_server(f) ? f->url : getenv("LINERA_URL"));
+    return code;
+}
+
+bool parameters_parse(struct arena *arena, int argc, char **argv, struct parsed *p, int *exit)
 {
     struct options         *o = &p->options;
     struct words            w = {0};
     const struct cli_option table[] = {
-        {"url", 0, CLI_TEXT, "URL",
-         "connection URL: postgresql://user@host:port/db (default: LINERA_URL, then PG*)", NULL,
-         &o->url},
-        {"certs", 0, CLI_TEXT, "DIR",
-         "use TLS with ca.crt and the role's certificate in this directory (default: LINERA_CERTS)",
-         NULL, &w.certs},
+        CONNECTION_OPTIONS(&p->connection, false),
         {"spread", 0, CLI_FLAG, NULL, "distribute the clients over the hosts in the URL", NULL,
          &o->spread},
         {"clients", 'c', CLI_NUMBER, "N",
@@ -352,8 +355,6 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
          &o->scan_length},
         {"ranges", 0, CLI_NUMBER, "N", "demo: number of ranges in the table (default: 10)", NULL,
          &o->ranges},
-        {"http", 0, CLI_TEXT, "URL", "demo: control plane address (default: LINERA_HTTP)", NULL,
-         &o->http},
         {0},
     };
     const struct cli cli = {
@@ -366,7 +367,10 @@ bool parameters_parse(int argc, char **argv, struct parsed *p, int *exit)
     if (!cli_parse(&cli, argc, argv, &positional, &count, exit))
         return false;
     *exit = CLI_USAGE;
-    return take_positional(p, positional, count) && complete_options(p, &w);
+    if (!take_positional(p, positional, count) || !complete_options(p, &w))
+        return false;
+    *exit = take_connection(arena, p);
+    return *exit == CLI_DONE;
 }
 
 /* ---- JSON ---- */

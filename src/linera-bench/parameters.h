@@ -5,16 +5,18 @@
 
 #include <cjson/cJSON.h>
 
+#include "client/connection_flags.h"
 #include "workload.h"
 
 struct parsed {
-    struct options         options;
-    bool                   run, demo; /* neither: init */
-    const struct workload *workload;
+    struct options          options;
+    bool                    run, demo; /* neither: init */
+    const struct workload  *workload;
+    struct connection_flags connection; /* merged into options.url and the environment */
 };
 
-/* Parse argv. Returns false if the program should exit with *exit. */
-bool parameters_parse(int argc, char **argv, struct parsed *out, int *exit);
+/* Parse argv. *out may point into `arena`. Returns false if the program should exit with *exit. */
+bool parameters_parse(struct arena *arena, int argc, char **argv, struct parsed *out, int *exit);
 
 /* The parameters that affect a run's results, as a JSON object. The caller must cJSON_Delete()
  * it. */

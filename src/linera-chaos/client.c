@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include "chaos.h"
+#include "client/connect.h"
 #include "clock.h"
 
 enum { SLICE_MS = 100 };
@@ -50,12 +51,13 @@ static void ignore_notice(void *arg, const char *message)
 
 static bool open_target(struct pq_client *c, const struct target *t, uint64_t until_ns)
 {
-    const char *const names[] = {"dbname", "fallback_application_name",
-                                 t->host != NULL ? "host" : NULL, t->port != NULL ? "port" : NULL,
-                                 NULL};
-    const char *const values[] = {t->url, PROGRAM, t->host, t->port, NULL};
+    struct connect_words w;
 
-    c->conn = PQconnectStartParams(names, values, 1);
+    connect_words(
+        &(struct connect_target){
+            .program = PROGRAM, .url = t->url, .host = t->host, .port = t->port},
+        &w);
+    c->conn = PQconnectStartParams(w.names, w.values, 1);
     if (c->conn == NULL || PQstatus(c->conn) == CONNECTION_BAD)
         return false;
     (void)PQsetNoticeProcessor(c->conn, ignore_notice, NULL);

@@ -119,15 +119,18 @@ static bool is_directory(const char *path)
 
 status cluster_connect(struct cluster *c, const char *where)
 {
+    const char *http = getenv("LINERA_HTTP");
+
     *c = (struct cluster){.arena = arena_new(NULL, NULL)};
     if (where == NULL)
         where = getenv("LINERA_CLUSTER");
-    if (where == NULL && (getenv("LINERA_HTTP") == NULL || is_directory(DIR_DEFAULT)))
+    if (where == NULL && (http == NULL || is_directory(DIR_DEFAULT)))
         where = DIR_DEFAULT;
     if (where == NULL)
-        where = getenv("LINERA_HTTP");
+        where = http;
     /* A missing directory must not be mistaken for a host name. */
-    if (!is_directory(where) && strchr(where, ':') != NULL)
+    if (!is_directory(where) &&
+        (strchr(where, ':') != NULL || (http != NULL && strcmp(where, http) == 0)))
         return ask_addresses(c, where);
     c->dir = arena_strdup(c->arena, where);
     return load_directory(c);

@@ -7,6 +7,7 @@
 
 #include "base/format.h"
 #include "chaos.h"
+#include "client/connection_flags.h"
 #include "client/table.h"
 #include "clock.h"
 #include "fault.h"
@@ -15,13 +16,38 @@
 enum { TICK_US = 50000, ASK_MS = 2000 };
 
 #define READY_US UINT64_C(60000000)
-#define CLUSTER_OPTION(value)                                                                      \
-    {                                                                                              \
-        "cluster", 0, CLI_TEXT, "DIR|URLS",                                                        \
-            "linera-cluster directory, or control plane URLs (default: LINERA_CLUSTER, "           \
-            "LINERA_HTTP)",                                                                        \
-            NULL, (value)                                                                          \
-    }
+
+/* ---- which cluster ---- */
+
+struct cluster_words {
+    const char             *where;
+    struct connection_flags connection;
+};
+
+#define CLUSTER_OPTIONS(w)                                                                         \
+    {"cluster",                                                                                    \
+     0,                                                                                            \
+     CLI_TEXT,                                                                                     \
+     "DIR|URLS",                                                                                   \
+     "linera-cluster directory, or control plane URLs (default: LINERA_CLUSTER, LINERA_HTTP)",     \
+     NULL,                                                                                         \
+     &(w)->where},                                                                                 \
+        CONNECTION_OPTIONS(&(w)->connection, false)
+
+/* Returns false if the program should exit with *code. */
+static bool locate(struct cluster_words *w, int *code)
+{
+    struct connection_flags *f = &w->connection;
+
+    if (w->where != NULL && (f->http != NULL || connection_flags_name_server(f)))
+        *code = cli_usage_error(PROGRAM,
+                                "--cluster cannot be used with --http, --url, --host or --port");
+    else
+        *code = connection_flags_apply(f, PROGRAM, CONNECTION_CONTROL);
+    if (w->where == NULL)
+        w->where = f->http;
+    return *code == CLI_DONE;
+}
 
 /* ---- inject ---- */
 
@@ -34,8 +60,9 @@ static void on_interrupt(int signal_number)
 }
 
 struct inject_words {
-    const char *kind, *target, *by, *cluster;
-    uint64_t    jitter_us, percent, for_us, seed;
+    const char          *kind, *target, *by;
+    struct cluster_words cluster;
+    uint64_t             jitter_us, percent, for_us, seed;
 };
 
 /* Accepts "-100ms", because clocks can be set back. */
@@ -89,7 +116,7 @@ static status inject(struct cluster *c, const struct inject_words *w, struct fau
     struct prng            rng;
 
     prng_init(&rng, w->seed);
-    TRY_RETURN(cluster_connect(c, w->cluster));
+    TRY_RETURN(cluster_connect(c, w->cluster.where));
     TRY_RETURN(make_fault(c, w, &rng, f));
     TRY_RETURN(fault_inject(c, f, &rng));
     fault_describe(&text, c, f);
@@ -102,7 +129,7 @@ int inject_main(int argc, char **argv)
 {
     struct inject_words     w = {.percent = 20, .seed = clock_now_ns()};
     const struct cli_option table[] = {
-        CLUSTER_OPTION(&w.cluster),
+        CLUSTER_OPTIONS(&w.cluster),
         {"for", 0, CLI_DURATION, "TIME",
          "heal the fault after this time (default: keep it until heal)", NULL, &w.for_us},
         {"by", 0, CLI_TEXT, "TIME",
@@ -134,6 +161,8 @@ int inject_main(int argc, char **argv)
         return cli_usage_error(PROGRAM, "specify a fault and a target, such as: inject kill 2");
     if (w.percent > 100)
         return cli_usage_error(PROGRAM, "--percent must be at most 100");
+    if (!locate(&w.cluster, &code))
+        return code;
     w.target = positional[1];
     st = inject(&c, &w, &f);
     code = atomic_load(&interrupted)                       ? CLI_INTERRUPTED
@@ -152,10 +181,10 @@ int inject_main(int argc, char **argv)
 
 int heal_main(int argc, char **argv)
 {
-    const char             *where = NULL;
+    struct cluster_words    w = {0};
     uint64_t                timeout_us = READY_US;
     const struct cli_option table[] = {
-        CLUSTER_OPTION(&where),
+        CLUSTER_OPTIONS(&w),
         {"timeout", 't', CLI_DURATION, "TIME",
          "maximum time for all nodes to become ready (default: 60s)", NULL, &timeout_us},
         {0},
@@ -170,9 +199,9 @@ int heal_main(int argc, char **argv)
     int              code;
     status           st;
 
-    if (!cli_parse(&cli, argc, argv, &positional, &count, &code))
+    if (!cli_parse(&cli, argc, argv, &positional, &count, &code) || !locate(&w, &code))
         return code;
-    st = cluster_connect(&c, where);
+    st = cluster_connect(&c, w.where);
     if (st_ok(st))
         st = fault_heal_all(&c);
     if (st_ok(st))
@@ -255,10 +284,11 @@ static void print_status(struct cluster *c, const struct table_style *style)
 
 int status_main(int argc, char **argv)
 {
-    const char             *where = NULL, *format = NULL;
+    struct cluster_words    w = {0};
+    const char             *format = NULL;
     bool                    no_header = false;
     const struct cli_option table[] = {
-        CLUSTER_OPTION(&where),
+        CLUSTER_OPTIONS(&w),
         {"format", 'F', CLI_CHOICE, "FORMAT", "output format; default: table, or tsv in a pipe",
          TABLE_FORMATS, &format},
         {"no-header", 0, CLI_FLAG, NULL, "omit the column headers", NULL, &no_header},
@@ -273,13 +303,13 @@ int status_main(int argc, char **argv)
     int                code;
     status             st;
 
-    if (!cli_parse(&cli, argc, argv, &positional, &count, &code))
+    if (!cli_parse(&cli, argc, argv, &positional, &count, &code) || !locate(&w, &code))
         return code;
     style.format = isatty(STDOUT_FILENO) ? TABLE_FORMAT_TABLE : TABLE_FORMAT_TSV;
     if (format != NULL)
         table_format_parse(format, &style.format);
     style.header = !no_header && (format != NULL || isatty(STDOUT_FILENO));
-    st = cluster_connect(&c, where);
+    st = cluster_connect(&c, w.where);
     if (st_ok(st))
         print_status(&c, &style);
     cluster_disconnect(&c);

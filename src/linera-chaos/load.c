@@ -61,8 +61,10 @@ static status add_target(struct load *l, char *url, char *host, char *port)
 
 /* A URL may list several hosts. Each becomes a target, because libpq would always use the first
  * that responds. */
-static status add_url(struct load *l, char *url)
+static status add_url(struct load *l, const char *given)
 {
+    char *url =
+        arena_strdup(l->arena, connection_flags_merge(l->arena, &l->options.connection, given));
     char             *error = NULL;
     PQconninfoOption *options = PQconninfoParse(url, &error);
     const char       *hosts = option_value(options, "host"), *ports = option_value(options, "port");
@@ -103,10 +105,10 @@ static status add_urls(struct load *l, const char *urls)
 
 static status find_targets(struct load *l)
 {
-    const char *urls = l->options.url != NULL ? l->options.url : getenv("LINERA_URL");
+    const struct connection_flags *f = &l->options.connection;
+    const char *urls = connection_flags_name_server(f) ? f->url : getenv("LINERA_URL");
 
-    return urls != NULL && urls[0] != '\0' ? add_urls(l, urls)
-                                           : add_target(l, arena_strdup(l->arena, ""), NULL, NULL);
+    return add_urls(l, urls != NULL ? urls : "");
 }
 
 /* ---- tables ---- */

@@ -9,13 +9,15 @@
 #include <libpq-fe.h>
 
 #include "check/workload.h"
+#include "client/connection_flags.h"
 
 enum { LOAD_TARGETS_MAX = 64, LOAD_KEYS_MAX = 1000 };
 
 struct load_options {
-    const char *url;       /* a comma-separated list; NULL: LINERA_URL, then the PG variables */
-    const char *isolation; /* "repeatable-read" */
-    uint64_t    clients, keys, key_size, operations, rate, seed, timeout_us;
+    /* Its URL is a comma-separated list. Without a server: LINERA_URL, then the PG variables. */
+    struct connection_flags connection;
+    const char             *isolation; /* "repeatable-read" */
+    uint64_t                clients, keys, key_size, operations, rate, seed, timeout_us;
     /* Called by a client's thread after each operation; may be NULL. */
     void (*observe)(void *ctx, const struct client *c, uint64_t latency_ns);
     void *observe_ctx;

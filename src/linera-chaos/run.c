@@ -210,8 +210,8 @@ status run_prepare(struct run *r, const char *where, const struct workload *cons
         fprintf(stderr, "%s: the cluster supports only some of the faults of %s\n", PROGRAM,
                 r->scenario);
     TRY_RETURN(make_directory(r));
-    if (r->options.url == NULL)
-        r->options.url = cluster_urls(r);
+    if (!connection_flags_name_server(&r->options.connection))
+        r->options.connection.url = cluster_urls(r);
     while (r->part_count < count) {
         struct part *p = &r->parts[r->part_count];
 
@@ -444,8 +444,7 @@ int run_main(int argc, char **argv)
          NULL, &r->options.rate},
         {"isolation", 0, CLI_CHOICE, "LEVEL", "isolation level; default: serializable",
          "serializable|repeatable-read|read-committed", &r->options.isolation},
-        {"url", 0, CLI_TEXT, "URL[,URL...]", "connection URLs for the clients (default: all nodes)",
-         NULL, &r->options.url},
+        CONNECTION_OPTIONS(&r->options.connection, false),
         {"ranges", 0, CLI_NUMBER, "N",
          "maintain about N ranges, and continuously split, merge and move them", NULL, &r->ranges},
         {"history", 0, CLI_TEXT, "DIR", "save the histories in this directory", NULL,
@@ -480,8 +479,9 @@ int run_main(int argc, char **argv)
         cli_usage_error(PROGRAM, "--clients must be from 1 to %d", RUN_CLIENTS_MAX);
     else if (r->ranges > CHURN_RANGES_MAX)
         cli_usage_error(PROGRAM, "--ranges must be at most %d", CHURN_RANGES_MAX);
-    else
-        code = run(r, where, workloads, count);
+    else if ((code = connection_flags_apply(&r->options.connection, PROGRAM, CONNECTION_BOTH)) ==
+             CLI_DONE)
+        code = run(r, where != NULL ? where : r->options.connection.http, workloads, count);
 
 out:
     heap_free(names);

@@ -119,8 +119,7 @@ int workload_main(int argc, char **argv)
     uint64_t                duration_us = 30000000;
     bool                    progress = false;
     const struct cli_option table[] = {
-        {"url", 0, CLI_TEXT, "URL[,URL...]",
-         "servers to distribute the clients over (default: LINERA_URL, then PG*)", NULL, &o.url},
+        CONNECTION_OPTIONS(&o.connection, false),
         {"clients", 'c', CLI_NUMBER, "N",
          "number of clients, each running one operation at a time (default: 10)", NULL, &o.clients},
         {"duration", 'd', CLI_DURATION, "TIME", "duration of the run (default: 30s)", NULL,
@@ -156,5 +155,8 @@ int workload_main(int argc, char **argv)
         return cli_usage_error(PROGRAM, "the workload must be one of %s", CHECK_MODELS);
     if (!accept(&o, positional[0]))
         return CLI_USAGE;
+    code = connection_flags_apply(&o.connection, PROGRAM, CONNECTION_SQL);
+    if (code != CLI_DONE)
+        return code;
     return record(workload_find(positional[0]), &o, duration_us, progress || isatty(STDERR_FILENO));
 }

@@ -11,6 +11,7 @@
 
 #include "dump.h"
 #include "env/file.h"
+#include "client/connection_flags.h"
 #include "storage/store_files.h"
 #include "transfer.h"
 
@@ -286,28 +287,41 @@ static int run_transfer(unsigned verb, struct transfer_options *x, const char **
     return transfer_export(x, verb == FOR_CSV ? FILE_CSV : FILE_NDJSON);
 }
 
+/* Returns CLI_DONE, or the exit code. `argument` follows the verb, and may be NULL. */
+static int take_connection(struct transfer_options *x, struct connection_flags *f,
+                           const char *argument)
+{
+    const char *database = f->database != NULL ? f->database : argument;
+    int         code;
+
+    if (x->backup.url != NULL && f->http != NULL)
+        return cli_usage_error(PROGRAM, "--http cannot be used with --backup");
+    if (database != NULL && strstr(database, "://") != NULL)
+        f->http = NULL; /* the URL names the server */
+    code = connection_flags_apply(f, PROGRAM, CONNECTION_SQL);
+    x->url = f->url;
+    x->host = f->host;
+    x->port = f->port;
+    x->user = f->user;
+    x->database = f->database;
+    return code;
+}
+
 /* The parsed command line. */
 static struct {
     struct dump_options     store;
     struct texts            texts;
     struct transfer_options transfer;
+    struct connection_flags connection;
 } given;
 
+/* For all verbs that connect to a server. */
+static const struct cli_option connection_options[] = {CONNECTION_OPTIONS(&given.connection, true)};
+
 static const struct verb_option verb_options[] = {
+    {FOR_SERVER, {"username", 0, CLI_TEXT, "ROLE", "same as --user", NULL, &given.connection.user}},
     {FOR_SERVER,
-     {"url", 0, CLI_TEXT, "URL", "connection URL (default: LINERA_URL, then the PG* variables)",
-      NULL, &given.transfer.url}},
-    {FOR_SERVER,
-     {"host", 'h', CLI_TEXT, "HOST", "database server host (default: 127.0.0.1)", NULL,
-      &given.transfer.host}},
-    {FOR_SERVER,
-     {"port", 'p', CLI_TEXT, "PORT", "database server port (default: 5432)", NULL,
-      &given.transfer.port}},
-    {FOR_SERVER,
-     {"username", 'U', CLI_TEXT, "ROLE", "role to connect as (default: your user name)", NULL,
-      &given.transfer.user}},
-    {FOR_SERVER,
-     {"database", 'd', CLI_TEXT, "NAME", "database to connect to", NULL, &given.transfer.database}},
+     {"database", 0, CLI_TEXT, "NAME", "same as --dbname", NULL, &given.connection.database}},
     {FOR_IMPORT | FOR_EXPORT,
      {"table", 't', CLI_LIST, "TABLE",
       "import: target table (default: the file name); otherwise: tables to dump (default: all)",
@@ -453,7 +467,7 @@ static const struct verb_option verb_options[] = {
  * server are run here. */
 static bool parse(int argc, char **argv, struct run *run, int *code)
 {
-    struct cli_option options[ARRAY_LEN(verb_options) + 1] = {{0}};
+    struct cli_option options[CONNECTION_OPTION_COUNT + ARRAY_LEN(verb_options) + 1] = {{0}};
     const struct cli  cli = {
          PROGRAM,
          "import FILE|- [options]\n"
@@ -467,8 +481,9 @@ static bool parse(int argc, char **argv, struct run *run, int *code)
     const char **words;
     size_t       count;
 
+    memcpy(options, connection_options, sizeof connection_options);
     for (size_t i = 0; i < ARRAY_LEN(verb_options); i++)
-        options[i] = verb_options[i].option;
+        options[CONNECTION_OPTION_COUNT + i] = verb_options[i].option;
     if (!cli_parse(&cli, argc, argv, &words, &count, code))
         return false;
     if (count == 3 && !given.transfer.diff) {
@@ -476,8 +491,12 @@ static bool parse(int argc, char **argv, struct run *run, int *code)
         return false;
     }
     unsigned verb = count > 0 ? kind_of_verb(words[0]) : 0;
-    for (size_t i = 0; verb != 0 && i < ARRAY_LEN(verb_options); i++) {
-        if ((verb_options[i].verbs & verb) == 0 && is_given(&options[i])) {
+    for (size_t i = 0; verb != 0 && options[i].name != NULL; i++) {
+        unsigned allowed = i < CONNECTION_OPTION_COUNT
+                               ? FOR_SERVER
+                               : verb_options[i - CONNECTION_OPTION_COUNT].verbs;
+
+        if ((allowed & verb) == 0 && is_given(&options[i])) {
             *code = cli_usage_error(PROGRAM, "--%s cannot be used with \"%s\"", options[i].name,
                                     words[0]);
             return false;
@@ -490,7 +509,9 @@ static bool parse(int argc, char **argv, struct run *run, int *code)
         return take_words(run, &given.texts, words, count, code);
     given.transfer.format = given.texts.format;
     given.transfer.no_header = given.texts.no_header;
-    *code = cli_finish(PROGRAM, run_transfer(verb, &given.transfer, words, count));
+    *code = take_connection(&given.transfer, &given.connection, count > 1 ? words[1] : NULL);
+    if (*code == CLI_DONE)
+        *code = cli_finish(PROGRAM, run_transfer(verb, &given.transfer, words, count));
     return false;
 }
 

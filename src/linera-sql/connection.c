@@ -69,6 +69,8 @@ static const char *advice_for(const PGconn *conn, status failure)
         return "; that is an HTTP port: connect to the node's --sql port";
     if (status_fields(failure)->hint == NULL)
         return "";
+    if (status_code(failure) == ST_INVALID_AUTHORIZATION)
+        return "; " CERTIFICATE_ADVICE;
     if (strstr(status_message(failure), "timeout expired") != NULL)
         return "; is a node running there, and is that its --sql port?";
     return "; is a node running there? See --help for the URL format";

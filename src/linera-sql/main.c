@@ -4,17 +4,18 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/connection_flags.h"
 #include "shell.h"
 
 struct arguments {
-    struct connect_target target;
-    struct cli_list       commands, files, variables;
-    const char           *format, *on_error, *certs;
-    bool                  no_header, no_align, no_rc, expanded, quiet, list, ask_password;
+    struct connection_flags connection;
+    struct cli_list         commands, files, variables;
+    const char             *format, *on_error;
+    bool                    no_header, no_align, no_rc, expanded, quiet, list;
 };
 
 /* A bare name is a database on the LINERA_URL server, unless the PG* variables specify a server. */
-static void take_url_or_database(struct connect_target *t, const char *word)
+static void take_url_or_database(struct connection_flags *t, const char *word)
 {
     bool is_url = connect_is_url(word) || getenv("PGHOST") != NULL || getenv("PGPORT") != NULL;
 
@@ -27,56 +28,43 @@ static void take_url_or_database(struct connect_target *t, const char *word)
 /* Returns false if the program should exit with s->exit. */
 static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
 {
-    struct connect_target  *t = &a->target;
-    const struct cli_option options[] = {
-        {"command", 'c', CLI_LIST, "SQL", "run this command, then exit; can be repeated", NULL,
-         &a->commands},
-        {"file", 'f', CLI_LIST, "FILE",
-         "run commands from this file (\"-\" for standard input), then exit", NULL, &a->files},
-        {"list", 'l', CLI_FLAG, NULL, "list the databases, then exit", NULL, &a->list},
-        {"single-transaction", '1', CLI_FLAG, NULL, "run all input as a single transaction", NULL,
-         &s->single_transaction},
-        {"on-error", 0, CLI_CHOICE, "WHAT",
-         "action after an error; default: stop, or continue on a terminal", "stop|continue",
-         &a->on_error},
-        {"variable", 'v', CLI_LIST, "NAME=VALUE", "set a variable, which :NAME expands to", NULL,
-         &a->variables},
-        {"no-rc", 'X', CLI_FLAG, NULL, "do not read the startup file (~/.linerarc)", NULL,
-         &a->no_rc},
-        {"url", 0, CLI_TEXT, "URL",
-         "connection URL: postgresql://user@host:port/db (default: LINERA_URL, then PG*)", NULL,
-         &t->url},
-        {"host", 'h', CLI_TEXT, "HOST", "database server host (default: 127.0.0.1)", NULL,
-         &t->host},
-        {"port", 'p', CLI_TEXT, "PORT", "database server port (default: 5432)", NULL, &t->port},
-        {"username", 'U', CLI_TEXT, "ROLE", "role to connect as (default: your user name)", NULL,
-         &t->user},
-        {"dbname", 'd', CLI_TEXT, "DATABASE",
-         "database to connect to (default: the role's name, or else defaultdb)", NULL,
-         &t->database},
-        {"password", 'W', CLI_FLAG, NULL, "prompt for a password before connecting", NULL,
-         &a->ask_password},
-        {"no-password", 'w', CLI_FLAG, NULL, "never prompt for a password", NULL, &s->never_asks},
-        {"certs", 0, CLI_TEXT, "DIR",
-         "use TLS with ca.crt and the role's certificate in this directory (default: LINERA_CERTS)",
-         NULL, &a->certs},
-        {"format", 'F', CLI_CHOICE, "FORMAT", "output format; default: table, or tsv in a pipe",
-         TABLE_FORMATS, &a->format},
-        {"no-align", 'A', CLI_FLAG, NULL, "use the unaligned output format", NULL, &a->no_align},
-        {"no-header", 0, CLI_FLAG, NULL, "omit the column headers", NULL, &a->no_header},
-        {"tuples-only", 't', CLI_FLAG, NULL, "print rows only", NULL, &s->print.style.bare},
-        {"expanded", 'x', CLI_FLAG, NULL, "expanded output: one column per line", NULL,
-         &a->expanded},
-        {"wide", 0, CLI_FLAG, NULL, "allow tables to be wider than the terminal", NULL,
-         &s->print.wide},
-        {"nested", 0, CLI_FLAG, NULL,
-         "json, ndjson: print json, array and composite values as nested JSON", NULL,
-         &s->print.nested},
-        {"escape-formulas", 0, CLI_FLAG, NULL, "csv, tsv: prefix spreadsheet formulas with '", NULL,
-         &s->print.style.guards_formulas},
-        {"quiet", 'q', CLI_FLAG, NULL, "do not print the welcome message or confirmations", NULL,
-         &a->quiet},
-        {0},
+    struct connection_flags *t = &a->connection;
+    const struct cli_option  options[] = {
+         {"command", 'c', CLI_LIST, "SQL", "run this command, then exit; can be repeated", NULL,
+          &a->commands},
+         {"file", 'f', CLI_LIST, "FILE",
+          "run commands from this file (\"-\" for standard input), then exit", NULL, &a->files},
+         {"list", 'l', CLI_FLAG, NULL, "list the databases, then exit", NULL, &a->list},
+         {"single-transaction", '1', CLI_FLAG, NULL, "run all input as a single transaction", NULL,
+          &s->single_transaction},
+         {"on-error", 0, CLI_CHOICE, "WHAT",
+          "action after an error; default: stop, or continue on a terminal", "stop|continue",
+          &a->on_error},
+         {"variable", 'v', CLI_LIST, "NAME=VALUE", "set a variable, which :NAME expands to", NULL,
+          &a->variables},
+         {"no-rc", 'X', CLI_FLAG, NULL, "do not read the startup file (~/.linerarc)", NULL,
+          &a->no_rc},
+         CONNECTION_OPTIONS(t, true),
+         {"username", 0, CLI_TEXT, "ROLE", "same as --user", NULL, &t->user},
+         {"password", 0, CLI_FLAG, NULL, "same as --prompt", NULL, &t->prompts},
+         {"no-password", 'w', CLI_FLAG, NULL, "never prompt for a password", NULL, &s->never_asks},
+         {"format", 'F', CLI_CHOICE, "FORMAT", "output format; default: table, or tsv in a pipe",
+          TABLE_FORMATS, &a->format},
+         {"no-align", 'A', CLI_FLAG, NULL, "use the unaligned output format", NULL, &a->no_align},
+         {"no-header", 0, CLI_FLAG, NULL, "omit the column headers", NULL, &a->no_header},
+         {"tuples-only", 't', CLI_FLAG, NULL, "print rows only", NULL, &s->print.style.bare},
+         {"expanded", 'x', CLI_FLAG, NULL, "expanded output: one column per line", NULL,
+          &a->expanded},
+         {"wide", 0, CLI_FLAG, NULL, "allow tables to be wider than the terminal", NULL,
+          &s->print.wide},
+         {"nested", 0, CLI_FLAG, NULL,
+          "json, ndjson: print json, array and composite values as nested JSON", NULL,
+          &s->print.nested},
+         {"escape-formulas", 0, CLI_FLAG, NULL, "csv, tsv: prefix spreadsheet formulas with '", NULL,
+          &s->print.style.guards_formulas},
+         {"quiet", 'q', CLI_FLAG, NULL, "do not print the welcome message or confirmations", NULL,
+          &a->quiet},
+         {0},
     };
     const struct cli cli = {PROGRAM, "[URL|DATABASE] [options]",
                             "The interactive SQL shell for LineraDB.", options, 1};
@@ -127,19 +115,28 @@ static void set_up(struct shell *s, const struct arguments *a)
     if (a->quiet)
         variable_set(s, "QUIET", "on");
     set_variables(s, &a->variables);
-    if (a->certs != NULL)
-        setenv(CERTS_VARIABLE, a->certs, 1);
 }
 
-static enum cli_exit connect_first(struct shell *s, const struct arguments *a)
+static enum cli_exit connect_first(struct shell *s, struct connection_flags *f)
 {
-    struct connect_target t = a->target;
-    char                 *password = a->ask_password ? password_ask("Password: ") : NULL;
-    enum cli_exit         code;
+    bool          asks = f->prompts && f->http == NULL;
+    char         *password;
+    enum cli_exit code;
 
-    t.password = password;
-    t.nearest = true;
-    code = shell_connect(s, &t);
+    f->prompts &=
+        !asks; /* keeps the password out of the environment of the programs that \! runs */
+    code = connection_flags_apply(f, PROGRAM, CONNECTION_SQL);
+    if (code != CLI_DONE)
+        return code;
+    password = asks ? password_ask("Password: ") : NULL;
+    code = shell_connect(s, &(struct connect_target){.program = PROGRAM,
+                                                     .url = f->url,
+                                                     .host = f->host,
+                                                     .port = f->port,
+                                                     .user = f->user,
+                                                     .database = f->database,
+                                                     .password = password,
+                                                     .nearest = true});
     password_free(password);
     return code;
 }
@@ -209,14 +206,14 @@ static void tear_down(struct shell *s)
 int main(int argc, char **argv)
 {
     struct shell     s = {.out = stdout, .print = {.pager = TOGGLE_ON}};
-    struct arguments a = {.target = {.program = PROGRAM}};
+    struct arguments a = {0};
 
     cli_start();
     cli_use_utf8();
     if (!parse(argc, argv, &a, &s))
         return s.exit;
     set_up(&s, &a);
-    s.exit = connect_first(&s, &a);
+    s.exit = connect_first(&s, &a.connection);
     if (s.exit == CLI_DONE && s.single_transaction)
         run_in_transaction(&s, &a);
     else if (s.exit == CLI_DONE)

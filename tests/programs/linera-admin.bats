@@ -404,3 +404,25 @@ END
     run -5 linera-admin doctor --http "127.0.0.1:$port"
     [[ $output == *'node 2 runs 1.0-alpha, node 1 runs 0.2.0'* ]]
 }
+
+@test "a misspelled command gets a suggestion" {
+    run -2 linera-admin docter
+    [[ $output == *'did you mean "doctor"'* ]]
+    run -2 linera-admin node lsit
+    [[ $output == *'did you mean "node list"'* ]]
+    run -2 linera-admin frobnicate
+    [[ $output != *'did you mean'* ]]
+}
+
+@test "every list can be watched" {
+    [ -z "$(linera-admin operations -F json | jq '.operations[] | select((.verb // "" | endswith(" list")) and all(.options[]; .name != "watch")).verb')" ]
+    one_node
+    [ "$(linera-admin node list --watch --interval 100ms 2>/dev/null | head -2 | cut -f 1 | xargs)" = '1 1' ]
+}
+
+@test "for people, range list names the tables of a range that begins before them" {
+    one_node "$BATS_TEST_TMPDIR/store"
+    q 'create table accounts (id int primary key)'
+    [[ $(linera-admin range list --table accounts -F table) == *postgres.public.accounts* ]]
+    [[ $(linera-admin range list --table accounts) != *accounts* ]]
+}
