@@ -243,17 +243,20 @@ static bool has_answered(const char *message)
            strstr(message, "certificate") != NULL;
 }
 
-/* The client certificate in the connection's parameters. */
-static status check_expiry(const PGconn *conn)
+/* The client certificate in the connection's parameters. The error has the given code. */
+static status check_expiry(const PGconn *conn, enum status_code code)
 {
     PQconninfoOption *options = PQconninfo((PGconn *)(uintptr_t)conn); /* it only reads */
-    status            st = STATUS_OK;
+    status            expired = STATUS_OK, st = STATUS_OK;
 
     for (const PQconninfoOption *o = options; o != NULL && o->keyword != NULL; o++) {
         if (strcmp(o->keyword, "sslcert") == 0 && o->val != NULL)
-            st = credentials_check_expiry(o->val);
+            expired = credentials_check_expiry(o->val);
     }
     PQconninfoFree(options);
+    if (!st_ok(expired))
+        st = status_hint(status_new(code, "%s", status_message(expired)), CERTIFICATE_ADVICE);
+    st_clear(expired);
     return st;
 }
 
@@ -263,14 +266,14 @@ status connect_failure(const PGconn *conn)
     enum status_code       code = ST_CONNECTION_REFUSED;
     status                 st;
 
-    if (strstr(PQerrorMessage(conn), "certificate expired") != NULL)
-        TRY_RETURN(check_expiry(conn));
     join_lines(PQerrorMessage(conn), &text);
     drop_quoted_url(&text);
     /* libpq does not expose the SQLSTATE of a failed login. */
     if (PQconnectionNeedsPassword(conn) ||
         strstr(PQerrorMessage(conn), "authentication failed") != NULL)
         code = ST_INVALID_AUTHORIZATION;
+    if (strstr(PQerrorMessage(conn), "certificate expired") != NULL)
+        TRY_RETURN(check_expiry(conn, code));
     st = status_new(code, "%s", buf_cstr(&text));
     if (code == ST_INVALID_AUTHORIZATION || has_answered(buf_cstr(&text)))
         return st;

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <string.h>
 
 #include "chaos.h"
 #include "client/connect.h"
@@ -57,6 +58,10 @@ static bool open_target(struct pq_client *c, const struct target *t, uint64_t un
         &(struct connect_target){
             .program = PROGRAM, .url = t->url, .host = t->host, .port = t->port},
         &w);
+    for (size_t i = 0; t->has_libpq_host && w.names[i] != NULL; i++) {
+        if (strcmp(w.names[i], "host") == 0)
+            w.values[i] = t->host;
+    }
     c->conn = PQconnectStartParams(w.names, w.values, 1);
     if (c->conn == NULL || PQstatus(c->conn) == CONNECTION_BAD)
         return false;

@@ -55,7 +55,11 @@ static status add_target(struct load *l, char *url, char *host, char *port)
     if (l->target_count == LOAD_TARGETS_MAX)
         return status_new(ST_INVALID_PARAMETER_VALUE, "there are more than %d servers",
                           LOAD_TARGETS_MAX);
-    l->targets[l->target_count++] = (struct target){.url = url, .host = host, .port = port};
+    l->targets[l->target_count++] =
+        (struct target){.url = url,
+                        .host = host,
+                        .port = port,
+                        .has_libpq_host = l->options.connection.port == NULL};
     return STATUS_OK;
 }
 

@@ -26,6 +26,7 @@ struct load_options {
 /* A server that clients connect to. */
 struct target {
     char *url, *host, *port; /* host and port may be NULL: taken from the URL */
+    bool  has_libpq_host;    /* the default host is libpq's Unix socket, instead of 127.0.0.1 */
 };
 
 struct pq_client;

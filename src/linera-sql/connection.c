@@ -69,7 +69,7 @@ static const char *advice_for(const PGconn *conn, status failure)
         return "; that is an HTTP port: connect to the node's --sql port";
     if (status_fields(failure)->hint == NULL)
         return "";
-    if (status_code(failure) == ST_INVALID_AUTHORIZATION)
+    if (strcmp(status_fields(failure)->hint, CERTIFICATE_ADVICE) == 0)
         return "; " CERTIFICATE_ADVICE;
     if (strstr(status_message(failure), "timeout expired") != NULL)
         return "; is a node running there, and is that its --sql port?";

@@ -56,6 +56,6 @@ all_connect() {
     until_true 30 refute linera-sql --port "$SQL_PORT" --certs old -c 'select 1'
     run -4 linera-admin doctor --http "127.0.0.1:$HTTP_PORT" --certs old
     [[ $output == *'"old/client.postgres.crt" expired at 2'*'cert create-client'* ]]
-    run -4 linera-sql --port "$SQL_PORT" --certs old -c 'select 1'
+    run -3 linera-sql --port "$SQL_PORT" --certs old -c 'select 1'
     [[ $output == *'"old/client.postgres.crt" expired at 2'*'cert create-client'* ]]
 }
