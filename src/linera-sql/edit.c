@@ -125,7 +125,8 @@ bool do_edit(struct shell *s, const char *name, const char **args)
     (void)name;
     if (second != NULL && line_number(second) == 0)
         keep_going = shell_failed(s, "invalid line number: %s", second);
-    else if (first == NULL || (second == NULL && line_number(first) > 0))
+    else if (first == NULL ||
+             (second == NULL && line_number(first) > 0 && access(first, F_OK) != 0))
         keep_going = edit_text(s, current_text(s), line_number(first), false);
     else if (run_editor(s, first, line_number(second)))
         keep_going = read_back(s, first);

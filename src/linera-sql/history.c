@@ -25,7 +25,7 @@ enum {
  * too. */
 #define HARMLESS_COMMANDS                                                                          \
     "?|a|c|cd|connect|e|edit|encoding|f|format|g|gset|gx|h|help|i|include|ir|l|l+|o|out|"          \
-    "pset|ranges|t|timing|unset|w|watch|x|z"
+    "pset|ranges|s|t|timing|unset|w|watch|x|z"
 
 /* ---- redaction ---- */
 
@@ -167,4 +167,31 @@ void history_remember(const struct shell *s, const char *entry)
         return;
     add_history(entry);
     save(s, entry);
+}
+
+/* \s [FILE]. As in the history file, FILE gets no literals. */
+bool do_history(struct shell *s, UNUSED const char *name, const char **args)
+{
+    SCOPED(buf) struct buf text = {0};
+    char                  *path = word_next(s, args);
+    bool                   pipe, keep_going = true;
+    FILE                  *f;
+
+    for (HIST_ENTRY **e = history_list(); e != NULL && *e != NULL; e++) {
+        if (path == NULL || may_keep_literals(s, (*e)->line))
+            buf_append_cstr(&text, (*e)->line);
+        else
+            put_without_literals((*e)->line, &text);
+        buf_put_u8(&text, '\n');
+    }
+    if (path == NULL) {
+        page_text(s, buf_cstr(&text), text.size);
+    } else if ((f = target_open(s, path, &pipe)) == NULL) {
+        keep_going = shell_note_failure(s);
+    } else {
+        fputs(buf_cstr(&text), f);
+        target_close(s, f, pipe);
+    }
+    free(path);
+    return keep_going;
 }

@@ -268,6 +268,14 @@ static bool do_restrict(struct shell *s, const char *name, const char **args)
     return good;
 }
 
+static bool do_copyright(struct shell *s, UNUSED const char *name, UNUSED const char **args)
+{
+    fputs("Copyright 2026 The LineraDB authors\nLicensed under the Apache License, Version 2.0: "
+          "https://www.apache.org/licenses/LICENSE-2.0\n",
+          s->out);
+    return true;
+}
+
 static bool do_quit(struct shell *s, const char *name, const char **args)
 {
     (void)name, (void)args;
@@ -298,6 +306,7 @@ static const struct meta {
     {"?", do_help, "", "show help on backslash commands", false},
     {"h", do_sql_help, "[STATEMENT]", "show the syntax of an SQL statement", true},
     {"help", do_sql_help, "", NULL, true},
+    {"copyright", do_copyright, "", "show the copyright and the license", false},
     {"q", do_quit, "", "quit linera-sql", false},
     {"quit", do_quit, "", NULL, false},
 
@@ -317,6 +326,7 @@ static const struct meta {
     {"print", do_print_buffer, "", NULL, false},
     {"r", do_reset, "", "reset (clear) the query buffer", false},
     {"reset", do_reset, "", NULL, false},
+    {"s", do_history, "[FILE]", "show the command history, or write it to a file without its literals", false},
     {"w", do_write_buffer, "FILE", "write the query buffer to a file or |program", false},
 
     {"copy", do_copy, "...", "run COPY with a file on the client", true},

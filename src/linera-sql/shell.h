@@ -262,6 +262,7 @@ typedef bool meta_fn(struct shell *s, const char *name, const char **args);
 
 meta_fn do_connect, do_conninfo;                             /* connection.c */
 meta_fn do_password;                                         /* password.c */
+meta_fn do_history;                                          /* history.c */
 meta_fn do_status;                                           /* status.c */
 meta_fn do_list, do_nodes, do_ranges;                        /* describe.c */
 meta_fn do_show_definition, do_edit_definition;              /* definition.c */

@@ -9,6 +9,7 @@ struct expansion {
     const struct template_values *values;
     struct arena                 *arena;
     size_t                        repeated; /* position of the pattern of {* ...} */
+    bool                          is_regex; /* otherwise only * and ? are special in patterns */
     bool                          failed;
     struct buf                    out;
 };
@@ -17,33 +18,35 @@ struct expansion {
 
 enum { PATTERN_PARTS_MAX = 3 };
 
+#define PROBE "linera_sql_pattern"
+
 /* "db.sch*.na?e" as regular expressions, folded to lower case outside double quotes. */
 struct pattern {
     const char *parts[PATTERN_PARTS_MAX];
     size_t      count; /* may exceed the array */
 };
 
-/* Operators consist of the characters that are special in a regular expression. */
-static void put_pattern_char(struct buf *out, const char *at, bool quoted, bool is_operator)
+static void put_pattern_char(struct buf *out, const char *at, bool quoted, bool is_regex)
 {
     if (!quoted && (*at == '*' || *at == '?')) {
         buf_append_cstr(out, *at == '*' ? ".*" : ".");
         return;
     }
     if (*at == '$' || (*at == '[' && at[1] == ']') ||
-        ((quoted || is_operator) && strchr("|*+?()[]{}.^\\", *at) != NULL))
+        ((quoted || !is_regex) && strchr("|*+?()[]{}.^\\", *at) != NULL))
         buf_put_u8(out, '\\');
     buf_put_u8(out, (uint8_t)(quoted || (*at & 0x80) != 0 ? *at : tolower(*at)));
 }
 
-static struct pattern parse_pattern(struct arena *a, const char *at, bool is_operator)
+/* Dots after the first `dots` belong to the name. */
+static struct pattern parse_pattern(struct arena *a, const char *at, bool is_regex, size_t dots)
 {
     SCOPED(buf) struct buf part = {0};
     struct pattern         p = {0};
     bool                   quoted = false;
 
     for (;; at++) {
-        if (*at == '\0' || (*at == '.' && !quoted)) {
+        if (*at == '\0' || (*at == '.' && !quoted && p.count < dots)) {
             if (p.count < PATTERN_PARTS_MAX)
                 p.parts[p.count] = arena_strdup(a, buf_cstr(&part));
             p.count++;
@@ -53,11 +56,26 @@ static struct pattern parse_pattern(struct arena *a, const char *at, bool is_ope
         } else if (*at == '"') {
             quoted = !quoted;
         } else if (*at != ';' || quoted) { /* psql accepts "\d name;" too */
-            put_pattern_char(&part, at, quoted, is_operator);
+            put_pattern_char(&part, at, quoted, is_regex);
         }
         if (*at == '\0')
             return p;
     }
+}
+
+/* Only the server can tell. The savepoint keeps its error from aborting the user's transaction. */
+static bool is_valid_regex(struct expansion *x, const char *literal)
+{
+    PGconn   *conn = x->shell->conn;
+    bool      is_in_block = PQtransactionStatus(conn) == PQTRANS_INTRANS, is_valid;
+    PGresult *r = PQexec(conn, arena_printf(x->arena, "%sSELECT '' OPERATOR(pg_catalog.~) %s",
+                                            is_in_block ? "SAVEPOINT " PROBE "; " : "", literal));
+
+    is_valid = PQresultStatus(r) == PGRES_TUPLES_OK;
+    PQclear(r);
+    if (is_in_block)
+        PQclear(PQexec(conn, "ROLLBACK TO " PROBE "; RELEASE " PROBE));
+    return is_valid;
 }
 
 /* One of `columns`, which are separated by |, must match. */
@@ -69,6 +87,8 @@ static void put_match(struct expansion *x, const char *columns, const char *rege
     if (strcmp(regex, ".*") == 0) /* also matches nulls */
         return;
     quoted = PQescapeLiteral(x->shell->conn, whole, strlen(whole));
+    if (x->is_regex && quoted != NULL && strpbrk(regex, "+()[{^\\") != NULL)
+        x->failed |= !is_valid_regex(x, quoted);
     buf_append_cstr(&x->out, " AND (");
     while (*columns != '\0') {
         size_t n = strcspn(columns, "|");
@@ -83,7 +103,7 @@ static void put_match(struct expansion *x, const char *columns, const char *rege
 static void refuse_pattern(struct expansion *x, const char *why, const char *text)
 {
     if (!x->failed)
-        (void)shell_failed(x->shell, "%s: %s", why, text);
+        shell_error(x->shell, "%s: %s", why, text);
     x->failed = true;
 }
 
@@ -106,14 +126,17 @@ static void put_conditions(struct expansion *x, const char *text, char *columns)
     struct pattern p = {0};
     size_t         own_parts = schema[0] != '\0' ? 2 : 1;
     bool           is_in_database = own_parts == 2 || strcmp(name, "n.nspname") == 0;
+    /* The names of operators consist of special characters, and those of settings contain dots. */
+    bool           is_operator = strcmp(name, "o.oprname") == 0;
+    size_t         dots = strstr(name, "(s.name)") != NULL ? 0 : x->is_regex ? SIZE_MAX : 1;
 
     if (text != NULL)
-        p = parse_pattern(x->arena, text, strcmp(name, "o.oprname") == 0);
-    if (p.count > own_parts + is_in_database) {
+        p = parse_pattern(x->arena, text, x->is_regex && !is_operator, dots);
+    if (x->is_regex && p.count > own_parts + is_in_database) {
         refuse_pattern(x, "improper qualified name (too many dotted names)", text);
         return;
     }
-    if (p.count > own_parts && !is_current_database(x, p.parts[0]))
+    if (x->is_regex && p.count > own_parts && !is_current_database(x, p.parts[0]))
         refuse_pattern(x, "cross-database references are not implemented", text);
     if (p.count > 0)
         put_match(x, name, p.parts[p.count - 1]);
@@ -165,6 +188,8 @@ static const char *pattern_of(const struct expansion *x, char digit)
 
 static bool has_flag(const struct expansion *x, char flag)
 {
+    if (flag == '~')
+        return x->is_regex;
     if (flag == '-')
         return strcmp(pattern_of(x, '*'), "-") == 0;
     return isdigit(flag) ? pattern_of(x, flag) != NULL : strchr(x->values->flags, flag) != NULL;
@@ -178,7 +203,9 @@ static void expand_directive(struct expansion *x, char *text)
     if (text[0] == '=') {
         put_conditions(x, pattern_of(x, text[1]), text + 3);
     } else if (text[0] == ':') {
-        put_conditions(x, standard_type_name(x->arena, pattern_of(x, text[1])),
+        const char *type = pattern_of(x, text[1]);
+
+        put_conditions(x, x->is_regex ? standard_type_name(x->arena, type) : type,
                        arena_strdup(x->arena, "tn.nspname;t.typname|pg_catalog.format_type(t.oid, "
                                               "NULL);pg_catalog.pg_type_is_visible(t.oid)"));
     } else if (text[0] == '*') {
@@ -223,25 +250,35 @@ static const char *qualify_names(struct arena *a, const char *at)
     return arena_strdup(a, buf_cstr(&out));
 }
 
+/* Returns NULL if a pattern cannot be used. */
+static const char *expanded(struct expansion x, const char *template)
+{
+    const char *text;
+
+    expand_template(&x, template);
+    text = x.failed ? NULL : arena_strdup(x.arena, buf_cstr(&x.out));
+    buf_deinit(&x.out);
+    return text;
+}
+
 PGresult *template_query(struct shell *s, const char *template, const struct template_values *v)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct expansion            x = {.shell = s, .values = v, .arena = a};
-    PGresult                   *r;
+    const char *qualified = qualify_names(a, template), *plain = expanded(x, qualified), *regex;
+    PGresult   *r = shell_query(s, plain);
 
-    expand_template(&x, qualify_names(a, template));
-    r = x.failed ? NULL : shell_query(s, buf_cstr(&x.out));
-    buf_deinit(&x.out);
-    return r;
+    if (r == NULL || PQntuples(r) > 0 || v->pattern_count == 0)
+        return r;
+    x.is_regex = true;
+    regex = expanded(x, qualified);
+    if (regex == NULL || strcmp(regex, plain) == 0)
+        return r;
+    PQclear(r);
+    return shell_query(s, regex);
 }
 
 const char *template_text(struct arena *a, const char *template, const struct template_values *v)
 {
-    struct expansion x = {.values = v, .arena = a};
-    const char      *text;
-
-    expand_template(&x, template);
-    text = arena_strdup(a, buf_cstr(&x.out));
-    buf_deinit(&x.out);
-    return text;
+    return expanded((struct expansion){.values = v, .arena = a}, template);
 }

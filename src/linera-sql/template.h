@@ -9,6 +9,10 @@
  *                the repetition from 0, and the flag - tells that the pattern is "-".
  *     @          the OID of the object that is being described
  *
+ * A pattern is first read as a name with the wildcards * and ?, which ends its schema at the first
+ * dot. Only if the query then has no rows, it runs again with the flag ~, and with the patterns read
+ * as psql reads them. So "a+b" finds the table of that name, and not "aab".
+ *
  * The flags 1 to 9 tell which patterns are given. Names that begin with pg_, and functions in lower
  * case, are qualified with pg_catalog, so that a user's objects cannot replace them. */
 #ifndef LINERA_SQL_TEMPLATE_H
@@ -23,8 +27,8 @@ struct template_values {
     const char  *oid; /* may be NULL if the template has no @ */
 };
 
-/* Expand a template and run it. Returns NULL after printing an error, such as for a pattern with
- * too many dots. The caller must PQclear() the result. */
+/* Expand a template and run it. Returns NULL after printing an error. A malformed pattern matches
+ * nothing. The caller must PQclear() the result. */
 PGresult   *template_query(struct shell *s, const char *template, const struct template_values *v);
 /* Expand the flags in a title. The result is allocated in `a`. */
 const char *template_text(struct arena *a, const char *template, const struct template_values *v);

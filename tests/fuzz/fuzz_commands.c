@@ -40,6 +40,8 @@ static PGresult *check_query(const char *sql)
 
     if (utf8_is_valid(slice_cstr(sql), &(size_t){0}))
         ASSERT(st_ok(parse_statements(NULL, a, slice_cstr(sql), &parsed)) && parsed.count == 1);
+    if (strstr(sql, "OPERATOR(pg_catalog.~)") != NULL) /* no match, so the second reading follows */
+        return PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
     return NULL;
 }
 

@@ -189,6 +189,17 @@ END
     [ "$(tail -2 "$BATS_TEST_TMPDIR/home/.linera_history")" = $'select \'kept\';\nalter role a password $1;' ]
 }
 
+@test "on a terminal: \\s shows the history, and writes it without literals; \\copyright names the license" {
+    start_node
+    typed "$(enter "select 'sec' || 'ret';" "\\s $BATS_TEST_TMPDIR/saved")"'
+send "\\s\r"
+want "ret\x27"'
+    # shellcheck disable=SC2016 # parameters
+    [ "$(head -1 "$BATS_TEST_TMPDIR/saved")" = 'select $1 || $2;' ]
+    run -1 linera-sql -c "\\s $BATS_TEST_TMPDIR/missing/saved"
+    [[ $(linera-sql -c '\copyright') == *'Apache License'* ]]
+}
+
 # offered TEXT [BEHIND-THE-CURSOR]: the commands that type it and have readline put in all that Tab offers. The line is then printed
 # by \echo, between "offers:" and a semicolon.
 offered() {
