@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load common
 load cluster
+stable_leases
 
 as() { PGUSER=$1 q "$2"; }
 changes() { as "${3:-postgres}" "select operation, before, after from linera_changes($1, $2)"; }

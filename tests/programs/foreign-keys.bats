@@ -3,6 +3,7 @@
 
 load common
 load cluster
+stable_leases
 
 plays() { # FILE ARGUMENT...
     needs_postgres

@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load common
 load cluster
+stable_leases
 load dialogue
 
 setup_file() {
