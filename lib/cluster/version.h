@@ -58,6 +58,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(ICU_DATABASES, 4, "a database with an ICU locale")                                           \
     X(RESTORE_LISTS, 4, "RESTORE TABLE with several tables")                                       \
     X(ISOLATED_RESTORES, 4, "an isolated restore")                                                 \
+    X(CONCURRENT_DDL, 4, "this schema change without blocking the table")                          \
     X(FOURTH_FUNCTIONS, 4, "this function in a stored definition")                                 \
     X(TRANSACTION_TIMEOUT, 4, "transaction_timeout")
 

@@ -1,6 +1,6 @@
 /* lib/simulation/schema.h: the workloads that change schemas. For lib/simulation only.
  *
- * Both append to lists and read them, so the "append" model checks their histories, with strict
+ * All append to lists and read them, so the "append" model checks their histories, with strict
  * real-time order. They report violations that this model cannot see immediately, through
  * simulation_fail(). */
 #ifndef LINERA_SIMULATION_SCHEMA_H
@@ -8,7 +8,7 @@
 
 #include "simulation/simulation_internal.h"
 
-extern const struct workload workload_catalog, workload_online;
+extern const struct workload workload_catalog, workload_online, workload_partitions;
 
 /* ---- schema.c ---- */
 

@@ -231,6 +231,8 @@ static const struct change changes[] = {
     {"create unique index by_u on item (u) include (tag)", "drop index if exists by_u",
      "select 1 from pg_index where indisvalid and indexrelid = to_regclass('by_u')", DUPLICATES,
      DUPLICATE},
+    {.make = "reindex table concurrently item",
+     .undo = "create unique index if not exists by_u on item (u) include (tag)"},
     {.make = "alter table item alter w type int2",
      .undo = "alter table item alter w type int4",
      .spoil = "w = 100000"},
@@ -239,6 +241,8 @@ static const struct change changes[] = {
      "select tag from item where p not in (select id from parent)", "p = 99999"},
     {.make = "create index if not exists by_tag on item (tag, u)",
      .undo = "drop index if exists by_tag"},
+    {.make = "drop index concurrently if exists by_tag",
+     .undo = "create index if not exists by_tag on item (tag, u)"},
     {"alter table item add constraint positive check (w > 0)",
      "alter table item drop constraint positive", VALID("positive"),
      "select tag from item where w + 0 <= 0", "w = -1"},
@@ -247,6 +251,7 @@ static const struct change changes[] = {
      "alter table item drop constraint one_u",
      "select 1 from pg_index where indisvalid and indexrelid = to_regclass('one_u')", DUPLICATES,
      DUPLICATE},
+    {.make = "reindex table concurrently item", .undo = "drop index concurrently if exists by_u"},
     {.make = "alter table item alter u type int8", .undo = "alter table item alter u type int4"},
     {"alter table item alter w set not null", "alter table item alter w drop not null",
      "select 1 from pg_attribute where attrelid = 'item'::regclass and attname = 'w' and "
@@ -275,7 +280,7 @@ static bool run_change(struct client *c, const char *sql)
 {
     bool is_done;
 
-    switch (client_below(c, 8)) {
+    switch (strstr(sql, "concurrently") != NULL ? 1 + client_below(c, 3) : client_below(c, 8)) {
     case 0: /* without a job */
         return begin_early(c, schema_any_isolation(c)) && client_run(c, "%s", sql) &&
                client_commit(c);

@@ -223,7 +223,7 @@ static void shelf_main(struct env *env, void *arg)
 static const struct workload *find_schema_workload(const char *name)
 {
     static const struct workload *const all[] = {&workload_catalog, &workload_online,
-                                                 &workload_backup};
+                                                 &workload_partitions, &workload_backup};
 
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (strcmp(name, all[i]->name) == 0)

@@ -113,8 +113,8 @@ enum { SIMULATION_BUG_CLOSED_EARLY = 1 << 0, SIMULATION_BUG_IGNORES_PINS = 1 << 
 struct simulation_options {
     uint64_t    seed;
     size_t      nodes; /* default: 3 or 5, chosen by the seed */
-    /* A workload of check/workload.h, "catalog", "online", or "backup", which has its own
-     * defaults. */
+    /* A workload of check/workload.h, "catalog", "online", "partitions", or "backup", which has
+     * its own defaults. */
     const char *workload;        /* NULL: chosen by the seed */
     uint64_t    clients;         /* default 5 */
     uint64_t    load_us;         /* duration of the load and the faults; default 20 s */

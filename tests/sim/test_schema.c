@@ -17,11 +17,17 @@ static void trace(void *ctx, const char *line, size_t size)
     fwrite(line, 1, size, stderr);
 }
 
-static struct simulation_result run_seed(uint64_t seed, uint32_t bugs, struct buf *report)
+static const char *usual_workload(uint64_t seed)
+{
+    return seed % 2 == 1 ? "catalog" : "online";
+}
+
+static struct simulation_result run_seed(const char *workload, uint64_t seed, uint32_t bugs,
+                                         struct buf *report)
 {
     struct simulation_result  out;
     struct simulation_options o = {.seed = seed,
-                                   .workload = seed % 2 == 1 ? "catalog" : "online",
+                                   .workload = workload,
                                    .load_us = seed % 24 >= 22 ? LONG_LOAD_US : LOAD_US,
                                    .faults = (1u << SIMULATION_FAULT_COUNT) - 1,
                                    .bugs = bugs,
@@ -31,20 +37,19 @@ static struct simulation_result run_seed(uint64_t seed, uint32_t bugs, struct bu
     return out;
 }
 
-static void seeds(void **state)
+/* `workload` NULL: chosen by the seed. */
+static void run_seeds(const char *workload, unsigned count)
 {
     unsigned long long seed, to;
     size_t             failed = 0;
 
-    (void)state;
-    for (test_seed_range(&seed, &to, short_or_full(SEEDS / 2, SEEDS)); test_at_seed(seed, to);
-         seed++) {
+    for (test_seed_range(&seed, &to, count); test_at_seed(seed, to); seed++) {
         SCOPED(buf) struct buf   report = {0};
         struct simulation_result r;
 
         if (getenv("LINERA_ERASING") != NULL && !simulation_may_erase(seed))
             continue;
-        r = run_seed(seed, 0, &report);
+        r = run_seed(workload != NULL ? workload : usual_workload(seed), seed, 0, &report);
         printf("seed %llu hash %016llx %llu jobs, %s%s", seed, (unsigned long long)r.hash,
                (unsigned long long)r.jobs, r.failed ? "FAILED\n" : "", buf_cstr(&report));
         if (r.failed)
@@ -54,12 +59,25 @@ static void seeds(void **state)
     assert_int_equal(failed, 0);
 }
 
+static void seeds(void **state)
+{
+    (void)state;
+    run_seeds(NULL, short_or_full(SEEDS / 2, SEEDS));
+}
+
+static void partitions(void **state)
+{
+    (void)state;
+    run_seeds("partitions", short_or_full(SEEDS / 12, SEEDS));
+}
+
 /* A seed that also fails without the bug does not count. */
 static bool notices(uint64_t seed, uint32_t bug)
 {
     SCOPED(buf) struct buf report = {0};
 
-    return run_seed(seed, bug, &report).failed && !run_seed(seed, 0, &report).failed;
+    return run_seed(usual_workload(seed), seed, bug, &report).failed &&
+           !run_seed(usual_workload(seed), seed, 0, &report).failed;
 }
 
 static void planted(void **state)
@@ -73,6 +91,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         T("one serial order explains what all clients see, schemas included", seeds),
+        T("no statement misses rows while partitions are attached and detached", partitions),
         T("planted bugs are noticed", planted),
     };
 

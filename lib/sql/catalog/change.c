@@ -8,6 +8,7 @@
 #include "sql/catalog/cache/head.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/placement/row_regions.h"
@@ -154,6 +155,7 @@ static status before_commit(void *arg)
 {
     struct catalog_view *v = arg;
 
+    TRY_RETURN(partitions_before_commit(v));
     if (umap_count(&v->overlay) == 0)
         return STATUS_OK;
     /* The head only lists descriptors. Their own writes determine whether other sessions are
@@ -233,14 +235,13 @@ static status put_version(struct catalog_view *v, enum object_kind kind, uint32_
     buf_init(&key, v->catalog->heap);
     buf_init(&value, v->catalog->heap);
     catalog_key_descriptor(&key, kind, oid);
-    if (v->lets_writers_in) /* must not block writers: see lock_relation() */
-        TRY_RETURN(txn_mark_private(v->txn, buf_slice(&key), key_next(v->arena, buf_slice(&key))));
     object_encode(kind, oid, version, desc, &value);
     TRY_RETURN(object_decode(v->catalog->heap, buf_slice(&value), &o));
     status st = temp_mark_entry(v, o, buf_slice(&key));
 
-    if (st_ok(st))
-        st = txn_put(v->txn, buf_slice(&key), buf_slice(&value));
+    if (st_ok(st)) /* the lock of a put would block writers: see lock_relation() */
+        st = v->lets_writers_in ? txn_write_covered(v->txn, buf_slice(&key), buf_slice(&value))
+                                : txn_put(v->txn, buf_slice(&key), buf_slice(&value));
     if (!st_ok(st)) {
         object_unref(o);
         return st;

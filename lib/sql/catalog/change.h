@@ -60,10 +60,17 @@ status MAY_YIELD   catalog_await_job(struct catalog_view *v, uint32_t oid) MUST_
  * other schema changes. Readers and writers then keep the version that they have locked, even after
  * the next version commits. */
 void               catalog_view_act_for(struct catalog_view *v, uint64_t job, bool lets_writers_in);
-/* The ids of the transactions on any node that have the table locked for writing, in `a`. All other
- * writers will use the currently committed version or a later one. */
-status MAY_YIELD   catalog_list_writers(struct catalog_view *v, uint32_t oid, struct arena *a,
+/* Set only `lets_writers_in`, for the following locks and puts. The lock is then like PostgreSQL's
+ * SHARE UPDATE EXCLUSIVE. */
+void               catalog_let_writers_in(struct catalog_view *v, bool lets_writers_in);
+/* The ids of the transactions on any node that hold `lock_mode` or a stronger lock on the table, in
+ * `a`. All others will use the currently committed version or a later one. */
+status MAY_YIELD   catalog_list_holders(struct catalog_view *v, uint32_t oid,
+                                        enum table_lock_mode lock_mode, struct arena *a,
                                         uint64_t **ids, size_t *count) MUST_CHECK;
+/* Wait for the other transactions that have the table locked now, without blocking later ones.
+ * LOCK_NOT_AVAILABLE: after lock_timeout, or after a minute if this transaction holds table locks. */
+status MAY_YIELD   catalog_await_holders(struct catalog_view *v, uint32_t oid) MUST_CHECK;
 struct txn_system *catalog_view_txns(const struct catalog_view *v);
 
 /* ---- copies and lists ---- */

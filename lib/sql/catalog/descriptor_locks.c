@@ -4,12 +4,13 @@
  * TABLE_LOCK_EXTEND does not block readers, so a new version may commit while they have the old one
  * locked. They keep the old version, because their snapshot would find the new index empty. A job
  * does not block writers either. It waits for the writers of the old version before it relies on
- * the new one. */
+ * the new one. ATTACH and DETACH CONCURRENTLY block neither: see partition_change.h. */
 #include "kv/global.h"
 #include "kv/holders.h"
 #include "range/keys.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/history/catalog_snapshot.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/temporary.h"
 #include "txn/global.h"
@@ -17,6 +18,7 @@
 
 enum {
     JOB_POLL_US = 10 * 1000,
+    HOLDERS_POLL_MAX_US = 200 * 1000,
     /* Deadlock detection does not see waits for jobs, so a transaction that holds locks times
      * out. */
     JOB_WAIT_MAX_US = 60 * 1000 * 1000,
@@ -138,15 +140,73 @@ void catalog_view_act_for(struct catalog_view *v, uint64_t job, bool lets_writer
     v->lets_writers_in = lets_writers_in;
 }
 
-status catalog_list_writers(struct catalog_view *v, uint32_t oid, struct arena *a, uint64_t **ids,
-                            size_t *count)
+void catalog_let_writers_in(struct catalog_view *v, bool lets_writers_in)
+{
+    v->lets_writers_in = lets_writers_in;
+}
+
+status catalog_list_holders(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock_mode,
+                            struct arena *a, uint64_t **ids, size_t *count)
 {
     SCOPED(buf) struct buf key = {0};
 
     buf_init(&key, v->catalog->heap);
     catalog_key_descriptor(&key, OBJECT_TABLE, oid);
-    return kv_lock_holders(txn_system_kv(v->catalog->txns), buf_slice(&key),
-                           strengths[TABLE_LOCK_WRITE], a, ids, count);
+    return kv_lock_holders(txn_system_kv(v->catalog->txns), buf_slice(&key), strengths[lock_mode],
+                           a, ids, count);
+}
+
+/* For a wait that deadlock detection does not see. 0: no limit. */
+static uint64_t wait_limit_us(const struct catalog_view *v)
+{
+    uint64_t limit_us = txn_lock_timeout(v->txn), key;
+    void    *h;
+
+    for (size_t pos = 0; limit_us == 0 && umap_next(&v->locked, &pos, &key, &h);)
+        if (((const struct table_lock *)h)->object != NULL)
+            limit_us = JOB_WAIT_MAX_US;
+    return limit_us;
+}
+
+/* Remove the transactions that have released their lock from `ids`. */
+static status keep_holders(struct catalog_view *v, uint32_t oid, uint64_t *ids, size_t *count)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    uint64_t                   *now;
+    size_t                      now_count;
+
+    TRY_RETURN(catalog_list_holders(v, oid, TABLE_LOCK_READ, a, &now, &now_count));
+    for (size_t i = *count; i-- > 0;)
+        if (ids[i] == txn_id(v->txn) || !u64s_contain(now, now_count, ids[i]))
+            ids[i] = ids[--*count];
+    return STATUS_OK;
+}
+
+status catalog_await_holders(struct catalog_view *v, uint32_t oid)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    struct env                 *env = v->catalog->env;
+    uint64_t                    began_us = env_mono_us(env), limit_us = wait_limit_us(v), *ids;
+    size_t                      count;
+
+    TRY_RETURN(catalog_list_holders(v, oid, TABLE_LOCK_READ, a, &ids, &count));
+    for (uint64_t pause_us = JOB_POLL_US;; pause_us = MIN(2 * pause_us, HOLDERS_POLL_MAX_US)) {
+        TRY_RETURN(keep_holders(v, oid, ids, &count));
+        if (count == 0)
+            return STATUS_OK;
+        if (limit_us != 0 && env_mono_us(env) - began_us >= limit_us)
+            return status_new(ST_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
+        TRY_RETURN(env_sleep_us(env, pause_us));
+    }
+}
+
+/* It swaps the table's storage, or removes an index that readers have used. */
+static bool job_awaits_readers(const struct table_desc *t)
+{
+    for (size_t i = 0; t->log_key_id == 0 && i < t->index_count; i++)
+        if (t->indexes[i].state == INDEX_WRITE_ONLY)
+            return true;
+    return t->is_being_copied;
 }
 
 static bool has_foreign_job(const struct catalog_view *v, const struct object *o)
@@ -168,16 +228,12 @@ status catalog_await_job(struct catalog_view *v, uint32_t oid)
 {
     const struct table_lock *h = umap_get(&v->locked, object_key(OBJECT_TABLE, oid));
     struct env              *env = v->catalog->env;
-    uint64_t             began_us = env_mono_us(env), wait_max_us = txn_lock_timeout(v->txn), key;
-    const struct object *o;
-    void                *other;
+    uint64_t                 began_us = env_mono_us(env), wait_max_us = wait_limit_us(v);
+    const struct object     *o;
 
-    for (size_t pos = 0; wait_max_us == 0 && umap_next(&v->locked, &pos, &key, &other);)
-        if (((const struct table_lock *)other)->object != NULL)
-            wait_max_us = JOB_WAIT_MAX_US;
     while (has_foreign_job(v, o = view_peek(v, OBJECT_TABLE, oid))) {
         if (h != NULL && h->object != NULL &&
-            (h->lock_mode >= TABLE_LOCK_WRITE || o->table->is_being_copied))
+            (h->lock_mode >= TABLE_LOCK_WRITE || job_awaits_readers(o->table)))
             return busy_with_job(o->table); /* the job waits for this transaction */
         if (wait_max_us != 0 && env_mono_us(env) - began_us >= wait_max_us)
             return busy_with_job(o->table);
@@ -240,15 +296,22 @@ static struct object *without_young_indexes(struct catalog_view *v, struct objec
     return own;
 }
 
+static bool has_key_id(const struct table_desc *t, uint32_t key_id)
+{
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->indexes[i].key_id == key_id)
+            return true;
+    return false;
+}
+
 /* Whether everything that a reader of `before` needs is still stored. */
 static bool only_extends(const struct table_desc *before, const struct table_desc *after)
 {
     bool same = before->kind == RELATION_TABLE && before->storage_id == after->storage_id &&
-                before->column_count == after->column_count &&
-                before->index_count <= after->index_count;
+                before->column_count == after->column_count;
 
     for (size_t i = 0; same && i < before->index_count; i++)
-        same = before->indexes[i].key_id == after->indexes[i].key_id;
+        same = has_key_id(after, before->indexes[i].key_id);
     return same;
 }
 
@@ -320,6 +383,12 @@ static void mark_if_pinned(const struct catalog_view *v, const struct table_desc
 status view_lock(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock_mode,
                  struct object **out)
 {
+    return view_lock_version(v, oid, lock_mode, lock_mode >= TABLE_LOCK_WRITE, out);
+}
+
+status view_lock_version(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock_mode,
+                         bool writes, struct object **out)
+{
     TRY_RETURN(catalog_view_validate(v));
     uint64_t                 key = object_key(OBJECT_TABLE, oid);
     const struct table_lock *h = umap_get(&v->locked, key);
@@ -332,11 +401,12 @@ status view_lock(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock
     *out = o;
     if (o == NULL || object_is_builtin(o) || UNLIKELY(v->past != NULL))
         return STATUS_OK;
-    if (umap_has(&v->overlay, key)) /* writing the descriptor has taken TABLE_LOCK_EXTEND */
-        return lock_mode == TABLE_LOCK_CHANGE ? lock_relation(v, oid, lock_mode) : STATUS_OK;
+    if (umap_has(&v->overlay, key)) /* the put may have let writers in */
+        return lock_mode >= TABLE_LOCK_EXTEND ? lock_relation(v, oid, lock_mode) : STATUS_OK;
     if (h != NULL && h->object != NULL && h->lock_mode >= lock_mode &&
         (h->object == o ||
-         (h->lock_mode <= TABLE_LOCK_WRITE && only_extends(h->object->table, o->table)))) {
+         (h->lock_mode <= TABLE_LOCK_WRITE && only_extends(h->object->table, o->table) &&
+          partitions_may_stay(v, h->object, o, writes)))) {
         *out = h->object;
         return STATUS_OK;
     }
@@ -348,6 +418,10 @@ status view_lock(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock
         return STATUS_OK;
     if (lock_mode >= TABLE_LOCK_EXTEND && has_foreign_job(v, o))
         return catalog_concurrent_change(o->table);
+    if (lock_mode == TABLE_LOCK_WRITE && h != NULL && h->object != NULL &&
+        partitions_only_hidden(h->object->table, o->table) &&
+        partitions_may_stay(v, h->object, o, true))
+        o = h->object; /* a reader that begins to write keeps its partitions */
     if (lock_mode >=
         TABLE_LOCK_WRITE) /* else history would have rows that violate their descriptor */
         txn_commit_after(v->txn, o->since);
@@ -356,7 +430,8 @@ status view_lock(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock
     txn_mark_global(v->txn, o->table->storage_id, o->table->locality == LOCALITY_GLOBAL);
     if (lock_mode >= TABLE_LOCK_WRITE)
         mark_if_pinned(v, o->table);
-    TRY_RETURN(note_lock(v, key, o, lock_mode));
+    TRY_RETURN(
+        note_lock(v, key, o, v->lets_writers_in ? MIN(lock_mode, TABLE_LOCK_WRITE) : lock_mode));
     status st = catch_up(v, o);
 
     if (!st_ok(st)) /* the next statement must validate again */

@@ -157,6 +157,9 @@ struct catalog_view {
     struct catalog_view     *present; /* catalog_view_follow() */
 
     const struct table_desc *draft; /* draft_name.h; may be NULL */
+
+    struct partition_watch *watches; /* partition_change.c */
+    size_t                  watch_count, watch_capacity;
 };
 
 static inline uint64_t object_key(enum object_kind kind, uint32_t oid)
@@ -235,6 +238,10 @@ static inline bool view_is_mixed(const struct catalog_view *v)
  * dropped. */
 status MAY_YIELD view_lock(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock_mode,
                            struct object **out) MUST_CHECK;
+/* The same, for a caller that `writes` rows of the relation or of its partitions. */
+status MAY_YIELD view_lock_version(struct catalog_view *v, uint32_t oid,
+                                   enum table_lock_mode lock_mode, bool writes, struct object **out)
+    MUST_CHECK;
 /* Call after the cache may have changed. SERIALIZATION: the cache shows a change that a table lock
  * should have blocked, so that lock was lost. Without this check the statement would fail with a
  * misleading error. */

@@ -6,8 +6,8 @@
  *
  * A parent's descriptor lists its children and the sorted bounds of its partitions, so a partition
  * search reads no other descriptor. Adding or removing a child requires TABLE_LOCK_CHANGE on both
- * parent and child. So a transaction that has locked a parent can lock the children later, and will
- * find them all.
+ * parent and child, except as partition_change.h describes. A transaction that has locked a parent
+ * can lock the children later, and will find them all.
  *
  * Each partition has its own copy of the parent's indexes, keys, foreign keys and row triggers,
  * with `parent_oid` set. The `inbound` list of a referenced table has only the topmost foreign key.

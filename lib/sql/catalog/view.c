@@ -120,6 +120,8 @@ void catalog_view_close(struct catalog_view *v)
     v->change_count = v->change_capacity = 0;
     v->undone = NULL;
     v->notes = NULL;
+    v->watches = NULL;
+    v->watch_count = v->watch_capacity = 0;
     v->replaced_size = v->freed_size = 0;
     v->hooked = v->validated = v->is_first = v->lets_writers_in = v->has_fresh_zones = false;
     v->on_invalidation = NULL;

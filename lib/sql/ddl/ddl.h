@@ -23,8 +23,9 @@ struct ddl_hooks {
     /* If set, CREATE TABLE AS measures rows and time, and passes its runner here before and after
      * the run. */
     status (*measured)(void *arg, const struct runner *r, bool has_run);
-    void *measured_arg;
-    bool  tiny_jobs; /* for tests: always use a job, with a few rows per step */
+    void    *measured_arg;
+    bool     tiny_jobs; /* for tests: always use a job, with a few rows per step */
+    uint32_t resume;    /* ddl_result.resume of the previous transaction; 0: this is the first */
 };
 
 struct ddl_result {
@@ -36,6 +37,9 @@ struct ddl_result {
     /* The zone rules of the storages in this interval may have changed: see placement_await(). 0:
      * none. */
     uint64_t    first_moved, last_moved;
+    /* Not 0: after the commit and the job, run the statement again with this as ddl_hooks.resume.
+     * Only a statement that may start a job sets it. */
+    uint32_t    resume;
 };
 
 /* Run one statement of CATEGORY_DDL (statement/kind.h) in c->txn. `text` is the parsed source text,

@@ -5,6 +5,7 @@
 
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/named/named.h"
+#include "sql/ddl/online/online.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/view.h"
@@ -59,6 +60,8 @@ static status drop_index(const struct ddl *d, uint32_t table, uint32_t oid)
         return STATUS_OK;
     if (at == 0)
         return drop_primary(d, t);
+    if (d->job != NULL && d->alteration == NULL)
+        return online_begin_drop(d, t, at);
     /* The table may be about to be rewritten; then everything in the old storage is dropped
      * anyway. */
     if (alter_of(d, table) == NULL || alter_of(d, table)->before->storage_id == t->storage_id)

@@ -337,15 +337,19 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 
 /* ---- REINDEX ---- */
 
+status index_renew(const struct ddl *d, const struct table_desc *t, struct index_desc *x)
+{
+    x->heeds_locale_c = !first_release_may_run(d->v);
+    if (!index_must_keep_bytes(d->v, t, x))
+        x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
+    return index_versions_record(d->c, d->a, t, x);
+}
+
 status index_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
 {
     TRY_RETURN(table_wipe(d->c, t, position));
     t->indexes[position].key_id = t->next_key_id++;
-    t->indexes[position].heeds_locale_c = !first_release_may_run(d->v);
-    if (!index_must_keep_bytes(d->v, t, &t->indexes[position]))
-        t->indexes[position].collates_fields =
-            gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
-    TRY_RETURN(index_versions_record(d->c, d->a, t, &t->indexes[position]));
+    TRY_RETURN(index_renew(d, t, &t->indexes[position]));
     return fill(d, t, position);
 }
 
@@ -378,22 +382,16 @@ static status rebuild_below(const struct ddl *d, const struct table_desc *t, uin
     return STATUS_OK;
 }
 
-static status reindex_many(const struct ddl *d, const PgQuery__ReindexStmt *s)
+/* `schema_oid` 0 means all schemas. */
+static status reindex_many(const struct ddl *d, uint32_t schema_oid)
 {
     const struct table_desc **tables, *t;
-    const struct schema_desc *schema = NULL;
     size_t                    count;
 
-    if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SCHEMA) {
-        TRY_RETURN(catalog_schema_by_name(d->v, s->name, &schema));
-        if (schema == NULL)
-            return status_new(ST_UNDEFINED_SCHEMA, "schema \"%s\" does not exist", s->name);
-        TRY_RETURN(ddl_check_owns(d, ACL_ON_SCHEMA, schema->oid));
-    }
     TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
     for (size_t i = 0; i < count; i++) {
         if (tables[i]->kind != RELATION_TABLE || tables[i]->oid < OID_FIRST_USER ||
-            (schema != NULL && tables[i]->schema_oid != schema->oid))
+            (schema_oid != 0 && tables[i]->schema_oid != schema_oid))
             continue;
         TRY_RETURN(catalog_table_by_oid_for_change(d->v, tables[i]->oid, &t));
         if (t != NULL)
@@ -402,26 +400,56 @@ static status reindex_many(const struct ddl *d, const PgQuery__ReindexStmt *s)
     return STATUS_OK;
 }
 
-status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
+static status find_scope(const struct ddl *d, const PgQuery__ReindexStmt *s,
+                         struct reindex_scope *out)
 {
-    const struct table_desc *t;
-    const char              *schema;
-    size_t                   position;
+    const char *schema;
+    size_t      position;
 
-    if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM ||
-        s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_DATABASE)
-        TRY_RETURN(ddl_check_owns(d, ACL_ON_DATABASE, catalog_view_database(d->v)));
+    switch (s->kind) {
+    case PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_INDEX:
+        TRY_RETURN(ddl_schema_name(d, s->relation, &schema));
+        TRY_RETURN(catalog_index_by_name_for_change(d->v, schema, s->relation->relname, &out->table,
+                                                    &position));
+        if (out->table == NULL)
+            return catalog_relation_missing(d->v, schema, s->relation->relname);
+        out->index_oid = out->table->indexes[position].oid;
+        return STATUS_OK;
+    case PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE:
+        return ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &out->table);
+    case PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SCHEMA:
+        TRY_RETURN(ddl_schema_oid(d, s->name, &out->schema_oid));
+        return ddl_check_owns(d, ACL_ON_SCHEMA, out->schema_oid);
+    default:
+        return ddl_check_owns(d, ACL_ON_DATABASE, catalog_view_database(d->v));
+    }
+}
+
+static status reindex(const struct ddl *d, const PgQuery__ReindexStmt *s, bool is_online)
+{
+    struct reindex_scope scope = {0};
+
+    TRY_RETURN(find_scope(d, s, &scope));
     if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM)
         return STATUS_OK; /* system tables have no indexes */
-    if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE) {
-        TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &t));
-        return rebuild_below(d, t, 0);
-    }
-    if (s->kind != PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_INDEX)
-        return reindex_many(d, s);
-    TRY_RETURN(ddl_schema_name(d, s->relation, &schema));
-    TRY_RETURN(catalog_index_by_name_for_change(d->v, schema, s->relation->relname, &t, &position));
-    if (t == NULL)
-        return catalog_relation_missing(d->v, schema, s->relation->relname);
-    return rebuild_below(d, t, t->indexes[position].oid);
+    if (is_online)
+        return online_reindex(d, &scope);
+    return scope.table != NULL ? rebuild_below(d, scope.table, scope.index_oid)
+                               : reindex_many(d, scope.schema_oid);
+}
+
+status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
+{
+    bool is_concurrent = false;
+
+    for (size_t i = 0; i < s->n_params; i++)
+        if (ddl_equal(s->params[i]->def_elem->defname, "concurrently"))
+            TRY_RETURN(defelem_bool(d, s->params[i]->def_elem, &is_concurrent));
+    if (!is_concurrent || !online_allows_concurrently(d))
+        return reindex(d, s, false);
+    catalog_let_writers_in(d->v, true);
+    status st = reindex(d, s, true);
+
+    catalog_let_writers_in(d->v, false);
+    return st;
 }

@@ -51,6 +51,9 @@ status ddl_check_tablespace(const char *name) MUST_CHECK;
 /* Backfill a new index. Here and in index_verify(), its expressions run as the table's owner. */
 status MAY_YIELD index_fill(const struct ddl *d, const struct table_desc *t, size_t position)
     MUST_CHECK;
+/* Mark an index of `t` as built by this release, with this node's libraries. */
+status MAY_YIELD index_renew(const struct ddl *d, const struct table_desc *t, struct index_desc *x)
+    MUST_CHECK;
 /* REINDEX one secondary index of the draft, and put the draft. */
 status MAY_YIELD index_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
     MUST_CHECK;

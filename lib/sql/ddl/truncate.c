@@ -38,6 +38,23 @@ static status may_truncate(const struct catalog_view *v, uint32_t role, const st
     return access_check_relation(v, role, t, ACL_TRUNCATE);
 }
 
+/* Whether `t` is in a partition below `top` that is pending detach, and so keeps its rows. Its
+ * foreign keys still count as its parent's, so their referenced tables could be truncated. */
+static status is_detaching(const struct ddl *d, const struct table_desc *top,
+                           const struct table_desc *t, bool *out)
+{
+    for (*out = false; !*out && t->oid != top->oid && t->hierarchy.is_partition;) {
+        const struct table_desc *parent = partition_parent(d->v, t);
+
+        *out = partition_pending(parent) == t->oid;
+        for (size_t i = 0; *out && i < parent->constraint_count; i++)
+            if (parent->constraints[i].kind == CONSTRAINT_FOREIGN)
+                return partition_pending_error(d->v, parent);
+        t = parent;
+    }
+    return STATUS_OK;
+}
+
 /* The privilege on a parent covers its children. */
 static status add_with_children(const struct ddl *d, struct targets *p, const struct table_desc *t,
                                 bool tells)
@@ -46,6 +63,11 @@ static status add_with_children(const struct ddl *d, struct targets *p, const st
 
     TRY_RETURN(hierarchy_lock_all(d->v, d->a, t, TABLE_LOCK_CHANGE, &all));
     for (size_t i = 0; i < all.count; i++) {
+        bool is_skipped;
+
+        TRY_RETURN(is_detaching(d, t, all.items[i], &is_skipped));
+        if (is_skipped)
+            continue;
         if (tells && !targets_have(p, all.items[i]->oid))
             ddl_notice(d, status_new(ST_SUCCESS, "truncate cascades to table \"%s\"",
                                      ddl_relation_name(d, all.items[i])));

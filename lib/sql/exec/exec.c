@@ -8,6 +8,7 @@
 #include "sql/bind/rewrite/authorize.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/exec/scan/inherit_scan.h"
 #include "sql/exec/running.h"
 #include "sql/plan/rescan.h"
@@ -253,6 +254,15 @@ static status write_first(struct execution *x)
     return execution_finish_writes(x);
 }
 
+static status read_batch(struct execution *x)
+{
+    status st = op_next(x->root, &x->pending);
+
+    if (st_ok(st) || st == STATUS_NO_DATA)
+        TRY_RETURN(partitions_confirm(x->c->catalog, x));
+    return st;
+}
+
 static status next_batch(struct execution *x)
 {
     struct txn_cursor *around;
@@ -262,9 +272,9 @@ static status next_batch(struct execution *x)
         return execution_with_rule_actions(x, next_batch);
     TRY_RETURN(write_first(x));
     if (x->view == NULL)
-        return op_next(x->root, &x->pending);
+        return read_batch(x);
     around = txn_swap_view(x->c->txn, x->view);
-    st = op_next(x->root, &x->pending);
+    st = read_batch(x);
     (void)txn_swap_view(x->c->txn, around);
     return st;
 }
@@ -311,6 +321,7 @@ void execution_close(struct execution *x)
         return;
     if (x->temp_written_bytes > 0 && x->c->catalog != NULL)
         count_temporary_files(x);
+    partitions_unwatch(x->c->catalog, x);
     op_close(x->root);
     subplans_close(x);
     write_session_close(x->writes);

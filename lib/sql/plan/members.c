@@ -8,6 +8,7 @@
 #include "retention/history.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/late_lock.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/plan/inherit.h"
 #include "sql/plan/prune.h"
 #include "sql/table/partition_key.h"
@@ -316,6 +317,18 @@ void members_close(struct members *m)
         umap_deinit(&m->relatives);
 }
 
+static status choose_partitions(const struct members *m, struct pruner *pruner,
+                                const struct table_desc *parent, const uint32_t **oids,
+                                size_t *count)
+{
+    const struct eval_context *ec = m->input.ec;
+
+    TRY_RETURN(pruner_choose(pruner, m->a, oids, count));
+    if (ec->execution == NULL || pruner_chose_by_key(pruner))
+        return STATUS_OK;
+    return partitions_watch(ec->c->catalog, ec->execution, parent);
+}
+
 status members_choose(struct members *m, struct arena *a)
 {
     const struct table_desc *named = m->input.named;
@@ -326,7 +339,7 @@ status members_choose(struct members *m, struct arena *a)
     m->at = m->group_capacity = 0;
     m->group = NULL;
     if (table_is_partitioned(named)) {
-        TRY_RETURN(pruner_choose(m->pruner, a, &m->chosen, &m->chosen_count));
+        TRY_RETURN(choose_partitions(m, m->pruner, named, &m->chosen, &m->chosen_count));
     } else {
         if (m->descendants == NULL)
             TRY_RETURN(list_descendants(m));
@@ -415,7 +428,7 @@ static status add_to_group(struct members *m, uint32_t oid, bool is_top)
         m->group[m->group_count++] = &r->member;
         return STATUS_OK;
     }
-    TRY_RETURN(pruner_choose(r->pruner, m->a, &below, &count));
+    TRY_RETURN(choose_partitions(m, r->pruner, r->member.desc, &below, &count));
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(add_to_group(m, below[i], false));
     return STATUS_OK;

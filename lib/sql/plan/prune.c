@@ -46,6 +46,7 @@ struct pruner {
     size_t                    part_count;
     struct expr             **keys;
     struct steps              steps;
+    bool                      chose_by_key;
 };
 
 struct prune_checks {
@@ -748,6 +749,7 @@ status pruner_choose(struct pruner *p, struct arena *a, const uint32_t **oids, s
     TRY_RETURN(choose_by_key(&r, limits, chosen));
     *oids = chosen;
     *count = 1;
+    p->chose_by_key = *chosen != 0 && *chosen != of->default_oid;
     if (*chosen != 0)
         return STATUS_OK;
     set = ARENA_ARRAY(a, uint64_t, r.words);
@@ -765,6 +767,11 @@ status pruner_choose(struct pruner *p, struct arena *a, const uint32_t **oids, s
     }
     *oids = chosen;
     return STATUS_OK;
+}
+
+bool pruner_chose_by_key(const struct pruner *p)
+{
+    return p->chose_by_key;
 }
 
 status pruner_excludes(struct pruner *p, struct prune_checks *checks, struct arena *a, bool *out)

@@ -27,6 +27,9 @@ status MAY_YIELD pruner_new(const struct prune_input *in, const struct table_des
  * partition may appear more than once. */
 status MAY_YIELD pruner_choose(struct pruner *p, struct arena *a, const uint32_t **oids,
                                size_t *count) MUST_CHECK;
+/* Whether the last choice was one partition that has the whole key within its bound. No further
+ * partition can have matching rows then. */
+bool             pruner_chose_by_key(const struct pruner *p);
 /* An estimate of the number of partitions that it will choose. Evaluates nothing. */
 double           pruner_estimate(const struct pruner *p);
 /* Whether the range partitions, except for the default one, are ordered by these keys. */

@@ -68,11 +68,28 @@ static status attempt_portal(struct sql_session *s, void *attempt)
     return a->run(s, a->portal, a->rows_max, a->suspended);
 }
 
+/* Even on one node, a statement can miss a partition that is attached while it runs. */
+static bool may_miss_partitions(const struct sql_session *s, const struct portal *x)
+{
+    const struct planned *p = x->run.statement->planned;
+
+    if (p == NULL || txn_isolation(s->txn) != TXN_READ_COMMITTED)
+        return false;
+    for (size_t i = 0; i < p->table_count; i++) {
+        const struct table_desc *t = catalog_peek_table(s->view, p->table_oids[i]);
+
+        if (t != NULL && table_is_partitioned(t))
+            return true;
+    }
+    return false;
+}
+
 status statement_retry_run(struct sql_session *s, struct portal *x, portal_attempt_fn *attempt,
                            uint32_t rows_max, bool *suspended)
 {
     if (s->is_alone || s->buffered != NULL || x->run.execution != NULL ||
-        s->historical.entered != NULL || !txn_may_miss_commits(s->txn))
+        s->historical.entered != NULL ||
+        !(txn_may_miss_commits(s->txn) || may_miss_partitions(s, x)))
         return attempt(s, x, rows_max, suspended);
     return run_from_mark(s, attempt_portal, &(struct attempt){x, attempt, rows_max, suspended},
                          &x->run);

@@ -2,7 +2,7 @@
 #include "sql/system/pg_partitions.h"
 
 #include "sql/catalog/builtin/index_class.h"
-#include "sql/catalog/partition.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/func/implement.h"
 #include "sql/system/pg_triggers.h"
 
@@ -72,30 +72,34 @@ status hierarchy_depend_rows(struct rows *r, const struct table_desc *t)
 
 /* ---- pg_inherits, pg_partitioned_table ---- */
 
-static status inherits_row(struct rows *r, uint32_t child, uint32_t parent, size_t number)
+static status inherits_row(struct rows *r, uint32_t child, uint32_t parent, size_t number,
+                           bool is_pending)
 {
     row_begin(r);
     row_int(r, COLUMN_AT(pg_inherits, inhrelid), child);
     row_int(r, COLUMN_AT(pg_inherits, inhparent), parent);
     row_int(r, COLUMN_AT(pg_inherits, inhseqno), (int64_t)number);
-    row_bool(r, COLUMN_AT(pg_inherits, inhdetachpending), false);
+    row_bool(r, COLUMN_AT(pg_inherits, inhdetachpending), is_pending);
     return row_end(r);
 }
 
 status scan_pg_inherits(struct rows *r)
 {
-    const struct table_desc **list;
+    const struct table_desc **list, *parent = NULL;
+    uint32_t                  pending = 0; /* in `parent` */
     size_t                    count;
 
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++) {
-        const struct table_desc *t = list[i];
+        const struct table_desc *t = list[i], *above = partition_parent(r->v, t);
 
+        if (above != NULL && above != parent)
+            pending = partition_pending(parent = above);
         for (size_t k = 0; k < t->hierarchy.parent_count; k++)
-            TRY_RETURN(inherits_row(r, t->oid, t->hierarchy.parents[k], k + 1));
+            TRY_RETURN(inherits_row(r, t->oid, t->hierarchy.parents[k], k + 1, t->oid == pending));
         for (size_t k = 0; k < t->index_count; k++)
             if (t->indexes[k].parent_oid != 0)
-                TRY_RETURN(inherits_row(r, t->indexes[k].oid, t->indexes[k].parent_oid, 1));
+                TRY_RETURN(inherits_row(r, t->indexes[k].oid, t->indexes[k].parent_oid, 1, false));
     }
     return STATUS_OK;
 }
@@ -185,11 +189,13 @@ static void add_member(struct arena *a, struct members *all, struct member m)
 static void add_partitions(struct catalog_view *v, struct arena *a, struct members *all,
                            struct member of)
 {
+    uint32_t pending = partition_pending(of.table);
+
     for (size_t i = 0; i < of.table->hierarchy.child_count; i++) {
         const struct table_desc *child = catalog_peek_table(v, of.table->hierarchy.children[i]);
         const struct index_desc *x = copy_in(child, of.oid);
 
-        if (x != NULL || (child != NULL && of.oid == of.table->oid))
+        if (x != NULL || (child != NULL && of.oid == of.table->oid && child->oid != pending))
             add_member(
                 a, all,
                 (struct member){child, x != NULL ? x->oid : child->oid, of.oid, of.level + 1});

@@ -1,8 +1,23 @@
 /* pg_stat_progress_create_index: the jobs of all nodes that build an index. */
+#include <strings.h>
+
 #include "jobs/job.h"
 #include "sql/system/rows.h"
 
 #define AT(column) COLUMN_AT(pg_stat_progress_create_index, column)
+
+static bool begins_with(const job_record *j, const char *word)
+{
+    return strncasecmp(j->description, word, strlen(word)) == 0;
+}
+
+static const char *command_of(const job_record *j)
+{
+    if (begins_with(j, "reindex"))
+        return "REINDEX CONCURRENTLY";
+    return strcasestr(j->description, "concurrently") != NULL ? "CREATE INDEX CONCURRENTLY"
+                                                              : "CREATE INDEX";
+}
 
 status scan_pg_stat_progress_create_index(struct rows *r)
 {
@@ -14,7 +29,7 @@ status scan_pg_stat_progress_create_index(struct rows *r)
         const job_record           *j = jobs[i];
         const struct database_desc *database;
 
-        if (j->index_oid == 0 || j->state == JOB_REVERTING)
+        if (j->index_oid == 0 || j->state == JOB_REVERTING || begins_with(j, "drop"))
             continue;
         TRY_RETURN(catalog_database_by_oid(r->v, j->database_oid, &database));
         row_begin(r);
@@ -25,9 +40,7 @@ status scan_pg_stat_progress_create_index(struct rows *r)
         row_text(r, AT(datname), database != NULL ? database->name : NULL);
         row_int(r, AT(relid), j->table_oid);
         row_int(r, AT(index_relid), j->index_oid);
-        row_text(r, AT(command),
-                 strcasestr(j->description, "concurrently") != NULL ? "CREATE INDEX CONCURRENTLY"
-                                                                    : "CREATE INDEX");
+        row_text(r, AT(command), command_of(j));
         row_text(r, AT(phase), j->phase);
         row_int(r, AT(tuples_total), (int64_t)j->total);
         row_int(r, AT(tuples_done), (int64_t)j->done);

@@ -3,6 +3,7 @@
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/partition_bound.h"
 #include "sql/catalog/named/collation.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/eval/eval.h"
 #include "sql/func/hash.h"
 #include "sql/table/disclose.h"
@@ -19,6 +20,7 @@ struct partition_key {
     struct eval_context      eval;
     const struct table_desc *parent;
     struct partition_order   order;
+    struct partitioning      with_pending; /* zero until a row is in no visible partition */
     size_t                   count;
     struct key_part         *parts;
     datum                   *values; /* of the last row */
@@ -78,11 +80,23 @@ status partition_key_new(struct sql_context *c, struct arena *a, const struct ta
     return STATUS_OK;
 }
 
-status partition_key_find(struct partition_key *k, const struct table_row *row,
-                          struct arena *scratch, uint32_t *oid)
+static status find_values(const struct partition_key *k, const struct partition_order *order,
+                          uint32_t *oid)
+{
+    uint64_t hash = 0;
+
+    if (order->of->strategy != PARTITION_HASH)
+        return partition_find(order, k->values, k->nulls, oid);
+    for (size_t i = 0; i < k->count; i++)
+        if (!k->nulls[i])
+            hash = partition_hash_add(hash, k->parts[i].type, k->values[i]);
+    return partition_find_hash(order, hash, oid);
+}
+
+status partition_key_route(struct partition_key *k, const struct table_row *row,
+                           struct arena *scratch, uint32_t *oid)
 {
     const struct eval_row columns = {.values = row->values, .nulls = row->nulls};
-    uint64_t              hash = 0;
 
     for (size_t i = 0; i < k->count; i++) {
         const struct key_part *p = &k->parts[i];
@@ -94,12 +108,23 @@ status partition_key_find(struct partition_key *k, const struct table_row *row,
             k->nulls[i] = row->nulls[p->column - 1];
         }
     }
-    if (k->order.of->strategy != PARTITION_HASH)
-        return partition_find(&k->order, k->values, k->nulls, oid);
-    for (size_t i = 0; i < k->count; i++)
-        if (!k->nulls[i])
-            hash = partition_hash_add(hash, k->parts[i].type, k->values[i]);
-    return partition_find_hash(&k->order, hash, oid);
+    return find_values(k, &k->order, oid);
+}
+
+status partition_key_find(struct partition_key *k, const struct table_row *row,
+                          struct arena *scratch, uint32_t *oid)
+{
+    TRY_RETURN(partition_key_route(k, row, scratch, oid));
+    if (*oid != 0)
+        return STATUS_OK;
+    struct partition_order order = k->order;
+
+    if (k->with_pending.strategy == PARTITION_NONE) {
+        k->with_pending = *order.of;
+        partition_entries_relabel(k->eval.arena, &k->with_pending, 0, partition_pending(k->parent));
+    }
+    order.of = &k->with_pending;
+    return find_values(k, &order, oid);
 }
 
 status partition_key_missing(const struct partition_key *k)
@@ -142,7 +167,7 @@ status partition_bounds_new(struct sql_context *c, struct arena *a, const struct
     for (const struct table_desc *at = t; at->hierarchy.is_partition; out = &(*out)->above) {
         *out = ARENA_NEW(a, struct partition_bounds);
         (*out)->oid = at->oid;
-        TRY_RETURN(hierarchy_lock(c->catalog, at->hierarchy.parents[0], TABLE_LOCK_READ, &at));
+        TRY_RETURN(partition_lock_parent(c->catalog, at, &at));
         TRY_RETURN(partition_key_new(c, a, at, t, &(*out)->key));
     }
     return STATUS_OK;

@@ -17,6 +17,9 @@ status MAY_YIELD partition_key_new(struct sql_context *c, struct arena *a,
 /* The parent's direct partition for the row; 0: it has none. */
 status MAY_YIELD partition_key_find(struct partition_key *k, const struct table_row *row,
                                     struct arena *scratch, uint32_t *oid) MUST_CHECK;
+/* The same for a new row, so a partition that is pending detach counts as none. */
+status MAY_YIELD partition_key_route(struct partition_key *k, const struct table_row *row,
+                                     struct arena *scratch, uint32_t *oid) MUST_CHECK;
 /* The error for the last row for which no partition was found. */
 status           partition_key_missing(const struct partition_key *k) MUST_CHECK;
 

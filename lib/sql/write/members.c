@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sql/catalog/partition_change.h"
 #include "sql/table/disclose.h"
 #include "sql/write/trigger.h"
 #include "sql/write/write_internal.h"
@@ -49,7 +50,7 @@ status inherit_open(struct write_target *t)
         table_row_init(t->plan->layout, s->a, &t->inherit->row);
     }
     while (d->hierarchy.is_partition) {
-        TRY_RETURN(hierarchy_lock(s->c->catalog, d->hierarchy.parents[0], TABLE_LOCK_READ, &d));
+        TRY_RETURN(partition_lock_parent(s->c->catalog, d, &d));
         is_named = is_named || d->oid == target_desc(t->named)->oid;
         if (d->inbound_count > 0)
             TRY_RETURN(add_ancestor(t, d, is_named));
@@ -224,16 +225,19 @@ static status descend(struct write_target *named, const struct table_row *row,
                       struct arena *scratch, struct write_member **out, struct partition_key **last)
 {
     TRY_RETURN(inherit_key(named, last));
-    for (;; *last = (*out)->key) {
+    for (const struct table_desc *parent = target_desc(named);; *last = (*out)->key) {
         uint32_t oid;
 
         *out = NULL;
-        TRY_RETURN(partition_key_find(*last, row, scratch, &oid));
+        TRY_RETURN(partition_key_route(*last, row, scratch, &oid));
         if (oid == 0)
             return STATUS_OK;
         TRY_RETURN(write_member_of(named, oid, out));
+        if (oid == parent->hierarchy.partitioning.default_oid)
+            TRY_RETURN(partitions_confirm_default(named->session->c->catalog, parent));
         if ((*out)->key == NULL)
             return STATUS_OK;
+        parent = (*out)->layout->desc;
     }
 }
 

@@ -44,7 +44,8 @@ struct alter_group {
 struct alteration {
     struct alter_group      *group; /* NULL for ALTER INDEX */
     uint32_t                 table;
-    const struct table_desc *before; /* before the statement */
+    const struct table_desc *before;          /* before the statement */
+    bool                     lets_writers_in; /* partition_lets_writers_in() */
     struct alter_step       *steps;
     size_t                   step_count, step_capacity;
     /* Indexed by column number - 1, with COLUMNS_MAX elements: */

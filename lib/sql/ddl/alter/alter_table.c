@@ -135,7 +135,8 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AttachPartition:
         return alter_attach(d, t, cmd->def->partition_cmd);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartition:
-        return alter_detach(d, t, cmd->def->partition_cmd, false);
+        return alter_detach(d, t, cmd->def->partition_cmd,
+                            d->hooks != NULL && d->hooks->resume != 0);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartitionFinalize:
         return alter_detach(d, t, cmd->def->partition_cmd, true);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ChangeOwner:
@@ -407,6 +408,7 @@ static status alter(const struct ddl *d, const struct table_desc *t, const void 
 {
     const PgQuery__AlterTableStmt *s = statement;
 
+    d->alteration->lets_writers_in = partition_lets_writers_in(d, s->cmds[0]->alter_table_cmd);
     for (size_t i = 0; i < s->n_cmds; i++) {
         const PgQuery__AlterTableCmd *cmd = s->cmds[i]->alter_table_cmd;
 
@@ -454,14 +456,18 @@ status ddl_alter_table(const struct ddl *d, const PgQuery__AlterTableStmt *s)
         if (done)
             return STATUS_OK;
     }
-    TRY_RETURN(ddl_lock_relation(d, s->relation, ddl_wanted_kinds(s->objtype), s->missing_ok,
-                                 lock_mode_for(s), &t));
+    bool is_online = partition_lets_writers_in(d, s->cmds[0]->alter_table_cmd);
+
+    TRY_RETURN(is_online ? partition_lock_online(d, s, &t)
+                         : ddl_lock_relation(d, s->relation, ddl_wanted_kinds(s->objtype),
+                                             s->missing_ok, lock_mode_for(s), &t));
     if (t == NULL)
         return STATUS_OK;
     if (t->hierarchy.child_count > 0 &&
         d->job != NULL) /* it has gained one since online_try() checked */
         return STATUS_NO_DATA;
-    if (table_is_partitioned(t)) /* writers of its partitions lock it only for reading */
+    if (table_is_partitioned(t) &&
+        !is_online) /* writers of its partitions lock it only for reading */
         TRY_RETURN(hierarchy_lock(d->v, t->oid, TABLE_LOCK_CHANGE, &t));
     TRY_RETURN(ddl_refuse_in_use(d, t, "ALTER TABLE"));
     return alter_run(d, t, !s->relation->inh, alter, s);

@@ -34,6 +34,31 @@ status hierarchy_refuse_in_use(const struct ddl *d, const struct table_desc *t)
     return STATUS_OK;
 }
 
+/* ---- changing a parent's list of children ---- */
+
+static bool is_online(const struct ddl *d, uint32_t parent)
+{
+    return d->alteration != NULL && d->alteration->lets_writers_in &&
+           d->alteration->table == parent;
+}
+
+/* An online statement holds its lock already. */
+static enum table_lock_mode parent_lock_mode(const struct ddl *d, uint32_t parent)
+{
+    return is_online(d, parent) ? TABLE_LOCK_WRITE : TABLE_LOCK_CHANGE;
+}
+
+static status put_parent(const struct ddl *d, const struct table_desc *parent)
+{
+    if (!is_online(d, parent->oid))
+        return catalog_put_table(d->v, parent);
+    catalog_let_writers_in(d->v, true);
+    status st = catalog_put_table(d->v, parent);
+
+    catalog_let_writers_in(d->v, false);
+    return st;
+}
+
 /* ---- linking ---- */
 
 /* The length of the longest path up or down from `t`, in tables. `known` memoizes the results. */
@@ -83,11 +108,13 @@ static const uint32_t *with_oid(struct arena *a, const uint32_t *list, size_t co
 
 status hierarchy_link(const struct ddl *d, uint32_t parent, struct table_desc *child)
 {
-    struct hierarchy  *own = &child->hierarchy, *h;
-    struct table_desc *p;
-    size_t             at = 0;
+    struct hierarchy        *own = &child->hierarchy, *h;
+    const struct table_desc *now;
+    size_t                   at = 0;
 
-    TRY_RETURN(hierarchy_draft(d, parent, &p));
+    TRY_RETURN(hierarchy_lock(d->v, parent, parent_lock_mode(d, parent), &now));
+    struct table_desc *p = table_desc_copy(d->a, now, 0);
+
     TRY_RETURN(hierarchy_admit(d, p));
     TRY_RETURN(hierarchy_admit(d, child));
     TRY_RETURN(check_depth(d, p, child));
@@ -96,7 +123,7 @@ status hierarchy_link(const struct ddl *d, uint32_t parent, struct table_desc *c
     h = &p->hierarchy;
     if (own->is_partition) {
         TRY_RETURN(partition_entries_add(d, p, child->oid, own->bound));
-        return catalog_put_table(d->v, p);
+        return put_parent(d, p);
     }
     while (at < h->child_count && h->children[at] < child->oid)
         at++;
@@ -129,13 +156,21 @@ status hierarchy_remove_child(const struct ddl *d, uint32_t parent, const struct
     const struct table_desc *now;
     struct table_desc       *p;
 
-    TRY_RETURN(catalog_table_by_oid_for_change(d->v, parent, &now));
+    TRY_RETURN(catalog_lock_by_oid(d->v, parent, parent_lock_mode(d, parent), &now));
     if (now == NULL)
         return STATUS_OK;
     TRY_RETURN(ddl_refuse_in_use(d, now, "remove a child of"));
     p = table_desc_copy(d->a, now, 0);
     TRY_RETURN(forget_child(d, p, child->oid));
-    return catalog_put_table(d->v, p);
+    return put_parent(d, p);
+}
+
+status hierarchy_hide_child(const struct ddl *d, const struct table_desc *parent, uint32_t child)
+{
+    struct table_desc *p = table_desc_copy(d->a, parent, 0);
+
+    partition_entries_relabel(d->a, &p->hierarchy.partitioning, child, 0);
+    return put_parent(d, p);
 }
 
 static void leave_partitioned(const struct ddl *d, struct table_desc *t)

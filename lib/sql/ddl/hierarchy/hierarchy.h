@@ -6,7 +6,7 @@
 #ifndef LINERA_SQL_DDL_HIERARCHY_HIERARCHY_H
 #define LINERA_SQL_DDL_HIERARCHY_HIERARCHY_H
 
-#include "sql/catalog/partition.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/catalog/trigger.h"
 #include "sql/ddl/alter/alter.h"
 
@@ -23,6 +23,9 @@ status hierarchy_refuse_in_use(const struct ddl *d, const struct table_desc *t) 
 /* Make the draft a child of `parent`, and put the parent. A partition must have its bound
  * already. */
 status hierarchy_link(const struct ddl *d, uint32_t parent, struct table_desc *child) MUST_CHECK;
+/* Mark a partition as pending detach. The parent is locked. */
+status hierarchy_hide_child(const struct ddl *d, const struct table_desc *parent, uint32_t child)
+    MUST_CHECK;
 /* Remove the child from its parent's list, unless the parent has been dropped. */
 status hierarchy_remove_child(const struct ddl *d, uint32_t parent, const struct table_desc *child)
     MUST_CHECK;
@@ -139,6 +142,11 @@ status partition_attach_index(const struct ddl *d, const struct table_desc *pare
 /* CHECK_VIOLATION: the default partition has a row that belongs to the new bound. */
 status partition_check_default(const struct ddl *d, const struct table_desc *parent, slice bound)
     MUST_CHECK;
+/* Whether the subcommand is an ATTACH or DETACH that does not block the parent's users. */
+bool   partition_lets_writers_in(const struct ddl *d, const PgQuery__AlterTableCmd *cmd);
+/* Find and lock the parent for such a statement. *out is NULL if IF EXISTS skips it. */
+status partition_lock_online(const struct ddl *d, const PgQuery__AlterTableStmt *s,
+                             const struct table_desc **out) MUST_CHECK;
 status alter_attach(const struct ddl *d, const struct table_desc *parent,
                     const PgQuery__PartitionCmd *cmd) MUST_CHECK;
 /* DETACH a table that is locked for a change. The caller verifies the foreign keys that reference

@@ -2,7 +2,9 @@
  * every gateway, of the tables whose rows they check, and the checks read all committed rows. */
 #include "sql/ddl/hierarchy/hierarchy.h"
 
+#include "cluster/version.h"
 #include "sql/bind/partition_bound.h"
+#include "sql/ddl/online/online.h"
 #include "sql/ddl/regions.h"
 
 static status violated(const char *before, const struct table_desc *t, const char *after)
@@ -33,6 +35,70 @@ static status need_partitioned(const struct table_desc *t)
     return table_is_partitioned(t) ? STATUS_OK
                                    : status_new(ST_INVALID_OBJECT_DEFINITION,
                                                 "table \"%s\" is not partitioned", t->name);
+}
+
+/* ---- locking the parent ---- */
+
+static bool finishes_detach(const struct ddl *d, const PgQuery__AlterTableCmd *cmd)
+{
+    return cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartitionFinalize ||
+           (d->hooks != NULL && d->hooks->resume != 0);
+}
+
+bool partition_lets_writers_in(const struct ddl *d, const PgQuery__AlterTableCmd *cmd)
+{
+    switch (cmd->subtype) {
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_AttachPartition:
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartitionFinalize:
+        return gate_is_open(catalog_view_txns(d->v), GATE_CONCURRENT_DDL);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartition:
+        return cmd->def->partition_cmd->concurrent && online_allows_concurrently(d);
+    default:
+        return false;
+    }
+}
+
+static status lock_against_ddl(const struct ddl *d, const PgQuery__AlterTableStmt *s,
+                               const struct table_desc **out)
+{
+    catalog_let_writers_in(d->v, true);
+    status st = ddl_lock_relation(d, s->relation, ddl_wanted_kinds(s->objtype), s->missing_ok,
+                                  TABLE_LOCK_CHANGE, out);
+
+    catalog_let_writers_in(d->v, false);
+    return st;
+}
+
+static bool names_pending(const struct ddl *d, const struct table_desc *parent,
+                          const PgQuery__RangeVar *name)
+{
+    uint32_t pending = partition_pending(parent);
+
+    return pending != 0 &&
+           pending == catalog_relation_oid(d->v, cstr_or_null(name->schemaname), name->relname);
+}
+
+/* A detach finishes after the transactions that may still see the partition. It holds no lock while
+ * it waits, because one of them may request a conflicting lock. */
+status partition_lock_online(const struct ddl *d, const PgQuery__AlterTableStmt *s,
+                             const struct table_desc **out)
+{
+    const PgQuery__AlterTableCmd *cmd = s->cmds[0]->alter_table_cmd;
+    txn_savepoint_id              start;
+
+    if (!finishes_detach(d, cmd))
+        return lock_against_ddl(d, s, out);
+    TRY_RETURN(txn_savepoint(d->c->txn, &start));
+    for (uint64_t oid = 0, version = 0;;) {
+        TRY_RETURN(lock_against_ddl(d, s, out));
+        if (*out == NULL || !names_pending(d, *out, cmd->def->partition_cmd->name) ||
+            ((*out)->oid == oid && (*out)->version == version))
+            return txn_release(d->c->txn, start);
+        oid = (*out)->oid;
+        version = (*out)->version;
+        TRY_RETURN(txn_rollback_to(d->c->txn, start));
+        TRY_RETURN(catalog_await_holders(d->v, (uint32_t)oid));
+    }
 }
 
 /* ---- ATTACH ---- */
@@ -83,6 +149,17 @@ static status check_rows(const struct ddl *d, const struct table_desc *parent,
     return t == NULL ? STATUS_OK : violated("partition constraint of relation", t, "is violated");
 }
 
+/* A transaction that deletes a referenced row would not search the new partition. */
+static status lock_referenced(const struct ddl *d, uint32_t oid)
+{
+    const struct table_desc *t;
+
+    TRY_RETURN(hierarchy_lock(d->v, oid, TABLE_LOCK_EXTEND, &t));
+    return table_is_partitioned(t)
+               ? hierarchy_lock_all(d->v, d->a, t, TABLE_LOCK_EXTEND, &(struct table_list){0})
+               : STATUS_OK;
+}
+
 static status give_parts(const struct ddl *d, const struct table_desc *parent, uint32_t child)
 {
     for (size_t i = 0; i < parent->index_count; i++)
@@ -96,6 +173,7 @@ static status give_parts(const struct ddl *d, const struct table_desc *parent, u
 
         if (k->kind != CONSTRAINT_FOREIGN)
             continue;
+        TRY_RETURN(lock_referenced(d, k->ref_table_oid));
         TRY_RETURN(partition_give_foreign_key(d, parent, k, child));
         uint32_t copy = partition_constraint_copy(catalog_peek_table(d->v, child), k->oid)->oid;
 
@@ -129,12 +207,11 @@ status alter_attach(const struct ddl *d, const struct table_desc *parent,
 
 /* ---- DETACH ---- */
 
-/* A writer that checks such a key locks the parent before the partition, so no such writer is
- * running. */
+/* The locks keep out new foreign keys, and the writers of the referencing tables. */
 static status refuse_referenced(const struct ddl *d, const struct table_desc *t)
 {
-    for (const struct table_desc *p = partition_parent(d->v, t); p != NULL;
-         p = partition_parent(d->v, p)) {
+    for (const struct table_desc *p = t; p->hierarchy.is_partition;) {
+        TRY_RETURN(partition_lock_parent(d->v, p, &p));
         for (size_t i = 0; i < p->inbound_count; i++) {
             const struct table_desc      *from;
             const struct constraint_desc *k;
@@ -206,14 +283,49 @@ status partition_release(const struct ddl *d, const struct table_desc *parent,
     return catalog_put_table(d->v, t);
 }
 
-/* CONCURRENTLY takes the same locks and runs as one transaction, so a detach is never pending. */
+/* The first transaction of DETACH CONCURRENTLY. No foreign key finds the partition afterwards. */
+static status begin_detach(const struct ddl *d, const struct table_desc *parent,
+                           const struct table_desc *t)
+{
+    if (partition_pending(parent) != 0)
+        return partition_pending_error(d->v, parent);
+    TRY_RETURN(refuse_referenced(d, t));
+    d->result->resume = t->oid;
+    return hierarchy_hide_child(d, parent, t->oid);
+}
+
+static status finish_detach(const struct ddl *d, const struct table_desc *parent,
+                            const struct table_desc *t)
+{
+    if (partition_pending(parent) != t->oid)
+        return status_detail(
+            status_new(ST_WRONG_STATE, "cannot complete detaching partition \"%s\"", t->name),
+            "There's no pending concurrent detach.");
+    /* A default partition that was added meanwhile takes over the bound. */
+    if (parent->hierarchy.partitioning.default_oid != 0)
+        TRY_RETURN(hierarchy_lock(d->v, parent->oid, TABLE_LOCK_CHANGE, &parent));
+    TRY_RETURN(hierarchy_lock(d->v, t->oid, TABLE_LOCK_CHANGE, &t));
+    TRY_RETURN(hierarchy_refuse_in_use(d, t));
+    TRY_RETURN(partition_release(d, parent, t));
+    return keep_bound(d, parent, t);
+}
+
+static status refuse_pending(const struct table_desc *t)
+{
+    return status_hint(
+        status_detail(status_new(ST_WRONG_STATE, "cannot detach partition \"%s\"", t->name),
+                      "The partition is being detached concurrently or has an unfinished detach."),
+        "Use ALTER TABLE ... DETACH PARTITION ... FINALIZE to complete the pending detach "
+        "operation.");
+}
+
 status alter_detach(const struct ddl *d, const struct table_desc *parent,
                     const PgQuery__PartitionCmd *cmd, bool finalizes)
 {
     const struct table_desc *t;
 
     TRY_RETURN(need_partitioned(parent));
-    if (cmd->concurrent && parent->hierarchy.partitioning.default_oid != 0)
+    if (cmd->concurrent && !finalizes && parent->hierarchy.partitioning.default_oid != 0)
         return status_new(ST_WRONG_STATE,
                           "cannot detach partitions concurrently when a default partition exists");
     TRY_RETURN(ddl_guarded_relation(d, cmd->name, TABLE_LOCK_READ, NULL, &t));
@@ -222,9 +334,11 @@ status alter_detach(const struct ddl *d, const struct table_desc *parent,
                           "relation \"%s\" is not a partition of relation \"%s\"", t->name,
                           parent->name);
     if (finalizes)
-        return status_detail(
-            status_new(ST_WRONG_STATE, "cannot complete detaching partition \"%s\"", t->name),
-            "There's no pending concurrent detach.");
+        return finish_detach(d, parent, t);
+    if (d->alteration->lets_writers_in)
+        return begin_detach(d, parent, t);
+    if (partition_pending(parent) == t->oid)
+        return refuse_pending(t);
     TRY_RETURN(hierarchy_lock(d->v, t->oid, TABLE_LOCK_CHANGE, &t));
     TRY_RETURN(hierarchy_refuse_in_use(d, t));
     TRY_RETURN(refuse_referenced(d, t));

@@ -18,7 +18,8 @@ struct new_bound {
 
 static const char *name_of(const struct new_bound *b, uint32_t oid)
 {
-    const struct table_desc *t = catalog_peek_table(b->d->v, oid);
+    const struct table_desc *t =
+        catalog_peek_table(b->d->v, oid != 0 ? oid : partition_pending(b->parent));
 
     return t != NULL ? t->name : "?";
 }
@@ -311,8 +312,10 @@ static void copy_entry(struct entries *e, const struct partitioning *p, size_t p
     end_entry(e, p->entry_oids[position]);
 }
 
-/* Give the parent these entries, and order its children accordingly. */
-static void entries_finish(struct entries *e, struct arena *a, struct hierarchy *h)
+/* Give the parent these entries, and order its children accordingly. `pending` is the child of
+ * the entries with OID 0. */
+static void entries_finish(struct entries *e, struct arena *a, uint32_t pending,
+                           struct hierarchy *h)
 {
     struct partitioning *p = &h->partitioning;
     uint32_t            *children = ARENA_ARRAY(a, uint32_t, h->child_count + 2);
@@ -327,7 +330,7 @@ static void entries_finish(struct entries *e, struct arena *a, struct hierarchy 
     umap_init(&seen, arena_heap(a));
     for (size_t i = 0; i < e->count; i++)
         if (p->strategy != PARTITION_LIST || umap_put(&seen, e->oids[i], e) == NULL)
-            children[h->child_count++] = e->oids[i];
+            children[h->child_count++] = e->oids[i] != 0 ? e->oids[i] : pending;
     if (p->default_oid != 0)
         children[h->child_count++] = p->default_oid;
     umap_deinit(&seen);
@@ -374,7 +377,7 @@ status partition_entries_add(const struct ddl *d, struct table_desc *parent, uin
     if (bound.size == 0)
         parent->hierarchy.partitioning.default_oid = child;
     if (st_ok(st))
-        entries_finish(&e, d->a, &parent->hierarchy);
+        entries_finish(&e, d->a, partition_pending(parent), &parent->hierarchy);
     buf_deinit(&e.bytes);
     return st;
 }
@@ -382,15 +385,16 @@ status partition_entries_add(const struct ddl *d, struct table_desc *parent, uin
 status partition_entries_remove(const struct ddl *d, struct table_desc *parent, uint32_t child)
 {
     struct partitioning *p = &parent->hierarchy.partitioning;
+    uint32_t             pending = partition_pending(parent);
     struct entries       e;
 
     entries_init(&e, d->a, p->entry_count);
     for (size_t i = 0; i < p->entry_count; i++)
-        if (p->entry_oids[i] != child)
+        if (p->entry_oids[i] != (child == pending ? 0 : child))
             copy_entry(&e, p, i);
     if (p->default_oid == child)
         p->default_oid = 0;
-    entries_finish(&e, d->a, &parent->hierarchy);
+    entries_finish(&e, d->a, pending, &parent->hierarchy);
     buf_deinit(&e.bytes);
     return sql_maybe_yield(d->c);
 }

@@ -8,10 +8,12 @@
  *     index:        | FILL -> OPEN | APPLY_LOG [-> COUNT [-> REPAIR]] -> PUBLISH
  *     constraint:   | VALIDATE -> PUBLISH
  *     type, shards: | FILL -> CATCH_UP <-> SWAP
+ *     reindex:      as for an index, but PUBLISH swaps the two copies; then as for a drop
+ *     drop index:   || ABANDON | REMOVE
  *     reverting:    undo | remove the garbage
  *
  * At each "|", the job waits for the writers that may still use the previous version. So writers
- * use at most two versions of a table, and these are adjacent. */
+ * use at most two versions of a table, and these are adjacent. At "||" it waits for readers too. */
 #ifndef LINERA_SQL_DDL_ONLINE_ONLINE_H
 #define LINERA_SQL_DDL_ONLINE_ONLINE_H
 
@@ -32,6 +34,8 @@ enum online_stage {
     STAGE_PUBLISH,
     STAGE_CATCH_UP,
     STAGE_SWAP,
+    STAGE_ABANDON,
+    STAGE_REMOVE,
 };
 
 /* ---- online_begin.c; NO_DATA: this change must be made within the transaction ---- */
@@ -45,6 +49,27 @@ status MAY_YIELD online_try(const struct ddl *d, const PgQuery__Node *node,
 status MAY_YIELD online_begin_index(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
 status MAY_YIELD online_begin_alteration(const struct ddl *d, const struct table_desc *t)
     MUST_CHECK;
+
+/* The same for DROP INDEX CONCURRENTLY, with a draft. */
+status MAY_YIELD online_begin_drop(const struct ddl *d, struct table_desc *t, size_t position)
+    MUST_CHECK;
+/* Whether DETACH, DROP INDEX and REINDEX can honour CONCURRENTLY. If not, they block. */
+bool             online_allows_concurrently(const struct ddl *d);
+/* Create a job that rebuilds an index of the draft. */
+status MAY_YIELD online_begin_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
+    MUST_CHECK;
+
+/* ---- online_reindex.c ---- */
+
+/* The indexes that a REINDEX covers; all zero: those of the database. */
+struct reindex_scope {
+    uint32_t                 schema_oid;
+    const struct table_desc *table; /* locked; its partitions are included */
+    uint32_t                 index_oid;
+};
+
+/* Handle the next index of the scope. The caller has let writers in (catalog/change.h). */
+status MAY_YIELD online_reindex(const struct ddl *d, const struct reindex_scope *scope) MUST_CHECK;
 
 /* ---- one step of the job ---- */
 

@@ -2,10 +2,12 @@
  * statement commits. */
 #include <stdlib.h>
 
+#include "cluster/version.h"
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/message.h"
 #include "sql/catalog/statistics.h"
+#include "sql/ddl/index.h"
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/shards.h"
 #include "sql/knobs.h"
@@ -86,14 +88,39 @@ static status check_needs_job(const struct ddl *d, const PgQuery__Node *n)
     return KNOB_REACHED(size, ONLINE_CHANGE_SIZE_MIN) ? STATUS_OK : STATUS_NO_DATA;
 }
 
+static bool may_start_job(const struct ddl *d)
+{
+    return d->hooks != NULL && d->hooks->job_text.size > 0 &&
+           d->hooks->job_text.size <= TEXT_SIZE_MAX && !txn_is_read_only(d->c->txn);
+}
+
+bool online_allows_concurrently(const struct ddl *d)
+{
+    return may_start_job(d) && catalog_allows_jobs(d->v) &&
+           gate_is_open(catalog_view_txns(d->v), GATE_CONCURRENT_DDL);
+}
+
+/* PostgreSQL refuses the other forms. */
+static bool drops_concurrently(const struct ddl *d, const PgQuery__Node *n)
+{
+    return statement_is(n, STATEMENT_DROP_INDEX_CONCURRENTLY) && n->drop_stmt->n_objects == 1 &&
+           n->drop_stmt->behavior != PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE &&
+           !own_syntax_is(n, OWN_PURGE) && online_allows_concurrently(d);
+}
+
+static status new_job(struct ddl *d)
+{
+    return job_new(d->c->env, catalog_view_txns(d->v), d->a, DDL_JOB_KIND, d->hooks->job_text,
+                   &d->job);
+}
+
 static status run_for_job(const struct ddl *d, const PgQuery__Node *node,
                           status (*run)(const struct ddl *, const PgQuery__Node *))
 {
     struct ddl online = *d;
     status     st;
 
-    TRY_RETURN(job_new(d->c->env, catalog_view_txns(d->v), d->a, DDL_JOB_KIND, d->hooks->job_text,
-                       &online.job));
+    TRY_RETURN(new_job(&online));
     catalog_view_act_for(d->v, online.job->id, true);
     st = run(&online, node);
     catalog_view_act_for(d->v, 0, false);
@@ -107,8 +134,7 @@ status online_try(const struct ddl *d, const PgQuery__Node *node,
     txn_savepoint_id start;
     status           st;
 
-    if (d->hooks == NULL || d->hooks->job_text.size == 0 ||
-        d->hooks->job_text.size > TEXT_SIZE_MAX || candidate(node) == NULL || txn_is_read_only(txn))
+    if (!may_start_job(d) || (candidate(node) == NULL && !drops_concurrently(d, node)))
         return STATUS_NO_DATA;
     /* Casts to text count as immutable, but these settings affect them, and a job runs with the
      * defaults. */
@@ -116,7 +142,7 @@ status online_try(const struct ddl *d, const PgQuery__Node *node,
         (d->c->settings.bytea_output_escape || d->c->settings.extra_float_digits < 1))
         return STATUS_NO_DATA;
     TRY_RETURN(txn_savepoint(txn, &start));
-    st = check_needs_job(d, node);
+    st = candidate(node) != NULL ? check_needs_job(d, node) : STATUS_OK;
     if (st_ok(st)) {
         TRY_RETURN(txn_rollback_to(txn, start)); /* keep no locks while another job has the table */
         st = run_for_job(d, node, run);
@@ -188,6 +214,47 @@ status online_begin_index(const struct ddl *d, const struct table_desc *now)
     }
     change.stage = STAGE_FILL;
     return begin(d, t, &change);
+}
+
+status online_begin_drop(const struct ddl *d, struct table_desc *t, size_t position)
+{
+    online_change change = empty_change();
+
+    if (t->is_temporary)
+        return STATUS_NO_DATA;
+    t->indexes[position].state = INDEX_WRITE_ONLY;
+    d->job->index_oid = t->indexes[position].oid;
+    change.stage = STAGE_ABANDON;
+    return begin(d, t, &change);
+}
+
+/* The job builds a second index, which is named as in PostgreSQL. */
+status online_begin_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
+{
+    struct index_desc x = t->indexes[position];
+    struct ddl        online = *d;
+    online_change     change = empty_change();
+    uint32_t          taken = 0;
+
+    TRY_RETURN(new_job(&online));
+    TRY_RETURN(index_renew(d, t, &x));
+    change.rebuilt_oid = x.oid;
+    change.stage = STAGE_FILL;
+    const char *name = x.name;
+
+    for (unsigned i = 0; i == 0 || taken != 0; i++) {
+        x.name =
+            object_name_make(d->a, name, NULL, i > 0 ? arena_printf(d->a, "ccnew%u", i) : "ccnew");
+        TRY_RETURN(catalog_claim_name(d->v, OBJECT_TABLE, t->schema_oid, x.name, &taken));
+    }
+    TRY_RETURN(catalog_new_oid(d->v, &x.oid));
+    x.key_id = t->next_key_id++;
+    x.state = INDEX_LOGGED;
+    x.parent_oid = 0;
+    x.comment = NULL;
+    *draft_add_index(d, t) = x;
+    online.job->index_oid = x.oid;
+    return begin(&online, t, &change);
 }
 
 /* A job does not have the settings of the session, so nothing that it computes may depend on

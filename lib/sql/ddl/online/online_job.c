@@ -30,6 +30,8 @@ static const char *phase_of(const struct online *o)
         [STAGE_PUBLISH] = "publishing",
         [STAGE_CATCH_UP] = "applying concurrent changes",
         [STAGE_SWAP] = "waiting for the table",
+        [STAGE_ABANDON] = "waiting for readers before marking dead",
+        [STAGE_REMOVE] = "waiting for writers before dropping",
     };
     const online_change *change = o->change;
 
@@ -37,7 +39,7 @@ static const char *phase_of(const struct online *o)
         return "";
     if (o->job->is_undone)
         return "removing its data";
-    if (change->must_list_writers || change->n_writers > 0)
+    if (change->stage < STAGE_ABANDON && (change->must_list_writers || change->n_writers > 0))
         return change->stage == STAGE_FILL ? "waiting for writers before build"
                                            : "waiting for writers before validation";
     if (change->swaps > 0) /* it catches up between its attempts */
@@ -78,12 +80,14 @@ static bool is_awaited(const online_change *change, uint64_t id)
 
 static status poll_writers(struct online *o)
 {
-    const uint32_t tables[] = {o->job->table_oid, o->change->referenced_oid};
-    uint64_t      *left = NULL, *ids;
-    size_t         left_count = 0, capacity = 0, count;
+    const uint32_t       tables[] = {o->job->table_oid, o->change->referenced_oid};
+    uint64_t            *left = NULL, *ids;
+    size_t               left_count = 0, capacity = 0, count;
+    enum table_lock_mode weakest =
+        o->change->stage == STAGE_ABANDON ? TABLE_LOCK_READ : TABLE_LOCK_WRITE;
 
     for (size_t t = 0; t < ARRAY_LEN(tables) && tables[t] != 0; t++) {
-        TRY_RETURN(catalog_list_writers(o->d.v, tables[t], o->d.a, &ids, &count));
+        TRY_RETURN(catalog_list_holders(o->d.v, tables[t], weakest, o->d.a, &ids, &count));
         for (size_t i = 0; i < count; i++) {
             ARENA_GROW(o->d.a, left, left_count, capacity);
             if (is_awaited(o->change, ids[i]))
@@ -181,8 +185,72 @@ static status release_all(struct online *o, bool succeeds)
                                           : STATUS_OK;
 }
 
+/* ---- removing an index ---- */
+
+static void take_entries(struct index_desc *x, const struct index_desc *from)
+{
+    x->key_id = from->key_id;
+    x->heeds_locale_c = from->heeds_locale_c;
+    x->collates_fields = from->collates_fields;
+    x->versions = from->versions;
+}
+
+/* The rebuilt index keeps its OID and gets the new entries. The job's index gets the old ones. */
+static status swap_entries(struct online *o)
+{
+    struct table_desc *t;
+
+    TRY_RETURN(draft(o, o->job->table_oid, &t));
+    size_t rebuilt = table_index_position(t, o->change->rebuilt_oid);
+
+    ASSERT(rebuilt < t->index_count);
+    take_entries(&t->indexes[rebuilt], &o->table->indexes[o->index]);
+    take_entries(&t->indexes[o->index], &o->table->indexes[rebuilt]);
+    t->log_key_id = 0;
+    online_enter(o, STAGE_ABANDON);
+    o->change->must_list_writers = true;
+    TRY_RETURN(catalog_put_table(o->d.v, t));
+    return wipe(o, online_prefix(o->d.a, t->storage_id, o->table->log_key_id));
+}
+
+/* Without a change log, writers ignore a logged index. */
+static status abandon_index(struct online *o)
+{
+    struct table_desc *t;
+
+    TRY_RETURN(draft(o, o->job->table_oid, &t));
+    t->indexes[o->index].state = INDEX_LOGGED;
+    online_enter(o, STAGE_REMOVE);
+    o->change->must_list_writers = true;
+    return catalog_put_table(o->d.v, t);
+}
+
+/* Historical reads may still use the entries, so they are retired. */
+static status remove_index(struct online *o)
+{
+    TRY_RETURN(release_all(o, false));
+    job_end(o->job);
+    return table_wipe(o->d.c, o->table, o->index);
+}
+
+/* A dropped index is complete until it is abandoned, so it can return. Any later state is past the
+ * point of no return: the job continues, but its statement stops waiting. */
+static status undo_removal(struct online *o)
+{
+    o->job->is_undone = true;
+    if (o->change->stage == STAGE_REMOVE || o->change->rebuilt_oid != 0)
+        return STATUS_OK;
+    TRY_RETURN(release_all(o, true));
+    job_end(o->job);
+    return STATUS_OK;
+}
+
+/* ---- finishing ---- */
+
 static status publish(struct online *o)
 {
+    if (o->change->rebuilt_oid != 0)
+        return swap_entries(o);
     TRY_RETURN(release_all(o, true));
     job_end(o->job);
     if (o->table->log_key_id == 0)
@@ -272,17 +340,17 @@ static status advance(struct online *o)
 
     if (!must_undo && (o->change->must_list_writers || o->change->n_writers > 0))
         return await_writers(o);
-    if (o->job->is_undone)
+    if (o->job->is_undone && o->change->stage < STAGE_ABANDON)
         return remove_garbage(o);
     TRY_RETURN(lock_table(o, o->job->table_oid, TABLE_LOCK_READ, &o->table));
     o->storage_id = o->table->storage_id;
     if (o->change->referenced_oid != 0)
         TRY_RETURN(lock_table(o, o->change->referenced_oid, TABLE_LOCK_WRITE, &referenced));
     if (o->job->index_oid != 0)
-        o->index = o->table->index_count - 1;
-    ASSERT(o->index == 0 || o->table->indexes[o->index].oid == o->job->index_oid);
+        o->index = table_index_position(o->table, o->job->index_oid);
+    ASSERT(o->index < o->table->index_count);
     if (must_undo)
-        return undo(o);
+        return o->change->stage < STAGE_ABANDON ? undo(o) : undo_removal(o);
     switch (o->change->stage) {
     case STAGE_OPEN:
         return open_index(o);
@@ -290,6 +358,10 @@ static status advance(struct online *o)
         return publish(o);
     case STAGE_SWAP:
         return swap(o);
+    case STAGE_ABANDON:
+        return abandon_index(o);
+    case STAGE_REMOVE:
+        return remove_index(o);
     default:
         return work_as_owner(o);
     }
@@ -308,7 +380,7 @@ status ddl_job_step(struct sql_context *c, struct arena *a, struct job_step *ste
     TRY_RETURN(message_from_row(&linera__online__change__descriptor, pb_slice(o.job->checkpoint),
                                 "the checkpoint of a schema change", a, &m));
     o.change = (online_change *)m;
-    if (o.change->stage > STAGE_SWAP)
+    if (o.change->stage > STAGE_REMOVE)
         return STATUS_NO_DATA; /* only a newer node knows the stage */
     if (o.change->copy.len > 0) {
         TRY_RETURN(object_decode(arena_heap(a), pb_slice(o.change->copy), &copy));

@@ -58,7 +58,7 @@ static status yield_to_writers(const struct online *o)
     uint64_t *ids;
     size_t    count;
 
-    TRY_RETURN(catalog_list_writers(o->d.v, o->table->oid, o->d.a, &ids, &count));
+    TRY_RETURN(catalog_list_holders(o->d.v, o->table->oid, TABLE_LOCK_WRITE, o->d.a, &ids, &count));
     o->step->is_throttled = count > 0;
     return STATUS_OK;
 }

@@ -259,10 +259,10 @@ static status execute_with(struct sql_session *s, const PgQuery__Node *node, sli
                       r->tag);
 }
 
-static status execute(struct sql_session *s, const PgQuery__Node *node, slice text, bool is_alone,
+static status execute(struct sql_session *s, const PgQuery__Node *node, slice text,
                       struct ddl_result *r)
 {
-    struct ddl_hooks hooks = hooks_of(s, text, is_alone);
+    struct ddl_hooks hooks = hooks_of(s, text, false);
 
     return execute_with(s, node, text, &hooks, r);
 }
@@ -279,9 +279,12 @@ status schema_change_measure(struct sql_session *s, const PgQuery__Node *node, s
 }
 
 static status attempt_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
-                            struct ddl_result *r)
+                            uint32_t resume, struct ddl_result *r)
 {
-    status st = execute(s, node, text, true, r);
+    struct ddl_hooks hooks = hooks_of(s, text, true);
+
+    hooks.resume = resume;
+    status st = execute_with(s, node, text, &hooks, r);
 
     if (st_ok(st))
         return transaction_commit(s);
@@ -289,12 +292,12 @@ static status attempt_alone(struct sql_session *s, const PgQuery__Node *node, sl
     return st;
 }
 
-static status run_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
-                        struct ddl_result *r)
+static status commit_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
+                           uint32_t resume, struct ddl_result *r)
 {
     struct retry retry = {0};
     size_t       mark = s->sink->mark(s->sink);
-    status       st = attempt_alone(s, node, text, r);
+    status       st = attempt_alone(s, node, text, resume, r);
 
     while (retry_allows(&retry, st) && !s->is_final) {
         st_clear(st);
@@ -303,9 +306,24 @@ static status run_alone(struct sql_session *s, const PgQuery__Node *node, slice 
         advisory_undo_statement(s);
         st = transaction_begin_statement(s);
         if (st_ok(st))
-            st = attempt_alone(s, node, text, r);
+            st = attempt_alone(s, node, text, resume, r);
     }
     return st;
+}
+
+static status run_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
+                        struct ddl_result *r)
+{
+    for (uint32_t resume = 0;; resume = r->resume) {
+        TRY_RETURN(commit_alone(s, node, text, resume, r));
+        if (r->job != 0) {
+            TRY_RETURN(await_job(s, r->job));
+            forward_warnings(s, r->job);
+        }
+        if (r->resume == 0)
+            return STATUS_OK;
+        TRY_RETURN(transaction_begin_statement(s));
+    }
 }
 
 /* The change is committed, so nothing here can fail it. */
@@ -331,11 +349,7 @@ status schema_change_run(struct sql_session *s, const PgQuery__Node *node, slice
     bool              is_alone = is_whole_transaction(s);
 
     TRY_RETURN(check_open_portals(s, node));
-    TRY_RETURN(is_alone ? run_alone(s, node, text, r) : execute(s, node, text, false, r));
-    if (r->job != 0) {
-        TRY_RETURN(await_job(s, r->job));
-        forward_warnings(s, r->job);
-    }
+    TRY_RETURN(is_alone ? run_alone(s, node, text, r) : execute(s, node, text, r));
     if (r->first_moved != 0 && is_alone)
         await_placement(s, r);
     if (r->table_with_new_terms != 0 && is_alone)

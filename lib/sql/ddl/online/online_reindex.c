@@ -1,0 +1,83 @@
+/* REINDEX CONCURRENTLY: each transaction of the statement handles one index, in OID order. */
+#include "sql/catalog/partition.h"
+#include "sql/ddl/index.h"
+#include "sql/ddl/online/online.h"
+
+static bool covers_table(const struct ddl *d, const struct reindex_scope *scope,
+                         const struct table_desc *t)
+{
+    if (t->kind != RELATION_TABLE || t->oid < OID_FIRST_USER)
+        return false;
+    if (scope->table == NULL)
+        return scope->schema_oid == 0 || t->schema_oid == scope->schema_oid;
+    return t->oid == scope->table->oid ||
+           (t->hierarchy.is_partition && hierarchy_descends(d->v, t, scope->table->oid));
+}
+
+/* The next index after the OID `after`. */
+struct next_index {
+    uint32_t after, table_oid, oid; /* `oid` 0: none */
+    size_t   count;                 /* of all that are left */
+};
+
+static void consider_table(const struct ddl *d, const struct reindex_scope *scope,
+                           const struct table_desc *t, struct next_index *next)
+{
+    for (const struct index_desc *x = t->indexes + 1; x < t->indexes + t->index_count; x++) {
+        if (x->oid <= next->after || x->state != INDEX_PUBLIC ||
+            (scope->index_oid != 0 && partition_index_of(d->v, t, scope->index_oid) != x))
+            continue;
+        if (next->count++ == 0 || x->oid < next->oid) {
+            next->table_oid = t->oid;
+            next->oid = x->oid;
+        }
+    }
+}
+
+static status find_next(const struct ddl *d, const struct reindex_scope *scope,
+                        struct next_index *next)
+{
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (covers_table(d, scope, tables[i]))
+            consider_table(d, scope, tables[i], next);
+        TRY_RETURN(sql_maybe_yield(d->c));
+    }
+    return STATUS_OK;
+}
+
+/* Writers find each other's conflicting rows in the index of an exclusion constraint or a
+ * deferrable key, so they cannot use two copies of it. */
+static status rebuild_one(const struct ddl *d, uint32_t table_oid, uint32_t oid)
+{
+    const struct table_desc *now;
+
+    TRY_RETURN(catalog_lock_by_oid(d->v, table_oid, TABLE_LOCK_CHANGE, &now));
+    size_t at = now != NULL ? table_index_position(now, oid) : 0;
+
+    if (now == NULL || at == now->index_count) /* dropped during the wait */
+        return STATUS_OK;
+    struct table_desc *t = table_desc_copy(d->a, now, 1);
+
+    if (table_is_partitioned(t)) { /* its indexes are empty */
+        TRY_RETURN(index_renew(d, t, &t->indexes[at]));
+        return catalog_put_table(d->v, t);
+    }
+    if (!t->is_temporary && t->indexes[at].enforces == 0)
+        return online_begin_rebuild(d, t, at);
+    catalog_let_writers_in(d->v, false);
+    TRY_RETURN(catalog_lock_by_oid(d->v, table_oid, TABLE_LOCK_CHANGE, &now));
+    return index_rebuild(d, t, at);
+}
+
+status online_reindex(const struct ddl *d, const struct reindex_scope *scope)
+{
+    struct next_index next = {.after = d->hooks->resume};
+
+    TRY_RETURN(find_next(d, scope, &next));
+    d->result->resume = next.count > 1 ? next.oid : 0;
+    return next.count > 0 ? rebuild_one(d, next.table_oid, next.oid) : STATUS_OK;
+}
