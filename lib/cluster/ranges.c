@@ -507,6 +507,8 @@ size_t ranges_list_violations(struct ranges *r, struct arena *a, const struct ra
 
 /* ---- changes ---- */
 
+#define BY_REQUEST "by request"
+
 static status merge_here(struct ranges *r, uint64_t range_id, uint64_t right_id)
 {
     struct range_info info;
@@ -536,21 +538,47 @@ static status move_here(struct ranges *r, uint64_t range_id, const Cluster__Rang
     if (store_range(r->store, range_id, &info))
         from = range_desc_on_node(info.desc, m->from);
     change.adds_non_voters = from != NULL && from->type == REPLICA_NON_VOTER;
-    return placement_change_replicas(r->placement, range_id, &change, NULL);
+    TRY_RETURN(placement_change_replicas(r->placement, range_id, &change, NULL));
+    placement_add_move_event(
+        r->placement, range_id,
+        &(struct allocator_decision){
+            .move.replica = true, .from = m->from, .to = m->to, .reason = BY_REQUEST});
+    return STATUS_OK;
+}
+
+static status split_here(struct ranges *r, uint64_t range_id, const Cluster__RangeSplit *s)
+{
+    TRY_RETURN(store_split(r->store, range_id, pb_slice(s->key), s->new_id));
+    events_add(cluster_events(r->cluster), EVENT_RANGE_SPLIT, cluster_self(r->cluster), range_id,
+               "range %llu was split off: " BY_REQUEST, (unsigned long long)s->new_id);
+    return STATUS_OK;
+}
+
+static status transfer_here(struct ranges *r, uint64_t range_id, uint64_t to)
+{
+    uint64_t self = cluster_self(r->cluster);
+
+    placement_hold(r->placement, range_id, 0);
+    TRY_RETURN(store_transfer_lease(r->store, range_id, to));
+    if (to != self)
+        placement_add_move_event(
+            r->placement, range_id,
+            &(struct allocator_decision){
+                .move.lease = true, .from = self, .to = to, .reason = BY_REQUEST});
+    return STATUS_OK;
 }
 
 static status change_here(struct ranges *r, const Cluster__RangeRequest *q)
 {
     switch (q->what_case) {
     case CLUSTER__RANGE_REQUEST__WHAT_SPLIT:
-        return store_split(r->store, q->range_id, pb_slice(q->split->key), q->split->new_id);
+        return split_here(r, q->range_id, q->split);
     case CLUSTER__RANGE_REQUEST__WHAT_MERGE:
         return merge_here(r, q->range_id, q->merge->right_id);
     case CLUSTER__RANGE_REQUEST__WHAT_MOVE:
         return move_here(r, q->range_id, q->move);
     case CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO:
-        placement_hold(r->placement, q->range_id, 0);
-        return store_transfer_lease(r->store, q->range_id, q->lease_to);
+        return transfer_here(r, q->range_id, q->lease_to);
     default:
         return status_new(ST_PROTOCOL_VIOLATION, "a request about a range asks for nothing");
     }

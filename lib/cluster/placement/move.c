@@ -24,14 +24,12 @@ static status carry_out(struct placement *p, uint64_t range_id, const struct all
     return store_transfer_lease(p->o.store, range_id, d->to);
 }
 
-static void tell(struct placement *p, uint64_t range_id, const struct allocator_decision *d,
-                 const char *text)
+static void add_event(struct placement *p, uint64_t range_id, const struct allocator_decision *d,
+                      const char *text)
 {
     events_add(cluster_events(p->o.cluster),
                d->move.replica ? EVENT_RANGE_MOVED : EVENT_LEASE_MOVED,
                d->to != 0 ? d->to : d->from, range_id, "%s", text);
-    metric_add(&p->metrics.replica_moves, d->move.replica);
-    metric_add(&p->metrics.lease_moves, d->move.lease);
 }
 
 /* Node 0 means none: the replica is only added or only removed. */
@@ -46,6 +44,14 @@ static const char *describe(struct arena *a, const struct allocator_decision *d)
     if (to == 0)
         return arena_printf(a, "%s removed from node %llu: %s", what, from, d->reason);
     return arena_printf(a, "%s from node %llu to node %llu%s: %s", what, from, to, also, d->reason);
+}
+
+void placement_add_move_event(struct placement *p, uint64_t range_id,
+                              const struct allocator_decision *d)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+
+    add_event(p, range_id, d, describe(a, d));
 }
 
 /* Update the tracked state first, because it is sent to the target before the lease. */
@@ -65,7 +71,9 @@ status move_range(struct placement *p, struct tracked_range *n, const struct all
     st = carry_out(p, n->id, d, arena_strdup(a, n->rule));
     if (st_ok(st)) {
         n->has_come = false;
-        tell(p, n->id, d, text);
+        add_event(p, n->id, d, text);
+        metric_add(&p->metrics.replica_moves, d->move.replica);
+        metric_add(&p->metrics.lease_moves, d->move.lease);
         return st;
     }
     n->moves = moves;

@@ -54,6 +54,10 @@ Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint6
  * that is 0. */
 void MAY_YIELD placement_hold(struct placement *p, uint64_t range_id, uint64_t to);
 
+/* Add the event for a move that the allocator has not decided. */
+void placement_add_move_event(struct placement *p, uint64_t range_id,
+                              const struct allocator_decision *d);
+
 /* Call store_change_replicas() after checking the latest zone rules. INVALID_PARAMETER_VALUE: they
  * forbid a node that is to be added. OBJECT_IN_USE: `rule` is not NULL and differs from the range's
  * rule. */

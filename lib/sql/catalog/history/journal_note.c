@@ -6,7 +6,7 @@
 #include "sql/catalog/history/purge.h"
 #include "sql/func/datetime/datetime.h"
 
-enum { NAMES_MAX = 16 };
+enum { NAMES_MAX = 16, RANK_CHANGED = 4 };
 
 /* One descriptor before and after the statement; either may be NULL. */
 struct difference {
@@ -96,13 +96,21 @@ static void add_name(const struct noting *n, const struct schema_desc *schema, c
                                          : arena_strdup(n->a, name);
 }
 
+/* DROP INDEX CONCURRENTLY first makes its index write-only. */
+static bool has_lost(const struct table_desc *t, const struct index_desc *x)
+{
+    size_t at = table_index_position(t, x->oid);
+
+    return at == t->index_count || (x->state == INDEX_PUBLIC && t->indexes[at].state != x->state);
+}
+
 /* The indexes that only `o` has. */
 static void name_indexes(const struct noting *n, const struct object *o, const struct object *other)
 {
     for (size_t i = 0; i < o->table->index_count; i++) {
         const struct index_desc *x = &o->table->indexes[i];
 
-        if (x->oid != 0 && table_index_position(other->table, x->oid) == other->table->index_count)
+        if (x->oid != 0 && has_lost(other->table, x))
             add_name(n, schema_of(n, o), x->name);
     }
 }
@@ -149,21 +157,35 @@ static unsigned rank_of(const struct difference *d)
     const struct object *o = either(d);
 
     if (d->before != NULL && d->after != NULL)
-        return 4;
+        return RANK_CHANGED;
     return o->kind == OBJECT_DATABASE                                    ? 0
            : o->kind == OBJECT_SCHEMA                                    ? 1
            : o->kind == OBJECT_TABLE && o->table->kind == RELATION_TABLE ? 2
                                                                          : 3;
 }
 
-/* A created or dropped database is listed without its contents. */
-static void name_all(const struct noting *n)
+static void name_rank(const struct noting *n, unsigned rank)
+{
+    for (size_t i = 0; i < n->count; i++)
+        if (rank_of(&n->all[i]) == rank)
+            name_difference(n, &n->all[i]);
+}
+
+/* A created or dropped database is listed without its contents. A DROP names only what it has
+ * dropped. If that is a part of a table other than an index, such as a trigger, it names the table. */
+static void name_all(const struct noting *n, bool is_drop)
 {
     n->record->objects = ARENA_ARRAY(n->a, char *, NAMES_MAX);
-    for (unsigned rank = 0; rank <= 4 && (rank != 1 || n->record->n_objects == 0); rank++)
-        for (size_t i = 0; i < n->count; i++)
-            if (rank_of(&n->all[i]) == rank)
-                name_difference(n, &n->all[i]);
+    name_rank(n, 0);
+    if (n->record->n_objects > 0)
+        return;
+    for (unsigned rank = 1; rank < RANK_CHANGED; rank++)
+        name_rank(n, rank);
+    for (const struct difference *d = n->all; is_drop && d < n->all + n->count; d++)
+        if (rank_of(d) == RANK_CHANGED && d->after->kind == OBJECT_TABLE)
+            name_indexes(n, d->before, d->after);
+    if (!is_drop || n->record->n_objects == 0)
+        name_rank(n, RANK_CHANGED);
 }
 
 /* ---- what UNDROP needs ---- */
@@ -304,7 +326,7 @@ static status describe(struct noting *n, const struct sql_context *c, const char
     r->database_oid = n->v->database_oid;
     r->database = arena_strdup(n->a, c->database != NULL ? c->database : "");
     r->command = arena_printf(n->a, purges ? "%s PURGE" : "%s", command);
-    name_all(n);
+    name_all(n, slice_starts_with(slice_cstr(command), SLICE_LIT("DROP ")));
     for (size_t i = 0; i < n->count; i++)
         if (n->all[i].after == NULL)
             return describe_drop(n, purges);
