@@ -14,6 +14,8 @@ struct status_object {
     char                 sqlstate[6]; /* empty: use the code's SQLSTATE */
     const char          *message;
     struct status_fields fields;
+    void                *evidence;
+    size_t               evidence_size;
 };
 
 struct status_object status_oom_object = {
@@ -244,6 +246,25 @@ status status_with_cause(status st, enum status_cause cause)
     return st;
 }
 
+status status_with_evidence(status st, const void *data, size_t size)
+{
+    void *copy;
+
+    if (!has_fields(st))
+        return st;
+    copy = size > 0 ? memcpy(heap_must_alloc(heap_current(), 1, size), data, size) : NULL;
+    heap_free(st->evidence);
+    st->evidence = copy;
+    st->evidence_size = size;
+    return st;
+}
+
+const void *status_evidence(status st, size_t *size)
+{
+    *size = st_ok(st) ? 0 : st->evidence_size;
+    return st_ok(st) ? NULL : st->evidence;
+}
+
 status status_copy(status st)
 {
     status copy;
@@ -262,7 +283,7 @@ status status_copy(status st)
     field_copy(&copy->fields.query, st->fields.query);
     copy->fields.query_position = st->fields.query_position;
     memcpy(copy->sqlstate, st->sqlstate, sizeof copy->sqlstate);
-    return copy;
+    return status_with_evidence(copy, st->evidence, st->evidence_size);
 }
 
 enum status_code status_code(status st)
@@ -322,5 +343,6 @@ void st_clear(status st)
     field_set(&st->fields.constraint, NULL);
     field_set(&st->fields.routine, NULL);
     field_set(&st->fields.query, NULL);
+    heap_free(st->evidence);
     heap_free(st);
 }

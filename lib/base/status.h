@@ -286,6 +286,12 @@ enum status_cause {
 status            status_with_cause(status st, enum status_cause cause) MUST_CHECK;
 enum status_cause status_cause(status st); /* CAUSE_NONE for STATUS_OK */
 
+/* Evidence is binary data from which a higher layer can explain the error (kv/lock/evidence.h). It
+ * may contain user data, so it is never shown or stored. It survives status_wrap(), status_copy()
+ * and RPC. The setter copies it, and returns `st` as the other setters do. */
+status      status_with_evidence(status st, const void *data, size_t size) MUST_CHECK;
+const void *status_evidence(status st, size_t *size); /* lives as long as `st` */
+
 /* Free. Accepts STATUS_OK and the static objects. */
 void st_clear(status st);
 

@@ -92,7 +92,7 @@ typedef void kv_system_write_fn(void *ctx, slice key);
 void         kv_on_system_write(struct kv *kv, kv_system_write_fn *fn, void *ctx);
 
 /* Broadcast a *hint*, bytes that this layer does not interpret, to all other nodes, best effort.
- * lib/txn sends its contention statistics this way (txn/contention.h). Does not yield. */
+ * lib/txn sends its contention statistics this way (txn/adaptive.h). Does not yield. */
 void         kv_send_hint(struct kv *kv, slice hint);
 /* Called for each hint from another node; `hint` is borrowed. Must not yield. NULL: ignore
  * hints. */
@@ -181,6 +181,10 @@ status MAY_YIELD kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read,
  * `to`. See eval_refresh(). */
 status MAY_YIELD kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans,
                             size_t count, hlc_ts from, hlc_ts to, bool *changed) MUST_CHECK;
+/* The same, and report one of the writes. */
+status MAY_YIELD kv_find_change(struct kv *kv, uint64_t txn_id, const struct kv_span *spans,
+                                size_t count, hlc_ts from, hlc_ts to, struct key_change *change)
+    MUST_CHECK;
 
 /* Estimate the size of the span's live keys, in bytes. */
 status MAY_YIELD kv_span_size(struct kv *kv, slice start, slice end, uint64_t *size) MUST_CHECK;

@@ -12,7 +12,7 @@
 #define LINERA_KV_REQUEST_H
 
 #include "base/arena.h"
-#include "kv/lock/lock.h"
+#include "kv/lock/evidence.h"
 #include "kv/write_set.h"
 #include "range/replicator.h"
 #include "storage/engine.h"
@@ -151,8 +151,8 @@ struct kv_item {
 
 /* Append the write set to `out`, with timestamp `ts`. May yield every few thousand writes. */
 typedef status kv_encode_fn(void *arg, hlc_ts ts, struct engine_batch *out);
-/* Validate the transaction's read set: set *changed if any of it was written in (from, to]. */
-typedef status kv_validate_fn(void *arg, hlc_ts from, hlc_ts to, bool *changed);
+/* Validate the read set: *change tells whether any of it was written in (from, to]. */
+typedef status kv_validate_fn(void *arg, hlc_ts from, hlc_ts to, struct key_change *change);
 /* Returns an error unless the transaction still holds all its locks. May yield. */
 typedef status kv_confirm_fn(void *arg);
 

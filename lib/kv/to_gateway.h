@@ -65,10 +65,10 @@ status MAY_YIELD gateway_list_catalog_holders(struct kv *kv, struct arena *a,
 
 /* ---- calls to other stores, for a commit at this one ---- */
 
-/* As kv_refresh(), but each store is called once. */
+/* As kv_find_change(), but each store is called once. */
 status MAY_YIELD gateway_validate_reads(struct kv *kv, uint64_t txn_id, const struct kv_span *spans,
-                                        size_t count, hlc_ts from, hlc_ts to, bool *changed)
-    MUST_CHECK;
+                                        size_t count, hlc_ts from, hlc_ts to,
+                                        struct key_change *change) MUST_CHECK;
 /* Send the Confirm request. On success *out, in `a`, has a result for each stamp. */
 status MAY_YIELD gateway_confirm(struct kv *kv, uint64_t node, uint64_t txn_id, Kv__Confirm *m,
                                  struct arena *a, const Kv__Confirmed **out) MUST_CHECK;

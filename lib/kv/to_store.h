@@ -114,12 +114,12 @@ struct refresh {
     struct arena         *arena;  /* for `resume`; created on demand */
     size_t                at;     /* spans before it are done */
     slice                 resume; /* where to continue in that span; empty: at its start */
-    bool                  changed;
+    struct key_change     change;
 };
 
 static inline bool refresh_is_done(const struct refresh *r)
 {
-    return r->changed || r->at == r->count;
+    return r->change.is_changed || r->at == r->count;
 }
 
 static inline struct arena *refresh_arena(struct env *env, struct refresh *r)

@@ -212,6 +212,7 @@ void error_put(struct buf *out, const struct frame *f, status st)
     Rpc__Error e = error_message(st);
 
     ASSERT(f->kind == FRAME_ERROR);
+    e.evidence.data = (uint8_t *)(uintptr_t)status_evidence(st, &e.evidence.len);
     frame_put(out, f, &e.base);
 }
 
@@ -269,6 +270,7 @@ static status error_status(const Rpc__Error *e)
     status st = status_new(code_of(e), "%s", e->message);
 
     st = status_with_cause(st, cause_of(e, status_code(st)));
+    st = status_with_evidence(st, e->evidence.data, e->evidence.len);
     if (e->detail[0] != '\0')
         st = status_detail(st, "%s", e->detail);
     if (e->hint[0] != '\0')

@@ -53,19 +53,19 @@ uint64_t wire_digest_end(struct wire *w)
 }
 
 status eval_refresh(struct evaluator *r, uint64_t txn_id, const struct kv_span *spans, size_t count,
-                    hlc_ts from, hlc_ts to, bool *changed);
+                    hlc_ts from, hlc_ts to, struct key_change *change);
 
 status eval_refresh(struct evaluator *r, uint64_t txn_id, const struct kv_span *spans, size_t count,
-                    hlc_ts from, hlc_ts to, bool *changed)
+                    hlc_ts from, hlc_ts to, struct key_change *change)
 {
-    *changed = false;
+    change->is_changed = false;
     if (skip_refresh)
         return STATUS_OK;
     if (force_conflicts && env_rand_below(eval_env(r), 2) == 0) {
-        *changed = true;
+        key_change_set(change, SLICE_EMPTY, 0);
         return STATUS_OK;
     }
-    return real_eval_refresh(r, txn_id, spans, count, from, to, changed);
+    return real_eval_refresh(r, txn_id, spans, count, from, to, change);
 }
 
 struct world {

@@ -79,27 +79,27 @@ static struct kv_span *sort_by_store(struct kv *kv, const struct kv_span *spans,
 }
 
 status gateway_validate_reads(struct kv *kv, uint64_t txn_id, const struct kv_span *spans,
-                              size_t count, hlc_ts from, hlc_ts to, bool *changed)
+                              size_t count, hlc_ts from, hlc_ts to, struct key_change *change)
 {
     struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
     bool           moved;
     status         st = local_refresh(kv->store, &r, &moved);
 
-    *changed = r.changed;
+    *change = r.change;
     if (st_ok(st) && moved)
-        st = kv_refresh(kv, txn_id,
-                        sort_by_store(kv, &spans[r.at], count - r.at, refresh_arena(kv->env, &r)),
-                        count - r.at, from, to, changed);
+        st = kv_find_change(
+            kv, txn_id, sort_by_store(kv, &spans[r.at], count - r.at, refresh_arena(kv->env, &r)),
+            count - r.at, from, to, change);
     arena_free(r.arena);
     return st;
 }
 
-status validate_own_reads(void *arg, hlc_ts from, hlc_ts to, bool *changed)
+status validate_own_reads(void *arg, hlc_ts from, hlc_ts to, struct key_change *change)
 {
     const struct own_validation *p = arg;
 
     return gateway_validate_reads(p->kv, p->txn->owner.id, p->commit->reads, p->commit->read_count,
-                                  from, to, changed);
+                                  from, to, change);
 }
 
 /* A store of release 0.1.0 issues no stamps, so it is queried by transaction. */

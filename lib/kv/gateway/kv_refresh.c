@@ -37,7 +37,9 @@ static status refresh_elsewhere(struct kv *kv, struct refresh *r)
         return STATUS_OK;
     if (q.answer->of_case != KV__ANSWER__OF_REFRESHED || !is_progress(&m, q.answer->refreshed))
         return ask_malformed(&q);
-    r->changed = q.answer->refreshed->changed;
+    if (q.answer->refreshed->changed)
+        key_change_set(&r->change, pb_slice(q.answer->refreshed->changed_key),
+                       q.answer->refreshed->changed_ts);
     r->at += q.answer->refreshed->done;
     r->resume = pb_slice(q.answer->refreshed->resume);
     return STATUS_OK;
@@ -122,38 +124,48 @@ static status refresh_groups(struct kv *kv, struct refresh *r)
         if (g->fiber == NULL) {
             group_main(kv->env, g);
         } else {
-            if (!st_ok(st) || r->changed)
+            if (!st_ok(st) || r->change.is_changed)
                 fiber_cancel(g->fiber);
             fiber_join(g->fiber);
         }
-        if (!st_ok(st) || r->changed) {
+        if (!st_ok(st) || r->change.is_changed) {
             st_clear(g->st);
             continue;
         }
         st = g->st;
-        r->changed = g->refresh.changed;
+        r->change = g->refresh.change;
     }
     return st;
 }
 
-STORE_THREAD_CALL(status, kv_refresh, (struct kv *, kv), (uint64_t, txn_id),
+STORE_THREAD_CALL(status, kv_find_change, (struct kv *, kv), (uint64_t, txn_id),
                   (const struct kv_span *, spans), (size_t, count), (hlc_ts, from), (hlc_ts, to),
-                  (bool *, changed));
+                  (struct key_change *, change));
 
-status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
-                  hlc_ts from, hlc_ts to, bool *changed)
+status kv_find_change(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
+                      hlc_ts from, hlc_ts to, struct key_change *change)
 {
     struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
     bool           moved;
     status         st;
 
     if (on_worker())
-        return kv_refresh_on_store_thread(kv, txn_id, spans, count, from, to, changed);
+        return kv_find_change_on_store_thread(kv, txn_id, spans, count, from, to, change);
     DASSERT(from <= to);
     st = local_refresh(kv->store, &r, &moved);
     if (st_ok(st) && !refresh_is_done(&r))
         st = r.count - r.at > 1 ? refresh_groups(kv, &r) : refresh_in_order(kv, &r);
-    *changed = r.changed;
+    *change = r.change;
     arena_free(r.arena);
+    return st;
+}
+
+status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
+                  hlc_ts from, hlc_ts to, bool *changed)
+{
+    struct key_change change = {.is_changed = true};
+    status            st = kv_find_change(kv, txn_id, spans, count, from, to, &change);
+
+    *changed = change.is_changed;
     return st;
 }

@@ -1,15 +1,14 @@
 /* Deadlock detection: a breadth-first search from a request that begins to wait.
  *
- * An owner waits for the holders that its request conflicts with, and for conflicting requests
- * ahead of it in the queue. New edges appear only when a wait begins: from its owner, and to its
- * owner if it enters the queue ahead of others, as an upgrade or a retry does. A grant only turns
- * an edge to a waiter into an edge to a holder. So every cycle passes through the wait that closed
- * it, and a search from there finds it. The search reports a shortest cycle. The victim is the
- * owner that began to wait. */
+ * An owner waits for the holders that its request conflicts with. Unless the key is a row, it
+ * also waits for conflicting requests ahead of it in the queue. New edges appear when a wait
+ * begins: from its owner, and to its owner if it enters the queue ahead of others, as an upgrade
+ * or a retry does. A grant adds edges only to an owner that is not waiting. So every cycle
+ * passes through the wait that closed it, and a search from there finds it. The search reports a
+ * shortest cycle. The victim is the owner that began to wait. */
 #include "base/arena.h"
 #include "base/assert.h"
-#include "base/buf.h"
-#include "range/keys.h"
+#include "kv/lock/evidence.h"
 #include "kv/lock/lock_internal.h"
 
 struct search {
@@ -44,6 +43,8 @@ static bool visit_blockers(struct search *s, struct lock_owner *from)
             visit(s, from, h->owner))
             return true;
     }
+    if (!lock_is_fair(request->lock))
+        return false;
     for (struct lock_waiter *w = request->lock->waiters; w != request; w = w->next) {
         if (lock_conflicts(w->strength, request->strength) && visit(s, from, w->owner))
             return true;
@@ -51,35 +52,21 @@ static bool visit_blockers(struct search *s, struct lock_owner *from)
     return false;
 }
 
-static unsigned long long shown_id(const struct lock_owner *o)
-{
-    return o->process_id != 0 ? o->process_id : o->id;
-}
-
-/* found_by leads from the start backwards through the cycle: each owner's predecessor waits for it.
- * Print one line per wait, prepending each so that they appear in forward order. */
+/* found_by leads from the start backwards through the cycle: each owner's predecessor waits for
+ * it. */
 static status report(struct search *s)
 {
-    struct arena *a = arena_new(env_heap(s->table->env), NULL);
-    const char   *detail = "";
-    status        st = status_new(ST_DEADLOCK, "deadlock detected");
+    SCOPED(arena) struct arena *a = arena_new(env_heap(s->table->env), NULL);
+    const struct lock_owner    *to = s->start;
+    struct lock_edge           *waits = NULL;
+    size_t                      count = 0, capacity = 0;
 
-    for (struct lock_owner *to = s->start;;) {
-        struct lock_owner        *from = to->found_by;
-        const struct lock_waiter *w = from->waiting;
-
-        detail = arena_printf(
-            a, "Process %llu waits for %s lock on key %s; blocked by process %llu.%s%s",
-            shown_id(from), lock_strength_name(w->strength), key_print(a, lock_key(w->lock)),
-            shown_id(to), detail[0] != '\0' ? "\n" : "", detail);
-        to = from;
-        if (to == s->start)
-            break;
-    }
-    st = status_detail(st, "%s", detail);
-    st = status_hint(st, "See server log for query details.");
-    arena_free(a);
-    return st;
+    do {
+        ARENA_GROW(a, waits, count, capacity);
+        waits[count++] = lock_edge_of(to->found_by->waiting, to);
+        to = to->found_by;
+    } while (to != s->start);
+    return deadlock_error(waits, count);
 }
 
 /* Wait-for edges leave a queue only through the holders of its key. */

@@ -27,7 +27,7 @@ struct lock_waiter {
     bool                upgrade; /* it already holds a weaker lock on the key */
     bool                done;    /* dequeued by another fiber */
     bool                dropped; /* ... because the key's locks were dropped */
-    bool                victim;  /* ... as the victim of a distributed deadlock */
+    status              victim;  /* ... as the victim of a distributed deadlock, with this error */
     uint64_t            number, since_us;
     uint64_t            first_us; /* time of its first attempt, which sets its queue position */
     struct list         link;     /* of the table */
@@ -62,6 +62,12 @@ static inline slice lock_key(const struct lock *l)
 {
     return slice_make(l->key, l->key_size);
 }
+
+/* Whether a request also waits for the conflicting requests ahead of it. As in PostgreSQL, that
+ * holds for all keys but rows: a row lock is granted as soon as no holder conflicts with it. */
+bool             lock_is_fair(const struct lock *l);
+/* The edge's key is borrowed from the table. */
+struct lock_edge lock_edge_of(const struct lock_waiter *w, const struct lock_owner *blocker);
 
 bool lock_conflicts_with_holders(const struct lock *l, const struct lock_owner *o,
                                  enum lock_strength strength);

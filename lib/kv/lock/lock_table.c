@@ -7,7 +7,10 @@
 #include "base/sort.h"
 #include "env/spans.h"
 #include "kv/lock/advisory_key.h"
+#include "kv/lock/evidence.h"
+#include "kv/lock/guard_key.h"
 #include "kv/lock/lock_internal.h"
+#include "range/keys.h"
 
 enum { BUCKETS_MIN = 256 };
 
@@ -278,6 +281,13 @@ bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o
            lock_spans_conflict(t, o, key, strength);
 }
 
+bool lock_is_fair(const struct lock *l)
+{
+    slice key = lock_key(l);
+
+    return key.size == 0 || key.data[0] != KEY_SPACE_TABLE || guard_key_take(&key);
+}
+
 static bool conflicts_with_waiters(const struct lock *l, enum lock_strength strength)
 {
     for (const struct lock_waiter *w = l->waiters; w != NULL; w = w->next) {
@@ -462,7 +472,7 @@ static void serve(struct lock_table *t, struct lock *l)
         for (int s = LOCK_KEY_SHARE; s < LOCK_STRENGTH_COUNT; s++)
             wait |= (blocked & BIT(s)) != 0 && lock_conflicts((enum lock_strength)s, w->strength);
         if (wait) {
-            blocked |= BIT(w->strength);
+            blocked |= lock_is_fair(l) ? BIT(w->strength) : 0;
             continue;
         }
         waiter_remove(t, w);
@@ -488,9 +498,8 @@ static status wait_result(struct lock_table *t, struct lock_waiter *w, status st
     w->owner->broken_wait.since_us = !w->done && status_code(st) == ST_CANCELLED ? w->since_us : 0;
     if (w->done) {
         st_clear(st);
-        if (w->victim)
-            return status_hint(status_new(ST_DEADLOCK, "deadlock detected"),
-                               "See server log for query details.");
+        if (!st_ok(w->victim))
+            return w->victim;
         if (w->dropped)
             return STATUS_OK;
         return w->hold != NULL ? STATUS_OK : STATUS_OOM;
@@ -567,7 +576,7 @@ static status acquire(struct lock_table *t, struct lock_owner *o, slice key, uin
         l = lock_add(t, key, hash);
     else
         must_wait = lock_conflicts_with_holders(l, o, strength) ||
-                    (conflicts_with_waiters(l, strength) && !is_holder(l, o));
+                    (conflicts_with_waiters(l, strength) && lock_is_fair(l) && !is_holder(l, o));
     if (l == NULL)
         return STATUS_OOM;
     if (must_wait && wait == LOCK_SKIP)
@@ -606,25 +615,35 @@ bool lock_has_waited(const struct lock_table *t, uint64_t age_us)
            is_old(t, CONTAINER_OF(t->waiters.next, struct lock_waiter, link), age_us);
 }
 
-static struct lock_edge edge_of(const struct lock_waiter *w, const struct lock_owner *blocker)
+struct lock_edge lock_edge_of(const struct lock_waiter *w, const struct lock_owner *blocker)
 {
     return (struct lock_edge){.waiter = w->owner->id,
                               .wait = w->number,
                               .blocker = blocker->id,
                               .waiter_process = w->owner->process_id,
                               .blocker_process = blocker->process_id,
-                              .is_advisory = advisory_key_take(lock_key(w->lock), NULL)};
+                              .is_advisory = advisory_key_take(lock_key(w->lock), NULL),
+                              .strength = w->strength,
+                              .key = evidence_key(lock_key(w->lock))};
 }
 
 struct edges {
+    struct arena     *arena;
     struct lock_edge *items;
     size_t            count;
 };
 
 static void add_edge(struct edges *e, const struct lock_waiter *w, const struct lock_owner *blocker)
 {
-    if (e->count < LOCK_EDGES_MAX)
-        e->items[e->count++] = edge_of(w, blocker);
+    struct lock_edge edge = lock_edge_of(w, blocker);
+
+    if (e->count == LOCK_EDGES_MAX)
+        return;
+    if (e->count > 0 && slice_eq(e->items[e->count - 1].key, edge.key))
+        edge.key = e->items[e->count - 1].key;
+    else
+        edge.key = arena_copy(e->arena, edge.key);
+    e->items[e->count++] = edge;
 }
 
 /* Returns whether the waiter, or its session, is among the holders. */
@@ -652,7 +671,7 @@ static void add_queue(struct edges *e, const struct lock_waiter *w)
 
 struct lock_edge *lock_table_edges(const struct lock_table *t, struct arena *a, size_t *count)
 {
-    struct edges e = {.items = arena_alloc(a, LOCK_EDGES_MAX * sizeof *e.items)};
+    struct edges e = {a, .items = arena_alloc(a, LOCK_EDGES_MAX * sizeof *e.items)};
 
     LIST_FOR_EACH (it, &t->waiters) {
         const struct lock_waiter *w = CONTAINER_OF(it, struct lock_waiter, link);
@@ -674,7 +693,11 @@ static void add_cycle_edges(struct edges *e, const struct lock_table *t, const s
     for (const struct lock_waiter *w = l->waiters; w != NULL; last[w->strength] = w, w = w->next) {
         if (!is_old(t, w, age_us))
             continue;
-        if (add_holders(e, w)) {
+        bool is_among_holders = add_holders(e, w);
+
+        if (!lock_is_fair(l))
+            continue;
+        if (is_among_holders) {
             add_queue(e, w);
             continue;
         }
@@ -688,7 +711,7 @@ static void add_cycle_edges(struct edges *e, const struct lock_table *t, const s
 struct lock_edge *lock_table_cycle_edges(const struct lock_table *t, uint64_t age_us,
                                          struct arena *a, size_t *count)
 {
-    struct edges e = {.items = arena_alloc(a, LOCK_EDGES_MAX * sizeof *e.items)};
+    struct edges e = {a, .items = arena_alloc(a, LOCK_EDGES_MAX * sizeof *e.items)};
 
     LIST_FOR_EACH (it, &t->waiters) {
         const struct lock_waiter *w = CONTAINER_OF(it, struct lock_waiter, link);
@@ -718,16 +741,19 @@ bool lock_is_waiting(const struct lock_table *t, uint64_t owner_id, uint64_t wai
     return w != NULL && w->number == wait;
 }
 
-void lock_make_victim(struct lock_table *t, uint64_t owner_id)
+void lock_make_victim(struct lock_table *t, uint64_t owner_id, status st)
 {
     struct lock_waiter *w = waiter_find(t, owner_id);
     struct lock        *l;
 
-    if (w == NULL)
+    if (w == NULL) {
+        st_clear(st);
         return;
+    }
     l = w->lock;
     waiter_remove(t, w);
-    w->done = w->victim = true;
+    w->done = true;
+    w->victim = st;
     env_signal(t->env, &w->cond);
     serve(t, l); /* later waiters may have been blocked only by this one */
 }

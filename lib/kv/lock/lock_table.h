@@ -3,8 +3,9 @@
  *
  * The table is in memory and not replicated; kv_locks.h describes how locks follow a lease. Waiters
  * of a key are served in FIFO order, but a holder that upgrades its lock goes to the front. A
- * deadlock is detected when the wait that closes the cycle begins. The wait-for graph is read from
- * the table itself, so no edge can be stale.
+ * request for a row passes the queue if no holder conflicts with it. A deadlock is detected when
+ * the wait that closes the cycle begins. The wait-for graph is read from the table itself, so no
+ * edge can be stale.
  *
  * Invariants. In tests and simulations lock_check() asserts them whenever a lock changes, and
  * lock_table_check() asserts them for all locks.
@@ -103,8 +104,8 @@ struct lock_edge *lock_table_cycle_edges(const struct lock_table *t, uint64_t ag
                                          struct arena *a, size_t *count);
 bool              lock_has_waited(const struct lock_table *t, uint64_t age_us);
 bool              lock_is_waiting(const struct lock_table *t, uint64_t owner_id, uint64_t wait);
-/* End the owner's wait with DEADLOCK. */
-void              lock_make_victim(struct lock_table *t, uint64_t owner_id);
+/* End the owner's wait with the DEADLOCK error `st`. Takes ownership of `st`. */
+void              lock_make_victim(struct lock_table *t, uint64_t owner_id, status st);
 
 size_t lock_table_count(const struct lock_table *t);
 size_t lock_table_waiter_count(const struct lock_table *t);

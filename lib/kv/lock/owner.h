@@ -55,10 +55,13 @@ struct lock_info {
 
 /* One owner waits for another. */
 struct lock_edge {
-    uint64_t waiter, wait; /* the transaction, and the table's serial for this wait */
-    uint64_t blocker;
-    uint32_t waiter_process, blocker_process;
-    bool     is_advisory; /* the key is an advisory key: see advisory_key.h */
+    uint64_t           waiter, wait; /* the transaction, and the table's serial for this wait */
+    uint64_t           blocker;
+    uint32_t           waiter_process, blocker_process;
+    bool               is_advisory; /* the key is an advisory key: see advisory_key.h */
+    /* The requested lock, for the report of a deadlock. The key is an evidence_key(). */
+    enum lock_strength strength;
+    slice              key;
 };
 
 #endif

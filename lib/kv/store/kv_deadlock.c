@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/search.h"
 #include "base/sort.h"
+#include "kv/lock/evidence.h"
 #include "kv/util/fan_out.h"
 #include "kv/store/kv_store.h"
 
@@ -101,6 +102,11 @@ static void add_others(struct env *env, void *arg)
             e.waiter_process = edges->waiter_processes[i];
             e.blocker_process = edges->blocker_processes[i];
             e.is_advisory = edges->are_advisory[i];
+        }
+        if (i < edges->n_keys && i < edges->n_strengths &&
+            edges->strengths[i] < LOCK_STRENGTH_COUNT) {
+            e.key = pb_slice(edges->keys[i]);
+            e.strength = (enum lock_strength)edges->strengths[i];
         }
         add_edge(g, e);
     }
@@ -185,32 +191,44 @@ static bool is_below(const struct graph *g, uint64_t txn_id, uint64_t than)
     return a != b ? a < b : txn_id < than;
 }
 
-/* Whether `victim` is on a cycle whose other transactions are all lower. */
-static bool is_highest_of_cycle(struct kv_store *store, const struct graph *g, uint64_t victim)
+/* `reached_by` maps each transaction to the edge by which the search found it. */
+static status report(const struct graph *g, const struct umap *reached_by,
+                     const struct lock_edge *last)
+{
+    struct graph cycle = {.arena = g->arena};
+
+    for (const struct lock_edge *e = last; e != NULL; e = umap_get(reached_by, e->waiter))
+        add_edge(&cycle, *e);
+    return deadlock_error(cycle.edges, cycle.count);
+}
+
+/* Returns DEADLOCK if `victim` is on a cycle whose other transactions are all lower. */
+static status find_cycle_below(struct kv_store *store, const struct graph *g, uint64_t victim)
 {
     uint64_t   *queue = ARENA_ARRAY(g->arena, uint64_t, g->count + 2);
     size_t      first = 0, end = 0;
-    struct umap seen;
-    bool        found = false;
+    struct umap reached_by;
+    status      st = STATUS_OK;
 
-    umap_init(&seen, env_heap(store->env));
+    umap_init(&reached_by, env_heap(store->env));
     queue[end++] = victim;
-    while (first < end && !found) {
+    while (first < end && st_ok(st)) {
         uint64_t waiter = queue[first++];
 
-        for (size_t i = first_edge_of(g, waiter); i < g->count && g->edges[i].waiter == waiter;
-             i++) {
+        for (size_t i = first_edge_of(g, waiter);
+             i < g->count && g->edges[i].waiter == waiter && st_ok(st); i++) {
             uint64_t blocker = g->edges[i].blocker;
 
-            found |= blocker == victim;
-            if (is_below(g, blocker, victim) && !umap_has(&seen, blocker)) {
-                umap_put(&seen, blocker, store);
+            if (blocker == victim) {
+                st = report(g, &reached_by, &g->edges[i]);
+            } else if (is_below(g, blocker, victim) && !umap_has(&reached_by, blocker)) {
+                umap_put(&reached_by, blocker, &g->edges[i]);
                 queue[end++] = blocker;
             }
         }
     }
-    umap_deinit(&seen);
-    return found;
+    umap_deinit(&reached_by);
+    return st;
 }
 
 /* Returns whether a victim waited at this store. */
@@ -221,10 +239,11 @@ static bool break_cycles(struct kv_store *store, const struct graph *g)
 
     for (size_t i = 0; i < g->count; i++) {
         const struct lock_edge *e = &g->edges[i];
+        status                  st;
 
         if ((i == 0 || e[-1].waiter != e->waiter) && lock_is_waiting(locks, e->waiter, e->wait) &&
-            is_highest_of_cycle(store, g, e->waiter)) {
-            lock_make_victim(locks, e->waiter);
+            !st_ok(st = find_cycle_below(store, g, e->waiter))) {
+            lock_make_victim(locks, e->waiter, st);
             found = true;
         }
     }

@@ -173,9 +173,9 @@ static status refresh_in_range(struct kv_store *store, struct refresh *r,
     }
     st = finish(store, lease,
                 eval_refresh(store->evaluator, r->txn_id, count > 1 ? all : &part, count, r->from,
-                             r->to, &r->changed),
+                             r->to, &r->change),
                 moved);
-    if (st_ok(st) && !*moved && !r->changed) {
+    if (st_ok(st) && !*moved && !r->change.is_changed) {
         r->resume = resume;
         r->at += resume.size == 0 ? count : 0;
     }
@@ -192,7 +192,7 @@ status local_refresh(struct kv_store *store, struct refresh *r, bool *moved)
         if (!*moved)
             TRY_RETURN(refresh_in_range(store, r, &lease, moved));
         if (*moved)
-            r->changed = false;
+            r->change.is_changed = false;
     }
     return STATUS_OK;
 }

@@ -168,7 +168,11 @@ static status serve_refresh(struct served *s, const Kv__Refresh *m)
     if (s->answer->moved)
         return STATUS_OK;
     kv__refreshed__init(out);
-    out->changed = r.changed;
+    out->changed = r.change.is_changed;
+    if (out->changed) {
+        out->changed_key = pb_bytes(arena_copy(s->arena, key_change_key(&r.change)));
+        out->changed_ts = r.change.ts;
+    }
     out->done = r.at;
     out->resume = pb_bytes(r.resume);
     s->answer->of_case = KV__ANSWER__OF_REFRESHED;
@@ -424,12 +428,12 @@ static status confirm(void *arg)
     return p->unconfirmed ? locks_have_moved() : STATUS_OK;
 }
 
-static status validate(void *arg, hlc_ts from, hlc_ts to, bool *changed)
+static status validate(void *arg, hlc_ts from, hlc_ts to, struct key_change *change)
 {
     const struct validation *p = arg;
 
     return gateway_validate_reads(p->store->gateway, p->txn_id, p->reads, p->count, from, to,
-                                  changed);
+                                  change);
 }
 
 static Kv__Committed *put_committed(struct served *s, const struct eval_commit *c, bool committed)
@@ -670,6 +674,9 @@ static status serve_waits(struct served *s)
     out->waiter_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
     out->blocker_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
     out->are_advisory = ARENA_ARRAY(s->arena, protobuf_c_boolean, count + 1);
+    out->keys = ARENA_ARRAY(s->arena, ProtobufCBinaryData, count + 1);
+    out->strengths = ARENA_ARRAY(s->arena, uint32_t, count + 1);
+    out->n_keys = out->n_strengths = count;
     out->n_waiters = out->n_waits = out->n_blockers = count;
     out->n_waiter_processes = out->n_blocker_processes = out->n_are_advisory = count;
     for (size_t i = 0; i < count; i++) {
@@ -679,6 +686,8 @@ static status serve_waits(struct served *s)
         out->waiter_processes[i] = edges[i].waiter_process;
         out->blocker_processes[i] = edges[i].blocker_process;
         out->are_advisory[i] = edges[i].is_advisory;
+        out->keys[i] = pb_bytes(edges[i].key);
+        out->strengths[i] = edges[i].strength;
     }
     s->answer->of_case = KV__ANSWER__OF_EDGES;
     s->answer->edges = out;

@@ -166,11 +166,11 @@ static void assert_refresh_fails(struct world *w, struct arena *a)
 {
     struct evaluator *e = kv_evaluator(w->kv[w->node]);
     struct kv_span    span = {GONE, KEPT};
-    bool              changed;
+    struct key_change change;
 
     (void)a;
-    assert_st_ok(eval_refresh(e, 1, &span, 1, w->old_ts, hlc_last(e->clock), &changed));
-    assert_true(changed);
+    assert_st_ok(eval_refresh(e, 1, &span, 1, w->old_ts, hlc_last(e->clock), &change));
+    assert_true(change.is_changed);
 }
 
 static void read_often(struct world *w, struct arena *a, bool is_private)

@@ -179,16 +179,16 @@ static status fix_timestamp(struct staging *g)
 static status validate(struct staging *g)
 {
     struct store_writes *s = g->writes;
-    bool                 changed;
+    struct key_change    change;
 
     if (!stage_has_bug(g->e, STAGE_BUG_NO_CONFIRM))
         TRY_RETURN(s->confirm(s->validate_arg));
     if (s->validate == NULL || s->ts <= MAX(s->read_ts, s->validated_ts) ||
         (s->pushed && stage_has_bug(g->e, STAGE_BUG_NO_VALIDATION)))
         return STATUS_OK;
-    TRY_RETURN(s->validate(s->validate_arg, s->read_ts, s->ts, &changed));
+    TRY_RETURN(s->validate(s->validate_arg, s->read_ts, s->ts, &change));
     s->refreshed = true;
-    return changed ? eval_reads_changed() : STATUS_OK;
+    return change.is_changed ? eval_reads_changed(&change) : STATUS_OK;
 }
 
 /* ---- proposals ---- */

@@ -1,6 +1,7 @@
 #include "kv/store/eval/eval.h"
 
 #include "base/assert.h"
+#include "range/keys.h"
 #include "kv/store/eval/deletions.h"
 #include "kv/util/hash.h"
 #include "kv/store/eval/eval_internal.h"
@@ -382,20 +383,23 @@ status eval_prepare_scan(struct evaluator *e, const struct kv_read *read,
 /* ---- refresh ---- */
 
 static status point_changed(struct evaluator *e, uint64_t txn_id, slice key, uint64_t hash,
-                            hlc_ts from, hlc_ts to, bool *changed)
+                            hlc_ts from, hlc_ts to, struct key_change *change)
 {
+    const struct latch *latch = latches_written_point(&e->latches, txn_id, key, hash, from, to);
     struct engine_value v;
 
-    *changed = latches_written_point(&e->latches, txn_id, key, hash, from, to);
-    if (*changed)
+    if (latch != NULL) {
+        key_change_set(change, key, latch->ts);
         return STATUS_OK;
+    }
     TRY_RETURN(engine_get(e->engine, NULL, key, to, &v));
-    *changed = v.found && v.ts > from;
+    if (v.found && v.ts > from)
+        key_change_set(change, key, v.ts);
     return STATUS_OK;
 }
 
 static status span_changed(struct evaluator *e, uint64_t txn_id, const struct kv_span *span,
-                           hlc_ts from, hlc_ts to, bool *changed)
+                           hlc_ts from, hlc_ts to, struct key_change *change)
 {
     struct engine_iter_options options = {
         .mode = ENGINE_ITER_VERSIONS,
@@ -405,23 +409,31 @@ static status span_changed(struct evaluator *e, uint64_t txn_id, const struct kv
         .newer_than = from,
     };
     struct engine_iter *it = NULL;
-    status              st;
+    const struct latch *latch =
+        latches_written_span(&e->latches, txn_id, span->start, span->end, from, to);
+    status st;
 
-    *changed = latches_written_span(&e->latches, txn_id, span->start, span->end, from, to);
-    if (*changed)
+    if (latch != NULL) {
+        slice key = latch_point_in(latch, span->start, span->end);
+
+        key_change_set(change, key.size > 0 ? key : key_group(span->start), latch->ts);
         return STATUS_OK;
+    }
     TRY_RETURN(engine_iter_open(e->engine, &options, &it));
     st = engine_iter_first(it);
-    *changed = st_ok(st) && it->valid;
+    if (st_ok(st) && it->valid)
+        key_change_set(change, it->key, it->ts);
     engine_iter_close(it);
     return st;
 }
 
 status eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans, size_t count,
-                    hlc_ts from, hlc_ts to, bool *changed)
+                    hlc_ts from, hlc_ts to, struct key_change *change)
 {
-    *changed = count > 0 && eval_is_too_old(e, from); /* a deleted key may have left no trace */
-    for (size_t i = 0; i < count && !*changed; i++) {
+    change->is_changed = false;
+    if (count > 0 && eval_is_too_old(e, from)) /* a deleted key may have left no trace */
+        key_change_set(change, SLICE_EMPTY, 0);
+    for (size_t i = 0; i < count && !change->is_changed; i++) {
         const struct kv_span *s = &spans[i];
 
         TRY_RETURN(eval_await_span(e, s->start, s->end));
@@ -431,10 +443,10 @@ status eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *
             uint64_t hash = key_hash(s->start);
 
             tscache_add_point(e->tscache, hash, to, txn_id);
-            TRY_RETURN(point_changed(e, txn_id, s->start, hash, from, to, changed));
+            TRY_RETURN(point_changed(e, txn_id, s->start, hash, from, to, change));
         } else {
             tscache_add_span(e->tscache, s->start, s->end, to, txn_id);
-            TRY_RETURN(span_changed(e, txn_id, s, from, to, changed));
+            TRY_RETURN(span_changed(e, txn_id, s, from, to, change));
         }
     }
     return STATUS_OK;

@@ -90,11 +90,12 @@ struct scan_source;
 status MAY_YIELD eval_prepare_scan(struct evaluator *e, const struct kv_read *read,
                                    const struct kv_scan *scan, struct scan_source *out) MUST_CHECK;
 
-/* Set *changed if any key of the spans was written in (from, to], and record the spans as read at
+/* Find a write to a key of the spans in (from, to], and record the spans as read at
  * `to`. The transaction's own writes in flight are ignored. A `from` below the GC threshold counts
  * as a change. */
 status MAY_YIELD eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans,
-                              size_t count, hlc_ts from, hlc_ts to, bool *changed) MUST_CHECK;
+                              size_t count, hlc_ts from, hlc_ts to, struct key_change *change)
+    MUST_CHECK;
 
 /* Estimate the size of the span's live keys, in bytes. */
 status MAY_YIELD eval_span_size(struct evaluator *e, slice start, slice end, uint64_t *size)

@@ -5,7 +5,7 @@
 #include "kv/store/eval/write_ts.h"
 #include "kv/write_set.h"
 
-status eval_reads_changed(void)
+status eval_reads_changed(const struct key_change *c)
 {
     status st = status_new(ST_SERIALIZATION, "could not serialize access due to read/write "
                                              "dependencies among transactions");
@@ -13,6 +13,7 @@ status eval_reads_changed(void)
     st = status_detail(st,
                        "Reason code: Canceled on commit: a row or range that the transaction has "
                        "read was changed.");
+    st = with_evidence_of_write(st, key_change_key(c), c->ts);
     return status_hint(st, "The transaction might succeed if retried.");
 }
 
@@ -45,13 +46,13 @@ static status fix_timestamp(struct evaluator *e, struct eval_commit *c)
 
 static status validate_reads(struct eval_commit *c)
 {
-    bool changed;
+    struct key_change change;
 
     if (c->validate == NULL || c->ts <= c->read_ts)
         return STATUS_OK;
-    TRY_RETURN(c->validate(c->validate_arg, c->read_ts, c->ts, &changed));
+    TRY_RETURN(c->validate(c->validate_arg, c->read_ts, c->ts, &change));
     c->refreshed = true;
-    return changed ? eval_reads_changed() : STATUS_OK;
+    return change.is_changed ? eval_reads_changed(&change) : STATUS_OK;
 }
 
 void eval_note_garbage(struct evaluator *e, const struct eval_commit *c)

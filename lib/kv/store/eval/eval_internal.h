@@ -120,7 +120,7 @@ struct evaluator {
 status MAY_YIELD eval_write_latched(struct evaluator *e, struct eval_commit *c) MUST_CHECK;
 void             eval_note_garbage(struct evaluator *e, const struct eval_commit *c);
 
-status eval_reads_changed(void) MUST_CHECK;
+status eval_reads_changed(const struct key_change *c) MUST_CHECK;
 
 /* ---- eval_in_doubt.c ---- */
 /* The latch's proposal has an unknown outcome. Hold a copy of the latch until the proposal is

@@ -64,11 +64,18 @@ static size_t point_seek(const struct latch *latch, slice key)
     return at;
 }
 
-bool latch_covers(const struct latch *latch, slice start, slice end)
+slice latch_point_in(const struct latch *latch, slice start, slice end)
 {
     size_t at = point_seek(latch, start);
 
-    if (at < latch->point_count && key_is_below(latch->points[at].key, end))
+    return at < latch->point_count && key_is_below(latch->points[at].key, end)
+               ? latch->points[at].key
+               : SLICE_EMPTY;
+}
+
+bool latch_covers(const struct latch *latch, slice start, slice end)
+{
+    if (latch_point_in(latch, start, end).size > 0)
         return true;
     for (size_t i = 0; i < latch->span_count; i++) {
         if (spans_overlap(latch->spans[i].start, latch->spans[i].end, start, end))
@@ -415,26 +422,26 @@ static bool is_written(const struct latch *latch, uint64_t txn_id, hlc_ts from, 
     return latch->ts > from && latch->ts <= to && (txn_id == 0 || latch->txn_id != txn_id);
 }
 
-bool latches_written_point(const struct latches *l, uint64_t txn_id, slice key, uint64_t hash,
-                           hlc_ts from, hlc_ts to)
+const struct latch *latches_written_point(const struct latches *l, uint64_t txn_id, slice key,
+                                          uint64_t hash, hlc_ts from, hlc_ts to)
 {
     if (list_empty(&l->held))
-        return false;
+        return NULL;
     FOR_EACH_LATCH_AT(l, latch, key, hash, {
         if (is_written(latch, txn_id, from, to))
-            return true;
+            return latch;
     });
-    return false;
+    return NULL;
 }
 
-bool latches_written_span(const struct latches *l, uint64_t txn_id, slice start, slice end,
-                          hlc_ts from, hlc_ts to)
+const struct latch *latches_written_span(const struct latches *l, uint64_t txn_id, slice start,
+                                         slice end, hlc_ts from, hlc_ts to)
 {
     LIST_FOR_EACH (it, &l->held) {
         const struct latch *latch = CONTAINER_OF(it, struct latch, link);
 
         if (is_written(latch, txn_id, from, to) && latch_covers(latch, start, end))
-            return true;
+            return latch;
     }
-    return false;
+    return NULL;
 }

@@ -94,11 +94,13 @@ status MAY_YIELD latches_wait_point(struct latches *l, slice key, uint64_t hash,
     MUST_CHECK;
 status MAY_YIELD latches_wait_span(struct latches *l, slice start, slice end, hlc_ts ts) MUST_CHECK;
 
-/* Whether a write of another transaction is in flight on the key or in the span with a timestamp in
- * (from, to]. */
-bool latches_written_point(const struct latches *l, uint64_t txn_id, slice key, uint64_t hash,
-                           hlc_ts from, hlc_ts to);
-bool latches_written_span(const struct latches *l, uint64_t txn_id, slice start, slice end,
-                          hlc_ts from, hlc_ts to);
+/* The latch of another transaction's write that is in flight on the key or in the span, with a
+ * timestamp in (from, to]. NULL: there is none. */
+const struct latch *latches_written_point(const struct latches *l, uint64_t txn_id, slice key,
+                                          uint64_t hash, hlc_ts from, hlc_ts to);
+const struct latch *latches_written_span(const struct latches *l, uint64_t txn_id, slice start,
+                                         slice end, hlc_ts from, hlc_ts to);
+/* The first of the latch's points in the span; empty if it has none there. */
+slice               latch_point_in(const struct latch *latch, slice start, slice end);
 
 #endif
