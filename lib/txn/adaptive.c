@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/search.h"
+#include "kv/lock/guard_key.h"
 #include "kv/util/hash.h"
 #include "range/keys.h"
 #include "txn/txn_internal.h"
@@ -41,12 +42,7 @@ void txn_system_note_conflict(struct txn_system *s, const struct txn_trace *trac
             contention_count_loss(&s->contention, s->env, &trace->reads[i], &update);
     }
     /* The winner may be on another node, which sees no failure of its own. */
-    if (update.size > 0 && s->primary != NULL) {
-        worker_send_contention(s, buf_slice(&update));
-    } else if (update.size > 0) {
-        kv_send_hint(s->kv, buf_slice(&update));
-        workers_pass_contention(s, buf_slice(&update));
-    }
+    workers_share_contention(s, buf_slice(&update));
 }
 
 void txn_system_receive_contention(void *system, slice update)
@@ -98,8 +94,11 @@ struct txn_guarding txn_note_read(struct txn *t, uint32_t table, uint64_t access
 
     if (trace != NULL && t->isolation == TXN_SERIALIZABLE && !t->read_only && t->target != table &&
         trace->read_count < TRACE_READS_MAX) {
+        SCOPED(buf) struct buf update = {0};
+
         g.shape = trace->shape = next_shape(trace->shape, table, access);
-        g.level = contention_count_run(&s->contention, s->env, g.shape);
+        g.level = contention_count_run(&s->contention, s->env, g.shape, &update);
+        workers_share_contention(s, buf_slice(&update));
         trace->reads[trace->read_count++] = (struct traced_read){g.shape, table, g.level};
     } else if (t->target == table) {
         g = txn_note_locked_row(t, table);
@@ -119,7 +118,7 @@ static bool has_guard(const struct txn *t, uint64_t hash)
 static status take_guard(struct txn *t, slice prefix, enum lock_strength strength,
                          struct kv_lock *l)
 {
-    static const char suffix[] = "\0guard";
+    static const char suffix[] = GUARD_SUFFIX;
     char              key[PREFIX_MAX + sizeof suffix];
     size_t            size = MIN(prefix.size, (size_t)PREFIX_MAX);
     status            st;
@@ -136,6 +135,8 @@ static status take_guard(struct txn *t, slice prefix, enum lock_strength strengt
     if (t->lock_timeout_us != 0)
         l->timeout_us = MIN(l->timeout_us, t->lock_timeout_us);
     st = kv_lock(t->system->kv, &t->kv, l);
+    if (l->waited)
+        authors_note_wait(t, l->key);
     l->key = SLICE_EMPTY;
     t->system->stats.guard_waits += l->waited;
     if (!st_ok(st) || strength != LOCK_UPDATE) /* a later read still needs it exclusively */
@@ -153,15 +154,18 @@ static status catch_up(struct txn *t, bool waited)
 {
     bool has_changed;
 
-    TRY_RETURN(txn_advance_if_unchanged(t, &has_changed));
-    return has_changed && waited ? txn_fail(t, txn_concurrent_update(false)) : STATUS_OK;
+    if (waited && t->read_ts != 0 && !t->as_of)
+        return txn_advance(t, 0);
+    return txn_advance_if_unchanged(t, &has_changed);
 }
 
 static status give_up(struct txn *t, const struct txn_guarding *g, status st)
 {
     if (status_code(st) == ST_DEADLOCK) { /* the client requested no lock */
+        status conflict = with_evidence_of(txn_concurrent_update(false), st);
+
         st_clear(st);
-        return txn_fail(t, txn_concurrent_update(false));
+        return txn_fail(t, conflict);
     }
     if (status_code(st) != ST_LOCK_NOT_AVAILABLE)
         return txn_fail(t, st);
@@ -192,6 +196,8 @@ status txn_guard(struct txn *t, const struct txn_guarding *g, slice table_prefix
         return give_up(t, g, st);
     if (g->shape == 0 || !(table.granted || keys.granted))
         return STATUS_OK;
+    if (table.waited || keys.waited)
+        contention_count_wait(&t->system->contention, g->shape);
     return catch_up(t, table.waited || keys.waited);
 }
 

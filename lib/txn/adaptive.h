@@ -2,10 +2,10 @@
  * (docs/design/06-transactions.md).
  *
  * Of two concurrent read-modify-write transactions on the same data, one fails. A node records
- * which reads often lose such conflicts (contention.h) and makes them queue: the read first takes a
- * guard lock, and then advances its snapshot to the present. A guard is a lock on a key that no row
- * has, so only other guards wait for it, and only briefly. Correctness never depends on a guard:
- * the commit validates its reads as usual. */
+ * which reads often lose such conflicts (contention/statistics.h) and makes them queue: the read
+ * first takes a guard lock, and then advances its snapshot to the present. A guard is a lock on
+ * a key that no row has, so only other guards wait for it, and only briefly. Correctness never
+ * depends on a guard: the commit validates its reads as usual. */
 #ifndef LINERA_TXN_ADAPTIVE_H
 #define LINERA_TXN_ADAPTIVE_H
 
@@ -38,6 +38,10 @@ struct txn_trace {
 void txn_set_trace(struct txn *t, struct txn_trace *trace);
 /* Call when the client of the traced transaction receives a serialization failure. */
 void txn_system_note_conflict(struct txn_system *s, const struct txn_trace *trace);
+
+/* On the store thread: load the stored guard levels, and store this node's changes from now on. If
+ * their range is unavailable, the load continues in the background. */
+status MAY_YIELD txn_system_keep_contention(struct txn_system *s) MUST_CHECK;
 
 /* The running statement will write to `table`. */
 void txn_note_target(struct txn *t, uint32_t table);

@@ -259,7 +259,7 @@ static status scan_at_read_ts(struct txn_cursor *c)
         if (c->scan.ended != KV_SCAN_UNCERTAIN)
             return STATUS_OK;
         if (!moves)
-            return txn_fail(t, txn_concurrent_update(false));
+            return txn_lose_to_write(t, key_group(c->start), c->scan.uncertain_ts, false);
         TRY_RETURN(txn_advance(t, c->scan.uncertain_ts));
     }
 }
@@ -643,7 +643,7 @@ static status newer_version(struct txn_cursor *c, const struct kv_lock *l, struc
         return STATUS_OK;
     }
     if (t->isolation == TXN_SNAPSHOT)
-        return txn_fail(t, txn_concurrent_update(!found));
+        return txn_lose_to_write(t, l->key, l->newest.ts, !found);
     note_upto(c, row->key, false);
     *outcome = ROW_AGAIN;
     return txn_advance(t, 0);

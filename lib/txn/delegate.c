@@ -5,6 +5,7 @@
 
 #include "kv/remote_read.h"
 #include "range/span.h"
+#include "range/keys.h"
 #include "txn/knobs.h"
 #include "txn/leaf_internal.h"
 #include "txn/txn_internal.h"
@@ -119,7 +120,7 @@ status txn_note_leaf_result(struct txn_cursor *view, uint64_t node, const struct
     if (uncertain_ts <= cursor_ts(view))
         return STATUS_OK;
     return view_moves(view) ? txn_advance(t, uncertain_ts)
-                            : txn_fail(t, txn_concurrent_update(false));
+                            : txn_lose_to_write(t, key_group(w->span.start), uncertain_ts, false);
 }
 
 /* Returns 0 if the list is malformed. */

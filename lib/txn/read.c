@@ -32,26 +32,34 @@ bool txn_is_concurrent_update(status st)
     return status_cause(st) == CAUSE_CONCURRENT_UPDATE;
 }
 
+status txn_lose_to_write(struct txn *t, slice key, hlc_ts ts, bool deleted)
+{
+    return txn_fail(t, with_evidence_of_write(txn_concurrent_update(deleted), key, ts));
+}
+
+static status find_change(struct txn *t, const struct readset *reads, hlc_ts ts,
+                          struct key_change *change)
+{
+    return kv_find_change(t->system->kv, t->id, reads->spans, reads->count, t->read_ts, ts, change);
+}
+
 static status refresh_reads(struct txn *t, hlc_ts ts)
 {
     struct txn_stats *stats = &t->system->stats;
-    bool              changed = true;
+    struct key_change change = {.is_changed = ts != t->refreshed_ts};
 
     if (t->view != NULL && t->view->is_fixed)
         return txn_concurrent_update(false);
     if (!t->snapshot_used)
         return STATUS_OK;
-    if (ts == t->refreshed_ts)
-        changed = false;
-    else if (txn_tracks_reads(t))
-        TRY_RETURN(kv_refresh(t->system->kv, t->id, t->reads.spans, t->reads.count, t->read_ts, ts,
-                              &changed));
-    if (!changed && t->loose_reads.count > 0)
-        TRY_RETURN(kv_refresh(t->system->kv, t->id, t->loose_reads.spans, t->loose_reads.count,
-                              t->read_ts, ts, &changed));
-    if (changed) {
+    if (change.is_changed && txn_tracks_reads(t))
+        TRY_RETURN(find_change(t, &t->reads, ts, &change));
+    if (!change.is_changed && t->loose_reads.count > 0)
+        TRY_RETURN(find_change(t, &t->loose_reads, ts, &change));
+    if (change.is_changed) {
         stats->refresh_failures++;
-        return txn_concurrent_update(false);
+        return with_evidence_of_write(txn_concurrent_update(false), key_change_key(&change),
+                                      change.ts);
     }
     stats->refreshes++;
     return STATUS_OK;
@@ -86,6 +94,17 @@ static status try_advance(struct txn *t, hlc_ts ts)
 status txn_advance(struct txn *t, hlc_ts ts)
 {
     return txn_fail(t, try_advance(t, ts));
+}
+
+/* As txn_advance(), because `key` has a version at `key_ts`. That version is the evidence if the
+ * refresh has none, as when the transaction does not track its reads. */
+static status advance_past(struct txn *t, hlc_ts ts, slice key, hlc_ts key_ts)
+{
+    status st = txn_advance(t, ts);
+
+    return txn_is_concurrent_update(st) && evidence_of(st).size == 0
+               ? with_evidence_of_write(st, key, key_ts)
+               : st;
 }
 
 status txn_advance_if_unchanged(struct txn *t, bool *has_changed)
@@ -186,7 +205,7 @@ static status get_stored(struct txn *t, slice key, bool notes_row, struct arena 
         if (!v.found || v.ts <= t->read_ts)
             break;
         /* Uncertain: the version may precede this read in real time. */
-        TRY_RETURN(txn_advance(t, v.ts));
+        TRY_RETURN(advance_past(t, v.ts, key, v.ts));
     }
     if (!v.found && !read.untracked)
         TRY_RETURN(txn_confirm_absence(t));
@@ -242,7 +261,7 @@ status txn_require_unseen(struct txn *t, const struct kv_lock *l)
 
     TRY_RETURN(
         txn_fail(t, kv_get(t->system->kv, &t->kv, &read, l->key, key_hash(l->key), NULL, &v)));
-    return v.found && !v.tombstone ? txn_fail(t, txn_concurrent_update(!txn_lock_found(l)))
+    return v.found && !v.tombstone ? txn_lose_to_write(t, l->key, l->newest.ts, !txn_lock_found(l))
                                    : STATUS_OK;
 }
 
@@ -267,10 +286,12 @@ static status give_locked(struct txn *t, const struct kv_lock *l, bool takes_new
     out->found = txn_lock_found(l);
     out->value = l->newest.value;
     if (l->newest.ts > t->read_ts) {
+        if (t->isolation == TXN_SNAPSHOT)
+            authors_note_newer(t, l);
         if (t->isolation == TXN_READ_COMMITTED || (t->isolation == TXN_SNAPSHOT && takes_newer))
             out->changed = true;
         else if (t->isolation == TXN_SERIALIZABLE || !t->snapshot_used)
-            TRY_RETURN(txn_advance(t, l->noted_ts));
+            TRY_RETURN(advance_past(t, l->noted_ts, l->key, l->newest.ts));
         else
             TRY_RETURN(get_for_in_snapshot(t, l, out));
     }
@@ -280,7 +301,7 @@ static status give_locked(struct txn *t, const struct kv_lock *l, bool takes_new
     return l->newest.found ? STATUS_OK : txn_confirm_absence(t);
 }
 
-/* SERIALIZABLE, for txn_lock_key(). The row existed at `seen_ts`, and the lock prevents its
+/* For a key-share lock. The row existed at `seen_ts`, and the lock prevents its
  * deletion. If it was not deleted in between, it exists at any commit timestamp. */
 static status give_key(struct txn *t, const struct kv_lock *l, hlc_ts seen_ts, struct txn_row *out)
 {
@@ -288,11 +309,14 @@ static status give_key(struct txn *t, const struct kv_lock *l, hlc_ts seen_ts, s
     out->value = l->newest.value;
     out->changed = l->newest.ts > seen_ts;
     t->has_read = true;
+    if (out->changed)
+        authors_note_newer(t, l);
     if (out->found && out->changed)
         TRY_RETURN(txn_is_same_row(t, l, seen_ts, &out->found));
     if (out->found)
         return STATUS_OK;
-    return out->changed ? txn_fail(t, txn_concurrent_update(true)) : give_locked(t, l, false, out);
+    return out->changed ? txn_lose_to_write(t, l->key, l->newest.ts, true)
+                        : give_locked(t, l, false, out);
 }
 
 static void give_own(const struct txn *t, const struct own_write *own, struct arena *a,

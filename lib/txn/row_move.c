@@ -126,7 +126,7 @@ static status take_step(struct txn *t, const struct row_event *n, struct place *
     if (n->time == 0 || (n->deleted_ts != 0 && n->deleted_ts < n->ts))
         *p = (struct place){0};
     else if (slice_eq(n->to, too_long))
-        return txn_fail(t, txn_concurrent_update(false));
+        return txn_lose_to_write(t, p->key, n->ts, false);
     else
         *p = (struct place){n->to, n->ts == HLC_TS_MAX ? n->ts : n->ts - 1, n->time};
     return STATUS_OK;
@@ -214,6 +214,25 @@ static status follow_and_lock(struct txn *t, struct txn_lock_request *q, struct 
         q->keep = LOCK_KEEP; /* a batch may have found that key empty before the row moved there */
     }
     *out = (struct txn_row){0};
+    return STATUS_OK;
+}
+
+status txn_lock_row_key(struct txn *t, slice *key, enum lock_wait wait, struct arena *a,
+                        struct txn_row *out)
+{
+    struct txn_lock_request q = {.key = *key,
+                                 .strength = LOCK_KEY_SHARE,
+                                 .wait = wait,
+                                 .arena = a,
+                                 .asks_deletions = true,
+                                 .keeps_floor = true};
+    struct kv_lock          l;
+
+    if (t->isolation == TXN_READ_COMMITTED || t->read_ts == 0)
+        return txn_get_row_for(t, key, LOCK_KEY_SHARE, wait, false, a, out);
+    TRY_RETURN(txn_lock_and_fetch(t, &q, &l, out));
+    if (out->found) /* the scan of SKIP LOCKED has not put it into the read set */
+        txn_note_point(t, &t->reads, *key);
     return STATUS_OK;
 }
 

@@ -40,5 +40,10 @@ status MAY_YIELD txn_find_moved(struct txn *t, const struct txn_read_point *seen
 status MAY_YIELD txn_get_row_for(struct txn *t, slice *key, enum lock_strength strength,
                                  enum lock_wait wait, bool was_seen, struct arena *a,
                                  struct txn_row *out) MUST_CHECK;
+/* txn_get_row_for() with LOCK_KEY_SHARE, for a row that the statement has read. At all levels, a
+ * newer version of the same row is reported as `changed`, and the snapshot does not advance. Except
+ * at READ COMMITTED, a row that has been deleted or moved fails with SERIALIZATION. */
+status MAY_YIELD txn_lock_row_key(struct txn *t, slice *key, enum lock_wait wait, struct arena *a,
+                                  struct txn_row *out) MUST_CHECK;
 
 #endif

@@ -131,6 +131,7 @@ void txn_system_free(struct txn_system *s)
 
     if (s == NULL)
         return;
+    contention_store_stop(s);
     ASSERT(list_empty(&s->active));
     if (s->primary != NULL) {
         kv_worker_close(s->kv);
@@ -142,6 +143,7 @@ void txn_system_free(struct txn_system *s)
         txn_destroy(CONTAINER_OF(link, struct txn, link));
     while ((link = list_pop_front(&s->cursors)) != NULL)
         txn_cursor_free(CONTAINER_OF(link, struct txn_cursor, link));
+    heap_free(s->authors);
     heap_free(s);
 }
 
@@ -800,6 +802,7 @@ static status commit_writes(struct txn *t)
         return st;
     DASSERT(c.ts >= t->read_ts); /* may come from another node, so debug builds only */
     t->commit_ts = c.ts;
+    authors_note_commit(t);
     return STATUS_OK;
 }
 

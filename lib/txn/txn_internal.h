@@ -8,8 +8,9 @@
 #include "base/list.h"
 #include "env/worker.h"
 #include "kv/kv.h"
+#include "txn/authors.h"
 #include "txn/buffer.h"
-#include "txn/contention.h"
+#include "txn/contention/statistics.h"
 #include "txn/nest.h"
 #include "txn/readset.h"
 #include "txn/txn.h"
@@ -39,8 +40,10 @@ struct txn_system {
     uint64_t                 paced_us;
     struct txn_stats         stats;
     struct contention        contention;
-    struct bulk             *bulk;    /* NULL: this is the only node */
-    struct history_node     *history; /* historical.h */
+    struct contention_store *contention_store; /* only in the primary; may be NULL */
+    struct authors          *authors;          /* NULL before the first write */
+    struct bulk             *bulk;             /* NULL: this is the only node */
+    struct history_node     *history;          /* historical.h */
     struct zones            *zones;
     /* workers.c */
     struct txn_system       *primary; /* the store thread's instance; NULL in that one */
@@ -57,8 +60,8 @@ struct txn_system {
  * contention update to the workers. */
 struct txn_report workers_sum(const struct txn_system *s);
 void              workers_pass_contention(struct txn_system *s, slice update);
-/* On a worker: send a contention update to all other threads and nodes. */
-void              worker_send_contention(struct txn_system *s, slice update);
+/* On any thread: send its contention update to all other threads and nodes, and store it. */
+void              workers_share_contention(struct txn_system *s, slice update);
 /* txn.c: as kv_lowest_commit_fn, for the transactions of `s` alone. HLC_TS_MAX: there is none. */
 hlc_ts            txn_lowest_commit(const struct txn_system *s);
 
@@ -176,6 +179,14 @@ struct txn {
     size_t               guard_count;
     uint64_t            *guards; /* hashes of their keys, in `arena` */
 
+    /* authors.c */
+    txn_author_fn *author; /* NULL: statements are not recorded */
+    void          *author_ctx;
+    uint64_t       record;      /* the number of its last record of writes; 0: none */
+    uint32_t       record_step; /* `steps` at that time */
+    struct key_change
+        *newer; /* the last locked key with a version above the snapshot; in `arena` */
+
     struct pinned_storage *pinned; /* pinned.c; in `arena` */
 
     struct txn_usage usage;
@@ -260,6 +271,19 @@ void             txn_system_receive_contention(void *system, slice update);
  * reader that holds the table's guard. SERIALIZATION: the wait would deadlock. */
 status MAY_YIELD txn_guard_insert(struct txn *t, slice key) MUST_CHECK;
 
+/* ---- contention/store.c ---- */
+/* On the store thread: store the decisions in an update that a thread of this node has made. */
+void           contention_store_add(struct txn_system *s, slice update);
+void MAY_YIELD contention_store_stop(struct txn_system *s);
+
+/* ---- authors.c ---- */
+/* The running statement writes the key; or has got its lock after a wait. */
+void authors_note_write(struct txn *t, slice key);
+void authors_note_wait(const struct txn *t, slice key);
+void authors_note_commit(const struct txn *t);
+/* For txn_locked_row_conflict(). */
+void authors_note_newer(struct txn *t, const struct kv_lock *l);
+
 /* ---- exempt.c ---- */
 /* Check that a write to [start, end), or to the key `start` if `end` is empty, is allowed. Fails
  * with READ_ONLY_TRANSACTION. */
@@ -299,6 +323,8 @@ status MAY_YIELD txn_advance(struct txn *t, hlc_ts ts) MUST_CHECK;
  * or one not taken yet, also stays. Open cursors advance too. The uncertainty interval is not
  * renewed. */
 status MAY_YIELD txn_advance_if_unchanged(struct txn *t, bool *has_changed) MUST_CHECK;
+/* txn_fail() with txn_concurrent_update(), because `key` was written at `ts`. */
+status           txn_lose_to_write(struct txn *t, slice key, hlc_ts ts, bool deleted) MUST_CHECK;
 /* Whether reads must be recorded for a refresh. */
 bool             txn_tracks_reads(const struct txn *t);
 void             txn_note_point(struct txn *t, struct readset *reads, slice key);

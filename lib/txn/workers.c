@@ -61,8 +61,32 @@ static void on_worker_contention(void *worker, slice update)
     struct txn_system *from = worker, *primary = from->primary;
 
     kv_send_hint(primary->kv, update);
+    contention_store_add(primary, update);
     contention_merge(&primary->contention, primary->env, update);
     subscribers_hint_others(&primary->workers, &from->follower, on_primary_contention, update);
+}
+
+void workers_share_contention(struct txn_system *s, slice update)
+{
+    if (update.size == 0)
+        return;
+    if (s->primary != NULL) {
+        env_notify(s->primary->env, on_worker_contention, s, update);
+        return;
+    }
+    kv_send_hint(s->kv, update);
+    contention_store_add(s, update);
+    workers_pass_contention(s, update);
+}
+
+/* The worker's thread is blocked meanwhile. */
+static void copy_levels(struct env *env, void *worker)
+{
+    struct txn_system     *s = worker;
+    SCOPED(buf) struct buf levels = {0};
+
+    contention_put_levels(&s->primary->contention, &levels);
+    contention_merge(&s->contention, env, buf_slice(&levels));
 }
 
 static void count_timeout(struct txn_system *s, slice data)
@@ -95,11 +119,6 @@ void txn_system_share_timeout(struct txn_system *s, uint64_t shape)
 }
 
 /* ---- on a worker ---- */
-
-void worker_send_contention(struct txn_system *s, slice update)
-{
-    env_notify(s->primary->env, on_worker_contention, s, update);
-}
 
 /* A snapshot that is taken later is not below the clock, unless it is historical. */
 static struct txn_report make_report(struct txn_system *s)
@@ -146,6 +165,7 @@ struct txn_system *txn_system_for_worker(struct env *env, struct txn_system *pri
     env_cond_init(&s->has_begun);
     s->heard = make_report(s);
     subscriber_add(&s->follower, &primary->workers);
+    env_call_store_thread_sync(copy_levels, s);
     kv_worker_open(s->kv);
     return s;
 }

@@ -31,6 +31,8 @@ status txn_ask_lock(struct txn *t, const struct txn_lock_request *q, struct kv_l
     else
         st = kv_lock(t->system->kv, &t->kv, out);
     t->system->stats.lock_waits += out->waited;
+    if (UNLIKELY(out->waited))
+        authors_note_wait(t, q->key);
     if (st_ok(st) && out->granted && q->read && out->newest.found && !q->keeps_floor)
         t->floor_ts = MAX(t->floor_ts, out->newest.ts + 1);
     return txn_fail(t, st);
@@ -137,7 +139,7 @@ status txn_check_first_committer(struct txn *t, const struct kv_lock *l)
 {
     if (t->isolation != TXN_SNAPSHOT || t->read_ts == 0 || l->newest.ts <= t->read_ts)
         return STATUS_OK;
-    return t->snapshot_used ? txn_fail(t, txn_concurrent_update(!txn_lock_found(l)))
+    return t->snapshot_used ? txn_lose_to_write(t, l->key, l->newest.ts, !txn_lock_found(l))
                             : txn_advance(t, 0);
 }
 
@@ -228,6 +230,7 @@ static status add_revision(struct txn *t, struct keymap_node *n, bool tombstone,
         keep_seq = UINT32_MAX;
     buffer_write(&t->buffer, n, t->seq, keep_seq, tombstone, value);
     t->usage.written_bytes += keymap_key(n).size + value.size;
+    authors_note_write(t, keymap_key(n));
     t->usage.writes++;
     t->wrote_in_step = true;
     return txn_charge(t);

@@ -2,6 +2,7 @@
 # Reads that have lost conflicts queue for what they will write.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 
 metric() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="$1" '$1 == name {print $2}'; }
 
@@ -89,4 +90,33 @@ begin(first, 1)
 begin(second, 2)
 PYTHON
     [ "$(metric sql_adaptive_lock_timeouts_total)" = 0 ]
+}
+
+# The number of guards that a block takes with its first read.
+guards_of_read() {
+    psql -X -q -At -c begin -c 'select n from counter where id = 1' -c "select count(*) from pg_locks where locktype = 'tuple'" | tail -n 1
+}
+is_guarded() { [ "$(guards_of_read)" = 1 ]; }
+
+@test "what was learned survives a restart, on all workers" {
+    start_node "$BATS_TEST_TMPDIR/store" --workers 1
+    q 'create table counter (id int primary key, n int); insert into counter values (1, 0)'
+    [ "$(guards_of_read)" = 0 ]
+    PGOPTIONS='-c lock_timeout=20ms' lose_updates 'update counter set n = n + 1 where id = 1'
+    end_node
+    start_node "$BATS_TEST_TMPDIR/store" --workers 3
+    until_true 60 is_guarded
+    for _ in 1 2 3 4 5 6; do is_guarded; done
+}
+
+@test "a node that was down learns what the others have learned" {
+    export LINERA_CLUSTER PGOPTIONS='-c linera.shipping=off -c lock_timeout=20ms'
+    three_nodes
+    on 1 'create table counter (id int primary key, n int); insert into counter values (1, 0)'
+    linera-cluster kill 3
+    on 1 'select from counter'
+    HTTP_PORT=$(port_of 1 http) client_of 1 lose_updates 'update counter set n = n + 1 where id = 1'
+    until_true 60 client_of 2 is_guarded
+    linera-cluster restart 3
+    until_true 60 client_of 3 is_guarded
 }
