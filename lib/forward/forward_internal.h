@@ -61,8 +61,10 @@ void               routing_learn(struct sql_session *s, struct kv_traffic traffi
 void               routing_review(struct sql_session *s, uint64_t requests, bool has_writes);
 /* Whether the session has a hint for transactions that begin like the running one. */
 bool               routing_has_hint(const struct sql_session *s);
+/* Whether the running transaction, or else the next one, is READ COMMITTED or READ ONLY. */
+bool               routing_expects_no_conflict(const struct sql_session *s);
 /* Whether the transaction may be forwarded only if it ends with its first response. Losing the
- * remote session later would cause 40001, which READ COMMITTED clients do not expect. */
+ * remote session later would cause 40001, which such clients do not expect. */
 bool               routing_needs_one_answer(const struct sql_session *s);
 /* Whether to estimate the cost of its first statement. The estimate counts as wasted unless
  * routing_note_large() follows. */

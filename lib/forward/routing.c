@@ -222,9 +222,17 @@ bool forward_is_cautious(const struct sql_session *s)
     return mode_is(s, "auto");
 }
 
+bool routing_expects_no_conflict(const struct sql_session *s)
+{
+    enum setting_id read_only = s->block != BLOCK_NONE ? SETTING_TRANSACTION_READ_ONLY
+                                                       : SETTING_DEFAULT_TRANSACTION_READ_ONLY;
+
+    return session_is_read_committed(s) || settings_get_int(s->settings, read_only) != 0;
+}
+
 bool routing_needs_one_answer(const struct sql_session *s)
 {
-    return forward_is_cautious(s) && session_is_read_committed(s);
+    return forward_is_cautious(s) && routing_expects_no_conflict(s);
 }
 
 bool routing_has_hint(const struct sql_session *s)

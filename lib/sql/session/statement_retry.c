@@ -11,6 +11,8 @@
 #include "sql/write/trigger.h"
 #include "txn/exempt.h"
 
+enum { UNCERTAIN_RETRIES_MAX = 3 };
+
 struct start {
     struct undo_mark mark;
     size_t           sink_mark;
@@ -23,12 +25,14 @@ static bool may_go_back(struct sql_session *s, const struct start *at, const str
            !s->context.touched_outside && s->sink->rewind(s->sink, at->sink_mark);
 }
 
-/* Each statement in a function takes its own snapshot, so all of them must query the clocks. */
+/* Each statement in a function takes its own snapshot, so all of them must query the clocks. While
+ * a node is down, that query fails, and only waiting out the uncertainty ensures success. */
 static status MAY_YIELD go_back(struct sql_session *s, const struct start *at, struct retry *retry)
 {
     TRY_RETURN(undo_to(&s->context, &at->mark, UNDO_STATEMENT_RETRY));
     TRY_RETURN(retry_pause(retry, s->server->env));
-    txn_set_certainty(s->txn, TXN_ASK_CLOCKS);
+    txn_set_certainty(s->txn,
+                      retry->count > UNCERTAIN_RETRIES_MAX ? TXN_ASK_OR_WAIT : TXN_ASK_CLOCKS);
     return txn_begin_queries(s->txn);
 }
 
