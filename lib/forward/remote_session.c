@@ -173,9 +173,9 @@ static status before_binding(struct remote_host *host)
 }
 
 /* After such a response, losing this session would cause 40001. */
-static bool risks_read_committed(const struct remote_session *t)
+static bool risks_unexpected_conflict(const struct remote_session *t)
 {
-    return t->is_cautious && session_is_read_committed(t->c.session) &&
+    return t->is_cautious && routing_expects_no_conflict(t->c.session) &&
            (t->answer.kind == FORWARD__ANSWER__KIND__WAITS ||
             t->answer.kind == FORWARD__ANSWER__KIND__MORE);
 }
@@ -183,7 +183,7 @@ static bool risks_read_committed(const struct remote_session *t)
 /* Publish the response, and wait for the next request unless `is_ahead`. */
 static status send_answer(struct remote_session *t)
 {
-    if (t->may_decline && (forward_is_pinned(t->c.session) || risks_read_committed(t)))
+    if (t->may_decline && (forward_is_pinned(t->c.session) || risks_unexpected_conflict(t)))
         TRY_RETURN(try_to_decline(t));
     t->may_decline = false;
     t->c.at_rest = false;

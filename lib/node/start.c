@@ -38,6 +38,7 @@
 #include "node/node_internal.h"
 #include "pgwire/server.h"
 #include "forward/forward.h"
+#include "txn/adaptive.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/placement/hot_keys.h"
 #include "sql/catalog/cache/workers.h"
@@ -534,6 +535,8 @@ status node_open_catalog(const struct node *n, struct env *env, struct txn_syste
 static status start_catalog(struct node *n)
 {
     TRY_RETURN(node_open_catalog(n, n->env, n->txns, &n->catalog));
+    if (!is_in_memory(n))
+        TRY_RETURN(txn_system_keep_contention(n->txns));
     if (is_in_memory(n) && n->options.workers <= 1)
         return STATUS_OK;
     catalog_share(n->catalog);

@@ -221,6 +221,21 @@ RELEASES=('unlisten *' 'select from pg_advisory_unlock_all()' 'drop table x' 'cl
     say a 'commit; select n from c where k = 0' 7
 }
 
+@test "by default a READ ONLY block is not forwarded, so it survives the loss of a former leaseholder" {
+    local reads='select from t where k = 1 union all select from t where k = 2 union all select from t where k = 3'
+
+    start
+    connect b 2
+    for _ in $(seq 6); do
+        say a "rollback; begin read only; $reads; $reads; $NODE" 2
+        say b "rollback; begin; set transaction read only; $reads; $reads; $NODE" 2
+    done
+    lease_to 3
+    linera-cluster restart 1
+    say a 'select count(*) from t; commit' 100
+    say b 'select count(*) from t; commit' 100
+}
+
 @test "a forwarded COPY that waits for its client is cancelled, and times out" {
     start
     PYTHONPATH=$BATS_TEST_DIRNAME/../diff client_of 2 python3 -c "if True:

@@ -8,6 +8,7 @@
 #include "base/hmap.h"
 #include "sql/exec/prefetch.h"
 #include "sql/plan/recheck.h"
+#include "sql/table/key_share.h"
 #include "sql/table/partition_key.h"
 #include "sql/value_log.h"
 #include "txn/adaptive.h"
@@ -219,6 +220,15 @@ static status member_of(struct lock_op *o, size_t lock, const struct batch *b, s
     return table_open(x->c, x->arena, layout, &(*out)->table);
 }
 
+static status lock_one(struct lock_op *o, const struct plan_lock *l, struct table *t, slice *key,
+                       struct table_row *row, struct txn_row *out)
+{
+    if (l->strength == ROW_LOCK_KEY_SHARE)
+        return table_share_row_key(t, key, wait_of(l->wait), o->op.rows, row, out);
+    return table_get_row_for(t, key, strength_of(l->strength), wait_of(l->wait), false, o->op.rows,
+                             row, out);
+}
+
 /* Lock the table rows that make up a result row. *take: it still qualifies. */
 static status lock_all(struct lock_op *o, size_t at, bool *take)
 {
@@ -236,9 +246,8 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
             continue;
         }
         TRY_RETURN(member_of(o, i, &o->raw, at, &m));
-        TRY_RETURN(table_get_row_for(m != NULL ? m->table : o->tables[i], &keys->values[at].s,
-                                     strength_of(l->strength), wait_of(l->wait), false, o->op.rows,
-                                     m != NULL ? &m->row : &o->rows[i], &row));
+        TRY_RETURN(lock_one(o, l, m != NULL ? m->table : o->tables[i], &keys->values[at].s,
+                            m != NULL ? &m->row : &o->rows[i], &row));
         if (row.found)
             value_log_note_lock(o->op.x->c, PRIOR_EXPLICIT);
         if (m != NULL && row.found)

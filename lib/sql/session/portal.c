@@ -18,6 +18,7 @@
 #include "sql/types/text/string.h"
 #include "sql/types/type.h"
 #include "sql/types/user.h"
+#include "sql/session/monitor/conflicts.h"
 
 /* ---- lifecycle ---- */
 
@@ -483,7 +484,7 @@ status session_bind(struct sql_session *s, const char *portal, const char *state
         audited_record_bind_error(s, p, st);
         timing_refuse(s, p->text, p->node, st);
     }
-    return interruptible_end(s, st);
+    return interruptible_end(s, conflict_explain(s, s->context.user_oid, st));
 }
 
 /* ---- Describe ---- */

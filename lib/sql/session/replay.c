@@ -38,6 +38,7 @@ struct replay {
     struct txn_modes  opening;
     bool              has_undone; /* a step is ROLLBACK TO */
     bool              running;
+    slice             text;     /* of the step that is being replayed */
     bool              retrying; /* the failed statement is running again */
 };
 
@@ -102,6 +103,11 @@ void replay_note_modes(struct sql_session *s, const struct txn_modes *o)
 bool replay_is_running(const struct sql_session *s)
 {
     return s->replay->running;
+}
+
+slice replay_running_text(const struct sql_session *s)
+{
+    return s->replay->text;
 }
 
 void replay_off(struct sql_session *s)
@@ -250,7 +256,9 @@ static status run_steps(struct sql_session *s, struct result_sink *sink)
         s->sink->digest_begin(s->sink);
         follow(s);
         value_log_set_step(r->values, e->drawn_in);
+        r->text = e->portal != NULL ? e->portal->run.statement->text : e->text;
         st = run_step(s, e);
+        r->text = SLICE_EMPTY;
         digest = s->sink->digest_end(s->sink);
         TRY_RETURN(st);
         if (digest != e->digest)

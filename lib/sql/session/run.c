@@ -6,6 +6,7 @@
 #include "sql/session/portal_run.h"
 #include "sql/session/retry_locks.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/monitor/conflicts.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/server/workers_internal.h"
 #include "sql/statement/retry.h"
@@ -181,6 +182,7 @@ status session_restart(struct sql_session *s, status st, struct retry *retry, si
 static inline status run_attempts(struct sql_session *s, struct request *q)
 {
     struct retry retry = {0};
+    uint32_t     role = s->context.user_oid; /* a rollback would undo SET LOCAL ROLE */
 
     s->is_final = false;
     s->is_alone = q->is_alone;
@@ -204,7 +206,7 @@ static inline status run_attempts(struct sql_session *s, struct request *q)
                              : replay_retry(s, st, q->node, q->portal);
         if (!st_ok(st)) {
             s->context.busy_table = 0; /* the client's next transaction may not use that table */
-            return st;
+            return conflict_explain(s, role, st);
         }
         advisory_undo_statement(s);
         s->log.replays++;

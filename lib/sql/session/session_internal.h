@@ -702,6 +702,8 @@ void           replay_reset(struct sql_session *s);
 /* A transaction begins. */
 void           replay_new_transaction(struct sql_session *s);
 bool           replay_is_running(const struct sql_session *s);
+/* The statement that the replay is running; empty: none. */
+slice          replay_running_text(const struct sql_session *s);
 /* The transaction began with transaction_open_block(), so each retry must do the same. */
 void           replay_note_modes(struct sql_session *s, const struct txn_modes *o);
 /* Disable replay for the running transaction. */

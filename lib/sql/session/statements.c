@@ -5,6 +5,7 @@
 #include "sql/session/monitor/timing.h"
 #include "sql/session/commands/utility.h"
 #include "sql/types/type.h"
+#include "sql/session/monitor/conflicts.h"
 
 /* ---- statements ---- */
 
@@ -265,7 +266,7 @@ status session_parse(struct sql_session *s, const char *name, slice given,
         audited_record_error(s, NULL, text, st);
     }
     arena_reset(s->scratch);
-    return interruptible_end(s, st);
+    return interruptible_end(s, conflict_explain(s, s->context.user_oid, st));
 }
 
 void session_close_statement(struct sql_session *s, const char *name)

@@ -5,6 +5,7 @@
 #include "sql/ddl/temporary.h"
 #include "sql/session/retry_locks.h"
 #include "sql/write/trigger.h"
+#include "sql/session/monitor/conflicts.h"
 #include "sql/session/statement_retry.h"
 #include "sql/session/commands/utility.h"
 
@@ -123,6 +124,7 @@ static status begin(struct sql_session *s)
         s->txn = NULL;
         return st;
     }
+    conflicts_follow(s);
     txn_set_certainty(s->txn, certainty_of(s));
     txn_set_brief(s->txn, s->block == BLOCK_IMPLICIT);
     s->context.txn = s->txn;

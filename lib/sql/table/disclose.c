@@ -1,6 +1,7 @@
 #include "sql/table/disclose.h"
 
 #include "sql/access/access.h"
+#include "sql/table/table_internal.h"
 
 bool may_disclose(const struct sql_context *c, const struct table_desc *t, const int16_t *columns,
                   size_t count)
@@ -42,6 +43,24 @@ status with_index_key(status st, struct sql_context *c, const struct table_layou
     buf_init(&text, NULL);
     table_describe_key(c, l, ix, parts, nulls, &text);
     return status_detail(st, "Key %s %s.", buf_cstr(&text), problem);
+}
+
+bool describe_stored_key(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                         size_t index, slice key, struct buf *out)
+{
+    const struct table_layout *l = NULL;
+    const struct index_layout *ix;
+    struct entry               e;
+    status                     st = table_layout_new(c, a, t, &l);
+    bool                       is_shown;
+
+    ix = st_ok(st) ? &l->indexes[index] : NULL;
+    is_shown = ix != NULL && ix->part_count > 0 && !index_is_inverted(ix->desc) &&
+               may_disclose_key(c, l, ix) && st_ok(st = entry_of_key(l, ix, a, key, &e));
+    st_clear(st);
+    if (is_shown)
+        table_describe_key(c, l, ix, e.values, e.nulls, out);
+    return is_shown;
 }
 
 status with_failing_row(status st, struct sql_context *c, const struct table_layout *l,

@@ -19,5 +19,10 @@ status with_failing_row(status st, struct sql_context *c, const struct table_lay
 /* Whether an error may show the values of the index's parts. */
 bool   may_disclose_key(const struct sql_context *c, const struct table_layout *l,
                         const struct index_layout *ix);
+/* Append "(a, b)=(1, 2)" for a whole stored key of the index at that position. False, with nothing
+ * appended, if the role may not see the values or the key does not have them. `a` is scratch. */
+bool MAY_YIELD describe_stored_key(struct sql_context *c, struct arena *a,
+                                   const struct table_desc *t, size_t index, slice key,
+                                   struct buf *out);
 
 #endif

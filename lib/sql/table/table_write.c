@@ -13,6 +13,7 @@
 #include "sql/table/table_internal.h"
 #include "sql/table/table_shards.h"
 #include "txn/row_move.h"
+#include "txn/authors.h"
 
 /* ---- messages ---- */
 
@@ -310,7 +311,7 @@ static status probe_key(struct table *t, size_t index, slice label, const struct
     TRY_RETURN(
         txn_get_for_if(t->txn, buf_slice(&t->key), how->strength, LOCK_WAIT, how->keep, a, &lock));
     if (lock.is_unseen && lock.value.size > 0)
-        return txn_concurrent_update(false);
+        return txn_locked_row_conflict(t->txn, false);
     if (!lock.found)
         return STATUS_OK;
     out->found = true;

@@ -11,6 +11,7 @@
 #include "sql/write/foreign_key_internal.h"
 #include "sql/write/speculation.h"
 #include "sql/write/trigger.h"
+#include "txn/authors.h"
 
 /* ---- actions ---- */
 
@@ -181,7 +182,7 @@ static status visit_row(struct write_session *s, struct write_target *child,
     table_row_init(child->plan->layout, a, &row);
     TRY_RETURN(table_get_for(child->table, key, strength, LOCK_WAIT, a, &row, &lock));
     if (lock.is_unseen)
-        return txn_concurrent_update(false);
+        return txn_locked_row_conflict(s->c->txn, false);
     TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
     if (lock.found)
         TRY_RETURN(fk_row_points(m, e->constraint, &row, e->old_values, a, &points));

@@ -1,6 +1,7 @@
 /* Finds the parent of a referencing row, and locks it FOR KEY SHARE. */
 #include "sql/table/table_prefetch.h"
 #include "sql/write/foreign_key_internal.h"
+#include "txn/authors.h"
 
 /* Values in the order of the index's parts. */
 static bool parts_of_key(const struct index_layout *ix, const struct constraint_desc *k,
@@ -83,7 +84,7 @@ static status find_in_table(struct write_target *parent, const struct constraint
         *found = !row.nulls[at] && l->types[at]->compare(row.values[at], values[i]) == 0;
     }
     if (!*found && lock.changed && txn_isolation(parent->session->c->txn) != TXN_READ_COMMITTED)
-        return txn_concurrent_update(!lock.found);
+        return txn_locked_row_conflict(parent->session->c->txn, !lock.found);
     round_note_lock(parent->session, &lock, *found);
     return STATUS_OK;
 }

@@ -14,6 +14,7 @@
 #include "sql/table/index_versions.h"
 #include "sql/session/monitor/activity.h"
 #include "sql/session/monitor/cluster_activity.h"
+#include "sql/session/monitor/suspects.h"
 #include "sql/session/server/libraries.h"
 #include "sql/session/session_internal.h"
 
@@ -88,6 +89,8 @@ status peers_serve_here(struct sql_server *server, const Sessions__Request *q, s
     sessions__answer__init(m);
     if (q->query != NULL)
         m = activity_describe(a, server, q->query, locks_max);
+    else if (q->evidence.len > 0)
+        m = suspects_describe(a, server, slice_make(q->evidence.data, q->evidence.len));
     else if (q->libraries)
         m = tell_libraries(server, a);
     else if (q->reset != NULL)
@@ -342,6 +345,7 @@ struct survey {
     Sessions__Request   request;
     struct call        *calls;
     size_t              count, pending;
+    bool                is_found; /* an answer has `found`, so the others are not needed */
     struct env_cond     done;
 };
 
@@ -364,7 +368,8 @@ static void call_main(struct env *env, void *arg)
                                   (unsigned long long)call->node_id);
     else
         call->result = ask(v->server, call->node_id, &v->request, v->arena, &call->answer);
-    if (--v->pending == 0)
+    v->is_found |= call->answer != NULL && call->answer->found;
+    if (--v->pending == 0 || v->is_found)
         env_signal(env, &v->done);
 }
 
@@ -395,7 +400,7 @@ static status run_calls(struct survey *v)
 
     env_cond_init(&v->done);
     start_calls(v);
-    while (v->pending > 0 && st_ok(st))
+    while (v->pending > 0 && !v->is_found && st_ok(st))
         st = env_wait(v->server->env, &v->done, 0);
     for (size_t i = 0; i < v->count; i++) {
         if (v->calls[i].fiber == NULL)
@@ -521,6 +526,21 @@ status sql_server_survey(struct sql_server *server, struct arena *a, const struc
                          struct activity *out)
 {
     return survey(server, NULL, a, q, out);
+}
+
+Sessions__Answer **peers_search(struct sql_server *server, struct arena *a,
+                                const Sessions__Request *q, size_t *count)
+{
+    struct survey      v = {server, NULL, a, .request = *q};
+    Sessions__Answer **answers;
+
+    st_clear(run_calls(&v));
+    answers = ARENA_ARRAY(a, Sessions__Answer *, v.count + 1);
+    *count = 0;
+    for (size_t i = 0; i < v.count; i++)
+        if (take_result(NULL, &v.calls[i]))
+            answers[(*count)++] = v.calls[i].answer;
+    return answers;
 }
 
 /* This node has already reset its own. */
