@@ -2786,7 +2786,8 @@ components:
               statements: {type: array, items: {$ref: "#/components/schemas/StatementSum"}}
               missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
     ClusterStatement:
-      description: One statement's statistics, summed over all nodes. The field "plan" is its plan as text, or null.
+      description: One statement's statistics, summed over all nodes. The field "plan" is the text of the plan that ran last, or null.
+        "plans" lists that plan and the former ones, and "sqlstates" counts its errors.
       content:
         application/json:
           schema:
@@ -2794,6 +2795,42 @@ components:
             properties:
               version: {type: integer}
               statement: {$ref: "#/components/schemas/StatementSum"}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    StatementHistory:
+      description: Statements over time, by their total time in the window. A step without calls has no sample.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              step_us: {type: integer}
+              start: {type: string, format: date-time}
+              steps: {type: integer}
+              statements:
+                type: array
+                items:
+                  type: object
+                  description: The counts of a sample, summed over the window, are members too.
+                  additionalProperties: true
+                  properties:
+                    id: {type: string}
+                    database: {type: string}
+                    user: {type: string}
+                    statement: {type: string}
+                    samples:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          step: {type: integer}
+                          time: {type: string, format: date-time}
+                          calls: {type: integer}
+                          errors: {type: integer}
+                          rows: {type: integer}
+                          total_us: {type: integer}
+                          mean_us: {type: number}
+                          max_us: {type: integer}
               missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
     HotRanges:
       description: Ranges, busiest first.
@@ -2827,6 +2864,10 @@ components:
             properties:
               version: {type: integer}
               findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
+              workload:
+                type: array
+                description: Warnings about the applications, not about the cluster.
+                items: {$ref: "#/components/schemas/Finding"}
               notes: {type: array, items: {$ref: "#/components/schemas/Finding"}}
               gaps:
                 type: array
@@ -3138,6 +3179,7 @@ components:
         node: {type: [integer, "null"]}
         range: {type: [integer, "null"]}
         session: {type: [integer, "null"]}
+        statement: {type: [string, "null"], description: The id of a statement's statistics.}
         what: {type: string}
         advice: {type: string}
     Session:

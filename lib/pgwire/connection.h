@@ -48,10 +48,13 @@ status connection_start(struct connection *c, uint64_t deadline_us) MUST_CHECK;
  * written. */
 status connection_authenticate(struct connection *c, struct login_attempt *t) MUST_CHECK;
 
-/* TOO_MANY_CONNECTIONS: the server has reached its session limit. */
+/* TOO_MANY_CONNECTIONS: the server could not admit even a superuser. */
 status connection_check_limit(const struct connection *c) MUST_CHECK;
-/* The same, and count the connection as a session. Call it once the client has authenticated. */
-status connection_admit(struct connection *c) MUST_CHECK;
+/* Count the connection as a session, once the client has authenticated. False: the server has
+ * reached its session limit. */
+bool   connection_admit(struct connection *c) MUST_CHECK;
+/* The same with the connections that are reserved beyond that limit. TOO_MANY_CONNECTIONS. */
+status connection_admit_superuser(struct connection *c) MUST_CHECK;
 
 /* Serve messages until the client terminates or the connection fails. */
 status connection_serve(struct connection *c) MUST_CHECK;

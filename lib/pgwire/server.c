@@ -13,6 +13,7 @@ enum {
     REFUSAL_US =
         5 * 1000 * 1000, /* for a client over the limit to send its request and be refused */
     PREAUTH_MAX = 1024,  /* connections that have not logged in */
+    RESERVED_MAX = 3,    /* sessions of superusers, beyond the limit */
     CROWDED_PAUSE_US = 1000,
     DRAIN_US = 100 * 1000,  /* for what a client has sent after a malformed message */
     HANDOFF_US = 20 * 1000, /* for a worker to take a connection; then the next is signalled too */
@@ -94,30 +95,50 @@ static status too_many(void)
     return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
 }
 
+static size_t superuser_limit(const struct connection *c)
+{
+    return MIN(c->server->options.connections_max, SIZE_MAX - RESERVED_MAX) + RESERVED_MAX;
+}
+
+static bool is_below(const struct connection *c, size_t limit)
+{
+    return of_node(c->server)->session_count < limit && !conn_is_over_limit(c->conn) &&
+           c->preauth_entry.source != NULL;
+}
+
 static bool has_capacity(const struct connection *c)
 {
-    return of_node(c->server)->session_count < c->server->options.connections_max &&
-           !conn_is_over_limit(c->conn) && c->preauth_entry.source != NULL;
+    return is_below(c, c->server->options.connections_max);
 }
 
 status connection_check_limit(const struct connection *c)
 {
-    return has_capacity(c) ? STATUS_OK : too_many();
+    return is_below(c, superuser_limit(c)) ? STATUS_OK : too_many();
 }
 
-status connection_admit(struct connection *c)
+static bool admit_below(struct connection *c, size_t limit)
 {
     struct pgwire_server *node = of_node(c->server);
 
-    TRY_RETURN(connection_check_limit(c));
-    if (node->session_count++ >=
-        c->server->options.connections_max) { /* another worker was faster */
+    if (!is_below(c, limit))
+        return false;
+    if (node->session_count++ >= limit) { /* another worker was faster */
         node->session_count--;
-        return too_many();
+        return false;
     }
     preauth_remove(&c->server->preauth, &c->preauth_entry);
     c->is_admitted = true;
-    return STATUS_OK;
+    return true;
+}
+
+bool connection_admit(struct connection *c)
+{
+    return admit_below(c, c->server->options.connections_max);
+}
+
+status connection_admit_superuser(struct connection *c)
+{
+    return admit_below(c, superuser_limit(c)) ? STATUS_OK : too_many();
 }
 
 /* Close a connection that has not logged in. False: there is no such connection. */

@@ -12,8 +12,8 @@ struct router;
 
 struct pgwire_options {
     const char    *host;
-    uint16_t       port;               /* 0: any free one */
-    size_t         connections_max;    /* sessions; further clients get 53300 */
+    uint16_t       port;            /* 0: any free one */
+    size_t         connections_max; /* sessions; further ones get 53300, except three superusers */
     uint64_t       startup_timeout_us; /* from accept to the end of authentication */
     struct login  *login;              /* borrowed */
     struct tls    *tls;                /* borrowed; NULL: clients are told that there is no TLS */

@@ -157,13 +157,15 @@ static status let_in(struct connection *c, struct startup *s, struct login_attem
     TRY_RETURN(connection_check_limit(c));
     negotiate(c, s);
     TRY_RETURN(connection_authenticate(c, t));
-    TRY_RETURN(connection_admit(c));
+    s->start.is_reserved = !connection_admit(c);
     s->start.client_address = conn_peer(c->conn);
     if (conn_peer_port(c->conn) != 0)
         s->start.socket = (struct session_socket){conn_local(c->conn), conn_peer_port(c->conn),
                                                   conn_local_port(c->conn)};
     s->start.tls = conn_tls(c->conn);
     TRY_RETURN(session_open(c->sql, &s->start, &c->sink.base, &c->session));
+    if (s->start.is_reserved)
+        TRY_RETURN(connection_admit_superuser(c));
     t->process_id = session_process_id(c->session);
     t->audit_classes = session_audit_classes(c->session);
     return STATUS_OK;

@@ -355,6 +355,7 @@ static status commit_message(struct sql_session *s, bool retracts_tag)
     st = commit_implicit(s);
     st = interruptible_end(s, retracts_tag ? committed(s, st) : st);
     timing_end_commit(s, st);
+    statement_log_commit(s, st);
     return st;
 }
 
@@ -740,6 +741,7 @@ static status refuse_query(struct sql_session *s, slice text, status st)
 {
     audited_record_error(s, NULL, text, st);
     timing_refuse(s, text, NULL, st);
+    statement_log_refusal(s, NULL, text, st);
     st_clear(transaction_end_statement(s, true));
     return st;
 }

@@ -327,6 +327,13 @@ status session_create(struct sql_server *server, const struct session_start *sta
     return st;
 }
 
+static status check_reserve(const struct sql_session *s, const struct session_start *start)
+{
+    if (!start->is_reserved || access_is_superuser(s->view, s->identity.login_oid))
+        return STATUS_OK;
+    return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+}
+
 status session_open(struct sql_server *server, const struct session_start *start,
                     struct result_sink *sink, struct sql_session **out)
 {
@@ -336,6 +343,7 @@ status session_open(struct sql_server *server, const struct session_start *start
     TRY_RETURN(session_create(server, start, sink, &s));
     TRY(st, transaction_begin_statement(s), fail);
     TRY(st, identity_log_in(s), fail);
+    TRY(st, check_reserve(s, start), fail);
     limits_join(s);
     TRY(st, enter_database(s), fail);
     TRY(st, start_settings(s, start), fail);

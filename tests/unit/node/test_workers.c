@@ -244,13 +244,13 @@ static void limits(struct world *w)
     int refused = 0;
 
     log_in(w, SPARE, "postgres", "Z I");
-    assert_true(wire_client_open(&w->clients[FAR], w->env, hosts[0], SQL_PORT, QUIET_US));
-    say(w, FAR, "START", "user=postgres");
-    hear(w, FAR, "53300");
     ask(w, SPARE,
         "create role r login; alter role r set linera.max_statements_per_second = 1; grant all on "
         "t to r",
         "Z I");
+    assert_true(wire_client_open(&w->clients[FAR], w->env, hosts[0], SQL_PORT, QUIET_US));
+    say(w, FAR, "START", "user=r database=postgres");
+    hear(w, FAR, "53300");
     ask(w, 0, "select length(repeat('x', 14000000 + k)) from t where k = 1", "D 14000001\n");
     for (int i = 0; i < WORKERS; i++) {
         ask(w, i, hold, "\nZ ");

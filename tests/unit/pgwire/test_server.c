@@ -467,18 +467,19 @@ static void client_gone_while_it_computes(struct scenario *s)
 
 static void too_many(struct scenario *s)
 {
-    struct wire_client c[4];
+    enum { ADMITTED = 3 + 3 }; /* superusers */
+    struct wire_client c[ADMITTED], extra;
 
-    for (int i = 0; i < 3; i++)
+    for (int i = 0; i < ADMITTED; i++)
         log_in(s, &c[i]);
-    assert_true(wire_client_open(&c[3], s->env, WIRE_HOST, WIRE_PORT, QUIET_US));
-    assert_string_equal(ask(&c[3], "START user=postgres database=postgres"),
+    assert_true(wire_client_open(&extra, s->env, WIRE_HOST, WIRE_PORT, QUIET_US));
+    assert_string_equal(ask(&extra, "START user=postgres database=postgres"),
                         "E FATAL 53300 sorry, too many clients already\nclosed\n");
-    wire_client_close(&c[3]);
-    assert_true(wire_client_open(&c[3], s->env, WIRE_HOST, WIRE_PORT, QUIET_US));
+    wire_client_close(&extra);
+    assert_true(wire_client_open(&extra, s->env, WIRE_HOST, WIRE_PORT, QUIET_US));
     wire_client_cancel(&c[0], WIRE_HOST, WIRE_PORT, 0); /* which needs no session */
-    wire_client_close(&c[3]);
-    for (int i = 0; i < 3; i++)
+    wire_client_close(&extra);
+    for (int i = 0; i < ADMITTED; i++)
         wire_client_close(&c[i]);
 }
 
