@@ -15,11 +15,14 @@
 #include "sql/eval/services.h"
 #include "sql/func/text/collated.h"
 #include "sql/table/table.h"
+#include "sql/types/text/keywords.h"
 
 struct tables {
     struct catalog_view         *view;
     const struct table_desc    **list; /* with rows of their own, in order of storage id */
     size_t                       count;
+    const struct table_desc    **relations; /* of all kinds */
+    size_t                       relation_count;
     const struct schema_desc   **schemas;
     size_t                       schema_count;
     const struct database_desc **databases;
@@ -51,6 +54,8 @@ static status list_all(struct tables *t, struct arena *a)
     TRY_RETURN(catalog_list_tables(t->view, a, &all, &count));
     TRY_RETURN(catalog_list_schemas(t->view, a, &t->schemas, &t->schema_count));
     TRY_RETURN(catalog_list_databases(t->view, a, &t->databases, &t->database_count));
+    t->relations = all;
+    t->relation_count = count;
     t->list = ARENA_ARRAY(a, const struct table_desc *, count + 1);
     for (size_t i = 0; i < count; i++) {
         if (all[i]->kind == RELATION_TABLE && all[i]->virtual_table == NULL)
@@ -115,7 +120,7 @@ static const char *database_name(const struct tables *t, uint32_t oid)
     return "";
 }
 
-static const char *full_name(const struct tables *t, struct arena *a, const struct table_desc *d)
+const char *tables_full_name(const struct tables *t, struct arena *a, const struct table_desc *d)
 {
     return arena_printf(a, "%s.%s.%s", database_name(t, d->database_oid),
                         schema_name(t, d->schema_oid), d->name);
@@ -137,7 +142,7 @@ const char *tables_name_at(const struct tables *t, struct arena *a, slice key)
 {
     const struct table_desc *d = table_at(t, key);
 
-    return d != NULL ? full_name(t, a, d) : NULL;
+    return d != NULL ? tables_full_name(t, a, d) : NULL;
 }
 
 uint32_t tables_oid_at(const struct tables *t, slice key)
@@ -147,11 +152,34 @@ uint32_t tables_oid_at(const struct tables *t, slice key)
     return d != NULL ? d->oid : 0;
 }
 
+const char *tables_sql_name(const struct tables *t, struct arena *a, const struct table_desc *d)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
+
+    reg_quote_identifier(slice_cstr(schema_name(t, d->schema_oid)), &text);
+    buf_put_u8(&text, '.');
+    reg_quote_identifier(slice_cstr(d->name), &text);
+    return arena_strdup(a, buf_cstr(&text));
+}
+
+const struct table_desc *const *tables_relations(const struct tables *t, size_t *count)
+{
+    *count = t->relation_count;
+    return t->relations;
+}
+
 const char *tables_name_of(const struct tables *t, struct arena *a, uint32_t oid)
+{
+    const struct table_desc *d = tables_with_oid(t, oid);
+
+    return d != NULL ? tables_full_name(t, a, d) : NULL;
+}
+
+const struct table_desc *tables_with_oid(const struct tables *t, uint32_t oid)
 {
     for (size_t i = 0; i < t->count; i++) {
         if (t->list[i]->oid == oid)
-            return full_name(t, a, t->list[i]);
+            return t->list[i];
     }
     return NULL;
 }
@@ -181,7 +209,7 @@ const char *tables_name_in(const struct tables *t, struct arena *a, slice start,
 {
     size_t at = first_from(t, start);
 
-    return begins_before(t, at, end) ? full_name(t, a, t->list[at]) : NULL;
+    return begins_before(t, at, end) ? tables_full_name(t, a, t->list[at]) : NULL;
 }
 
 const char *tables_names_in(const struct tables *t, struct arena *a, slice start, slice end)
@@ -192,7 +220,7 @@ const char *tables_names_in(const struct tables *t, struct arena *a, slice start
 
     for (; text != NULL && begins_before(t, first + count, end); count++)
         if (count < SHOWN)
-            text = arena_printf(a, "%s, %s", text, full_name(t, a, t->list[first + count]));
+            text = arena_printf(a, "%s, %s", text, tables_full_name(t, a, t->list[first + count]));
     return count > SHOWN ? arena_printf(a, "%s and %zu more", text, count - SHOWN) : text;
 }
 
@@ -269,7 +297,7 @@ static status find_place(const struct tables *t, struct arena *a, const char *na
     if (found > 1)
         return status_hint(
             status_new(ST_AMBIGUOUS_ALIAS, "%zu tables are called \"%.100s\"", found, name),
-            "one of them is %s", full_name(t, a, at->table));
+            "one of them is %s", tables_full_name(t, a, at->table));
     return STATUS_OK;
 }
 
@@ -307,7 +335,7 @@ status tables_next_indexed(const struct tables *t, struct arena *a, const char *
         *out = (struct indexed_table){.oid = at.table->oid,
                                       .database_oid = at.table->database_oid,
                                       .index_oid = at.index != NULL ? at.index->oid : 0,
-                                      .name = full_name(t, a, at.table)};
+                                      .name = tables_full_name(t, a, at.table)};
     return STATUS_OK;
 }
 

@@ -11,6 +11,7 @@
 
 struct catalog;
 struct env;
+struct table_desc;
 struct tables;
 
 /* The tables in the cache, which may lack one just created on another node. Never yields; `c` NULL:
@@ -25,9 +26,16 @@ void   tables_close(struct tables *t);
 const char *tables_name_at(const struct tables *t, struct arena *a, slice key);
 
 /* The OID of that table; 0: none. */
-uint32_t    tables_oid_at(const struct tables *t, slice key);
+uint32_t                 tables_oid_at(const struct tables *t, slice key);
 /* The name of the table with that OID; NULL: none. */
-const char *tables_name_of(const struct tables *t, struct arena *a, uint32_t oid);
+const char              *tables_name_of(const struct tables *t, struct arena *a, uint32_t oid);
+/* The table with that OID; NULL: none. Descriptors are valid until tables_close(). */
+const struct table_desc *tables_with_oid(const struct tables *t, uint32_t oid);
+/* Relations of all kinds. */
+const struct table_desc *const *tables_relations(const struct tables *t, size_t *count);
+/* "database.schema.relation", and "schema.relation" quoted for SQL. */
+const char *tables_full_name(const struct tables *t, struct arena *a, const struct table_desc *d);
+const char *tables_sql_name(const struct tables *t, struct arena *a, const struct table_desc *d);
 /* "id = 7, kind = a": the values in the key of a row or an index entry. Falls back to key_print()
  * if the values cannot be decoded from the key. */
 const char *tables_print_key(const struct tables *t, struct env *env, struct arena *a, slice key);

@@ -350,6 +350,7 @@ status forward_estimate(struct sql_session *s, const struct first_message *m, ui
     st = interruptible_end(s, keep_interrupt(s, estimate(&e, a)));
     if (!st_ok(st)) {
         timing_refuse(s, m->text, NULL, st);
+        statement_log_refusal(s, NULL, m->text, st);
         return st;
     }
     if (e.node_id == 0)

@@ -13,6 +13,7 @@
 #include "sql/datum.h"
 
 struct PgQuery__VariableSetStmt;
+struct history_query;
 
 struct setting_info {
     const char *name, *value, *reset, *boot; /* numbers in `unit` */
@@ -67,14 +68,17 @@ struct activity_query {
     bool     sessions;
     uint32_t database_oid;    /* filters the sessions; 0: any */
     uint32_t user_oid;        /* filters by login role; older nodes ignore it */
-    bool     without_text;    /* omit their statement texts */
+    bool     without_text;    /* omit statement texts, and the quantiles of statements */
     bool     contended_locks; /* all entries of the keys that have a waiter */
     bool     all_locks;
     bool     waits;
-    bool     snapshots;    /* older nodes ignore it */
-    bool     counters;     /* likewise: catalog/counters.h */
-    bool     statements;   /* likewise: statement/statement_stats.h */
-    uint64_t statement_id; /* only this one, with its plan; 0: all, without plans */
+    bool     snapshots;  /* older nodes ignore it */
+    bool     counters;   /* likewise: catalog/counters.h */
+    bool     statements; /* likewise: statement/statement_stats.h */
+
+    const uint64_t             *statement_ids;   /* only these, with the texts of their plans */
+    size_t                      statement_count; /* 0: all, without those texts */
+    const struct history_query *history;         /* of the statements; NULL: none */
 };
 
 struct activity {

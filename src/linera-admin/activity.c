@@ -1,7 +1,8 @@
-/* linera-admin locks, and statement show. */
+/* linera-admin locks, statement show and statement history. */
 #include <string.h>
 
 #include "admin.h"
+#include "base/format.h"
 
 enum { INDENT_MAX = 8 }; /* deeper levels show their blockers by ID only */
 
@@ -48,19 +49,91 @@ status verb_locks(struct admin *a, int *exit)
     return STATUS_OK;
 }
 
+static void print_errors(const cJSON *statement)
+{
+    const cJSON *e;
+
+    cJSON_ArrayForEach(e, cJSON_GetObjectItem(statement, "sqlstates"))
+    {
+        const char *sqlstate = text_of(e, "sqlstate");
+
+        printf("SQLSTATE ");
+        text_put(stdout, sqlstate, strlen(sqlstate), true);
+        printf(": %.0f times, last at %s\n", number_of(e, "errors"), text_of(e, "last_seen"));
+    }
+}
+
+static void print_plan(const char *plan)
+{
+    if (plan != NULL)
+        text_put(stdout, plan, strlen(plan), true);
+    else
+        printf("No plan is stored. A node stores the plan of a query or write after running it 100 "
+               "times, or for 20 ms in total.\n");
+}
+
+/* Oldest first. A node of an earlier release sends only "plan". */
+static void print_plans(const cJSON *statement)
+{
+    const cJSON *plans = cJSON_GetObjectItem(statement, "plans");
+
+    if (cJSON_GetArraySize(plans) == 0)
+        print_plan(text_of(statement, "plan"));
+    for (int i = cJSON_GetArraySize(plans) - 1; i >= 0; i--) {
+        SCOPED(buf) struct buf mean = {0};
+        const cJSON           *p = cJSON_GetArrayItem(plans, i);
+
+        format_duration_us(&mean, (uint64_t)number_of(p, "mean_us"));
+        printf("\n%s plan, from %s to %s: %.0f runs, mean %s\n", i == 0 ? "Current" : "Former",
+               text_of(p, "first_seen"), text_of(p, "last_seen"), number_of(p, "calls"),
+               buf_cstr(&mean));
+        print_plan(text_of(p, "plan"));
+    }
+}
+
 status verb_statement_show(struct admin *a, int *exit)
 {
-    cJSON      *answer;
-    const char *plan;
+    cJSON *answer;
 
     TRY_RETURN(send_request(a, &answer));
     print_answer(a, answer, exit);
-    plan = text_of(cJSON_GetObjectItem(answer, "statement"), "plan");
-    if (plan != NULL && a->options.format == TABLE_FORMAT_TABLE)
-        text_put(stdout, plan, strlen(plan), true);
-    else if (a->options.format == TABLE_FORMAT_TABLE)
-        printf("No plan is stored. A node stores the plan of a query or write after running it 100 "
-               "times, or for 20 ms in total.\n");
+    if (a->options.format == TABLE_FORMAT_TABLE) {
+        print_errors(cJSON_GetObjectItem(answer, "statement"));
+        print_plans(cJSON_GetObjectItem(answer, "statement"));
+    }
+    cJSON_Delete(answer);
+    return STATUS_OK;
+}
+
+/* One row for each sample. */
+static cJSON *flatten_history(const cJSON *statements)
+{
+    cJSON       *rows = cJSON_CreateArray();
+    const cJSON *x, *sample;
+
+    cJSON_ArrayForEach(x, statements)
+    {
+        cJSON_ArrayForEach(sample, cJSON_GetObjectItem(x, "samples"))
+        {
+            cJSON *row = cJSON_Duplicate(sample, true);
+
+            cJSON_AddStringToObject(row, "id", text_of(x, "id"));
+            cJSON_AddStringToObject(row, "statement", text_of(x, "statement"));
+            cJSON_AddItemToArray(rows, row);
+        }
+    }
+    return rows;
+}
+
+status verb_statement_history(struct admin *a, int *exit)
+{
+    cJSON *answer;
+
+    TRY_RETURN(send_request(a, &answer));
+    if (a->options.format != TABLE_FORMAT_JSON)
+        cJSON_ReplaceItemInObject(answer, "statements",
+                                  flatten_history(cJSON_GetObjectItem(answer, "statements")));
+    print_answer(a, answer, exit);
     cJSON_Delete(answer);
     return STATUS_OK;
 }

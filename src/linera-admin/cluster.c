@@ -146,11 +146,26 @@ static void print_findings(struct admin *a, FILE *out, const cJSON *list)
     }
 }
 
+/* Scripts take rows on standard output as a verdict, so the workload's findings become rows only
+ * with --strict. People get them in any case. */
+static void merge_workload(const struct admin *a, cJSON *findings, bool is_strict)
+{
+    cJSON *workload = cJSON_GetObjectItem(findings, "workload");
+
+    if (a->options.format == TABLE_FORMAT_JSON ||
+        (a->options.format != TABLE_FORMAT_TABLE && !is_strict))
+        return;
+    while (cJSON_GetArraySize(workload) > 0)
+        cJSON_AddItemToArray(cJSON_GetObjectItem(findings, "findings"),
+                             cJSON_DetachItemFromArray(workload, 0));
+}
+
 status verb_doctor(struct admin *a, int *exit)
 {
     enum { DOCTOR_US = 3 * API_TIMEOUT_US }; /* the node waits for its peers several times */
     cJSON       *findings, *f;
-    const cJSON *list;
+    const cJSON *list, *workload;
+    bool         is_strict = flag_of(a->values, "strict"), has_failed;
 
     a->read_timeout_us = a->options.has_timeout ? a->options.timeout_us : DOCTOR_US;
     TRY_RETURN(send_request(a, &findings));
@@ -161,6 +176,9 @@ status verb_doctor(struct admin *a, int *exit)
         if (strcmp(text_of(f, "rule"), "version-mismatch") == 0)
             st_clear(name_releases(a, f));
     }
+    workload = cJSON_GetObjectItem(findings, "workload");
+    has_failed = cJSON_GetArraySize(list) > 0 || (is_strict && cJSON_GetArraySize(workload) > 0);
+    merge_workload(a, findings, is_strict);
     if (a->options.format != TABLE_FORMAT_TABLE)
         print_answer(a, findings, exit);
     else if (cJSON_GetArraySize(list) == 0)
@@ -168,9 +186,11 @@ status verb_doctor(struct admin *a, int *exit)
     else
         print_findings(a, stdout, list);
     fflush(stdout);
-    if (a->options.format != TABLE_FORMAT_JSON)
+    if (a->options.format != TABLE_FORMAT_JSON) {
+        print_findings(a, stderr, workload);
         print_findings(a, stderr, cJSON_GetObjectItem(findings, "notes"));
-    if (cJSON_GetArraySize(list) > 0)
+    }
+    if (has_failed)
         *exit = CLI_VIOLATION;
     cJSON_Delete(findings);
     return STATUS_OK;

@@ -6,7 +6,8 @@
 
 enum {
     GAP_SHOWN_S = DAY_S,
-    LATE_S = 600, /* tolerated delay, even for a schedule with a shorter period */
+    VANISHED_SHOWN_S = 30 * DAY_S, /* then a location without a schedule counts as retired */
+    LATE_S = 600,                  /* tolerated delay, even for a schedule with a shorter period */
 };
 
 static const char *time_text(const struct facts *s, uint64_t wall_us)
@@ -136,6 +137,36 @@ bool doctor_lacks_backups(const struct facts *s, struct finding *out)
     out->advice = "start the nodes with --backup-to, then: linera-admin backup schedule create "
                   "nightly URL --every 1d";
     return s->lack_of_backups != NULL;
+}
+
+static bool is_in_use(const struct facts *s, const struct location_state *x)
+{
+    for (size_t i = 0; i < s->backups.schedule_count; i++)
+        if (strcmp(s->backups.schedules[i]->plan->url, x->location.url) == 0)
+            return true;
+    return x->archive != ARCHIVE_NONE ||
+           seconds_since(s, hlc_wall_us(x->location.last.to)) < VANISHED_SHOWN_S;
+}
+
+size_t doctor_finds_vanished_backups(const struct facts *s, struct finding *out)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->backups.location_count && count < WORKLOAD_SHOWN; i++) {
+        const struct location_state *x = &s->backups.locations[i];
+
+        if (x->vanished == NULL || !is_in_use(s, x))
+            continue;
+        out[count++] = (struct finding){
+            .what = arena_printf(s->a, "the last backup at %s, of %s, has vanished: %s",
+                                 x->location.url, time_text(s, hlc_wall_us(x->location.last.to)),
+                                 x->vanished),
+            .advice = arena_printf(s->a,
+                                   "check the mount, or the bucket's lifecycle rules; if the files "
+                                   "are lost, back up now: linera-admin backup create %s",
+                                   x->location.url)};
+    }
+    return count;
 }
 
 /* The URL of an active schedule or archive that the node may not use; NULL if it may use all. */

@@ -117,6 +117,7 @@ struct question {
         ABOUT_ALL_LATENCIES,
         ABOUT_ALL_LOADS,
         ABOUT_ALL_SESSIONS,
+        ABOUT_ALL_STATEMENTS,
         ABOUT_ALL_CERTIFICATES
     } about;
     uint64_t deadline_us;
@@ -152,7 +153,7 @@ static void ask_about_encryption(struct facts *s, size_t i, uint64_t deadline_us
     st_clear(st);
 }
 
-static void survey_sql(const struct facts *s, struct activity_query q, struct activity *out)
+void facts_survey_sql(const struct facts *s, struct activity_query q, struct activity *out)
 {
     if (s->plane->sql != NULL)
         st_clear(sql_server_survey(s->plane->sql, s->a, &q, out));
@@ -169,12 +170,13 @@ static void ask_about_loads(struct facts *s)
     for (size_t i = 0; i < s->busy_range_count; i++)
         has_hot_key |= doctor_hot_key_of(s, &s->busy_ranges[i]) != NULL;
     if (has_hot_key)
-        survey_sql(s, (struct activity_query){.statements = true}, &s->statements);
+        facts_survey_sql(s, (struct activity_query){.statements = true}, &s->statements);
 }
 
 static void ask_about_sessions(struct facts *s)
 {
-    survey_sql(s, (struct activity_query){.sessions = true, .contended_locks = true}, &s->activity);
+    facts_survey_sql(s, (struct activity_query){.sessions = true, .contended_locks = true},
+                     &s->activity);
     s->waiters = wait_tree(s->a, &s->activity, &s->waiter_count);
 }
 
@@ -204,6 +206,8 @@ static void ask(struct env *env, void *arg)
         ask_about_loads(s);
     else if (q->about == ABOUT_ALL_SESSIONS)
         ask_about_sessions(s);
+    else if (q->about == ABOUT_ALL_STATEMENTS)
+        facts_ask_histories(s);
     else if (q->about == ABOUT_ALL_CERTIFICATES)
         ask_about_certificates(s);
     else if (q->about == ABOUT_ENCRYPTION)
@@ -216,13 +220,14 @@ static void ask(struct env *env, void *arg)
 /* Concurrently, so that a remote or silent node does not use up the others' time. */
 void facts_ask_nodes(struct facts *s)
 {
-    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 4);
+    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 5);
     uint64_t         deadline_us;
     size_t           count = 0;
 
     all[count++] = (struct question){s, .about = ABOUT_ALL_LATENCIES};
     all[count++] = (struct question){s, .about = ABOUT_ALL_LOADS};
     all[count++] = (struct question){s, .about = ABOUT_ALL_SESSIONS};
+    all[count++] = (struct question){s, .about = ABOUT_ALL_STATEMENTS};
     if (s->plane->certs != NULL)
         all[count++] = (struct question){s, .about = ABOUT_ALL_CERTIFICATES};
     deadline_us = env_deadline(s->plane->env, QUESTIONS_US + 4 * rpc_farthest_us(s->plane->rpc));
@@ -280,8 +285,11 @@ void facts_read_ranges(struct facts *s)
     if (s->jobs != NULL && backup_watch_survey(s->plane, s->a, &s->backups))
         s->lack_of_backups = backup_watch_lack(s->plane, s->a, &s->backups);
     refusals_list(s->plane->refusals, s->a, &s->refusals, &s->refusal_count);
-    if (s->waiter_count > 0 || s->busy_range_count > 0)
-        s->tables = tables_open(s->plane->catalog, s->a);
+    backup_watch_probe(s->plane, s->a, s->backups.locations, s->backups.location_count);
+    s->tables = tables_open(s->plane->sql != NULL ? s->plane->catalog : NULL, s->a);
+    if (s->jobs != NULL)
+        facts_read_sequences(s);
+    facts_name_statements(s);
 }
 
 void facts_close(struct facts *s)

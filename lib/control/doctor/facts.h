@@ -45,6 +45,10 @@ struct facts {
     const struct busy_range  *busy_ranges;
     struct activity           activity;   /* sessions and contended locks; empty without SQL */
     struct activity           statements; /* empty unless a key is hot */
+    struct activity           histories;  /* of all statements, without texts */
+    struct activity           named_statements; /* those that findings quote, with texts */
+    struct sequence_state    *sequences;        /* sequences.c */
+    size_t                    sequence_count;
     const struct waiter      *waiters;
     size_t                    survey_count, busy_range_count, waiter_count;
     struct tables            *tables; /* NULL: not opened */
@@ -59,8 +63,14 @@ void MAY_YIELD   facts_ask_nodes(struct facts *s);
 /* Then, when has_gap and lacks_quorum are known, fill in everything that is read from the
  * ranges. */
 void MAY_YIELD   facts_read_ranges(struct facts *s);
-/* The part of that which is in catalog.c. */
+/* The parts of those that are in catalog.c, sequences.c and statements.c. */
 void MAY_YIELD   facts_read_catalog(struct facts *s);
+void MAY_YIELD   facts_read_sequences(struct facts *s);
+void MAY_YIELD   facts_ask_histories(struct facts *s);
+void MAY_YIELD   facts_name_statements(struct facts *s);
+/* Leaves *out empty if the node runs no SQL. */
+void MAY_YIELD   facts_survey_sql(const struct facts *s, struct activity_query q,
+                                  struct activity *out);
 void             facts_close(struct facts *s);
 
 static inline bool is_silent(const struct cluster_node *n)

@@ -9,10 +9,13 @@
 #include "http/reply.h"
 
 enum { STATEMENT_SHOWN = 200 }; /* bytes */
+enum { WORKLOAD_SHOWN = 10 };   /* findings of one rule */
 
 struct finding {
     size_t      rule;
     uint64_t    node, range, session; /* its subject; 0: none */
+    uint64_t    statement;            /* likewise; an id that "statement show" knows */
+    uint64_t    text_of;              /* the statistics entry whose text it quotes; 0: none */
     const char *what, *advice;
 };
 
@@ -30,6 +33,8 @@ typedef bool range_rule(const struct facts *s, const struct range_state *r, stru
 typedef bool waiter_rule(const struct facts *s, const struct waiter *x, struct finding *out);
 typedef bool session_rule(const struct facts *s, const struct session_info *x, struct finding *out);
 typedef bool busy_rule(const struct facts *s, const struct busy_range *r, struct finding *out);
+/* Puts up to WORKLOAD_SHOWN findings into `out`, and returns their number. */
+typedef size_t workload_rule(const struct facts *s, struct finding *out);
 
 /* nodes.c */
 cluster_rule doctor_is_waiting, doctor_is_expected_elsewhere, doctor_has_gap, doctor_has_unused_gap,
@@ -69,6 +74,7 @@ location_rule doctor_has_stalled, doctor_lags, doctor_is_archive_paused, doctor_
 schedule_rule doctor_is_failing, doctor_is_late, doctor_is_schedule_paused;
 cluster_rule  doctor_lacks_backups;
 node_rule     doctor_lacks_backup_prefix;
+workload_rule doctor_finds_vanished_backups;
 
 /* libraries.c */
 node_rule  doctor_has_other_libraries;
@@ -80,5 +86,20 @@ session_rule       doctor_stays_open;
 busy_rule          doctor_has_hot_key;
 /* The key that doctor_has_hot_key() would report; NULL: none. */
 const Survey__Key *doctor_hot_key_of(const struct facts *s, const struct busy_range *r);
+/* The start of a statement. Always without its literals, because findings are pasted into bug
+ * reports and chats. */
+const char        *doctor_shape_of(const struct facts *s, const char *statement);
+/* As an SQL identifier. */
+const char        *doctor_quote(const struct facts *s, const char *name);
+
+/* connections.c */
+workload_rule doctor_finds_full_nodes, doctor_finds_leaks;
+
+/* statements.c */
+workload_rule doctor_finds_error_bursts, doctor_finds_missing_retries, doctor_finds_worse_plans,
+    doctor_finds_full_scans;
+
+/* sequences.c */
+workload_rule doctor_finds_ending_sequences;
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "control/doctor/rules.h"
 #include "sql/session/server/process_id.h"
+#include "sql/types/text/keywords.h"
 
 enum {
     BLOCKED_US = 5 * 1000 * 1000,
@@ -14,8 +15,7 @@ enum {
     HOT_PERCENT = 50,
 };
 
-/* Always without its literals, because findings are pasted into bug reports and chats. */
-static const char *shape_of(const struct facts *s, const char *statement)
+const char *doctor_shape_of(const struct facts *s, const char *statement)
 {
     SCOPED(buf) struct buf shape = {.heap = arena_heap(s->a)};
     slice                  shown;
@@ -24,6 +24,14 @@ static const char *shape_of(const struct facts *s, const char *statement)
     shown = slice_make(buf_cstr(&shape), MIN(shape.size, (size_t)STATEMENT_SHOWN));
     (void)utf8_is_valid(shown, &shown.size);
     return arena_printf(s->a, "%.*s%s", SLICE_FMT(shown), shown.size < shape.size ? "..." : "");
+}
+
+const char *doctor_quote(const struct facts *s, const char *name)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(s->a)};
+
+    reg_quote_identifier(slice_cstr(name), &text);
+    return arena_strdup(s->a, buf_cstr(&text));
 }
 
 static uint64_t seconds_since(const struct facts *s, int64_t time_us)
@@ -80,7 +88,7 @@ bool doctor_blocks_others(const struct facts *s, const struct waiter *x, struct 
     if (x->session != NULL) {
         out->what =
             arena_printf(s->a, "%s %s; its last statement: %s", introduce(s, x->session, out), harm,
-                         shape_of(s, x->session->query));
+                         doctor_shape_of(s, x->session->query));
         out->advice = advise_to_end(s, x->session);
     } else if (x->process_id != 0) {
         out->what = arena_printf(s->a, "session %" PRIu32 ", whose node is unreachable, %s",
@@ -102,7 +110,8 @@ bool doctor_stays_open(const struct facts *s, const struct session_info *x, stru
         s->a,
         "%s has been in one transaction for %" PRIu64
         " s, which holds its locks and retains old row versions; its last statement: %s",
-        introduce(s, x, out), seconds_since(s, x->transaction_start_us), shape_of(s, x->query));
+        introduce(s, x, out), seconds_since(s, x->transaction_start_us),
+        doctor_shape_of(s, x->query));
     out->advice = advise_to_end(s, x);
     return true;
 }
@@ -137,7 +146,7 @@ bool doctor_has_hot_key(const struct facts *s, const struct busy_range *r, struc
     if (hot_statements(&s->statements, tables_oid_at(s->tables, hot_key_bytes(k)),
                        sql_now_us(s->plane->env), statements) > 0)
         out->what = arena_printf(s->a, "%s; the table's most frequent statement: %s", out->what,
-                                 shape_of(s, statements[0]->text));
+                                 doctor_shape_of(s, statements[0]->text));
     out->advice = "splitting or adding nodes will not help: make the application spread this work "
                   "over several rows; linera-admin range list --hot --values shows the key";
     return true;

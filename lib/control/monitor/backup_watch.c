@@ -1,9 +1,12 @@
 #include "control/monitor/backup_watch.h"
 
 #include "base/format.h"
+#include "cluster/membership.h"
 #include "cluster/version.h"
+#include "control/monitor/survey.h"
 #include "control/timeout.h"
 #include "jobs/job.h"
+#include "kv/util/fan_out.h"
 #include "range/keys.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -50,8 +53,8 @@ status backup_watch_locations(const struct control_plane *p, struct arena *a,
     for (size_t i = 0; i < *count; i++) {
         struct location_state *s = &(*out)[i];
 
-        *s = (struct location_state){locations[i], ARCHIVE_NONE,
-                                     age_us(p, locations[i].archived_to)};
+        *s = (struct location_state){.location = locations[i],
+                                     .lag_us = age_us(p, locations[i].archived_to)};
         for (size_t k = 0; k < job_count; k++) {
             if (jobs[k]->id == locations[i].archive_job)
                 s->archive = judge_archive(s, jobs[k]);
@@ -59,6 +62,82 @@ status backup_watch_locations(const struct control_plane *p, struct arena *a,
     }
     return STATUS_OK;
 }
+
+/* ---- vanished backups ---- */
+
+struct probe {
+    const struct control_plane *p;
+    struct arena               *a;
+    const char                 *url;
+    uint64_t                    id, only_node;
+    const char                 *missing;
+};
+
+static status check_chain(void *arg)
+{
+    struct probe    *x = arg;
+    struct objstore *store;
+    status           st;
+
+    TRY_RETURN(backups_open_store(x->p->backups, x->url, OBJSTORE_WRITER, &store));
+    st = repository_check_chain(x->p->env, store, x->id);
+    if (status_code(st) == ST_UNDEFINED_OBJECT || status_code(st) == ST_UNDEFINED_FILE ||
+        status_code(st) == ST_CORRUPT)
+        x->missing =
+            arena_printf(x->a, "node %llu reports: %s",
+                         (unsigned long long)cluster_self(x->p->cluster), status_message(st));
+    objstore_close(store);
+    return st;
+}
+
+const char *backup_watch_probe_here(const struct control_plane *p, struct arena *a, const char *url,
+                                    uint64_t id)
+{
+    struct probe x = {.p = p, .a = a, .url = url, .id = id};
+
+    if (p->backups != NULL)
+        (void)timeout_run(p->env, check_chain, &x);
+    return x.missing;
+}
+
+static void probe_main(UNUSED struct env *env, void *arg)
+{
+    struct probe         *x = arg;
+    Survey__Request       q = SURVEY__REQUEST__INIT;
+    Survey__Backup        backup;
+    const Survey__Answer *m;
+
+    if (x->id == 0)
+        return;
+    if (x->only_node == 0) {
+        x->missing = backup_watch_probe_here(x->p, x->a, x->url, x->id);
+        return;
+    }
+    survey__backup__init(&backup);
+    backup.url = arena_strdup(x->a, x->url);
+    backup.id = x->id;
+    q.backup = &backup;
+    m = survey_ask(x->p, x->a, x->only_node, &q);
+    x->missing = m != NULL && m->backup_missing[0] != '\0' ? m->backup_missing : NULL;
+}
+
+void backup_watch_probe(const struct control_plane *p, struct arena *a,
+                        struct location_state *locations, size_t count)
+{
+    struct probe *probes = ARENA_ARRAY(a, struct probe, count + 1);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct backup_location *x = &locations[i].location;
+
+        probes[i] = (struct probe){p, a, x->url, x->last.id, x->only_node, NULL};
+    }
+    if (count > 0)
+        fan_out(p->env, "backup probe", probe_main, probes, count, sizeof *probes);
+    for (size_t i = 0; i < count; i++)
+        locations[i].vanished = probes[i].missing;
+}
+
+/* ---- for the doctor ---- */
 
 struct reading {
     const struct control_plane *p;

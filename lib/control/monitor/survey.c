@@ -2,6 +2,7 @@
 
 #include "backup/backup.h"
 #include "cluster/placement/hot_ranges.h"
+#include "control/monitor/backup_watch.h"
 #include "control/state.h"
 #include "env/time_slices.h"
 #include "kv/util/fan_out.h"
@@ -9,6 +10,7 @@
 #include "rpc/version.h"
 #include "txn/txn.h"
 #include "sql/exec/parallel/worker_pool.h"
+#include "sql/session/monitor/timing.h"
 #include "sql/session/server/workers.h"
 #include "sql/statement/background.h"
 #include "storage/engine.h"
@@ -110,8 +112,10 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
     m->slice_us = longest.us;
     m->slice_cpu_us = longest.cpu_us;
     m->slice_fiber = arena_strdup(a, longest.fiber != NULL ? longest.fiber : "");
-    if (p->sql != NULL)
+    if (p->sql != NULL) {
         m->workers = MAX(worker_pool_other_count(sql_server_background(p->sql)->worker_pool), 1U);
+        m->connections_max = sql_server_sessions_limit(p->sql);
+    }
     if (p->backups != NULL)
         describe_backup_prefixes(p->backups, a, m);
     m->damage = count_damage(p);
@@ -119,6 +123,11 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
         describe_ranges(p, a, q->hot_ranges, m);
     if (q->test_disk && p->store != NULL)
         m->disk = disk_test(p->env, a, p->path);
+    if (q->backup != NULL) {
+        const char *missing = backup_watch_probe_here(p, a, q->backup->url, q->backup->id);
+
+        m->backup_missing = arena_strdup(a, missing != NULL ? missing : "");
+    }
     return m;
 }
 
@@ -172,13 +181,20 @@ static void ask(struct env *env, void *arg)
     st_clear(st);
 }
 
+const Survey__Answer *survey_ask(const struct control_plane *p, struct arena *a, uint64_t node_id,
+                                 const Survey__Request *q)
+{
+    struct node_survey result = {.node_id = node_id};
+
+    ask(p->env, &(struct question){p, a, q, &result});
+    return result.answer;
+}
+
 const Survey__Answer *survey_node(const struct control_plane *p, struct arena *a, uint64_t node_id)
 {
     const Survey__Request q = SURVEY__REQUEST__INIT;
-    struct node_survey    result = {.node_id = node_id};
 
-    ask(p->env, &(struct question){p, a, &q, &result});
-    return result.answer;
+    return survey_ask(p, a, node_id, &q);
 }
 
 struct node_survey *survey_nodes(const struct control_plane *p, struct arena *a,

@@ -24,6 +24,9 @@ struct node_survey {
 /* Without ranges and disk; in `a`. NULL: the node did not respond in time. */
 const Survey__Answer *MAY_YIELD survey_node(const struct control_plane *p, struct arena *a,
                                             uint64_t node_id);
+/* The same with any request. */
+const Survey__Answer *MAY_YIELD survey_ask(const struct control_plane *p, struct arena *a,
+                                           uint64_t node_id, const Survey__Request *q);
 /* All nodes except those that have left, sorted by id; in `a`. */
 struct node_survey *MAY_YIELD   survey_nodes(const struct control_plane *p, struct arena *a,
                                              const Survey__Request *q, size_t *count);

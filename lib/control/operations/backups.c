@@ -65,6 +65,7 @@ static status describe_location(struct call *c, const struct location_state *s, 
     http_add_time(o, "gap_from", hlc_wall_us(p->gap_from));
     http_add_time(o, "gap_to", hlc_wall_us(p->gap_to));
     http_add_text(o, "problem", s->archive != ARCHIVE_NONE ? p->archive_error : NULL);
+    http_add_text(o, "vanished", s->vanished);
     return STATUS_OK;
 }
 
@@ -83,6 +84,7 @@ status serve_backup_status(struct call *c)
     size_t                 count;
 
     TRY_RETURN(backup_watch_locations(c->plane, c->arena, &locations, &count));
+    backup_watch_probe(c->plane, c->arena, locations, count);
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(describe_location(c, &locations[i], add_object(list)));
     return STATUS_OK;

@@ -18,7 +18,8 @@ enum {
 /* ---- the table ---- */
 
 /* Most severe first: this is the order of the response. A note is not a problem: it goes into a
- * separate list, and does not change the doctor's exit code. */
+ * separate list, and does not change the doctor's exit code. The findings of workload rules have
+ * their own list too, and change the exit code only with --strict. */
 static const struct rule {
     const char     *name, *severity;
     cluster_rule   *of_cluster;
@@ -33,6 +34,7 @@ static const struct rule {
     waiter_rule    *of_waiter;
     session_rule   *of_session;
     busy_rule      *of_busy;
+    workload_rule  *of_workload;
 } rules[] = {
     {"cluster-waiting", "error", .of_cluster = doctor_is_waiting},
     {"old-copy", "error", .of_node = doctor_was_copied},
@@ -94,6 +96,14 @@ static const struct rule {
     {"library-mismatch", "warning", .of_node = doctor_has_other_libraries},
     {"index-outdated", "warning", .of_index = doctor_needs_rebuild},
     {"version-mismatch", "warning", .of_node = doctor_is_of_another_version},
+    {"connections-full", "warning", .of_workload = doctor_finds_full_nodes},
+    {"backup-vanished", "warning", .of_workload = doctor_finds_vanished_backups},
+    {"sequence-near-end", "warning", .of_workload = doctor_finds_ending_sequences},
+    {"error-burst", "warning", .of_workload = doctor_finds_error_bursts},
+    {"no-retry", "warning", .of_workload = doctor_finds_missing_retries},
+    {"connection-leak", "warning", .of_workload = doctor_finds_leaks},
+    {"plan-regressed", "warning", .of_workload = doctor_finds_worse_plans},
+    {"full-scans", "warning", .of_workload = doctor_finds_full_scans},
     {"worker-stalled", "note", .of_node = doctor_stood_still},
     {"node-drained", "note", .of_node = doctor_is_drained},
     {"keys-lost", "note", .of_cluster = doctor_has_unused_gap},
@@ -277,6 +287,17 @@ static void examine_activity(struct findings *f, size_t rule)
     }
 }
 
+static void examine_workload(struct findings *f, size_t rule)
+{
+    struct finding found[WORKLOAD_SHOWN];
+    size_t count = rules[rule].of_workload != NULL ? rules[rule].of_workload(&f->facts, found) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        found[i].rule = rule;
+        keep(f, &found[i]);
+    }
+}
+
 static void examine_cluster(struct findings *f, size_t rule)
 {
     struct finding found = {.rule = rule};
@@ -346,6 +367,7 @@ static status examine(struct findings *f)
         examine_indexes(f, i);
         examine_backups(f, i);
         examine_activity(f, i);
+        examine_workload(f, i);
     }
     facts_close(facts);
     count_the_rest(f);
@@ -355,7 +377,14 @@ static status examine(struct findings *f)
 
 /* ---- the handler ---- */
 
-static cJSON *describe_finding(const struct finding *f)
+static const char *list_of(const struct rule *r)
+{
+    if (r->of_workload != NULL)
+        return "workload";
+    return strcmp(r->severity, "note") == 0 ? "notes" : "findings";
+}
+
+static cJSON *describe_finding(struct arena *a, const struct finding *f)
 {
     cJSON *o = cJSON_CreateObject();
 
@@ -364,6 +393,8 @@ static cJSON *describe_finding(const struct finding *f)
     http_add_number(o, "node", f->node > 0 ? f->node : HTTP_UNKNOWN);
     http_add_number(o, "range", f->range > 0 ? f->range : HTTP_UNKNOWN);
     http_add_number(o, "session", f->session > 0 ? f->session : HTTP_UNKNOWN);
+    http_add_text(o, "statement",
+                  f->statement != 0 ? arena_printf(a, "%016" PRIx64, f->statement) : NULL);
     cJSON_AddStringToObject(o, "what", f->what);
     cJSON_AddStringToObject(o, "advice", f->advice);
     return o;
@@ -386,13 +417,14 @@ static void add_gaps(struct call *c, const struct gaps *gaps)
 status serve_findings(struct call *c)
 {
     struct findings f = {.facts = {.a = c->arena, .plane = c->plane}};
-    cJSON          *list = cJSON_AddArrayToObject(c->answer, "findings");
-    cJSON          *notes = cJSON_AddArrayToObject(c->answer, "notes");
 
+    cJSON_AddArrayToObject(c->answer, "findings");
+    cJSON_AddArrayToObject(c->answer, "workload");
+    cJSON_AddArrayToObject(c->answer, "notes");
     TRY_RETURN(examine(&f));
     for (size_t i = 0; i < f.count; i++)
-        cJSON_AddItemToArray(strcmp(rules[f.list[i].rule].severity, "note") == 0 ? notes : list,
-                             describe_finding(&f.list[i]));
+        cJSON_AddItemToArray(cJSON_GetObjectItem(c->answer, list_of(&rules[f.list[i].rule])),
+                             describe_finding(c->arena, &f.list[i]));
     add_gaps(c, c->is_admin ? &f.facts.gaps : &(struct gaps){0}); /* a key may contain row values */
     return STATUS_OK;
 }

@@ -15,7 +15,12 @@
 #include "sql/session/session.h"
 #include "sql/session/server/workers.h"
 
-enum { UNIX_SECONDS_OF_2000 = 946684800, WAITERS_SHOWN = 1000, STATEMENTS_SHOWN = 20 };
+enum {
+    UNIX_SECONDS_OF_2000 = 946684800,
+    WAITERS_SHOWN = 1000,
+    STATEMENTS_SHOWN = 20,
+    HISTORIES_SHOWN = 10
+};
 
 /* From microseconds since 2000; 0 is null. */
 static void add_sql_time(cJSON *o, const char *name, int64_t us)
@@ -283,7 +288,7 @@ static status parse_statement_cursor(const char *text, struct statement_page *pa
                       "cursor is the next_cursor of an earlier page, not \"%.100s\"", text);
 }
 
-static cJSON *describe_statement(const struct statement_info *x)
+static cJSON *identify_statement(const struct statement_info *x)
 {
     cJSON *o = cJSON_CreateObject();
     char   id[32];
@@ -293,6 +298,13 @@ static cJSON *describe_statement(const struct statement_info *x)
     cJSON_AddStringToObject(o, "database", x->database);
     cJSON_AddStringToObject(o, "user", x->user);
     cJSON_AddStringToObject(o, "statement", x->text);
+    return o;
+}
+
+static cJSON *describe_statement(const struct statement_info *x)
+{
+    cJSON *o = identify_statement(x);
+
     cJSON_AddNumberToObject(o, "calls", (double)x->calls);
     cJSON_AddNumberToObject(o, "errors", (double)x->errors);
     cJSON_AddNumberToObject(o, "rows", (double)x->rows);
@@ -350,23 +362,171 @@ status serve_cluster_statements(struct call *c)
     return STATUS_OK;
 }
 
+/* 0: it is not an id. */
+static uint64_t parse_statement_id(const char *text)
+{
+    return strlen(text) == 16 && strspn(text, "0123456789abcdef") == 16 ? strtoull(text, NULL, 16)
+                                                                        : 0;
+}
+
+static cJSON *add_item(cJSON *list)
+{
+    cJSON *o = cJSON_CreateObject();
+
+    cJSON_AddItemToArray(list, o);
+    return o;
+}
+
+static void add_errors_and_plans(cJSON *statement, const struct statement_past *p)
+{
+    cJSON *errors = cJSON_AddArrayToObject(statement, "sqlstates");
+    cJSON *plans = cJSON_AddArrayToObject(statement, "plans");
+
+    for (size_t i = 0; i < p->error_count; i++) {
+        cJSON *o = add_item(errors);
+
+        http_add_text(o, "sqlstate", p->errors[i].sqlstate);
+        http_add_number(o, "errors", p->errors[i].count);
+        add_sql_time(o, "last_seen", p->errors[i].last_seen_us);
+    }
+    for (size_t i = 0; i < p->plan_count; i++) {
+        cJSON *o = add_item(plans);
+
+        http_add_text(o, "plan", p->plans[i].text);
+        add_sql_time(o, "first_seen", p->plans[i].first_seen_us);
+        add_sql_time(o, "last_seen", p->plans[i].last_seen_us);
+        http_add_number(o, "calls", p->plans[i].runs);
+        cJSON_AddNumberToObject(o, "mean_us", statement_plan_mean_us(&p->plans[i]));
+    }
+}
+
 status serve_cluster_statement(struct call *c)
 {
-    const char     *text = call_text(c, "statement");
-    bool            is_id = strlen(text) == 16 && strspn(text, "0123456789abcdef") == 16;
-    uint64_t        id = is_id ? strtoull(text, NULL, 16) : 0;
+    const char           *text = call_text(c, "statement");
+    uint64_t              id = parse_statement_id(text);
+    struct history_query  no_samples = {.since_us = INT64_MAX, .step_us = STATEMENT_FINE_US};
+    struct activity_query q = {
+        .statements = true, .statement_ids = &id, .statement_count = 1, .history = &no_samples};
     struct activity all = {0};
     cJSON          *o;
 
     if (id != 0)
-        TRY_RETURN(
-            survey(c, (struct activity_query){.statements = true, .statement_id = id}, &all));
-    if (all.statement_count == 0)
+        TRY_RETURN(survey(c, q, &all));
+    if (all.statement_count == 0 || all.statements->calls == 0)
         return status_hint(status_new(ST_UNDEFINED_OBJECT,
                                       "no node that answers knows a statement \"%.100s\"", text),
                            "see \"linera-admin statement top\"");
     o = describe_sum(c, all.statements);
     http_add_text(o, "plan", all.statements->plan);
+    add_errors_and_plans(o, &all.statements->past);
     cJSON_AddItemToObject(c->answer, "statement", o);
+    return STATUS_OK;
+}
+
+/* ---- statements over time ---- */
+
+/* In the order of the choices of "window". */
+static const struct window {
+    int64_t step_us;
+    size_t  steps;
+} windows[] = {{STATEMENT_FINE_US, STATEMENT_FINE_STEPS},
+               {STATEMENT_COARSE_US, STATEMENT_COARSE_STEPS}};
+
+/* Drops the statements without calls in the window. */
+static void rank_by_window(struct arena *a, struct activity *all)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < all->statement_count; i++) {
+        struct statement_sample sum = statement_past_total(&all->statements[i].past);
+
+        all->statements[kept] = all->statements[i];
+        all->statements[kept].total_us = sum.total_us;
+        kept += sum.calls > 0;
+    }
+    all->statement_count = kept;
+    statement_infos_sort(arena_heap(a), all->statements, kept, STATEMENTS_BY_TOTAL_TIME);
+}
+
+/* The ranking needs only sums. So the nodes send samples and texts for just the chosen ones. */
+static status choose_statements(struct call *c, struct history_query h, uint64_t *ids,
+                                size_t *count)
+{
+    struct activity_query q = {.statements = true, .without_text = true, .history = &h};
+    struct activity       all;
+
+    h.is_summed = true;
+    TRY_RETURN(sql_server_survey(c->plane->sql, c->arena, &q, &all));
+    rank_by_window(c->arena, &all);
+    *count = MIN(*count, all.statement_count);
+    for (size_t i = 0; i < *count; i++)
+        ids[i] = all.statements[i].id;
+    return STATUS_OK;
+}
+
+static void add_counts(cJSON *o, const struct statement_sample *x)
+{
+    http_add_number(o, "calls", x->calls);
+    http_add_number(o, "errors", x->errors);
+    http_add_number(o, "rows", x->rows);
+    http_add_number(o, "total_us", x->total_us);
+    cJSON_AddNumberToObject(o, "mean_us", (double)x->total_us / (double)x->calls);
+    http_add_number(o, "max_us", x->max_us);
+}
+
+/* A sample of a node whose clock is ahead counts in the last step. */
+static cJSON *describe_history(struct arena *a, const struct statement_info *x,
+                               const struct window *w, int64_t since_us)
+{
+    struct statement_sample *steps = ARENA_ARRAY(a, struct statement_sample, w->steps);
+    struct statement_sample  sum = statement_past_total(&x->past);
+    cJSON                   *o = identify_statement(x), *samples;
+
+    for (size_t i = 0; i < x->past.sample_count; i++) {
+        const struct statement_sample *p = &x->past.samples[i];
+        size_t step = (size_t)((MAX(p->start_us, since_us) - since_us) / w->step_us);
+
+        statement_sample_add(&steps[MIN(step, w->steps - 1)], p);
+    }
+    add_counts(o, &sum);
+    samples = cJSON_AddArrayToObject(o, "samples");
+    for (size_t i = 0; i < w->steps; i++) {
+        cJSON *sample = steps[i].calls > 0 ? add_item(samples) : NULL;
+
+        if (sample == NULL)
+            continue;
+        http_add_number(sample, "step", i);
+        add_sql_time(sample, "time", since_us + (int64_t)i * w->step_us);
+        add_counts(sample, &steps[i]);
+    }
+    return o;
+}
+
+status serve_statement_history(struct call *c)
+{
+    const struct window *w = &windows[call_choice(c, "window")];
+    const char          *only = call_text(c, "statement");
+    int64_t              last_step = sql_now_us(c->plane->env) / w->step_us;
+    struct history_query h = {.since_us = (last_step + 1 - (int64_t)w->steps) * w->step_us,
+                              .step_us = (uint64_t)w->step_us};
+    size_t    count = only != NULL ? 1 : (size_t)call_number(c, "limit", HISTORIES_SHOWN);
+    uint64_t *ids = ARENA_ARRAY(c->arena, uint64_t, count);
+    struct activity_query q = {.statements = true, .statement_ids = ids, .history = &h};
+    struct activity       all;
+    cJSON                *list;
+
+    if (only != NULL)
+        ids[0] = parse_statement_id(only);
+    else
+        TRY_RETURN(choose_statements(c, h, ids, &count));
+    q.statement_count = MAX(count, (size_t)1); /* no statement has the id 0 */
+    TRY_RETURN(survey(c, q, &all));
+    rank_by_window(c->arena, &all);
+    http_add_number(c->answer, "step_us", h.step_us);
+    add_sql_time(c->answer, "start", h.since_us);
+    http_add_number(c->answer, "steps", w->steps);
+    list = cJSON_AddArrayToObject(c->answer, "statements");
+    for (size_t i = 0; i < all.statement_count; i++)
+        cJSON_AddItemToArray(list, describe_history(c->arena, &all.statements[i], w, h.since_us));
     return STATUS_OK;
 }

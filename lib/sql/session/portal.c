@@ -483,6 +483,8 @@ status session_bind(struct sql_session *s, const char *portal, const char *state
     if (!st_ok(st)) {
         audited_record_bind_error(s, p, st);
         timing_refuse(s, p->text, p->node, st);
+        if (p->node != NULL)
+            statement_log_refusal(s, p->node, p->text, st);
     }
     return interruptible_end(s, conflict_explain(s, s->context.user_oid, st));
 }

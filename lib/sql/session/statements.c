@@ -261,6 +261,7 @@ status session_parse(struct sql_session *s, const char *name, slice given,
     }
     if (!st_ok(st)) {
         timing_refuse(s, text, p != NULL ? p->node : NULL, st);
+        statement_log_refusal(s, p != NULL ? p->node : NULL, text, st);
         prepared_unref(p);
         st = text.data != given.data ? respell_position(st, given) : st;
         audited_record_error(s, NULL, text, st);

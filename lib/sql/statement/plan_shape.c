@@ -142,29 +142,54 @@ struct syntax_shape syntax_shape_of(const PgQuery__Node *node)
 
 /* ---- plans ---- */
 
-static uint64_t walk_plan(const struct plan_node *n, size_t *visits, int depth)
+struct plan_walk {
+    size_t visits;
+    bool   with_names;
+};
+
+static uint64_t hash_scan(const struct plan_scan *s)
+{
+    const char *index = s->index->desc->name;
+
+    return mix(mix(hash_text(s->layout->desc->name), index != NULL ? hash_text(index) : 0),
+               s->bound_count);
+}
+
+static uint64_t walk_plan(const struct plan_node *n, struct plan_walk *w, int depth)
 {
     struct set children = {0};
     uint64_t   digest;
 
-    if (n == NULL || ++*visits > VISITS_MAX || depth == DEPTH_MAX)
+    if (n == NULL || ++w->visits > VISITS_MAX || depth == DEPTH_MAX)
         return 0;
-    digest = walk_plan(n->left, visits, depth + 1);
+    digest = walk_plan(n->left, w, depth + 1);
     if (n->kind == PLAN_SUBQUERY_SCAN) /* it only passes rows on */
         return digest;
-    digest = mix(mix(n->kind + 1, digest), walk_plan(n->right, visits, depth + 1));
-    for (size_t i = 0; i < n->child_count && *visits < VISITS_MAX; i++)
-        set_add(&children, walk_plan(n->children[i], visits, depth + 1));
+    if (n->kind == PLAN_SCAN && w->with_names)
+        digest = hash_scan(&n->scan);
+    digest = mix(mix(n->kind + 1, digest), walk_plan(n->right, w, depth + 1));
+    for (size_t i = 0; i < n->child_count && w->visits < VISITS_MAX; i++)
+        set_add(&children, walk_plan(n->children[i], w, depth + 1));
     return mix(digest, children.digest);
+}
+
+static uint64_t hash_plan(const struct plan *p, bool with_names)
+{
+    struct set       subplans = {0};
+    struct plan_walk w = {.with_names = with_names};
+    uint64_t         digest = mix(p->query->kind, walk_plan(p->root, &w, 0));
+
+    for (size_t i = 0; i < p->subplan_count && w.visits < VISITS_MAX; i++)
+        set_add(&subplans, walk_plan(p->subplans[i]->node, &w, 0));
+    return mix(digest, subplans.digest);
 }
 
 uint64_t plan_shape_of(const struct plan *p, uint64_t calls)
 {
-    struct set subplans = {0};
-    size_t     visits = 0;
-    uint64_t   digest = mix(p->query->kind, walk_plan(p->root, &visits, 0));
+    return mix(hash_plan(p, false), calls) | 1;
+}
 
-    for (size_t i = 0; i < p->subplan_count && visits < VISITS_MAX; i++)
-        set_add(&subplans, walk_plan(p->subplans[i]->node, &visits, 0));
-    return mix(mix(digest, subplans.digest), calls) | 1;
+uint64_t plan_identity_of(const struct plan *p)
+{
+    return hash_plan(p, true) | 1;
 }

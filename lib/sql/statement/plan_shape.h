@@ -18,5 +18,8 @@ struct syntax_shape {
 struct syntax_shape syntax_shape_of(const PgQuery__Node *node);
 /* Hashes the plan's operators and the statement's `calls`. Never 0. */
 uint64_t            plan_shape_of(const struct plan *p, uint64_t calls);
+/* Hashes the operators with the names of their tables and indexes, to tell the plans of one
+ * statement apart (statement_history.h). It is the same on all nodes. Never 0. */
+uint64_t            plan_identity_of(const struct plan *p);
 
 #endif

@@ -21,6 +21,7 @@ struct planned {
     struct query            *query;
     struct plan             *plan;
     uint64_t                 shape;        /* plan_shape_of() */
+    uint64_t                 identity;     /* plan_identity_of(); 0: not computed yet */
     uint64_t                 version;      /* the catalog_version() that it is valid for */
     uint64_t                 settings;     /* the same for the settings generation */
     uint32_t                 role;         /* query->access and the policies are for this role */

@@ -9,6 +9,7 @@
 #include "base/hmap.h"
 #include "base/list.h"
 #include "base/metrics.h"
+#include "base/search.h"
 #include "base/sort.h"
 #include "sql/parse/fingerprint.h"
 
@@ -18,34 +19,55 @@ enum {
     PLAN_WORTH_US = 20 * 1000,
     PLAN_WORTH_RUNS = 100,
     PLAN_AGE_US = 60 * 1000 * 1000,
+    PLAN_AGE_AFTER_DDL_US = 2 * 1000 * 1000,
+    PLAN_TIMED_RUNS = 32, /* the first ones, and then one in so many */
+    ERROR_LOG_INTERVAL_US = 10 * 1000 * 1000,
+    ERROR_LINES_PER_S = 10,
+    RETRY_WAIT_US = 5 * 1000 * 1000,
+    WATCHES_MAX = 16,
+    OPENING_SLOTS = 512,
+    SERIAL_MASK = 0xffff,
 };
 
 struct statement_entry {
-    struct list             link; /* least recently used first; unlinked after eviction */
-    int                     references;
-    bool                    listed;
-    uint64_t                id;
-    char                   *key; /* database, user and fingerprint, each with its zero byte */
-    size_t                  key_size;
-    const char             *user, *text; /* within the key */
-    uint64_t                errors, rows, plans_reused, min_us, max_us;
-    int64_t                 last_seen_us;
-    double                  squares_us; /* the sum of the squares of the times */
-    char                   *plan;       /* NULL: none */
-    int64_t                 plan_due_us;
-    uint64_t                plan_runs; /* on this node, including forwarded ones */
-    uint32_t                tables[STATEMENT_TABLES_MAX];
-    struct metric_histogram times_us; /* its count is the calls, its sum the total */
+    struct list              link; /* least recently used first; unlinked after eviction */
+    int                      references;
+    bool                     listed;
+    uint64_t                 id;
+    char                    *key; /* database, user and fingerprint, each with its zero byte */
+    size_t                   key_size;
+    const char              *user, *text; /* within the key */
+    uint64_t                 errors, rows, plans_reused, min_us, max_us;
+    int64_t                  last_seen_us;
+    double                   squares_us; /* the sum of the squares of the times */
+    struct statement_history history;
+    uint32_t                 tables[STATEMENT_TABLES_MAX];
+    struct metric_histogram  times_us; /* its count is the calls, its sum the total */
+};
+
+/* A failed transaction that its client may retry. */
+struct watch {
+    struct statement_entry *entry; /* an owned reference */
+    _Atomic uint64_t       *slot;  /* holds `token` until a retry clears it */
+    uint64_t                token; /* the opening, with a serial number in its low bits */
+    int64_t                 failed_us;
 };
 
 struct statement_stats {
-    struct heap *heap;
-    struct hmap  by_key;
-    struct list  by_use;
-    size_t       count_max;
-    uint64_t     evicted;
-    int64_t      reset_us;
-    struct buf   key; /* reused between lookups */
+    struct heap     *heap;
+    struct hmap      by_key;
+    struct list      by_use;
+    size_t           count_max;
+    uint64_t         evicted;
+    int64_t          reset_us;
+    struct buf       key; /* reused between lookups */
+    int64_t          log_second;
+    unsigned         log_lines;            /* in that second */
+    struct watch     watches[WATCHES_MAX]; /* oldest first */
+    size_t           watch_count;
+    uint64_t         watch_serial;
+    /* The tokens of all workers' watches, by opening. They order no other memory. */
+    _Atomic uint64_t openings[OPENING_SLOTS];
 };
 
 struct statement_stats *statement_stats_new(struct heap *heap, size_t count_max)
@@ -66,7 +88,7 @@ void statement_entry_unref(struct statement_entry *e)
     if (e == NULL || --e->references > 0)
         return;
     heap_free(e->key);
-    heap_free(e->plan);
+    statement_history_deinit(&e->history);
     heap_free(e);
 }
 
@@ -84,6 +106,8 @@ void statement_stats_free(struct statement_stats *s)
         return;
     while (!list_empty(&s->by_use))
         unlist(s, CONTAINER_OF(s->by_use.next, struct statement_entry, link));
+    for (size_t i = 0; i < s->watch_count; i++)
+        statement_entry_unref(s->watches[i].entry);
     hmap_deinit(&s->by_key);
     buf_deinit(&s->key);
     heap_free(s);
@@ -137,16 +161,36 @@ struct statement_entry *statement_stats_get(struct statement_stats *s, const cha
     return find_or_add(s, buf_slice(&s->key));
 }
 
-void statement_stats_note(struct statement_stats *s, struct statement_entry **held,
-                          const struct statement_run *run)
+static struct statement_entry *relist(struct statement_stats *s, struct statement_entry **held)
 {
     struct statement_entry *e = *held;
 
-    if (!e->listed) {
-        *held = find_or_add(s, slice_make(e->key, e->key_size));
-        statement_entry_unref(e);
-        e = *held;
-    }
+    *held = find_or_add(s, slice_make(e->key, e->key_size));
+    statement_entry_unref(e);
+    return *held;
+}
+
+/* A run that ended shortly before the open step is counted in it. */
+static void note_sample(struct statement_stats *s, struct statement_history *h,
+                        const struct statement_run *run)
+{
+    int64_t end_us = (int64_t)((uint64_t)run->started_us + run->elapsed_us);
+
+    if (UNLIKELY((uint64_t)end_us - (uint64_t)h->open.start_us + STATEMENT_FINE_US >=
+                 2 * STATEMENT_FINE_US))
+        statement_history_advance(h, s->heap, end_us);
+    h->open.calls++;
+    h->open.errors += run->failed;
+    h->open.rows += run->rows;
+    h->open.total_us += run->elapsed_us;
+    h->open.max_us = MAX(h->open.max_us, run->elapsed_us);
+}
+
+void statement_stats_note(struct statement_stats *s, struct statement_entry **held,
+                          const struct statement_run *run)
+{
+    struct statement_entry *e = LIKELY((*held)->listed) ? *held : relist(s, held);
+
     list_remove(&e->link);
     list_push_back(&s->by_use, &e->link);
     e->errors += run->failed;
@@ -156,35 +200,147 @@ void statement_stats_note(struct statement_stats *s, struct statement_entry **he
     e->max_us = MAX(e->max_us, run->elapsed_us);
     e->last_seen_us = run->started_us;
     e->squares_us += (double)run->elapsed_us * (double)run->elapsed_us;
+    note_sample(s, &e->history, run);
     metric_observe(&e->times_us, run->elapsed_us);
 }
 
 /* ---- plans ---- */
 
-bool statement_entry_wants_plan(struct statement_entry *e, int64_t now_us, bool is_large_run)
+/* A plan that replaces a printed one is always worth printing. */
+static bool is_worth_printing(const struct statement_entry *e)
 {
-    return now_us >= e->plan_due_us &&
-           (is_large_run || ++e->plan_runs >= PLAN_WORTH_RUNS ||
-            atomic_load_explicit(&e->times_us.sum, memory_order_relaxed) >= PLAN_WORTH_US);
+    const struct kept_plan *p = e->history.plans;
+
+    return p[0].printed_us != 0 || p[1].printed_us != 0 || p->shown.runs >= PLAN_WORTH_RUNS ||
+           p->shown.timed_us >= PLAN_WORTH_US ||
+           atomic_load_explicit(&e->times_us.sum, memory_order_relaxed) >= PLAN_WORTH_US;
 }
 
-void statement_stats_keep_plan(struct statement_stats *s, struct statement_entry *e, int64_t now_us,
-                               slice plan, const uint32_t *tables, size_t table_count)
+unsigned statement_stats_note_plan(struct statement_stats *s, struct statement_entry **held,
+                                   const struct plan_run *run, bool is_large_run)
 {
-    size_t size = plan.size;
+    struct statement_entry *e = LIKELY((*held)->listed) ? *held : relist(s, held);
+    struct kept_plan       *p = e->history.plans;
+    unsigned                wants = 0;
+
+    if (UNLIKELY(p->shown.identity != run->identity))
+        statement_history_switch_plan(&e->history, run);
+    if (UNLIKELY(p->catalog_version != run->catalog_version)) {
+        p->catalog_version = run->catalog_version;
+        p->due_us = MIN(p->due_us, p->printed_us + PLAN_AGE_AFTER_DDL_US);
+    }
+    p->shown.last_seen_us = run->started_us;
+    if (UNLIKELY(++p->shown.runs < PLAN_TIMED_RUNS || p->shown.runs % PLAN_TIMED_RUNS == 0))
+        wants = PLAN_WANTS_TIME;
+    if (LIKELY(run->started_us < p->due_us) || !(is_large_run || is_worth_printing(e)))
+        return wants;
+    p->printed_us = run->started_us;
+    p->due_us = run->started_us + PLAN_AGE_US;
+    return wants | PLAN_WANTS_TEXT;
+}
+
+void statement_entry_time_plan(struct statement_entry *e, uint64_t elapsed_us)
+{
+    struct statement_plan *p = &e->history.plans[0].shown;
+
+    p->timed_runs++;
+    p->timed_us += elapsed_us;
+    p->min_us = MIN(p->min_us, elapsed_us);
+}
+
+void statement_stats_keep_plan(struct statement_stats *s, struct statement_entry *e,
+                               const struct plan_description *plan)
+{
+    SCOPED(buf) struct buf text = {.heap = s->heap};
+    size_t                 size = plan->text.size;
 
     if (size > PLAN_SIZE_MAX) { /* whole lines only */
-        const char *end = memrchr(plan.data, '\n', PLAN_SIZE_MAX);
+        const char *end = memrchr(plan->text.data, '\n', PLAN_SIZE_MAX);
 
-        size = end != NULL ? (size_t)(end - plan.data) + 1 : 0;
+        size = end != NULL ? (size_t)(end - plan->text.data) + 1 : 0;
     }
-    heap_free(e->plan);
-    e->plan = heap_must_alloc(s->heap, 1, size + sizeof "...");
-    snprintf(e->plan, size + sizeof "...", "%.*s%s", (int)size, size > 0 ? plan.data : "",
-             size < plan.size ? "..." : "");
-    e->plan_due_us = now_us + PLAN_AGE_US;
+    buf_append(&text, plan->text.data, size);
+    buf_append_cstr(&text, size < plan->text.size ? "..." : "");
+    statement_history_describe_plan(&e->history, s->heap, plan->identity, buf_cstr(&text),
+                                    &plan->advice);
     for (size_t i = 0; i < STATEMENT_TABLES_MAX; i++)
-        e->tables[i] = i < table_count ? tables[i] : 0;
+        e->tables[i] = i < plan->table_count ? plan->tables[i] : 0;
+}
+
+/* ---- errors ---- */
+
+bool statement_stats_note_error(struct statement_stats *s, struct statement_entry *e,
+                                const char *sqlstate, int64_t now_us, uint64_t *held_back)
+{
+    struct kept_error *x = statement_history_note_error(&e->history, sqlstate, now_us);
+
+    if (e->listed) {
+        list_remove(&e->link);
+        list_push_back(&s->by_use, &e->link);
+    }
+    if (s->log_second != now_us / 1000000) {
+        s->log_second = now_us / 1000000;
+        s->log_lines = 0;
+    }
+    if ((x->logged_us != 0 && (uint64_t)(now_us - x->logged_us) < ERROR_LOG_INTERVAL_US) ||
+        s->log_lines == ERROR_LINES_PER_S) {
+        x->held_back++;
+        return false;
+    }
+    s->log_lines++;
+    *held_back = x->held_back;
+    x->held_back = 0;
+    x->logged_us = now_us;
+    return true;
+}
+
+uint64_t statement_entry_id(const struct statement_entry *e)
+{
+    return e->id;
+}
+
+/* ---- whether clients retry ---- */
+
+static bool replace_token(_Atomic uint64_t *slot, uint64_t expected, uint64_t token)
+{
+    return atomic_compare_exchange_strong_explicit(slot, &expected, token, memory_order_relaxed,
+                                                   memory_order_relaxed);
+}
+
+void statement_stats_note_opening(struct statement_stats *node, uint64_t opening)
+{
+    _Atomic uint64_t *slot = &node->openings[opening % OPENING_SLOTS];
+    uint64_t          token = atomic_load_explicit(slot, memory_order_relaxed);
+
+    if (UNLIKELY((token | SERIAL_MASK) == (opening | SERIAL_MASK)))
+        (void)replace_token(slot, token, 0);
+}
+
+void statement_stats_count_retries(struct statement_stats *s, int64_t now_us)
+{
+    while (s->watch_count > 0 && (uint64_t)(now_us - s->watches->failed_us) >= RETRY_WAIT_US) {
+        const struct watch *w = s->watches;
+
+        statement_history_note_retry(&w->entry->history, !replace_token(w->slot, w->token, 0),
+                                     w->failed_us);
+        statement_entry_unref(w->entry);
+        memmove(s->watches, s->watches + 1, --s->watch_count * sizeof *w);
+    }
+}
+
+void statement_stats_await_retry(struct statement_stats *s, struct statement_stats *node,
+                                 struct statement_entry *e, uint64_t opening, int64_t now_us)
+{
+    struct watch w = {.entry = e,
+                      .slot = &node->openings[opening % OPENING_SLOTS],
+                      .token = (opening | SERIAL_MASK) - s->watch_serial++ % SERIAL_MASK,
+                      .failed_us = now_us};
+
+    statement_stats_count_retries(s, now_us);
+    if (s->watch_count == WATCHES_MAX || !replace_token(w.slot, 0, w.token))
+        return;
+    e->references++;
+    s->watches[s->watch_count++] = w;
 }
 
 /* ---- lists ---- */
@@ -257,7 +413,7 @@ static struct statement_info describe(const struct statement_entry *e)
         .min_us = e->min_us,
         .max_us = e->max_us,
         .last_seen_us = e->last_seen_us,
-        .plan = e->plan,
+        .plan = e->history.plans[0].shown.text,
         .squares_us = e->squares_us,
         .times_us = &e->times_us,
     };
@@ -266,14 +422,32 @@ static struct statement_info describe(const struct statement_entry *e)
     return x;
 }
 
-/* An entry has no calls while its statement runs for the first time, or if it only ran for another
- * node. */
-bool statement_is_on_page(const struct statement_info *x, const struct statement_page *page)
+static bool is_selected(const struct statement_info *x, const struct statement_page *page)
 {
-    return (x->calls > 0 || (page->with_plans && x->plan != NULL)) &&
-           (page->id == 0 || page->id == x->id) &&
+    return (page->id_count == 0 || u64s_contain(page->ids, page->id_count, x->id)) &&
            (!page->has_after ||
             is_before(page->after_rank, page->after_id, rank_of(x, page->order), x->id));
+}
+
+bool statement_is_on_page(const struct statement_info *x, const struct statement_page *page)
+{
+    return x->calls > 0 && is_selected(x, page);
+}
+
+/* An entry has no calls while its statement runs for the first time, if it only ran for another
+ * node, or if its text could not be parsed. */
+static bool has_plan_or_error(const struct statement_entry *e)
+{
+    return e->history.plans[0].shown.identity != 0 || e->history.errors[0].shown.count > 0;
+}
+
+static void copy_strings(struct arena *a, const struct statement_page *page,
+                         struct statement_info *x)
+{
+    x->database = arena_strdup(a, x->database);
+    x->user = arena_strdup(a, x->user);
+    x->text = arena_strdup(a, x->text);
+    x->plan = page->id_count > 0 && x->plan != NULL ? arena_strdup(a, x->plan) : NULL;
 }
 
 struct statement_info *statement_stats_list(const struct statement_stats *s, struct arena *a,
@@ -285,17 +459,21 @@ struct statement_info *statement_stats_list(const struct statement_stats *s, str
     size_t n = 0;
 
     LIST_FOR_EACH (it, &s->by_use) {
-        infos[n] = describe(CONTAINER_OF(it, struct statement_entry, link));
-        n += statement_is_on_page(&infos[n], page);
+        const struct statement_entry *e = CONTAINER_OF(it, struct statement_entry, link);
+        struct statement_info         x = describe(e);
+
+        if ((x.calls == 0 && !(page->with_plans && has_plan_or_error(e))) || !is_selected(&x, page))
+            continue;
+        if (page->history.since_us != 0)
+            x.past = statement_history_copy(&e->history, a, &page->history, page->now_us,
+                                            page->id_count > 0);
+        infos[n++] = x;
     }
     statement_infos_sort(s->heap, infos, n, page->order);
     *count = MIN(n, page->limit);
     *more = n > page->limit;
     for (struct statement_info *x = infos; x < infos + *count; x++) {
-        x->database = arena_strdup(a, x->database);
-        x->user = arena_strdup(a, x->user);
-        x->text = arena_strdup(a, x->text);
-        x->plan = page->id != 0 && x->plan != NULL ? arena_strdup(a, x->plan) : NULL;
+        copy_strings(a, page, x);
         statement_info_derive(x);
     }
     return infos;

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "sql/statement/statement_history.h"
 
 struct arena;
 struct heap;
@@ -41,13 +42,55 @@ void statement_stats_note(struct statement_stats *s, struct statement_entry **e,
 
 enum { STATEMENT_TABLES_MAX = 4 };
 
-/* Record a run of the entry's plan, and return whether to save the plan's text. True once the
- * statement has cost far more than printing a plan does, and again when the saved text is a minute
- * old. `now_us` is since 2000. */
-bool statement_entry_wants_plan(struct statement_entry *e, int64_t now_us, bool is_large_run);
-/* Copies the plan text, which has no literals, and the first few OIDs of the plan's tables. */
-void statement_stats_keep_plan(struct statement_stats *s, struct statement_entry *e, int64_t now_us,
-                               slice plan, const uint32_t *tables, size_t table_count);
+/* ---- plans and errors ----
+ *
+ * The node that runs a statement records these, even if another node counts its calls. Times are
+ * since 2000. */
+
+/* What the caller of statement_stats_note_plan() should provide next. */
+enum { PLAN_WANTS_TIME = 1 << 0, PLAN_WANTS_TEXT = 1 << 1 };
+
+/* Record a run of a plan; *e may change as above. Only a sample of the runs is timed. The text is
+ * wanted once the statement has cost far more than printing a plan does, and again when the text is
+ * a minute old or the catalog has changed. */
+unsigned statement_stats_note_plan(struct statement_stats *s, struct statement_entry **e,
+                                   const struct plan_run *run, bool is_large_run);
+/* The time of that run. Call it before yielding. */
+void     statement_entry_time_plan(struct statement_entry *e, uint64_t elapsed_us);
+
+struct plan_description {
+    uint64_t                identity;
+    slice                   text;   /* without literals */
+    const uint32_t         *tables; /* the first few are kept */
+    size_t                  table_count;
+    struct statement_advice advice;
+};
+
+/* Copies everything. */
+void statement_stats_keep_plan(struct statement_stats *s, struct statement_entry *e,
+                               const struct plan_description *plan);
+
+/* Record an error, and return whether to log it: once in ten seconds for each entry and SQLSTATE,
+ * and ten times a second in all. *held_back: the errors like it since the last one was logged. */
+bool     statement_stats_note_error(struct statement_stats *s, struct statement_entry *e,
+                                    const char *sqlstate, int64_t now_us, uint64_t *held_back);
+uint64_t statement_entry_id(const struct statement_entry *e);
+
+/* ---- whether clients retry ----
+ *
+ * A transaction is known by its *opening*, a nonzero hash of its first query and that query's
+ * values. It counts as retried if one with the same opening begins on the node within five seconds.
+ * `node` is the root server's table, which any worker may pass, and which must outlive `s`. */
+
+void statement_stats_note_opening(struct statement_stats *node, uint64_t opening);
+/* The entry's statement has ended that transaction with a serialization failure. If there are many,
+ * only a sample of them is watched. */
+void statement_stats_await_retry(struct statement_stats *s, struct statement_stats *node,
+                                 struct statement_entry *e, uint64_t opening, int64_t now_us);
+/* Count the watched transactions whose time is over. Call it before listing histories. */
+void statement_stats_count_retries(struct statement_stats *s, int64_t now_us);
+
+/* ---- lists ---- */
 
 /* The sort key of a list. The order is descending. */
 enum statement_order {
@@ -68,6 +111,8 @@ struct statement_info {
     const char *plan;                         /* NULL: not saved, or not requested */
     uint32_t    tables[STATEMENT_TABLES_MAX]; /* of that plan; ends at a 0 */
 
+    struct statement_past past; /* empty unless it was requested */
+
     /* Needed to merge the entries of several nodes. */
     double                         squares_us;
     const struct metric_histogram *times_us; /* in a node's own list: valid until a yield */
@@ -81,8 +126,11 @@ struct statement_page {
     bool                 has_after;
     uint64_t             after_rank, after_id;
     size_t               limit;
-    uint64_t             id;         /* only this one, with its plan; 0: any, without plans */
-    bool                 with_plans; /* also the entries that have a plan and no calls */
+    const uint64_t      *ids;        /* only these, with the texts of their plans */
+    size_t               id_count;   /* 0: any, without those texts */
+    bool                 with_plans; /* also the entries that have a plan or errors, and no calls */
+    struct history_query history;
+    int64_t              now_us; /* for the history */
 };
 
 /* Returns the *count entries of the page; *more reports whether others follow. `a` must have no

@@ -3,6 +3,7 @@
 #include "base/sort.h"
 #include "kv/kv.h"
 #include "sql/catalog/counters.h"
+#include "sql/session/monitor/activity_history.h"
 #include "sql/session/session_internal.h"
 
 /* ---- this node ---- */
@@ -40,7 +41,8 @@ static void encode_times(struct arena *a, const struct metric_histogram *h, Sess
             atomic_load_explicit(&h->buckets[first++], memory_order_relaxed);
 }
 
-static Sessions__Statement *encode_statement(struct arena *a, const struct statement_info *x)
+static Sessions__Statement *encode_statement(struct arena *a, const Sessions__Query *q,
+                                             const struct statement_info *x)
 {
     Sessions__Statement *m = ARENA_NEW(a, Sessions__Statement);
 
@@ -48,7 +50,7 @@ static Sessions__Statement *encode_statement(struct arena *a, const struct state
     m->id = x->id;
     m->database = arena_strdup(a, x->database);
     m->user = arena_strdup(a, x->user);
-    m->text = arena_strdup(a, x->text);
+    m->text = arena_strdup(a, q->without_text ? "" : x->text);
     m->plan = arena_strdup(a, x->plan != NULL ? x->plan : "");
     m->calls = x->calls;
     m->errors = x->errors;
@@ -61,31 +63,45 @@ static Sessions__Statement *encode_statement(struct arena *a, const struct state
     m->last_seen_us = x->last_seen_us;
     m->tables = memcpy(arena_alloc(a, sizeof x->tables), x->tables, sizeof x->tables);
     m->n_tables = x->tables[0] != 0 ? STATEMENT_TABLES_MAX : 0;
+    m->history = q->history_since_us != 0 ? activity_history_encode(a, &x->past) : NULL;
     return m;
+}
+
+static const struct statement_info *list_statements(struct arena *a, struct sql_server *server,
+                                                    const Sessions__Query *q, size_t *count)
+{
+    struct statement_page page = {
+        .limit = SIZE_MAX,
+        .ids = q->statement_id != 0 ? &q->statement_id : q->statement_ids,
+        .id_count = q->statement_id != 0 ? 1 : q->n_statement_ids,
+        .with_plans = true,
+        .history = {q->history_since_us, q->history_step_us, q->history_is_summed},
+        .now_us = sql_now_us(server->env)};
+    bool more;
+
+    statement_stats_count_retries(server->stats, page.now_us);
+    return statement_stats_list(server->stats, a, &page, count, &more);
 }
 
 /* An allocation in `a` may yield, and entries may then be evicted. So copy their histograms
  * first. */
-static void describe_statements(struct arena *a, struct sql_server *server, uint64_t id,
-                                Sessions__Answer *m)
+static void describe_statements(struct arena *a, struct sql_server *server,
+                                const Sessions__Query *q, Sessions__Answer *m)
 {
     SCOPED(arena) struct arena  *scratch = arena_new(server->heap, NULL);
-    struct statement_page        page = {.limit = SIZE_MAX, .id = id, .with_plans = true};
-    bool                         more;
-    const struct statement_info *list =
-        statement_stats_list(server->stats, scratch, &page, &m->n_statements, &more);
+    const struct statement_info *list = list_statements(scratch, server, q, &m->n_statements);
     Sessions__Statement *times = ARENA_ARRAY(scratch, Sessions__Statement, m->n_statements + 1);
 
-    for (size_t i = 0; i < m->n_statements; i++)
+    for (size_t i = 0; i < m->n_statements && !q->without_text; i++)
         encode_times(scratch, list[i].times_us, &times[i]);
     m->statements = ARENA_ARRAY(a, Sessions__Statement *, m->n_statements);
     for (size_t i = 0; i < m->n_statements; i++) {
-        Sessions__Statement *x = m->statements[i] = encode_statement(a, &list[i]);
+        Sessions__Statement *x = m->statements[i] = encode_statement(a, q, &list[i]);
         size_t               size = times[i].n_buckets * sizeof *x->buckets;
 
         x->first_bucket = times[i].first_bucket;
         x->n_buckets = times[i].n_buckets;
-        x->buckets = memcpy(arena_alloc(a, size + 1), times[i].buckets, size);
+        x->buckets = size > 0 ? memcpy(arena_alloc(a, size), times[i].buckets, size) : NULL;
     }
     m->statements_evicted = statement_stats_evicted(server->stats);
 }
@@ -98,7 +114,7 @@ void activity_stats_describe(struct arena *a, struct sql_server *server, const S
     if (q->counters)
         describe_counters(a, server, m);
     if (q->statements)
-        describe_statements(a, server, q->statement_id, m);
+        describe_statements(a, server, q, m);
 }
 
 /* ---- all nodes ---- */
@@ -183,6 +199,18 @@ static void add_part(struct statement_info *x, struct metric_histogram *times,
         x->plan = m->plan;
 }
 
+static struct statement_past sum_histories(struct arena *a, const struct part *parts, size_t count)
+{
+    const Sessions__History **known = ARENA_ARRAY(a, const Sessions__History *, count);
+    size_t                    known_count = 0;
+
+    for (size_t i = 0; i < count; i++)
+        if (parts[i].m->history != NULL)
+            known[known_count++] = parts[i].m->history;
+    return known_count > 0 ? activity_history_sum(a, known, known_count)
+                           : (struct statement_past){0};
+}
+
 static struct statement_info sum_parts(struct arena *a, const struct part *parts, size_t count)
 {
     const Sessions__Statement *m = parts->m;
@@ -203,6 +231,9 @@ static struct statement_info sum_parts(struct arena *a, const struct part *parts
             (x.node_count == 0 || nodes[x.node_count - 1] != parts[i].node_id))
             nodes[x.node_count++] = parts[i].node_id;
     }
+    x.past = sum_histories(a, parts, count);
+    if (x.past.plan_count > 0)
+        x.plan = x.past.plans[0].text;
     statement_info_derive(&x);
     x.times_us = NULL;
     return x;
@@ -228,8 +259,10 @@ static void merge_statements(struct arena *a, Sessions__Answer *const *answers, 
     for (size_t first = 0, end = 0; first < all; first = end) {
         while (end < all && parts[end].m->id == parts[first].m->id)
             end++;
-        out->statements[out->statement_count] = sum_parts(a, &parts[first], end - first);
-        out->statement_count += out->statements[out->statement_count].calls > 0;
+        struct statement_info x = sum_parts(a, &parts[first], end - first);
+
+        if (x.calls > 0 || x.past.error_count > 0)
+            out->statements[out->statement_count++] = x;
     }
 }
 

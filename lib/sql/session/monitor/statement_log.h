@@ -1,5 +1,6 @@
 /* lib/sql/session/monitor/statement_log.h: logs statements, their plans and their lock waits to the
- * node's log (log_statement, log_min_duration_statement, log_lock_waits).
+ * node's log (log_statement, log_min_duration_statement, log_min_error_statement, log_lock_waits).
+ * It also records their plans and errors in the statement statistics.
  *
  * The node that runs a statement logs it. A log line has literals only if linera.log_values is on,
  * and then only for queries and DML. It never has a password, a parameter value, or an error
@@ -21,6 +22,7 @@ struct statement_log {
     bool     has_written;    /* by a plan */
     uint64_t replays;        /* restarts after a conflict, for EXPLAIN ANALYZE */
     uint64_t wait_logged_us; /* when a lock wait was last logged, monotonic */
+    uint64_t opening;        /* of the transaction (statement_stats.h); 0: none yet */
 };
 
 void           statement_log_begin(struct sql_session *s, slice text);
@@ -29,6 +31,12 @@ void           statement_log_begin(struct sql_session *s, slice text);
 void MAY_YIELD statement_log_plan(struct sql_session *s, const struct runner *r, bool failed);
 /* `node` may be NULL; `st` is borrowed. */
 void statement_log_end(struct sql_session *s, const PgQuery__Node *node, slice text, status st);
+
+/* The same for a statement that has failed before it could run. `node` is NULL if the text was not
+ * parsed. */
+void statement_log_refusal(struct sql_session *s, const PgQuery__Node *node, slice text, status st);
+/* The same for the commit of an implicit transaction, which may have succeeded. */
+void statement_log_commit(struct sql_session *s, status st);
 
 /* lock_log.c: a statement with log_lock_waits begins. */
 void           lock_log_expect(struct sql_session *s);

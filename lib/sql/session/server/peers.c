@@ -435,7 +435,7 @@ static bool take_result(struct sql_session *s, const struct call *call)
     return true;
 }
 
-static Sessions__Query encode_query(const struct activity_query *q)
+static Sessions__Query encode_query(struct arena *a, const struct activity_query *q)
 {
     Sessions__Query m = SESSIONS__QUERY__INIT;
 
@@ -449,7 +449,16 @@ static Sessions__Query encode_query(const struct activity_query *q)
     m.waits = q->waits;
     m.counters = q->counters;
     m.statements = q->statements;
-    m.statement_id = q->statement_id;
+    m.statement_id = q->statement_count == 1 ? q->statement_ids[0] : 0;
+    m.n_statement_ids = q->statement_count;
+    if (q->statement_count > 0)
+        m.statement_ids = memcpy(ARENA_ARRAY(a, uint64_t, q->statement_count), q->statement_ids,
+                                 q->statement_count * sizeof *q->statement_ids);
+    if (q->history != NULL) {
+        m.history_since_us = q->history->since_us;
+        m.history_step_us = q->history->step_us;
+        m.history_is_summed = q->history->is_summed;
+    }
     return m;
 }
 
@@ -486,7 +495,7 @@ static status survey(struct sql_server *server, struct sql_session *s, struct ar
                      const struct activity_query *q, struct activity *out)
 {
     struct survey      v = {server, s, a, .request = SESSIONS__REQUEST__INIT};
-    Sessions__Query    m = encode_query(q);
+    Sessions__Query    m = encode_query(a, q);
     Sessions__Answer **answers;
     uint64_t          *missing;
     size_t             count = 0, missing_count = 0;

@@ -1,5 +1,6 @@
 #include "sql/statement/statement_stats.h"
 
+#include "base/hmap.h"
 #include "base/arena.h"
 #include "tests/common/test.h"
 
@@ -134,6 +135,125 @@ static void pages_cover_the_list(void **state)
     assert_string_not_equal(seen[1], seen[2]);
 }
 
+/* ---- histories ---- */
+
+#define SECOND_US INT64_C(1000000)
+#define MINUTE_US (60 * SECOND_US)
+#define START_US  (600000 * MINUTE_US)
+
+static struct statement_entry *entry(struct fixture *f)
+{
+    return statement_stats_get(f->stats, "db", "me", SLICE_LIT("select a"));
+}
+
+static struct statement_past past_at(struct fixture *f, uint64_t step_us, int64_t now_us)
+{
+    struct statement_page page = {
+        .limit = 1, .with_plans = true, .history = {1, step_us}, .now_us = now_us};
+    size_t count;
+    bool   more;
+
+    statement_stats_count_retries(f->stats, now_us);
+    return statement_stats_list(f->stats, f->arena, &page, &count, &more)->past;
+}
+
+static void samples_are_bounded(void **state)
+{
+    enum { MINUTES = 3 * 24 * 60 };
+    struct fixture         *f = *state;
+    struct statement_entry *e = entry(f);
+    struct statement_past   fine, coarse;
+
+    for (int64_t i = 0; i < 2 * MINUTES; i++)
+        statement_stats_note(
+            f->stats, &e,
+            &(struct statement_run){.elapsed_us = 7, .started_us = START_US + i * MINUTE_US / 2});
+    fine = past_at(f, STATEMENT_FINE_US, 0);
+    coarse = past_at(f, STATEMENT_COARSE_US, 0);
+    assert_int_equal(fine.sample_count, STATEMENT_FINE_STEPS + 1);
+    assert_int_equal(fine.samples[0].start_us, START_US + (MINUTES - 61) * MINUTE_US);
+    assert_int_equal(fine.samples[0].total_us, 14);
+    assert_int_equal(statement_past_total(&coarse).calls, 2 * 24 * 60);
+    statement_entry_unref(e);
+}
+
+static void errors_age_and_log_rarely(void **state)
+{
+    struct fixture         *f = *state;
+    struct statement_entry *e = entry(f);
+    uint64_t                held_back = 0, lines = 0;
+
+    for (int64_t i = 0; i < 150; i++)
+        lines +=
+            statement_stats_note_error(f->stats, e, "23505", START_US + i * SECOND_US, &held_back);
+    assert_int_equal(lines, 15);
+    assert_int_equal(held_back, 9);
+    assert_int_equal(past_at(f, 0, START_US + 150 * SECOND_US).errors->recent, 90);
+    assert_int_equal(past_at(f, 0, START_US + 3 * MINUTE_US).errors->recent, 30);
+    assert_int_equal(past_at(f, 0, START_US + 4 * MINUTE_US).errors->recent, 0);
+    assert_int_equal(past_at(f, 0, START_US + 4 * MINUTE_US).errors->count, 150);
+    lines = 0;
+    for (int i = 0; i < 100; i++)
+        lines += statement_stats_note_error(f->stats, e, arena_printf(f->arena, "P%04d", i),
+                                            START_US + 9 * MINUTE_US + i, &held_back);
+    assert_int_equal(lines, 10);
+    assert_int_equal(past_at(f, 0, 0).error_count, STATEMENT_ERRORS_MAX);
+    statement_entry_unref(e);
+}
+
+static unsigned run_plan(struct fixture *f, uint64_t identity, uint64_t version, int64_t at_s)
+{
+    struct statement_entry *e = entry(f);
+    struct plan_run         run = {identity, version, START_US + at_s * SECOND_US, true};
+    unsigned                wants = statement_stats_note_plan(f->stats, &e, &run, at_s == 0);
+
+    statement_entry_unref(e);
+    return wants;
+}
+
+static void plans_follow_each_other(void **state)
+{
+    struct fixture       *f = *state;
+    struct statement_past p;
+
+    assert_true(run_plan(f, 11, 1, 0) & PLAN_WANTS_TEXT);
+    assert_false(run_plan(f, 11, 1, 1) & PLAN_WANTS_TEXT);
+    assert_true(run_plan(f, 22, 2, 2) & PLAN_WANTS_TEXT);
+    (void)run_plan(f, 11, 3, 3);
+    p = past_at(f, 0, 0);
+    assert_int_equal(p.plan_count, 2);
+    assert_true(p.plans[0].identity == 11 && p.plans[0].has_returned && !p.plans[0].is_variant);
+    assert_int_equal(p.plans[0].runs, 1);
+    (void)run_plan(f, 33, 3, 4); /* for other values, since the catalog is the same */
+    assert_true(past_at(f, 0, 0).plans[0].is_variant);
+    for (uint64_t identity = 40; identity < 50; identity++)
+        (void)run_plan(f, identity, 3, 5);
+    assert_int_equal(past_at(f, 0, 0).plan_count, STATEMENT_PLANS_MAX);
+    assert_false(run_plan(f, 50, 3, 5) & PLAN_WANTS_TEXT);
+}
+
+static void retries_are_told_apart(void **state)
+{
+    const uint64_t          retried = hash_u64(1), abandoned = hash_u64(2);
+    struct fixture         *f = *state;
+    struct statement_entry *e = entry(f);
+    struct statement_past   p;
+
+    run_once(f, "select a", 1);
+    statement_stats_await_retry(f->stats, f->stats, e, abandoned, START_US);
+    for (int i = 0; i < 2; i++) {
+        statement_stats_await_retry(f->stats, f->stats, e, retried, START_US);
+        statement_stats_note_opening(f->stats, retried);
+    }
+    statement_stats_note_opening(f->stats, hash_u64(3));
+    assert_int_equal(past_at(f, 0, START_US + SECOND_US).retries.abandoned, 0);
+    p = past_at(f, 0, START_US + MINUTE_US);
+    assert_int_equal(p.retries.retried, 2);
+    assert_int_equal(p.retries.abandoned, 1);
+    assert_int_equal(past_at(f, 0, START_US + 11 * MINUTE_US).retries.abandoned, 0);
+    statement_entry_unref(e);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -144,6 +264,14 @@ int main(void)
            held_entries_come_back, setup, teardown),
         TF("pages show every entry once, also those of equal rank", pages_cover_the_list, setup,
            teardown),
+        TF("the history has an hour of minutes and a day of half hours", samples_are_bounded, setup,
+           teardown),
+        TF("errors are recent for two minutes at most, and their log lines are rate-limited",
+           errors_age_and_log_rarely, setup, teardown),
+        TF("the plan that ran last is first, and a new one is printed immediately",
+           plans_follow_each_other, setup, teardown),
+        TF("a failed transaction is retried only if one with its opening begins",
+           retries_are_told_apart, setup, teardown),
     };
 
     return cmocka_run_group_tests_name("session/statement_stats", tests, NULL, NULL);
