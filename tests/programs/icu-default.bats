@@ -118,6 +118,8 @@ english_node() {
     [[ $(said "insert into words values ('apple')") == *55000*REINDEX* && $(said "insert into child values ('apple')") == *55000* ]]
     [ "$(admin doctor -F json | jq -r '.findings[] | select(.rule == "index-outdated") | .what' | cut -d ' ' -f 2 | sort | xargs)" = \
         'public.by_lower public.words_pkey' ]
+    q 'reindex index concurrently words_pkey'
+    [[ $(plan "select * from words where w = 'apple'") == *words_pkey* ]]
     q 'reindex database english'
     q "insert into child values ('apple')"
     [[ $(said "insert into words values ('apple')") == *23505* ]]

@@ -193,6 +193,8 @@ static void take_entries(struct index_desc *x, const struct index_desc *from)
     x->heeds_locale_c = from->heeds_locale_c;
     x->collates_fields = from->collates_fields;
     x->versions = from->versions;
+    x->locale = from->locale;
+    x->collator_version = from->collator_version;
 }
 
 /* The rebuilt index keeps its OID and gets the new entries. The job's index gets the old ones. */
