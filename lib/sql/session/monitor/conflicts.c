@@ -6,6 +6,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/placement/placement.h"
+#include "sql/catalog/search.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/monitor/suspects.h"
 #include "sql/session/session_internal.h"
@@ -54,21 +55,18 @@ static size_t index_position(const struct table_desc *t, const struct place *p)
 
 static struct place find_place(struct explanation *x, slice key)
 {
-    const struct table_desc **tables = NULL;
-    struct place              p = {0};
-    size_t                    count = 0;
+    const struct table_desc *t = NULL;
+    struct place             p = {0};
+    size_t                   at;
 
     if (key_take_index(&key, &p.storage_id, &p.key_id))
-        st_clear(catalog_list_tables(x->c->catalog, x->arena, &tables, &count));
-    for (size_t i = 0; i < count && p.table_oid == 0; i++) {
-        size_t at = index_position(tables[i], &p);
-
-        if (at == SIZE_MAX)
-            continue;
-        p.table_oid = tables[i]->oid;
-        p.table = arena_strdup(x->arena, tables[i]->name);
-        p.index = at > 0 ? arena_strdup(x->arena, tables[i]->indexes[at].name) : NULL;
-    }
+        t = catalog_table_of_storage(x->c->catalog, p.storage_id);
+    if (t == NULL || t->database_oid != x->c->database_oid ||
+        (at = index_position(t, &p)) == SIZE_MAX)
+        return p;
+    p.table_oid = t->oid;
+    p.table = arena_strdup(x->arena, t->name);
+    p.index = at > 0 ? arena_strdup(x->arena, t->indexes[at].name) : NULL;
     return p;
 }
 
