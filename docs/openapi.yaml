@@ -65,8 +65,9 @@ paths:
       summary: "Diagnose problems and suggest fixes."
       description: "The most severe findings come first. If many ranges have the same problem, twenty are listed and the rest are counted.
         linera-admin also probes the HTTP address of each node that appears to be down.\nNotes, such as a missing recent backup, do not affect the
-        exit code. They are printed to standard error, and are the member \"notes\" of the response. Requires a superuser or a member of pg_monitor.
-        Command: linera-admin doctor."
+        exit code. They are printed to standard error, and are the member \"notes\" of the response.\nFindings about the workload, such as a burst of
+        errors or a missing index, affect the exit code only with --strict. They are the member \"workload\". Without --strict, the formats tsv, csv
+        and ndjson print them to standard error. Requires a superuser or a member of pg_monitor. Command: linera-admin doctor."
       responses: {"200": {$ref: "#/components/responses/Findings"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/events:
     get:
@@ -946,8 +947,8 @@ paths:
   /api/v1/backups/status:
     get:
       summary: "Show the last backup and the archive for each URL and scope."
-      description: "This shows the cluster's own records. \"backup list\" reads the URL itself. Requires a superuser. Command: linera-admin backup
-        status."
+      description: "This shows the cluster's own records. \"Vanished\" says what the URL lacks of the last backup, or of one that it builds on.
+        \"backup list\" reads the URL itself. Requires a superuser. Command: linera-admin backup status."
       responses:
         "200":
           description: "Success."
@@ -976,6 +977,7 @@ paths:
                         archived_to: {type: [string, "null"]}
                         archive_lag_us: {type: [integer, "null"]}
                         problem: {type: [string, "null"]}
+                        vanished: {type: [string, "null"]}
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/backups/show:
     get:
@@ -2402,11 +2404,26 @@ paths:
       responses: {"200": {$ref: "#/components/responses/ClusterStatements"}, default: {$ref: "#/components/responses/Problem"}}
   "/api/v1/cluster/statements/{statement}":
     get:
-      summary: "Show the statistics and the plan of one statement."
-      description: "The plan is from a recent execution, without literals. It is saved once the statement has run for 20 ms in total, has run 100
-        times, or has read many rows. Requires a superuser or a member of pg_monitor. Command: linera-admin statement show."
+      summary: "Show the statistics, errors and plans of one statement."
+      description: "It shows the plan that ran last, and up to three former ones. Plans have no literals. The first is saved once the statement has
+        run for 20 ms in total, has run 100 times, or has read many rows. Requires a superuser or a member of pg_monitor. Command: linera-admin
+        statement show."
       parameters: [{name: statement, in: path, required: true, description: "Its id in \"statement top\".", schema: {type: string}}]
       responses: {"200": {$ref: "#/components/responses/ClusterStatement"}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/cluster/statement-history":
+    get:
+      summary: "Show the most expensive statements over time."
+      description: "Statements are ranked by their total time in the window. A step without calls is omitted. Each node keeps the history in memory.
+        Requires a superuser or a member of pg_monitor. Command: linera-admin statement history."
+      parameters:
+        -
+          name: window
+          in: query
+          description: "1h in steps of a minute, or 24h in steps of 30 minutes; default 1h."
+          schema: {type: string, enum: ["1h", "24h"]}
+        - {name: statement, in: query, description: "Only this statement.", schema: {type: string}}
+        - {name: limit, in: query, description: "Number of statements; default 10.", schema: {type: integer, minimum: 1, maximum: 100}}
+      responses: {"200": {$ref: "#/components/responses/StatementHistory"}, default: {$ref: "#/components/responses/Problem"}}
   "/api/v1/hot-ranges":
     get:
       summary: "List the busiest ranges, with their hottest keys and statements."

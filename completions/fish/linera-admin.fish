@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --of --out --outcome --password-file --port --public-key --schema --slower-than --sort --state --table --timeout --to --url --user --uses --valid --valid-until -F -U -n -t
+        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --of --out --outcome --password-file --port --public-key --schema --slower-than --sort --state --statement --table --timeout --to --url --user --uses --valid --valid-until --window -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -18,7 +18,7 @@ function __linera_admin_words
         case ''; set found 'init status doctor recover top events version operations settings node clock statement range catalog zone job backup restore user role cert join-token token key audit upgrade session locks check debug console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
-        case 'statement/'; set found 'list allow top show'
+        case 'statement/'; set found 'list allow top show history'
         case 'range/'; set found 'list show why split merge move lease scatter check'
         case 'catalog/'; set found 'repair'
         case 'zone/'; set found 'list set reset check'
@@ -159,13 +159,16 @@ function __linera_admin_words
         case 'statement/top/*--sort'; set found 'total_us mean_us calls last_seen'
         case 'statement/top/*-'; set found '--sort --limit --watch --interval'
         case 'statement/show/'; set found ':statement top'
+        case 'statement/history/*--window'; set found '1h 24h'
+        case 'statement/history/*--statement'; set found ':statement top'
+        case 'statement/history/*-'; set found '--window --statement --limit'
         case 'check/disk/*-'; set found '--watch --interval'
         case 'debug/zip/*-'; set found '--watch --interval'
         case 'debug/zip/'; set found ':files'
         case 'trace/list/*-'; set found '--slower-than --limit --watch --interval'
         case 'init/*-'; set found '--force'
         case 'status/*-'; set found '--watch --interval'
-        case 'doctor/*-'; set found '--watch --interval'
+        case 'doctor/*-'; set found '--strict --watch --interval'
         case 'recover/*-'; set found '--dry-run --yes'
         case 'events/*-'; set found '--follow --watch --interval'
         case 'settings/*-'; set found '--watch --interval'
