@@ -172,16 +172,28 @@ SCENARIO(blockers)
     ask(w, 1, "begin; select from t for share", "C SELECT 1");
     say(w, 2, "Q", "delete from t");
     await(w, 1, WAITING, "D n3\n");
-    say(w, 0, "Q", "select from t for share");
+    say(w, 0, "Q", "select from t for update");
     await(w, 1, WAITING, "D n1,n3\n");
     ask(w, 1, "select pid / 1000000, unnest(pg_blocking_pids(pid)) / 1000000 from pg_stat_activity",
-        "D 1|3\nD 3|2\nC SELECT 2");
+        "D 1|3\nD 1|2\nD 3|2\nC SELECT 3");
     ask(w, 1,
         "select pid / 1000000, granted from pg_locks "
         "where locktype = 'tuple' and relation = 't'::regclass order by 1",
         "D 1|f\nD 2|t\nD 3|f\nC SELECT 3");
     ask(w, 1, "select pg_blocking_pids(0), pg_blocking_pids(-1), pg_blocking_pids(null)",
         "D {}|{}|NULL");
+}
+
+/* A row lock would pass the waiter, as in PostgreSQL. */
+SCENARIO(earlier_waiters)
+{
+    ask(w, 1, "select pg_advisory_lock_shared(1)", "C SELECT 1");
+    say(w, 2, "Q", "select pg_advisory_lock(1)");
+    await(w, 1, WAITING, "D n3\n");
+    say(w, 0, "Q", "select pg_advisory_lock_shared(1)");
+    await(w, 1, WAITING, "D n1,n3\n");
+    ask(w, 1, "select pid / 1000000, unnest(pg_blocking_pids(pid)) / 1000000 from pg_stat_activity",
+        "D 1|3\nD 3|2\nC SELECT 2");
 }
 
 static void start_sleep(struct world *w)
@@ -362,7 +374,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("the process ids of all nodes are disjoint, positive and name their node", ids),
-        T("holders and earlier waiters block a session, whatever their nodes", blockers),
+        T("the holder of a row blocks its waiters, whatever their nodes", blockers),
+        T("an earlier waiter blocks a session, whatever their nodes", earlier_waiters),
         T("signals and cancel requests reach another node, a wrong key does nothing", signals),
         T("a cancel does not undo a termination", cancel_and_terminate),
         T("a session of another node keeps its database in use", database_in_use),
