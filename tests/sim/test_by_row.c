@@ -326,8 +326,11 @@ static unsigned count_round_trips(struct world *w, struct lab_session *s, const 
 /* A lease that moves within its region makes a statement wait, and the clock would count that. */
 static void keep_leases_main(UNUSED struct env *env, void *node)
 {
-    assert_st_ok(
-        cluster_change_setting(node_cluster(node), node_txns(node), "range.move_tenants", "0"));
+    static const char *const reasons[] = {"range.move_tenants", "range.follow_clients",
+                                          "range.balance"};
+
+    for (size_t i = 0; i < ARRAY_LEN(reasons); i++)
+        assert_st_ok(cluster_change_setting(node_cluster(node), node_txns(node), reasons[i], "0"));
 }
 
 static void home_region_needs_no_other(void **state)
