@@ -219,3 +219,18 @@ read_by_index() {
     admin range lease 1 --to 3
     until_true 30 has_event 'lease from node . to node 3'
 }
+
+@test "DETACH CONCURRENTLY waits for a job on the partition, and adds its check only once" {
+    on 1 "$ATTACH; create index p1_v on p1 (v)"
+    say a 'begin isolation level read committed; select count(*) from p1' 1
+    send b 'reindex index concurrently p1_v'
+    until_true 30 returns "select count(*) from pg_class where relname like 'p1%ccnew'" 1
+    send c "$DETACH concurrently"
+    until_true 30 returns "$PENDING" 1
+    say a commit
+    expect b ''
+    expect c ''
+    say c "$ATTACH"
+    say c "$DETACH concurrently"
+    say c "select count(*) from pg_constraint where conrelid = 'p1'::regclass and contype = 'c'" 1
+}

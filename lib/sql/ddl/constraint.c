@@ -455,6 +455,10 @@ status constraint_add_check(const struct ddl *d, struct table_desc *t, const str
     SCOPED(buf) struct buf text = {0};
 
     TRY_RETURN(deparse_expr(d->c, d->a, e, t, DEPARSE_STORED, &text));
+    for (size_t i = 0; i < t->constraint_count; i++)
+        if (t->constraints[i].kind == CONSTRAINT_CHECK && t->constraints[i].validated &&
+            ddl_equal(t->constraints[i].check_text, buf_cstr(&text)))
+            return STATUS_OK;
     return append_check(d, t, "", e, arena_strdup(d->a, buf_cstr(&text)));
 }
 

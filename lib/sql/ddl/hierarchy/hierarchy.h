@@ -66,7 +66,8 @@ status inherit_check(const struct ddl *d, struct table_desc *t, const struct tab
 /* constraint.c: if the draft has inherited an identical check, mark it as locally defined too. */
 bool   constraint_merge_check(const struct ddl *d, struct table_desc *t, const char *name,
                               const char *text, bool no_inherit);
-/* constraint.c: add a check that the rows are known to satisfy, under a generated name. */
+/* constraint.c: add a check that the rows are known to satisfy, under a generated name, unless the
+ * table already has it. */
 status constraint_add_check(const struct ddl *d, struct table_desc *t, const struct expr *e)
     MUST_CHECK;
 /* FEATURE_NOT_SUPPORTED: a child cannot have one of the table's triggers. */

@@ -328,6 +328,8 @@ status alter_detach(const struct ddl *d, const struct table_desc *parent,
     if (cmd->concurrent && !finalizes && parent->hierarchy.partitioning.default_oid != 0)
         return status_new(ST_WRONG_STATE,
                           "cannot detach partitions concurrently when a default partition exists");
+    if (d->hooks != NULL && d->hooks->resume != 0) /* a reader could not wait for its job */
+        TRY_RETURN(catalog_lock_by_oid(d->v, d->hooks->resume, TABLE_LOCK_CHANGE, &t));
     TRY_RETURN(ddl_guarded_relation(d, cmd->name, TABLE_LOCK_READ, NULL, &t));
     if (!t->hierarchy.is_partition || t->hierarchy.parents[0] != parent->oid)
         return status_new(ST_UNDEFINED_TABLE,
