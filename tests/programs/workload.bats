@@ -157,3 +157,17 @@ hold() {
     [[ $(found connection-leak) == 'role leak (application shop) seems to leak connections: it has '*' to node 1,'* ]]
     refute grep -q pool <<<"$(found connection-leak)"
 }
+
+@test "under an ICU default collation, the doctor advises only indexes that the planner then uses" {
+    one_node mem:
+    q "create database words template template0 locale_provider icu icu_locale 'en-US'"
+    words() { psql -X -q -At "postgresql://postgres@127.0.0.1:$SQL_PORT/words" "$@"; }
+    words -c 'create table t as select md5(i::text) a, md5(i::text) b, md5(i::text) c from generate_series(1, 20000) i' -c analyze
+    conditions=("a between 'abc' and 'abd'" "lower(b) = 'abc'" "c like 'abc%'")
+    for _ in $(seq 14); do printf 'select count(*) from t where %s;\n' "${conditions[@]}"; done | words >/dev/null
+    found full-scans .advice | sed -n 's/.*run: //p' | sort >advice
+    [ "$(cat advice)" = $'CREATE INDEX ON public.t (a)\nCREATE INDEX ON public.t (lower(b))' ]
+    sed 's/$/;/' advice | words
+    [[ $(words -c "explain select * from t where ${conditions[0]}") == *Index* ]]
+    [[ $(words -c "explain select * from t where ${conditions[1]}") == *Index* ]]
+}

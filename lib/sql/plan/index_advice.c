@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "sql/catalog/named/collation.h"
+#include "sql/func/text/collated.h"
 #include "sql/plan/inherit.h"
 #include "sql/types/text/keywords.h"
 
@@ -78,23 +80,35 @@ static const struct column_desc *column_of(const struct what_if *w, struct expr 
                                                           : NULL;
 }
 
-static bool is_case_conversion(const struct expr *e)
+/* "lower" or "upper" if `e` is a call of that function, else NULL. */
+static const char *case_conversion(const struct expr *e)
 {
-    return e->kind == EXPR_CALL && e->call.arg_count == 1 && e->type == OID_TEXT &&
-           (strcmp(e->call.fn->name, "lower") == 0 || strcmp(e->call.fn->name, "upper") == 0);
+    if (e->kind != EXPR_CALL || e->type != OID_TEXT)
+        return NULL;
+    if (e->call.fn->oid == FN_COLLATED_CASE) {
+        int64_t flags = e->call.args[2]->constant.value.i;
+
+        return flags == 0 ? "lower" : flags == COLLATED_UPPER ? "upper" : NULL;
+    }
+    const char *name = e->call.fn->name;
+
+    return e->call.arg_count == 1 && (strcmp(name, "lower") == 0 || strcmp(name, "upper") == 0)
+               ? name
+               : NULL;
 }
 
 static bool find_candidates(struct expr **place, void *what_if)
 {
     struct what_if           *w = what_if;
     struct expr              *e = *place;
-    const struct column_desc *column = column_of(w, is_case_conversion(e) ? e->call.args[0] : e);
+    const char               *conversion = case_conversion(e);
+    const struct column_desc *column = column_of(w, conversion != NULL ? e->call.args[0] : e);
 
     if (column == NULL)
         return plan_walk_children(e, find_candidates, w);
-    if (is_case_conversion(e))
+    if (conversion != NULL)
         add_candidate(
-            w, (struct index_part){.expression_text = arena_printf(w->a, "%s(%s)", e->call.fn->name,
+            w, (struct index_part){.expression_text = arena_printf(w->a, "%s(%s)", conversion,
                                                                    quoted(w->a, column->name)),
                                    .type = e->type});
     else
@@ -190,6 +204,9 @@ static status advise_scan(struct advisor *v, const struct plan_node *n, double t
                            .collates_fields = true};
     double            before, cost;
 
+    x.locale = collation_default_locale(v->c->catalog, v->a);
+    if (x.locale != NULL)
+        TRY_RETURN(collator_version(v->a, x.locale, &x.collator_version));
     describe_scan(v, n, &w);
     TRY_RETURN(cost_with(&w, &x, &before));
     cost = before;
