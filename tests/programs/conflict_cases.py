@@ -113,6 +113,13 @@ def privileges():
     winner.run(update)
     expect(loser.error("update left_side set n = 0"), *changed(winner, hidden, "update left_side set n = n + $1 where id = $2"))
 
+    admin.run("create schema closed; create table closed.t as select 1 id, 0 n; alter table closed.t add primary key (id)")
+    admin.run("create view counts as select n from closed.t; grant select, update on closed.t, counts to one")
+    loser = Session(2, "one")
+    loser.run("begin isolation level repeatable read", "select n from counts")
+    winner.run("update counts set n = 1")
+    expect(loser.error("update counts set n = 2"), *changed(winner, 'a row of relation "t"', "update counts set n = $1"))
+
 
 def deadlock(first, second, what):
     """Each session takes one lock, and then requests the other's. `what` describes these two locks."""

@@ -85,6 +85,11 @@ static bool put_values(struct explanation *x, const struct place *p, slice key, 
         x->schema = arena_strdup(x->arena, schema);
         x->table = p->table;
     }
+    if (!access_has(x->c->catalog, x->c->user_oid, ACL_ON_SCHEMA, t->schema_oid, ACL_USAGE) &&
+        !t->is_temporary) {
+        x->hides_literals = true;
+        return false;
+    }
     if (!placement_pins(catalog_own_database(x->c->catalog), t) &&
         describe_stored_key(x->c, x->arena, t, index_position(t, p), key, out))
         return true;
