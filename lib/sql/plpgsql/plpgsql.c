@@ -99,14 +99,15 @@ static status init_arguments(struct pl_run *r)
 
 /* ---- the call ---- */
 
-/* A procedure commits its last transaction itself, because only it can retry that one. */
+/* Only the procedure can retry its last transaction, so it commits that one itself if it may. */
 static status run_block(struct pl_run *r)
 {
     TRY_RETURN(pl_run_statements(r, r->program->block));
     r->statement = NULL;
     if (r->flow != FLOW_RETURN)
         TRY_RETURN(pl_return_at_end(r));
-    return UNLIKELY(r->checkpoint != NULL) && r->f->outer == NULL && txn_has_writes(r->f->c->txn)
+    return UNLIKELY(r->checkpoint != NULL) && nested_commits_next(r->f) &&
+                   txn_has_writes(r->f->c->txn)
                ? nested_commit(r->f, false)
                : STATUS_OK;
 }

@@ -383,6 +383,12 @@ uint64_t nested_transaction_number(const struct frame *f)
     return f->c->host->transaction_number(f->c);
 }
 
+bool nested_commits_next(const struct frame *f)
+{
+    return f->outer == NULL && routine_output_count(f->routine->desc) == 0 &&
+           f->c->host->commits_next(f->c);
+}
+
 status nested_restart(struct frame *f, uint64_t number, status st)
 {
     ASSERT(number != 0);

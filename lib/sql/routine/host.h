@@ -41,6 +41,8 @@ struct routine_host {
     status (*end_transaction)(struct sql_context *c, bool commits, bool chain);
     /* How many transactions the client's statement has ended. */
     uint64_t (*transaction_number)(struct sql_context *c);
+    /* Whether the transaction is known to commit right after the client's statement. */
+    bool (*commits_next)(struct sql_context *c);
     /* For a transaction after the first. See nested_restart(). */
     status (*restart_transaction)(struct sql_context *c, status st);
 };

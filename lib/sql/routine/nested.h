@@ -171,6 +171,8 @@ status   nested_commit(struct frame *f, bool chain) MUST_CHECK;
 status   nested_rollback(struct frame *f, bool chain) MUST_CHECK;
 /* After one of these two: the number of the new transaction, from 1. */
 uint64_t nested_transaction_number(const struct frame *f);
+/* Whether nothing can fail or run between the end of this call and the commit. */
+bool     nested_commits_next(const struct frame *f);
 /* The transaction with this number has failed with `st`, of which this takes ownership. The caller
  * has closed all loops and marks that it has opened since. OK: it has been rolled back and begun
  * again, so the caller repeats its work. Otherwise returns the error for the client. */

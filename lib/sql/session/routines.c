@@ -229,6 +229,13 @@ static uint64_t transaction_number(struct sql_context *c)
     return c->session->later_txn != NULL ? c->session->later_txn->number : 0;
 }
 
+static bool commits_next(struct sql_context *c)
+{
+    struct result_sink *sink = c->session->sink;
+
+    return c->session->utility == NULL || (sink->sync_follows != NULL && sink->sync_follows(sink));
+}
+
 /* Beginning the transaction may hit a conflict too. */
 static status restart_later(struct sql_session *s, status st)
 {
@@ -328,4 +335,5 @@ const struct routine_host session_routine_host = {.begin_statement = begin_state
                                                   .note_caught = note_caught,
                                                   .end_transaction = end_transaction,
                                                   .transaction_number = transaction_number,
+                                                  .commits_next = commits_next,
                                                   .restart_transaction = restart_transaction};
