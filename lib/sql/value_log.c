@@ -33,6 +33,7 @@ struct value_log {
     size_t                cursor_count, cursor_capacity;
     uint32_t              step, routine;
     enum prior_lock       lock;
+    uint64_t              old_rows;
     bool                  is_replaying;
     bool                  has_withheld, reuses_more;
 };
@@ -69,6 +70,7 @@ void value_log_reset(struct value_log *l)
         values_free(&l->now);
     l->now.count = l->step = 0;
     l->lock = PRIOR_NONE;
+    l->old_rows = 0;
     l->reuses_more = false;
 }
 
@@ -84,6 +86,7 @@ void value_log_begin_replay(struct value_log *l)
     l->before = l->now;
     l->now = (struct values){0};
     l->lock = PRIOR_NONE;
+    l->old_rows = 0;
     l->is_replaying = true;
     l->has_withheld = false;
 }
@@ -126,6 +129,11 @@ void value_log_note_lock(const struct sql_context *c, enum prior_lock lock)
         c->values->lock = MAX(c->values->lock, lock);
 }
 
+void value_log_note_old_row(struct value_log *l, uint64_t hash)
+{
+    l->old_rows += hash;
+}
+
 uint32_t value_log_set_routine(const struct sql_context *c, uint32_t oid)
 {
     uint32_t previous;
@@ -145,7 +153,7 @@ void value_log_add(const struct sql_context *c, uint64_t source, uint64_t bits, 
         return;
     HEAP_GROW(l->heap, l->now.items, l->now.count, l->now.capacity);
     l->now.items[l->now.count++] =
-        (struct logged_value){source, bits, epoch, l->step, l->routine, l->lock};
+        (struct logged_value){source, bits, l->old_rows, epoch, l->step, l->routine, l->lock};
 }
 
 /* If the log is full, this also forgets calls that were not rewound, which only prevents their
@@ -191,6 +199,11 @@ static const struct logged_value *next_value(const struct value_log *l, struct s
     return NULL;
 }
 
+static bool is_unordered(uint64_t source)
+{
+    return source == SOURCE_RANDOM || source == SOURCE_FRACTION || source == SOURCE_SAMPLE;
+}
+
 static bool may_reuse(struct value_log *l, const struct source_cursor *x,
                       const struct logged_value *v)
 {
@@ -199,10 +212,12 @@ static bool may_reuse(struct value_log *l, const struct source_cursor *x,
     if (v->routine != l->routine || lock == PRIOR_EXPLICIT ||
         (x->has_reused && v->epoch != x->epoch))
         return false;
-    if (lock == PRIOR_NONE || l->reuses_more || v->source == SOURCE_RANDOM) /* it has no order */
+    if (lock == PRIOR_NONE || is_unordered(v->source))
         return true;
-    l->has_withheld = true;
-    return false;
+    if (v->old_rows != l->old_rows) /* another transaction has held one of the locks */
+        return false;
+    l->has_withheld |= !l->reuses_more;
+    return l->reuses_more;
 }
 
 const struct logged_value *value_log_take(const struct sql_context *c, uint64_t source,
@@ -216,7 +231,7 @@ const struct logged_value *value_log_take(const struct sql_context *c, uint64_t 
         return NULL;
     v = next_value(l, x);
     if (v == NULL || !may_reuse(l, x, v)) {
-        if (source != SOURCE_RANDOM)
+        if (!is_unordered(source))
             x->at = SIZE_MAX;
         return NULL;
     }
@@ -251,8 +266,10 @@ void value_log_random(const struct sql_context *c, void *out, size_t size)
     env_random(c->env, out, size);
     for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
         size_t   part = MIN(size - at, sizeof(uint64_t));
-        uint64_t bits = 0;
+        uint64_t bits;
 
+        if (part < sizeof bits) /* a replay may use all of the logged bits */
+            env_random(c->env, &bits, sizeof bits);
         memcpy(&bits, (char *)out + at, part);
         bits = value_log_exchange(c, SOURCE_RANDOM, bits);
         memcpy((char *)out + at, &bits, part);

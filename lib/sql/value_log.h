@@ -17,21 +17,26 @@
 #include "sql/context.h"
 
 /* The source of a sequence's values is its storage id, which is below all of these. */
-#define SOURCE_RANDOM     UINT64_MAX
-#define SOURCE_CLOCK      (UINT64_MAX - 1)
-#define SOURCE_UUID_TICKS (UINT64_MAX - 2)
+#define SOURCE_RANDOM     UINT64_MAX       /* 64 bits from env_random() */
+#define SOURCE_FRACTION   (UINT64_MAX - 1) /* random(): a double from the session's generator */
+#define SOURCE_SAMPLE     (UINT64_MAX - 2) /* the seed of a TABLESAMPLE */
+#define SOURCE_CLOCK      (UINT64_MAX - 3)
+#define SOURCE_UUID_TICKS (UINT64_MAX - 4)
 
 /* The locks that the transaction had taken before a call. A replay releases them, so another
  * transaction may draw a later value under the same lock, and commit first. */
 enum prior_lock {
     PRIOR_NONE,
-    PRIOR_WRITE,    /* by UPDATE or DELETE: reuse the value only if the results depend on it */
+    /* By UPDATE or DELETE: reuse the value only if the results depend on it, and the replay has
+     * found these rows unchanged. */
+    PRIOR_WRITE,
     PRIOR_EXPLICIT, /* FOR UPDATE, LOCK TABLE and the like: never reuse the value */
 };
 
 struct logged_value {
     uint64_t        source, bits;
-    uint32_t        epoch; /* of a sequence: its count of setval() calls */
+    uint64_t        old_rows; /* the sum of value_log_note_old_row() before the call */
+    uint32_t        epoch;    /* of a sequence: its count of setval() calls */
     uint32_t        step, routine;
     enum prior_lock lock;
 };
@@ -55,6 +60,8 @@ bool              value_log_reuse_more(struct value_log *l);
 /* ---- for statements ---- */
 
 void     value_log_note_lock(const struct sql_context *c, enum prior_lock lock);
+/* The transaction updates or deletes a row whose old contents have this hash. */
+void     value_log_note_old_row(struct value_log *l, uint64_t hash);
 /* A lock that a replay would have kept has been released: reuse none of the transaction's values. */
 void     value_log_cancel(const struct sql_context *c);
 /* The following calls are made by this routine; 0: none. Returns the previous one. */

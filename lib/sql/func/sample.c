@@ -23,7 +23,7 @@ static uint64_t random_seed(struct fn_call *call)
     if (call->state == NULL) {
         call->state = ARENA_NEW(call->call_arena, uint64_t);
         *(uint64_t *)call->state =
-            value_log_exchange(call->context, SOURCE_RANDOM, env_rand64(call->context->env));
+            value_log_exchange(call->context, SOURCE_SAMPLE, env_rand64(call->context->env));
     }
     return *(const uint64_t *)call->state;
 }

@@ -13,8 +13,8 @@
 #include "txn/adaptive.h"
 
 enum {
-    STEPS_MAX = 256,
-    BYTES_MAX = 256 << 10, /* of texts and parameters */
+    STEPS_MAX = 2048,
+    BYTES_MAX = 1 << 20, /* of texts and parameters */
 };
 
 struct step {
@@ -391,8 +391,11 @@ static status try_replay(struct sql_session *s, status st, const PgQuery__Node *
         make_ready(x);
     if (s->savepoints != NULL)
         kept = keep_snapshot(s);
-    retry_locks_note_loss(s, st, was == BLOCK_EXPLICIT);
-    again = run_until_done(s, was == BLOCK_EXPLICIT);
+    bool stays_open = was == BLOCK_EXPLICIT || (x != NULL && s->sink->sync_follows != NULL &&
+                                                !s->sink->sync_follows(s->sink));
+
+    retry_locks_note_loss(s, st, stays_open);
+    again = run_until_done(s, stays_open);
     if (st_ok(again) && x != NULL && x->run.planned != NULL)
         again = hold_again(s, x);
     if (st_ok(again)) {

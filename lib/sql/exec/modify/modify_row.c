@@ -1,8 +1,10 @@
 /* One row of a statement that writes: its checks, RETURNING, and how it is locked, updated or
  * deleted. */
+#include "base/hmap.h"
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/exec/modify/modify_internal.h"
 #include "sql/table/disclose.h"
+#include "sql/value_log.h"
 #include "txn/nest.h"
 
 /* ---- row checks ---- */
@@ -123,6 +125,31 @@ status modify_changed_by_nested(const struct modify_op *o)
         "rows.");
 }
 
+/* Lets a replay tell whether another transaction has changed the row since the first attempt. */
+static void note_old_row(const struct modify_op *o)
+{
+    const struct table_layout *l = o->at->layout;
+    uint64_t                   hash = 0;
+
+    if (o->op.x->c->values == NULL)
+        return;
+    for (size_t i = 0; i < l->column_count; i++) {
+        const datum *v = &o->old.values[i];
+
+        if (o->old.nulls[i])
+            hash++;
+        else if (l->types[i]->datum_kind == DATUM_SLICE)
+            hash = hash_bytes(v->s.data, v->s.size, hash);
+        else if (l->types[i]->datum_kind == DATUM_BOOL)
+            hash = hash_u64(hash + v->b);
+        else if (l->types[i]->datum_kind == DATUM_INT || l->types[i]->datum_kind == DATUM_FLOAT)
+            hash = hash_u64(hash + (uint64_t)v->i);
+        else
+            hash = hash_bytes(v, sizeof *v, hash);
+    }
+    value_log_note_old_row(o->op.x->c->values, hash);
+}
+
 /* Update the locked row to o->row, or delete it if `row` is NULL. A WITH query may have written the
  * row while its conditions and new values were computed; that change then wins. A row that triggers
  * have seen cannot be restarted. */
@@ -142,6 +169,7 @@ static status write_locked(struct modify_op *o, struct table_row *row)
     o->must_redo = lock.skipped;
     if (lock.skipped || (lock.own_command && o->has_writing_cte))
         return STATUS_OK;
+    note_old_row(o);
     modify_tag_row(o);
     TRY_RETURN(row != NULL ? write_update(o->target, &o->old, row)
                            : write_delete(o->target, &o->old));
@@ -172,6 +200,7 @@ static status move_locked(struct modify_op *o)
         return modify_changed_by_nested(o);
     if (lock.own_command)
         return STATUS_OK;
+    note_old_row(o);
     modify_note_snapshot(o);
     TRY_RETURN(write_move_out(o->target, &o->old, &o->row, o->op.rows, &move));
     if (move.to == NULL)

@@ -116,12 +116,16 @@ static struct prng *session_random(struct sql_context *c)
 
 FN(drandom)
 {
-    uint64_t bits;
+    bool                       is_first;
+    const struct logged_value *logged = value_log_take(call->context, SOURCE_FRACTION, &is_first);
+    uint64_t                   bits;
 
-    out->f = prng_double(session_random(call->context));
+    if (logged != NULL) /* without advancing the generator, whose series setseed() fixes */
+        memcpy(&out->f, &logged->bits, sizeof bits);
+    else
+        out->f = prng_double(session_random(call->context));
     memcpy(&bits, &out->f, sizeof bits);
-    bits = value_log_exchange(call->context, SOURCE_RANDOM, bits);
-    memcpy(&out->f, &bits, sizeof bits);
+    value_log_add(call->context, SOURCE_FRACTION, bits, 0);
     return STATUS_OK;
 }
 

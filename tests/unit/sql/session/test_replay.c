@@ -288,6 +288,82 @@ static void after_write(void **state)
     play(after_write_scenario, 2);
 }
 
+static void waiter_main(struct env *env, void *arg)
+{
+    (void)env;
+    b_does(arg, "begin isolation level read committed; update t set n = n + 1 where id = 2; "
+                "insert into t values (9, 0); commit");
+}
+
+/* `b` gets the row between the attempts, and commits a later id. */
+static void overtaken_scenario(struct scenario *s)
+{
+    struct fiber *b;
+
+    a_does(s, "begin");
+    a_does(s, "select count(*) from t where id <= 5");
+    a_does(s, "update t set n = n + 1 where id = 2");
+    a_does(s, INSERT_SHOWING_SERIAL);
+    b_does(s, "update t set n = n + 1 where id = 1");
+    b_does(s, "select * from t");
+    assert_st_ok(env_spawn(s->env, "b", waiter_main, s, &b));
+    assert_st_ok(env_sleep_us(s->env, SECOND_US / 10)); /* simulated time */
+    assert_string_equal(a_tries(s, "commit"), "40001");
+    fiber_join(b);
+}
+
+static void overtaken(void **state)
+{
+    (void)state;
+    play(overtaken_scenario, 0);
+}
+
+/* The replay takes the other branch. */
+static void other_function_scenario(struct scenario *s)
+{
+    static const char *const cases[][3] = {
+        {"gen_random_uuid()", "random()", "v::float8 between 1e-9 and 1"},
+        {"gen_random_bytes(1)", "gen_random_bytes(8)", "v not like '%00000000'"},
+    };
+    char sql[256], shown[256];
+
+    b_does(s, "create extension if not exists pgcrypto; alter table t add v text");
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        b_does(s, "delete from t where id = 8; update t set n = 0");
+        a_does(s, "begin");
+        snprintf(sql, sizeof sql,
+                 "insert into t (id, v) select 8, case n when 0 then %s::text else %s::text end "
+                 "from t where id = 1",
+                 cases[i][0], cases[i][1]);
+        assert_null(replay_after(s, sql, "select 1", shown));
+        snprintf(sql, sizeof sql, "select %s from t where id = 8", cases[i][2]);
+        b_has(s, sql, "t");
+    }
+}
+
+static void other_function(void **state)
+{
+    (void)state;
+    play(other_function_scenario, 2);
+}
+
+static void last_transaction_scenario(struct scenario *s)
+{
+    static const char *const divisors[] = {"1", "0"};
+
+    b_does(s, "create or replace procedure p(d int) language plpgsql as $$ begin "
+              "insert into t values (8, 1 / d); commit; insert into t values (9, 0); end $$");
+    assert_st_ok(pg_execute_many(s->a, "call p($1)", divisors, 1, 2));
+    assert_string_equal(pg_sqlstate(s->a), "22012");
+    b_has(s, "select max(id) from t", "8");
+}
+
+static void last_transaction(void **state)
+{
+    (void)state;
+    play(last_transaction_scenario, 0);
+}
+
 /* In the replay, the first statement draws a value too. */
 static void other_call_scenario(struct scenario *s)
 {
@@ -403,7 +479,7 @@ static void long_scenario(struct scenario *s)
 {
     a_does(s, "begin");
     a_does(s, "select count(*) from t");
-    for (int i = 0; i < 300; i++)
+    for (int i = 0; i < 2100; i++)
         a_does(s, "select 1");
     conflict(s);
     assert_string_equal(a_tries(s, "update t set n = 2 where id = 5"), "40001");
@@ -520,6 +596,10 @@ int main(void)
         T("an advisory lock, or FOR UPDATE without rows, does not prevent reuse", kept_lock),
         T("after an UPDATE, a sequence value is reused only if the client has seen it",
           after_write),
+        T("an error before Sync rolls back a procedure's last transaction", last_transaction),
+        T("a value drawn under a row's lock is not reused once another writer has had the row",
+          overtaken),
+        T("a random value is reused only where it has the right distribution", other_function),
         T("another call gets a new value, and no older sequence value follows it", other_call),
         T("a transaction that has drawn an unseen sequence value is replayed", sequence_unseen),
         T("what changes things outside of the transaction does not run twice", touched_outside),
