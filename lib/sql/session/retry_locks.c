@@ -11,6 +11,7 @@
 enum {
     LOSSES_FOR_ROWS = 3,
     LOSSES_FOR_TABLES = 6,
+    LOSSES_PER_DEADLOCK = 12,
     SLOW_US = 100 * 1000, /* a slow attempt counts as several, because retries have a time limit */
     SLOW_LOSSES = 3,
     ROWS_MAX = 1024,
@@ -22,6 +23,7 @@ struct retry_locks {
     struct readset reads; /* of the attempts so far, except the first */
     unsigned       losses;
     uint64_t       last_loss_us;
+    unsigned       deadlocks; /* while taking these locks */
     bool           stays_open;
 };
 
@@ -86,7 +88,7 @@ static int compare_spans(const void *a, const void *b, void *unused)
 
 /* In key order, so that two such requests do not deadlock. */
 static status take_all(struct sql_session *s, const struct kv_span *spans, size_t count,
-                       bool takes_tables)
+                       bool locks_tables)
 {
     struct lock_budget budget = {ROWS_MAX, env_deadline(s->server->env, WAIT_US)};
     uint32_t           locked = 0;
@@ -95,17 +97,24 @@ static status take_all(struct sql_session *s, const struct kv_span *spans, size_
         bool                     has_rows;
         const struct table_desc *t = lockable_table(s, &spans[i], &has_rows);
 
-        if (t != NULL && takes_tables && t->oid != locked) {
+        if (t != NULL && locks_tables && t->oid != locked) {
             locked = t->oid;
             TRY_RETURN(txn_limit_wait(s->txn, &budget));
             TRY_RETURN(catalog_lock_for_update(s->view, OBJECT_TABLE, locked));
-        } else if (t != NULL && !takes_tables && has_rows &&
+        } else if (t != NULL && !locks_tables && has_rows &&
                    (i == 0 || !slice_eq(spans[i].start, spans[i - 1].start) ||
                     !slice_eq(spans[i].end, spans[i - 1].end))) {
             TRY_RETURN(txn_lock_span_rows(s->txn, &spans[i], &budget));
         }
     }
     return STATUS_OK;
+}
+
+/* An idle client must not keep a table lock that it knows nothing of. Writers that use the tables
+ * in another order may deadlock with every attempt, so each deadlock postpones the next try. */
+static bool takes_tables(const struct retry_locks *l)
+{
+    return !l->stays_open && l->losses >= LOSSES_FOR_TABLES + l->deadlocks * LOSSES_PER_DEADLOCK;
 }
 
 status retry_locks_take(struct sql_session *s)
@@ -121,14 +130,14 @@ status retry_locks_take(struct sql_session *s)
 
     memcpy(spans, l->reads.spans, l->reads.count * sizeof *spans);
     sort_stable(s->heap, spans, l->reads.count, sizeof *spans, compare_spans, NULL);
-    /* An idle client must not keep a table lock that it knows nothing of. */
-    st = take_all(s, spans, l->reads.count, l->losses >= LOSSES_FOR_TABLES && !l->stays_open);
+    st = take_all(s, spans, l->reads.count, takes_tables(l));
     txn_set_lock_timeout(s->txn, timeout_us);
     l->last_loss_us = env_mono_us(s->server->env);
     if (status_code(st) != ST_LOCK_NOT_AVAILABLE && status_code(st) != ST_DEADLOCK)
         return st;
     bool is_deadlock = status_code(st) == ST_DEADLOCK;
 
+    l->deadlocks += is_deadlock;
     st_clear(st);
     return is_deadlock ? txn_concurrent_update(false) : STATUS_OK; /* the client took no lock */
 }
