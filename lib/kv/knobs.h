@@ -10,6 +10,8 @@
     X(COMMIT_MESSAGE_SIZE, 512 << 10, 512, 16 << 10)                                               \
     /* A parallel commit keeps its writes in memory, and sends one message to each store. */       \
     X(PARALLEL_COMMIT_SIZE_MAX, 512 << 10, 128, 8192)                                              \
+    /* A two-phase commit prepares the writes of one range in parts of this size. */               \
+    X(PREPARED_PART_SIZE, 2 << 20, 4096, 64 << 10)                                                 \
     /* Locks that a worker takes itself. Further ones are cheaper in batches. */                   \
     X(WORKER_LOCKS_MAX, 512, 1, 16)                                                                \
     /* More locks are released in a fiber, which yields. */                                        \

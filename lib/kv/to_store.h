@@ -245,6 +245,7 @@ struct local_prepare {
     const struct latch *latch; /* of the batch */
     slice               anchor, batch;
     hlc_ts              ts;         /* in: lower bound; out: the lowest at which it may commit */
+    uint64_t            extra_us;   /* recovery waits this much longer for the decision */
     bool                must_split; /* out: several ranges; nothing was done */
 };
 

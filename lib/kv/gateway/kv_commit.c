@@ -1,7 +1,8 @@
 /* The commit coordinator: one-phase commit in one local or remote range, and two-phase commit.
  *
  * A write set in several ranges tries a parallel commit first (kv_parallel.h). If that declines, it
- * is split into *parts*, one per range. The part with the first key is the *anchor*.
+ * is split into *parts*, one per range, or several if the range gets many writes. The part with the
+ * first key is the *anchor*.
  *
  * 1. All other parts are prepared: their keys are latched at a timestamp, and their writes are
  *    replicated as a record.
@@ -34,6 +35,7 @@ enum {
     MS = 1000,
     COMMIT_US = 2000 * MS, /* per attempt, plus COMMIT_MIB_US per MiB */
     COMMIT_MIB_US = 100 * MS,
+    PART_US = 50 * MS,   /* allowed for each further part, plus twice COMMIT_MIB_US per MiB */
     CHECK_US = 500 * MS, /* for a Check request */
     CUTS_MAX = 10,       /* retries of one part after range bounds change */
     VALIDATIONS_MAX = 5, /* retries after lock stamps change */
@@ -430,11 +432,12 @@ status commit_settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint6
 
 struct part {
     struct env         *env;
-    slice               start, end; /* of its range, as last known */
+    struct kv_span      range;      /* as last known */
+    slice               start, end; /* the keys of the range that belong to this part */
     struct engine_batch batch;
     struct latch        latch;
     slice               key;
-    bool                has_latch;
+    bool                has_latch, has_clear;
 };
 
 struct parts {
@@ -467,15 +470,13 @@ static status part_of(struct parts *p, slice key, struct part **out)
             return STATUS_OK;
     }
     TRY_RETURN(range_bounds(p->kv, key, p->arena, &range));
-    if (at > 0 && slice_cmp(range.start, p->parts[at - 1]->end) < 0)
-        range.start = p->parts[at - 1]->end;
-    if (at < p->count && (range.end.size == 0 || slice_cmp(range.end, p->parts[at]->start) > 0))
-        range.end = p->parts[at]->start;
     ARENA_GROW(p->arena, p->parts, p->count, p->capacity);
     new = ARENA_NEW(p->arena, struct part);
-    new->env = p->kv->env;
-    new->start = range.start;
-    new->end = range.end;
+    *new = (struct part){.env = p->kv->env, .range = range, .start = range.start, .end = range.end};
+    if (at > 0 && slice_cmp(range.start, p->parts[at - 1]->end) < 0)
+        new->start = p->parts[at - 1]->end;
+    if (at < p->count && (range.end.size == 0 || slice_cmp(range.end, p->parts[at]->start) > 0))
+        new->end = p->parts[at]->start;
     engine_batch_init(&new->batch, env_heap(p->kv->env));
     memmove(&p->parts[at + 1], &p->parts[at], (p->count - at) * sizeof(struct part *));
     p->parts[at] = *out = new;
@@ -490,12 +491,32 @@ static status cut_clear(struct parts *p, slice start, slice end)
         bool         is_last;
 
         TRY_RETURN(part_of(p, start, &part));
+        part->has_clear = true;
         is_last = !span_ends_before(part->end, end);
         TRY_RETURN(engine_batch_clear_range(&part->batch, start, is_last ? end : part->end));
         if (is_last)
             return STATUS_OK;
         start = part->end;
     }
+}
+
+/* A prepared part is stored as one value, which each replica copies without yielding. The anchor is
+ * never prepared. A range clear must be applied before all keys that it covers. */
+static bool is_full(const struct parts *p, const struct part *part)
+{
+    return part != p->parts[0] && !part->has_clear &&
+           KNOB_REACHED(engine_batch_encoded(&part->batch).size, PREPARED_PART_SIZE);
+}
+
+/* Keys come in order. *part is that of the previous key, or NULL. */
+static status part_of_next(struct parts *p, slice key, struct part **part)
+{
+    if (*part != NULL && key_is_below(key, (*part)->end)) {
+        if (!is_full(p, *part))
+            return STATUS_OK;
+        (*part)->end = arena_copy(p->arena, key);
+    }
+    return part_of(p, key, part);
 }
 
 static status cut(struct parts *p, slice encoded)
@@ -511,7 +532,7 @@ static status cut(struct parts *p, slice encoded)
             TRY_RETURN(cut_clear(p, op.key, op.end));
             continue;
         }
-        TRY_RETURN(part_of(p, op.key, &part));
+        TRY_RETURN(part_of_next(p, op.key, &part));
         if (op.kind == BATCH_PUT)
             TRY_RETURN(engine_batch_put(&part->batch, op.key, 0, op.value));
         else
@@ -547,44 +568,61 @@ static status cut_again(struct parts *p)
 
 /* ---- in several ranges ---- */
 
-static status prepare_elsewhere(struct kv *kv, struct kv_txn *t, const struct part *part,
-                                slice anchor, hlc_ts *ts, enum commit_attempt *result)
+static status prepare_elsewhere(struct kv *kv, struct kv_txn *t, struct local_prepare *l,
+                                enum commit_attempt *result)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     struct ask                  q;
     Kv__Prepare                 m;
 
-    ask_init(&q, part->key, a);
+    ask_init(&q, latch_first_key(l->latch), a);
     kv__prepare__init(&m);
-    m.ts = *ts;
-    m.anchor = pb_bytes(anchor);
+    m.ts = l->ts;
+    m.anchor = pb_bytes(l->anchor);
+    m.extra_us = l->extra_us;
     q.request.of_case = KV__REQUEST__OF_PREPARE;
     q.request.prepare = &m;
-    TRY_RETURN(send_writes(kv, t, &q, engine_batch_encoded(&part->batch), result));
+    TRY_RETURN(send_writes(kv, t, &q, l->batch, result));
     if (*result == DONE)
-        *ts = q.answer->committed->ts;
+        l->ts = q.answer->committed->ts;
     return STATUS_OK;
 }
 
-static status prepare(struct kv *kv, struct kv_txn *t, const struct part *part, slice anchor,
-                      hlc_ts *ts, enum commit_attempt *result)
+/* How much longer than a small commit this one may need to reach its decision. */
+static uint64_t extra_time_us(const struct parts *p)
 {
-    do {
+    size_t left = p->count - p->prepared, size = 0;
+
+    for (size_t i = 0; i < left; i++)
+        size += engine_batch_encoded(&p->parts[i]->batch).size;
+    return (left - 2) * (uint64_t)PART_US + (size >> 20) * 2 * (uint64_t)COMMIT_MIB_US;
+}
+
+static status prepare(struct kv *kv, struct kv_txn *t, const struct parts *p, hlc_ts *ts,
+                      enum commit_attempt *result)
+{
+    const struct part *part = p->parts[p->count - 1 - p->prepared];
+
+    for (;;) {
         struct local_prepare l = {.txn_id = t->owner.id,
                                   .latch = &part->latch,
-                                  .anchor = anchor,
+                                  .anchor = p->anchor,
                                   .batch = engine_batch_encoded(&part->batch),
-                                  .ts = *ts};
+                                  .ts = *ts,
+                                  .extra_us = extra_time_us(p)};
         bool                 moved;
 
         TRY_RETURN(local_prepare(kv->store, &l, &moved));
-        *result = moved ? MOVED : l.must_split ? MUST_SPLIT : DONE;
-        if (!moved)
+        *result = l.must_split ? MUST_SPLIT : DONE;
+        if (moved) {
+            l.ts = *ts;
+            TRY_RETURN(prepare_elsewhere(kv, t, &l, result));
+        }
+        if (*result != MOVED) {
             *ts = l.ts;
-        else
-            TRY_RETURN(prepare_elsewhere(kv, t, part, anchor, ts, result));
-    } while (*result == MOVED);
-    return STATUS_OK;
+            return STATUS_OK;
+        }
+    }
 }
 
 /* Prepare the last unprepared part. *ts becomes the lowest timestamp that all prepared parts
@@ -593,7 +631,7 @@ static status prepare_next(struct kv *kv, struct kv_txn *t, struct parts *p, hlc
                            enum commit_attempt *result)
 {
     hlc_ts own = *ts;
-    status st = prepare(kv, t, p->parts[p->count - 1 - p->prepared], p->anchor, &own, result);
+    status st = prepare(kv, t, p, &own, result);
 
     if (st_ok(st) && *result != DONE)
         return STATUS_OK;
@@ -622,11 +660,14 @@ static status decide(struct kv *kv, struct kv_txn *t, struct kv_commit *c, const
     slice                 *keys = ARENA_ARRAY(p->arena, slice, p->count);
     status                 st;
 
-    for (size_t i = 1; i < p->count; i++)
-        keys[decision.part_count++] =
-            rpc_has_version(kv_rpc(kv), RPC_VERSION_REGIONS)
-                ? span_name(p->arena, (struct kv_span){p->parts[i]->start, p->parts[i]->end})
-                : p->parts[i]->key;
+    for (size_t i = 1; i < p->count; i++) {
+        slice name = rpc_has_version(kv_rpc(kv), RPC_VERSION_REGIONS)
+                         ? span_name(p->arena, p->parts[i]->range)
+                         : p->parts[i]->key;
+
+        if (i == 1 || !slice_eq(name, keys[decision.part_count - 1]))
+            keys[decision.part_count++] = name;
+    }
     decision.parts = keys;
     first.latch = anchor->latch;
     first.ts = ts;

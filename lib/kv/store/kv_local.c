@@ -389,7 +389,7 @@ status local_prepare(struct kv_store *store, struct local_prepare *p, bool *move
     load_note_write(store->load, p->txn_id, p->latch, p->batch.size);
     load_note_other_write(store->load, p->txn_id, p->anchor);
     engine_batch_init(&batch, env_heap(store->env));
-    st = eval_prepare(store->evaluator, &c, p->anchor, p->batch);
+    st = eval_prepare(store->evaluator, &c, p->anchor, p->batch, p->extra_us);
     engine_batch_deinit(&batch);
     ASSERT(!st_ok(st) || c.ts >= p->ts);
     p->ts = c.ts;

@@ -595,7 +595,10 @@ static status prepare(struct served *s, struct remote_owner *v, const Kv__Prepar
 
 static status serve_prepare(struct served *s, const Kv__Prepare *m)
 {
-    struct local_prepare p = {.txn_id = s->q->txn_id, .anchor = pb_slice(m->anchor), .ts = m->ts};
+    struct local_prepare p = {.txn_id = s->q->txn_id,
+                              .anchor = pb_slice(m->anchor),
+                              .ts = m->ts,
+                              .extra_us = m->extra_us};
     struct remote_owner *v;
     bool                 moved = false;
     status               st;

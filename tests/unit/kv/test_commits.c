@@ -4,6 +4,7 @@
 #include "tests/common/lease_world.h"
 #include "kv/store/durable/span_latch.h"
 #include "kv/store/durable/stage.h"
+#include "kv/knobs.h"
 #include "range/keys.h"
 #include "rpc/version.h"
 #include "tests/unit/kv/kv_scenario.h"
@@ -406,6 +407,52 @@ static void losses_at_each_step(void **state)
     }
 }
 
+/* Writes "x0000" and so on, of 16 KiB each. */
+static void put_large_rows(struct order *o)
+{
+    static const char value[16 << 10];
+
+    for (int i = 0; i < o->number; i++) {
+        snprintf(o->text, sizeof o->text, "x%04d", i);
+        assert_st_ok(txn_put(o->txn, slice_cstr(o->text), slice_make(value, sizeof value)));
+    }
+}
+
+/* The commit takes longer than recovery waits for a small one. */
+static void large_parts(void **state)
+{
+    enum { ROWS = 700, ROUND_US = 600 * MS };
+
+    (void)state;
+    for (size_t node = 1; node <= NODES; node += 2) {
+        struct scenario s = {0};
+        struct order    o = {.n = &s.w.nodes[node], .number = ROWS};
+        size_t          rows = 0;
+
+        open_two_stores(&s, 0);
+        assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put, "b", "1"), ST_SUCCESS);
+        assert_int_equal(run(&s, &o, put_large_rows, NULL, NULL), ST_SUCCESS);
+        s.w.quorum_us = ROUND_US;
+        o.fn = commit;
+        start(&o);
+        sim_run_us(s.sim, 20 * ROUND_US);
+        assert_true(o.done);
+        assert_int_equal(o.code, ST_SUCCESS);
+        for (size_t i = 0; i < s.w.log_size; i++) {
+            slice           ops = slice_make(s.w.log[i]->bytes, s.w.log[i]->size);
+            struct batch_op op;
+
+            while (batch_take_op(&ops, &op)) {
+                assert_in_range(op.value.size, 0, KNOB(PREPARED_PART_SIZE) + (32 << 10));
+                rows += op.kind == BATCH_PUT && op.key.data[0] == 'x';
+            }
+        }
+        assert_int_equal(rows, ROWS);
+        scenario_close(&s);
+    }
+}
+
 enum { PREPARED_TXN = 6 };
 
 static void prepare_key(struct order *o)
@@ -596,6 +643,8 @@ int main(void)
           losses_at_each_step),
         T("a span latch follows its lease as it shrinks, also while its record changes format",
           span_latches_follow_leases),
+        T("many writes to one range are prepared in small parts, and recovery waits for them",
+          large_parts),
         T("a decision reaches all parts in the span that it names, and no others", parts_in_a_span),
         T("an abandoned decision that is applied later counts for all parts", abandoned_decision),
         T("an abandoned commit keeps its keys until it is applied", abandoned_commit),

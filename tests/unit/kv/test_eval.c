@@ -233,7 +233,7 @@ TXN_TEST(age_of_part)
     assert_st_ok(hlc_now(f->clock, &c.ts));
     assert_st_ok(hlc_now(f->clock, &later));
     assert_st_ok(engine_batch_put(&batch, key, c.ts, SLICE_LIT("1")));
-    assert_st_ok(eval_prepare(f->evaluator, &c, SLICE_LIT("a"), engine_batch_encoded(&batch)));
+    assert_st_ok(eval_prepare(f->evaluator, &c, SLICE_LIT("a"), engine_batch_encoded(&batch), 0));
     part = CONTAINER_OF(f->evaluator->durable.all.next, struct durable_latch, link);
     assert_true(c.ts < later && part->made >= later);
     assert_st_ok(eval_resolve(f->evaluator, &c.lease, key, c.txn_id, 0));

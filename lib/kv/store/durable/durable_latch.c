@@ -158,7 +158,7 @@ status durable_latch_acquire(struct evaluator *e, const struct range_lease *leas
         TRY_RETURN(hlc_now(e->clock, &ts));
     TRY_RETURN(eval_fix_timestamp(e, &latch, 1, &ts));
     p->ts = ts;
-    p->made = hlc_last(e->clock); /* `ts` may be as old as the transaction's snapshot */
+    p->made = MAX(p->made, hlc_last(e->clock)); /* `ts` may be as old as the snapshot */
     return durable_latch_propose(e, lease, p, true);
 }
 

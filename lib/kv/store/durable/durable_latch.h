@@ -67,7 +67,7 @@ struct durable_latch {
     slice                  *others;
     size_t                  other_count;
     hlc_ts                  ts;
-    hlc_ts                  made; /* its age counts from here */
+    hlc_ts                  made; /* its age counts from here; may lie ahead */
     struct latch            latch;
     uint64_t                looked_us; /* when recovery last tried it */
     bool                    has_latch;

@@ -147,7 +147,7 @@ static status restore_latch(struct evaluator *e, const struct restoring *r,
         return STATUS_OK;
     }
     p->ts = p->latch.ts = m.ts;
-    p->made = kind == DURABLE_STAGED ? m.made : m.ts;
+    p->made = kind == DURABLE_STAGED ? m.made : MAX(m.made, m.ts); /* the old format has none */
     p->is_restored = true;
     durable_latch_add(e, p);
     p->has_latch = p->state == PART_LATCHED ||

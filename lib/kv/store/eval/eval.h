@@ -140,9 +140,9 @@ status MAY_YIELD eval_commit(struct evaluator *e, struct eval_commit *c) MUST_CH
 /* Prepare a part. c->encode is ignored: `batch` has the writes, with arbitrary timestamps. On
  * success c->ts is the lowest timestamp at which the part may commit, and the latch stays until
  * eval_resolve() or the end of the lease. Errors as eval_commit(). No latch is held after an error,
- * except after OUTCOME_UNKNOWN, when the record may exist. */
-status MAY_YIELD eval_prepare(struct evaluator *e, struct eval_commit *c, slice anchor, slice batch)
-    MUST_CHECK;
+ * except after OUTCOME_UNKNOWN, when the record may exist. `extra_us` postpones the part's recovery. */
+status MAY_YIELD eval_prepare(struct evaluator *e, struct eval_commit *c, slice anchor, slice batch,
+                              uint64_t extra_us) MUST_CHECK;
 /* Resolve the part whose first key is `key`: write its versions at the commit timestamp `ts`, or
  * discard them if `ts` is 0. Idempotent. SERIALIZATION: the lease has moved. */
 status MAY_YIELD eval_resolve(struct evaluator *e, const struct range_lease *lease, slice key,

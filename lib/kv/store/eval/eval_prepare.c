@@ -43,7 +43,8 @@ static slice lease_end_of(const struct range_lease *lease, struct arena *a)
 
 /* ---- parts ---- */
 
-status eval_prepare(struct evaluator *e, struct eval_commit *c, slice anchor, slice batch)
+status eval_prepare(struct evaluator *e, struct eval_commit *c, slice anchor, slice batch,
+                    uint64_t extra_us)
 {
     struct durable_latch *p;
     status                st;
@@ -52,6 +53,8 @@ status eval_prepare(struct evaluator *e, struct eval_commit *c, slice anchor, sl
     p->others = ARENA_NEW(p->arena, slice);
     p->others[p->other_count++] = arena_copy(p->arena, anchor);
     p->is_busy = true;
+    p->made = hlc_make(
+        hlc_wall_us(hlc_last(e->clock)) + MIN(extra_us, (uint64_t)EVAL_DECIDE_WITHIN_US), 0);
     st = eval_await_latch(e, &p->latch);
     if (st_ok(st))
         st = durable_latch_acquire(e, &c->lease, p, c->ts);
