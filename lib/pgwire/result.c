@@ -192,7 +192,7 @@ static status sink_complete(struct result_sink *k, const char *tag)
     return STATUS_OK;
 }
 
-static bool sink_sync_follows(struct result_sink *k)
+static bool sink_has_sync(struct result_sink *k)
 {
     const struct wire *w = sink_of(k)->wire;
 
@@ -430,7 +430,7 @@ void wire_sink_init(struct wire_sink *k, struct wire *w, struct arena *scratch)
                  .rows = sink_rows,
                  .complete = sink_complete,
                  .retract_complete = sink_retract_complete,
-                 .sync_follows = sink_sync_follows,
+                 .sync_follows = sink_has_sync,
                  .peek_execute = sink_peek_run,
                  .empty = sink_empty,
                  .notice = sink_notice,

@@ -110,18 +110,20 @@ static status run_rows(struct pl_run *r, const struct pl_statement *s, const cha
     return STATUS_OK;
 }
 
-/* After an error, the rollback closes the cursor. */
 status pl_run_for_cursor(struct pl_run *r, const struct pl_statement *s)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(r->scratch), arena_account(r->scratch));
     bool                        was_null = r->cells[s->cursor.variable].value.null;
-    const char                 *name;
+    struct pinned_cursor        cursor;
+    status                      st;
 
     TRY_RETURN(sql_check_stack(r->f->c));
     TRY_RETURN(pl_run_open(r, s));
-    name = name_in(r, s, a);
-    TRY_RETURN(run_rows(r, s, name));
-    if (was_null)
+    cursor.name = name_in(r, s, a);
+    nested_cursor_pin(r->f, &cursor);
+    st = run_rows(r, s, cursor.name);
+    nested_cursor_unpin(r->f);
+    if (st_ok(st) && was_null)
         pl_set_ref(r, s->cursor.variable, (datum){0}, true);
-    return nested_cursor_close(r->f, name);
+    return st;
 }

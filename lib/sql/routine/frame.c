@@ -364,6 +364,8 @@ static status end_transaction(struct frame *f, bool commits, bool chain)
     for (struct frame *each = f; each != NULL; each = each->outer) {
         ASSERT(!each->private->has_nest);
         TRY_RETURN(loops_hold(each));
+        for (const struct pinned_cursor *p = each->private->pinned; p != NULL; p = p->outer)
+            TRY_RETURN(c->host->hold_cursor(c, p->name));
     }
     return c->host->end_transaction(c, commits, chain);
 }

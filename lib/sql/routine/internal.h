@@ -116,20 +116,21 @@ bool MAY_YIELD             integers_compute(const struct integer_code     *code,
 /* ---- frame.c ---- */
 
 struct frame_private {
-    bool                 is_read_only;  /* it is not volatile */
-    bool                 is_restricted; /* it runs for maintenance ... */
-    uint32_t             kept_table;    /* ... of this table */
-    uint64_t             as_of;         /* routine_state.as_of when the outermost call began */
-    bool                 fixes_role;
-    bool                 may_commit;
-    bool                 needs_nest; /* it runs in the middle of a statement */
-    bool                 has_nest;
-    struct txn_nest      nest;
-    const struct nested *running; /* for CONTEXT; NULL: none, or a simple expression */
-    struct nested_loop  *loops;   /* open loops, newest first */
-    size_t               mark_count;
-    struct undo_mark     first_mark;
-    struct frame_result *result;
+    bool                  is_read_only;  /* it is not volatile */
+    bool                  is_restricted; /* it runs for maintenance ... */
+    uint32_t              kept_table;    /* ... of this table */
+    uint64_t              as_of;         /* routine_state.as_of when the outermost call began */
+    bool                  fixes_role;
+    bool                  may_commit;
+    bool                  needs_nest; /* it runs in the middle of a statement */
+    bool                  has_nest;
+    struct txn_nest       nest;
+    const struct nested  *running; /* for CONTEXT; NULL: none, or a simple expression */
+    struct nested_loop   *loops;   /* open loops, newest first */
+    struct pinned_cursor *pinned;  /* newest first */
+    size_t                mark_count;
+    struct undo_mark      first_mark;
+    struct frame_result  *result;
     struct recording
         *recording; /* if set, the call's only allowed effect is to record inserts here */
 };

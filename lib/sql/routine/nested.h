@@ -150,6 +150,16 @@ status nested_cursor_fetch(struct frame *f, const char *name, PgQuery__FetchDire
                            int64_t count, bool is_move, struct nested_run *run) MUST_CHECK;
 status nested_cursor_close(struct frame *f, const char *name) MUST_CHECK;
 
+/* The cursor of a running loop. It survives nested_commit() and nested_rollback(). */
+struct pinned_cursor {
+    const char           *name;
+    struct pinned_cursor *outer;
+};
+
+/* `p` is borrowed until nested_cursor_unpin(), which closes the cursor that was pinned last. */
+void nested_cursor_pin(struct frame *f, struct pinned_cursor *p);
+void nested_cursor_unpin(struct frame *f);
+
 /* ---- subtransactions: they nest, and each ends with nested_release() or nested_undo() ---- */
 
 status nested_mark(struct frame *f, struct undo_mark *out) MUST_CHECK;

@@ -433,3 +433,17 @@ status nested_cursor_close(struct frame *f, const char *name)
     node.close_portal_stmt = &stmt;
     return run_on_cursor(f, name, &node, &(struct nested_run){0});
 }
+
+void nested_cursor_pin(struct frame *f, struct pinned_cursor *p)
+{
+    p->outer = f->private->pinned;
+    f->private->pinned = p;
+}
+
+void nested_cursor_unpin(struct frame *f)
+{
+    const struct pinned_cursor *p = f->private->pinned;
+
+    f->private->pinned = p->outer;
+    f->c->host->drop_cursor(f->c, p->name);
+}

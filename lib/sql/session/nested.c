@@ -219,6 +219,27 @@ bool nested_cursor_exists(struct sql_context *c, const char *name)
     return portal_find(c->session, name) != NULL;
 }
 
+status nested_cursor_hold(struct sql_context *c, const char *name)
+{
+    struct portal *x = portal_find(c->session, name);
+
+    if (x == NULL || x->failed)
+        return STATUS_OK;
+    if (x->run.planned != NULL)
+        TRY_RETURN(cursor_hold(x));
+    x->is_held = true;
+    return STATUS_OK;
+}
+
+void nested_cursor_drop(struct sql_context *c, const char *name)
+{
+    struct portal *x = portal_find(c->session, name);
+
+    if (x != NULL)
+        hmap_remove(&c->session->portals, slice_cstr(name));
+    portal_free(c->session, x);
+}
+
 static status declare_query(struct sql_session *s, const char *name, slice text, unsigned options)
 {
     struct prepared *p = prepared_new(&s->context, "");

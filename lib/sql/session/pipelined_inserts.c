@@ -224,7 +224,7 @@ static bool may_have_followers(struct sql_session *s, const struct portal *x, ui
         return false;
     if (s->is_multi)
         return p->is_shape && s->following.count > 0;
-    return !p->is_shape && s->sink->peek_execute != NULL && !s->sink->sync_follows(s->sink);
+    return !p->is_shape && s->sink->peek_execute != NULL && !sink_sync_follows(s->sink);
 }
 
 static bool may_begin(struct sql_session *s, const struct portal *x, uint32_t rows_max)

@@ -391,8 +391,7 @@ static status try_replay(struct sql_session *s, status st, const PgQuery__Node *
         make_ready(x);
     if (s->savepoints != NULL)
         kept = keep_snapshot(s);
-    bool stays_open = was == BLOCK_EXPLICIT || (x != NULL && s->sink->sync_follows != NULL &&
-                                                !s->sink->sync_follows(s->sink));
+    bool stays_open = was == BLOCK_EXPLICIT || (x != NULL && !sink_sync_follows(s->sink));
 
     retry_locks_note_loss(s, st, stays_open);
     again = run_until_done(s, stays_open);

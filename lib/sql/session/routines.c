@@ -231,9 +231,7 @@ static uint64_t transaction_number(struct sql_context *c)
 
 static bool commits_next(struct sql_context *c)
 {
-    struct result_sink *sink = c->session->sink;
-
-    return c->session->utility == NULL || (sink->sync_follows != NULL && sink->sync_follows(sink));
+    return c->session->utility == NULL || sink_sync_follows(c->session->sink);
 }
 
 /* Beginning the transaction may hit a conflict too. */
@@ -331,6 +329,8 @@ const struct routine_host session_routine_host = {.begin_statement = begin_state
                                                   .restore_settings = restore_settings,
                                                   .run = nested_utility_run,
                                                   .has_cursor = nested_cursor_exists,
+                                                  .hold_cursor = nested_cursor_hold,
+                                                  .drop_cursor = nested_cursor_drop,
                                                   .open_cursor = nested_cursor_declare,
                                                   .note_caught = note_caught,
                                                   .end_transaction = end_transaction,

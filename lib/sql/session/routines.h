@@ -24,6 +24,8 @@ status MAY_YIELD nested_utility_run(struct sql_context *c, const PgQuery__Node *
                                     struct arena *a, struct nested_run *run, row_sink_fn *sink,
                                     void *sink_arg) MUST_CHECK;
 bool             nested_cursor_exists(struct sql_context *c, const char *name);
+status MAY_YIELD nested_cursor_hold(struct sql_context *c, const char *name) MUST_CHECK;
+void             nested_cursor_drop(struct sql_context *c, const char *name);
 status MAY_YIELD nested_cursor_declare(struct sql_context *c, const char *name,
                                        const PgQuery__Node *node, slice text, unsigned options)
     MUST_CHECK;

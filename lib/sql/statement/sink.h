@@ -41,7 +41,7 @@ struct result_sink {
     /* Whether the client is known to have disconnected. Its statement is then cancelled within
      * about a second. NULL: it never disconnects. */
     bool (*is_gone)(struct result_sink *k);
-    /* Whether the next message has arrived, and is Sync. NULL: never. */
+    /* Call it through sink_sync_follows(). NULL: never. */
     bool (*sync_follows)(struct result_sink *k);
     /* Whether the input has a Bind and an Execute of the unnamed portal, with at most a Describe
      * between them, *offset bytes after the current message. Advances *offset past them. NULL:
@@ -63,5 +63,11 @@ struct result_sink {
      * they had not been sent. NULL: not supported. */
     status (*send_notices)(struct result_sink *k);
 };
+
+/* Whether the client's next message has arrived, and is Sync. */
+static inline bool sink_sync_follows(struct result_sink *k)
+{
+    return k->sync_follows != NULL && k->sync_follows(k);
+}
 
 #endif

@@ -156,3 +156,22 @@ BEGIN
     seen := seen || q.id;
 END $$;
 CALL commits('');
+-- The cursor of a loop survives COMMIT and ROLLBACK, also those of a nested CALL, and ends with the loop.
+CREATE TABLE visited (n int);
+CREATE PROCEDURE visit(n int) LANGUAGE plpgsql AS $$ BEGIN INSERT INTO visited VALUES (100 / n); COMMIT; END $$;
+CREATE PROCEDURE visit_all(last int) LANGUAGE plpgsql AS $$
+DECLARE
+    a CURSOR FOR SELECT generate_series(1, 3) AS n;
+    b CURSOR (top int) FOR SELECT generate_series(top, last, -1) AS n;
+BEGIN
+    FOR x IN a LOOP
+        INSERT INTO visited VALUES (-x.n);
+        IF x.n = 1 THEN ROLLBACK; END IF;
+        FOR y IN b(x.n) LOOP CALL visit(y.n); END LOOP;
+    END LOOP;
+END $$;
+CALL visit_all(1);
+CALL visit_all(0);
+SELECT name FROM pg_cursors WHERE name IN ('a', 'b');
+CALL visit_all(3);
+SELECT n, count(*) FROM visited GROUP BY n ORDER BY n;

@@ -183,8 +183,7 @@ static status check_open_portals(struct sql_session *s, const PgQuery__Node *nod
 static bool is_whole_transaction(struct sql_session *s)
 {
     return s->block == BLOCK_IMPLICIT && !s->is_multi && !s->pipelined &&
-           (s->utility == NULL || s->commit_now ||
-            (s->sink->sync_follows != NULL && s->sink->sync_follows(s->sink)));
+           (s->utility == NULL || s->commit_now || sink_sync_follows(s->sink));
 }
 
 /* A job stays listed long after its statement, so its description has no literals. */
