@@ -205,6 +205,27 @@ static void reuse(void **state)
     play(reuse_scenario, 1);
 }
 
+static void seeded_scenario(struct scenario *s)
+{
+    char shown[256], second[256];
+
+    a_does(s, "select setseed(0.5)");
+    a_does(s, "select random(), random()");
+    snprintf(second, sizeof second, "%s", pg_value(s->a, 0, 1));
+    a_does(s, "select setseed(0.5)");
+    a_does(s, "begin");
+    assert_null(
+        replay_after(s, "insert into t values (8, 0) returning random()", "select 1", shown));
+    a_does(s, "select random()");
+    assert_string_equal(pg_value(s->a, 0, 0), second);
+}
+
+static void seeded(void **state)
+{
+    (void)state;
+    play(seeded_scenario, 1);
+}
+
 static void cached_scenario(struct scenario *s)
 {
     char shown[256];
@@ -591,6 +612,7 @@ int main(void)
         T("results that have not left for the client are replaced", unsent),
         T("now() and statement_timestamp() stand still when a transaction runs again", time_stands),
         T("a replay reuses sequence values, random numbers and clock readings", reuse),
+        T("a replay skips no number of a seeded generator", seeded),
         T("a reused value does not bring back the cached values after it", cached),
         T("no value is reused after a lock that the replay releases, or after setval()", no_reuse),
         T("an advisory lock, or FOR UPDATE without rows, does not prevent reuse", kept_lock),

@@ -34,6 +34,10 @@ static void must(struct pg_client *c, const char *sql)
         fail_msg("%s: %s %s", sql, pg_sqlstate(c), pg_message(c));
 }
 
+#define TABLES                                                                                     \
+    "create table hot (id serial primary key, n int default 0); insert into hot default values;"   \
+    "create table log (at serial, v text)"
+
 static void writer_main(struct env *env, void *arg)
 {
     const struct run *r = arg;
@@ -53,10 +57,7 @@ static void client_main(struct env *env, void *arg)
     struct pg_client      *c = connect_to_server(env);
     struct fiber          *writer;
 
-    must(
-        c,
-        "create table hot (id serial primary key, n int default 0); insert into hot default values;"
-        "create table log (at serial, v text)");
+    must(c, TABLES);
     must(c, s->setup != NULL ? s->setup : "select 1");
     assert_st_ok(env_spawn(env, "writer", writer_main, r, &writer));
     for (const char *const *sql = s->statements; *sql != NULL; sql++) {
@@ -110,6 +111,49 @@ static void busy_table(void **state)
                            .writes = UPDATES,
                            .statements = {SLOW_READ("2")},
                            .answer = "x"});
+}
+
+/* The writer uses the tables in the opposite order of the locks. */
+static void crossing_writer(void **state)
+{
+    (void)state;
+    play((struct scenario){.setup = "create table late (like hot including all)",
+                           .writes = "begin; insert into late default values; select "
+                                     "pg_sleep(0.01); insert into hot default values; commit",
+                           .statements = {SLOW_READ("0.02 + (select count(*) * 0 from late)")},
+                           .answer = "x"});
+}
+
+/* Two Executes share one Sync, so the first cannot know when its transaction ends. */
+static void pipeline_main(struct env *env, void *arg)
+{
+    struct run       *r = arg;
+    struct pg_client *c = connect_to_server(env);
+    struct fiber     *writer;
+
+    must(c, TABLES);
+    assert_st_ok(env_spawn(env, "writer", writer_main, r, &writer));
+    assert_st_ok(pg_execute_many(c, r->scenario->statements[0], (const char *[]){"1", "2"}, 1, 2));
+    r->is_over = true;
+    fiber_join(writer);
+    assert_non_null(pg_sqlstate(c));
+    assert_string_equal(pg_sqlstate(c), "40001");
+    pg_close(c);
+}
+
+static void no_table_lock_before_sync(void **state)
+{
+    struct scenario s = {
+        .writes = "insert into hot default values",
+        .statements = {"insert into hot select max(id) + 1 + length(pg_sleep(count(*) * 0 + "
+                       "0.02)::text), $1::int from hot on conflict (id) do update set n = 1"}};
+    struct wire_world *w = wire_world_new(&(struct wire_options){.seed = 1});
+
+    (void)state;
+    assert_true(
+        wire_world_run(w, pipeline_main, &(struct run){.scenario = &s}, 600 * (uint64_t)SECOND_US));
+    assert_true(wire_world_settle(w, 60 * (uint64_t)SECOND_US));
+    wire_world_free(w);
 }
 
 static void reader_takes_no_locks(void **state)
@@ -204,6 +248,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("a statement that keeps losing locks the rows that it reads", busy_row),
         T("if row locks do not help, it locks the table", busy_table),
+        T("table locks that deadlock with a writer fail neither of the two", crossing_writer),
+        T("no table is locked while the client may still delay its Sync",
+          no_table_lock_before_sync),
         T("a role that may only read a table never blocks its writers", reader_takes_no_locks),
         T("a procedure's later transactions are retried with the variables they began with",
           later_transactions),
