@@ -239,15 +239,21 @@ static bool is_much_slower(double us, double former_us)
     return us >= SLOWER_FACTOR * former_us && us >= former_us + SLOWER_US;
 }
 
+/* The latest earlier plan that has run often enough to be compared. NULL: none. */
+static const struct statement_plan *former_plan(const struct statement_info *x)
+{
+    for (size_t i = 1; i < x->past.plan_count; i++)
+        if (x->past.plans[i].runs >= SLOWER_RUNS)
+            return &x->past.plans[i];
+    return NULL;
+}
+
 /* Lock waits and a busy machine raise the mean, but not the time of the fastest run. */
 static bool has_regressed(const struct facts *s, const struct statement_info *x)
 {
-    const struct statement_plan *now = plan_in_use(s, x), *former;
+    const struct statement_plan *now = plan_in_use(s, x), *former = former_plan(x);
 
-    if (now == NULL || x->past.plan_count < 2)
-        return false;
-    former = now + 1;
-    return !now->is_variant && now->timed_runs >= SLOWER_RUNS && former->timed_runs > 0 &&
+    return now != NULL && former != NULL && !now->is_variant && now->runs >= SLOWER_RUNS &&
            former->first_seen_us < now->first_seen_us &&
            former->last_seen_us - OVERLAP_US <= now->first_seen_us &&
            now->first_seen_us > sql_now_us(s->plane->env) - REGRESSION_SHOWN_S * INT64_C(1000000) &&
@@ -256,14 +262,15 @@ static bool has_regressed(const struct facts *s, const struct statement_info *x)
 }
 
 /* "": it was not saved. */
-static const char *plan_text(const struct facts *s, const struct statement_info *x, size_t position)
+static const char *plan_text(const struct facts *s, const struct statement_info *x,
+                             const struct statement_plan *plan)
 {
     const struct statement_info *details = details_of(s, x->id);
 
     for (size_t i = 0; details != NULL && i < details->past.plan_count; i++) {
         const struct statement_plan *p = &details->past.plans[i];
 
-        if (p->identity == x->past.plans[position].identity && p->text != NULL)
+        if (p->identity == plan->identity && p->text != NULL)
             return p->text;
     }
     return "";
@@ -290,8 +297,8 @@ static const char *own_operator(const struct facts *s, const char *plan, const c
 
 static struct finding describe_regression(const struct facts *s, const struct statement_info *x)
 {
-    const struct statement_plan *plans = x->past.plans;
-    const char                  *now = plan_text(s, x, 0), *former = plan_text(s, x, 1);
+    const struct statement_plan *plan = x->past.plans, *earlier = former_plan(x);
+    const char                  *now = plan_text(s, x, plan), *former = plan_text(s, x, earlier);
 
     return (struct finding){
         .statement = x->id,
@@ -299,19 +306,14 @@ static struct finding describe_regression(const struct facts *s, const struct st
         .what = arena_printf(s->a,
                              "a statement of role %s in database %s takes %s with its new plan%s, "
                              "and took %s with its former plan%s: %s",
-                             x->user, x->database, duration_text(s, statement_plan_mean_us(plans)),
+                             x->user, x->database, duration_text(s, statement_plan_mean_us(plan)),
                              own_operator(s, now, former),
-                             duration_text(s, statement_plan_mean_us(plans + 1)),
+                             duration_text(s, statement_plan_mean_us(earlier)),
                              own_operator(s, former, now), text_of(s, x)),
         .advice = arena_printf(s->a,
                                "compare the plans: linera-admin statement show %016" PRIx64
                                "; then recreate a dropped index, or ANALYZE the tables",
                                x->id)};
-}
-
-static uint64_t time_in_plan_us(const struct statement_plan *p)
-{
-    return (uint64_t)MIN(statement_plan_mean_us(p) * (double)p->runs, 1e18);
 }
 
 size_t doctor_finds_worse_plans(const struct facts *s, struct finding *out)
@@ -323,7 +325,7 @@ size_t doctor_finds_worse_plans(const struct facts *s, struct finding *out)
         const struct statement_info *x = &s->histories.statements[i];
 
         if (has_regressed(s, x))
-            add_suspect(s, &l, x, "", time_in_plan_us(x->past.plans));
+            add_suspect(s, &l, x, "", x->past.plans->total_us);
     }
     sort_stable(arena_heap(s->a), l.items, l.count, sizeof *l.items, compare_sums, NULL);
     for (; count < MIN(l.count, (size_t)WORKLOAD_SHOWN); count++)

@@ -51,7 +51,7 @@ struct statement_plan {
     bool        has_returned; /* after another plan had replaced it; it was first seen then */
     bool        is_variant;   /* it alternates with another plan, each for its parameter values */
     uint64_t    runs;
-    uint64_t    timed_runs, timed_us, min_us; /* of a sample of the runs, without their commits */
+    uint64_t    total_us, min_us; /* of those runs, without their commits */
 
     struct statement_advice advice;
 };
@@ -83,7 +83,7 @@ struct statement_sample statement_past_total(const struct statement_past *p);
 
 static inline double statement_plan_mean_us(const struct statement_plan *p)
 {
-    return p->timed_runs > 0 ? (double)p->timed_us / (double)p->timed_runs : 0;
+    return p->runs > 0 ? (double)p->total_us / (double)p->runs : 0;
 }
 
 /* A description of the SQLSTATE that, unlike an error message, has no data; "": it is unknown. */
@@ -132,6 +132,7 @@ struct plan_run {
     uint64_t identity, catalog_version;
     int64_t  started_us;
     bool     may_alternate; /* other runs may have other plans, although nothing has changed */
+    uint64_t elapsed_us;
 };
 
 /* Make the run's plan the first of h->plans. */

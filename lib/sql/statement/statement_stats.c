@@ -17,10 +17,9 @@ enum {
     FINGERPRINT_SIZE_MAX = 4096,
     PLAN_SIZE_MAX = 8192,
     PLAN_WORTH_US = 20 * 1000,
-    PLAN_WORTH_RUNS = 100,
+    PLAN_WORTH_RUNS = 10,
     PLAN_AGE_US = 60 * 1000 * 1000,
     PLAN_AGE_AFTER_DDL_US = 2 * 1000 * 1000,
-    PLAN_TIMED_RUNS = 32, /* the first ones, and then one in so many */
     ERROR_LOG_INTERVAL_US = 10 * 1000 * 1000,
     ERROR_LINES_PER_S = 10,
     RETRY_WAIT_US = 5 * 1000 * 1000,
@@ -212,16 +211,15 @@ static bool is_worth_printing(const struct statement_entry *e)
     const struct kept_plan *p = e->history.plans;
 
     return p[0].printed_us != 0 || p[1].printed_us != 0 || p->shown.runs >= PLAN_WORTH_RUNS ||
-           p->shown.timed_us >= PLAN_WORTH_US ||
+           p->shown.total_us >= PLAN_WORTH_US ||
            atomic_load_explicit(&e->times_us.sum, memory_order_relaxed) >= PLAN_WORTH_US;
 }
 
-unsigned statement_stats_note_plan(struct statement_stats *s, struct statement_entry **held,
-                                   const struct plan_run *run, bool is_large_run)
+bool statement_stats_note_plan(struct statement_stats *s, struct statement_entry **held,
+                               const struct plan_run *run, bool is_large_run)
 {
     struct statement_entry *e = LIKELY((*held)->listed) ? *held : relist(s, held);
     struct kept_plan       *p = e->history.plans;
-    unsigned                wants = 0;
 
     if (UNLIKELY(p->shown.identity != run->identity))
         statement_history_switch_plan(&e->history, run);
@@ -230,22 +228,14 @@ unsigned statement_stats_note_plan(struct statement_stats *s, struct statement_e
         p->due_us = MIN(p->due_us, p->printed_us + PLAN_AGE_AFTER_DDL_US);
     }
     p->shown.last_seen_us = run->started_us;
-    if (UNLIKELY(++p->shown.runs < PLAN_TIMED_RUNS || p->shown.runs % PLAN_TIMED_RUNS == 0))
-        wants = PLAN_WANTS_TIME;
+    p->shown.runs++;
+    p->shown.total_us += run->elapsed_us;
+    p->shown.min_us = MIN(p->shown.min_us, run->elapsed_us);
     if (LIKELY(run->started_us < p->due_us) || !(is_large_run || is_worth_printing(e)))
-        return wants;
+        return false;
     p->printed_us = run->started_us;
     p->due_us = run->started_us + PLAN_AGE_US;
-    return wants | PLAN_WANTS_TEXT;
-}
-
-void statement_entry_time_plan(struct statement_entry *e, uint64_t elapsed_us)
-{
-    struct statement_plan *p = &e->history.plans[0].shown;
-
-    p->timed_runs++;
-    p->timed_us += elapsed_us;
-    p->min_us = MIN(p->min_us, elapsed_us);
+    return true;
 }
 
 void statement_stats_keep_plan(struct statement_stats *s, struct statement_entry *e,

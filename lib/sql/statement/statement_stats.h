@@ -47,16 +47,11 @@ enum { STATEMENT_TABLES_MAX = 4 };
  * The node that runs a statement records these, even if another node counts its calls. Times are
  * since 2000. */
 
-/* What the caller of statement_stats_note_plan() should provide next. */
-enum { PLAN_WANTS_TIME = 1 << 0, PLAN_WANTS_TEXT = 1 << 1 };
-
-/* Record a run of a plan; *e may change as above. Only a sample of the runs is timed. The text is
- * wanted once the statement has cost far more than printing a plan does, and again when the text is
- * a minute old or the catalog has changed. */
-unsigned statement_stats_note_plan(struct statement_stats *s, struct statement_entry **e,
-                                   const struct plan_run *run, bool is_large_run);
-/* The time of that run. Call it before yielding. */
-void     statement_entry_time_plan(struct statement_entry *e, uint64_t elapsed_us);
+/* Record a run of a plan; *e may change as above. Returns whether the plan's text is wanted: once
+ * the statement has cost far more than printing a plan does, and again when the text is a minute
+ * old or the catalog has changed. */
+bool statement_stats_note_plan(struct statement_stats *s, struct statement_entry **e,
+                               const struct plan_run *run, bool is_large_run);
 
 struct plan_description {
     uint64_t                identity;

@@ -44,8 +44,7 @@ static Sessions__Plan *encode_plan(struct arena *a, const struct statement_plan 
     m->has_returned = x->has_returned;
     m->is_variant = x->is_variant;
     m->runs = x->runs;
-    m->timed_runs = x->timed_runs;
-    m->timed_us = x->timed_us;
+    m->total_us = x->total_us;
     m->min_us = x->min_us;
     m->table_oid = x->advice.table_oid;
     m->next_key_id = x->advice.next_key_id;
@@ -134,8 +133,7 @@ static void add_plan(struct statement_plan *x, const Sessions__Plan *m)
     x->last_seen_us = MAX(x->last_seen_us, m->last_seen_us);
     x->is_variant |= m->is_variant;
     x->runs += m->runs;
-    x->timed_runs += m->timed_runs;
-    x->timed_us += m->timed_us;
+    x->total_us += m->total_us;
     x->min_us = MIN(x->min_us, m->min_us);
 }
 

@@ -144,19 +144,13 @@ static inline void note_plan(struct sql_session *s, const struct runner *r,
                              struct statement_entry **e, bool may_alternate, bool is_large_run)
 {
     struct planned *planned = r->planned;
-    unsigned        wants;
+    struct plan_run run;
 
     if (UNLIKELY(planned->identity == 0))
         planned->identity = plan_identity_of(planned->plan);
-    wants = statement_stats_note_plan(
-        s->server->stats, e,
-        &(struct plan_run){planned->identity, planned->version, s->query_start_us, may_alternate},
-        is_large_run);
-    if (LIKELY(wants == 0))
-        return;
-    if ((wants & PLAN_WANTS_TIME) != 0)
-        statement_entry_time_plan(*e, elapsed_us(s));
-    if ((wants & PLAN_WANTS_TEXT) != 0)
+    run = (struct plan_run){planned->identity, planned->version, s->query_start_us, may_alternate,
+                            elapsed_us(s)};
+    if (UNLIKELY(statement_stats_note_plan(s->server->stats, e, &run, is_large_run)))
         keep_for_statistics(s, *e, r);
 }
 

@@ -201,11 +201,12 @@ static void errors_age_and_log_rarely(void **state)
     statement_entry_unref(e);
 }
 
-static unsigned run_plan(struct fixture *f, uint64_t identity, uint64_t version, int64_t at_s)
+static bool run_plan(struct fixture *f, uint64_t identity, uint64_t version, int64_t at_s)
 {
     struct statement_entry *e = entry(f);
-    struct plan_run         run = {identity, version, START_US + at_s * SECOND_US, true};
-    unsigned                wants = statement_stats_note_plan(f->stats, &e, &run, at_s == 0);
+    struct plan_run         run = {identity, version, START_US + at_s * SECOND_US, true,
+                           at_s == 0 ? 9000 : 10};
+    bool                    wants = statement_stats_note_plan(f->stats, &e, &run, at_s == 0);
 
     statement_entry_unref(e);
     return wants;
@@ -216,9 +217,9 @@ static void plans_follow_each_other(void **state)
     struct fixture       *f = *state;
     struct statement_past p;
 
-    assert_true(run_plan(f, 11, 1, 0) & PLAN_WANTS_TEXT);
-    assert_false(run_plan(f, 11, 1, 1) & PLAN_WANTS_TEXT);
-    assert_true(run_plan(f, 22, 2, 2) & PLAN_WANTS_TEXT);
+    assert_true(run_plan(f, 11, 1, 0));
+    assert_false(run_plan(f, 11, 1, 1));
+    assert_true(run_plan(f, 22, 2, 2));
     (void)run_plan(f, 11, 3, 3);
     p = past_at(f, 0, 0);
     assert_int_equal(p.plan_count, 2);
@@ -229,7 +230,17 @@ static void plans_follow_each_other(void **state)
     for (uint64_t identity = 40; identity < 50; identity++)
         (void)run_plan(f, identity, 3, 5);
     assert_int_equal(past_at(f, 0, 0).plan_count, STATEMENT_PLANS_MAX);
-    assert_false(run_plan(f, 50, 3, 5) & PLAN_WANTS_TEXT);
+    assert_false(run_plan(f, 50, 3, 5));
+}
+
+static void a_slow_first_run_counts_once(void **state)
+{
+    struct fixture *f = *state;
+
+    for (int64_t i = 0; i < 1000; i++)
+        (void)run_plan(f, 11, 1, i);
+    assert_int_equal((uint64_t)statement_plan_mean_us(past_at(f, 0, 0).plans),
+                     (9000 + 999 * 10) / 1000);
 }
 
 static void retries_are_told_apart(void **state)
@@ -270,6 +281,8 @@ int main(void)
            errors_age_and_log_rarely, setup, teardown),
         TF("the plan that ran last is first, and a new one is printed immediately",
            plans_follow_each_other, setup, teardown),
+        TF("the mean time of a plan covers all its runs", a_slow_first_run_counts_once, setup,
+           teardown),
         TF("a failed transaction is retried only if one with its opening begins",
            retries_are_told_apart, setup, teardown),
     };
