@@ -182,6 +182,16 @@ teardown() {
     [ "$stderr" = 'linera-admin: there is no setting "nosuch"' ]
 }
 
+@test "the events of CREATE TABLE and DROP TABLE do not name a referenced table" {
+    one_node
+    q 'create table parent (a int primary key)'
+    q 'create table child (a int references parent)'
+    q 'drop table child'
+    has_event() { linera-admin events | grep -q "$1"; }
+    until_true 20 has_event 'CREATE TABLE public.child by'
+    until_true 20 has_event 'DROP TABLE public.child by'
+}
+
 @test "linera-admin events --follow goes on with what comes" {
     one_node
     linera-admin events --follow >"$BATS_TEST_TMPDIR/events" 3>&- &

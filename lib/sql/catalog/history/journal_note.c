@@ -171,10 +171,14 @@ static void name_rank(const struct noting *n, unsigned rank)
             name_difference(n, &n->all[i]);
 }
 
-/* A created or dropped database is listed without its contents. A DROP names only what it has
- * dropped. If that is a part of a table other than an index, such as a trigger, it names the table. */
-static void name_all(const struct noting *n, bool is_drop)
+/* A created or dropped database is listed without its contents. CREATE TABLE and DROP name only
+ * what they have created or dropped. For a part of a table other than an index, such as a trigger,
+ * DROP names the table. */
+static void name_all(const struct noting *n, const char *command)
 {
+    bool is_drop = slice_starts_with(slice_cstr(command), SLICE_LIT("DROP "));
+    bool names_changed = !is_drop && strcmp(command, "CREATE TABLE") != 0;
+
     n->record->objects = ARENA_ARRAY(n->a, char *, NAMES_MAX);
     name_rank(n, 0);
     if (n->record->n_objects > 0)
@@ -184,7 +188,7 @@ static void name_all(const struct noting *n, bool is_drop)
     for (const struct difference *d = n->all; is_drop && d < n->all + n->count; d++)
         if (rank_of(d) == RANK_CHANGED && d->after->kind == OBJECT_TABLE)
             name_indexes(n, d->before, d->after);
-    if (!is_drop || n->record->n_objects == 0)
+    if (names_changed || n->record->n_objects == 0)
         name_rank(n, RANK_CHANGED);
 }
 
@@ -326,7 +330,7 @@ static status describe(struct noting *n, const struct sql_context *c, const char
     r->database_oid = n->v->database_oid;
     r->database = arena_strdup(n->a, c->database != NULL ? c->database : "");
     r->command = arena_printf(n->a, purges ? "%s PURGE" : "%s", command);
-    name_all(n, slice_starts_with(slice_cstr(command), SLICE_LIT("DROP ")));
+    name_all(n, command);
     for (size_t i = 0; i < n->count; i++)
         if (n->all[i].after == NULL)
             return describe_drop(n, purges);
