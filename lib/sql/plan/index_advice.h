@@ -15,8 +15,8 @@ struct index_advice {
     double                   saving; /* in the planner's cost units */
 };
 
-/* Advise the ordered index that saves the most, for a filtered scan of a large table that has
- * statistics. The plan's tables must be locked. `values` may be NULL. Memory is in `a`. */
+/* Advise the ordered index that saves the most, for a filtered or joined scan of a large table that
+ * has statistics. The plan's tables must be locked. `values` may be NULL. Memory is in `a`. */
 status MAY_YIELD index_advise(struct sql_context *c, struct arena *a, const struct plan *p,
                               const struct plan_values *values, struct index_advice *out)
     MUST_CHECK;

@@ -131,6 +131,14 @@ static bool hide_outer(struct expr **place, void *ctx)
     return true;
 }
 
+struct expr *condition_for_member(struct arena *a, const struct expr *e, int table)
+{
+    struct expr *copy = plan_copy_expr(a, e);
+
+    hide_outer(&copy, &(struct hiding){a, table});
+    return copy;
+}
+
 static struct member_request request_of(struct level *lv, const struct rel *r,
                                         const struct plan_node *n)
 {
@@ -139,10 +147,9 @@ static struct member_request request_of(struct level *lv, const struct rel *r,
     struct exprs          kept = {0};
 
     split_conditions(a, n->filter, &request.conditions, &kept);
-    for (size_t i = 0; i < request.conditions.count; i++) {
-        request.conditions.items[i] = plan_copy_expr(a, request.conditions.items[i]);
-        hide_outer(&request.conditions.items[i], &(struct hiding){a, r->table});
-    }
+    for (size_t i = 0; i < request.conditions.count; i++)
+        request.conditions.items[i] =
+            condition_for_member(a, request.conditions.items[i], r->table);
     for (size_t i = 0; i < r->layout->column_count; i++)
         if (r->needed[i])
             exprs_add(a, &request.columns, expr_column(a, r->ref, r->table, (int16_t)(i + 1)));

@@ -14,6 +14,8 @@ status MAY_YIELD  inherit_paths(struct level *lv, struct rel *r, struct path_set
 struct plan_node *inherit_param_path(struct level *lv, struct rel *r, const struct exprs *more);
 /* Move the conditions that the members can evaluate out of the node's filter. */
 void              inherit_take_conditions(struct planner *p, struct plan_node *n);
+/* For estimates: a copy of `e` in which the columns of other tables are unknown outer values. */
+struct expr      *condition_for_member(struct arena *a, const struct expr *e, int table);
 
 /* ---- members.c: the scan of one member ---- */
 
