@@ -42,6 +42,7 @@ hold() {
     id=$(id_of 'where b')
     [[ $(json .statement.plan statement show "$id") == 'Seq Scan'* ]]
     [ "$(json '[.statement.plans[] | .plan[:8], .calls]' statement show "$id")" = '["Seq Scan",20,"Index Sc",110]' ]
+    [ "$(json '.statement | ([.plans[] | .calls * .mean_us] | add) <= .total_us + 1' statement show "$id")" = true ]
     [[ $(linera-admin statement show "$id" -F table) == *'Former plan'*'using t_b'*'Current plan'*'Seq Scan'* ]]
     [[ $(found plan-regressed) == *'new plan (Seq Scan on '*'former plan (Index Scan using t_b on '*'where b = $1' ]]
     [ "$(found plan-regressed .statement)" = "$id" ]
@@ -109,10 +110,15 @@ hold() {
        create table own (id int generated always as identity (start 2000000000));
        create sequence down as int increment -1; select setval('down', -2000000000);
        create sequence round maxvalue 10 cycle; select setval('round', 10);
+       create table parent (id bigserial primary key); select setval('parent_id_seq', 2000000000);
+       create table detail (id bigint primary key references parent); create table other (parent int references parent);
+       create table leaf (k int, detail int references detail) partition by hash (k);
+       create table leaf0 partition of leaf for values with (modulus 1, remainder 0);
        create table half (id serial); select setval('half_id_seq', 1000000000)"
     [ "$(found sequence-near-end | sort)" = "$(
         printf 'sequence postgres.public.%s\n' 'down has used 93% of its values: it ends at -2147483648' \
             'own_id_seq has used 93% of its values: column id of postgres.public.own ends at 2147483647' \
+            'parent_id_seq has used 93% of its values: column parent of postgres.public.other ends at 2147483647' \
             'spent_id_seq has run out of values: column id of postgres.public.spent ends at 2147483647' \
             'wide has used 91% of its values: column id of postgres.public.narrow ends at 32767'
     )" ]
@@ -141,6 +147,9 @@ hold() {
     [ "$(json '.places[0] | [.problem, .vanished != null]' backup status)" = '[null,true]' ]
     linera-admin backup create "$LINERA_CLUSTER/backups/b"
     refute is_found backup-vanished
+    rm -r "$LINERA_CLUSTER/backups/b"
+    ln -s b "$LINERA_CLUSTER/backups/b"
+    [[ $(json '.notes[] | select(.rule == "not-checked") | .what' doctor) == *'/backups/b was not checked'* ]]
 
     until_true 20 is_found no-retry
     [[ $(found no-retry) == *'delete from t where k = $1' ]]
@@ -151,7 +160,8 @@ hold() {
 @test "the doctor tells a leak of connections from a pool" {
     one_node
     q 'create role pool login; create role leak login'
-    hold pool 30
+    hold pool 100
+    hold leak 10
     leaks() { hold leak 2 && sleep 0.5 && is_found connection-leak; }
     until_true 60 leaks
     [[ $(found connection-leak) == 'role leak (application shop) seems to leak connections: it has '*' to node 1,'* ]]
@@ -163,11 +173,37 @@ hold() {
     q "create database words template template0 locale_provider icu icu_locale 'en-US'"
     words() { psql -X -q -At "postgresql://postgres@127.0.0.1:$SQL_PORT/words" "$@"; }
     words -c 'create table t as select md5(i::text) a, md5(i::text) b, md5(i::text) c from generate_series(1, 20000) i' -c analyze
-    conditions=("a between 'abc' and 'abd'" "lower(b) = 'abc'" "c like 'abc%'")
+    conditions=("a between 'abc' and 'abd'" "lower(b) = 'abc'" "c like 'abc%'" "b ~>=~ 'abc' and b ~<~ 'abd'")
     for _ in $(seq 14); do printf 'select count(*) from t where %s;\n' "${conditions[@]}"; done | words >/dev/null
     found full-scans .advice | sed -n 's/.*run: //p' | sort >advice
-    [ "$(cat advice)" = $'CREATE INDEX ON public.t (a)\nCREATE INDEX ON public.t (lower(b))' ]
+    [ "$(cat advice)" = "$(printf 'CREATE INDEX ON public.t (%s)\n' a 'lower(b)' {b,c}' text_pattern_ops' | sort)" ]
     sed 's/$/;/' advice | words
-    [[ $(words -c "explain select * from t where ${conditions[0]}") == *Index* ]]
-    [[ $(words -c "explain select * from t where ${conditions[1]}") == *Index* ]]
+    for condition in "${conditions[@]}"; do [[ $(words -c "explain select * from t where $condition") == *'Index Cond'* ]]; done
+}
+
+@test "the doctor advises indexes for partitions, join keys and row security, and the planner uses them" {
+    one_node mem:
+    q "create table p (k int, dropped int, v int) partition by list (k); alter table p drop dropped;
+       create table p0 partition of p for values in (0); create table p1 partition of p for values in (1);
+       insert into p select i % 2, i from generate_series(1, 6000) i;
+       create table customer (id int primary key, name int unique); insert into customer select i, i from generate_series(1, 1000) i;
+       create table sale (id int primary key, customer int references customer, total int, clerk int);
+       insert into sale select i, 1 + i % 1000, i, i from generate_series(1, 5000) i;
+       create table mail (owner int, id int, subject text); insert into mail select i % 2, i, i from generate_series(1, 12000) i;
+       create role app login; grant select on all tables in schema public to app;
+       alter table mail enable row level security; create policy own on mail using (owner = (select min(id) from customer))"
+    q analyze
+    helped=('select * from p where k = 1 and v = 7'
+        'select total from customer c join sale s on s.customer = c.id where c.name = 7'
+        'select total from customer c left join sale s on s.total = c.id where c.name = 7'
+        'select total from sale where clerk in (select name from customer where id < 3)'
+        'select * from mail where id = 7' "select id from mail where lower(subject) = 'x'")
+    others=('select count(*) from p where k = 0' 'select count(*) from customer c join sale s on s.total = c.name')
+    for _ in $(seq 12); do printf '%s;\n' "${helped[@]}" "${others[@]}"; done | as app >/dev/null
+    found full-scans .advice | sed 's/.*run: //' | sort >advice
+    [ "$(cat advice)" = "$(printf 'CREATE INDEX ON public.%s\n' 'mail (id)' 'mail (lower(subject))' 'p (v)' sale\ \({clerk,customer,total}\))" ]
+    [[ $(found full-scans) != *count* ]]
+    sed 's/$/;/' advice | as postgres
+    for query in "${helped[@]}"; do [[ $(as app -c "explain $query") != *'Seq Scan'* ]]; done
+    refute is_found full-scans
 }

@@ -148,6 +148,17 @@ static bool is_in_use(const struct facts *s, const struct location_state *x)
            seconds_since(s, hlc_wall_us(x->location.last.to)) < VANISHED_SHOWN_S;
 }
 
+bool doctor_has_unchecked_backup(const struct facts *s, const struct location_state *x,
+                                 struct finding *out)
+{
+    out->what = arena_printf(
+        s->a,
+        "the last backup at %s was not checked: its files could not be listed within a second",
+        x->location.url);
+    out->advice = "run doctor again; if this persists, check that the nodes can read that location";
+    return x->is_unchecked && is_in_use(s, x);
+}
+
 size_t doctor_finds_vanished_backups(const struct facts *s, struct finding *out)
 {
     size_t count = 0;

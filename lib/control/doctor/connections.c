@@ -9,12 +9,9 @@
 enum {
     FULL_PERCENT = 90,
     UNUSED_US = 15 * 1000 * 1000,
-    /* A client leaks if it has this many unused connections, and keeps opening more ... */
-    GROWING_LEAK = 20,
+    LEAKED_MIN = 20, /* unused connections */
     GROWTH_PERIODS = 4,
-    /* ... or if it has this many, and uses hardly any. */
-    LARGE_LEAK = 100,
-    LARGE_LEAK_PERCENT = 90,
+    PASSED_OVER_US = 2 * 1000 * 1000, /* longer than a pool takes to open a connection */
 };
 
 /* The sessions of one role and application on one node, oldest first. */
@@ -139,15 +136,14 @@ size_t doctor_finds_full_nodes(const struct facts *s, struct finding *out)
 
 /* ---- leaks ---- */
 
-/* A pool opens its connections together, and opens no more while it has unused ones. A leak opens
- * them in every period of its life. */
+/* A fixed pool opens its connections together. A leak opens them in every period of its life. */
 static bool is_growing(const struct client *c, int64_t now_us)
 {
-    size_t  opened[GROWTH_PERIODS] = {0}, first = c->count / 10; /* those may be a pool's */
-    int64_t since_us = c->sessions[first].backend_start_us;
+    size_t  opened[GROWTH_PERIODS] = {0};
+    int64_t since_us = c->sessions->backend_start_us;
     int64_t period_us = MAX(now_us - since_us, 0) / GROWTH_PERIODS + 1;
 
-    for (size_t i = first; i < c->count; i++)
+    for (size_t i = 0; i < c->count; i++)
         opened[MIN((c->sessions[i].backend_start_us - since_us) / period_us, GROWTH_PERIODS - 1)]++;
     for (size_t i = 0; i < GROWTH_PERIODS - 1; i++) /* it may have stopped lately */
         if (opened[i] < c->count / (3 * GROWTH_PERIODS))
@@ -155,11 +151,27 @@ static bool is_growing(const struct client *c, int64_t now_us)
     return true;
 }
 
+/* A pool that grows on demand opens a connection only while all others are in use. */
+static bool ignores_idle_connections(const struct client *c, int64_t now_us)
+{
+    int64_t opened_us = c->sessions[c->count - 1].backend_start_us;
+    size_t  ignored = 0;
+
+    for (const struct session_info *x = c->sessions; x < c->sessions + c->count; x++)
+        ignored += is_unused(x, now_us) && last_used_us(x) + PASSED_OVER_US < opened_us;
+    return ignored >= LEAKED_MIN && 2 * ignored >= c->count;
+}
+
+/* The client's oldest connections may be those of a healthy pool, so try without them too. */
 static bool is_leak(const struct client *c, int64_t now_us)
 {
-    if (c->unused >= LARGE_LEAK && c->unused * 100 >= c->count * LARGE_LEAK_PERCENT)
-        return true;
-    return c->unused >= GROWING_LEAK && 2 * c->unused >= c->count && is_growing(c, now_us);
+    for (size_t count = c->count; count >= LEAKED_MIN; count -= count / 16) {
+        struct client newest = {.sessions = c->sessions + c->count - count, .count = count};
+
+        if (ignores_idle_connections(&newest, now_us) && is_growing(&newest, now_us))
+            return true;
+    }
+    return false;
 }
 
 size_t doctor_finds_leaks(const struct facts *s, struct finding *out)

@@ -70,7 +70,8 @@ job_rule doctor_is_paused, doctor_has_failed, doctor_is_erasure_waiting, doctor_
     doctor_is_erasure_cancelled;
 
 /* backups.c */
-location_rule doctor_has_stalled, doctor_lags, doctor_is_archive_paused, doctor_has_archive_gap;
+location_rule doctor_has_unchecked_backup, doctor_has_stalled, doctor_lags,
+    doctor_is_archive_paused, doctor_has_archive_gap;
 schedule_rule doctor_is_failing, doctor_is_late, doctor_is_schedule_paused;
 cluster_rule  doctor_lacks_backups;
 node_rule     doctor_lacks_backup_prefix;
@@ -101,5 +102,6 @@ workload_rule doctor_finds_error_bursts, doctor_finds_missing_retries, doctor_fi
 
 /* sequences.c */
 workload_rule doctor_finds_ending_sequences;
+cluster_rule  doctor_has_unread_sequences;
 
 #endif

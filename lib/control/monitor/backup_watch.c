@@ -71,6 +71,7 @@ struct probe {
     const char                 *url;
     uint64_t                    id, only_node;
     const char                 *missing;
+    bool                        is_unchecked;
 };
 
 static status check_chain(void *arg)
@@ -91,12 +92,12 @@ static status check_chain(void *arg)
 }
 
 const char *backup_watch_probe_here(const struct control_plane *p, struct arena *a, const char *url,
-                                    uint64_t id)
+                                    uint64_t id, bool *is_unchecked)
 {
     struct probe x = {.p = p, .a = a, .url = url, .id = id};
+    bool         is_complete = p->backups != NULL && timeout_run(p->env, check_chain, &x);
 
-    if (p->backups != NULL)
-        (void)timeout_run(p->env, check_chain, &x);
+    *is_unchecked = !is_complete && x.missing == NULL;
     return x.missing;
 }
 
@@ -110,7 +111,7 @@ static void probe_main(UNUSED struct env *env, void *arg)
     if (x->id == 0)
         return;
     if (x->only_node == 0) {
-        x->missing = backup_watch_probe_here(x->p, x->a, x->url, x->id);
+        x->missing = backup_watch_probe_here(x->p, x->a, x->url, x->id, &x->is_unchecked);
         return;
     }
     survey__backup__init(&backup);
@@ -119,6 +120,7 @@ static void probe_main(UNUSED struct env *env, void *arg)
     q.backup = &backup;
     m = survey_ask(x->p, x->a, x->only_node, &q);
     x->missing = m != NULL && m->backup_missing[0] != '\0' ? m->backup_missing : NULL;
+    x->is_unchecked = m == NULL || m->backup_unchecked;
 }
 
 void backup_watch_probe(const struct control_plane *p, struct arena *a,
@@ -129,12 +131,14 @@ void backup_watch_probe(const struct control_plane *p, struct arena *a,
     for (size_t i = 0; i < count; i++) {
         const struct backup_location *x = &locations[i].location;
 
-        probes[i] = (struct probe){p, a, x->url, x->last.id, x->only_node, NULL};
+        probes[i] = (struct probe){p, a, x->url, x->last.id, x->only_node, NULL, false};
     }
     if (count > 0)
         fan_out(p->env, "backup probe", probe_main, probes, count, sizeof *probes);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         locations[i].vanished = probes[i].missing;
+        locations[i].is_unchecked = probes[i].is_unchecked;
+    }
 }
 
 /* ---- for the doctor ---- */

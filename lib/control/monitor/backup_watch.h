@@ -21,8 +21,9 @@ const char *archive_state_name(enum archive_state state);
 struct location_state {
     struct backup_location location;
     enum archive_state     archive;
-    uint64_t               lag_us;   /* of an archive that has written something */
-    const char            *vanished; /* what backup_watch_probe() has missed; NULL: nothing */
+    uint64_t               lag_us;       /* of an archive that has written something */
+    const char            *vanished;     /* what backup_watch_probe() has missed; NULL: nothing */
+    bool                   is_unchecked; /* that probe failed, or ran out of time */
 };
 
 /* In `a`. */
@@ -30,12 +31,12 @@ status MAY_YIELD backup_watch_locations(const struct control_plane *p, struct ar
                                         struct location_state **out, size_t *count) MUST_CHECK;
 
 /* Check that the last backup of each location is still there, with its ancestors and their files.
- * Reads no data. A location that does not respond within a second is not reported. */
+ * Reads no data. Each location has one second to respond. */
 void MAY_YIELD        backup_watch_probe(const struct control_plane *p, struct arena *a,
                                          struct location_state *locations, size_t count);
 /* The same for one backup, from this node. Returns what is missing, in `a`, or NULL. */
 const char *MAY_YIELD backup_watch_probe_here(const struct control_plane *p, struct arena *a,
-                                              const char *url, uint64_t id);
+                                              const char *url, uint64_t id, bool *is_unchecked);
 
 struct backup_survey {
     struct location_state *locations;

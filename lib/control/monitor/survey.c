@@ -124,8 +124,11 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
     if (q->test_disk && p->store != NULL)
         m->disk = disk_test(p->env, a, p->path);
     if (q->backup != NULL) {
-        const char *missing = backup_watch_probe_here(p, a, q->backup->url, q->backup->id);
+        bool        is_unchecked;
+        const char *missing =
+            backup_watch_probe_here(p, a, q->backup->url, q->backup->id, &is_unchecked);
 
+        m->backup_unchecked = is_unchecked;
         m->backup_missing = arena_strdup(a, missing != NULL ? missing : "");
     }
     return m;

@@ -108,6 +108,8 @@ static const struct rule {
     {"node-drained", "note", .of_node = doctor_is_drained},
     {"keys-lost", "note", .of_cluster = doctor_has_unused_gap},
     {"old-tokens", "note", .of_cluster = doctor_has_old_tokens},
+    {"not-checked", "note", .of_cluster = doctor_has_unread_sequences,
+     .of_location = doctor_has_unchecked_backup},
     {"no-backup", "note", .of_cluster = doctor_lacks_backups},
 };
 
