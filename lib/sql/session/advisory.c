@@ -4,6 +4,7 @@
 #include "kv/advisory.h"
 #include "kv/util/hash.h"
 #include "sql/func/implement.h"
+#include "sql/session/routines.h"
 #include "sql/session/session_internal.h"
 #include "sql/value_log.h"
 
@@ -134,13 +135,18 @@ void advisory_release_unused(struct sql_session *s)
         release_unused(s);
 }
 
-void advisory_sweep(struct sql_session *s)
+void advisory_keep_statement(struct sql_session *s)
 {
     struct advisory_lock *l;
 
     for (size_t at = 0; s->advisory.has_new && (l = next_lock(s, &at)) != NULL;)
         l->new_count = 0;
     s->advisory.has_new = false;
+}
+
+void advisory_sweep(struct sql_session *s)
+{
+    advisory_keep_statement(s);
     advisory_release_unused(s);
 }
 
@@ -367,6 +373,23 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
     return st;
 }
 
+/* A replay finds the locks of the first attempt still held, and must not add to them: they would
+ * outlive its failure. */
+static status count_session_lock(struct sql_session *s, struct advisory_lock *l)
+{
+    s->advisory.digest += key_hash(slice_make(l->key, sizeof l->key));
+    if (replay_is_running(s)) {
+        s->advisory.has_unused |= !is_used(l);
+        return l->count > l->new_count ? STATUS_OK : session_diverged();
+    }
+    l->count++;
+    l->new_count++;
+    s->advisory.has_new = true;
+    /* A statement retry would count it twice. */
+    s->context.touched_outside |= txn_isolation(s->txn) == TXN_READ_COMMITTED;
+    return STATUS_OK;
+}
+
 static status lock(const struct named_lock *n, unsigned flags, datum *out)
 {
     struct sql_session   *s = n->session;
@@ -382,11 +405,9 @@ static status lock(const struct named_lock *n, unsigned flags, datum *out)
         out->s = SLICE_EMPTY;
     if (l == NULL)
         return STATUS_OK;
-    if (!(flags & OF_TRANSACTION)) {
-        l->count++;
-        l->new_count++;
-        s->advisory.has_new = s->context.touched_outside = true;
-    } else if (!l->is_of_transaction) {
+    if (!(flags & OF_TRANSACTION))
+        return count_session_lock(s, l);
+    if (!l->is_of_transaction) {
         l->is_of_transaction = true;
         l->savepoint = txn_innermost_savepoint(s->txn);
     }
@@ -405,6 +426,8 @@ static status unlock(const struct named_lock *n, unsigned flags, datum *out)
                                      flags & SHARED ? "ShareLock" : "ExclusiveLock"));
         return STATUS_OK;
     }
+    if (replay_is_running(s))
+        return session_diverged();
     s->is_final = s->context.touched_outside = true;
     /* Returning true asserts that the lock was held until now. */
     TRY_RETURN(confirm(s, &(struct kv_txn *){&l->holder}, 1, KV_LOCKS_CURRENT));
@@ -439,6 +462,8 @@ FN(pg_advisory_unlock_all)
     struct sql_session *s;
 
     TRY_RETURN(session_of_call(call, &s));
+    if (replay_is_running(s) && advisory_has_session_locks(s))
+        return session_diverged();
     if (hmap_count(&s->advisory.by_key) > 0)
         s->is_final = s->context.touched_outside = true;
     advisory_unlock_all(s);

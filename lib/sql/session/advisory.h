@@ -13,6 +13,7 @@ struct sql_session;
 
 struct advisory_locks {
     struct hmap by_key;
+    uint64_t    digest;       /* of the session-level locks that a step takes; replay.c resets it */
     bool        has_unused;   /* advisory_sweep() may have work */
     bool        has_new;      /* the running statement took a session-level lock */
     bool        has_acquired; /* the snapshot may be older than a lock */
@@ -37,6 +38,8 @@ status MAY_YIELD advisory_before_commit(struct sql_session *s) MUST_CHECK;
 /* End the session if one of its locks is or may be lost. Returns when to call again; 0: never. */
 uint64_t         advisory_watch(struct sql_session *s);
 
+/* The statement has ended: its lock counts are final. */
+void           advisory_keep_statement(struct sql_session *s);
 /* The statement is retried: undo its lock counts. */
 void           advisory_undo_statement(struct sql_session *s);
 /* Mark the transaction-level locks taken since the savepoint (0: all) as unused. */

@@ -7,6 +7,7 @@
  * Output that has not been sent is replaced. Then the failed statement runs again. */
 #include "base/assert.h"
 #include "sql/session/retry_locks.h"
+#include "sql/session/routines.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/retry.h"
 #include "sql/value_log.h"
@@ -21,7 +22,7 @@ struct step {
     slice          text;   /* of a simple query; */
     struct portal *portal; /* or of the extended protocol: an owned reference */
     int64_t        start_us;
-    uint64_t       digest;
+    uint64_t       digest, lock_digest;
     size_t         mark, end; /* in the sink */
     size_t         drawn_in;  /* the step that has drawn its values: pipelined inserts share one */
 };
@@ -142,6 +143,7 @@ void replay_begin(struct sql_session *s)
     s->context.values = r->off ? NULL : r->values;
     r->mark = s->sink->mark(s->sink);
     s->context.touched_outside = false;
+    s->advisory.digest = 0;
     s->sink->digest_begin(s->sink);
 }
 
@@ -168,7 +170,9 @@ static void keep(struct sql_session *s, slice text, struct portal *x)
                        .mark = r->mark,
                        .drawn_in = r->drawn_in,
                        .end = s->sink->mark(s->sink),
-                       .digest = s->sink->digest_end(s->sink)};
+                       .digest = s->sink->digest_end(s->sink),
+                       .lock_digest = s->advisory.digest};
+    advisory_keep_statement(s);
     if (x != NULL)
         x->references++;
     else
@@ -254,6 +258,7 @@ static status run_steps(struct sql_session *s, struct result_sink *sink)
         s->context.statement_start_us = e->start_us;
         s->sink = sink->silent(sink);
         s->sink->digest_begin(s->sink);
+        s->advisory.digest = 0;
         follow(s);
         value_log_set_step(r->values, e->drawn_in);
         r->text = e->portal != NULL ? e->portal->run.statement->text : e->text;
@@ -261,6 +266,8 @@ static status run_steps(struct sql_session *s, struct result_sink *sink)
         r->text = SLICE_EMPTY;
         digest = s->sink->digest_end(s->sink);
         TRY_RETURN(st);
+        if (s->advisory.digest != e->lock_digest)
+            return session_diverged();
         if (digest != e->digest)
             TRY_RETURN(replace_output(r, e, sink));
         e->digest = digest;

@@ -427,6 +427,41 @@ static void sequence_unseen(void **state)
     play(unseen_sequence_scenario, 1);
 }
 
+static void session_lock_scenario(struct scenario *s)
+{
+    static const char held[] = "select count(*) from pg_locks where locktype = 'advisory'";
+    char              shown[256];
+
+    a_does(s, "begin");
+    assert_null(replay_after(s, "insert into t values (8, pg_try_advisory_lock(1)::int)",
+                             "select 1", shown));
+    a_does(s, "select pg_advisory_unlock(1)");
+    b_has(s, held, "0");
+    /* Only the replay could get this lock. */
+    b_does(s, "select pg_advisory_lock(2)");
+    a_does(s, "begin");
+    assert_string_equal(
+        replay_after(s, "insert into t values (9, pg_try_advisory_lock(2)::int) returning n",
+                     "select pg_advisory_unlock(2)", shown),
+        "40001");
+    b_has(s, held, "0");
+    /* Only the first attempt takes this one. */
+    a_does(s, "begin");
+    assert_string_equal(replay_after(s,
+                                     "insert into t select 10, case when n = 2 then "
+                                     "pg_try_advisory_lock(3)::int end from t where id = 1",
+                                     "select 1", shown),
+                        "40001");
+    a_does(s, "select pg_advisory_unlock(3)");
+    b_has(s, held, "0");
+}
+
+static void session_lock(void **state)
+{
+    (void)state;
+    play(session_lock_scenario, 1);
+}
+
 static void setval_scenario(struct scenario *s)
 {
     a_does(s, "begin");
@@ -624,6 +659,7 @@ int main(void)
         T("a random value is reused only where it has the right distribution", other_function),
         T("another call gets a new value, and no older sequence value follows it", other_call),
         T("a transaction that has drawn an unseen sequence value is replayed", sequence_unseen),
+        T("a replay keeps the session's advisory locks, and takes no others", session_lock),
         T("what changes things outside of the transaction does not run twice", touched_outside),
         T("savepoints and settings come back", savepoints),
         T("a transaction with a cursor does not run again", cursors),
