@@ -15,6 +15,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "the script of each feature gets the answers of PostgreSQL 15" { agrees scripts; }
 
+@test "every operator and function on strings, and every nested type, obeys its collation" { agrees collations; }
+
 @test "every reference in the catalogs resolves" { agrees catalog-keys; }
 
 @test "syntax that an internal function implements needs no privilege" { agrees scripts -o grouping-sets from-items cursors; }

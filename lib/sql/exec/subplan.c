@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/prefetch.h"
+#include "sql/bind/pattern_order.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/spill.h"
 #include "sql/exec/subplan_attempts.h"
@@ -237,7 +238,8 @@ static void prepare_ops(struct subplan_site *site)
                                         .arg_count = 2,
                                         .arg_types = types,
                                         .result_type = OID_BOOL,
-                                        .collation = expr_call_collation(e)};
+                                        .collation = expr_call_collation(e),
+                                        .is_ascii = e->is_ascii};
     }
 }
 
@@ -338,10 +340,12 @@ static status array_value(struct subplan_site *site, struct arena *a, datum *out
     return array_build(a, type_by_oid(t->element_oid), values, nulls, s->count, &out->s);
 }
 
-/* By name: operators between dates and timestamps have no `order`. */
-static bool compares_by(const struct subplan_site *site, const char *name)
+/* 0 for a single column. */
+static char row_order(const struct subplan_site *site)
 {
-    return strcmp(site->expr->subquery.ops[0]->name, name) == 0;
+    return site->expr->subquery.left_count > 1
+               ? row_comparison_order(site->expr->subquery.ops[0]->name)
+               : 0;
 }
 
 /* The first pair that differs decides the order. A null before that pair makes the result
@@ -350,8 +354,8 @@ static void compare_ordered(const struct subplan_site *site, const datum *left,
                             const bool *left_nulls, const struct column *columns, size_t row,
                             datum *out, bool *null)
 {
-    const char *name = site->expr->subquery.ops[0]->name;
-    int         c = 0;
+    char order = row_order(site);
+    int  c = 0;
 
     *null = false;
     for (size_t i = 0; i < site->expr->subquery.left_count && c == 0; i++) {
@@ -362,14 +366,7 @@ static void compare_ordered(const struct subplan_site *site, const datum *left,
         c = eval_compare(site->context, type_by_oid(site->expr->subquery.left[i]->type), left[i],
                          site->state->shape.types[i], columns[i].values[row]);
     }
-    out->b = c == 0 ? name[1] == '=' : (c < 0) == (name[0] == '<');
-}
-
-static bool is_ordered(const struct subplan_site *site)
-{
-    return site->expr->subquery.left_count > 1 &&
-           (compares_by(site, "<") || compares_by(site, "<=") || compares_by(site, ">=") ||
-            compares_by(site, ">"));
+    out->b = c == 0 ? order == 'l' || order == 'g' : (c < 0) == (order == '<' || order == 'l');
 }
 
 /* Compare the left row with one row: true, false or unknown. With several columns, = needs all to
@@ -378,9 +375,10 @@ static status compare_row(struct subplan_site *site, const datum *left, const bo
                           const struct column *columns, size_t row, struct arena *a, datum *out,
                           bool *null)
 {
-    bool decides = site->expr->subquery.left_count > 1 && compares_by(site, "<>");
+    char order = row_order(site);
+    bool decides = order == '!';
 
-    if (is_ordered(site)) {
+    if (order != 0 && order != '=' && order != '!') {
         compare_ordered(site, left, left_nulls, columns, row, out, null);
         return STATUS_OK;
     }

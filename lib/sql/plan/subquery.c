@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sql/plan/join/adaptive.h"
+#include "sql/bind/pattern_order.h"
 #include "sql/plan/rewrite/check.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/planner_internal.h"
@@ -153,12 +154,10 @@ static struct expr *column_of_row(struct arena *a, const struct expr *e, size_t 
 static void compare_by_columns(struct arena *a, struct expr *e)
 {
     const struct expr row = *e;
-    const char       *op = row.subquery.ops[0]->name;
+    char              order = row_comparison_order(row.subquery.ops[0]->name);
     size_t            count = row.subquery.left_count;
     struct expr     **right = ARENA_ARRAY(a, struct expr *, count);
-    enum expr_kind    kind = strcmp(op, "=") == 0    ? EXPR_AND
-                             : strcmp(op, "<>") == 0 ? EXPR_OR
-                                                     : EXPR_ROW_COMPARE;
+    enum expr_kind    kind = order == '=' ? EXPR_AND : order == '!' ? EXPR_OR : EXPR_ROW_COMPARE;
 
     *e = *expr_new(a, kind, OID_BOOL, -1, row.location);
     e->guard = row.guard;
@@ -169,7 +168,7 @@ static void compare_by_columns(struct arena *a, struct expr *e)
         e->row_compare.right = right;
         e->row_compare.ops = row.subquery.ops;
         e->row_compare.count = count;
-        e->row_compare.order = op[1] != '=' ? op[0] : op[0] == '<' ? 'l' : 'g';
+        e->row_compare.order = order;
         return;
     }
     for (size_t i = 0; i < count; i++)

@@ -9,7 +9,8 @@
 /* False if all releases agree for every row. `e` is bound and has its collations, or is NULL. */
 bool MAY_YIELD expr_was_corrected(struct sql_context *c, struct expr *e);
 
-/* Whether `e` passes a collation to a routine that 1.0-alpha called with another one. */
+/* Whether `e` passes a collation to a routine or built-in function that 1.0-alpha called with
+ * another one. */
 bool expr_corrects_routine_collation(struct expr *e);
 
 #endif

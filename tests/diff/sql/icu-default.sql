@@ -183,3 +183,16 @@ select byte_range('B', 'a') @> 'Z'::text;
 
 select datlocprovider, daticulocale, datcollversion = pg_database_collation_actual_version(oid) from pg_database where datname = current_database();
 select relname from pg_class where relname in ('r1', 'w') union all select 'Z' order by 1;
+
+-- A JSON path in a parameter or a constant, and a row comparison by bytes, find the same rows through an index.
+create table documents (id int primary key, d jsonb, s text);
+insert into documents values (1, '{"a": "²", "k": 1}', 'a'), (2, '{"a": "x", "k": 1}', 'B'), (3, '{"a": "x", "k": 2}', 'c');
+create index on documents using gin (d);
+create index on documents (s, (s || ''));
+set enable_seqscan = off;
+prepare by_path(jsonpath) as select id from documents where d @? $1 order by id;
+execute by_path('$ ? (@.k == 1 && @.a like_regex "\\w")');
+select id from documents where d @@ '$.k == 1 && $.a like_regex "^[[:alnum:]]"' or d @@ any (array['$.a like_regex "\\d"'::jsonpath]) order by id;
+select id from documents where d @? '$ ? (@.k == 1 && @.a like_regex "\\W")' order by id;
+select id from documents where (s, s || '') ~>~ ('B', 'B') order by id;
+select id from documents where s ilike any ('{b,A,NULL}') order by id;

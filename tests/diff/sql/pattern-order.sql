@@ -42,3 +42,16 @@ BEGIN
 END $$;
 SELECT rows_read($$SELECT name FROM r WHERE zone = 2 AND name ~>~ 'host5' ORDER BY 1 USING ~<~ LIMIT 1$$) <= 2 /* default knobs */;
 SELECT rows_read($$SELECT name FROM r WHERE zone = 2 AND name ~<=~ 'host5' ORDER BY 1 USING ~>~ LIMIT 1$$) <= 2 /* default knobs */;
+
+-- Row comparisons take these operators too.
+CREATE TABLE pairs (a text COLLATE "de-x-icu", b text);
+INSERT INTO pairs SELECT a, b FROM unnest(ARRAY['a', 'B', 'b', 'ä', NULL]) a, unnest(ARRAY['a', 'B', 'c', NULL]) b;
+CREATE INDEX ON pairs (a text_pattern_ops, b text_pattern_ops);
+SET enable_seqscan = off;
+SELECT a, b FROM pairs WHERE (a, b) ~>~ ('a', 'a') ORDER BY a USING ~<~, b USING ~<~;
+SELECT a, b, (a, b) ~<=~ ('a', 'a'), (a, b) ~<~ (SELECT 'b', 'a'), (a, b) ~>=~ ANY (VALUES ('a', 'c'), ('ä', 'B')) FROM pairs;
+SELECT (name, code) ~<~ ('c', 'c'), (folded, folded) ~>=~ ('b', 'b') FROM r;
+SELECT (ROW(1.0), ROW(2)) *= (ROW(1.00), ROW(2)), (ROW(1.0), ROW(2)) *<> (ROW(1.00), ROW(2));
+SELECT (a, b) ~~ ('a', 'a') FROM pairs;
+CREATE VIEW later_pairs AS SELECT a FROM pairs WHERE (a, b) ~>~ ('b', 'a');
+SELECT pg_get_viewdef('later_pairs'), count(*) FROM later_pairs;

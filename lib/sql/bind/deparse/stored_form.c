@@ -276,7 +276,7 @@ static bool is_old_query(struct query *q, struct table_ref *t, void *missing)
     return is_old;
 }
 
-/* ---- ORDER BY ... USING ~<~, which release 1.0-alpha lacks ---- */
+/* ---- ~<~ in ORDER BY ... USING and between rows, which release 1.0-alpha lacks ---- */
 
 static enum walk_step stop_at_pattern_key(const struct sort_key *keys, size_t count)
 {
@@ -286,8 +286,15 @@ static enum walk_step stop_at_pattern_key(const struct sort_key *keys, size_t co
     return WALK_INTO;
 }
 
-static enum walk_step stop_at_pattern_aggregate(struct expr **e, UNUSED int depth, UNUSED void *ctx)
+static enum walk_step stop_at_pattern_expr(struct expr **e, UNUSED int depth, UNUSED void *ctx)
 {
+    const struct operator_def *of_rows =
+        (*e)->kind == EXPR_ROW_COMPARE                                 ? (*e)->row_compare.ops[0]
+        : (*e)->kind == EXPR_SUBQUERY && (*e)->subquery.left_count > 1 ? (*e)->subquery.ops[0]
+                                                                       : NULL;
+
+    if (of_rows != NULL && (operator_ignores_collation(of_rows) || of_rows->name[0] == '*'))
+        return WALK_STOP;
     return (*e)->kind == EXPR_AGGREGATE
                ? stop_at_pattern_key((*e)->aggregate.order, (*e)->aggregate.order_count)
                : WALK_INTO;
@@ -298,7 +305,7 @@ static enum walk_step stop_at_pattern_sort(struct query *q, UNUSED int depth, UN
     return stop_at_pattern_key(q->sort, q->sort_count);
 }
 
-static const struct walker find_pattern_order = {.expr = stop_at_pattern_aggregate,
+static const struct walker find_pattern_order = {.expr = stop_at_pattern_expr,
                                                  .query = stop_at_pattern_sort};
 
 static status admit_pattern_order(const struct catalog_view *v)

@@ -1,4 +1,5 @@
 #include "sql/bind/expressions/indirection.h"
+#include "sql/bind/pattern_order.h"
 #include "sql/catalog/named/operator.h"
 
 /* Binds the grammar's A_Expr nodes: operators, IN, BETWEEN, LIKE, ANY and ALL over arrays, IS
@@ -36,19 +37,6 @@ static struct expr *negate(struct binder *b, struct expr *e)
 }
 
 /* ---- rows ---- */
-
-static char order_of_name(const char *op)
-{
-    if (strcmp(op, "<") == 0)
-        return '<';
-    if (strcmp(op, "<=") == 0)
-        return 'l';
-    if (strcmp(op, ">=") == 0)
-        return 'g';
-    if (strcmp(op, ">") == 0)
-        return '>';
-    return strcmp(op, "=") == 0 ? '=' : strcmp(op, "<>") == 0 ? '!' : 0;
-}
 
 /* An operator between two integer types is an ordering operator too, though not the type's default
  * one. */
@@ -95,7 +83,7 @@ status bind_row_comparison(struct scope *s, const char *op, struct expr **left, 
                            struct expr **right, size_t right_count, int location, struct expr **out)
 {
     struct expr **columns;
-    char          order = order_of_name(op);
+    char          order = row_comparison_order(op);
 
     if (left_count != right_count)
         return binder_at(
@@ -129,7 +117,7 @@ static status row_against_subquery(struct scope *s, const PgQuery__AExpr *n, str
                                    struct expr **out)
 {
     size_t       count = left->list.count;
-    char         order = order_of_name(op_name(n));
+    char         order = row_comparison_order(op_name(n));
     struct expr *right;
 
     if (count < 2) {

@@ -15,6 +15,8 @@ static bool asks_locale(const struct function *fn)
 {
     static const char *const names[] = {"lower", "upper", "initcap", "casefold", NULL};
 
+    if (fn->user == NULL && fn->arg_count > 1 && fn->arg_types[0] == TYPE_CITEXT)
+        return strncmp(fn->name, "citext", strlen("citext")) != 0; /* equality ignores collations */
     if (fn->oid >= OID_FIRST_EXTENSION || fn->arg_count == 0 || !is_string(fn->arg_types[0]))
         return false;
     if (strcmp(fn->name, "substring") == 0)
@@ -42,9 +44,16 @@ static enum walk_step mark_ascii(struct expr **child, UNUSED int depth, void *ct
 
     if (fn != NULL && asks_locale(fn))
         expr_walk_children(e, collate_choose, &of_operands);
+    if (e->kind == EXPR_SUBQUERY && e->subquery.left_count == 1 &&
+        asks_locale(e->subquery.ops[0]->fn)) {
+        collate_choose(&e->subquery.left[0], &of_operands);
+        collate_choose(&e->subquery.query->targets[0].expr, &of_operands);
+    }
     e->is_ascii = has_locale_c(ctx, of_operands.oid);
     if (of_operands.is_weak) /* for table/corrected_exprs.h: 1.0-alpha used the default */
         e->input_collation = of_operands.oid;
+    else if (e->is_ascii && fn != NULL && fn->arg_types[0] == TYPE_CITEXT)
+        mark_corrected(e);
     return WALK_INTO;
 }
 
@@ -220,7 +229,7 @@ status collate_index_part(struct sql_context *c, struct arena *a, const struct t
                                  : collate_rule_for(&g, &key, 1);
         TRY_RETURN(collate_in_index(c, a, x, key));
     } else if (collate_row_type(t->columns[part->column - 1].type) != 0 && x->collates_fields) {
-        r = collate_rule_of_type(&g, collate_row_type(t->columns[part->column - 1].type));
+        r = collate_rule_of_declared(&g, t->columns[part->column - 1].type, 0);
     } else {
         r = collate_rule_of(&g, named, t->columns[part->column - 1].type);
     }

@@ -7,7 +7,7 @@
 #include "sql/func/text/collated.h"
 #include "sql/types/user.h"
 
-enum { FN_COLLATION_FOR = 3162, TYPE_CITEXT = OID_FIRST_EXTENSION + 4000 };
+enum { FN_COLLATION_FOR = 3162, TYPE_JSONPATH = 4072, TYPE_CITEXT = OID_FIRST_EXTENSION + 4000 };
 
 /* A query and its enclosing queries. */
 struct nesting {
@@ -36,6 +36,8 @@ struct rule {
     bool        is_jsonb;   /* the strings are inside documents */
     bool        is_pattern; /* the strings are regular expressions */
     bool        is_dynamic; /* only the values know their collations, so the recipe has no fields */
+    bool        is_lowered; /* for ILIKE: the strings are only converted to lower case */
+    bool        is_nested;  /* some strings are in an array of arrays */
 };
 
 struct collating {
@@ -62,6 +64,13 @@ static inline bool is_string(uint32_t type)
 static inline bool is_wrapped_whole(uint32_t type)
 {
     return is_string(type) || type_base_oid(type) == OID_JSONB;
+}
+
+/* Release 1.0-alpha ignored the collation in `e`, so its index entries may differ
+ * (table/corrected_exprs.h). */
+static inline void mark_corrected(struct expr *e)
+{
+    e->input_collation = OID_COLLATION_DEFAULT;
 }
 
 /* The function that recovers the original from a wrapped value of this type. */
@@ -111,7 +120,7 @@ bool collate_makes_name(const struct expr *e);
  * true. */
 bool collate_choose(struct expr **child, void *ctx);
 
-/* The type of a row or of an array's rows; 0: `type` is something else. */
+/* The type of a row, or of the rows in an array at any depth; 0: `type` is something else. */
 uint32_t collate_row_type(uint32_t type);
 
 /* For strings of `type`, or arrays of them, under the collation `oid`. Bytewise unless that is

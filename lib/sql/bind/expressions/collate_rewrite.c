@@ -59,13 +59,22 @@ static uint32_t wrapped_type(uint32_t type)
 
 struct expr *collate_wrap(const struct collating *g, struct rule r, struct expr *e)
 {
+    bool         is_single = is_wrapped_whole(e->type) || type_base_oid(e->type) == TYPE_JSONPATH;
     struct expr *call;
 
-    if (r.recipe.size == 0)
-        return with_locale(g, is_wrapped_whole(e->type) ? FN_COLLATED : FN_COLLATED_ARRAY, e,
-                           r.locale, flags_of(r));
-    call = new_call(g, wrapped_type(e->type) == OID_RECORD ? FN_COLLATED_ROW : FN_COLLATED_ROWS, e);
-    call->call.args[1] = expr_const(g->a, OID_RECORD, (datum){.s = r.recipe}, -1);
+    if (r.is_lowered) {
+        call = with_locale(g, is_single ? FN_COLLATED_CASE : FN_COLLATED_CASES, e, r.locale,
+                           r.is_folded ? COLLATED_FOLDED : 0);
+    } else if (r.recipe.size == 0) {
+        call =
+            with_locale(g, is_single ? FN_COLLATED : FN_COLLATED_ARRAY, e, r.locale, flags_of(r));
+    } else {
+        call = new_call(g, wrapped_type(e->type) == OID_RECORD ? FN_COLLATED_ROW : FN_COLLATED_ROWS,
+                        e);
+        call->call.args[1] = expr_const(g->a, OID_RECORD, (datum){.s = r.recipe}, -1);
+    }
+    if (r.is_nested || call->call.fn->oid == FN_COLLATED_CASES)
+        mark_corrected(call);
     return call;
 }
 
@@ -115,6 +124,20 @@ static void unwrap_result(const struct collating *g, struct expr *e)
 
 /* ---- expressions ---- */
 
+/* ILIKE is LIKE on lower() of both sides. */
+static bool compare_lowered(struct rule *r, const struct operator_def **op)
+{
+    enum { OP_LIKE = 1209, OP_NOT_LIKE = 1210 };
+    const char *name = (*op)->fn->name;
+
+    r->is_lowered = r->locale != NULL && r->is_deterministic && !r->has_ties &&
+                    (*op)->user == NULL &&
+                    (strstr(name, "iclike") != NULL || strstr(name, "icnlike") != NULL);
+    if (r->is_lowered)
+        *op = operator_by_oid((*op)->name[0] == '!' ? OP_NOT_LIKE : OP_LIKE);
+    return r->is_lowered;
+}
+
 /* Whether the operands of a comparison must be wrapped. If so, replaces its operator. */
 static bool compare_by(struct collating *g, struct rule r, const struct operator_def **op)
 {
@@ -149,40 +172,29 @@ static bool compare(struct collating *g, const struct operator_def **op, struct 
 {
     struct rule r = collate_rule_for(g, (struct expr *[]){*left, *right}, 2);
 
-    if (!compare_by(g, r, op))
+    if (!compare_lowered(&r, op) && !compare_by(g, r, op))
         return false;
     *left = collate_wrap(g, with_ties(r), *left);
     *right = collate_wrap(g, with_ties(r), *right);
     return true;
 }
 
-/* ILIKE is LIKE on lower() of both sides. */
-static void apply_to_ilike(struct collating *g, struct expr *e)
-{
-    enum { OP_LIKE = 1209, OP_NOT_LIKE = 1210 };
-    struct rule r = collate_rule_for(g, e->call.args, 2);
-
-    if (r.locale == NULL || !r.is_deterministic || r.has_ties)
-        return;
-    e->call.op = operator_by_oid(e->call.op->name[0] == '!' ? OP_NOT_LIKE : OP_LIKE);
-    e->call.fn = e->call.op->fn;
-    for (size_t i = 0; i < 2; i++)
-        e->call.args[i] = with_locale(g, FN_COLLATED_CASE, e->call.args[i], r.locale,
-                                      r.is_folded ? COLLATED_FOLDED : 0);
-}
-
-/* Whether the function's second argument is a regular expression. */
+/* Whether the function's second argument is a regular expression, or a JSON path that may have
+ * one. */
 static bool takes_pattern(const struct function *fn)
 {
-    return fn->user == NULL && fn->arg_count >= 2 && is_string(fn->arg_types[0]) &&
-           is_string(fn->arg_types[1]) &&
-           (strstr(fn->name, "regex") != NULL || strcmp(fn->name, "substring") == 0);
+    if (fn->user != NULL || fn->arg_count < 2)
+        return false;
+    return fn->arg_types[1] == TYPE_JSONPATH ||
+           (is_string(fn->arg_types[0]) && is_string(fn->arg_types[1]) &&
+            (strstr(fn->name, "regex") != NULL || strcmp(fn->name, "substring") == 0));
 }
 
 /* Only character classes depend on the collation. SIMILAR may have any escape character. */
 static bool may_have_class(const struct function *fn, const struct expr *pattern)
 {
-    if (pattern->kind != EXPR_CONST || !is_string(pattern->type) ||
+    if (pattern->kind != EXPR_CONST ||
+        (!is_string(pattern->type) && pattern->type != TYPE_JSONPATH) ||
         (fn->arg_count == 3 && strcmp(fn->name, "substring") == 0))
         return pattern->type != OID_COLLATED && pattern->type != OID_COLLATED_ARRAY;
     slice text = pattern->constant.is_null ? SLICE_EMPTY : pattern->constant.value.s;
@@ -191,13 +203,17 @@ static bool may_have_class(const struct function *fn, const struct expr *pattern
                              memchr(text.data, ':', text.size) != NULL);
 }
 
-/* How to wrap operands[1] of a call of `fn`; by_bytes: not at all. */
+/* How to wrap operands[1] of a call of `fn`; by_bytes: not at all. A JSON path always has the
+ * default collation. */
 static struct rule rule_of_pattern(struct collating *g, const struct function *fn,
                                    struct expr **operands, size_t count)
 {
     if (!takes_pattern(fn) || !may_have_class(fn, operands[1]))
         return by_bytes;
-    return (struct rule){.locale = collate_rule_for(g, operands, count).locale, .is_pattern = true};
+    return (struct rule){.locale = fn->arg_types[1] == TYPE_JSONPATH
+                                       ? g->default_locale
+                                       : collate_rule_for(g, operands, count).locale,
+                         .is_pattern = true};
 }
 
 /* array_position() and similar: the first `count` arguments are an array and elements. */
@@ -223,27 +239,47 @@ static void apply_to_hash(struct collating *g, struct expr *e)
         e->call.args[0] = new_call(g, FN_COLLATED_KEY, collate_wrap(g, r, e->call.args[0]));
 }
 
-/* text_lt(), bttextcmp() and similar, when they are called by name. */
+/* The built-in operator that `fn` implements, if its result can depend on a collation. */
+static const struct operator_def *operator_of(const struct function *fn)
+{
+    static const char *const names[] = {"=",  "<>",  "<",   "<=",   ">=", ">",  "@>", "<@", "&&",
+                                        "~~", "!~~", "~~*", "!~~*", "~",  "!~", "~*", "!~*"};
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        size_t                            count;
+        const struct operator_def *const *named = operators_by_name(slice_cstr(names[i]), &count);
+
+        for (size_t k = 0; k < count; k++)
+            if (named[k]->fn == fn)
+                return named[k];
+    }
+    return NULL;
+}
+
+/* text_lt(), array_eq() and similar, when they are called by name. */
+static void apply_to_operator_function(struct collating *g, struct expr *e)
+{
+    const struct operator_def *op =
+        collate_rule_for(g, e->call.args, 2).locale != NULL ? operator_of(e->call.fn) : NULL;
+
+    if (op == NULL || !compare(g, &op, &e->call.args[0], &e->call.args[1]))
+        return;
+    e->call.fn = op->fn;
+    mark_corrected(e);
+}
+
+/* bttextcmp() and similar. */
 static void apply_to_order_function(struct collating *g, struct expr *e)
 {
-    static const char *const names[][FN_COLLATED_CMP - FN_COLLATED_LT + 1] = {
-        {"text_lt", "text_le", "text_ge", "text_gt", "bttextcmp"},
-        {"bpcharlt", "bpcharle", "bpcharge", "bpchargt", "bpcharcmp"},
-        {"jsonb_lt", "jsonb_le", "jsonb_ge", "jsonb_gt", "jsonb_cmp"}};
+    struct rule r = with_ties(collate_rule_for(g, e->call.args, 2));
 
-    for (size_t type = 0; e->call.arg_count == 2 && type < ARRAY_LEN(names); type++) {
-        for (uint32_t i = 0; i < ARRAY_LEN(*names); i++) {
-            struct rule r = strcmp(e->call.fn->name, names[type][i]) == 0
-                                ? collate_rule_for(g, e->call.args, 2)
-                                : by_bytes;
-
-            if (r.locale == NULL)
-                continue;
-            e->call.fn = function_by_oid(FN_COLLATED_LT + i);
-            e->call.args[0] = collate_wrap(g, r, e->call.args[0]);
-            e->call.args[1] = collate_wrap(g, r, e->call.args[1]);
-        }
-    }
+    if (r.locale == NULL)
+        return;
+    if (e->call.fn->arg_types[0] != OID_ANYARRAY)
+        e->call.fn = function_by_oid(FN_COLLATED_CMP);
+    for (size_t i = 0; i < 2; i++)
+        e->call.args[i] = collate_wrap(g, r, e->call.args[i]);
+    mark_corrected(e);
 }
 
 /* text_larger() and similar. The function that replaces them takes any type. */
@@ -258,25 +294,52 @@ static void apply_to_extreme_function(struct collating *g, struct expr *e)
                                                                             : FN_BPCHAR_SMALLER);
     for (size_t i = 0; i < 2; i++)
         e->call.args[i] = collate_wrap(g, r, e->call.args[i]);
+    if (r.is_folded)
+        mark_corrected(e);
     unwrap_result(g, e);
+}
+
+/* citext's strpos() and translate() are defined through lower() and upper(). */
+static void apply_to_citext_function(struct collating *g, struct expr *e)
+{
+    enum { FN_STRPOS = 868, FN_TRANSLATE = 878 };
+    const char   *locale = collate_rule_for(g, e->call.args, e->call.arg_count).locale;
+    struct expr **args = e->call.args;
+
+    if (locale != NULL && strcmp(e->call.fn->name, "strpos") == 0) {
+        e->call.fn = function_by_oid(FN_STRPOS);
+        args[0] = with_locale(g, FN_COLLATED_CASE, args[0], locale, 0);
+        args[1] = with_locale(g, FN_COLLATED_CASE, args[1], locale, 0);
+        mark_corrected(e);
+    } else if (locale != NULL && strcmp(e->call.fn->name, "translate") == 0 &&
+               !expr_calls_volatile(args[1]) && !expr_calls_volatile(args[2])) {
+        struct expr *first = new_call(g, FN_TRANSLATE, args[0]);
+
+        first->call.args[1] =
+            with_locale(g, FN_COLLATED_CASE, expr_copy_deep(g->a, args[1]), locale, 0);
+        first->call.args[2] = expr_copy_deep(g->a, args[2]);
+        e->call.fn = first->call.fn;
+        args[0] = first;
+        args[1] = with_locale(g, FN_COLLATED_CASE, args[1], locale, COLLATED_UPPER);
+        mark_corrected(e);
+    }
 }
 
 static void apply_to_call(struct collating *g, struct expr *e)
 {
     static const char *const hashes[] = {"hashtext", "hashtextextended", "hashbpchar",
                                          "hashbpcharextended", NULL};
+    static const char *const orders[] = {"bttextcmp",     "bpcharcmp",     "btnamecmp",
+                                         "btnametextcmp", "bttextnamecmp", "citext_cmp",
+                                         "jsonb_cmp",     "btarraycmp",    NULL};
     static const char *const cases[] = {"lower", "upper", "initcap", "casefold", NULL};
     static const char *const searches[] = {"strpos",          "position",    "replace",
                                            "split_part",      "starts_with", "string_to_array",
                                            "string_to_table", NULL};
     static const char *const finds[] = {"array_position", "array_positions", "array_remove", NULL};
-    static const char *const extremes[] = {"text_larger",
-                                           "text_smaller",
-                                           "bpchar_larger",
-                                           "bpchar_smaller",
-                                           "array_larger",
-                                           "array_smaller",
-                                           NULL};
+    static const char *const extremes[] = {"text_larger",    "text_smaller",   "bpchar_larger",
+                                           "bpchar_smaller", "array_larger",   "array_smaller",
+                                           "citext_larger",  "citext_smaller", NULL};
     const char              *name = e->call.fn->name;
     struct rule              r;
 
@@ -288,17 +351,20 @@ static void apply_to_call(struct collating *g, struct expr *e)
         return;
     }
     if (e->call.op != NULL && e->call.op->user == NULL) {
-        if (strstr(name, "iclike") != NULL || strstr(name, "icnlike") != NULL)
-            apply_to_ilike(g, e);
         if (e->call.arg_count == 2 && compare(g, &e->call.op, &e->call.args[0], &e->call.args[1]))
             e->call.fn = e->call.op->fn;
         return;
     }
     if (e->call.fn->user != NULL)
         return;
-    apply_to_order_function(g, e);
+    if (e->call.arg_count == 2 && e->type == OID_BOOL)
+        apply_to_operator_function(g, e);
     if (is_one_of(name, extremes))
         apply_to_extreme_function(g, e);
+    else if (is_one_of(name, orders))
+        apply_to_order_function(g, e);
+    else if (e->call.fn->arg_count > 0 && e->call.fn->arg_types[0] == TYPE_CITEXT)
+        apply_to_citext_function(g, e);
     else if (is_one_of(name, finds))
         apply_to_elements(g, e, 2, false);
     else if (strcmp(name, "array_replace") == 0)
@@ -577,7 +643,7 @@ static void apply_to_subquery(struct collating *g, struct expr *e)
 
         if (r.locale == NULL && collate_row_type(right->type) != 0)
             r = collate_rule_at(g, g->at, e->subquery.left[i]);
-        if (!compare_by(g, r, &e->subquery.ops[i])) {
+        if (!compare_lowered(&r, &e->subquery.ops[i]) && !compare_by(g, r, &e->subquery.ops[i])) {
             r = rule_of_pattern(g, e->subquery.ops[i]->fn,
                                 (struct expr *[]){e->subquery.left[i], right}, 2);
             if (r.locale != NULL)

@@ -115,15 +115,24 @@ static bool is_icu(const struct collating *g, uint32_t oid, struct collation *ou
            out->provider == PROVIDER_ICU;
 }
 
+/* The base type of the innermost elements. *depth counts the arrays: a domain can nest them. */
+static uint32_t innermost_type(uint32_t type, int *depth)
+{
+    const struct type *t;
+
+    for (*depth = 0; (t = type_by_oid(type_base_oid(type))) != NULL && t->category == 'A'; ++*depth)
+        type = t->element_oid;
+    return type_base_oid(type);
+}
+
 struct rule collate_rule_of(const struct collating *g, uint32_t oid, uint32_t type)
 {
-    struct collation   c = {.locale = g->default_locale, .is_deterministic = true};
-    const struct type *t = type_by_oid(type_base_oid(type));
-    bool               is_array = t != NULL && t->category == 'A';
+    struct collation c = {.locale = g->default_locale, .is_deterministic = true};
+    int              depth;
 
-    type = is_array ? t->element_oid : type;
-    bool is_folded = type_base_oid(type) == TYPE_CITEXT;
-    bool is_jsonb = type_base_oid(type) == OID_JSONB;
+    type = innermost_type(type, &depth);
+    bool is_folded = type == TYPE_CITEXT;
+    bool is_jsonb = type == OID_JSONB;
 
     oid = is_jsonb ? OID_COLLATION_DEFAULT : oid;
     if (!is_wrapped_whole(type) ||
@@ -132,8 +141,9 @@ struct rule collate_rule_of(const struct collating *g, uint32_t oid, uint32_t ty
     return (struct rule){.locale = c.locale,
                          .oid = oid,
                          .is_deterministic = c.is_deterministic || is_folded,
-                         .is_padded = type_base_oid(type) == OID_BPCHAR,
-                         .is_array = is_array,
+                         .is_padded = type == OID_BPCHAR,
+                         .is_array = depth > 0,
+                         .is_nested = depth > 1,
                          .is_folded = is_folded,
                          .is_jsonb = is_jsonb,
                          .has_ties = is_folded && !c.is_deterministic};
@@ -143,13 +153,13 @@ struct rule collate_rule_of(const struct collating *g, uint32_t oid, uint32_t ty
 
 uint32_t collate_row_type(uint32_t type)
 {
-    const struct type *t;
+    int depth;
 
     if (type == OID_RECORD || type == OID_RECORD_ARRAY)
         return OID_RECORD;
-    if (!type_oid_is_user(type) || (t = type_by_oid(type_base_oid(type))) == NULL)
+    if (!type_oid_is_user(type))
         return 0;
-    type = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
+    type = innermost_type(type, &depth);
     return type_is_record(type) ? type : 0;
 }
 
@@ -242,6 +252,7 @@ static struct rule rule_of_fields(struct collating *g, const struct rule *fields
             return fields[i];
         all.locale = fields[i].locale != NULL ? "" : all.locale;
         all.is_deterministic &= fields[i].is_deterministic;
+        all.is_nested |= fields[i].is_nested;
     }
     if (all.locale == NULL || !st_ok(g->st))
         return by_bytes;
@@ -269,11 +280,17 @@ struct known_rule {
 
 struct rule collate_rule_of_declared(struct collating *g, uint32_t type, uint32_t collation)
 {
-    uint32_t row = collate_row_type(type);
+    int depth;
 
     if (collation == 0 && type_by_oid(type) != NULL)
         collation = type_by_oid(type)->collation;
-    return row != 0 ? collate_rule_of_type(g, row) : collate_rule_of(g, collation, type);
+    if (collate_row_type(type) == 0)
+        return collate_rule_of(g, collation, type);
+    struct rule r = collate_rule_of_type(g, collate_row_type(type));
+
+    (void)innermost_type(type, &depth);
+    r.is_nested |= r.locale != NULL && depth > 1;
+    return r;
 }
 
 static struct rule rule_of_shape(struct collating *g, const struct record_shape *shape)
@@ -417,7 +434,7 @@ struct rule collate_rule_at(struct collating *g, const struct nesting *at, struc
     if (row == OID_RECORD)
         return may_descend(g) ? rule_of_record(g, at, e) : by_bytes;
     if (row != 0)
-        return collate_rule_of_type(g, row);
+        return collate_rule_of_declared(g, e->type, 0);
     collate_choose(&e, &own);
     return collate_rule_of(g, own.oid, e->type);
 }

@@ -1,4 +1,5 @@
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/pattern_order.h"
 
 /* Subqueries in expressions. */
 
@@ -138,6 +139,9 @@ static status choose_ops(struct scope *s, const char *schema, const char *name, 
             return binder_unsupported(
                 s->b, location,
                 "a user-defined operator between a row and a subquery is not supported");
+        if (e->subquery.left_count > 1 && name[0] == '*' && row_comparison_order(name) == 0)
+            return binder_unsupported(s->b, location,
+                                      "ordering rows by record images is not supported");
         e->subquery.left[i] = call->call.args[0];
         e->subquery.ops[i] = call->call.op;
         right[i] = call->call.args[1];

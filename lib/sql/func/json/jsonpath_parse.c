@@ -17,6 +17,7 @@ struct parser {
     slice               token;   /* without quotes and escapes */
     struct buf          content;
     unsigned            filters, subscripts; /* that enclose the token */
+    bool                is_icu;              /* like_regex uses the character classes of ICU */
 };
 
 static const struct {
@@ -532,6 +533,7 @@ static status parse_regex(struct parser *p, struct path_node *n)
                           "XQuery \"x\" flag (expanded regular expressions) is not implemented");
     return regex_compile(p->arena, n->text,
                          (struct regex_flags){.ignore_case = has_flag(n, 'i'),
+                                              .icu = p->is_icu,
                                               .newline_stops = !has_flag(n, 's'),
                                               .newline_ends = has_flag(n, 'm'),
                                               .literal = has_flag(n, 'q')},
@@ -599,7 +601,8 @@ static status parse_path(struct parser *p, struct jsonpath *out)
 
 status jsonpath_parse(struct sql_context *c, struct arena *a, slice text, struct jsonpath *out)
 {
-    struct parser p = {.context = c, .arena = a, .rest = text};
+    bool          is_icu = regex_take_icu_mark(&text);
+    struct parser p = {.context = c, .arena = a, .rest = text, .is_icu = is_icu};
     status        st;
 
     *out = (struct jsonpath){.arena = a};

@@ -88,7 +88,8 @@ FN_ORDER(collated)
 
 typedef status element_fn(struct fn_call *call, const void *how, datum *element);
 
-/* Build an array of `type` with the same shape by applying `change` to each non-null element. */
+/* Build an array of `type` with the same shape by applying `change` to each non-null element.
+ * Elements that are arrays, through a domain, are mapped recursively. */
 static status map_elements(struct fn_call *call, slice array, element_fn *change, const void *how,
                            uint32_t type, datum *out)
 {
@@ -97,17 +98,50 @@ static status map_elements(struct fn_call *call, slice array, element_fn *change
     bool             *are_null;
 
     TRY_RETURN(array_unpack(call->arena, array, &view, &values, &are_null));
+    bool               is_nested = type_base(view.element)->category == 'A';
+    const struct type *element = type_by_oid(is_nested ? type_by_oid(type)->array_oid : type);
+
     for (size_t i = 0; i < view.count; i++)
         if (!are_null[i])
-            TRY_RETURN(change(call, how, &values[i]));
-    return array_build_shaped(call->arena, type_by_oid(type), view.dimensions, view.lengths,
-                              view.lower, values, are_null, &out->s);
+            TRY_RETURN(is_nested ? map_elements(call, values[i].s, change, how, type, &values[i])
+                                 : change(call, how, &values[i]));
+    return array_build_shaped(call->arena, element, view.dimensions, view.lengths, view.lower,
+                              values, are_null, &out->s);
 }
 
-static status element_to_text(UNUSED struct fn_call *call, UNUSED const void *how, datum *element)
+static status kept_row_of(slice collated, datum *out)
 {
-    element->s = collated_text_of(*element);
+    struct record_view fields;
+    const struct type *type;
+    bool               null;
+
+    TRY_RETURN(record_open(collated, &fields));
+    while (record_next(&fields, &type, out, &null))
+        continue;
+    out->s = collated_text_of(*out);
     return STATUS_OK;
+}
+
+/* Replace a wrapped text, row or array with the original value of `type`. */
+static status unwrap(struct arena *a, uint32_t type, datum *v)
+{
+    const struct type *t = type_base(type_by_oid(type));
+    struct array_view  view;
+    datum             *values;
+    bool              *are_null;
+
+    if (type_is_record(t->oid))
+        return kept_row_of(v->s, v);
+    if (t->category != 'A' && t->oid != OID_RECORD_ARRAY) {
+        v->s = collated_text_of(*v);
+        return STATUS_OK;
+    }
+    TRY_RETURN(array_unpack(a, v->s, &view, &values, &are_null));
+    for (size_t i = 0; i < view.count; i++)
+        if (!are_null[i])
+            TRY_RETURN(unwrap(a, t->element_oid, &values[i]));
+    return array_build_shaped(a, type_by_oid(t->element_oid), view.dimensions, view.lengths,
+                              view.lower, values, are_null, &v->s);
 }
 
 FN(collated_text)
@@ -124,8 +158,8 @@ FN(collated_key)
 
 FN(collated_texts)
 {
-    return map_elements(call, args[0].s, element_to_text, NULL,
-                        type_base(type_by_oid(call->result_type))->element_oid, out);
+    *out = args[0];
+    return unwrap(call->arena, call->result_type, out);
 }
 
 /* ---- collators ---- */
@@ -479,9 +513,11 @@ static status collate_field(struct fn_call *call, const struct type *how, slice 
 {
     const struct recipe_entry e = {.how = how, .entry = entry};
     const struct type        *t = type_base(type_by_oid(*type));
-    uint32_t                  single = t->category == 'A' ? type_base_oid(t->element_oid) : t->oid;
+    uint32_t                  single = t->oid;
     bool                      is_row = how->oid == OID_RECORD;
 
+    while (type_by_oid(single)->category == 'A')
+        single = type_base_oid(type_by_oid(single)->element_oid);
     if (is_row ? !type_is_record(single)
         : (*(const uint8_t *)entry.data - '0') & COLLATED_JSONB
             ? single != OID_JSONB
@@ -535,34 +571,9 @@ status collated_rows_make(struct fn_call *call, slice rows, slice recipe, datum 
     return map_elements(call, rows, collate_element_row, &recipe, OID_RECORD, out);
 }
 
-static status kept_row_of(slice collated, datum *out)
-{
-    struct record_view fields;
-    const struct type *type;
-    bool               null;
-
-    TRY_RETURN(record_open(collated, &fields));
-    while (record_next(&fields, &type, out, &null))
-        continue;
-    out->s = collated_text_of(*out);
-    return STATUS_OK;
-}
-
 status collated_rows_undo(struct arena *a, uint32_t type, datum *v)
 {
-    uint32_t          element = type_base(type_by_oid(type))->element_oid;
-    struct array_view view;
-    datum            *values;
-    bool             *are_null;
-
-    if (element == 0)
-        return kept_row_of(v->s, v);
-    TRY_RETURN(array_unpack(a, v->s, &view, &values, &are_null));
-    for (size_t i = 0; i < view.count; i++)
-        if (!are_null[i])
-            TRY_RETURN(kept_row_of(values[i].s, &values[i]));
-    return array_build_shaped(a, type_by_oid(element), view.dimensions, view.lengths, view.lower,
-                              values, are_null, &v->s);
+    return unwrap(a, type, v);
 }
 
 FN(collated_fields)
@@ -654,4 +665,16 @@ FN(collated_case)
         return status_new(ST_INTERNAL, "case conversion failed: %s", u_errorName(j.error));
     out->s = slice_make(j.result, (size_t)j.size);
     return fn_work(call, 64 + text.size);
+}
+
+static status change_case_of_element(struct fn_call *call, const void *array_args, datum *element)
+{
+    const datum *args = array_args;
+
+    return fn_collated_case(call, (datum[]){*element, args[1], args[2]}, NULL, element, NULL);
+}
+
+FN(collated_cases)
+{
+    return map_elements(call, args[0].s, change_case_of_element, args, OID_TEXT, out);
 }

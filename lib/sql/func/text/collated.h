@@ -11,6 +11,8 @@
  * For jsonb, the compared bytes are a key in which all strings have their sort keys, and the
  * document takes the place of the text. Bit 30 of the number is set.
  *
+ * An array becomes an array of such values. If its elements are arrays, so are those of the result.
+ *
  * A row becomes a record in which such values replace the texts. One more value, with no compared
  * bytes, holds the original row.
  *
@@ -42,6 +44,7 @@ enum {
     /* (row or rows, message): returns the first argument, or fails with 0A000 if its equality
      * cannot be decided from bytes. */
     FN_COLLATED_CHECK,
+    FN_COLLATED_CASES, /* FN_COLLATED_CASE for each element */
 };
 
 /* Flags. */
