@@ -434,9 +434,20 @@ status view_lock_version(struct catalog_view *v, uint32_t oid, enum table_lock_m
         note_lock(v, key, o, v->lets_writers_in ? MIN(lock_mode, TABLE_LOCK_WRITE) : lock_mode));
     status st = catch_up(v, o);
 
+    if (st_ok(st) && lock_mode <= TABLE_LOCK_WRITE && table_is_partitioned(o->table))
+        st = partitions_show_pending(v, out);
+    if (st_ok(st) && *out != o)
+        st = note_lock(v, key, *out, lock_mode);
     if (!st_ok(st)) /* the next statement must validate again */
         ((struct table_lock *)umap_get(&v->locked, key))->object = NULL;
     return st;
+}
+
+bool view_holds_current(const struct catalog_view *v, uint32_t oid)
+{
+    const struct table_lock *h = umap_get(&v->locked, object_key(OBJECT_TABLE, oid));
+
+    return h != NULL && h->object == view_peek(v, OBJECT_TABLE, oid);
 }
 
 /* Maintains invariant 3 of kv/global.h. New storage has had no readers and no other writers. */

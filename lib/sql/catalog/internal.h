@@ -242,6 +242,8 @@ status MAY_YIELD view_lock(struct catalog_view *v, uint32_t oid, enum table_lock
 status MAY_YIELD view_lock_version(struct catalog_view *v, uint32_t oid,
                                    enum table_lock_mode lock_mode, bool writes, struct object **out)
     MUST_CHECK;
+/* Whether the version of the table that the transaction has locked is the latest. */
+bool             view_holds_current(const struct catalog_view *v, uint32_t oid);
 /* Call after the cache may have changed. SERIALIZATION: the cache shows a change that a table lock
  * should have blocked, so that lock was lost. Without this check the statement would fail with a
  * misleading error. */

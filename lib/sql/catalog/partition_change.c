@@ -75,15 +75,7 @@ static bool has_gained_since(const struct catalog_view *v, const struct table_de
     return now != NULL && has_gained(parent, now->table);
 }
 
-static bool is_referenced(const struct catalog_view *v, const struct table_desc *t)
-{
-    while (t != NULL && t->inbound_count == 0)
-        t = partition_parent(v, t);
-    return t != NULL;
-}
-
-/* A snapshot keeps its partitions. But a writer needs the new bounds, and a foreign key must not
- * find a row in a partition that is pending detach. */
+/* A snapshot keeps its partitions. But a writer needs the new bounds and the new foreign keys. */
 bool partitions_may_stay(const struct catalog_view *v, const struct object *locked,
                          const struct object *now, bool writes)
 {
@@ -91,6 +83,8 @@ bool partitions_may_stay(const struct catalog_view *v, const struct object *lock
 
     if (!table_is_partitioned(before) || before->version == after->version)
         return true;
+    if (writes && before->inbound_count != after->inbound_count)
+        return false;
     bool gains = has_gained(before, after), loses = !children_within(before, 0, after, 0);
     bool hides =
         !children_within(before, partition_pending(before), after, partition_pending(after));
@@ -98,7 +92,7 @@ bool partitions_may_stay(const struct catalog_view *v, const struct object *lock
     if (txn_isolation(v->txn) == TXN_READ_COMMITTED || !(gains || hides))
         return !(gains || hides || loses);
     if (writes)
-        return !(gains || loses || is_referenced(v, after));
+        return !(gains || loses);
     return !gains || txn_reads_before(v->txn, now->since);
 }
 
@@ -106,6 +100,76 @@ bool partitions_only_hidden(const struct table_desc *before, const struct table_
 {
     return after->version == before->version + 1 && partition_pending(before) == 0 &&
            partition_pending(after) != 0;
+}
+
+/* *out is NULL if the snapshot lacks the table. The caller releases it. */
+static status read_at_snapshot(struct catalog_view *v, uint32_t oid, struct object **out)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    SCOPED(buf) struct buf      key = {.heap = v->catalog->heap};
+    slice                       value;
+    bool                        found;
+
+    *out = NULL;
+    catalog_key_descriptor(&key, OBJECT_TABLE, oid);
+    TRY_RETURN(txn_get(v->txn, buf_slice(&key), a, &value, &found));
+    return found ? object_decode(v->catalog->heap, value, out) : STATUS_OK;
+}
+
+static status was_visible(struct catalog_view *v, uint32_t parent, uint32_t child, bool *out)
+{
+    struct object *stored;
+
+    *out = false;
+    TRY_RETURN(read_at_snapshot(v, parent, &stored));
+    if (stored == NULL)
+        return STATUS_OK;
+    for (size_t i = 0; i < stored->table->hierarchy.child_count; i++)
+        *out |= stored->table->hierarchy.children[i] == child;
+    *out &= partition_pending(stored->table) != child;
+    object_unref(stored);
+    return STATUS_OK;
+}
+
+/* The detach may have stopped waiting for the parent's users, so the partition is locked here. */
+status partitions_show_pending(struct catalog_view *v, struct object **parent)
+{
+    const struct table_desc *t = (*parent)->table;
+    const struct object     *now = view_committed(v, OBJECT_TABLE, t->oid);
+    struct object           *child;
+    bool                     is_shown;
+
+    if (now == NULL || txn_isolation(v->txn) == TXN_READ_COMMITTED ||
+        !txn_reads_before(v->txn, now->since))
+        return STATUS_OK;
+    uint32_t pending = partition_pending(t);
+
+    if (pending == 0)
+        return STATUS_OK;
+    TRY_RETURN(was_visible(v, t->oid, pending, &is_shown));
+    if (!is_shown)
+        return STATUS_OK;
+    TRY_RETURN(view_lock(v, pending, TABLE_LOCK_READ, &child));
+    now = view_committed(v, OBJECT_TABLE, t->oid);
+    if (child == NULL || now == NULL || partition_pending(now->table) != pending)
+        return STATUS_OK; /* the detach finished during the wait */
+    struct arena      *a = arena_new(v->catalog->heap, NULL);
+    struct table_desc *copy = table_desc_copy(a, t, 0);
+
+    partition_entries_relabel(a, &copy->hierarchy.partitioning, 0, pending);
+    *parent = object_wrap(a, OBJECT_TABLE, t->oid, copy);
+    view_pin(v, *parent);
+    object_unref(*parent);
+    return STATUS_OK;
+}
+
+bool partitions_hide(const struct catalog_view *v, const struct table_desc *t, uint32_t top)
+{
+    for (const struct table_desc *parent;
+         t->oid != top && (parent = partition_parent(v, t)) != NULL; t = parent)
+        if (!view_holds_current(v, parent->oid) && partition_pending(parent) == t->oid)
+            return true;
+    return false;
 }
 
 status partition_lock_parent(struct catalog_view *v, const struct table_desc *t,
@@ -176,17 +240,11 @@ void partitions_unwatch(struct catalog_view *v, const void *execution)
  * from committing after it. */
 static status confirm_at_snapshot(struct catalog_view *v, const struct table_desc *parent)
 {
-    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
-    SCOPED(buf) struct buf      key = {.heap = v->catalog->heap};
-    struct object              *stored;
-    slice                       value;
-    bool                        found;
+    struct object *stored;
 
-    catalog_key_descriptor(&key, OBJECT_TABLE, parent->oid);
-    TRY_RETURN(txn_get(v->txn, buf_slice(&key), a, &value, &found));
-    if (!found)
+    TRY_RETURN(read_at_snapshot(v, parent->oid, &stored));
+    if (stored == NULL)
         return STATUS_OK;
-    TRY_RETURN(object_decode(v->catalog->heap, value, &stored));
     bool is_missed = has_gained(parent, stored->table);
 
     object_unref(stored);

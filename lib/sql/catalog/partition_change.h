@@ -27,6 +27,12 @@ bool partitions_may_stay(const struct catalog_view *v, const struct object *lock
                          const struct object *now, bool writes);
 /* Whether `after` differs from `before` only in a partition that is pending detach. */
 bool partitions_only_hidden(const struct table_desc *before, const struct table_desc *after);
+/* Call after locking *parent. If the snapshot predates its pending detach, replace it with a
+ * private version in which that partition is visible. */
+status MAY_YIELD partitions_show_pending(struct catalog_view *v, struct object **parent) MUST_CHECK;
+/* Whether a pending detach hides `t` from its ancestor `top`, although the transaction's versions
+ * have routed a row to it. A foreign key must not find that row. */
+bool partitions_hide(const struct catalog_view *v, const struct table_desc *t, uint32_t top);
 /* Lock the parent of `t` for reading, for a statement that writes to `t`. *out has every partition
  * that was attached before `t` was locked. */
 status MAY_YIELD partition_lock_parent(struct catalog_view *v, const struct table_desc *t,

@@ -657,6 +657,15 @@ static const char *fk_name(const struct ddl *d, const struct table_desc *t,
     return choose_constraint_name(d, t, buf_cstr(&columns), "fkey");
 }
 
+/* Writers of a partition lock its parent only for reading. On a node of an older release, they also
+ * keep the parent's old version. */
+static status block_partition_writers(const struct ddl *d, const struct table_desc **parent)
+{
+    if (!gate_is_open(catalog_view_txns(d->v), GATE_CONCURRENT_DDL))
+        return hierarchy_lock(d->v, (*parent)->oid, TABLE_LOCK_CHANGE, parent);
+    return hierarchy_lock_all(d->v, d->a, *parent, TABLE_LOCK_EXTEND, &(struct table_list){0});
+}
+
 status foreign_key_link(const struct ddl *d, struct table_desc *t, uint32_t ref_table_oid,
                         uint32_t constraint_oid)
 {
@@ -667,8 +676,8 @@ status foreign_key_link(const struct ddl *d, struct table_desc *t, uint32_t ref_
         TRY_RETURN(catalog_lock_by_oid(d->v, ref_table_oid, TABLE_LOCK_EXTEND, &ref));
         if (ref == NULL)
             return status_new(ST_UNDEFINED_TABLE, "the referenced table was dropped meanwhile");
-        if (table_is_partitioned(ref)) /* writers of its partitions lock it only for reading */
-            TRY_RETURN(hierarchy_lock(d->v, ref_table_oid, TABLE_LOCK_CHANGE, &ref));
+        if (table_is_partitioned(ref))
+            TRY_RETURN(block_partition_writers(d, &ref));
         changed = table_desc_copy(d->a, ref, 1);
     }
     draft_add_inbound(d, changed, t->oid, constraint_oid);

@@ -38,19 +38,33 @@ static status may_truncate(const struct catalog_view *v, uint32_t role, const st
     return access_check_relation(v, role, t, ACL_TRUNCATE);
 }
 
-/* Whether `t` is in a partition below `top` that is pending detach, and so keeps its rows. Its
- * foreign keys still count as its parent's, so their referenced tables could be truncated. */
-static status is_detaching(const struct ddl *d, const struct table_desc *top,
-                           const struct table_desc *t, bool *out)
+/* Whether `t` is in a partition below `top` that is pending detach, and so keeps its rows. */
+static bool is_detaching(const struct ddl *d, const struct table_desc *top,
+                         const struct table_desc *t)
 {
-    for (*out = false; !*out && t->oid != top->oid && t->hierarchy.is_partition;) {
-        const struct table_desc *parent = partition_parent(d->v, t);
+    for (; t->oid != top->oid && t->hierarchy.is_partition; t = partition_parent(d->v, t))
+        if (partition_pending(partition_parent(d->v, t)) == t->oid)
+            return true;
+    return false;
+}
 
-        *out = partition_pending(parent) == t->oid;
-        for (size_t i = 0; *out && i < parent->constraint_count; i++)
-            if (parent->constraints[i].kind == CONSTRAINT_FOREIGN)
-                return partition_pending_error(d->v, parent);
-        t = parent;
+/* The foreign keys of a partition that is pending detach still count as its parent's, so
+ * add_referencing() does not notice that its rows would lose their referenced rows. */
+static status refuse_orphans(const struct ddl *d, const struct targets *p)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const struct table_desc *parent = p->items[i];
+        uint32_t                 pending = partition_pending(parent);
+
+        for (size_t k = 0;
+             pending != 0 && !targets_have(p, pending) && k < parent->constraint_count; k++) {
+            uint32_t ref = parent->constraints[k].ref_table_oid;
+
+            for (size_t j = 0; parent->constraints[k].kind == CONSTRAINT_FOREIGN && j < p->count;
+                 j++)
+                if (p->items[j]->oid == ref || hierarchy_descends(d->v, p->items[j], ref))
+                    return partition_pending_error(d->v, parent);
+        }
     }
     return STATUS_OK;
 }
@@ -63,10 +77,7 @@ static status add_with_children(const struct ddl *d, struct targets *p, const st
 
     TRY_RETURN(hierarchy_lock_all(d->v, d->a, t, TABLE_LOCK_CHANGE, &all));
     for (size_t i = 0; i < all.count; i++) {
-        bool is_skipped;
-
-        TRY_RETURN(is_detaching(d, t, all.items[i], &is_skipped));
-        if (is_skipped)
+        if (is_detaching(d, t, all.items[i]))
             continue;
         if (tells && !targets_have(p, all.items[i]->oid))
             ddl_notice(d, status_new(ST_SUCCESS, "truncate cascades to table \"%s\"",
@@ -187,6 +198,7 @@ status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
             targets_add(d, &p, t);
     }
     TRY_RETURN(add_referencing(d, &p, s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE));
+    TRY_RETURN(refuse_orphans(d, &p));
     for (size_t i = 0; i < p.count; i++) {
         TRY_RETURN(ddl_refuse_in_use(d, p.items[i], "TRUNCATE"));
         fires |= triggers_exist(p.items[i], TRIGGER_BEFORE | TRIGGER_TRUNCATE);

@@ -202,6 +202,14 @@ static void add_partitions(struct catalog_view *v, struct arena *a, struct membe
     }
 }
 
+/* A table that is pending detach has no ancestors. */
+static uint32_t ancestor_of(const struct catalog_view *v, const struct member *m)
+{
+    const struct table_desc *parent = partition_parent(v, m->table);
+
+    return parent != NULL && partition_pending(parent) == m->oid ? 0 : m->parent_oid;
+}
+
 FN_SET(pg_partition_tree)
 {
     struct catalog_view *v = call->context->catalog;
@@ -219,7 +227,7 @@ FN_SET(pg_partition_tree)
     add_partitions(v, call->call_arena, all, m);
     out[0].i = m.oid;
     out[1].i = m.parent_oid;
-    out_nulls[1] = m.parent_oid == 0;
+    out_nulls[1] = m.level == 0 && ancestor_of(v, &m) == 0;
     out[2].b = !table_is_partitioned(m.table);
     out[3].i = m.level;
     return STATUS_OK;
@@ -234,6 +242,7 @@ FN_SET(pg_partition_ancestors)
         *cursor = m = ARENA_NEW(call->call_arena, struct member);
     if (!find_member(call->context->catalog, oid, m))
         return STATUS_NO_DATA;
+    m->parent_oid = ancestor_of(call->context->catalog, m);
     out[0].i = oid;
     return STATUS_OK;
 }
@@ -244,7 +253,7 @@ FN(pg_partition_root)
 
     *null = true;
     for (uint32_t oid = (uint32_t)args[0].i; find_member(call->context->catalog, oid, &m);
-         oid = m.parent_oid) {
+         oid = ancestor_of(call->context->catalog, &m)) {
         *null = false;
         out->i = oid;
     }

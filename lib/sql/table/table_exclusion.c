@@ -99,9 +99,39 @@ static slice bucket_key(struct table *t, const struct index_layout *ix,
     return buf_slice(&t->key);
 }
 
+/* The index that has the old entries of `ix` after the swap of a REINDEX CONCURRENTLY, or NULL. The
+ * job's index is the last one, and the rebuilt index has the newest key_id. */
+static const struct index_layout *replaced_copy(const struct table_layout *l,
+                                                const struct index_layout *ix)
+{
+    const struct index_layout *last = &l->indexes[l->index_count - 1];
+
+    if (l->desc->job == 0 || last == ix || last->desc->enforces == 0 ||
+        last->desc->state != INDEX_WRITE_ONLY)
+        return NULL;
+    for (size_t i = 0; i < l->index_count; i++)
+        if (l->indexes[i].desc->key_id > ix->desc->key_id)
+            return NULL;
+    return last;
+}
+
+/* Writers with the previous version of the table lock the buckets of the replaced copy. */
+static status lock_bucket_in(struct table *t, const struct index_layout *ix,
+                             struct exclusion_bucket bucket, enum lock_wait wait, bool *skipped)
+{
+    const struct index_layout *replaced = replaced_copy(t->layout, ix);
+
+    if (UNLIKELY(replaced != NULL)) {
+        TRY_RETURN(txn_lock_mutex(t->txn, bucket_key(t, replaced, bucket), wait, skipped));
+        if (*skipped)
+            return STATUS_OK;
+    }
+    return txn_lock_mutex(t->txn, bucket_key(t, ix, bucket), wait, skipped);
+}
+
 static status lock_bucket(const struct probe *p, enum lock_wait wait, bool *skipped)
 {
-    return txn_lock_mutex(p->table->txn, bucket_key(p->table, p->ix, bucket_of(p)), wait, skipped);
+    return lock_bucket_in(p->table, p->ix, bucket_of(p), wait, skipped);
 }
 
 /* Whether the change leaves the row's key and its entry as they were. */
@@ -543,12 +573,10 @@ static status lock_buckets(struct table *t, struct suspect *s)
     bool skipped;
 
     if (s->of->has_old_bucket)
-        TRY_RETURN(
-            txn_lock_mutex(t->txn, bucket_key(t, s->ix, s->of->old_bucket), LOCK_SKIP, &skipped));
+        TRY_RETURN(lock_bucket_in(t, s->ix, s->of->old_bucket, LOCK_SKIP, &skipped));
     s->of->is_open = false;
     if (s->needs_search)
-        TRY_RETURN(
-            txn_lock_mutex(t->txn, bucket_key(t, s->ix, s->bucket), LOCK_SKIP, &s->of->is_open));
+        TRY_RETURN(lock_bucket_in(t, s->ix, s->bucket, LOCK_SKIP, &s->of->is_open));
     s->needs_search &= !s->of->is_open;
     return STATUS_OK;
 }

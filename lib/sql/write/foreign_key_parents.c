@@ -1,4 +1,5 @@
 /* Finds the parent of a referencing row, and locks it FOR KEY SHARE. */
+#include "sql/catalog/partition_change.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/write/foreign_key_internal.h"
 #include "txn/authors.h"
@@ -47,6 +48,8 @@ static status route_to_parent(struct write_target **parent, const struct constra
         row.nulls[k->ref_columns[i] - 1] = false;
     }
     TRY_RETURN(write_find_partition(named, &row, named->scratch, &m));
+    if (m != NULL && partitions_hide(named->session->c->catalog, m->layout->desc, k->ref_table_oid))
+        m = NULL;
     *parent = m != NULL ? m->target : NULL;
     if (m == NULL)
         return STATUS_OK;

@@ -70,11 +70,11 @@ class Actions:
         """The next request is the one that interrupt() aims at."""
         self.cluster.kill_after, self.kill_after = self.kill_after, None
 
-    def _ddl(self, sql):
+    def _ddl(self, sql, done=ALREADY_DONE):
         """The results, or None if an interrupted first attempt has done the work."""
         self._arm()
         results = self.cluster.query(sql)
-        return None if self.cluster.repeated and results[-1].state in ALREADY_DONE else results
+        return None if self.cluster.repeated and results[-1].state in done else results
 
     def _error_of(self, sql):
         results = self._ddl(sql)
@@ -104,6 +104,17 @@ class Actions:
     def ddl(self, sql):
         """One transaction that is safe to repeat."""
         self._compare(sql, self._ddl(sql), self.oracle.change(sql))
+
+    def detach(self, table, partition):
+        """DETACH CONCURRENTLY. An interrupted attempt may leave the partition pending."""
+        sql = f"alter table {table} detach partition {partition}"
+        got, expected = self._ddl(sql + " concurrently"), self.oracle.change(sql + " concurrently")
+        if got is not None and self.cluster.repeated and got[-1].state == "55000" and expected[-1].state is None:
+            got = self.cluster.query(sql + " finalize")
+        self._compare(sql, got, expected)
+
+    def attach(self, sql):
+        self._compare(sql, self._ddl(sql, {"42809"}), self.oracle.change(sql))
 
     def execute(self, sql, *values):
         """A query that each session prepares once, and keeps through all later changes."""

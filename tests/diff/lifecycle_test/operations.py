@@ -164,7 +164,13 @@ def create_index(g):
 @operation(1.5, interrupt=1)
 def change_index(g):
     for index in g.some(g.oracle.values(f"select indexname from pg_indexes where tablename = '{g.table()}' and indexname ~ '^i'")):
-        yield "ddl", g.pick(f"drop index {index}", f"reindex index {index}", f"alter index {index} rename to {g.name('i')}")
+        yield "ddl", g.pick(f"drop index {g.pick('', 'concurrently')} {index}", f"reindex index {g.pick('', 'concurrently')} {index}",
+                            f"alter index {index} rename to {g.name('i')}")
+
+
+@operation(1, interrupt=1)
+def reindex_table(g):
+    yield "ddl", f"reindex table concurrently {g.table()}"
 
 
 @operation(2.5, interrupt=1)
@@ -195,10 +201,24 @@ def trigger(g):
         f"drop trigger if exists g{g.randint(1, 3)} on {t}")
 
 
+def some_partition(g):
+    return g.some(g.oracle.rows("""select inhparent::regclass, relname, pg_get_expr(relpartbound, oid)
+                                   from pg_inherits join pg_class on oid = inhrelid where relkind = 'r'"""))
+
+
+@operation(2, interrupt=1)
+def detach_concurrently(g):
+    for t, child, bound in some_partition(g):
+        g.focus = t
+        yield "detach", t, child
+        yield "query", f"select count(*), sum(id) from {t}"
+        yield "write", f"delete from {child} where k = {g.randrange(KINDS)}"
+        yield "attach", f"alter table {t} attach partition {child} {bound}"
+
+
 @operation(2)
 def partition(g):
-    for t, child, bound in g.some(g.oracle.rows("""select inhparent::regclass, relname, pg_get_expr(relpartbound, oid)
-                                                   from pg_inherits join pg_class on oid = inhrelid where relkind = 'r'""")):
+    for t, child, bound in some_partition(g):
         g.focus = t
         yield "write", g.pick(
             f"alter table {t} detach partition {child}; delete from {child} where k = 2; alter table {t} attach partition {child} {bound}",

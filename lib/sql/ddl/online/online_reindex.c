@@ -1,4 +1,5 @@
 /* REINDEX CONCURRENTLY: each transaction of the statement handles one index, in OID order. */
+#include "sql/catalog/named/collation.h"
 #include "sql/catalog/partition.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/online/online.h"
@@ -20,6 +21,18 @@ struct next_index {
     size_t   count;                 /* of all that are left */
 };
 
+static void warn_of_exclusion(const struct ddl *d, const struct table_desc *t,
+                              const struct index_desc *x)
+{
+    ddl_warning(
+        d,
+        status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED,
+                       "cannot reindex exclusion constraint index \"%s.%s\" concurrently, skipping",
+                       catalog_peek_schema(d->v, t->schema_oid)->name, x->name),
+            "Use REINDEX INDEX CONCURRENTLY for this index."));
+}
+
 static void consider_table(const struct ddl *d, const struct reindex_scope *scope,
                            const struct table_desc *t, struct next_index *next)
 {
@@ -27,6 +40,11 @@ static void consider_table(const struct ddl *d, const struct reindex_scope *scop
         if (x->oid <= next->after || x->state != INDEX_PUBLIC ||
             (scope->index_oid != 0 && partition_index_of(d->v, t, scope->index_oid) != x))
             continue;
+        if (x->enforces == CONSTRAINT_EXCLUSION && scope->index_oid == 0) {
+            if (next->after == 0)
+                warn_of_exclusion(d, t, x);
+            continue;
+        }
         if (next->count++ == 0 || x->oid < next->oid) {
             next->table_oid = t->oid;
             next->oid = x->oid;
@@ -49,8 +67,21 @@ static status find_next(const struct ddl *d, const struct reindex_scope *scope,
     return STATUS_OK;
 }
 
-/* Writers find each other's conflicting rows in the index of an exclusion constraint or a
- * deferrable key, so they cannot use two copies of it. */
+/* Whether the rows of an exclusion constraint or a deferrable key may compare differently in the
+ * new index. They must then be verified, which needs the writers to be blocked. */
+static status may_compare_differently(const struct ddl *d, const struct table_desc *t,
+                                      const struct index_desc *x, bool *out)
+{
+    struct index_desc renewed = *x;
+
+    TRY_RETURN(index_renew(d, t, &renewed));
+    *out = !ddl_equal(x->versions != NULL ? x->versions : "",
+                      renewed.versions != NULL ? renewed.versions : "") ||
+           (x->collates_fields != renewed.collates_fields &&
+            collation_needs_sort_keys(d->v, t, &renewed));
+    return STATUS_OK;
+}
+
 static status rebuild_one(const struct ddl *d, uint32_t table_oid, uint32_t oid)
 {
     const struct table_desc *now;
@@ -66,7 +97,11 @@ static status rebuild_one(const struct ddl *d, uint32_t table_oid, uint32_t oid)
         TRY_RETURN(index_renew(d, t, &t->indexes[at]));
         return catalog_put_table(d->v, t);
     }
-    if (!t->is_temporary && t->indexes[at].enforces == 0)
+    bool blocks = t->is_temporary;
+
+    if (!blocks && t->indexes[at].enforces != 0)
+        TRY_RETURN(may_compare_differently(d, t, &t->indexes[at], &blocks));
+    if (!blocks)
         return online_begin_rebuild(d, t, at);
     catalog_let_writers_in(d->v, false);
     TRY_RETURN(catalog_lock_by_oid(d->v, table_oid, TABLE_LOCK_CHANGE, &now));
