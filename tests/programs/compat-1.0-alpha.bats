@@ -101,6 +101,8 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
         'alter table one add primary key using index one_s'
         "create database english locale_provider icu icu_locale 'en'"
         'create extension tsm_system_rows' 'create view by_bytes as select s from one order by s using ~<~'
+        "create view after_a as select s from one where (s, s) ~>~ ('a', 'a')"
+        'create function gap(a time, b time) returns float8 immutable return 1; create type hours as range (subtype = time, subtype_diff = gap)'
         'create rule counted as on delete to two do instead select count(old.n)'
         'create view any_n as select (select any_value(n) over () from two)' 'alter table two alter n set default random(1, 6)'
         "create view named as select 'erf'::regproc" 'create function bits(n int) returns text return to_bin(n)'

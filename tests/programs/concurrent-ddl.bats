@@ -139,6 +139,7 @@ END
     say b 'create table p2 partition of p for values in (11)' 42P17
     say b "create table p2 partition of p for values in (-1, 2); alter table p add w int; truncate p; drop table p0; $PENDING" 1
     say b "select count(*) from pg_partition_tree('p')" 2
+    [[ $(client_of 1 linera-dump sql 2>&1 >/dev/null) == *'p1 is pending detach, and is dumped as attached'* ]]
     say b "$DETACH finalize; select k, v, w from p1" '1|0|'
     say b "$ATTACH; $KEYS" 1
 }
@@ -201,9 +202,39 @@ read_by_index() {
     say c "select 't_u_key'::regclass::oid, count(*), bool_and(indisvalid) from pg_index where indrelid = 't'::regclass" "$oid|3|t"
     say c 'set enable_seqscan = off; select count(*) from t where v > 98' 3
     say c "select count(*) from t as of system time '$before' where v > 98" 2
-    say c "$ATTACH; create index on p (v); create table x (r int4range, exclude using gist (r with &&)); reindex schema concurrently public"
+    say c "$ATTACH; create index on p (v); reindex schema concurrently public"
     say c 'reindex index concurrently p_v_idx; select count(*) from p where v = 0' 2
     say c "select count(*) from linera_catalog.ddl_log where objects like '%p1_v_idx_ccnew'" 2
+}
+
+# Session a writes before the new index replaces the old one, and session c afterwards.
+conflict_across_swap() { # CONSTRAINT SQLSTATE
+    on 1 "create table x (r int4range, constraint x_r $1); insert into x values ('[1,2)')"
+    connect d 1
+    phase() { returns 'select phase from pg_stat_progress_create_index' "$1"; }
+    say a "begin; insert into x values ('[2,3)')"
+    send b 'reindex index concurrently x_r'
+    until_true 30 phase 'waiting for writers before build'
+    say d "begin; insert into x values ('[3,4)')"
+    say a commit
+    until_true 30 phase 'waiting for writers before validation'
+    say a "begin; insert into x values ('[4,5)')"
+    say d commit
+    until_true 30 phase 'waiting for readers before marking dead'
+    say c "insert into x values ('[5,6)')"
+    say c "set lock_timeout = 50; insert into x values ('[4,5)')" 55P03
+    say a commit
+    expect b ''
+    for n in 1 2 3 4 5; do say c "insert into x values (int4range($n, $n + 1))" "$2"; done
+    say c "select count(*) from pg_index where indrelid = 'x'::regclass" 1
+}
+
+@test "writers find their conflicts while a deferrable key's index is rebuilt" { conflict_across_swap 'unique (r) deferrable' 23505; }
+
+@test "REINDEX CONCURRENTLY rebuilds an exclusion constraint's index only if it is named" {
+    conflict_across_swap 'exclude using gist (r with =)' 23P01
+    say a 'begin; select count(*) from x' 5
+    [[ $(on 2 'reindex table concurrently x' 2>&1) == *'WARNING:  cannot reindex exclusion constraint index'*'.x_r" concurrently, skipping'* ]]
 }
 
 @test "events name only what a DROP has dropped, and include manual splits and moves" {

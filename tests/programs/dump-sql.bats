@@ -157,6 +157,13 @@ DIFF
     fails 2 '--jobs must be from 1' restore --jobs 0
 }
 
+@test "a range type is dumped after its subtype_diff" {
+    q 'create database ranged'
+    run_sql -d ranged <<<'create function z(a time, b time) returns float8 immutable return 1;
+        create type a as range (subtype = time, subtype_diff = z)'
+    [[ $(linera-dump schema -d ranged) == *'CREATE FUNCTION public.z('*'subtype_diff = public.z'* ]]
+}
+
 @test "a relation is dumped before the objects that name it in a constant" {
     q 'create database named'
     run_sql -d named <<'SQL'

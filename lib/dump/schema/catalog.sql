@@ -136,9 +136,12 @@ UNION ALL SELECT format('%s is of a kind that this program does not support', wh
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
 ORDER BY 1
 
---@ note: objects that are omitted
+--@ note: objects that are omitted or changed
 SELECT format('index %s is omitted: its build has not finished', indexrelid::regclass) AS sql FROM pg_index
     WHERE indexrelid NOT IN (SELECT indexrelid FROM indexes) AND indrelid IN (SELECT oid FROM relations)
+UNION SELECT format('partition %s is pending detach, and is dumped as attached: run ALTER TABLE %s DETACH PARTITION %1$s FINALIZE first',
+        inhrelid::regclass, inhparent::regclass)
+    FROM pg_inherits JOIN children ON oid = inhrelid WHERE (to_jsonb(pg_inherits) ->> 'inhdetachpending')::boolean
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is omitted' FROM pg_namespace WHERE nspname = 'linera_restore'
 UNION SELECT 'privileges on linera_catalog are omitted: the server does not expose them' FROM pg_shdepend
     WHERE dbid IN (SELECT oid FROM this_database) AND classid = 'pg_class'::regclass AND objid < 16384 AND objid NOT IN (SELECT oid FROM pg_class)
@@ -284,6 +287,7 @@ SELECT * FROM (
     UNION SELECT objid, refobjid, false, refobjid::regprocedure::text FROM pg_depend
         WHERE refclassid = 'pg_proc'::regclass AND (classid IN (refclassid, 'pg_operator'::regclass, 'pg_cast'::regclass)
             OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT * FROM computed)))
+    UNION SELECT rngtypid, rngsubdiff::oid, false, rngsubdiff::regprocedure::text FROM pg_range WHERE rngsubdiff::oid >= 16384
     UNION SELECT id, o.oid, true, o.name FROM view_uses JOIN operators o ON o.oid = refobjid WHERE refclassid = 'pg_operator'::regclass
     UNION SELECT objid, o.oid, false, o.name FROM pg_depend JOIN operators o ON o.oid = refobjid
         WHERE refclassid = 'pg_operator'::regclass AND (classid = 'pg_proc'::regclass

@@ -211,6 +211,7 @@ static void add_named(struct mention_list *l, const struct named_desc *n)
         add_use(l, n->needs[i].oid);
     add_use(l, n->type.over);
     add_use(l, n->type.collation);
+    add_use(l, n->type.difference);
     add_text(l, n->type.default_text);
     for (size_t i = 0; i < n->type.check_count; i++) {
         add(l, mention_term(MENTION_PART, n->type.checks[i].oid));

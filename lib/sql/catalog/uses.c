@@ -145,6 +145,7 @@ struct uses named_uses(const struct catalog_view *v, struct arena *a, const stru
     if (n->type.kind != TYPE_MULTIRANGE) { /* which is a part of its range */
         note(&s, USE_WHOLE, 0, n->type.over);
         note(&s, USE_WHOLE, 0, n->type.collation);
+        note(&s, USE_WHOLE, 0, n->type.difference);
     }
     note_text(&s, USE_WHOLE, 0, n->type.default_text);
     for (size_t i = 0; i < n->type.check_count; i++)

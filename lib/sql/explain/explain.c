@@ -9,6 +9,7 @@
 #include "sql/explain/explain_internal.h"
 #include "sql/parse/scan.h"
 #include "sql/plan/planner_internal.h"
+#include "sql/types/text/keywords.h"
 
 /* ---- expressions ---- */
 
@@ -156,11 +157,19 @@ static const char *join_word(struct explain *x, const struct plan_node *n)
     return strcmp(type, "Inner") == 0 ? "" : arena_printf(x->a, " %s", type);
 }
 
+static void put_identifier(struct explain *x, const char *before, const char *name)
+{
+    buf_append_cstr(x->out, before);
+    reg_quote_identifier(slice_cstr(name), x->out);
+}
+
 static void put_relation(struct explain *x, const char *name, const char *alias)
 {
-    buf_printf(x->out, " on %s", name);
+    if (name == NULL)
+        return;
+    put_identifier(x, " on ", name);
     if (alias != NULL && strcmp(alias, name) != 0)
-        buf_printf(x->out, " %s", alias);
+        put_identifier(x, " ", alias);
 }
 
 const char *explain_scan_name(const struct plan_node *n)
@@ -208,7 +217,7 @@ static void put_scan(struct explain *x, const struct plan_node *n)
         if (s->reverse)
             buf_append_cstr(x->out, " Backward");
         if (s->index->desc->name != NULL && s->index->desc->name[0] != '\0')
-            buf_printf(x->out, " using %s", s->index->desc->name);
+            put_identifier(x, " using ", s->index->desc->name);
     }
     put_relation(x, s->layout->desc->name, s->alias);
 }
@@ -303,7 +312,7 @@ static void put_name(struct explain *x, const struct plan_node *n)
         break;
     case PLAN_VALUES_SCAN:
         buf_append_cstr(x->out, "Values Scan");
-        put_relation(x, "\"*VALUES*\"", NULL);
+        put_relation(x, "*VALUES*", NULL);
         break;
     case PLAN_CTE_SCAN:
         buf_append_cstr(x->out, explain_node_type(n));

@@ -17,3 +17,8 @@ explain select 1 into pg_temp.brief;
 -- A read-only transaction refuses before it looks for the type.
 begin read only; create table typed of absent;
 rollback;
+
+-- The text format quotes names.
+CREATE TABLE "Odd Table" (n int);
+EXPLAIN (COSTS OFF) SELECT * FROM "Odd Table" "user";
+EXPLAIN (COSTS OFF) DELETE FROM "Odd Table";

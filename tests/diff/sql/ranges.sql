@@ -33,3 +33,18 @@ select lower(r), range_agg(r), range_intersect_agg(r) from spans group by 1;
 select upper(m), range_agg(m), range_intersect_agg(m) from sets group by 1;
 select range_agg(r), range_intersect_agg(r) from spans where false;
 select count(*) from spans a join spans b on a.r = b.r * numrange(1.00, 3.00);
+
+-- subtype_diff may be a function of the user's.
+CREATE FUNCTION seconds_between(a time, b time) RETURNS float8 IMMUTABLE RETURN extract(epoch FROM a - b);
+CREATE FUNCTION unstable_difference(time, time) RETURNS float8 LANGUAGE sql AS 'SELECT random()';
+CREATE FUNCTION integer_difference(time, time) RETURNS int IMMUTABLE RETURN 1;
+CREATE TYPE opening_hours AS RANGE (subtype = time, subtype_diff = unstable_difference);
+CREATE TYPE opening_hours AS RANGE (subtype = time, subtype_diff = integer_difference);
+CREATE TYPE opening_hours AS RANGE (subtype = timetz, subtype_diff = seconds_between);
+CREATE TYPE opening_hours AS RANGE (subtype = time, subtype_diff = public.seconds_between);
+SELECT rngsubdiff, opening_hours('9:00', '17:00') @> '12:00'::time FROM pg_range WHERE rngtypid = 'opening_hours'::regtype;
+DROP FUNCTION seconds_between;
+DROP FUNCTION seconds_between CASCADE;
+SELECT to_regtype('opening_hours');
+CREATE FUNCTION minutes_between(a time, b time) RETURNS float8 IMMUTABLE RETURN extract(epoch FROM a - b) / 60;
+CREATE TYPE shift_hours AS RANGE (subtype = time, subtype_diff = minutes_between);

@@ -52,6 +52,6 @@ CREATE VIEW some_rows AS SELECT * FROM t TABLESAMPLE system_rows(8);
 CREATE SCHEMA extras;
 ALTER EXTENSION tsm_system_rows SET SCHEMA extras;
 SELECT count(*) FROM some_rows;
-SELECT pg_get_viewdef('some_rows') ~ 'TABLESAMPLE extras.system_rows';
+SELECT pg_get_viewdef('some_rows');
 SELECT count(*) FROM t TABLESAMPLE system_rows(1);
 DROP EXTENSION tsm_system_rows;

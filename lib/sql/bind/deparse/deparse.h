@@ -68,6 +68,8 @@ struct deparse {
 /* Print an expression. The _shown variant omits a top-level implicit cast, unless `implicit`. */
 void        deparse_put(struct deparse *d, const struct expr *e);
 void        deparse_put_function(struct deparse *d, const struct function *f); /* its name */
+/* The name of the function that `e` calls, with its schema if that is needed. */
+void        deparse_put_callee(struct deparse *d, const struct expr *e);
 /* With commas between them. */
 void        deparse_put_list(struct deparse *d, struct expr *const *args, size_t count);
 void        deparse_put_shown(struct deparse *d, const struct expr *e, bool implicit);

@@ -400,7 +400,7 @@ static void put_parameter(struct deparse *d, int number)
     buf_printf(d->out, "$%d", number);
 }
 
-static void put_function_name(struct deparse *d, const struct expr *e)
+void deparse_put_callee(struct deparse *d, const struct expr *e)
 {
     const char *schema = schema_to_print(d, e->call.fn->oid);
 
@@ -482,7 +482,7 @@ static void put_call(struct deparse *d, const struct expr *e)
     } else if ((form = sql_form(e)) != NULL) {
         put_sql_form(d, e, form);
     } else if (!deparse_put_xml(d, e)) {
-        put_function_name(d, e);
+        deparse_put_callee(d, e);
         put(d, "(");
         put_arguments(d, e);
         put(d, ")");

@@ -368,11 +368,8 @@ static bool needs_alias(const struct deparse *d, const struct table_ref *t,
 static void put_sample(struct deparse *d, const struct expr *call)
 {
     put(d, " TABLESAMPLE ");
-    if (call->call.fn->oid >= OID_FIRST_EXTENSION) { /* it may need its schema */
-        deparse_put_shown(d, call, false);
-        return;
-    }
-    buf_printf(d->out, "%s (", call->call.fn->name);
+    deparse_put_callee(d, call);
+    put(d, " (");
     for (size_t i = 0; i < call->call.arg_count; i++) {
         put(d, i > 0 ? " REPEATABLE (" : "");
         deparse_put_shown(d, call->call.args[i], false);

@@ -1,8 +1,10 @@
 /* CREATE TYPE ... AS RANGE: two descriptors, the range and its multirange, which is a part of
  * it. */
+#include "cluster/version.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/catalog/named/collation.h"
-#include "sql/ddl/named/named.h"
+#include "sql/catalog/named/operator.h"
+#include "sql/ddl/named/routine.h"
 
 enum {
     OPTION_SUBTYPE,
@@ -86,28 +88,53 @@ static status check_order(const struct ddl *d, struct type_desc *t, const PgQuer
                : ddl_unsupported("ranges that order by a language's collation are not supported");
 }
 
-/* It affects no result, and is stored only for pg_range. */
-static status find_difference(const struct ddl *d, const PgQuery__Node *n, struct type_desc *t)
+/* A name that is written as a string can only be that of a built-in function. */
+static status resolve_difference(const struct ddl *d, const PgQuery__Node **values,
+                                 struct type_desc *t)
 {
-    const char                   *name = name_of_node(n).name;
+    const PgQuery__Node *n = values[OPTION_DIFFERENCE];
+    PgQuery__Node        subtype = *values[OPTION_SUBTYPE];
+
+    if (n->node_case == PG_QUERY__NODE__NODE_TYPE_NAME && subtype.node_case == n->node_case) {
+        PgQuery__ObjectWithArgs written = PG_QUERY__OBJECT_WITH_ARGS__INIT;
+
+        written.objname = n->type_name->names;
+        written.n_objname = n->type_name->n_names;
+        written.objargs = (PgQuery__Node *[]){&subtype, &subtype};
+        written.n_objargs = 2;
+        return routine_find(d, &written, PG_QUERY__OBJECT_TYPE__OBJECT_FUNCTION, &t->difference);
+    }
+    const char                   *name = name_of_node(n).name, *type = ddl_type_name(d, t->over);
     size_t                        count;
     const struct function *const *all = functions_by_name(slice_cstr(name), &count);
 
-    for (size_t i = 0; i < count; i++) {
-        if (all[i]->arg_count != 2 || all[i]->arg_types[0] != t->over ||
-            all[i]->arg_types[1] != t->over || all[i]->oid >= OID_FIRST_EXTENSION)
-            continue;
-        t->difference = all[i]->oid;
-        return all[i]->result_type == OID_FLOAT8
-                   ? STATUS_OK
-                   : status_new(ST_INVALID_OBJECT_DEFINITION,
-                                "range subtype diff function %s must return type double precision",
-                                name);
-    }
-    const char *subtype = ddl_type_name(d, t->over);
+    for (size_t i = 0; i < count; i++)
+        if (all[i]->arg_count == 2 && all[i]->arg_types[0] == t->over &&
+            all[i]->arg_types[1] == t->over && all[i]->oid < OID_FIRST_EXTENSION)
+            t->difference = all[i]->oid;
+    return t->difference != 0 ? STATUS_OK
+                              : status_new(ST_UNDEFINED_FUNCTION,
+                                           "function %s(%s, %s) does not exist", name, type, type);
+}
 
-    return status_new(ST_UNDEFINED_FUNCTION, "function %s(%s, %s) does not exist", name, subtype,
-                      subtype);
+/* It affects no result, and is stored only for pg_range. */
+static status find_difference(const struct ddl *d, const PgQuery__Node **values,
+                              struct type_desc *t)
+{
+    TRY_RETURN(resolve_difference(d, values, t));
+    const struct function *f = catalog_any_function(d->v, d->a, t->difference);
+    const char            *must = f->result_type != OID_FLOAT8 ? "return type double precision"
+                                  : f->volatility != VOLATILITY_IMMUTABLE ? "be immutable"
+                                                                          : NULL;
+
+    if (must != NULL)
+        return status_new(ST_INVALID_OBJECT_DEFINITION, "range subtype diff function %s must %s",
+                          name_of_node(values[OPTION_DIFFERENCE]).name, must);
+    if (t->difference < OID_FIRST_USER)
+        return STATUS_OK;
+    /* A node of an older release would let DROP FUNCTION remove it. */
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_FOURTH_FUNCTIONS));
+    return ddl_check(d, ACL_ON_FUNCTION, t->difference, ACL_EXECUTE);
 }
 
 /* floatrange gives floatmultirange, and span gives span_multirange. */
@@ -155,7 +182,7 @@ status ddl_create_range(const struct ddl *d, const PgQuery__CreateRangeStmt *s)
     if (values[OPTION_CANONICAL] != NULL)
         return ddl_unsupported("canonical functions of ranges are not supported");
     if (values[OPTION_DIFFERENCE] != NULL)
-        TRY_RETURN(find_difference(d, values[OPTION_DIFFERENCE], &n->type));
+        TRY_RETURN(find_difference(d, values, &n->type));
     TRY_RETURN(create_multirange(d, n, values[OPTION_MULTIRANGE]));
     return catalog_put_named(d->v, n);
 }
