@@ -2406,7 +2406,7 @@ paths:
     get:
       summary: "Show the statistics, errors and plans of one statement."
       description: "It shows the plan that ran last, and up to three former ones. Plans have no literals. The first is saved once the statement has
-        run for 20 ms in total, has run 100 times, or has read many rows. Requires a superuser or a member of pg_monitor. Command: linera-admin
+        run for 20 ms in total, has run 10 times, or has read many rows. Requires a superuser or a member of pg_monitor. Command: linera-admin
         statement show."
       parameters: [{name: statement, in: path, required: true, description: "Its id in \"statement top\".", schema: {type: string}}]
       responses: {"200": {$ref: "#/components/responses/ClusterStatement"}, default: {$ref: "#/components/responses/Problem"}}
