@@ -28,10 +28,12 @@ start_node() {
     local store=${1:-mem:}
     shift || true
     [ -z "${LINERA_WORKERS:-}" ] || set -- --workers "$LINERA_WORKERS" "$@"
-    local fifo
+    local fifo rpc_host=127.0.0.1
+    # A restarted node refuses to run if anything is silent at its former address, so no other test may be able to take that address.
+    [[ $store == mem: || $* == *--certs* ]] || rpc_host=127.$((1 + ($$ >> 16))).$(($$ >> 8 & 255)).$(($$ & 255))
     fifo=$(mktemp -d -p "$BATS_TEST_TMPDIR")/ready
     mkfifo "$fifo"
-    linera-node --store "$store" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --user postgres --log-level warn "$@" \
+    linera-node --store "$store" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc "$rpc_host:0" --user postgres --log-level warn "$@" \
         >"$fifo" 2>"$BATS_TEST_TMPDIR/node.err" 3>&- &
     NODE_PID=$!
     STARTED_NODES+=("$NODE_PID")
