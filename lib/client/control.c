@@ -12,7 +12,7 @@
 
 #define ADDRESS_DEFAULT "127.0.0.1:8432"
 
-enum { NODE_PORT = 8432, ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000 };
+enum { NODE_PORT = 8432, ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000, PROBE_US = 2000 * 1000 };
 
 struct control {
     CURL  *curl; /* shared by all requests, to reuse the connection */
@@ -21,6 +21,7 @@ struct control {
     bool   needs_node_port[ADDRESSES_MAX]; /* no port given, and nothing on 80 or 443 */
     size_t address_count;
     size_t current; /* the address that responded last */
+    bool   has_probed;
     struct certificate_files files;
     const char              *user; /* NULL: the certificate or the address must suffice */
     struct buf               password, token;
@@ -353,12 +354,31 @@ void control_try_another(struct control *c)
     c->current = (c->current + 1) % c->address_count;
 }
 
+/* A frozen node accepts connections, so a request would wait for its whole timeout there. Start at
+ * the first address that responds quickly, or at the first of all if none does. */
+static void skip_silent_addresses(struct control *c)
+{
+    struct exchange x = {.method = "GET", .path = "/health", .timeout_us = PROBE_US};
+
+    for (size_t i = 0; i < c->address_count; i++) {
+        CURLcode code = perform_at_current(c, &x);
+
+        if (code != CURLE_OPERATION_TIMEDOUT && !was_not_sent(c, code))
+            break;
+        control_try_another(c);
+    }
+    buf_deinit(&x.answer);
+}
+
 /* Try the addresses in order, starting with the one that responded last. Returns the error of the
  * last node that was reached, or else of the last address. */
 static status try_all_addresses(struct control *c, struct exchange *x)
 {
     status st = STATUS_OK;
 
+    if (c->address_count > 1 && !c->has_probed)
+        skip_silent_addresses(c);
+    c->has_probed = true;
     for (size_t i = 0; i < c->address_count; i++) {
         CURLcode code = perform_at_current(c, x);
         status   now = code != CURLE_OK ? failure(c, x, code) : STATUS_OK;

@@ -436,3 +436,13 @@ END
     [[ $(linera-admin range list --table accounts -F table) == *postgres.public.accounts* ]]
     [[ $(linera-admin range list --table accounts) != *accounts* ]]
 }
+
+@test "a command goes to the next address if the first node is frozen" {
+    one_node
+    local frozen=$NODE_PID first=$LINERA_HTTP
+    one_node
+    kill -STOP "$frozen"
+    run linera-admin node list --http "$first,$LINERA_HTTP"
+    kill -CONT "$frozen"
+    [[ $status == 0 && $output == *":$SQL_PORT"* ]]
+}
