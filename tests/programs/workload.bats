@@ -103,6 +103,15 @@ hold() {
     [[ $output == *'too many clients'* ]]
 }
 
+@test "a role's name is one word in the command that the doctor suggests" {
+    one_node mem: --connections 2
+    q 'create role "a b; $(c)" login'
+    is_empty() { [ "$(json .total session list)" = 0 ]; }
+    until_true 20 is_empty
+    hold 'a b; $(c)' 2
+    [[ $(json '.workload[].advice' doctor) == *"session list --of 'a b; \$(c)',"* ]]
+}
+
 @test "the doctor names sequences near their end or their column's, and its advice works" {
     one_node
     q "create table spent (id serial); select setval('spent_id_seq', 2147483647);

@@ -94,13 +94,13 @@ bool doctor_is_failing(const struct facts *s, const schedule_record *x, struct f
                                  x->failures, x->failures == 1 ? "" : "s", x->error);
         out->advice = arena_printf(
             s->a, "fix the cause; to retry immediately: linera-admin backup schedule resume %s",
-            name);
+            doctor_shell_word(s, name));
         if (strstr(x->error, "--with-restricted") != NULL)
             out->advice =
                 arena_printf(s->a,
                              "if those rows may be stored there: linera-admin backup schedule "
                              "remove %s, and create it again with --with-restricted",
-                             name);
+                             doctor_shell_word(s, name));
         return true;
     }
     out->what = arena_printf(s->a, "schedule \"%s\" could not remove old backups: %s", name,
@@ -127,16 +127,8 @@ bool doctor_is_schedule_paused(const struct facts *s, const schedule_record *x, 
     out->advice = arena_printf(s->a,
                                "if this cluster should write to %s: linera-admin backup schedule "
                                "resume %s; otherwise remove it",
-                               x->plan->url, x->plan->name);
+                               x->plan->url, doctor_shell_word(s, x->plan->name));
     return x->is_paused;
-}
-
-bool doctor_lacks_backups(const struct facts *s, struct finding *out)
-{
-    out->what = s->lack_of_backups;
-    out->advice = "start the nodes with --backup-to, then: linera-admin backup schedule create "
-                  "nightly URL --every 1d";
-    return s->lack_of_backups != NULL;
 }
 
 static bool is_in_use(const struct facts *s, const struct location_state *x)
@@ -175,7 +167,7 @@ size_t doctor_finds_vanished_backups(const struct facts *s, struct finding *out)
             .advice = arena_printf(s->a,
                                    "check the mount, or the bucket's lifecycle rules; if the files "
                                    "are lost, back up now: linera-admin backup create %s",
-                                   x->location.url)};
+                                   doctor_shell_word(s, x->location.url))};
     }
     return count;
 }
@@ -209,6 +201,15 @@ static uint64_t find_node_with_prefix(const struct facts *s)
             return s->surveys[i].node_id;
     }
     return 0;
+}
+
+bool doctor_lacks_backups(const struct facts *s, struct finding *out)
+{
+    out->what = s->lack_of_backups;
+    out->advice = arena_printf(
+        s->a, "%slinera-admin backup schedule create nightly URL --every 1d",
+        find_node_with_prefix(s) == 0 ? "start the nodes with --backup-to, then: " : "run: ");
+    return s->lack_of_backups != NULL;
 }
 
 bool doctor_lacks_backup_prefix(const struct facts *s, const struct cluster_node *n,

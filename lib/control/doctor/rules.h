@@ -92,6 +92,8 @@ const Survey__Key *doctor_hot_key_of(const struct facts *s, const struct busy_ra
 const char        *doctor_shape_of(const struct facts *s, const char *statement);
 /* As an SQL identifier. */
 const char        *doctor_quote(const struct facts *s, const char *name);
+/* As an argument of a command that the operator may paste into a shell. */
+const char        *doctor_shell_word(const struct facts *s, const char *word);
 
 /* connections.c */
 workload_rule doctor_finds_full_nodes, doctor_finds_leaks;

@@ -1,6 +1,7 @@
 /* The doctor's rules on blocking sessions, long transactions and hot keys. */
 #include <inttypes.h>
 
+#include "base/shell.h"
 #include "base/utf8.h"
 #include "control/doctor/rules.h"
 #include "sql/session/server/process_id.h"
@@ -31,6 +32,14 @@ const char *doctor_quote(const struct facts *s, const char *name)
     SCOPED(buf) struct buf text = {.heap = arena_heap(s->a)};
 
     reg_quote_identifier(slice_cstr(name), &text);
+    return arena_strdup(s->a, buf_cstr(&text));
+}
+
+const char *doctor_shell_word(const struct facts *s, const char *word)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(s->a)};
+
+    shell_put_word(&text, word);
     return arena_strdup(s->a, buf_cstr(&text));
 }
 

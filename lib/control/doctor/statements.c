@@ -144,10 +144,11 @@ static struct finding describe_burst(const struct facts *s, const struct suspect
                          "minutes; %s",
                          top->user, x->sum, x->detail, meaning[0] != '\0' ? " (" : "", meaning,
                          meaning[0] != '\0' ? ")" : "", top->database, statements_text(s, x)),
-        .advice = arena_printf(s->a,
-                               "the client has the error messages; the nodes log \"statement "
-                               "failed\" with id %016" PRIx64 " and the application's name",
-                               top->id)};
+        .advice = arena_printf(
+            s->a,
+            "the client has the error messages; linera-admin statement history --statement "
+            "%016" PRIx64 " shows when they began, and linera-admin events lists schema changes",
+            top->id)};
 }
 
 size_t doctor_finds_error_bursts(const struct facts *s, struct finding *out)
