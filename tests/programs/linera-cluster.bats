@@ -246,3 +246,18 @@ for command in "start --nodes 1", "restart 1", "stop":
 END
     [[ $(linera-cluster status) == *down* ]]
 }
+
+@test "the ports of a stopped cluster stay reserved until its directory is deleted" {
+    local links=$BATS_TEST_TMPDIR/linera-cluster-ports.$UID port
+    export TMPDIR=$BATS_TEST_TMPDIR LINERA_CLUSTER=$BATS_TEST_TMPDIR/reserving
+    mkdir "$links"
+    for port in $(seq 26000 20 31980); do ln -s "$BATS_TEST_TMPDIR/other" "$links/$port"; done
+    touch "$BATS_TEST_TMPDIR/other"
+    run -1 linera-cluster start --nodes 1 3>&-
+    [[ $output == *'no free ports'* ]]
+    rm "$BATS_TEST_TMPDIR/other"
+    linera-cluster start --nodes 1 3>&-
+    linera-cluster stop
+    port=$(sed -n '/^--sql$/{n;s/.*://p}' "$LINERA_CLUSTER/n1.command")
+    [[ $(readlink -e "$links/$port") == "$LINERA_CLUSTER"/* ]]
+}
