@@ -428,6 +428,11 @@ status nested_cursor_close(struct frame *f, const char *name)
     PgQuery__ClosePortalStmt stmt = PG_QUERY__CLOSE_PORTAL_STMT__INIT;
     PgQuery__Node            node = PG_QUERY__NODE__INIT;
 
+    for (const struct frame *each = f; each != NULL; each = each->outer)
+        for (const struct pinned_cursor *p = each->private->pinned; p != NULL; p = p->outer)
+            if (strcmp(p->name, name) == 0)
+                return status_new(ST_INVALID_CURSOR_STATE, "cannot drop pinned portal \"%s\"",
+                                  name);
     stmt.portalname = (char *)(uintptr_t)name;
     node.node_case = PG_QUERY__NODE__NODE_CLOSE_PORTAL_STMT;
     node.close_portal_stmt = &stmt;

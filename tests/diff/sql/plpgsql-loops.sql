@@ -175,3 +175,4 @@ CALL visit_all(0);
 SELECT name FROM pg_cursors WHERE name IN ('a', 'b');
 CALL visit_all(3);
 SELECT n, count(*) FROM visited GROUP BY n ORDER BY n;
+DO $$ DECLARE c CURSOR FOR SELECT 1; BEGIN FOR x IN c LOOP CLOSE c; END LOOP; END $$;
