@@ -105,3 +105,24 @@ is_healthy() {
     run -0 linera-admin restore "$PLACES/b" --into restored
     [[ $output != *orphan* ]]
 }
+
+@test "objects that use the row type of a system table are not orphans, and a restore keeps them" {
+    open_at 60 new
+    q "create table t (r pg_namespace, l pg_tables[], j jsonb default to_jsonb(null::pg_tables));
+       insert into t select n, array(select x from pg_tables x where tablename = 't') from pg_namespace n where nspname = 'public';
+       create view v as select array_agg(n) a from pg_namespace n where nspname = 'pg_catalog'; create domain d as pg_tables;
+       create function f() returns setof pg_stat_activity language sql as 'select * from pg_stat_activity'"
+    [ -z "$(linera-admin catalog repair -F ndjson)" ]
+    run -0 linera-admin backup create "$PLACES/b" --database postgres
+    [[ $output != *orphan* ]]
+    run -0 linera-admin restore "$PLACES/b" --into restored
+    [[ $output != *orphan* ]]
+    linera-dump sql --backup backups/b >dump.sql
+    q 'create database dumped'
+    psql -X -q -v ON_ERROR_STOP=1 -d dumped -f dump.sql
+    for database in restored dumped; do
+        [ "$(ask "$database" 'select (r).nspname, l[1].tablename, a[1].nspname, exists (select from f()), null::d from t, v')" = 'public|t|pg_catalog|t|' ]
+    done
+    linera-admin restore "$PLACES/b" --table t --into single
+    [ "$(q 'select (r).nspname from single')" = public ]
+}

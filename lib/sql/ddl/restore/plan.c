@@ -26,7 +26,8 @@ bool reference_is_built_in(enum reference_kind kind, uint32_t id)
     case REFERENCE_STORAGE:
         return false;
     default:
-        return !type_oid_is_user(id);
+        return !type_oid_is_user(id) ||
+               id % OID_ARRAY_OFFSET < OID_FIRST_USER; /* as in pg_class[] */
     }
 }
 

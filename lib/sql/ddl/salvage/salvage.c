@@ -112,7 +112,7 @@ uint32_t missing_object(const struct planner *p, uint32_t id)
 {
     uint32_t oid = id % OID_ARRAY_OFFSET;
 
-    return type_oid_is_user(id) &&
+    return !reference_is_built_in(REFERENCE_OBJECT, id) &&
                    (!umap_has(&p->defined, oid) || (id != oid && umap_has(&p->retyped, oid)))
                ? oid
                : 0;
