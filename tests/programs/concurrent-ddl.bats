@@ -246,8 +246,8 @@ conflict_across_swap() { # CONSTRAINT SQLSTATE
     has_event() { admin events | grep -q "$1.*by request"; }
     admin range split public.t 50
     until_true 30 has_event 'was split off'
-    admin range lease 1 --to 2
-    admin range lease 1 --to 3
+    until_true 30 admin range lease 1 --to 2
+    until_true 30 admin range lease 1 --to 3
     until_true 30 has_event 'lease from node . to node 3'
 }
 

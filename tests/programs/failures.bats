@@ -268,7 +268,8 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
     until_true 20 has_rejoined
     await_replicas
     until_true 15 finds_nothing
-    [ "$(linera-admin range lease 1 --to "$(newest)" | cut -f 7)" -gt 5000000 ] # bytes, all of which came in a snapshot
+    until_true 30 linera-admin range lease 1 --to "$(newest)" >"$BATS_TEST_TMPDIR/range"
+    [ "$(cut -f 7 "$BATS_TEST_TMPDIR/range")" -gt 5000000 ] # bytes, all of which came in a snapshot
     [ "$(papers "$(newest)")" = "$whole" ]
     wait $clients
     linera-chaos check "$BATS_TEST_TMPDIR/history"
@@ -300,7 +301,7 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
     three_nodes_with_tables
     ask_node 1
     local whole
-    linera-admin range lease 1 --to 1
+    until_true 30 linera-admin range lease 1 --to 1
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     # In the middle, where only rows lie: the store reads its own keys, at the beginning, while it applies entries.
     find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M seek=2 count=1 conv=notrunc status=none ';' \
@@ -314,7 +315,7 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
     until_true 20 has_rejoined
     await_replicas
     until_true 15 finds_nothing
-    linera-admin range lease 1 --to "$(newest)"
+    until_true 30 linera-admin range lease 1 --to "$(newest)"
     [ "$(papers "$(newest)")" = "$whole" ]
 }
 
@@ -338,14 +339,14 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
     ask_node 2
     local whole
     whole=$(papers 1)
-    linera-admin range lease 1 --to 1
+    until_true 30 linera-admin range lease 1 --to 1
     linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&- # it has not read the catalog from its own tables
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     on 1 'create table later (k int)' 15s # node 3 lacks this entry, so that it cannot win against node 2
     for table in "$LINERA_CLUSTER"/n2/*.sst; do
         head -c $(($(stat -c %s "$table") * 9 / 10)) /dev/urandom | dd of="$table" bs=1M conv=notrunc status=none
     done
-    linera-admin range lease 1 --to 2
+    until_true 30 linera-admin range lease 1 --to 2
     linera-cluster kill 1 --dir "$LINERA_CLUSTER"
     linera-cluster restart 3 --dir "$LINERA_CLUSTER" 3>&- &
     waits() { grep -q 'waiting for the other nodes.*checksum mismatch' "$LINERA_CLUSTER/n3.log"; }

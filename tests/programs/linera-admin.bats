@@ -81,7 +81,7 @@ teardown() {
 
 @test "linera-admin node drain returns when the node has no leases left, and with 6 when that takes too long" {
     start_cluster
-    linera-admin range lease 1 --to 1
+    until_true 30 linera-admin range lease 1 --to 1
     [ "$(linera-admin node drain 1 --format json | jq -c '[.node.state, .node.leases]')" = '["draining",0]' ]
     [ "$(linera-admin node undrain 1 | cut -f 2)" = active ]
     one_node "$BATS_TEST_TMPDIR/store"
@@ -141,7 +141,7 @@ teardown() {
     [[ "$output" == 'linera-admin: cannot move range 2 from node 1 to 2: '* ]]
     [[ "$(linera-admin range show 2 --format table)" == *'| voter'* ]]
     for k in 30 60; do linera-admin range split t "$k"; done
-    for range in $(linera-admin range list --table t | cut -f 1); do linera-admin range lease "$range" --to 3; done
+    for range in $(linera-admin range list --table t | cut -f 1); do until_true 30 linera-admin range lease "$range" --to 3; done
     linera-admin range scatter t
     is_spread() { [ "$(linera-admin range list --table t | cut -f 5 | sort | xargs)" = '1 2 3' ]; }
     until_true 20 is_spread
@@ -296,7 +296,7 @@ teardown() {
     start_cluster
     cd "$ROOT/examples"
     [ "$(./rolling-restart echo restart HOST | grep -c '^restart 127.0.0.1$')" = 3 ]
-    linera-admin range lease 1 --to 1
+    until_true 30 linera-admin range lease 1 --to 1
     ./move-leases-off 1
     [ "$(linera-admin node show 1 --format json | jq .node.leases)" = 0 ]
     run -1 ./replace-dead-node 3

@@ -92,7 +92,7 @@ all_live() { [ "$(linera-admin node list --format json | jq '[.nodes[].live] | a
     on 1 'create table u (k int primary key, a int); create index on u (a); insert into u select i, i from generate_series(1, 500) i' 60s
     local key dir address
     key=$(key_of t 50) dir=$(field_of 3 dir) address=$(field_of 1 sql)
-    linera-admin range lease "$(linera-admin range split u_a_idx | cut -f 1)" --to 3
+    until_true 30 linera-admin range lease "$(linera-admin range split u_a_idx | cut -f 1)" --to 3
     psql -Xq "postgresql://postgres@$address/defaultdb" < <(yes 'update u set a = a + 1 where k % 50 = 0;' 3>&-) &>/dev/null 3>&- &
     WRITER=$!
     for _ in 1 2 3 4 5; do linera-admin range check; done
