@@ -18,6 +18,7 @@ one_node() {
 json() { linera-admin "${@:2}" --format json | jq -rc "$1"; }
 found() { json ".workload[] | select(.rule == \"$1\") | ${2:-.what}" doctor; }
 is_found() { [ -n "$(found "$1")" ]; }
+has_no_sessions() { [ "$(json .total session list)" = 0 ]; }
 as() { psql -X -q -At "postgresql://$1@127.0.0.1:$SQL_PORT/postgres?application_name=shop" "${@:2}"; }
 # repeat COUNT STATEMENT: %g stands for the number of the run.
 repeat() { seq -f "$2;" "$1" | as postgres >/dev/null 2>&1; }
@@ -91,8 +92,7 @@ hold() {
 @test "superusers have three connections beyond the limit, and the doctor names who fills the node" {
     one_node mem: --connections 2
     q 'create role app login'
-    is_empty() { [ "$(json .total session list)" = 0 ]; }
-    until_true 20 is_empty
+    until_true 20 has_no_sessions
     hold app 2
     run -2 as app -c 'select 1'
     [[ $output == *'too many clients'* ]]
@@ -106,8 +106,7 @@ hold() {
 @test "a role's name is one word in the command that the doctor suggests" {
     one_node mem: --connections 2
     q 'create role "a b; $(c)" login'
-    is_empty() { [ "$(json .total session list)" = 0 ]; }
-    until_true 20 is_empty
+    until_true 20 has_no_sessions
     hold 'a b; $(c)' 2
     [[ $(json '.workload[].advice' doctor) == *"session list --of 'a b; \$(c)',"* ]]
 }
