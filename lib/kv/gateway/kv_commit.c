@@ -35,6 +35,7 @@ enum {
     MS = 1000,
     COMMIT_US = 2000 * MS, /* per attempt, plus COMMIT_MIB_US per MiB */
     COMMIT_MIB_US = 100 * MS,
+    OP_OVERHEAD = 12,    /* about the bytes that a batch adds to a key and its value */
     PART_US = 50 * MS,   /* allowed for each further part, plus twice COMMIT_MIB_US per MiB */
     CHECK_US = 500 * MS, /* for a Check request */
     CUTS_MAX = 10,       /* retries of one part after range bounds change */
@@ -437,7 +438,8 @@ struct part {
     struct engine_batch batch;
     struct latch        latch;
     slice               key;
-    bool                has_latch, has_clear;
+    size_t              size; /* of its keys and values */
+    bool                has_latch;
 };
 
 struct parts {
@@ -484,16 +486,17 @@ static status part_of(struct parts *p, slice key, struct part **out)
     return STATUS_OK;
 }
 
-static status cut_clear(struct parts *p, slice start, slice end)
+/* Create the parts for a range clear. If `fills`, add to each its share of the clear. */
+static status cut_clear(struct parts *p, slice start, slice end, bool fills)
 {
     for (;;) {
         struct part *part;
         bool         is_last;
 
         TRY_RETURN(part_of(p, start, &part));
-        part->has_clear = true;
         is_last = !span_ends_before(part->end, end);
-        TRY_RETURN(engine_batch_clear_range(&part->batch, start, is_last ? end : part->end));
+        if (fills)
+            TRY_RETURN(engine_batch_clear_range(&part->batch, start, is_last ? end : part->end));
         if (is_last)
             return STATUS_OK;
         start = part->end;
@@ -501,38 +504,50 @@ static status cut_clear(struct parts *p, slice start, slice end)
 }
 
 /* A prepared part is stored as one value, which each replica copies without yielding. The anchor is
- * never prepared. A range clear must be applied before all keys that it covers. */
+ * never prepared. */
 static bool is_full(const struct parts *p, const struct part *part)
 {
-    return part != p->parts[0] && !part->has_clear &&
-           KNOB_REACHED(engine_batch_encoded(&part->batch).size, PREPARED_PART_SIZE);
+    return part != p->parts[0] && KNOB_REACHED(part->size, PREPARED_PART_SIZE);
 }
 
-/* Keys come in order. *part is that of the previous key, or NULL. */
-static status part_of_next(struct parts *p, slice key, struct part **part)
+/* Fix the bounds of all parts before any is filled, because a range clear precedes the keys that it
+ * covers, and is divided at the same bounds. Keys come in order. */
+static status choose_bounds(struct parts *p, slice encoded)
 {
-    if (*part != NULL && key_is_below(key, (*part)->end)) {
-        if (!is_full(p, *part))
-            return STATUS_OK;
-        (*part)->end = arena_copy(p->arena, key);
+    struct part    *part = NULL;
+    struct batch_op op;
+
+    for (size_t count = 1; batch_take_op(&encoded, &op); count++) {
+        if (count % YIELD_EVERY == 0)
+            env_yield(p->kv->env);
+        if (op.kind == BATCH_CLEAR_RANGE) {
+            TRY_RETURN(cut_clear(p, op.key, op.end, false));
+            continue;
+        }
+        if (part != NULL && key_is_below(op.key, part->end) && is_full(p, part))
+            part->end = arena_copy(p->arena, op.key);
+        if (part == NULL || !key_is_below(op.key, part->end))
+            TRY_RETURN(part_of(p, op.key, &part));
+        part->size += op.key.size + op.value.size + OP_OVERHEAD;
     }
-    return part_of(p, key, part);
+    return STATUS_OK;
 }
 
 static status cut(struct parts *p, slice encoded)
 {
     struct part    *part = NULL;
     struct batch_op op;
-    size_t          count = 0;
 
-    while (batch_take_op(&encoded, &op)) {
-        if (++count % YIELD_EVERY == 0)
+    TRY_RETURN(choose_bounds(p, encoded));
+    for (size_t count = 1; batch_take_op(&encoded, &op); count++) {
+        if (count % YIELD_EVERY == 0)
             env_yield(p->kv->env);
         if (op.kind == BATCH_CLEAR_RANGE) {
-            TRY_RETURN(cut_clear(p, op.key, op.end));
+            TRY_RETURN(cut_clear(p, op.key, op.end, true));
             continue;
         }
-        TRY_RETURN(part_of_next(p, op.key, &part));
+        if (part == NULL || !key_is_below(op.key, part->end))
+            TRY_RETURN(part_of(p, op.key, &part));
         if (op.kind == BATCH_PUT)
             TRY_RETURN(engine_batch_put(&part->batch, op.key, 0, op.value));
         else

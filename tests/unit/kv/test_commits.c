@@ -418,7 +418,29 @@ static void put_large_rows(struct order *o)
     }
 }
 
-/* The commit takes longer than recovery waits for a small one. */
+static void clear_span(struct order *o)
+{
+    end(o, txn_delete_range(o->txn, slice_cstr(o->key), slice_cstr(o->value)));
+}
+
+static void count_rows(struct order *o)
+{
+    struct txn_scan    scan = {.start = slice_cstr(o->key), .end = slice_cstr(o->value)};
+    struct txn_cursor *c;
+    slice              key, value;
+    status             st;
+
+    assert_st_ok(txn_begin(o->n->txns, NULL, &o->txn));
+    assert_st_ok(txn_scan_open(o->txn, &scan, &c));
+    for (o->number = 0; st_ok(st = txn_cursor_next(c, &key, &value));)
+        o->number++;
+    txn_cursor_close(c);
+    end(o, st == STATUS_NO_DATA ? STATUS_OK : st);
+    txn_free(o->txn);
+}
+
+/* The commit takes longer than recovery waits for a small one. Node 3 also clears the span of the
+ * rows, with an old row in its first part and one in its last. */
 static void large_parts(void **state)
 {
     enum { ROWS = 700, ROUND_US = 600 * MS };
@@ -430,8 +452,12 @@ static void large_parts(void **state)
         size_t          rows = 0;
 
         open_two_stores(&s, 0);
+        if (node == 3)
+            assert_int_equal(run(&s, &o, write_keys, "wy", "0"), ST_SUCCESS);
         assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
         assert_int_equal(run(&s, &o, put, "b", "1"), ST_SUCCESS);
+        if (node == 3)
+            assert_int_equal(run(&s, &o, clear_span, "w", "z"), ST_SUCCESS);
         assert_int_equal(run(&s, &o, put_large_rows, NULL, NULL), ST_SUCCESS);
         s.w.quorum_us = ROUND_US;
         o.fn = commit;
@@ -449,6 +475,9 @@ static void large_parts(void **state)
             }
         }
         assert_int_equal(rows, ROWS);
+        s.w.quorum_us = 0;
+        assert_int_equal(run(&s, &o, count_rows, "w", "z"), ST_SUCCESS);
+        assert_int_equal(o.number, ROWS);
         scenario_close(&s);
     }
 }
