@@ -356,10 +356,12 @@ void control_try_another(struct control *c)
 
 /* A frozen node accepts connections, so a request would wait for its whole timeout there. Start at
  * the first address that responds quickly, or at the first of all if none does. */
-static void skip_silent_addresses(struct control *c)
+static void skip_silent_addresses(struct control *c, uint64_t timeout_us)
 {
     struct exchange x = {.method = "GET", .path = "/health", .timeout_us = PROBE_US};
 
+    if (timeout_us != 0)
+        x.timeout_us = MIN(x.timeout_us, timeout_us);
     for (size_t i = 0; i < c->address_count; i++) {
         CURLcode code = perform_at_current(c, &x);
 
@@ -377,7 +379,7 @@ static status try_all_addresses(struct control *c, struct exchange *x)
     status st = STATUS_OK;
 
     if (c->address_count > 1 && !c->has_probed)
-        skip_silent_addresses(c);
+        skip_silent_addresses(c, x->timeout_us);
     c->has_probed = true;
     for (size_t i = 0; i < c->address_count; i++) {
         CURLcode code = perform_at_current(c, x);
