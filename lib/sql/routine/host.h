@@ -32,9 +32,9 @@ struct routine_host {
     status (*run)(struct sql_context *c, const PgQuery__Node *node, slice text, struct arena *a,
                   struct nested_run *run, row_sink_fn *sink, void *sink_arg);
     bool (*has_cursor)(struct sql_context *c, const char *name);
-    /* Keep the cursor's remaining rows beyond the transaction; and close it, even after an error.
-     * Both accept a name that no cursor has. */
+    /* Store the cursor's remaining rows, so that it outlives the transaction. It may not exist. */
     status (*hold_cursor)(struct sql_context *c, const char *name);
+    /* Close the cursor if it exists, even in a failed transaction. */
     void (*drop_cursor)(struct sql_context *c, const char *name);
     /* `text` is one query, or EXECUTE of one; `node` is its tree. */
     status (*open_cursor)(struct sql_context *c, const char *name, const PgQuery__Node *node,

@@ -11,6 +11,7 @@
 enum {
     MAP_COST = 320,               /* bytes for a lock in `by_key`, with the allocator's overhead */
     BATCH_LOCKS = 256,            /* checked in one call to the store thread */
+    UNLOCK_FACTOR = 0x10001,      /* tells an unlock from a lock in a step's digest */
     WATCH_US = 100 * 1000,        /* also detects a client that disconnected mid-statement */
     UNCONFIRMED_US = 1800 * 1000, /* a store keeps an unresponsive node's locks for two seconds */
 };
@@ -20,6 +21,7 @@ struct advisory_lock {
     char             key[ADVISORY_KEY_SIZE + 1]; /* the last byte tells whether it is shared */
     uint64_t         count;                      /* session-level locks minus unlocks */
     uint64_t         new_count;                  /* of these, in the running statement */
+    uint64_t         replay_count;               /* locks minus unlocks in the running replay */
     bool             is_of_transaction;
     uint16_t         cost;      /* bytes charged to the session */
     txn_savepoint_id savepoint; /* the innermost one when the transaction first took it */
@@ -46,7 +48,7 @@ static bool is_shared(const struct advisory_lock *l)
 
 static bool is_used(const struct advisory_lock *l)
 {
-    return l->count > 0 || l->is_of_transaction;
+    return l->count > 0 || l->replay_count > 0 || l->is_of_transaction;
 }
 
 /* Start with *at = 0. Returns NULL after the last lock. */
@@ -157,6 +159,16 @@ void advisory_undo_statement(struct sql_session *s)
     for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
         l->count -= MIN(l->count, l->new_count);
         l->new_count = 0;
+        s->advisory.has_unused |= !is_used(l);
+    }
+}
+
+void advisory_end_replay(struct sql_session *s)
+{
+    struct advisory_lock *l;
+
+    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
+        l->replay_count = 0;
         s->advisory.has_unused |= !is_used(l);
     }
 }
@@ -373,21 +385,24 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
     return st;
 }
 
-/* A replay finds the locks of the first attempt still held, and must not add to them: they would
- * outlive its failure. */
-static status count_session_lock(struct sql_session *s, struct advisory_lock *l)
+static uint64_t hash_of(const struct advisory_lock *l)
 {
-    s->advisory.digest += key_hash(slice_make(l->key, sizeof l->key));
+    return key_hash(slice_make(l->key, sizeof l->key));
+}
+
+/* `count` is what the client knows, so a replay counts separately. */
+static void count_session_lock(struct sql_session *s, struct advisory_lock *l)
+{
+    s->advisory.digest += hash_of(l);
     if (replay_is_running(s)) {
-        s->advisory.has_unused |= !is_used(l);
-        return l->count > l->new_count ? STATUS_OK : session_diverged();
+        l->replay_count++;
+        return;
     }
     l->count++;
     l->new_count++;
     s->advisory.has_new = true;
     /* A statement retry would count it twice. */
     s->context.touched_outside |= txn_isolation(s->txn) == TXN_READ_COMMITTED;
-    return STATUS_OK;
 }
 
 static status lock(const struct named_lock *n, unsigned flags, datum *out)
@@ -405,9 +420,9 @@ static status lock(const struct named_lock *n, unsigned flags, datum *out)
         out->s = SLICE_EMPTY;
     if (l == NULL)
         return STATUS_OK;
-    if (!(flags & OF_TRANSACTION))
-        return count_session_lock(s, l);
-    if (!l->is_of_transaction) {
+    if (!(flags & OF_TRANSACTION)) {
+        count_session_lock(s, l);
+    } else if (!l->is_of_transaction) {
         l->is_of_transaction = true;
         l->savepoint = txn_innermost_savepoint(s->txn);
     }
@@ -418,20 +433,24 @@ static status unlock(const struct named_lock *n, unsigned flags, datum *out)
 {
     struct sql_session   *s = n->session;
     struct advisory_lock *l = n->held;
+    bool                  is_replay = replay_is_running(s);
 
-    out->b = l != NULL && l->count > 0;
+    /* A replay releases only the locks that it has taken itself, or its digest differs. */
+    out->b = l != NULL && (is_replay ? l->replay_count : l->count) > 0;
     if (!out->b) {
         s->context.notice(&s->context, "WARNING",
                           status_new(ST_SUCCESS, "you don't own a lock of type %s",
                                      flags & SHARED ? "ShareLock" : "ExclusiveLock"));
         return STATUS_OK;
     }
-    if (replay_is_running(s))
-        return session_diverged();
-    s->is_final = s->context.touched_outside = true;
+    s->advisory.digest += hash_of(l) * UNLOCK_FACTOR;
+    s->is_final |= !is_replay; /* a retry of this statement would unlock twice */
     /* Returning true asserts that the lock was held until now. */
     TRY_RETURN(confirm(s, &(struct kv_txn *){&l->holder}, 1, KV_LOCKS_CURRENT));
-    l->count--;
+    if (is_replay)
+        l->replay_count--;
+    else
+        l->count--;
     if (!is_used(l))
         release(s, &(struct kv_txn *){&l->holder}, 1);
     return STATUS_OK;

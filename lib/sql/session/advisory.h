@@ -13,7 +13,7 @@ struct sql_session;
 
 struct advisory_locks {
     struct hmap by_key;
-    uint64_t    digest;       /* of the session-level locks that a step takes; replay.c resets it */
+    uint64_t    digest;       /* of a step's session-level locks and unlocks; replay.c resets it */
     bool        has_unused;   /* advisory_sweep() may have work */
     bool        has_new;      /* the running statement took a session-level lock */
     bool        has_acquired; /* the snapshot may be older than a lock */
@@ -42,6 +42,8 @@ uint64_t         advisory_watch(struct sql_session *s);
 void           advisory_keep_statement(struct sql_session *s);
 /* The statement is retried: undo its lock counts. */
 void           advisory_undo_statement(struct sql_session *s);
+/* A replay has ended. Mark the locks that only it holds as unused. */
+void           advisory_end_replay(struct sql_session *s);
 /* Mark the transaction-level locks taken since the savepoint (0: all) as unused. */
 void           advisory_end_since(struct sql_session *s, txn_savepoint_id savepoint);
 /* Unlock all session-level locks. */

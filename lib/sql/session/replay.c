@@ -291,6 +291,7 @@ static status run_once(struct sql_session *s)
     if (st_ok(st))
         st = run_steps(s, sink);
     value_log_end_replay(r->values, st_ok(st));
+    advisory_end_replay(s);
     r->running = false;
     s->sink = sink;
     s->context.statement_start_us = now_us;

@@ -456,6 +456,56 @@ static void session_lock_scenario(struct scenario *s)
     b_has(s, held, "0");
 }
 
+static void released_lock_scenario(struct scenario *s)
+{
+    static const char held[] = "select count(*) from pg_locks where locktype = 'advisory'";
+    char              shown[256];
+
+    a_does(s, "begin");
+    a_does(s, "select pg_advisory_lock(1), pg_advisory_lock(1), pg_advisory_lock(2)");
+    a_does(s, "insert into t values (8, 0, 0)");
+    assert_null(replay_after(s, "select pg_advisory_unlock(k) from generate_series(1, 3) k",
+                             "select 1", shown));
+    b_has(s, held, "1");
+    a_does(s, "select pg_advisory_unlock(1)");
+    b_has(s, held, "0");
+    /* The replay must not run its statements while another session has the lock. */
+    a_does(s, "set linera.retry_timeout = '200ms'");
+    a_does(s, "begin");
+    a_does(s, "select pg_advisory_lock(1)");
+    a_does(s, "insert into t values (9, 0, 0)");
+    assert_string_equal(
+        replay_after(s, "select pg_advisory_unlock(1)", "select pg_advisory_lock(1)", shown),
+        "40001");
+    b_has(s, "select pg_advisory_unlock(1)", "t");
+    b_has(s, held, "0");
+    /* No step takes this lock again. */
+    a_does(s, "select pg_advisory_lock(1)");
+    a_does(s, "begin");
+    a_does(s, "insert into t values (9, 0, 0)");
+    assert_string_equal(replay_after(s, "select pg_advisory_unlock(1)", "select 1", shown),
+                        "40001");
+    /* The replay fails while it has the lock. */
+    a_does(s, "begin");
+    a_does(s, "select pg_advisory_lock(1)");
+    a_does(s, "insert into t select 9, n, 0 from t where id = 1 returning n");
+    assert_string_equal(replay_after(s, "select pg_advisory_unlock(1)", "select 1", shown),
+                        "40001");
+    b_has(s, held, "0");
+    /* An id that was drawn under the lock could now commit out of order. */
+    a_does(s, "begin");
+    a_does(s, "select pg_advisory_lock(1)");
+    a_does(s, "insert into t values (9, 0) returning s");
+    assert_string_equal(replay_after(s, "select pg_advisory_unlock(1)", "select 1", shown),
+                        "40001");
+}
+
+static void released_lock(void **state)
+{
+    (void)state;
+    play(released_lock_scenario, 1);
+}
+
 static void session_lock(void **state)
 {
     (void)state;
@@ -660,6 +710,7 @@ int main(void)
         T("another call gets a new value, and no older sequence value follows it", other_call),
         T("a transaction that has drawn an unseen sequence value is replayed", sequence_unseen),
         T("a replay keeps the session's advisory locks, and takes no others", session_lock),
+        T("a replay takes again an advisory lock that its transaction has released", released_lock),
         T("what changes things outside of the transaction does not run twice", touched_outside),
         T("savepoints and settings come back", savepoints),
         T("a transaction with a cursor does not run again", cursors),
