@@ -1,6 +1,7 @@
 #include "sql/session/retry_locks.h"
 
 #include "base/sort.h"
+#include "kv/lock/evidence.h"
 #include "range/keys.h"
 #include "sql/access/access.h"
 #include "sql/catalog/change.h"
@@ -15,6 +16,7 @@ enum {
     SLOW_US = 100 * 1000, /* a slow attempt counts as several, because retries have a time limit */
     SLOW_LOSSES = 3,
     ROWS_MAX = 1024,
+    CONTESTED_MAX = 8,
     WAIT_US = 1000 * 1000,
     PRIMARY_KEY_ID = 1,
 };
@@ -25,7 +27,36 @@ struct retry_locks {
     uint64_t       last_loss_us;
     unsigned       deadlocks; /* while taking these locks */
     bool           stays_open;
+    uint64_t contested[CONTESTED_MAX]; /* storage ids of the tables whose changes caused losses */
+    size_t   contested_count;
 };
+
+static bool has_contested(const struct retry_locks *l, uint64_t storage_id)
+{
+    for (size_t i = 0; i < l->contested_count; i++)
+        if (l->contested[i] == storage_id)
+            return true;
+    return false;
+}
+
+static void note_contested(struct retry_locks *l, status st)
+{
+    slice           items = evidence_of(st);
+    struct evidence e;
+    uint64_t        storage_id, key_id;
+
+    if (l->contested_count < CONTESTED_MAX && evidence_take(&items, &e) && e.ts != 0 &&
+        key_take_index(&e.key, &storage_id, &key_id) && !has_contested(l, storage_id))
+        l->contested[l->contested_count++] = storage_id;
+}
+
+/* Each further table lock could deadlock with a writer. If the losses do not show which tables
+ * need one, all do. */
+static bool needs_table_lock(const struct retry_locks *l, const struct table_desc *t)
+{
+    return l->contested_count == 0 || l->contested_count == CONTESTED_MAX ||
+           has_contested(l, t->storage_id);
+}
 
 void retry_locks_note_loss(struct sql_session *s, status st, bool stays_open)
 {
@@ -41,6 +72,7 @@ void retry_locks_note_loss(struct sql_session *s, status st, bool stays_open)
         l->losses += now_us - l->last_loss_us >= SLOW_US ? SLOW_LOSSES : 1;
     l->last_loss_us = now_us;
     l->stays_open = stays_open;
+    note_contested(l, st);
 }
 
 void retry_locks_note_reads(struct sql_session *s)
@@ -97,7 +129,7 @@ static status take_all(struct sql_session *s, const struct kv_span *spans, size_
         bool                     has_rows;
         const struct table_desc *t = lockable_table(s, &spans[i], &has_rows);
 
-        if (t != NULL && locks_tables && t->oid != locked) {
+        if (t != NULL && locks_tables && t->oid != locked && needs_table_lock(s->retry_locks, t)) {
             locked = t->oid;
             TRY_RETURN(txn_limit_wait(s->txn, &budget));
             TRY_RETURN(catalog_lock_for_update(s->view, OBJECT_TABLE, locked));

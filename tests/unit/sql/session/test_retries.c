@@ -124,6 +124,19 @@ static void crossing_writer(void **state)
                            .answer = "x"});
 }
 
+/* The writer would deadlock with a lock on `hot`, but changes only `late`. */
+static void uncontested_table(void **state)
+{
+    (void)state;
+    play((struct scenario){.setup = "create table late (like hot including all)",
+                           .writes =
+                               "begin; insert into late default values; select pg_sleep(0.2); "
+                               "delete from hot where id = 0; commit",
+                           .statements = {"set linera.retry_timeout = '4s'",
+                                          SLOW_READ("0.3 + (select count(*) * 0 from late)")},
+                           .answer = "x"});
+}
+
 /* Two Executes share one Sync, so the first cannot know when its transaction ends. */
 static void pipeline_main(struct env *env, void *arg)
 {
@@ -249,6 +262,7 @@ int main(void)
         T("a statement that keeps losing locks the rows that it reads", busy_row),
         T("if row locks do not help, it locks the table", busy_table),
         T("table locks that deadlock with a writer fail neither of the two", crossing_writer),
+        T("only the tables that caused its losses are locked", uncontested_table),
         T("no table is locked while the client may still delay its Sync",
           no_table_lock_before_sync),
         T("a role that may only read a table never blocks its writers", reader_takes_no_locks),
