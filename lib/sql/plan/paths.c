@@ -545,6 +545,18 @@ static void filter_rel(struct level *lv, struct rel *r, struct plan_node *n)
         n->rows = clamp_rows(n->rows * selectivity(lv, n->filter));
 }
 
+/* Most arrays are short, such as the keys of one request. */
+static double function_rows(const struct table_ref *ref)
+{
+    enum { FN_UNNEST = 2331, ARRAY_ROWS = 100 };
+
+    if (ref->several_functions)
+        return ROWS_DEFAULT;
+    if (ref->function->kind != EXPR_SET_CALL)
+        return 1;
+    return ref->function->call.fn->oid == FN_UNNEST ? ARRAY_ROWS : ROWS_DEFAULT;
+}
+
 static struct plan_node *function_node(struct level *lv, struct rel *r)
 {
     struct plan_node *n = node_new(lv->p, PLAN_FUNCTION_SCAN);
@@ -556,8 +568,7 @@ static struct plan_node *function_node(struct level *lv, struct rel *r)
     n->function.ordinality = r->ref->with_ordinality;
     n->function.column_count = r->ref->column_count;
     n->function.column_types = r->ref->column_types;
-    n->rows =
-        r->ref->several_functions || r->ref->function->kind == EXPR_SET_CALL ? ROWS_DEFAULT : 1;
+    n->rows = function_rows(r->ref);
     n->total = n->rows * COST_ROW;
     return n;
 }

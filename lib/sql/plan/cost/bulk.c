@@ -5,8 +5,9 @@
 #define SEEK_LOOKUPS  2.0  /* opening a cursor, in point reads */
 #define ENTRY_LOOKUPS 0.08 /* an initial entry of a cursor; these come row by row */
 #define FIRST_ENTRIES 100.0
-#define FIRST_BATCH   16.0 /* rows that a scan reads although one would do */
-#define ROW_BYTES     32.0 /* of a hash join's table */
+#define FIRST_BATCH   16.0   /* rows that a scan reads although one would do */
+#define ROW_BYTES     32.0   /* of a hash join's table */
+#define CONFLICT_ROWS 1000.0 /* added to a writer's full scan */
 
 /* A scan instead of lookups would conflict with all writers of its table. */
 static bool locks_rows(const struct query *q)
@@ -42,6 +43,12 @@ double in_bulk(const struct level *lv, double count)
     return count - BULK_FROM;
 }
 
+static bool reads_whole_table(const struct plan_node *scan)
+{
+    return scan->scan.bound_count == 0 && scan->child_count == 0 &&
+           scan->scan.index->predicate == NULL;
+}
+
 void charge_scan(const struct level *lv, struct plan_node *scan, double seeks, double fetches,
                  double entries)
 {
@@ -49,6 +56,8 @@ void charge_scan(const struct level *lv, struct plan_node *scan, double seeks, d
                                             : seeks * SEEK_LOOKUPS + fetches +
                                                   MIN(entries, FIRST_ENTRIES) * ENTRY_LOOKUPS;
     scan->total += in_bulk(lv, scan->lookups) * BULK_LOOKUP;
+    if (locks_rows(lv->q) && reads_whole_table(scan))
+        scan->total += CONFLICT_ROWS * COST_ROW;
 }
 
 double cost_of_runs(const struct level *lv, const struct plan_node *scan, double runs,

@@ -287,6 +287,25 @@ SQL_TEST(due_after_the_commit)
     assert_true(catalog_take_due(s->catalog) > 0);
 }
 
+SQL_TEST(writers_avoid_scans)
+{
+    static const char *const statements[] = {
+        "EXPLAIN UPDATE q SET n = 1 FROM unnest(string_to_array(current_user, ',')) u WHERE k = u",
+        "EXPLAIN DELETE FROM q USING (VALUES ('a'), ('b'), ('c')) v (u) WHERE k = u",
+        "EXPLAIN SELECT FROM q WHERE k IN ('a', 'b', 'c') FOR UPDATE",
+    };
+
+    sql_run(s, "CREATE TABLE q (id int PRIMARY KEY, k text UNIQUE, n int);"
+               "INSERT INTO q VALUES (1, 'a')");
+    analyze(s, "q");
+    for (size_t i = 0; i < ARRAY_LEN(statements); i++) {
+        const char *plan = sql_rows(s, statements[i]);
+
+        if (strstr(plan, "using q_k_key") == NULL)
+            fail_msg("%s\n%s", statements[i], plan);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -295,6 +314,7 @@ int main(void)
         T("a large table is described by a sample", samples),
         T("row counts are estimated from statistics", estimates),
         T("plans change with the data", plans),
+        T("a writer uses an index even on a nearly empty table", writers_avoid_scans),
         T("a plan is kept for values that match about as many rows", known_values),
         T("statistics are rolled back, dropped and restored with their table", lifecycle),
         T("statistics are due when enough has changed", when_due),
