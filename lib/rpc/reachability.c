@@ -22,3 +22,10 @@ bool rpc_is_down(const struct rpc *r, uint64_t node_id)
             return false;
     return !inbound_has_node(r, node_id);
 }
+
+hlc_ts rpc_clock_seen(const struct rpc *r, uint64_t node_id)
+{
+    const struct node *n = umap_get(&r->nodes, node_id);
+
+    return n != NULL ? n->clock_seen : 0;
+}

@@ -12,4 +12,8 @@ bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t sile
  * A call would only wait for the next attempt. A hint; false for this node. */
 bool rpc_is_down(const struct rpc *r, uint64_t node_id);
 
+/* The highest clock reading in a frame from the node, or 0. It may omit the frames that arrived
+ * before this node started. */
+hlc_ts rpc_clock_seen(const struct rpc *r, uint64_t node_id);
+
 #endif

@@ -141,7 +141,7 @@ has_three_voters() { [ "$(voters | wc -l)" -ge 3 ]; }
     say a 'select count(*) from t' 100
 }
 
-@test "a snapshot neither moves nor fails at a leaseholder that it meets late; a dump's holds with a node down, too" {
+@test "a snapshot neither moves nor fails at a leaseholder that it meets late; it holds with a node down, too" {
     three_nodes
     on 1 'create table u (k int primary key, n int); insert into u values (1, 0)'
     local range n=0
@@ -150,8 +150,11 @@ has_three_voters() { [ "$(voters | wc -l)" -ge 3 ]; }
     until_true 30 admin range lease "$range" --to 2
     connect a 1
     connect b 2
-    for mode in 'serializable read only deferrable' 'repeatable read read only' 'repeatable read read only'; do
-        [ "$n" -lt 2 ] || kill -KILL "$(field_of 3 pid)"
+    # With a node down, the first rounds wait, and the last ones leave that node out of the poll.
+    for mode in 'serializable read only deferrable' 'repeatable read read only' 'repeatable read read only' 'serializable read only' \
+        'serializable read only' 'repeatable read'; do
+        [ "$n" != 2 ] || kill -KILL "$(field_of 3 pid)"
+        [ "$n" != 4 ] || sleep 6
         say a "begin isolation level $mode; select count(*) from t" $((100 - n))
         say b "delete from t where k = $n + 1; update u set n = n + 1"
         say a 'select n from u' "$n"

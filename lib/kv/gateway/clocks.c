@@ -3,13 +3,18 @@
 #include "base/search.h"
 #include "env/store_thread.h"
 #include "kv/call_all.h"
+#include "kv/catalog_lease.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/gateway/gateway.h"
+#include "rpc/reachability.h"
 #include "rpc/version.h"
 
 enum {
-    POLLED_MAX = 32, /* nodes; in a larger cluster the messages cost more than they save */
-    BACKOFF_US = 2 * 1000 * 1000, /* after a node has not responded */
+    MS = 1000,
+    POLLED_MAX = 32,        /* nodes; in a larger cluster the messages cost more than they save */
+    BACKOFF_US = 2000 * MS, /* after a node has not responded */
+    SILENCE_US = 2500 * MS, /* plus twice the clock offset; longer than a silent node keeps locks */
+    WAITING_US = 6000 * MS, /* by then, polls succeed without a node that has failed */
     VERSION_POLLS = 2,
 };
 
@@ -18,38 +23,82 @@ static bool is_listed(const Linera__Clocks__Poll *m, uint64_t node)
     return u64s_contain(m->nodes, m->n_nodes, node);
 }
 
+static bool is_silent(const struct kv *kv, uint64_t node)
+{
+    struct hlc *clock = kv->options.clock;
+    uint64_t    us = SILENCE_US + 2 * hlc_max_offset_us(clock);
+
+    return env_mono_us(kv->env) - kv->opened_us > us &&
+           hlc_wall_us(rpc_clock_seen(kv_rpc(kv), node)) + us < hlc_wall_us(hlc_last(clock));
+}
+
 /* The sender's node list may be incomplete. A node that it lacks got its replicas from a node that
- * knows it, and that node refuses the poll. */
+ * knows it, and that node refuses the poll. One node may be missing if it is silent here too: two
+ * could form a quorum. */
 status clocks_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
     uint64_t known[POLLED_MAX + 1];
-    size_t   count = kv_nodes(ctx, known, ARRAY_LEN(known));
+    size_t   count = kv_nodes(ctx, known, ARRAY_LEN(known)), missing = 0;
 
     (void)from, (void)a;
     for (size_t i = 0; i < count; i++)
-        if (!is_listed((const Linera__Clocks__Poll *)request, known[i]))
+        if (!is_listed((const Linera__Clocks__Poll *)request, known[i]) &&
+            (++missing > 1 || !is_silent(ctx, known[i])))
             return status_new(ST_WRONG_STATE, "the cluster has a node that was not asked");
     *answer = NULL;
     return STATUS_OK;
 }
 
+/* Remove the first silent node from the list, and return it. 0: there is none. */
+static uint64_t take_silent(const struct kv *kv, uint64_t *nodes, size_t *count)
+{
+    for (size_t i = 0; i < *count; i++) {
+        uint64_t node = nodes[i];
+
+        if (is_silent(kv, node)) {
+            nodes[i] = nodes[--*count];
+            return node;
+        }
+    }
+    return 0;
+}
+
+/* A silent node could still commit alone, if it had the only replica of the catalog's range. */
+static bool has_catalog_without(struct kv *kv, uint64_t silent)
+{
+    hlc_ts now = hlc_last(kv->options.clock);
+    bool   changed;
+    status st = kv_refresh(kv, 0, &(struct kv_span){.start = leased_head()}, 1, now, now, &changed);
+    bool   is_served = st_ok(st);
+
+    st_clear(st);
+    return is_served && is_silent(kv, silent);
+}
+
 static bool poll_all(struct kv *kv, uint64_t timeout_us)
 {
-    uint64_t             nodes[POLLED_MAX + 1], answering[POLLED_MAX];
+    uint64_t             nodes[POLLED_MAX + 1], answering[POLLED_MAX], silent = 0;
     Linera__Clocks__Poll m = LINERA__CLOCKS__POLL__INIT;
-    size_t               count = kv_nodes(kv, nodes, POLLED_MAX);
+    size_t               count = kv_nodes(kv, nodes, POLLED_MAX), answered;
 
     if (count == POLLED_MAX || env_mono_us(kv->env) < kv->next_poll_us)
         return false;
+    if (count > 1)
+        silent = take_silent(kv, nodes, &count);
     memcpy(answering, nodes, count * sizeof *nodes);
     nodes[count] = kv_node_id(kv);
     m.nodes = nodes;
     m.n_nodes = count + 1;
-    if (kv_call_all(kv, answering, count, RPC_CLOCK, &m.base, env_deadline(kv->env, timeout_us)) ==
-        count)
+    answered =
+        kv_call_all(kv, answering, count, RPC_CLOCK, &m.base, env_deadline(kv->env, timeout_us));
+    if (answered == count && (silent == 0 || has_catalog_without(kv, silent))) {
+        kv->poll_wait_until_us = 0;
         return true;
+    }
     kv->next_poll_us = env_deadline(kv->env, BACKOFF_US);
+    if (kv->poll_wait_until_us == 0)
+        kv->poll_wait_until_us = env_deadline(kv->env, WAITING_US);
     return false;
 }
 
@@ -68,6 +117,7 @@ status kv_overtake_clocks(struct kv *kv, bool may_wait)
         return STATUS_NO_DATA;
     if (poll_all(kv, hlc_max_offset_us(clock) + 1))
         return STATUS_OK;
+    may_wait |= env_mono_us(kv->env) < kv->poll_wait_until_us;
     while (may_wait) {
         TRY_RETURN(hlc_now(clock, &now));
         if (now >= limit)

@@ -67,11 +67,13 @@ struct kv {
     kv_hint_fn          *on_hint;
     void                *on_hint_ctx;
 
-    struct route_map  *route_cache;      /* kv_route.h; NULL: empty */
-    uint64_t           next_poll_us;     /* clocks.c */
-    struct list        distributed_txns; /* struct kv_txn.link: those with participants */
-    uint64_t           reports;          /* sent so far */
-    struct unfinished *unfinished;       /* kv_finish.c */
+    struct route_map  *route_cache; /* kv_route.h; NULL: empty */
+    uint64_t           opened_us;
+    uint64_t           next_poll_us;       /* clocks.c */
+    uint64_t           poll_wait_until_us; /* clocks.c; 0: the last poll succeeded */
+    struct list        distributed_txns;   /* struct kv_txn.link: those with participants */
+    uint64_t           reports;            /* sent so far */
+    struct unfinished *unfinished;         /* kv_finish.c */
     bool               finishing;
 
     /* claims.h */

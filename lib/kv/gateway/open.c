@@ -60,6 +60,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     if (o.closed_round_us == 0)
         o.closed_round_us = CLOSED_ROUND_US;
     kv->env = env;
+    kv->opened_us = env_mono_us(env);
     kv->options = o;
     kv->options.engine = NULL;
     kv->options.replicator = NULL;
