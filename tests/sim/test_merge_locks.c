@@ -2,6 +2,7 @@
  * replicas; node 4 is a gateway only. */
 #include "tests/common/store_cluster.h"
 
+#include "base/prng.h"
 #include "kv/kv.h"
 #include "txn/txn.h"
 
@@ -223,6 +224,54 @@ static void changes_in_a_row(void **state)
     }
 }
 
+/* Each split is one letter nearer to KEY, which is therefore in the newest range. */
+static status split_nearer(struct step *s)
+{
+    const char key[] = {'\005', (char)('a' + s->other)};
+
+    return store_split(s->n->store, s->range_id, slice_make(key, sizeof key), s->other);
+}
+
+static void survives_planned_changes(uint64_t seed)
+{
+    enum { CHANGES = 8 };
+    struct world w = {0};
+    struct step  holder = {.n = &w.c.nodes[1 + seed % NODES]};
+    struct prng  random;
+    uint64_t     range_id = RANGE_FIRST, node = 1;
+
+    prng_init(&random, seed);
+    world_open(&w, seed, 0);
+    assert_int_equal(run(&holder, lock), ST_SUCCESS);
+    for (size_t i = 1; i < GATEWAY; i++) {
+        if (&w.c.nodes[i] != holder.n)
+            sim_link_latency(holder.n->machine, w.c.nodes[i].machine, 50, 20 * MS);
+    }
+    for (int i = 0; i < CHANGES; i++) {
+        uint64_t next = 1 + (node + prng_below(&random, 2)) % 3;
+
+        if (prng_below(&random, 3) > 0) {
+            change_at_once(&w, node, split_nearer, range_id, range_id + 1);
+            range_id++;
+        } else {
+            change_at_once(&w, node, transfer, range_id, next);
+            node = next;
+        }
+        if (prng_below(&random, 2) == 0)
+            sim_run_us(w.c.sim, prng_below(&random, 30 * MS));
+    }
+    if (run(&holder, write_and_commit) != ST_SUCCESS)
+        fail_msg("seed %llu: the lock was lost", (unsigned long long)seed);
+    sim_free(w.c.sim);
+}
+
+static void random_changes(void **state)
+{
+    (void)state;
+    for (uint64_t i = 0; i < 40; i++)
+        survives_planned_changes(test_seed(1) + i);
+}
+
 /* The gateway hears nothing while its key leaves the range, is locked by another transaction, and
  * comes back. Then it presents its old claim to the next leaseholder. */
 static bool commits_without_lock(uint64_t seed, uint32_t bugs)
@@ -269,6 +318,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("a lock holds through a split, a merge and the next lease", locks_stay),
         T("locks hold through changes in quick succession", changes_in_a_row),
+        T("a slow gateway's lock holds through any sequence of splits and transfers",
+          random_changes),
         T("a lock that was lost in another range does not return with a merge", lost_lock),
         T("a planted bug is noticed", planted),
     };

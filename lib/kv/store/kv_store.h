@@ -14,6 +14,7 @@
 #define LINERA_KV_STORE_KV_STORE_H
 
 #include "base/hmap.h"
+#include "base/log.h"
 #include "kv/util/background.h"
 #include "kv/store/eval/eval.h"
 #include "kv/store/fast/fast_store.h"
@@ -126,14 +127,15 @@ struct kv_store {
     bool        has_old_peers; /* see local_has_old_peers() */
 
     /* kv_locks.h */
-    uint64_t        epoch;
-    struct tenure **tenures;
-    size_t          tenure_count, tenure_capacity;
-    size_t          collecting; /* leases that are in their grace period */
-    struct env_cond tenures_changed;
-    struct round   *next_round;  /* leases that are not announced yet */
-    struct list     open_rounds; /* that round, and those that still wait for gateways */
-    size_t          rounds;      /* in progress */
+    uint64_t         epoch;
+    struct tenure  **tenures;
+    size_t           tenure_count, tenure_capacity;
+    size_t           collecting; /* leases that are in their grace period */
+    struct env_cond  tenures_changed;
+    struct log_limit refusals;    /* of claims */
+    struct round    *next_round;  /* leases that are not announced yet */
+    struct list      open_rounds; /* that round, and those that still wait for gateways */
+    size_t           rounds;      /* in progress */
 
     struct catalog_grants leases;
 

@@ -231,6 +231,16 @@ static slice reclaimed_end(const struct kv_store *store, const Kv__Claim *m, sli
     return lease_end.size > 0 && slice_cmp(lease_end, end) < 0 ? lease_end : end;
 }
 
+static void log_refusal(struct kv_store *store, const struct tenure *t, const struct stamp *old)
+{
+    store->refusals.interval_us = 1000 * 1000;
+    log_warn_limited(
+        env_log(store->env), &store->refusals, "a transaction has lost a lock in a change of lease",
+        kv_u64("range", t->lease.range_id), kv_u64("term", t->lease.term),
+        kv_u64("lock_range", old->lease.range_id), kv_u64("lock_term", old->lease.term),
+        kv_str("claim", t->is_collecting ? "invalid" : "late"));
+}
+
 static Kv__ClaimResult *reclaim(struct kv_store *store, struct lock_owner *owner,
                                 uint64_t kept_from, const Kv__Claim *m, struct arena *a)
 {
@@ -253,6 +263,8 @@ static Kv__ClaimResult *reclaim(struct kv_store *store, struct lock_owner *owner
             pb_bytes(arena_copy(a, reclaimed_end(store, m, out->serves ? lease.end : SLICE_EMPTY)));
     if (out->kept || take_over(store, t, owner, m, out))
         out->stamp = stamp_put(a, &next);
+    else if (out->serves)
+        log_refusal(store, t, &old);
     return out;
 }
 
