@@ -60,7 +60,8 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(ISOLATED_RESTORES, 4, "an isolated restore")                                                 \
     X(CONCURRENT_DDL, 4, "this schema change without blocking the table")                          \
     X(FOURTH_FUNCTIONS, 4, "this function in a stored definition")                                 \
-    X(TRANSACTION_TIMEOUT, 4, "transaction_timeout")
+    X(TRANSACTION_TIMEOUT, 4, "transaction_timeout")                                               \
+    X(SQL_ASCII_DATABASES, 4, "a database with the encoding SQL_ASCII")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

@@ -207,6 +207,11 @@ void sql_answer_charge_to(struct sql_answer *x, struct mem_account *account)
     wire_charge_to(&x->wire, account);
 }
 
+void sql_answer_recode(struct sql_answer *x, const struct recoder *r)
+{
+    x->wire.recoder = r;
+}
+
 void sql_answer_end(struct sql_answer *x)
 {
     wire_abandon(&x->wire);

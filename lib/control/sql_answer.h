@@ -16,6 +16,8 @@ struct sql_answer  *sql_answer_new(struct call *c, size_t rows_max);
 struct result_sink *sql_answer_sink(struct sql_answer *x);
 /* Set the memory account for the row that is being written; NULL: none. */
 void                sql_answer_charge_to(struct sql_answer *x, struct mem_account *account);
+/* Convert the results with a recoder that outlives them; NULL: none. */
+void                sql_answer_recode(struct sql_answer *x, const struct recoder *r);
 /* Complete the answer, after the session has been closed. */
 void                sql_answer_end(struct sql_answer *x);
 

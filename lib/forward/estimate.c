@@ -312,7 +312,7 @@ static status MAY_YIELD estimate(struct estimate *e, struct arena *a)
 
     TRY_RETURN(string_check_offloaded(s->server->env, text));
     TRY_RETURN(text_admit(s, text));
-    TRY_RETURN(parse_query(s->server->env, a, text, &parsed));
+    TRY_RETURN(parse_query_in(&s->context, a, text, &parsed));
     if (!find_write(e, &parsed))
         return STATUS_OK;
     TRY_RETURN(statement_admit(s, e->statement->text));

@@ -69,6 +69,7 @@ struct sql_settings {
     bool     forces_parallel;       /* force_parallel_mode */
     uint16_t helpers_max;           /* other workers that may join a parallel scan */
     bool     skips_foreign_keys;    /* session_replication_role = replica */
+    bool     is_sql_ascii;          /* server_encoding; see types/text/sql_ascii.h */
     uint64_t generation;            /* incremented when a change invalidates cached plans */
 };
 

@@ -22,8 +22,7 @@ enum { CHUNK_SIZE = 1 << 20 };
  * same path. */
 #define EMPTY_PATH "SELECT pg_catalog.set_config('search_path', '', false)"
 
-static const char settings[] = "SET client_encoding = 'UTF8';\n"
-                               "SET standard_conforming_strings = on;\n"
+static const char settings[] = "SET standard_conforming_strings = on;\n"
                                "SET array_nulls = on;\n"
                                "SET IntervalStyle = 'postgres';\n"
                                "SET statement_timeout = 0;\n"
@@ -157,9 +156,20 @@ static status refuse_other_server(PGconn *conn)
                        "and compare with that");
 }
 
+/* The script has the encoding of the database if that is SQL_ASCII, whose text may be any bytes. */
+static status keep_bytes(PGconn *conn)
+{
+    const char *encoding = PQparameterStatus(conn, "server_encoding");
+
+    if (encoding == NULL || strcmp(encoding, "SQL_ASCII") != 0)
+        return STATUS_OK;
+    return connect_query(conn, "SET client_encoding = 'SQL_ASCII'", NULL);
+}
+
 static status begin(struct sql_run *r)
 {
     TRY_RETURN(server_connect(r->snapshot.options, &r->jobs.conns[0]));
+    TRY_RETURN(keep_bytes(r->jobs.conns[0]));
     if (r->snapshot.options->diff)
         TRY_RETURN(refuse_other_server(r->jobs.conns[0]));
     if (r->snapshot.options->prelude != NULL)
@@ -225,6 +235,7 @@ static status run_job(void *arg, PGconn *conn)
     struct sql_run                *r = arg;
     const struct schema_relations *tables = &r->schema.tables;
 
+    TRY_RETURN(keep_bytes(conn));
     /* This makes a policy that would hide rows raise an error. */
     TRY_RETURN(connect_query(conn, "SET row_security = off", NULL));
     TRY_RETURN(connect_query(conn, r->row_path, NULL));
@@ -305,6 +316,9 @@ static status put_script(struct sql_run *r)
         TRY_RETURN(put_time(r));
     /* After a failed COPY, psql would run the rows as SQL. */
     TRY_RETURN(put(r, SLICE_LIT(SCRIPT_GUARD "\n")));
+    TRY_RETURN(put(r, SLICE_LIT("SET client_encoding = '")));
+    TRY_RETURN(put(r, slice_cstr(PQparameterStatus(r->jobs.conns[0], "client_encoding"))));
+    TRY_RETURN(put(r, SLICE_LIT("';\n")));
     TRY_RETURN(put(r, SLICE_LIT(settings)));
     TRY_RETURN(put(r, buf_slice(&r->schema.before)));
     if (with_rows)

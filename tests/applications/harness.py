@@ -128,6 +128,7 @@ class Application(abc.ABC):
     """All methods but install() run in an empty working directory."""
 
     rounds = 6  # calls of work() by each user
+    creates_database = False  # in migrate()
 
     def __init__(self) -> None:
         self.ports: list[int] = []  # the nodes' SQL ports
@@ -185,12 +186,12 @@ class Application(abc.ABC):
 
 # ---- a run -------------------------------------------------------------------------------------------------
 
-def create_role(cluster: Cluster, isolation: str | None) -> None:
+def create_role(cluster: Cluster, isolation: str | None, creates_database: bool) -> None:
     with contextlib.closing(cluster.connect(1)) as connection:
         connection.autocommit = True
         cursor = connection.cursor()
         cursor.execute(f"create user {NAME} password '{PASSWORD}'")
-        cursor.execute(f"create database {NAME} owner {NAME}")
+        cursor.execute(f"alter user {NAME} createdb" if creates_database else f"create database {NAME} owner {NAME}")
         if isolation:
             cursor.execute(f"alter user {NAME} set default_transaction_isolation = %s", (isolation.replace("-", " "),))
 
@@ -224,7 +225,7 @@ def main(application: Application) -> None:
     enter_own_network()
     with running_cluster(3) as cluster:
         cluster.lead(1)
-        create_role(cluster, isolation)
+        create_role(cluster, isolation, application.creates_database)
         application.ports = [int(node["sql"].rsplit(":", 1)[1]) for node in cluster.nodes.values()]
         os.environ["HOME"] = cluster.directory + "/application"
         os.mkdir(os.environ["HOME"])

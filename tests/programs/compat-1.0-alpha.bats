@@ -99,7 +99,7 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
     local gated=("restore table two, three to system time $(q 'select linera_hlc()')"
         'create table keyed (s text collate caseless primary key)'
         'alter table one add primary key using index one_s'
-        "create database english locale_provider icu icu_locale 'en'"
+        "create database english locale_provider icu icu_locale 'en'" "create database bytes encoding 'sql_ascii'"
         'create extension tsm_system_rows' 'create view by_bytes as select s from one order by s using ~<~'
         "create view after_a as select s from one where (s, s) ~>~ ('a', 'a')"
         'create function gap(a time, b time) returns float8 immutable return 1; create type hours as range (subtype = time, subtype_diff = gap)'

@@ -3,6 +3,8 @@
 
 #include "control/guard.h"
 #include "control/sql_answer.h"
+#include "sql/types/text/encoding.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
 enum { REQUESTS_MAX = 32, ROWS_DEFAULT = 1000 };
@@ -45,7 +47,24 @@ static status log_in(struct call *c, struct result_sink *sink, struct sql_sessio
     return login_end(c->plane->login, &t, open_session(c, &t, sink, out));
 }
 
-static struct bind_values values_of(struct call *c)
+/* JSON is UTF-8, whatever client_encoding says. An SQL_ASCII database gets its bytes. */
+static bool keeps_bytes(const struct sql_session *s)
+{
+    return recoder_keeps_bytes(session_recoder(s));
+}
+
+static slice text_of(struct call *c, const struct sql_session *s)
+{
+    SCOPED(buf) struct buf wide = {.heap = arena_heap(c->arena)};
+    slice                  text = slice_cstr(call_text(c, "sql"));
+
+    if (!keeps_bytes(s))
+        return text;
+    sql_ascii_widen(text, &wide);
+    return slice_cstr(arena_cstr(c->arena, buf_slice(&wide)));
+}
+
+static struct bind_values values_of(struct call *c, const struct sql_session *s)
 {
     const cJSON *given = call_value(c, "params");
     size_t       count = 0, size = (size_t)cJSON_GetArraySize(given) + 1;
@@ -56,16 +75,17 @@ static struct bind_values values_of(struct call *c)
         nulls[count] = cJSON_IsNull(item);
         values[count] = nulls[count] ? SLICE_EMPTY : slice_cstr(item->valuestring);
     }
-    return (struct bind_values){.values = values, .nulls = nulls, .count = count, .is_utf8 = true};
+    return (struct bind_values){
+        .values = values, .nulls = nulls, .count = count, .is_utf8 = !keeps_bytes(s)};
 }
 
 static status run_portal(struct call *c, struct sql_session *s, struct result_sink *sink)
 {
-    struct bind_values           values = values_of(c);
+    struct bind_values           values = values_of(c, s);
     struct statement_description d = {0};
     bool                         is_suspended = false;
 
-    TRY_RETURN(session_parse(s, "", slice_cstr(call_text(c, "sql")), NULL, 0));
+    TRY_RETURN(session_parse(s, "", text_of(c, s), NULL, 0));
     TRY_RETURN(session_bind(s, "", "", &values));
     TRY_RETURN(session_describe_portal(s, "", &d));
     TRY_RETURN(d.columns_status);
@@ -87,9 +107,8 @@ static status run_with_params(struct call *c, struct sql_session *s, struct resu
 
 static status run_statements(struct call *c, struct sql_session *s, struct result_sink *sink)
 {
-    status st = call_value(c, "params") != NULL
-                    ? run_with_params(c, s, sink)
-                    : session_simple_query(s, slice_cstr(call_text(c, "sql")));
+    status st = call_value(c, "params") != NULL ? run_with_params(c, s, sink)
+                                                : session_simple_query(s, text_of(c, s));
 
     if (status_code(st) == ST_ADMIN_SHUTDOWN)
         return session_explain_end(s, st);
@@ -111,7 +130,9 @@ static status run_session(struct call *c)
 
     if (st_ok(st)) {
         sql_answer_charge_to(answer, session_account(s));
+        sql_answer_recode(answer, keeps_bytes(s) ? session_recoder(s) : NULL);
         st = run_statements(c, s, sql_answer_sink(answer));
+        sql_answer_recode(answer, NULL);
         sql_answer_charge_to(answer, NULL);
     }
     http_add_number(c->answer, "duration_us", env_mono_us(c->plane->env) - start_us);

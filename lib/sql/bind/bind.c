@@ -418,7 +418,7 @@ status bind_expression_text(struct sql_context *c, struct arena *a, const char *
     const char         *text = arena_printf(a, "SELECT (%s)", expression_text);
     struct parse_result parsed;
 
-    TRY_RETURN(parse_statements(c->env, a, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_in(c, a, slice_cstr(text), &parsed));
     if (parsed.count != 1 || parsed.statements[0].node->node_case != NODE(SELECT_STMT) ||
         parsed.statements[0].node->select_stmt->n_target_list != 1)
         return status_new(ST_CORRUPT, "a stored expression cannot be read: %s", expression_text);

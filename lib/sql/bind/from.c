@@ -280,7 +280,7 @@ status bind_view_query(struct binder *b, struct query **out)
     const struct table_desc *view = b->view;
     struct parse_result      parsed;
 
-    TRY_RETURN(parse_statements(b->c->env, b->a, slice_cstr(view->view_text), &parsed));
+    TRY_RETURN(parse_statements_in(b->c, b->a, slice_cstr(view->view_text), &parsed));
     if (parsed.count != 1)
         return status_new(ST_CORRUPT, "the text of view \"%s\" cannot be read", view->name);
     TRY_RETURN(bind_query_node(b, NULL, parsed.statements[0].node, false, CLAUSE_OTHER, out));

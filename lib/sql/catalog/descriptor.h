@@ -532,6 +532,7 @@ struct database_desc {
     int32_t                      connection_limit;
     bool                         refuses_connections; /* ALLOW_CONNECTIONS false */
     bool                         is_template;
+    bool                         is_sql_ascii; /* the encoding; false: UTF8 */
     /* The ICU locale of the default collation, and pg_database.datcollversion. Both are NULL if the
      * default collation is bytewise. */
     const char                  *locale, *collator_version;

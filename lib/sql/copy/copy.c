@@ -3,8 +3,10 @@
 
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/database_encoding.h"
 #include "sql/copy/copy_binary.h"
 #include "sql/copy/copy_internal.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/type.h"
 
 /* ---- what is copied ---- */
@@ -292,7 +294,12 @@ status copy_run(const struct copy_client *client, const PgQuery__CopyStmt *stmt,
     TRY(st, copy_set_columns(&c), out);
     if (c.encoding == NULL || c.options.binary)
         c.encoding = client->encoding;
-    TRY(st, recoder_set(&c.recoder, c.encoding), out);
+    TRY(st, catalog_check_encoding(c.context), out);
+    c.options.is_sql_ascii = sql_ascii_is_on(c.context);
+    if (c.options.is_sql_ascii)
+        recoder_keep_bytes(&c.recoder, c.encoding);
+    else if (c.encoding != NULL)
+        TRY(st, recoder_set(&c.recoder, c.encoding), out);
     st = stmt->is_from ? copy_from(&c, text, rows) : copy_to(&c, rows);
 
 out:

@@ -1,6 +1,7 @@
 #include "sql/copy/copy_format.h"
 
 #include "base/ascii.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
 void copy_reader_init(struct copy_reader *r, const struct copy_options *o, struct heap *heap)
@@ -265,7 +266,11 @@ static status add_text_field(const struct copy_options *o, struct field_list *l,
     for (size_t i = 0; i < raw.size; i++) {
         if (raw.data[i] != '\\')
             out[n++] = raw.data[i];
-        else if (++i < raw.size) /* one at the end of the data escapes nothing */
+        else if (++i == raw.size) /* one at the end of the data escapes nothing */
+            break;
+        else if (o->is_sql_ascii && (uint8_t)raw.data[i] < 0x80) /* never longer than the escape */
+            n += sql_ascii_put(out + n, (uint8_t)unescape(raw, &i));
+        else
             out[n++] = unescape(raw, &i);
     }
     field_add(l, slice_make(out, n), false);

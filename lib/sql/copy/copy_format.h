@@ -18,7 +18,8 @@ struct copy_options {
     char        delimiter;
     const char *null_text;
     char        quote, escape;
-    bool        alone; /* a single column: quote what looks like the end marker */
+    bool        alone;        /* a single column: quote what looks like the end marker */
+    bool        is_sql_ascii; /* escapes produce widened bytes */
     /* By position in the line, COPY_FIELDS_MAX of them; NULL: none. */
     const bool *force_quote, *force_null, *force_not_null;
 };

@@ -13,6 +13,7 @@
 #include "sql/ddl/regions.h"
 #include "sql/ddl/history/undo.h"
 #include "sql/table/table.h"
+#include "sql/types/text/sql_ascii.h"
 
 /* ---- CREATE SCHEMA ---- */
 
@@ -199,12 +200,6 @@ static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
         out->owner_oid = role->oid;
         return STATUS_OK;
     }
-    if (ddl_equal(e->defname, "encoding")) {
-        if (text == NULL || strcasecmp(text, "utf8") == 0 || strcasecmp(text, "utf-8") == 0 ||
-            strcasecmp(text, "unicode") == 0 || ddl_equal(text, "6"))
-            return STATUS_OK;
-        return ddl_unsupported("encoding \"%s\" is not supported; every database is UTF8", text);
-    }
     return ddl_equal(e->defname, "template") ? STATUS_OK : apply_inert(d, e);
 }
 
@@ -252,7 +247,8 @@ static status check_template_locale(const struct ddl *d, const struct database_d
 {
     bool may_differ = false;
 
-    if (template == NULL || collation_same_locale(template->locale, database->locale))
+    if (template == NULL || (collation_same_locale(template->locale, database->locale) &&
+                             template->is_sql_ascii == database->is_sql_ascii))
         return STATUS_OK;
     if (!is_past)
         TRY_RETURN(is_empty(d, template->oid, &may_differ));
@@ -498,6 +494,7 @@ static status claim_name(const struct ddl *d, const char *name, bool *is_automat
     uint32_t taken;
 
     *is_automatic = false;
+    TRY_RETURN(sql_ascii_refuse(d->c, "the name of a database", slice_cstr(name)));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_DATABASE, 0, name, &taken));
     if (taken == OID_DATABASE_BOOTSTRAP)
         TRY_RETURN(catalog_is_untouched(d->v, d->a, taken, is_automatic));
@@ -549,8 +546,8 @@ static status remove_automatic(const struct ddl *d, const char *name)
 static status adopt_automatic(const struct ddl *d, struct database_desc  wanted,
                               const struct database_desc *template, bool is_past, bool *is_adopted)
 {
-    *is_adopted = !is_past;
-    if (*is_adopted && template != NULL) /* a copy always has new OIDs */
+    *is_adopted = !is_past && !wanted.is_sql_ascii; /* its sessions use UTF8 */
+    if (*is_adopted && template != NULL)            /* a copy always has new OIDs */
         TRY_RETURN(catalog_is_untouched(d->v, d->a, template->oid, is_adopted));
     if (*is_adopted)
         TRY_RETURN(must_keep_oid(d, is_adopted));

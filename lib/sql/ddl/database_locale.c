@@ -3,14 +3,17 @@
 #include <strings.h>
 
 #include "cluster/version.h"
+#include "sql/catalog/database_encoding.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/func/text/collated.h"
+#include "sql/types/text/encoding.h"
 
-enum { PROVIDER, ICU_LOCALE, LOCALE, COLLATE, CTYPE, VERSION, OPTIONS_END };
+enum { PROVIDER, ICU_LOCALE, LOCALE, COLLATE, CTYPE, VERSION, ENCODING, OPTIONS_END };
 
-static const char *const names[OPTIONS_END] = {
-    "locale_provider", "icu_locale", "locale", "lc_collate", "lc_ctype", "collation_version"};
+static const char *const names[OPTIONS_END] = {"locale_provider", "icu_locale", "locale",
+                                               "lc_collate",      "lc_ctype",   "collation_version",
+                                               "encoding"};
 
 /* OPTIONS_END: it is another option. */
 static size_t position_of(const PgQuery__DefElem *e)
@@ -36,15 +39,18 @@ static bool is_built_in_choice(size_t option, const char *text)
            strcasecmp(text, "C.utf8") == 0;
 }
 
-static void notice_ignored(const struct ddl *d, const char *const *options, bool is_icu)
+static void notice_ignored(const struct ddl *d, const char *const *options,
+                           const struct database_desc *database)
 {
     for (size_t i = 0; i < OPTIONS_END; i++) {
         if (options[i] == NULL || is_built_in_choice(i, options[i]))
             continue;
         status st = status_new(ST_SUCCESS, "option \"%s\" has no effect", names[i]);
 
-        ddl_notice(d, is_icu
+        ddl_notice(d, database->locale != NULL
                           ? status_detail(st, "The database uses its ICU locale instead.")
+                      : database->is_sql_ascii
+                          ? status_detail(st, "The database has the locale C.")
                           : status_hint(status_detail(st, "The database has the locale C.UTF-8."),
                                         "To sort text by a language, use LOCALE_PROVIDER icu."));
     }
@@ -94,6 +100,24 @@ static status choose_icu(const struct ddl *d, const char                        
     return STATUS_OK;
 }
 
+static status choose_encoding(const struct ddl *d, const char                            *name,
+                              const struct database_desc *template, struct database_desc *out)
+{
+    const struct encoding *e = NULL;
+
+    out->is_sql_ascii = template != NULL && template->is_sql_ascii;
+    if (name == NULL)
+        return STATUS_OK;
+    e = name[0] != '\0' && name[1] == '\0' ? encoding_by_number(name[0] - '0')
+                                           : encoding_by_name(slice_cstr(name));
+    if (e == NULL || (e->number != ENCODING_UTF8 && e->number != ENCODING_SQL_ASCII))
+        return status_hint(ddl_unsupported("encoding \"%s\" is not supported", name),
+                           "Use UTF8 or SQL_ASCII.");
+    out->is_sql_ascii = e->number == ENCODING_SQL_ASCII;
+    return out->is_sql_ascii ? gate_require(catalog_view_txns(d->v), GATE_SQL_ASCII_DATABASES)
+                             : STATUS_OK;
+}
+
 status database_choose_locale(const struct ddl *d, const PgQuery__CreatedbStmt           *s,
                               const struct database_desc *template, struct database_desc *out)
 {
@@ -104,15 +128,27 @@ status database_choose_locale(const struct ddl *d, const PgQuery__CreatedbStmt  
         options[position_of(s->options[i]->def_elem)] = defelem_text(d, s->options[i]->def_elem);
     if (options[PROVIDER] != NULL)
         is_icu = strcasecmp(options[PROVIDER], "icu") == 0;
+    TRY_RETURN(choose_encoding(d, take(options, ENCODING), template, out));
+    if (is_icu && out->is_sql_ascii)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "encoding \"SQL_ASCII\" is not supported with ICU provider");
     if (is_icu)
         TRY_RETURN(choose_icu(d, options, template, out));
-    notice_ignored(d, options, is_icu);
+    notice_ignored(d, options, out);
     return STATUS_OK;
 }
 
 status database_refuse_locale(const struct database_desc *template,
                               const struct database_desc *database)
 {
+    if (template->is_sql_ascii != database->is_sql_ascii)
+        return status_hint(status_new(ST_INVALID_PARAMETER_VALUE,
+                                      "new encoding (%s) is incompatible with the encoding of the "
+                                      "template database (%s)",
+                                      database_encoding_name(database->is_sql_ascii),
+                                      database_encoding_name(template->is_sql_ascii)),
+                           "Use the same encoding as in the template database, or use template0 as "
+                           "template.");
     status st =
         template->locale != NULL && database->locale != NULL
             ? status_new(ST_INVALID_PARAMETER_VALUE,

@@ -1,5 +1,5 @@
 /* lib/sql/ddl/database_locale.h: the default collation of a database, which is bytewise unless
- * LOCALE_PROVIDER is icu. It is chosen when the database is created. */
+ * LOCALE_PROVIDER is icu. It is chosen when the database is created, together with the encoding. */
 #ifndef LINERA_SQL_DDL_DATABASE_LOCALE_H
 #define LINERA_SQL_DDL_DATABASE_LOCALE_H
 

@@ -442,7 +442,8 @@ static status choose_partition(const struct fk_router *r, const struct fk_level 
     if (p->strategy != PARTITION_HASH)
         return partition_find(&l->order, values, nulls, oid);
     for (size_t i = 0; i < p->part_count; i++)
-        hash = partition_hash_add(hash, type_base(type_by_oid(p->parts[i].type)), values[i]);
+        hash = partition_hash_add(root->d->c, hash, type_base(type_by_oid(p->parts[i].type)),
+                                  values[i]);
     return partition_find_hash(&l->order, hash, oid);
 }
 

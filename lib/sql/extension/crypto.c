@@ -8,7 +8,9 @@
 #include "env/env.h"
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
+#include "sql/types/type.h"
 #include "sql/value_log.h"
 
 enum {
@@ -54,10 +56,15 @@ static void compute_hash(void *arg)
 FN(pg_digest)
 {
     slice          name = name_cut(args[call->arg_count - 1].s);
+    slice          key = args[1].s;
     struct hashing h = {.hash = EVP_get_digestbyname(arena_cstr(call->arena, name)),
                         .data = args[0].s,
-                        .key = call->arg_count == 3 ? &args[1].s : NULL};
+                        .key = call->arg_count == 3 ? &key : NULL};
 
+    if (call->fn->arg_types[0] == OID_TEXT) {
+        TRY_RETURN(text_to_bytes(call->context, call->arena, h.data, &h.data));
+        TRY_RETURN(text_to_bytes(call->context, call->arena, key, &key));
+    }
     if (h.hash != NULL)
         run(call, h.data.size + args[1].s.size > INLINE_SIZE_MAX, compute_hash, &h);
     if (h.size == 0)
@@ -126,6 +133,7 @@ FN(pg_crypt)
     slice                password = args[0].s;
 
     TRY_RETURN(check_salt(args[1].s));
+    TRY_RETURN(text_to_bytes(call->context, call->arena, password, &password));
     if (args[1].s.data[1] == '2') /* bcrypt ignores the rest */
         password.size = MIN(password.size, (size_t)72);
     if (password.size >= CRYPT_MAX_PASSPHRASE_SIZE)

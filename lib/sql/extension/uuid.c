@@ -6,6 +6,7 @@
 #include "sql/func/implement.h"
 #include "sql/func/sysinfo/clock.h"
 #include "sql/func/text/text.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/value_log.h"
 
 static void set_version(uint8_t *uuid, unsigned version)
@@ -55,9 +56,10 @@ static status from_name(struct fn_call *call, const datum *args, const EVP_MD *h
                         unsigned version, datum *out)
 {
     uint8_t digest[EVP_MAX_MD_SIZE];
-    slice   whole;
+    slice   name, whole;
 
-    TRY_RETURN(text_join(call, slice_make(args[0].uuid, sizeof args[0].uuid), args[1].s, &whole));
+    TRY_RETURN(text_to_bytes(call->context, call->arena, args[1].s, &name));
+    TRY_RETURN(text_join(call, slice_make(args[0].uuid, sizeof args[0].uuid), name, &whole));
     if (EVP_Digest(whole.data, whole.size, digest, NULL, hash, NULL) != 1)
         return status_new(ST_EXTERNAL_ROUTINE, "could not compute the hash of a UUID");
     memcpy(out->uuid, digest, sizeof out->uuid);

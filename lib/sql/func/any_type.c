@@ -3,6 +3,8 @@
 #include "sql/func/implement.h"
 #include "sql/types/ops.h"
 #include "sql/types/order.h"
+#include "sql/types/text/encoding.h"
+#include "sql/types/text/sql_ascii.h"
 
 static int compare(const struct fn_call *call, const datum *args)
 {
@@ -56,6 +58,12 @@ FN(any_out)
     buf_init_in(&b, call->arena);
     TRY_RETURN(
         (call->result_type == OID_BYTEA ? t->send : t->output)(call->context, t, args[0], &b));
+    if (call->result_type == OID_BYTEA && sql_ascii_is_on(call->context)) {
+        struct recoder r = {0};
+
+        recoder_keep_bytes(&r, encoding_by_number(ENCODING_SQL_ASCII));
+        TRY_RETURN(recode_tail(&r, t->oid, &b, 0));
+    }
     return fn_return_text(call, buf_slice(&b), out);
 }
 
@@ -63,7 +71,10 @@ FN(any_out)
 FN(pg_column_size)
 {
     const struct type *t = type_by_oid(call->arg_types[0]);
+    slice              value = t->size > 0 ? SLICE_EMPTY : args[0].s;
 
-    out->i = t->size > 0 ? t->size : (int64_t)args[0].s.size + (t->size == -1 ? 4 : 1);
+    if (t->category == 'S')
+        TRY_RETURN(text_to_bytes(call->context, call->arena, value, &value));
+    out->i = t->size > 0 ? t->size : (int64_t)value.size + (t->size == -1 ? 4 : 1);
     return STATUS_OK;
 }

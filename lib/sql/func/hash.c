@@ -12,6 +12,7 @@
 #include "sql/types/network.h"
 #include "sql/types/number/numeric.h"
 #include "sql/types/container/range.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 #include "sql/types/datetime/timetz.h"
 
@@ -64,6 +65,17 @@ static uint64_t hash_bytes(struct mem_account *account, slice s, uint64_t seed)
         w[i] += get_u32le(last + 4 * i) << (i == 2 ? 8 : 0);
     finish(w);
     return (uint64_t)w[1] << 32 | w[2];
+}
+
+static uint64_t hash_text(const struct sql_context *c, struct mem_account *account, slice text,
+                          uint64_t seed)
+{
+    if (!sql_ascii_is_on(c))
+        return hash_bytes(account, text, seed);
+    SCOPED(buf) struct buf bytes = {0};
+
+    sql_ascii_narrow(text, &bytes);
+    return hash_bytes(account, buf_slice(&bytes), seed);
 }
 
 /* Hash the low `size` bytes of the number. */
@@ -130,9 +142,11 @@ static uint64_t hash_numeric(struct mem_account *account, slice v, uint64_t seed
     return hash_bytes(account, slice_make(digits.data, size), seed) ^ (uint64_t)weight;
 }
 
-static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, uint64_t seed);
+static uint64_t hash_value(const struct sql_context *c, struct mem_account *account, uint32_t type,
+                           datum v, uint64_t seed);
 
-static uint64_t hash_array(struct mem_account *account, slice v, uint64_t seed)
+static uint64_t hash_array(const struct sql_context *c, struct mem_account *account, slice v,
+                           uint64_t seed)
 {
     struct array_view view = {0};
     uint64_t          hash = 1;
@@ -141,11 +155,12 @@ static uint64_t hash_array(struct mem_account *account, slice v, uint64_t seed)
 
     st_clear(array_open(v, &view));
     while (array_next(&view, &element, &null))
-        hash = hash * 31 + (null ? 0 : hash_value(account, view.element->oid, element, seed));
+        hash = hash * 31 + (null ? 0 : hash_value(c, account, view.element->oid, element, seed));
     return hash;
 }
 
-static uint64_t hash_range(struct mem_account *account, datum v, uint64_t seed)
+static uint64_t hash_range(const struct sql_context *c, struct mem_account *account, datum v,
+                           uint64_t seed)
 {
     enum { EMPTY = 1, HAS_LOWER = 2, HAS_UPPER = 4, LOWER_OPEN = 8, UPPER_OPEN = 16 };
     struct range_view view = range_open(v);
@@ -160,21 +175,22 @@ static uint64_t hash_range(struct mem_account *account, datum v, uint64_t seed)
                 (cut_is_finite(&s.upper) ? 0 : UPPER_OPEN);
     hash = hash_integer(flags, seed);
     if (cut_is_finite(&s.lower))
-        hash ^= hash_value(account, view.subtype->oid, s.lower.value, seed);
+        hash ^= hash_value(c, account, view.subtype->oid, s.lower.value, seed);
     hash = (uint64_t)rotate((uint32_t)(hash >> 32), 1) << 32 | rotate((uint32_t)hash, 1);
     if (cut_is_finite(&s.upper))
-        hash ^= hash_value(account, view.subtype->oid, s.upper.value, seed);
+        hash ^= hash_value(c, account, view.subtype->oid, s.upper.value, seed);
     return hash;
 }
 
-static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, uint64_t seed)
+static uint64_t hash_value(const struct sql_context *c, struct mem_account *account, uint32_t type,
+                           datum v, uint64_t seed)
 {
     const struct type *t = type_base(type_by_oid(type));
 
     if (t->kind == TYPE_RANGE)
-        return hash_range(account, v, seed);
+        return hash_range(c, account, v, seed);
     if (t->element_oid != 0 && t->category == 'A')
-        return hash_array(account, v.s, seed);
+        return hash_array(c, account, v.s, seed);
     switch (t->oid) {
     case OID_BOOL:
         return hash_integer(v.b, seed);
@@ -186,7 +202,11 @@ static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, 
     case OID_FLOAT8:
         return hash_float(v.f, seed);
     case OID_BPCHAR:
-        return hash_bytes(account, bpchar_trim(v.s), seed);
+        return hash_text(c, account, bpchar_trim(v.s), seed);
+    case OID_TEXT:
+    case OID_VARCHAR:
+    case OID_NAME:
+        return hash_text(c, account, v.s, seed);
     case OID_UUID:
         return hash_bytes(account, slice_make(v.uuid, sizeof v.uuid), seed);
     case OID_INET:
@@ -209,8 +229,8 @@ static uint64_t hash_value(struct mem_account *account, uint32_t type, datum v, 
 FN(hash_value)
 {
     bool     is_extended = call->arg_count > 1;
-    uint64_t h = hash_value(arena_account(call->arena), call->fn->arg_types[0], args[0],
-                            is_extended ? (uint64_t)args[1].i : 0);
+    uint64_t h = hash_value(call->context, arena_account(call->arena), call->fn->arg_types[0],
+                            args[0], is_extended ? (uint64_t)args[1].i : 0);
 
     out->i = is_extended ? (int64_t)h : (int32_t)h;
     return STATUS_OK;
@@ -239,9 +259,10 @@ bool partition_can_hash(const struct type *t)
     return false;
 }
 
-uint64_t partition_hash_add(uint64_t hash, const struct type *t, datum v)
+uint64_t partition_hash_add(const struct sql_context *c, uint64_t hash, const struct type *t,
+                            datum v)
 {
-    uint64_t part = hash_value(NULL, t->oid, v, UINT64_C(0x7A5B22367996DCFD));
+    uint64_t part = hash_value(c, NULL, t->oid, v, UINT64_C(0x7A5B22367996DCFD));
 
     return hash ^ (part + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
 }

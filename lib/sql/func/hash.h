@@ -10,6 +10,7 @@ bool partition_can_hash(const struct type *t);
 
 /* Start with a hash of 0 and add each non-null part of the key in order. The remainder of the
  * result selects the partition. */
-uint64_t partition_hash_add(uint64_t hash, const struct type *t, datum v);
+uint64_t partition_hash_add(const struct sql_context *c, uint64_t hash, const struct type *t,
+                            datum v);
 
 #endif

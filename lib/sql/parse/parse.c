@@ -6,12 +6,14 @@
 #include "base/hmap.h"
 #include "env/env.h"
 #include "env/spans.h"
+#include "sql/parse/byte_escapes.h"
 #include "sql/parse/dialect.h"
 #include "sql/parse/depth_guard.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/parse/respell.h"
 #include "sql/parse/scan.h"
+#include "sql/types/text/sql_ascii.h"
 
 /* Some tokens make several levels of messages (a subquery in an expression makes seven with two),
  * and one level costs protobuf-c about 1.5 KiB of stack: 16,384 tokens of depth need less than
@@ -452,6 +454,22 @@ status parse_query(struct env *env, struct arena *a, slice text, struct parse_re
 {
     return run_job(env, (struct parse_job){.parse = parse_separately, .text = text, .arena = a},
                    out);
+}
+
+status parse_statements_in(const struct sql_context *c, struct arena *a, slice text,
+                           struct parse_result *out)
+{
+    if (sql_ascii_is_on(c))
+        TRY_RETURN(byte_escapes_widen(c, a, &text));
+    return parse_statements(c->env, a, text, out);
+}
+
+status parse_query_in(const struct sql_context *c, struct arena *a, slice text,
+                      struct parse_result *out)
+{
+    if (sql_ascii_is_on(c))
+        TRY_RETURN(byte_escapes_widen(c, a, &text));
+    return parse_query(c->env, a, text, out);
 }
 
 int parse_position(slice text, int location)

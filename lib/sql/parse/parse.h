@@ -14,6 +14,7 @@
 #include "base/status.h"
 
 struct env;
+struct sql_context;
 
 struct parse_statement {
     const PgQuery__Node *node;
@@ -37,6 +38,12 @@ status parse_statements(struct env *env, struct arena *a, slice text, struct par
  * (normalise.h) may have no tree; its `node` is then NULL. */
 status parse_query(struct env *env, struct arena *a, slice text, struct parse_result *out)
     MUST_CHECK;
+
+/* The same two for a text of the context's database, whose encoding decides what escapes mean. */
+status parse_statements_in(const struct sql_context *c, struct arena *a, slice text,
+                           struct parse_result *out) MUST_CHECK;
+status parse_query_in(const struct sql_context *c, struct arena *a, slice text,
+                      struct parse_result *out) MUST_CHECK;
 
 /* Convert a byte location to an error position, which counts characters from 1. Returns 0 for
  * -1. */

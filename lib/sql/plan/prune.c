@@ -423,7 +423,8 @@ static status select_hash(const struct pruner *p, const struct limit *limits, ui
 
     for (size_t i = 0; i < p->part_count; i++) {
         if (limits[i].is_point) {
-            hash = partition_hash_add(hash, type_by_oid(of->parts[i].type), limits[i].low);
+            hash = partition_hash_add(p->in->lv->p->c, hash, type_by_oid(of->parts[i].type),
+                                      limits[i].low);
         } else if (!limits[i].is_null) {
             set_add_span(set, 0, of->entry_count);
             return STATUS_OK;
@@ -733,7 +734,8 @@ static status choose_by_key(const struct run *r, struct limit *limits, uint32_t 
     if (p->order.of->strategy != PARTITION_HASH)
         return partition_find(&p->order, values, no_nulls, oid);
     for (size_t i = 0; i < p->part_count; i++)
-        hash = partition_hash_add(hash, type_by_oid(p->order.of->parts[i].type), values[i]);
+        hash = partition_hash_add(p->in->lv->p->c, hash, type_by_oid(p->order.of->parts[i].type),
+                                  values[i]);
     return partition_find_hash(&p->order, hash, oid);
 }
 

@@ -158,7 +158,7 @@ static status bind_written_type(struct pl_parser *p, slice name, struct pl_varia
     struct parse_result  parsed;
     const PgQuery__Node *cast;
 
-    TRY_RETURN(parse_statements(p->c->env, p->scratch, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_in(p->c, p->scratch, slice_cstr(text), &parsed));
     cast = only_target(&parsed);
     if (cast == NULL || cast->node_case != PG_QUERY__NODE__NODE_TYPE_CAST)
         return status_new(ST_SYNTAX_ERROR, "invalid type name \"%.*s\"", (int)name.size, name.data);

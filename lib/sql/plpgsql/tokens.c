@@ -163,7 +163,7 @@ static status read_special(struct pl_parser *p, const char **out)
     struct parse_result  parsed;
     const PgQuery__Node *n;
 
-    TRY_RETURN(parse_statements(p->c->env, p->scratch, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_in(p->c, p->scratch, slice_cstr(text), &parsed));
     n = parsed.statements[0].node->select_stmt->target_list[0]->res_target->val;
     if (n->node_case != PG_QUERY__NODE__NODE_A_CONST ||
         n->a_const->val_case != PG_QUERY__A__CONST__VAL_SVAL)

@@ -7,6 +7,7 @@
 #include "sql/search/common.h"
 #include "sql/search/options.h"
 #include "sql/search/stop_words.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/type.h"
 
 /* Longer words do not occur in natural language, and stemmers take more than linear time. */
@@ -196,6 +197,7 @@ status ts_analyse(struct ts_analyser *z, struct ts_token token, bool stops_at_fi
     for (size_t i = 0; i < z->config->by_type[token.type].count; i++) {
         struct ts_dictionary *d = &z->config->dictionaries[z->config->by_type[token.type].at[i]];
 
+        TRY_RETURN(sql_ascii_refuse(z->context, "a text search dictionary's input", token.text));
         buf_reset(&z->lexeme);
         if (d->template == OID_TS_TEMPLATE_UNACCENT) {
             if (!unaccent_text(token.text, &z->lexeme))

@@ -5,6 +5,7 @@
 #include "sql/func/implement.h"
 #include "sql/search/analyser.h"
 #include "sql/search/common.h"
+#include "sql/types/text/sql_ascii.h"
 
 static const struct rule {
     uint32_t character;
@@ -45,6 +46,7 @@ FN(unaccent)
     slice             part;
 
     buf_init_in(&result, call->arena);
+    TRY_RETURN(sql_ascii_refuse(call->context, "unaccent()", args[0].s));
     for (slice rest = args[0].s;
          rest.size > 0 && take_bytes(&rest, utf8_offset(rest, CHARACTERS_PER_YIELD), &part);) {
         unaccent_text(part, &result);

@@ -662,7 +662,7 @@ status statement_run_text(struct sql_session *s, slice text)
         if (!unknown)
             return st;
     }
-    TRY_RETURN(parse_statements(s->server->env, s->scratch, text, &parsed));
+    TRY_RETURN(parse_statements_in(&s->context, s->scratch, text, &parsed));
     ASSERT(parsed.count == 1); /* it was one when it was kept */
     return run_one(s, parsed.statements[0].node, parsed.statements[0].text);
 }
@@ -697,7 +697,7 @@ static status run_one_of_several(struct sql_session *s, struct parse_statement *
     if (stmt->node == NULL) {
         struct parse_result own;
 
-        TRY_RETURN(status_shift(parse_statements(s->server->env, s->scratch, stmt->text, &own),
+        TRY_RETURN(status_shift(parse_statements_in(&s->context, s->scratch, stmt->text, &own),
                                 stmt->characters_before));
         ASSERT(own.count == 1); /* its shape is that of one statement */
         stmt->node = own.statements[0].node;
@@ -781,7 +781,7 @@ static status simple_query(struct sql_session *s, slice text)
     }
     if (st_ok(st)) {
         interruptible_begin(s);
-        st = parse_query(s->server->env, s->scratch, text, &parsed);
+        st = parse_query_in(&s->context, s->scratch, text, &parsed);
         st = interruptible_end(s, st_ok(st) ? session_note_long_names(s, text) : st);
     }
     if (status_code(st) == ST_SYNTAX_ERROR && respell_snapshot(s->scratch, text, &other)) {

@@ -17,6 +17,7 @@
 #include "sql/session/monitor/timing.h"
 #include "sql/session/server/workers_internal.h"
 #include "sql/session/settings_apply.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
@@ -120,6 +121,18 @@ static void warn_of_other_collator(struct sql_session *s, const struct database_
             st, "Run REINDEX DATABASE, and then ALTER DATABASE ... REFRESH COLLATION VERSION."));
 }
 
+static status use_sql_ascii(struct sql_session *s)
+{
+    const char *unused;
+
+    settings_preset(s->settings, SETTING_SERVER_ENCODING, "SQL_ASCII");
+    settings_preset(s->settings, SETTING_LC_CTYPE, "C");
+    TRY_RETURN(session_apply_setting(s, SETTING_SERVER_ENCODING, "SQL_ASCII", &unused));
+    TRY_RETURN(settings_set(s->settings, SETTING_CLIENT_ENCODING, "SQL_ASCII", SETTING_AT_START));
+    settings_note_source(s->settings, SETTING_CLIENT_ENCODING, "database");
+    return STATUS_OK;
+}
+
 static status enter_database(struct sql_session *s)
 {
     const struct database_desc *database;
@@ -138,19 +151,27 @@ static status enter_database(struct sql_session *s)
     TRY_RETURN(limits_admit_connection(s, database));
     if (database->locale != NULL)
         warn_of_other_collator(s, database);
+    if (database->is_sql_ascii)
+        TRY_RETURN(use_sql_ascii(s));
     return stored_settings_apply(s, database);
 }
 
 static status start_settings(struct sql_session *s, const struct session_start *start)
 {
     for (size_t i = 0; i < start->setting_count; i++) {
-        slice name = slice_cstr(start->settings[i].name);
+        slice                  name = slice_cstr(start->settings[i].name);
+        const char            *value = start->settings[i].value;
+        SCOPED(buf) struct buf wide = {.heap = s->heap};
 
+        if (sql_ascii_is_on(&s->context)) {
+            sql_ascii_widen(slice_cstr(value), &wide);
+            value = buf_cstr(&wide);
+        }
         if (slice_eq_cstr(name, "options")) {
-            TRY_RETURN(session_start_options(s, start->settings[i].value));
+            TRY_RETURN(session_start_options(s, value));
             continue;
         }
-        TRY_RETURN(session_set(s, name, start->settings[i].value, SETTING_AT_START));
+        TRY_RETURN(session_set(s, name, value, SETTING_AT_START));
     }
     return STATUS_OK;
 }

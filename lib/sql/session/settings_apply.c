@@ -151,7 +151,19 @@ static status apply_client_encoding(struct sql_session *s, const char *value,
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "invalid value for parameter \"client_encoding\": \"%s\"", value);
     *canonical = e->name;
-    return recoder_set(&s->recoder, e);
+    if (!s->context.settings.is_sql_ascii)
+        return recoder_set(&s->recoder, e);
+    recoder_keep_bytes(&s->recoder, e);
+    return STATUS_OK;
+}
+
+/* A forwarded session learns the encoding of its database this way too. */
+static status apply_server_encoding(struct sql_session *s, const char *value)
+{
+    const char *client;
+
+    s->context.settings.is_sql_ascii = strcmp(value, "SQL_ASCII") == 0;
+    return apply_client_encoding(s, settings_get(s->settings, SETTING_CLIENT_ENCODING), &client);
 }
 
 static status apply_time_zone(struct sql_session *s, const char *value, const char **canonical)
@@ -301,6 +313,8 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
     case SETTING_TIME_ZONE:
         s->context.settings.generation++;
         return apply_time_zone(s, value, canonical);
+    case SETTING_SERVER_ENCODING:
+        return apply_server_encoding(s, value);
     case SETTING_CLIENT_ENCODING:
         return apply_client_encoding(s, value, canonical);
     case SETTING_VECTORS:

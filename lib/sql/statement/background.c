@@ -168,6 +168,7 @@ static status begin(struct work *w)
         return status_new(ST_UNDEFINED_DATABASE, "database with OID %u does not exist",
                           c->database_oid);
     c->database = arena_strdup(w->arena, database->name);
+    c->settings.is_sql_ascii = database->is_sql_ascii;
     return STATUS_OK;
 }
 

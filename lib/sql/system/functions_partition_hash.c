@@ -91,7 +91,8 @@ FN(satisfies_hash_partition)
             check_type(call->arena, i, p->parts[i].type,
                        call->variadic_array ? key.element_type : call->arg_types[FIRST_VALUE + i]));
         if (!key.nulls[i])
-            hash = partition_hash_add(hash, type_by_oid(p->parts[i].type), key.values[i]);
+            hash = partition_hash_add(call->context, hash, type_by_oid(p->parts[i].type),
+                                      key.values[i]);
     }
     out->b = hash % (uint64_t)args[1].i == (uint64_t)args[2].i;
     return STATUS_OK;

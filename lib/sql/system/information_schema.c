@@ -3,6 +3,7 @@
 #include "sql/access/access.h"
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/bind/rewrite/view_write.h"
+#include "sql/catalog/database_encoding.h"
 #include "sql/catalog/policy.h"
 #include "sql/system/rows.h"
 #include "sql/catalog/search.h"
@@ -735,10 +736,13 @@ status scan_pg_sequences(struct rows *r)
 
 status scan_character_sets(struct rows *r)
 {
+    bool        is_sql_ascii = catalog_is_sql_ascii(r->v);
+    const char *name = database_encoding_name(is_sql_ascii);
+
     row_begin(r);
-    row_text(r, COLUMN_AT(character_sets, character_set_name), "UTF8");
-    row_text(r, COLUMN_AT(character_sets, character_repertoire), "UCS");
-    row_text(r, COLUMN_AT(character_sets, form_of_use), "UTF8");
+    row_text(r, COLUMN_AT(character_sets, character_set_name), name);
+    row_text(r, COLUMN_AT(character_sets, character_repertoire), is_sql_ascii ? name : "UCS");
+    row_text(r, COLUMN_AT(character_sets, form_of_use), name);
     row_text(r, COLUMN_AT(character_sets, default_collate_catalog), database_name(r));
     row_text(r, COLUMN_AT(character_sets, default_collate_schema), "pg_catalog");
     row_text(r, COLUMN_AT(character_sets, default_collate_name), "default");

@@ -3,8 +3,7 @@
 #include "sql/access/securable.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/system/aclitem.h"
-
-enum { ENCODING_UTF8 = 6 };
+#include "sql/types/text/encoding.h"
 
 status scan_pg_namespace(struct rows *r)
 {
@@ -30,11 +29,14 @@ status scan_pg_database(struct rows *r)
 
     TRY_RETURN(catalog_list_databases(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++) {
+        const char *locale = list[i]->is_sql_ascii ? "C" : "C.UTF-8";
+
         row_begin(r);
         row_int(r, COLUMN_AT(pg_database, oid), list[i]->oid);
         row_text(r, COLUMN_AT(pg_database, datname), list[i]->name);
         row_int(r, COLUMN_AT(pg_database, datdba), list[i]->owner_oid);
-        row_int(r, COLUMN_AT(pg_database, encoding), ENCODING_UTF8);
+        row_int(r, COLUMN_AT(pg_database, encoding),
+                list[i]->is_sql_ascii ? ENCODING_SQL_ASCII : ENCODING_UTF8);
         row_char(r, COLUMN_AT(pg_database, datlocprovider), list[i]->locale != NULL ? 'i' : 'c');
         row_bool(r, COLUMN_AT(pg_database, datistemplate), list[i]->is_template);
         row_bool(r, COLUMN_AT(pg_database, datallowconn), !list[i]->refuses_connections);
@@ -44,8 +46,8 @@ status scan_pg_database(struct rows *r)
         row_int(r, COLUMN_AT(pg_database, datfrozenxid), 0);
         row_int(r, COLUMN_AT(pg_database, datminmxid), 1);
         row_int(r, COLUMN_AT(pg_database, dattablespace), OID_TABLESPACE_DEFAULT);
-        row_text(r, COLUMN_AT(pg_database, datcollate), "C.UTF-8");
-        row_text(r, COLUMN_AT(pg_database, datctype), "C.UTF-8");
+        row_text(r, COLUMN_AT(pg_database, datcollate), locale);
+        row_text(r, COLUMN_AT(pg_database, datctype), locale);
         row_text(r, COLUMN_AT(pg_database, daticulocale), list[i]->locale);
         row_text(r, COLUMN_AT(pg_database, datcollversion), list[i]->collator_version);
         TRY_RETURN(row_end(r));

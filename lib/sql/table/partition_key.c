@@ -89,7 +89,7 @@ static status find_values(const struct partition_key *k, const struct partition_
         return partition_find(order, k->values, k->nulls, oid);
     for (size_t i = 0; i < k->count; i++)
         if (!k->nulls[i])
-            hash = partition_hash_add(hash, k->parts[i].type, k->values[i]);
+            hash = partition_hash_add(k->eval.c, hash, k->parts[i].type, k->values[i]);
     return partition_find_hash(order, hash, oid);
 }
 

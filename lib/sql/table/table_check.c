@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "env/env.h"
+#include "sql/catalog/database_encoding.h"
 #include "sql/eval/services.h"
 #include "sql/routine_calls.h"
 #include "sql/table/table_internal.h"
@@ -315,6 +316,7 @@ static status with_table(struct checker *k,
     k->t = NULL;
     TRY(st, catalog_view_open(k->c->catalog, holder, k->c->database_oid, &x->catalog), done);
     TRY(st, catalog_lock_by_oid(x->catalog, k->c->table_oid, TABLE_LOCK_READ, &d), done);
+    x->settings.is_sql_ascii = catalog_is_sql_ascii(x->catalog);
     options.as_of = txn_read_ts(holder);
     TRY(st, txn_begin(k->c->txns, &options, &x->txn), done);
     x->maintenance =

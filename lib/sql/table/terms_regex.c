@@ -12,6 +12,7 @@
 #include "sql/table/terms.h"
 #include "sql/extension/trigram.h"
 #include "sql/func/text/regex.h"
+#include "sql/types/text/sql_ascii.h"
 
 enum {
     WAYS_MAX = 16,           /* characters of a class, windows, and trigrams of one position */
@@ -266,6 +267,7 @@ status regex_query(const struct term_maker *m, slice pattern, struct term_query 
     (void)regex_take_icu_mark(&pattern); /* a class requires nothing, whichever it is */
     if (pattern.size > PATTERN_SIZE_MAX)
         return STATUS_OK;
-    TRY_RETURN(regex_translate(pattern, (struct regex_flags){0}, &text, &preference, &choices));
+    TRY_RETURN(regex_translate(pattern, (struct regex_flags){.bytes = sql_ascii_is_on(m->c)}, &text,
+                               &preference, &choices));
     return read_alternatives(&(struct reader){m, buf_cstr(&text)}, &ANY_WINDOW, out);
 }

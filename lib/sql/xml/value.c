@@ -2,6 +2,7 @@
  * forms. */
 #include "sql/catalog/second_release.h"
 #include "sql/types/reader.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 #include "sql/xml/library.h"
 
@@ -155,6 +156,7 @@ static status check(struct sql_context *c, struct arena *a, slice text, bool is_
     struct xml_task task = {
         .fn = check_task, .arg = &(struct check){text, is_document}, .input_size = text.size};
 
+    TRY_RETURN(sql_ascii_refuse(c, "parsing XML", text));
     task.is_linear = text.size == 0 || memmem(text.data, text.size, "<!DOCTYPE", 9) == NULL;
     return xml_run(c, a, &task, &(slice){0});
 }

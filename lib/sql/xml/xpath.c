@@ -6,6 +6,7 @@
 #include "sql/types/container/array.h"
 #include "sql/types/reader.h"
 #include "sql/types/container/record.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/user.h"
 #include "sql/xml/library.h"
 
@@ -211,9 +212,17 @@ static status run_query(const struct fn_call *call, struct arena *a, xml_task_fn
 {
     size_t size = q->document.size + q->path.size;
 
-    for (size_t k = 0; k < q->column_count; k++)
+    TRY_RETURN(sql_ascii_refuse(call->context, "XPath", q->document));
+    TRY_RETURN(sql_ascii_refuse(call->context, "XPath", q->path));
+    for (size_t k = 0; k < q->column_count; k++) {
+        TRY_RETURN(sql_ascii_refuse(call->context, "XPath", q->columns[k].path));
         size += q->columns[k].path.size;
-    return xml_run(call->context, a, &(struct xml_task){fn, q, size, false}, out);
+    }
+    TRY_RETURN(xml_run(call->context, a, &(struct xml_task){fn, q, size, false}, out));
+    /* Character references can produce any character. */
+    for (slice rest = *out, item; sql_ascii_is_on(call->context) && xml_next_item(&rest, &item);)
+        TRY_RETURN(sql_ascii_refuse(call->context, "XPath", item));
+    return STATUS_OK;
 }
 
 /* ---- xpath() ---- */

@@ -3,6 +3,7 @@
 #include "sql/bind/expressions/collate.h"
 
 #include "sql/bind/expressions/collate_internal.h"
+#include "sql/catalog/database_encoding.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/func/text/collated.h"
@@ -144,6 +145,7 @@ status collate_query(struct sql_context *c, struct arena *a, struct query *q)
     struct collating g = collating_in(c, a);
     struct survey    s = {0};
 
+    TRY_RETURN(catalog_check_encoding(c));
     (void)walk_query(q, 0, &(struct walker){.expr = survey, .ctx = &s});
     if (s.has_other)
         (void)walk_query(q, 0, &(struct walker){.expr = mark_inputs});

@@ -1,6 +1,7 @@
 #include "sql/bind/expressions/xml.h"
 
 #include "sql/types/container/record.h"
+#include "sql/types/text/sql_ascii.h"
 
 #define OP(name) PG_QUERY__XML_EXPR_OP__IS_##name
 
@@ -73,9 +74,10 @@ static status add_named(struct call *c, const PgQuery__XmlExpr *n)
                              status_new(ST_SYNTAX_ERROR,
                                         "unnamed XML %s value must be a column reference",
                                         are_attributes ? "attribute" : "element"));
-        const char *name =
-            xml_name_of(c->s->b->a, is_implied ? target_name(t->val) : t->name, is_implied);
+        const char *identifier = is_implied ? target_name(t->val) : t->name;
+        const char *name = xml_name_of(c->s->b->a, identifier, is_implied);
 
+        TRY_RETURN(sql_ascii_refuse(c->s->b->c, "an XML name", slice_cstr(identifier)));
         if (are_attributes && has_name(c, first, name))
             return binder_at(c->s->b, t->location,
                              status_new(ST_SYNTAX_ERROR,
@@ -109,6 +111,7 @@ static struct expr *call_of(const struct call *c, const struct function *f, int 
 
 static status add_arguments(struct call *c, const PgQuery__XmlExpr *n)
 {
+    TRY_RETURN(sql_ascii_refuse(c->s->b->c, "an XML name", slice_cstr(n->name)));
     switch (n->op) {
     case OP(XMLCONCAT):
         return add_all(c, n, OID_XML, "XMLCONCAT");

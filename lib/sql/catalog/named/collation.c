@@ -1,6 +1,7 @@
 #include "sql/catalog/named/collation.h"
 
 #include "base/hmap.h"
+#include "sql/catalog/database_encoding.h"
 #include "sql/types/user.h"
 #include "sql/types/text/keywords.h"
 #include "sql/types/type.h"
@@ -129,13 +130,16 @@ status collation_find(struct catalog_view *v, const char *schema, const char *na
     *oid = schema == NULL || strcmp(schema, "pg_catalog") == 0 ? builtin_by_name(name) : 0;
     if (*oid == 0 && v != NULL)
         TRY_RETURN(catalog_find_named(v, OBJECT_COLLATION, schema, name, &n));
+    if (*oid - OID_FIRST_ICU < ARRAY_LEN(locales) && catalog_is_sql_ascii(v))
+        *oid = 0;
     if (n != NULL)
         *oid = n->oid;
     if (*oid != 0)
         return STATUS_OK;
     return status_new(ST_UNDEFINED_OBJECT,
-                      "collation \"%s%s%s\" for encoding \"UTF8\" does not exist",
-                      schema != NULL ? schema : "", schema != NULL ? "." : "", name);
+                      "collation \"%s%s%s\" for encoding \"%s\" does not exist",
+                      schema != NULL ? schema : "", schema != NULL ? "." : "", name,
+                      database_encoding_name(catalog_is_sql_ascii(v)));
 }
 
 /* ---- names ---- */

@@ -147,6 +147,7 @@ struct unknown_fields {
     S(primary_region)                                                                              \
     S(regions)                                                                                     \
     N(survives_region)                                                                             \
+    N(is_sql_ascii)                                                                                \
     N(is_restricted)                                                                               \
     S(locale)                                                                                      \
     S(collator_version)                                                                            \

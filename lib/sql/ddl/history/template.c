@@ -277,7 +277,9 @@ static status copy_past(struct copying *k, const struct database_desc *template,
         return status_new(ST_UNDEFINED_DATABASE, "template database \"%s\" did not exist at %s",
                           template->name, system_time_text(d->c, d->a, k->pin.ts));
     TRY_RETURN(template_check_right(d, then));
-    if (!collation_same_locale(then->locale, template->locale)) { /* a restore has replaced it */
+    if (!collation_same_locale(then->locale, template->locale) ||
+        then->is_sql_ascii != template->is_sql_ascii) { /* a restore has replaced it */
+        database.is_sql_ascii = then->is_sql_ascii;
         database.locale = then->locale;
         database.collator_version = then->collator_version;
     }

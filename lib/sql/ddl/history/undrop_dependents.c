@@ -1,6 +1,7 @@
 /* Restores what a DROP took from other objects: foreign keys, views, and parts of other
  * descriptors. These may have become invalid since. Each is restored if it is still valid.
  * Otherwise a warning names it and the statement still succeeds, because the rows matter most. */
+#include "sql/catalog/database_encoding.h"
 #include "sql/catalog/rule.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
@@ -629,11 +630,14 @@ static status link_tables(struct undrop *u)
     struct descriptor first = u->revivals[0]->was;
     uint32_t          database = catalog_view_enter(
                  u->d->v, first.kind == OBJECT_DATABASE ? first.oid : catalog_view_database(u->d->v));
+    bool   is_sql_ascii = u->d->c->settings.is_sql_ascii;
     status st = STATUS_OK;
 
+    u->d->c->settings.is_sql_ascii = catalog_is_sql_ascii(u->d->v);
     for (size_t i = 0; i < u->count && st_ok(st); i++)
         if (u->revivals[i]->was.kind == OBJECT_TABLE)
             st = link_all(u, u->revivals[i]);
+    u->d->c->settings.is_sql_ascii = is_sql_ascii;
     (void)catalog_view_enter(u->d->v, database);
     return st;
 }

@@ -5,6 +5,7 @@
 
 #include "sql/func/text/collated.h"
 #include "sql/ddl/named/extension.h"
+#include "sql/types/text/sql_ascii.h"
 
 enum { FROM, LOCALE, COLLATE, CTYPE, PROVIDER, DETERMINISTIC, VERSION, OPTIONS_END };
 
@@ -76,6 +77,9 @@ static status define(const struct ddl *d, const PgQuery__DefElem *const *options
         c->provider = PROVIDER_ICU;
         c->ctype = "";
         TRY_RETURN(check_given(c->locale, "locale"));
+        if (sql_ascii_is_on(d->c))
+            return ddl_unsupported(
+                "current database's encoding is not supported with this provider");
         TRY_RETURN(collator_version(d->a, c->locale, &c->version));
         return read_text(d, options[VERSION], &c->version);
     }

@@ -274,7 +274,7 @@ static status read_native_body(const struct ddl *d, const PgQuery__CreateFunctio
     if (inner.text == NULL)
         return status_hint(ddl_unsupported("language \"%s\" is not supported", language_of(d, s)),
                            "Write the function in SQL or PL/pgSQL.");
-    TRY_RETURN(parse_statements(d->c->env, d->a, slice_cstr(inner.text), &parsed));
+    TRY_RETURN(parse_statements_in(d->c, d->a, slice_cstr(inner.text), &parsed));
     r->body_form = BODY_RETURN;
     r->statements = ARENA_NEW(d->a, struct stored_query);
     return add_statement(&inner, name, parsed.statements[0].node, r);

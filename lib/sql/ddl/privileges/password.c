@@ -2,11 +2,13 @@
 
 #include "auth/password.h"
 #include "cluster/version.h"
+#include "sql/types/text/sql_ascii.h"
 
 static status hash(const struct ddl *d, slice password, struct role_desc *role)
 {
     const char *method = NULL;
 
+    TRY_RETURN(text_to_bytes(d->c, d->a, password, &password));
     if (d->c->setting_get != NULL)
         TRY_RETURN(d->c->setting_get(d->c, SLICE_LIT("password_encryption"), d->a, &method));
     if (method != NULL && strcmp(method, "md5") == 0)

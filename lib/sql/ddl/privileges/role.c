@@ -2,6 +2,7 @@
 #include "cluster/version.h"
 #include "sql/ddl/privileges/password.h"
 #include "sql/ddl/privileges/privileges.h"
+#include "sql/types/text/sql_ascii.h"
 
 bool privileges_are_stored(const struct ddl *d)
 {
@@ -203,6 +204,7 @@ static status claim_name(const struct ddl *d, const char *name)
     uint32_t taken;
 
     TRY_RETURN(refuse_reserved(name));
+    TRY_RETURN(sql_ascii_refuse(d->c, "the name of a role", slice_cstr(name)));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_ROLE, 0, name, &taken));
     return taken == 0 ? STATUS_OK
                       : status_new(ST_DUPLICATE_OBJECT, "role \"%s\" already exists", name);

@@ -56,9 +56,10 @@ static status stage_open_items(struct stage *s)
         struct descriptor x = s->open[--s->count]->new;
         struct descriptor now = catalog_peek(s->c.catalog, x.kind, x.oid);
 
-        /* An existing database gets the default collation of the backup. */
+        /* An existing database gets the encoding and default collation of the backup. */
         if (now.any != NULL && (x.kind != OBJECT_DATABASE ||
-                                collation_same_locale(now.database->locale, x.database->locale)))
+                                (collation_same_locale(now.database->locale, x.database->locale) &&
+                                 now.database->is_sql_ascii == x.database->is_sql_ascii)))
             continue;
         TRY_RETURN(catalog_adopt(s->c.catalog, x, now.any != NULL ? ADOPT_AGAIN : ADOPT_NEW));
         TRY_RETURN(source_list_ids(s->r, x, false, note, s));

@@ -1,4 +1,5 @@
 /* The last step of a restore: puts all descriptors in one transaction. */
+#include "sql/catalog/database_encoding.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/statistics.h"
@@ -228,6 +229,7 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
         d->c->database =
             r->into_database != NULL ? r->into_database : r->database->old.database->name;
         (void)catalog_view_enter(d->v, d->c->database_oid);
+        d->c->settings.is_sql_ascii = catalog_is_sql_ascii(d->v);
     }
     TRY_RETURN(r->scope == SCOPE_TABLE ? table_publish(r, d) : publish_databases(r, d));
     for (const struct item *it = r->items; it < r->items + r->item_count; it++) {

@@ -1,6 +1,7 @@
 /* Integrates a single restored table into an existing database: names, sequences and foreign keys.
  * Its partitions and children are restored with it. */
 #include "sql/bind/expressions/collate.h"
+#include "sql/catalog/database_encoding.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/restore/internal.h"
@@ -476,6 +477,14 @@ static status rederive_own(struct catalog_restore *r, const struct ddl *d)
 
 status table_settle(struct catalog_restore *r, const struct ddl *d, bool is_dry_run)
 {
+    bool was_sql_ascii = r->database->old.database->is_sql_ascii;
+
+    if (was_sql_ascii != catalog_is_sql_ascii(d->v))
+        return status_hint(ddl_unsupported("restoring a table with encoding %s into a database "
+                                           "with encoding %s is not supported",
+                                           database_encoding_name(was_sql_ascii),
+                                           database_encoding_name(!was_sql_ascii)),
+                           "Restore it into a database with the same encoding.");
     for (size_t i = 0; i < r->table_count; i++)
         TRY_RETURN(table_follow_name(d, r->tables[i]->new.oid, r->tables[i]->new.table->name));
     if (has_other_collation(r, d))

@@ -19,11 +19,15 @@ static status take_zone(struct reader *r, struct sql_context *c)
 
 static status take_settings(struct reader *r, struct sql_context *c)
 {
+    uint64_t flags;
+
     c->settings.date_order = (enum date_order)take_number(r, DATE_ORDER_YMD);
     c->settings.date_style = (enum date_style)take_number(r, DATE_STYLE_GERMAN);
     c->settings.interval_style = (enum interval_style)take_number(r, INTERVAL_ISO_8601);
     c->settings.extra_float_digits = (int)unzigzag(take_number(r, INT8_MAX));
-    c->settings.bytea_output_escape = take_flag(r);
+    flags = take_number(r, 3);
+    c->settings.bytea_output_escape = (flags & 1) != 0;
+    c->settings.is_sql_ascii = (flags & 2) != 0;
     c->txn_start_us = unzigzag(take_number(r, UINT64_MAX));
     return take_zone(r, c);
 }

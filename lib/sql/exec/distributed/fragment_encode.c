@@ -15,7 +15,7 @@ static void put_settings(struct writer *w, const struct sql_context *c)
     put_number(w, c->settings.date_style);
     put_number(w, c->settings.interval_style);
     put_number(w, zigzag(c->settings.extra_float_digits));
-    put_number(w, c->settings.bytea_output_escape);
+    put_number(w, c->settings.bytea_output_escape + 2u * c->settings.is_sql_ascii);
     put_number(w, zigzag(c->txn_start_us));
     buf_put_sized(w->out, zone != NULL ? slice_cstr(time_zone_name(zone)) : SLICE_EMPTY);
     put_number(w, zone != NULL ? time_zone_fingerprint(zone) : 0);

@@ -5,6 +5,7 @@
 #include "sql/func/json/jsonpath.h"
 #include "sql/types/number/numeric.h"
 #include "sql/types/ops.h"
+#include "sql/types/text/sql_ascii.h"
 
 enum token_kind { TOKEN_END, TOKEN_MARK, TOKEN_WORD, TOKEN_STRING, TOKEN_VARIABLE, TOKEN_NUMBER };
 
@@ -138,6 +139,7 @@ static status scan_character(struct parser *p)
     } while (pair.high != 0);
     if (character == 0)
         return json_zero_escape();
+    TRY_RETURN(sql_ascii_check_escape(p->context, character));
     size = utf8_put(bytes, character);
     if (size == 0)
         return status_new(ST_SYNTAX_ERROR, "invalid Unicode code point");
@@ -534,6 +536,8 @@ static status parse_regex(struct parser *p, struct path_node *n)
     return regex_compile(p->arena, n->text,
                          (struct regex_flags){.ignore_case = has_flag(n, 'i'),
                                               .icu = p->is_icu,
+                                              .bytes = sql_ascii_is_on(p->context),
+                                              .ascii = sql_ascii_is_on(p->context),
                                               .newline_stops = !has_flag(n, 's'),
                                               .newline_ends = has_flag(n, 'm'),
                                               .literal = has_flag(n, 'q')},

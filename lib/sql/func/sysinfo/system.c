@@ -10,6 +10,7 @@
 #include "sql/types/ops.h"
 #include "sql/func/text/text.h"
 #include "sql/types/number/numeric.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/value_log.h"
 
 status fn_clock_timestamp(FN_ARGS);
@@ -51,7 +52,7 @@ FN(pg_backend_pid)
 
 FN(getdatabaseencoding)
 {
-    out->s = SLICE_LIT("UTF8");
+    out->s = slice_cstr(sql_ascii_is_on(call->context) ? "SQL_ASCII" : "UTF8");
     return STATUS_OK;
 }
 

@@ -2,10 +2,12 @@
 #include "base/utf8.h"
 #include "sql/func/implement.h"
 #include "sql/types/text/encoding.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
+/* Convert from or to the encoding of the database, or else UTF8. */
 static status convert(struct fn_call *call, slice text, slice name, enum recode_direction d,
-                      slice *out)
+                      bool is_of_database, slice *out)
 {
     const struct encoding *e = encoding_by_name(name);
     struct recoder         r = {0};
@@ -15,7 +17,10 @@ static status convert(struct fn_call *call, slice text, slice name, enum recode_
     if (e == NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE, "invalid %s encoding name \"%.*s\"",
                           d == RECODE_IN ? "source" : "destination", SLICE_FMT(name));
-    TRY_RETURN(recoder_set(&r, e));
+    if (is_of_database && sql_ascii_is_on(call->context))
+        recoder_keep_bytes(&r, e);
+    else
+        TRY_RETURN(recoder_set(&r, e));
     *out = text;
     if (!recoder_is_on(&r))
         return STATUS_OK;
@@ -25,21 +30,29 @@ static status convert(struct fn_call *call, slice text, slice name, enum recode_
     return st_ok(st) ? arena_try_copy(call->arena, buf_slice(&result), out) : st;
 }
 
+static status read_text(struct fn_call *call, const datum *args, bool is_of_database, slice *out)
+{
+    TRY_RETURN(convert(call, args[0].s, args[1].s, RECODE_IN, is_of_database, out));
+    return string_check_offloaded(call->context->env, *out);
+}
+
 FN(pg_convert_from)
 {
-    TRY_RETURN(convert(call, args[0].s, args[1].s, RECODE_IN, &out->s));
-    return string_check_offloaded(call->context->env, out->s);
+    return read_text(call, args, true, &out->s);
 }
 
 FN(pg_convert_to)
 {
-    return convert(call, args[0].s, args[1].s, RECODE_OUT, &out->s);
+    return convert(call, args[0].s, args[1].s, RECODE_OUT, true, &out->s);
 }
 
 FN(pg_convert)
 {
-    TRY_RETURN(fn_pg_convert_from(call, args, nulls, out, null));
-    return convert(call, out->s, args[2].s, RECODE_OUT, &out->s);
+    const struct encoding *bytes = encoding_by_number(ENCODING_SQL_ASCII);
+    bool keeps_bytes = encoding_by_name(args[1].s) == bytes || encoding_by_name(args[2].s) == bytes;
+
+    TRY_RETURN(read_text(call, args, keeps_bytes, &out->s));
+    return convert(call, out->s, args[2].s, RECODE_OUT, keeps_bytes, &out->s);
 }
 
 FN(length_in_encoding)
@@ -48,7 +61,7 @@ FN(length_in_encoding)
     datum                  text = args[0];
 
     if (e == NULL || e->size_max > 1)
-        TRY_RETURN(fn_pg_convert_from(call, args, nulls, &text, null));
+        TRY_RETURN(read_text(call, args, false, &text.s));
     out->i = (int64_t)(e != NULL && e->size_max > 1 ? utf8_length(text.s) : text.s.size);
     return STATUS_OK;
 }

@@ -5,7 +5,9 @@
 #include "base/ascii.h"
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
+#include "sql/types/type.h"
 
 /* ---- digests ---- */
 
@@ -36,7 +38,10 @@ FN(md5_text)
     slice        bytes;
 
     buf_init_in(&b, call->arena);
-    TRY_RETURN(digest(call, "MD5", args[0].s, &bytes));
+    bytes = args[0].s;
+    if (call->fn->arg_types[0] != OID_BYTEA)
+        TRY_RETURN(text_to_bytes(call->context, call->arena, bytes, &bytes));
+    TRY_RETURN(digest(call, "MD5", bytes, &bytes));
     hex_encode(bytes, &b);
     return fn_return_text(call, buf_slice(&b), out);
 }
@@ -189,8 +194,10 @@ FN(binary_decode)
     buf_init_in(&b, call->arena);
     if (ascii_eq_any_case(args[1].s, "hex"))
         return hex_decode(call->arena, args[0].s, &out->s);
-    if (ascii_eq_any_case(args[1].s, "escape"))
-        return bytea_escape_decode(call->arena, args[0].s, &out->s);
+    if (ascii_eq_any_case(args[1].s, "escape")) {
+        TRY_RETURN(text_to_bytes(call->context, call->arena, args[0].s, &out->s));
+        return bytea_escape_decode(call->arena, out->s, &out->s);
+    }
     if (!ascii_eq_any_case(args[1].s, "base64"))
         return unknown_encoding(args[1].s);
     TRY_RETURN(base64_decode(args[0].s, &b));

@@ -16,6 +16,7 @@ struct regex_flags {
     bool newline_ends;  /* n, w: ^ and $ match at line breaks */
     bool literal;       /* q: no character is special */
     bool ascii;         /* only ASCII characters have a case or a class */
+    bool bytes;         /* SQL_ASCII: a numeric escape is a byte */
     bool icu;           /* use the character classes of an ICU collation */
     bool folds;         /* use PCRE2's case folding: smaller, but s matches long s */
     bool global;        /* g: every match */

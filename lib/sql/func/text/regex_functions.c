@@ -4,6 +4,7 @@
 #include "sql/func/text/regex.h"
 #include "sql/func/text/text.h"
 #include "sql/types/container/array.h"
+#include "sql/types/text/sql_ascii.h"
 
 /* The first pattern of a call site, compiled. It is nearly always the only one. Others are compiled
  * per row, so that a column of patterns does not fill the call site's memory. */
@@ -25,7 +26,8 @@ static status compiled(struct fn_call *call, slice pattern, struct regex_flags f
 {
     struct cached_pattern *c = call->state;
 
-    flags.ascii = call->is_ascii;
+    flags.bytes = sql_ascii_is_on(call->context);
+    flags.ascii = call->is_ascii || flags.bytes;
     flags.icu |= regex_take_icu_mark(&pattern);
     if (c == NULL) {
         c = ARENA_NEW(call->call_arena, struct cached_pattern);

@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "sql/func/text/regex.h"
+#include "sql/types/text/sql_ascii.h"
 
 enum { REPEAT_MAX = 255, GROUPS_MAX = 1000 };
 enum {
@@ -244,6 +245,15 @@ static void put_class(struct translation *t, const char *written, bool in_bracke
 
 /* ---- escapes ---- */
 
+/* The character that a numeric escape matches. The order is preserved, for ranges. */
+static uint32_t character_of(const struct translation *t, uint32_t number)
+{
+    if (!t->flags.bytes || number < 0x80)
+        return number;
+    return number <= 0xff ? SQL_ASCII_OFFSET + number
+                          : MAX(number, (uint32_t)SQL_ASCII_OFFSET + 0x100);
+}
+
 /* Read exactly `count` digits, or all available ones if `count` is 0. */
 static status take_hex(struct translation *t, size_t count, uint32_t *out)
 {
@@ -259,6 +269,7 @@ static status take_hex(struct translation *t, size_t count, uint32_t *out)
     }
     if (n == 0 || n < count || *out > ESCAPE_MAX)
         return bad("invalid escape \\ sequence");
+    *out = character_of(t, *out);
     return STATUS_OK;
 }
 
@@ -323,7 +334,7 @@ static status take_back_reference(struct translation *t)
             c = c * 8 + (uint32_t)(t->rest.data[0] - '0');
             skip(t, 1);
         }
-        put_literal(t, c);
+        put_literal(t, character_of(t, c));
         return STATUS_OK;
     }
     if (!is_closed(t, n) || t->lookarounds > 0)

@@ -8,6 +8,7 @@
 #include "sql/func/implement.h"
 #include "sql/types/number/numeric.h"
 #include "sql/types/ops.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
 status text_too_long(void)
@@ -123,7 +124,7 @@ FN(name_text)
 FN(text_name)
 {
     out->s = name_cut(args[0].s);
-    return STATUS_OK;
+    return sql_ascii_check_name(call->context, args[0].s);
 }
 
 FN(name_bpchar)
@@ -135,7 +136,7 @@ FN(name_bpchar)
 FN(bpchar_name)
 {
     out->s = bpchar_trim(name_cut(args[0].s));
-    return STATUS_OK;
+    return sql_ascii_check_name(call->context, bpchar_trim(args[0].s));
 }
 
 FN(char_text)
@@ -181,7 +182,10 @@ FN(bpcharlen)
 
 FN(textoctetlen)
 {
-    out->i = (int64_t)args[0].s.size;
+    slice bytes;
+
+    TRY_RETURN(text_to_bytes(call->context, call->arena, args[0].s, &bytes));
+    out->i = (int64_t)bytes.size;
     return STATUS_OK;
 }
 
@@ -192,7 +196,8 @@ FN(bpcharoctetlen)
 
 FN(byteaoctetlen)
 {
-    return fn_textoctetlen(call, args, nulls, out, null);
+    out->i = (int64_t)args[0].s.size;
+    return STATUS_OK;
 }
 
 FN(bit_length_1810)
@@ -203,7 +208,9 @@ FN(bit_length_1810)
 
 FN(bit_length_1811)
 {
-    return fn_bit_length_1810(call, args, nulls, out, null);
+    TRY_RETURN(fn_textoctetlen(call, args, nulls, out, null));
+    out->i *= 8;
+    return STATUS_OK;
 }
 
 /* ---- parts ---- */
@@ -584,7 +591,10 @@ FN(ascii)
     slice    s = args[0].s;
     uint32_t c = 0;
 
-    utf8_take(&s, &c);
+    if (s.size > 0 && sql_ascii_is_on(call->context))
+        c = sql_ascii_take(&s);
+    else
+        utf8_take(&s, &c);
     out->i = c;
     return STATUS_OK;
 }
@@ -598,11 +608,12 @@ FN(chr)
         return status_new(ST_LIMIT_EXCEEDED, "null character not permitted");
     if (c < 0)
         return status_new(ST_INVALID_PARAMETER_VALUE, "character number must be positive");
-    if (c > 0x10ffff)
+    if (c > (sql_ascii_is_on(call->context) ? 0xff : 0x10ffff))
         return status_new(ST_LIMIT_EXCEEDED, "requested character too large for encoding: %u",
                           (unsigned)c);
     TRY_RETURN(text_alloc(call, UTF8_SIZE_MAX, &p));
-    out->s = slice_make(p, utf8_put(p, (uint32_t)c));
+    out->s = slice_make(p, sql_ascii_is_on(call->context) ? sql_ascii_put(p, (uint8_t)c)
+                                                          : utf8_put(p, (uint32_t)c));
     if (out->s.size == 0)
         return status_new(ST_LIMIT_EXCEEDED, "requested character not valid for encoding: %u",
                           (unsigned)c);

@@ -11,6 +11,7 @@
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
 #include "sql/types/container/array.h"
+#include "sql/types/text/sql_ascii.h"
 
 static status icu_failed(UErrorCode error)
 {
@@ -155,11 +156,20 @@ static status normalize(struct fn_call *call, const UNormalizer2 *form, slice s,
     return arena_try_copy(call->arena, buf_slice(&all), out);
 }
 
+static status need_utf8(const struct fn_call *call, const char *what)
+{
+    if (!sql_ascii_is_on(call->context))
+        return STATUS_OK;
+    return status_new(ST_SYNTAX_ERROR,
+                      "Unicode %s can only be performed if server encoding is UTF8", what);
+}
+
 FN(unicode_normalize_func)
 {
     const UNormalizer2 *form;
 
     TRY_RETURN(find_form(args[1].s, &form));
+    TRY_RETURN(need_utf8(call, "normalization"));
     return normalize(call, form, args[0].s, &out->s);
 }
 
@@ -169,6 +179,7 @@ FN(unicode_is_normalized)
     slice               normal;
 
     TRY_RETURN(find_form(args[1].s, &form));
+    TRY_RETURN(need_utf8(call, "normalization"));
     TRY_RETURN(normalize(call, form, args[0].s, &normal));
     out->b = slice_eq(normal, args[0].s);
     return STATUS_OK;
@@ -232,7 +243,7 @@ static status put_code_point(struct buf *b, uint32_t c, uint32_t *high)
     return STATUS_OK;
 }
 
-static status unescape(slice s, struct buf *b)
+static status unescape(const struct sql_context *context, slice s, struct buf *b)
 {
     uint32_t high = 0, c;
 
@@ -244,6 +255,8 @@ static status unescape(slice s, struct buf *b)
             s = slice_from(s, s.data[0] == '\\' ? 2 : 1);
         } else if (take_escape(&s, &c)) {
             TRY_RETURN(put_code_point(b, c, &high));
+            if (high == 0)
+                TRY_RETURN(sql_ascii_check_escape(context, c));
         } else {
             return status_hint(status_new(ST_SYNTAX_ERROR, "invalid Unicode escape"),
                                "Unicode escapes must be \\XXXX, \\+XXXXXX, \\uXXXX, or "
@@ -259,7 +272,7 @@ FN(unistr)
     status     st;
 
     buf_init_in(&b, call->arena);
-    st = unescape(args[0].s, &b);
+    st = unescape(call->context, args[0].s, &b);
     if (st_ok(st))
         st = fn_return_text(call, buf_slice(&b), out);
     buf_deinit(&b);
@@ -363,6 +376,7 @@ FN(unicode_assigned)
     slice    rest = args[0].s;
     uint32_t c;
 
+    TRY_RETURN(need_utf8(call, "categorization"));
     out->b = true;
     while (out->b && utf8_take(&rest, &c)) {
         out->b = u_charType((UChar32)c) != U_UNASSIGNED;

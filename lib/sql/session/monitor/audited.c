@@ -262,7 +262,7 @@ static const PgQuery__Node *parse_again(struct sql_session *s, struct arena *a, 
     *is_sql = text.size <= PARSE_SIZE_MAX && utf8_is_valid(text, &(size_t){0});
     if (!*is_sql)
         return NULL;
-    st = parse_statements(s->server->env, a, text, &parsed);
+    st = parse_statements_in(&s->context, a, text, &parsed);
     *is_sql = st_ok(st);
     st_clear(st);
     return *is_sql && parsed.count > 0 ? parsed.statements[0].node : NULL;

@@ -4,6 +4,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "sql/types/json/json_ops.h"
+#include "sql/types/text/sql_ascii.h"
 
 enum { YIELD_BYTES = 16 << 10, CONTEXT_BYTES = 50 };
 
@@ -171,6 +172,8 @@ static status scan_unicode_escape(struct json_reader *r, size_t begin, struct js
     fault = json_join_escape(pair, unit, &character);
     if (fault != NULL)
         return syntax_error(r, "%s", fault);
+    if (pair->high == 0)
+        TRY_RETURN(sql_ascii_check_escape(r->context, character));
     return unit == 0 ? with_context(r, json_zero_escape()) : STATUS_OK;
 }
 

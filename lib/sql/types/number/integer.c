@@ -5,6 +5,7 @@
 #include "base/keyenc.h"
 #include "base/ascii.h"
 #include "sql/types/ops.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
 /* ---- bool ---- */
@@ -234,10 +235,12 @@ status char_input(struct sql_context *c, struct arena *a, const struct type *t, 
 {
     const char *s = text.data;
 
-    (void)c, (void)a, (void)t, (void)typmod;
+    (void)a, (void)t, (void)typmod;
     if (text.size == 4 && s[0] == '\\' && s[1] >= '0' && s[1] <= '3' && s[2] >= '0' &&
         s[2] <= '7' && s[3] >= '0' && s[3] <= '7')
         out->i = (s[1] - '0') * 64 + (s[2] - '0') * 8 + (s[3] - '0');
+    else if (text.size > 0 && sql_ascii_is_on(c))
+        out->i = sql_ascii_take(&text);
     else
         out->i = text.size > 0 ? (uint8_t)s[0] : 0;
     return STATUS_OK;

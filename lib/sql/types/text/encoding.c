@@ -7,6 +7,8 @@
 
 #include "base/codec.h"
 #include "base/utf8.h"
+#include "sql/types/text/sql_ascii.h"
+#include "sql/types/text/string.h"
 #include "sql/types/type.h"
 
 static const struct encoding encodings[] = {
@@ -129,6 +131,63 @@ status recoder_set(struct recoder *r, const struct encoding *e)
     }
     recoder_deinit(r);
     *r = next;
+    return STATUS_OK;
+}
+
+void recoder_keep_bytes(struct recoder *r, const struct encoding *e)
+{
+    recoder_deinit(r);
+    r->encoding = e;
+}
+
+/* ---- text of an SQL_ASCII database ---- */
+
+/* The size of the prefix that may pass between the database and the encoding. */
+static size_t valid_size(const struct encoding *e, slice bytes)
+{
+    size_t size = 0;
+
+    if (e->size_max == 1)
+        return bytes.size;
+    if (e->number == ENCODING_UTF8)
+        return utf8_is_valid(bytes, &size) ? bytes.size : size;
+    while (size < bytes.size && (uint8_t)bytes.data[size] < 0x80)
+        size++;
+    return size;
+}
+
+static status invalid_bytes(const struct encoding *e, slice rest)
+{
+    if (e->number == ENCODING_UTF8)
+        return string_check(utf8_first_character(rest));
+    return status_new(ST_FEATURE_NOT_SUPPORTED,
+                      "non-ASCII bytes in encoding %s are not supported in an SQL_ASCII database",
+                      e->name);
+}
+
+/* If `is_chunk`, an incomplete character at the end stays in *bytes. */
+static status widen(const struct encoding *e, slice *bytes, bool is_chunk, struct buf *out)
+{
+    size_t size = valid_size(e, *bytes);
+
+    sql_ascii_widen(slice_make(bytes->data, size), out);
+    *bytes = slice_from(*bytes, size);
+    if (bytes->size == 0 || (is_chunk && e->number == ENCODING_UTF8 &&
+                             utf8_size_of_first((uint8_t)bytes->data[0]) > bytes->size))
+        return STATUS_OK;
+    return invalid_bytes(e, *bytes);
+}
+
+static status narrow(const struct encoding *e, slice text, bool is_lenient, struct buf *out)
+{
+    size_t at = out->size;
+
+    sql_ascii_narrow(text, out);
+    while (!out->is_lossy && (at += valid_size(e, slice_from(buf_slice(out), at))) < out->size) {
+        if (!is_lenient)
+            return invalid_bytes(e, slice_from(buf_slice(out), at));
+        out->data[at] = '?';
+    }
     return STATUS_OK;
 }
 
@@ -255,17 +314,26 @@ static status not_converted(const struct recoder *r, enum recode_direction d, sl
 
 status recode(const struct recoder *r, enum recode_direction d, slice text, struct buf *out)
 {
+    if (recoder_keeps_bytes(r))
+        return d == RECODE_IN ? widen(r->encoding, &text, false, out)
+                              : narrow(r->encoding, text, false, out);
     return convert(r, d, &text, out) == 0 ? STATUS_OK : not_converted(r, d, text);
 }
 
 status recode_chunk(const struct recoder *r, slice *text, struct buf *out)
 {
+    if (recoder_keeps_bytes(r))
+        return widen(r->encoding, text, true, out);
     return convert(r, RECODE_IN, text, out) == EILSEQ ? not_converted(r, RECODE_IN, *text)
                                                       : STATUS_OK;
 }
 
 void recode_leniently(const struct recoder *r, slice text, struct buf *out)
 {
+    if (recoder_keeps_bytes(r)) {
+        st_clear(narrow(r->encoding, text, true, out));
+        return;
+    }
     while (convert(r, RECODE_OUT, &text, out) != 0) {
         buf_put_u8(out, '?');
         text = slice_from(text, utf8_first_character(text).size);
@@ -323,6 +391,22 @@ static status recode_range(struct recoding *x, const struct type *t, slice value
     return recode_parts(x, 1, recode_value, type_by_oid(t->subtype_oid), value);
 }
 
+/* The remaining types that contain text. Other recoders leave it as UTF-8. */
+static status keep_bytes_of(struct recoding *x, const struct type *t, slice value)
+{
+    if (strcmp(t->name, "hstore") == 0)
+        return recode_parts(x, 4, recode_value, type_by_oid(OID_TEXT), value);
+    if (t->oid == OID_CSTRING || strcmp(t->name, "xml") == 0 || strcmp(t->name, "jsonpath") == 0)
+        return recode(x->recoder, x->direction, value, x->out);
+    if ((strcmp(t->name, "tsvector") == 0 || strcmp(t->name, "tsquery") == 0) &&
+        sql_ascii_has_high_bytes(value))
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "the binary format of this %s is not supported in encoding SQL_ASCII",
+                          t->name);
+    buf_append_slice(x->out, value);
+    return STATUS_OK;
+}
+
 static status recode_nested(struct recoding *x, const struct type *t, slice value)
 {
     if (t->kind == TYPE_DOMAIN)
@@ -335,6 +419,8 @@ static status recode_nested(struct recoding *x, const struct type *t, slice valu
     if (t->element_oid != 0 && value.size >= 12)
         return recode_parts(x, 12 + 8 * (size_t)get_u32be(value.data), recode_value,
                             type_by_oid(t->element_oid), value);
+    if (recoder_keeps_bytes(x->recoder))
+        return keep_bytes_of(x, t, value);
     buf_append_slice(x->out, value);
     return STATUS_OK;
 }

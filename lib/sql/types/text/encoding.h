@@ -7,6 +7,8 @@
 #include "base/buf.h"
 #include "base/status.h"
 
+enum { ENCODING_SQL_ASCII = 0, ENCODING_UTF8 = 6 }; /* numbers */
+
 struct encoding {
     const char *name;     /* PostgreSQL's */
     const char *aliases;  /* "|a|b|", in lower case and without punctuation */
@@ -30,6 +32,9 @@ struct recoder {
 /* Fails with FEATURE_NOT_SUPPORTED, leaving `r` unchanged, if the system cannot convert the
  * encoding. */
 status recoder_set(struct recoder *r, const struct encoding *e) MUST_CHECK;
+/* For an SQL_ASCII database: widen and narrow bytes (sql_ascii.h) instead of converting them. They
+ * must be valid in `e`. */
+void   recoder_keep_bytes(struct recoder *r, const struct encoding *e);
 void   recoder_deinit(struct recoder *r);
 
 static inline bool recoder_is_on(const struct recoder *r)
@@ -37,11 +42,16 @@ static inline bool recoder_is_on(const struct recoder *r)
     return r != NULL && r->encoding != NULL;
 }
 
+static inline bool recoder_keeps_bytes(const struct recoder *r)
+{
+    return recoder_is_on(r) && r->to_utf8 == NULL;
+}
+
 enum recode_direction { RECODE_IN, RECODE_OUT }; /* to UTF-8, from UTF-8 */
 
 /* The remaining functions require a recoder that is on. All append to `out`, which must not contain
  * the input. They fail with CHARACTER_NOT_IN_REPERTOIRE (22021) or UNTRANSLATABLE_CHARACTER
- * (22P05). */
+ * (22P05). One that keeps bytes fails with FEATURE_NOT_SUPPORTED for what it cannot validate. */
 status recode(const struct recoder *r, enum recode_direction d, slice text, struct buf *out)
     MUST_CHECK;
 /* Convert one chunk of a stream. *text is set to the remainder: an incomplete character, or the

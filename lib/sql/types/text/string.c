@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "env/env.h"
 #include "sql/types/ops.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 #include "sql/types/fill.h"
 
@@ -302,6 +303,7 @@ slice name_cut(slice s)
 status name_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                   int32_t typmod, datum *out)
 {
+    TRY_RETURN(sql_ascii_check_name(c, text));
     return text_input(c, a, t, name_cut(text), typmod, out);
 }
 
@@ -391,9 +393,10 @@ status bytea_escape_decode(struct arena *a, slice text, slice *out)
 status bytea_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                    int32_t typmod, datum *out)
 {
-    (void)c, (void)t, (void)typmod;
+    (void)t, (void)typmod;
     if (text.size >= 2 && text.data[0] == '\\' && text.data[1] == 'x')
         return hex_decode(a, slice_from(text, 2), &out->s);
+    TRY_RETURN(text_to_bytes(c, a, text, &text));
     return bytea_escape_decode(a, text, &out->s);
 }
 
