@@ -12,7 +12,7 @@ NAMES='706c61696e c3a9 e9 fffe'
 
 said() { psql -X -q -At -v VERBOSITY=verbose -d "$1" -c "$2" 2>&1; }
 hex() { od -An -v -tx1 | tr -d ' \n'; }
-names_of() { in_db "$1" "set enable_seqscan = off; select encode(name::bytea, 'hex') from files where md5(name) = md5(name::bytea) order by name" | xargs; }
+names_of() { in_db "$1" "select encode(name::bytea, 'hex') from files where md5(name) = md5(name::bytea) order by name" | xargs; }
 
 ascii_node() {
     new_node
@@ -95,13 +95,12 @@ ascii_node() {
 @test "every node answers in SQL_ASCII, also for forwarded transactions and distributed scans" {
     three_nodes
     on 1 "create database bytes $ASCII"
-    export PGDATABASE=bytes
-    on 1 "$FILES"
+    client_of 1 in_db bytes "$FILES"
     local touch=$'update files set owner = owner where name = \'\xe9\' returning name, octet_length(name)'
     for node in 1 2 3; do
         for mode in always off; do
-            [ "$(PGOPTIONS="-c linera.shipping=$mode" client_of $node q "$touch" | hex)" = e97c310a ]
+            [ "$(PGOPTIONS="-c linera.shipping=$mode" client_of $node in_db bytes "$touch" | hex)" = e97c310a ]
         done
-        [ "$(on $node "set linera.distribution = forced; select sum(octet_length(name)) from files")" = 10 ]
+        [ "$(client_of $node in_db bytes 'set linera.distribution = forced; select sum(octet_length(name)) from files')" = 10 ]
     done
 }

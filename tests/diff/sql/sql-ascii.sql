@@ -66,16 +66,24 @@ select convert_to(s, 'sql_ascii'), convert_to(s, 'latin1'), textsend(s), decode(
     hmac(s, s, 'md5'), digest(s::bytea, 'md5'), crypt(s, '$1$salt'), uuid_generate_v5(uuid_nil(), s), hashtext(s), hashbpchar(c),
     array_send(array[s]), hstore_send(hstore(s, s)), jsonb_send(to_jsonb(s)) from f order by id;
 select convert_from('\xe9', 'latin1'), convert_from('\xe9', 'sql_ascii'), convert_from('\xc3a9', 'utf8'), convert_to('é', 'utf8');
-select convert('\xe9', 'latin1', 'utf8'), convert('\xe9', 'sql_ascii', 'latin1'), length('\xc3a9'::bytea, 'utf8'), length('\xc3a9'::bytea, 'sql_ascii');
+select convert('\xe9', 'latin1', 'utf8'), convert('\xe9', 'sql_ascii', 'latin1');
+select length('\xc3a9'::bytea, 'utf8'), length('\xc3a9'::bytea, 'sql_ascii');
 select convert_from('\xe9', 'utf8');
 select convert_to(E'\xe9', 'utf8');
 
 -- JSON.
-select to_json(s), to_jsonb(s), jsonb_build_object(s, s) ->> s, row(s), array[s], to_jsonb(s) @? '$ ? (@ like_regex "^r\\xe9")' from f where id <> 9 order by id;
+select to_json(s), to_jsonb(s), jsonb_build_object(s, s) ->> s, row(s), array[s],
+    to_jsonb(s) @? '$ ? (@ like_regex "^r\\xe9")' from f where id <> 9 order by id;
 select '"\u00e9"'::json, '"\u0041"'::jsonb;
 select '"\u00e9"'::jsonb;
 select '{"a": "\u00e9"}'::json ->> 'a';
 select '$."\u00e9"'::jsonpath;
+select json_strip_nulls('{"a": "\u00e9"}');
+select json_object_keys('{"\u00e9": 1}');
+select json_array_elements_text('["\u00e9"]');
+select * from json_to_record('{"a": "\u00e9"}') as r (a text);
+select to_jsonb('"\u00e9"'::json);
+select jsonb_build_array('"\u00e9"'::json);
 
 -- Indexes, generated columns and partitions.
 create index on f (md5(s));
