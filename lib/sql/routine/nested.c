@@ -144,7 +144,7 @@ static status parse(struct sql_context *c, struct nested *n, const struct nested
         n->shown = arena_copy(p->arena, source->text);
         blank_colon(text + strlen(prefix));
     }
-    TRY_RETURN(parse_statements(c->env, p->arena, p->text, &parsed));
+    TRY_RETURN(parse_statements_in(c, p->arena, p->text, &parsed));
     if (parsed.count > 1)
         return status_new(ST_SYNTAX_ERROR,
                           "cannot insert multiple commands into a prepared statement");
@@ -244,7 +244,7 @@ status nested_prepare_dynamic(struct frame *f, slice text, const struct value *p
 
     *out = NULL;
     p->text = whole->shown = slice_cstr(arena_cstr(p->arena, text));
-    st = parse_statements(f->c->env, p->arena, p->text, &parsed);
+    st = parse_statements_in(f->c, p->arena, p->text, &parsed);
     if (st_ok(st) && parsed.count <= 1) {
         p->node = parsed.count == 1 ? parsed.statements[0].node : NULL;
         *out = whole;

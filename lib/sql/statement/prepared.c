@@ -67,7 +67,7 @@ status prepared_parse(struct sql_context *c, struct prepared *p, slice text)
     struct parse_result parsed;
 
     p->text = arena_copy(p->arena, text);
-    TRY_RETURN(parse_statements(c->env, p->arena, p->text, &parsed));
+    TRY_RETURN(parse_statements_in(c, p->arena, p->text, &parsed));
     if (parsed.count > 1)
         return status_new(ST_SYNTAX_ERROR,
                           "cannot insert multiple commands into a prepared statement");
