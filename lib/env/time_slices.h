@@ -28,7 +28,9 @@ struct env_slice env_longest_slice(const struct env *env);
       "Time slices of fibers longer than 20 ms; the log describes each fiber.")                    \
     X(HISTOGRAM, slice_us, "env_slice_us",                                                         \
       "Time that a fiber ran without yielding, for slices that crossed a 4 ms tick, "              \
-      "microseconds.")
+      "microseconds.")                                                                             \
+    X(COUNTER, thread_calls, "linera_env_thread_calls_total",                                      \
+      "Calls that waited for another thread of the node.")
 
 struct env_metrics {
     ENV_METRICS(METRIC_FIELD)

@@ -209,6 +209,7 @@ void env_call(struct env *to, env_fn *fn, void *arg)
                       .messages_pending = 1,
                       .is_cancelled = f->cancelled};
     may_cancel = !f->cancelled;
+    metric_add(&env->metrics.thread_calls, 1);
     env_cond_init(&c.returned);
     env_send(to, &c.request);
     while (c.messages_pending > 0) {
@@ -233,6 +234,7 @@ void env_call_store_thread(env_fn *fn, void *arg)
 void env_call_store_thread_sync(env_fn *fn, void *arg)
 {
     ASSERT(running_worker != NULL);
+    metric_add(&running_worker->metrics.thread_calls, 1);
     running_worker->ops->call_sync(running_worker, fn, arg);
 }
 
