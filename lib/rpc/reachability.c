@@ -22,3 +22,8 @@ bool rpc_is_down(const struct rpc *r, uint64_t node_id)
             return false;
     return !inbound_has_node(r, node_id);
 }
+
+bool rpc_has_peers(const struct rpc *r)
+{
+    return r != NULL && r->has_peers;
+}

@@ -12,4 +12,8 @@ bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t sile
  * A call would only wait for the next attempt. A hint; false for this node. */
 bool rpc_is_down(const struct rpc *r, uint64_t node_id);
 
+/* Whether this node has learned the address of any other node since it started. Any thread may call
+ * it. Accepts NULL. */
+bool rpc_has_peers(const struct rpc *r);
+
 #endif

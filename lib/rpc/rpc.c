@@ -187,6 +187,8 @@ void rpc_set_address(struct rpc *r, uint64_t node_id, const char *host, uint16_t
     struct node *n = node_get_or_add(r, node_id);
 
     ASSERT(node_id != 0);
+    if (node_id != r->self.node_id)
+        r->has_peers = true;
     if (n->host != NULL && strcmp(n->host, host) == 0 && n->port == port)
         return;
     heap_free(n->host);

@@ -114,6 +114,7 @@ struct rpc {
     struct umap            nodes;       /* id to struct node */
     char                  *region;      /* of this node; may be NULL */
     _Atomic uint64_t       farthest_us; /* rpc_farthest_us() */
+    _Atomic bool           has_peers;   /* rpc_has_peers() */
     struct list            inbound;
     size_t                 inbound_count;
     struct preauth_list    preauth;

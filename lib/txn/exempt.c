@@ -1,6 +1,7 @@
 #include "txn/exempt.h"
 
 #include "range/keys.h"
+#include "rpc/reachability.h"
 #include "txn/txn_internal.h"
 
 /* ---- loose reads ---- */
@@ -33,10 +34,8 @@ hlc_ts txn_bound_snapshot(const struct txn *t)
 
 bool txn_may_miss_commits(const struct txn *t)
 {
-    uint64_t nodes[2];
-
     return t->isolation == TXN_READ_COMMITTED && t->system->uncertainty &&
-           kv_nodes(t->system->kv, nodes, ARRAY_LEN(nodes)) > 1;
+           rpc_has_peers(kv_rpc(t->system->kv));
 }
 
 status txn_take_lasting_snapshot(struct txn *t)

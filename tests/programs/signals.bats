@@ -57,6 +57,13 @@ teardown() {
     [ "$(on 1 'select count(*) from t')" = 99 ]
 }
 
+@test "a notification reaches the other node of a two-node cluster" {
+    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    linera-cluster start --nodes 2 --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn >/dev/null 3>&-
+    run client_of 1 psql -XAt -c 'listen c' -c "\\! psql -X -h 127.0.0.1 -p $(port_of 2) -c \"notify c, 'far'\"" -c "notify c, 'near'"
+    [[ $output == *'payload "far"'*'payload "near"'* ]]
+}
+
 @test "a lone node stores a notification without other writes only if somebody listens" {
     start_node "$BATS_TEST_TMPDIR/store"
     q "notify news, 'for-nobody'"

@@ -10,7 +10,6 @@
 STORE_THREAD_CALL(struct kv_place, kv_locate, (struct kv *, kv), (slice, key), (struct arena *, a));
 STORE_THREAD_CALL(struct kv_place, kv_locate_read, (struct kv *, kv),
                   (const struct kv_read *, read), (slice, key), (struct arena *, a));
-STORE_THREAD_CALL_SYNC(bool, kv_has_distant_nodes, (const struct kv *, kv));
 STORE_THREAD_CALL_SYNC_VOID(route_forget, (struct kv *, kv), (slice, key));
 STORE_THREAD_CALL(status, kv_scan_here, (struct kv *, kv), (const struct kv_read *, read),
                   (struct kv_scan *, scan), (bool *, moved));
@@ -65,8 +64,7 @@ struct remote_read_counters *kv_remote_read_counters(struct kv *kv)
 
 bool kv_has_distant_nodes(const struct kv *kv)
 {
-    return on_worker() ? kv_has_distant_nodes_on_store_thread(kv)
-                       : rpc_farthest_us(kv->options.rpc) > 0;
+    return rpc_farthest_us(kv->options.rpc) > 0;
 }
 
 void kv_forget_place(struct kv *kv, slice key)

@@ -4,6 +4,7 @@
 #include "cluster/version.h"
 #include "env/env.h"
 #include "kv/kv.h"
+#include "rpc/reachability.h"
 
 enum {
     CHANNEL_SIZE_MAX = 63,
@@ -275,11 +276,9 @@ static status ask_census(const struct notifier *n, bool *is_unheard)
  * commit without writes, which takes effect immediately. */
 static status find_unheard(const struct notifier *n, bool *is_unheard)
 {
-    uint64_t nodes[2];
-
     if (census_is_used(feed_census(n->feed)))
         return ask_census(n, is_unheard);
-    *is_unheard = kv_nodes(txn_system_kv(n->txns), nodes, ARRAY_LEN(nodes)) <= 1 &&
+    *is_unheard = !rpc_has_peers(kv_rpc(txn_system_kv(n->txns))) &&
                   !txn_has_writes(n->context->txn) && !feed_has_subscribers(n->feed);
     return STATUS_OK;
 }

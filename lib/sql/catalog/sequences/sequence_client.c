@@ -7,6 +7,7 @@
 #include "env/store_thread.h"
 #include "kv/batch.h"
 #include "kv/leaseholder.h"
+#include "rpc/reachability.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/sequences/sequence.pb-c.h"
 
@@ -64,15 +65,16 @@ STORE_THREAD_CALL_SYNC(bool, sequence_is_remote, (struct catalog *, c),
 
 bool sequence_is_remote(struct catalog *c, const struct table_desc *d)
 {
-    SCOPED(buf) struct buf key = {0};
+    struct kv             *kv = txn_system_kv(c->txns);
+    SCOPED(buf) struct buf key = {.heap = c->heap};
 
-    if (c->node_catalog != NULL)
-        return sequence_is_remote_on_store_thread(c->node_catalog, d);
-    if (kv_is_alone(txn_system_kv(c->txns)))
+    if (!rpc_has_peers(kv_rpc(kv)))
         return false;
-    buf_init(&key, c->heap);
     catalog_key_sequence(&key, d->storage_id);
-    return !kv_leads_key(txn_system_kv(c->txns), buf_slice(&key));
+    if (kv_leads_key(kv, buf_slice(&key)))
+        return false;
+    /* A worker knows only the leases of the ranges that it has read. */
+    return c->node_catalog == NULL || sequence_is_remote_on_store_thread(c->node_catalog, d);
 }
 
 STORE_THREAD_CALL(status, sequence_ask_position, (struct catalog *, c),
