@@ -6,7 +6,7 @@
 #include "base/prng.h"
 #include "base/sort.h"
 #include "cluster/settings.h"
-#include "env/store_thread.h"
+#include "env/worker.h"
 #include "kv/util/fan_out.h"
 #include "range/pb.h"
 #include "rpc/message.h"
@@ -30,10 +30,11 @@ struct tracer_metrics {
 };
 
 struct kept {
-    struct trace_id id;
-    uint64_t        started_us, duration_us;
-    size_t          size;
-    uint8_t         packed[]; /* its trace_record */
+    struct trace_id   id;
+    enum trace_reason reason;
+    uint64_t          started_us, duration_us;
+    size_t            size;
+    uint8_t           packed[]; /* its trace_record */
 };
 
 /* A ring buffer for each reason, so that a flood of other traces does not evict these. */
@@ -123,36 +124,63 @@ void tracer_new_id(struct tracer *t, struct trace_id *out)
 
 /* ---- storing ---- */
 
-static void keep(struct tracer *t, const struct traced_statement *s)
+static status unpack(const struct kept *k, struct arena *a, ProtobufCMessage **record)
+{
+    return message_from_row(&linera__trace__statement__descriptor, slice_make(k->packed, k->size),
+                            "a trace", a, record);
+}
+
+static void export(const struct tracer *t, const struct kept *k)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(t->env), NULL);
-    struct trace_origin         origin = {.node = cluster_self(t->options.cluster),
-                                          .seed = prng_next(&t->rng),
-                                          .mono_us = env_mono_us(t->env),
-                                          .wall_us = env_wall_us(t->env)};
-    const trace_record         *record = trace_record_of(a, s, &origin);
-    struct trace_ring          *shelf = &t->shelves[s->reason];
-    size_t                      size = protobuf_c_message_get_packed_size(&record->base);
-    struct kept                *k = heap_must_alloc(env_heap(t->env), 1, sizeof *k + size);
+    ProtobufCMessage           *record;
+    status                      st = unpack(k, a, &record);
 
-    k->id = s->trace;
-    k->started_us = record->started_us;
-    k->duration_us = record->duration_us;
-    k->size = protobuf_c_message_pack(&record->base, k->packed);
+    if (st_ok(st))
+        exporter_add(t->exporter, (const trace_record *)record);
+    st_clear(st);
+}
+
+/* `data` is a struct kept. */
+static void keep(void *tracer, slice data)
+{
+    struct tracer *t = tracer;
+    struct kept *k = memcpy(heap_must_alloc(env_heap(t->env), 1, data.size), data.data, data.size);
+    struct trace_ring *shelf = &t->shelves[k->reason];
+
     heap_free(shelf->traces[shelf->next]);
     shelf->traces[shelf->next] = k;
     shelf->next = (shelf->next + 1) % TRACES_KEPT;
     metric_add(&t->metrics.kept, 1);
-    metric_add(&t->metrics.slow, s->reason == TRACE_SLOW);
+    metric_add(&t->metrics.slow, k->reason == TRACE_SLOW);
     if (t->exporter != NULL)
-        exporter_add(t->exporter, record);
+        export(t, k);
 }
 
-STORE_THREAD_CALL_SYNC_VOID(keep, (struct tracer *, t), (const struct traced_statement *, s));
-
+/* A worker does not wait. The store thread handles the notification before any query that the
+ * statement's client can cause. */
 void tracer_keep(struct tracer *t, const struct traced_statement *s)
 {
-    VIA_STORE_THREAD(keep)(t, s);
+    struct env                 *env = on_worker() ? running_worker : t->env;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct trace_origin         origin = {.node = cluster_self(t->options.cluster),
+                                          .seed = next_random(t),
+                                          .mono_us = env_mono_us(env),
+                                          .wall_us = env_wall_us(env)};
+    const trace_record         *record = trace_record_of(a, s, &origin);
+    size_t       size = sizeof(struct kept) + protobuf_c_message_get_packed_size(&record->base);
+    struct kept *k = heap_must_alloc(env_heap(env), 1, size);
+
+    k->id = s->trace;
+    k->reason = s->reason;
+    k->started_us = record->started_us;
+    k->duration_us = record->duration_us;
+    k->size = protobuf_c_message_pack(&record->base, k->packed);
+    if (on_worker())
+        env_notify(t->env, keep, t, slice_make(k, size));
+    else
+        keep(t, slice_make(k, size));
+    heap_free(k);
 }
 
 /* ---- serving queries ---- */
@@ -193,9 +221,7 @@ static status serve(void *tracer, const struct rpc_peer *from, const ProtobufCMe
     for (size_t i = 0; i < m->n_statements; i++) {
         ProtobufCMessage *record;
 
-        TRY_RETURN(message_from_row(&linera__trace__statement__descriptor,
-                                    slice_make(found[i]->packed, found[i]->size), "a trace", a,
-                                    &record));
+        TRY_RETURN(unpack(found[i], a, &record));
         m->statements[i] = (trace_record *)record;
         if (q->trace_id.len == 0)
             m->statements[i]->n_spans = 0;
