@@ -347,6 +347,20 @@ struct cluster *zones_cluster(const struct zones *z)
     return z->cluster;
 }
 
+slice zones_region_of_node(struct zones *z, uint64_t node_id)
+{
+    enum { KEPT_US = 100 * 1000 };
+    struct cluster_node n;
+
+    if (on_worker() && z->region.node_id == node_id && env_mono_us(z->env) < z->region.until_us)
+        return z->region.name;
+    if (!cluster_node(z->cluster, node_id, &n))
+        return SLICE_EMPTY;
+    z->region.node_id = node_id;
+    z->region.until_us = env_deadline(z->env, KEPT_US);
+    return z->region.name = locality_value(n.locality, "region");
+}
+
 static struct zone_rule whole_rule(struct arena *a, const char *cluster_rule, const char *text)
 {
     struct zone_rule rule, narrower;

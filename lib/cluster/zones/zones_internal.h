@@ -28,6 +28,11 @@ struct zones {
     uint32_t id_min;          /* for new storage */
 
     struct {
+        uint64_t node_id, until_us;
+        slice    name; /* a worker's strings from cluster_node() are never freed */
+    } region;          /* on a worker: the last result of zones_region_of_node() */
+
+    struct {
         zones_listener_fn *fn;
         void              *ctx;
     } listeners[ZONE_LISTENERS_MAX];

@@ -12,4 +12,8 @@ status MAY_YIELD zones_open_for_worker(struct env *env, struct txn_system *txns,
  * Accepts NULL. */
 status MAY_YIELD zones_sync_worker(struct zones *z) MUST_CHECK;
 
+/* The node's region; empty if it has none. A worker remembers the last result for 100 ms, because
+ * each new row of a regional table needs it. Valid until the next yield. */
+slice zones_region_of_node(struct zones *z, uint64_t node_id);
+
 #endif

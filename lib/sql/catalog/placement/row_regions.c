@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cluster/zones/zones.h"
+#include "cluster/zones/zones_worker.h"
 #include "sql/types/type.h"
 #include "txn/historical.h"
 
@@ -58,12 +58,10 @@ bool column_can_be_region(const struct column_desc *c)
 
 slice gateway_region(const struct sql_context *c)
 {
-    const struct zones *z = c->txn != NULL ? zones_of(txn_system_of(c->txn)) : NULL;
-    struct cluster_node n;
+    struct zones *z = c->txn != NULL ? zones_of(txn_system_of(c->txn)) : NULL;
 
-    if (z == NULL ||
-        !cluster_node(zones_cluster(z),
-                      c->gateway_id != 0 ? c->gateway_id : cluster_self(zones_cluster(z)), &n))
+    if (z == NULL)
         return SLICE_EMPTY;
-    return locality_value(n.locality, "region");
+    return zones_region_of_node(z, c->gateway_id != 0 ? c->gateway_id
+                                                      : cluster_self(zones_cluster(z)));
 }
