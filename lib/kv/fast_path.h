@@ -3,7 +3,7 @@
  * back to a cross-thread call. Results are the same on both paths.
  *
  * The store thread owns the latches, the lock table and the timestamp cache. Workers bypass them
- * optimistically, with four mechanisms:
+ * optimistically, with five mechanisms:
  * - A *read view* is a snapshot of the engine that the store thread shares with the workers.
  * - A *worker lease* allows workers to serve a span for a short time. It is derived from a range
  *   lease, a read lease, a catalog lease or a closed timestamp.
@@ -12,6 +12,7 @@
  * - A *deferred update* describes a read or a lock that a worker has served. The worker publishes
  *   it in a ring buffer. The store thread *drains* the rings into the timestamp cache and the lock
  *   table.
+ * - The *recent rows* are shared copies of frequently written rows, which the view lacks.
  *
  * A point read on a worker:
  * 1. Find a valid worker lease for the key, and check that the filter has no mark for it.
@@ -27,10 +28,11 @@
  * - store/fast/fast_store.c: views and deferred updates on the store thread
  * - store/fast/worker_lease.c: worker leases
  * - store/fast/conflict_filter.c: the conflict filter
+ * - store/fast/recent_rows.c: the recent rows
  * - gateway/dispatch.c: chooses between this path and a cross-thread call
  *
  * Invariants. Tests check their effects on reads and locks, and detect the planted violations of 1
- * to 3, 6 and 7 in enum fast_bug: tests/unit/txn/test_fast_path.c, and test_read_leases.c,
+ * to 3 and 6 to 8 in enum fast_bug: tests/unit/txn/test_fast_path.c, and test_read_leases.c,
  * test_catalog_lease.c, test_closed_ts.c and test_planted.c in tests/sim. test_early_announcement
  * in the first file checks that a deferred lock follows its lease (4). No direct check: 5.
  * 1. The store thread marks a key, and then drains, before it fixes the timestamp of a write or
@@ -44,7 +46,9 @@
  *    serving the key, and then drains. It either blocks the key or withdraws the worker lease. A
  *    worker checks both after it has published.
  * 7. A read view that carries a worker lease for a closed timestamp has every write to the span at
- *    or below that timestamp. */
+ *    or below that timestamp.
+ * 8. A recent row is the newest version of its key. It is removed whenever the key is marked. In 2,
+ *    a read of a recent row checks that the row is still there, instead of the key's own mark. */
 #ifndef LINERA_KV_FAST_PATH_H
 #define LINERA_KV_FAST_PATH_H
 
@@ -78,6 +82,7 @@ enum fast_bug {
     FAST_BUG_KEPT_READ_LEASE = 1 << 5, /* they miss that it is dropped or wholly blocked */
     FAST_BUG_UNSEEN_COVER = 1 << 6,    /* a catalog lease releases a lock without draining */
     FAST_BUG_OLD_CLOSED = 1 << 7,      /* a newer closed timestamp applies to older views */
+    FAST_BUG_STALE_ROW = 1 << 8,       /* a write leaves the recent row of its key in place */
 };
 
 /* Call on the store thread. */

@@ -12,7 +12,7 @@
     X(PARALLEL_COMMIT_SIZE_MAX, 512 << 10, 128, 8192)                                              \
     /* A two-phase commit prepares the writes of one range in parts of this size. */               \
     X(PREPARED_PART_SIZE, 2 << 20, 4096, 64 << 10)                                                 \
-    /* Locks that a worker takes itself. Further ones are cheaper in batches. */                   \
+    /* A worker leaves further locks to the store thread, if they form a batch. */                 \
     X(WORKER_LOCKS_MAX, 512, 1, 16)                                                                \
     /* More locks are released in a fiber, which yields. */                                        \
     X(RELEASED_LOCKS_MAX, 1000, 1, 32)                                                             \

@@ -12,6 +12,9 @@
 #include "kv/knobs.h"
 #include "kv/to_fast_path.h"
 
+/* The worker takes fewer locks than this itself, however many the transaction holds. */
+enum { BATCH_LOCKS_MIN = 32 };
+
 /* The worker creates it, and the thread that ends it last frees it. */
 struct kv_proxy {
     struct kv_txn            txn;
@@ -23,6 +26,7 @@ struct kv_proxy {
     bool                     needs_message; /* it may have more state than fast_end() can end */
     bool                     is_ended;      /* by its commit: the store thread is done with it */
     uint64_t                 withdrawals;   /* for fast_end() */
+    uint32_t                 used_stage;    /* no lock has a later stage */
     uint32_t                 snapshot;      /* the snapshot to which `observed` applies */
     struct fast_observations observed;
     struct kv_traffic        traffic;
@@ -157,6 +161,7 @@ static void end_call(struct kv_txn *t, const struct proxy_call *call)
     t->dispatch.claims_size = call->state.claims_size;
     t->dispatch.sure_until_us = call->state.sure_until_us;
     t->dispatch.has_participants = call->state.has_participants;
+    call->proxy->used_stage = t->owner.stage;
     call->proxy->snapshot = call->state.snapshot;
     call->proxy->observed = call->state.observed;
     call->proxy->traffic = call->state.traffic;
@@ -271,6 +276,12 @@ static void fill_read(const struct kv_txn *t, struct kv_read *read)
     read->records_limit = t->records_limit;
 }
 
+/* The store thread takes many locks more cheaply in batches than from deferred updates. */
+static bool prefers_batches(const struct kv_txn *t)
+{
+    return KNOB_REACHED(t->owner.hold_count, WORKER_LOCKS_MAX);
+}
+
 /* Not while a cross-thread call is in flight: its result would not count this lock. */
 static bool MAY_YIELD locks_here(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
                                  enum lock_keep keep)
@@ -279,11 +290,11 @@ static bool MAY_YIELD locks_here(struct kv *kv, struct kv_txn *t, struct kv_lock
     struct kv_proxy *p;
     uint64_t         until_us;
 
-    if (own_worker(kv) == NULL || t->owner.lost || t->has_ended ||
-        t->dispatch.calls_in_flight > 0 || KNOB_REACHED(t->owner.hold_count, WORKER_LOCKS_MAX))
+    if (own_worker(kv) == NULL || t->owner.lost || t->has_ended || t->dispatch.calls_in_flight > 0)
         return false;
     p = CONTAINER_OF(proxy_of(kv, t), struct kv_proxy, txn);
     p->needs_message |= !is_leased_descriptor(l->key);
+    p->used_stage = t->owner.stage;
     t->dispatch.calls_in_flight++; /* keeps the proxy alive */
     until_us = fast_lock(p->worker,
                          &(struct fast_holder){&p->txn.owner, &p->is_over, t->owner.id,
@@ -358,7 +369,8 @@ static size_t MAY_YIELD serve_items_here(struct kv *kv, struct kv_txn *t, struct
         if (i % 16 == 15 && env_yield_due(running_worker))
             env_yield(running_worker);
         if (item->kind == KV_ITEM_LOCK)
-            is_served = may_lock = may_lock && locks_item_here(kv, t, &read, item, a);
+            is_served = may_lock = may_lock && (count < BATCH_LOCKS_MIN || !prefers_batches(t)) &&
+                                   locks_item_here(kv, t, &read, item, a);
         else
             is_served = reads_item_here(kv, t, &read, item, a);
         item->outcome = is_served ? KV_ITEM_SERVED : KV_ITEM_OPEN;
@@ -550,7 +562,7 @@ status kv_lock_and_refresh(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     *refreshed_ts = 0;
     if (t->owner.lost)
         return locks_were_lost();
-    if (locks_here(kv, t, l, LOCK_KEEP))
+    if (!(l->only_here && prefers_batches(t)) && locks_here(kv, t, l, LOCK_KEEP))
         return STATUS_OK;
     if (l->only_here) {
         l->waited = false;
@@ -625,7 +637,8 @@ THREAD_CALL_ARGS_VOID(kv_undo_locks, (struct kv *, kv), (struct kv_txn *, t), (u
 
 void dispatch_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage)
 {
-    if (t->dispatch.proxy != NULL)
+    if (t->dispatch.proxy != NULL &&
+        (t->dispatch.proxy->used_stage >= stage || t->dispatch.calls_in_flight > 0))
         call_proxy(t, env_call_store_thread, kv_undo_locks_run,
                    &(struct kv_undo_locks_args){kv, &t->dispatch.proxy->txn, stage});
 }
@@ -681,8 +694,10 @@ status dispatch_condense_locks(struct kv *kv, struct bulk *b, struct kv_txn *t)
 static status commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_commit *c,
                      const struct bulk_writes *w, bool *is_ended)
 {
-    struct engine_batch *callers = c->batch, own;
-    status               st;
+    struct engine_batch      *callers = c->batch, own;
+    const struct latch_point *points = c->latch.points;
+    size_t                    point_count = c->latch.point_count;
+    status                    st;
 
     engine_batch_init(&own, env_heap(kv->env));
     c->batch = &own;
@@ -691,8 +706,10 @@ static status commit(struct kv *kv, struct bulk *b, struct kv_txn *t, struct kv_
     engine_batch_deinit(&own);
     *is_ended = st_ok(st) && b == NULL && !c->keep_locks && !kv->switches.no_worker_locks &&
                 !KNOB_EXCEEDED(t->owner.hold_count, RELEASED_LOCKS_MAX);
-    if (*is_ended)
+    if (*is_ended) {
         kv_end(kv, t, false);
+        fast_share_rows(kv->store, points, point_count);
+    }
     return st;
 }
 

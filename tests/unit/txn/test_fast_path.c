@@ -334,6 +334,7 @@ static void test_planted(UNUSED void **state)
     test_notices(notices, FAST_BUG_OLD_VIEW, "a worker's read that misses a write", PLANTED_SEEDS);
     test_notices(notices, FAST_BUG_UNSEEN_LOCK, "a worker's lock that is granted again",
                  PLANTED_SEEDS);
+    test_notices(notices, FAST_BUG_STALE_ROW, "a recent row that outlasts a write", PLANTED_SEEDS);
 }
 
 /* ---- a lock that is still a deferred update ---- */

@@ -77,6 +77,8 @@ static void change_latch(struct conflict_filter *m, const struct latch *latch, i
         slice                     own = key_group(p->key);
 
         change(m, &m->keys[p->hash % FILTER_KEYS].written, latches);
+        if (latches > 0)
+            recent_rows_remove(&m->recent, p->hash);
         if (!slice_eq(own, group))
             change(m, &m->some[group_position(own)], latches);
         group = own;
@@ -99,8 +101,10 @@ void filter_unlatch(struct conflict_filter *m, const struct latch *latch)
 void filter_note_key(void *filter, slice key)
 {
     struct conflict_filter *m = filter;
+    uint64_t                hash = key_hash(key);
 
-    change(m, &m->keys[key_hash(key) % FILTER_KEYS].written, 0);
+    change(m, &m->keys[hash % FILTER_KEYS].written, 0);
+    recent_rows_remove(&m->recent, hash);
     change(m, &m->some[group_position(key_group(key))], 0);
     m->changes++;
 }
@@ -120,10 +124,20 @@ static bool is_clean(const filter_word *word, uint64_t view)
     return (value & COUNT_MASK) == 0 && value >> COUNT_BITS < view;
 }
 
+bool filter_key_is_outside_spans(const struct conflict_filter *m, slice key, uint64_t view)
+{
+    return is_clean(&m->all, view) && is_clean(&m->whole[group_position(key_group(key))], view);
+}
+
 bool filter_key_is_clean(const struct conflict_filter *m, slice key, uint64_t hash, uint64_t view)
 {
-    return is_clean(&m->keys[hash % FILTER_KEYS].written, view) && is_clean(&m->all, view) &&
-           is_clean(&m->whole[group_position(key_group(key))], view);
+    return is_clean(&m->keys[hash % FILTER_KEYS].written, view) &&
+           filter_key_is_outside_spans(m, key, view);
+}
+
+bool filter_key_is_latched(const struct conflict_filter *m, uint64_t hash)
+{
+    return (atomic_load(&m->keys[hash % FILTER_KEYS].written) & COUNT_MASK) > 0;
 }
 
 bool filter_span_is_clean(const struct conflict_filter *m, struct kv_span span, uint64_t view)

@@ -12,6 +12,7 @@
 
 #include <stdatomic.h>
 
+#include "kv/store/fast/recent_rows.h"
 #include "kv/write_set.h"
 
 enum { FILTER_KEYS = 1 << 16, FILTER_GROUPS = 1 << 10, FILTER_DESCRIPTORS = 1 << 10 };
@@ -23,14 +24,15 @@ struct conflict_filter {
         filter_word written, locked;
     } keys[FILTER_KEYS];
     /* By key_group(): some key of the group is written; a span of it is written. */
-    filter_word some[FILTER_GROUPS], whole[FILTER_GROUPS];
-    filter_word descriptors[FILTER_DESCRIPTORS]; /* locks above LOCK_SHARE */
-    filter_word all;                             /* a span over several groups is written */
-    char        apart[CACHE_LINE_SIZE];
+    filter_word        some[FILTER_GROUPS], whole[FILTER_GROUPS];
+    filter_word        descriptors[FILTER_DESCRIPTORS]; /* locks above LOCK_SHARE */
+    filter_word        all;                             /* a span over several groups is written */
+    struct recent_rows recent;                          /* marking a key removes its row */
+    char               apart[CACHE_LINE_SIZE];
     /* Owned by the store thread. */
-    uint64_t    view;         /* the number of the newest view */
-    uint64_t    changes;      /* of keys and spans, so far */
-    bool        is_forgetful; /* FAST_BUG_OLD_VIEW */
+    uint64_t           view;         /* the number of the newest view */
+    uint64_t           changes;      /* of keys and spans, so far */
+    bool               is_forgetful; /* FAST_BUG_OLD_VIEW */
 };
 
 /* ---- writes: on the store thread ---- */
@@ -46,6 +48,10 @@ void filter_note_span(void *filter, slice start, slice end);
 /* Whether the keys have no latch, and have not changed since that view was created. */
 bool filter_key_is_clean(const struct conflict_filter *m, slice key, uint64_t hash, uint64_t view);
 bool filter_span_is_clean(const struct conflict_filter *m, struct kv_span span, uint64_t view);
+/* As filter_key_is_clean(), but ignores the writes of single keys. */
+bool filter_key_is_outside_spans(const struct conflict_filter *m, slice key, uint64_t view);
+/* Whether a write of single keys may have latched the key. */
+bool filter_key_is_latched(const struct conflict_filter *m, uint64_t hash);
 
 /* ---- locks ---- */
 

@@ -123,22 +123,23 @@ struct fast_path {
 struct view_use;
 
 struct fast_worker {
-    struct fast_path *path;
-    struct env       *env;
-    unsigned          number;
-    struct ring       deferred;
-    _Atomic bool      has_request; /* a renewal request is in flight; implies no memory ordering */
+    struct fast_path  *path;
+    struct env        *env;
+    unsigned           number;
+    struct ring        deferred;
+    _Atomic bool       has_request; /* a renewal request is in flight; implies no memory ordering */
     /* Owned by the store thread. */
-    struct list       link;
-    uint64_t          view_given;
-    char              apart[CACHE_LINE_SIZE];
+    struct list        link;
+    uint64_t           view_given;
+    char               apart[CACHE_LINE_SIZE];
     /* Owned by the worker. */
-    struct engine    *reader;
-    struct view_use  *view;
-    struct list       scans; /* most recently used first */
-    unsigned          misses;
-    uint64_t          upkeep_us;
-    size_t            heap_most;
+    struct engine     *reader;
+    struct view_use   *view;
+    struct list        scans; /* most recently used first */
+    unsigned           misses;
+    uint64_t           upkeep_us;
+    size_t             heap_most;
+    struct recent_copy row; /* the recent row that it read last */
 };
 
 /* A worker's request for a worker lease or a newer view. The key follows it. */

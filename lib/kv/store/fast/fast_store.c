@@ -361,6 +361,36 @@ void fast_on_renewal(void *ctx, slice data)
     env_notify(worker->env, fast_on_view, worker, slice_make(&f->view, sizeof(struct read_view *)));
 }
 
+/* ---- recent rows ---- */
+
+/* Invariant 8. The read may yield. Changes are counted only while there is a view. */
+static void MAY_YIELD share_row(struct fast_path *f, const struct latch_point *p)
+{
+    struct conflict_filter *m = f->filter;
+    uint64_t                view = m->view, changes = m->changes;
+    struct engine_value     v;
+    status                  st = engine_get(f->store->options.engine, NULL, p->key, HLC_TS_MAX, &v);
+
+    if (st_ok(st) && f->view_count > 0 && m->view == view && m->changes == changes &&
+        !filter_key_is_latched(m, p->hash))
+        recent_rows_put(&m->recent, p->key, p->hash, view, &v);
+    st_clear(st);
+}
+
+/* A row that is locked will soon be written again. */
+void fast_share_rows(struct kv_store *store, const struct latch_point *points, size_t count)
+{
+    struct fast_path *f = store->fast;
+
+    for (size_t i = 0; f != NULL && f->view_count > 0 && i < count; i++) {
+        const struct latch_point *p = &points[i];
+
+        if (recent_rows_wants(&f->filter->recent, p->hash) &&
+            lock_word_is_free(atomic_load(filter_lock_word(f->filter, p->key, p->hash))))
+            share_row(f, p);
+    }
+}
+
 /* ---- large scans ---- */
 
 static void scan_snapshot_free(struct fast_path *f, struct scan_snapshot *s)
@@ -409,13 +439,19 @@ void fast_on_scan_end(void *ctx, slice data)
 
 /* ---- lifecycle ---- */
 
+static void plant_in_filter(struct fast_path *f)
+{
+    f->filter->is_forgetful = fast_has_bug(f, FAST_BUG_OLD_VIEW);
+    f->filter->recent.keeps_stale = fast_has_bug(f, FAST_BUG_STALE_ROW);
+}
+
 static struct fast_path *fast_new(struct kv_store *store)
 {
     struct fast_path *f = heap_must_alloc(env_heap(store->env), 1, sizeof *f);
 
     f->store = store;
     f->filter = heap_must_alloc_sparse(env_heap(store->env), 1, sizeof *f->filter);
-    f->filter->is_forgetful = fast_has_bug(f, FAST_BUG_OLD_VIEW);
+    plant_in_filter(f);
     f->watcher =
         (struct lock_watcher){lock_concerns, lock_enter, lock_leave, lock_drain, before_span, f};
     list_init(&f->workers);
@@ -470,5 +506,5 @@ void fast_plant(struct kv_store *store, unsigned bugs)
 {
     store->fast_settings.bugs = bugs;
     if (store->fast != NULL)
-        store->fast->filter->is_forgetful = fast_has_bug(store->fast, FAST_BUG_OLD_VIEW);
+        plant_in_filter(store->fast);
 }

@@ -102,6 +102,7 @@ struct attempt {
     slice                      key;
     uint64_t                   until_us; /* of the worker lease, as of fetch_lease() */
     hlc_ts                     limit;
+    uint64_t                   row_serial; /* of the recent row that it has read; 0: none */
 };
 
 static bool is_current(const struct attempt *a)
@@ -305,15 +306,33 @@ static bool count_read(const struct attempt *a, const struct reading *r)
     return true;
 }
 
-/* A key is unblocked only after its write has marked the filter, so check the blocked keys
- * first. */
+/* Whether what the attempt reads is the key's newest version. A key is unblocked only after its
+ * write has marked the filter, so check the blocked keys first. */
 static bool key_is_clean(const struct attempt *a, uint64_t hash)
 {
-    if (a->kind == WORKER_LEASE_READ &&
-        (atomic_load(&a->worker_lease->blocked[fast_block_word(hash)]) & fast_block_bit(hash)) != 0)
-        return false;
-    if (filter_key_is_clean(a->worker->path->filter, a->key, hash, a->view->number))
-        return true;
+    const struct conflict_filter *m = a->worker->path->filter;
+
+    if (a->row_serial != 0)
+        return recent_rows_has(&m->recent, hash, a->row_serial) &&
+               filter_key_is_outside_spans(m, a->key, a->view->number);
+    return !(a->kind == WORKER_LEASE_READ &&
+             (atomic_load(&a->worker_lease->blocked[fast_block_word(hash)]) &
+              fast_block_bit(hash)) != 0) &&
+           filter_key_is_clean(m, a->key, hash, a->view->number);
+}
+
+/* For a key that is not clean. *out is borrowed until the next yield. A row that was copied before
+ * the view may have missed a change, because changes leave no mark while there is no view. */
+static bool reads_recent(struct attempt *a, uint64_t hash, hlc_ts limit, struct engine_value *out)
+{
+    struct recent_rows *rows = &a->worker->path->filter->recent;
+
+    if (a->kind == WORKER_LEASE_RANGE) {
+        a->row_serial = recent_rows_get(rows, a->key, hash, a->view->number, &a->worker->row, out);
+        if (a->row_serial != 0 && out->ts <= limit && key_is_clean(a, hash))
+            return true;
+        recent_rows_want(rows, hash);
+    }
     note_miss(a);
     return false;
 }
@@ -324,12 +343,17 @@ bool fast_get(struct fast_worker *worker, const struct fast_follower *b, const s
     struct reading r = {
         .read = read, .follower = b, .update = {.kind = DEFERRED_GET, .hash = hash}};
     SCOPED(attempt) struct attempt a = attempt_begin(worker, key, wanted_by(&r));
-    bool                           is_closed = a.kind == WORKER_LEASE_CLOSED;
+    bool                           is_closed = a.kind == WORKER_LEASE_CLOSED, is_read;
 
-    if (!begin_reading(&a, &r) || !(is_closed || key_is_clean(&a, hash)) ||
-        !succeeds(engine_get(worker->reader, engine_reader_use(worker->reader, a.view->snapshot),
-                             key, r.limit, out)) ||
-        !succeeds(read_keep_value(out, arena)) ||
+    if (!begin_reading(&a, &r))
+        return false;
+    if (is_closed || key_is_clean(&a, hash))
+        is_read =
+            succeeds(engine_get(worker->reader, engine_reader_use(worker->reader, a.view->snapshot),
+                                key, r.limit, out));
+    else
+        is_read = reads_recent(&a, hash, r.limit, out);
+    if (!is_read || !succeeds(read_keep_value(out, arena)) ||
         (r.is_unobserved && out->found && out->ts > read->ts))
         return false;
     return publish(worker, r.update, NULL, &key, 1) &&
@@ -515,13 +539,17 @@ static bool is_shared_descriptor_lock(const struct kv_lock *l)
 }
 
 /* As read_locked() of kv_local.c. */
-static bool reads_newest(const struct attempt *a, const struct kv_lock *l, struct engine_value *out)
+static bool reads_newest(struct attempt *a, const struct kv_lock *l, struct engine_value *out)
 {
     struct engine *reader = a->worker->reader;
 
-    if (!a->view->may_read || (l->read_ts != 0 && l->read_ts < a->view->threshold) ||
-        !key_is_clean(a, l->hash) ||
-        !succeeds(engine_reader_get_since(reader, engine_reader_use(reader, a->view->snapshot),
+    if (!a->view->may_read || (l->read_ts != 0 && l->read_ts < a->view->threshold))
+        return false;
+    /* For a row that is newer than the snapshot, the store thread also refreshes the reads. */
+    if (!key_is_clean(a, l->hash))
+        return reads_recent(a, l->hash, l->read_ts != 0 ? l->read_ts : HLC_TS_MAX, out) &&
+               succeeds(read_keep_value(out, l->arena));
+    if (!succeeds(engine_reader_get_since(reader, engine_reader_use(reader, a->view->snapshot),
                                           l->key, l->was_seen ? l->read_ts : 0, out)))
         return false;
     if (!out->found)
