@@ -223,7 +223,7 @@ check:          ## set up, build once and run the tests (SAN=address,undefined o
 check-fast:     ## the tests for each step: no simulations and few clusters
 	@SAN=$(SAN) scripts/check fast
 
-check-release:  ## the release build, all seeds, planted bugs, sanitizers and full cppcheck; or some of STAGES="programs full planted asan tsan lint"
+check-release:  ## the release build, operation counts, all seeds, planted bugs, sanitizers and full cppcheck; or some of STAGES="programs counts full planted asan tsan lint"
 	@scripts/check release $(STAGES)
 
 check-long:     ## what is too slow for every day: more seeds, the yield mode under ASan, the table of sizes
@@ -300,6 +300,12 @@ build/fuzz/bin/%: tests/fuzz/%.c tests/common/wire_world.c tests/common/any_mess
 
 bench: $(BENCH_BIN) ## run the micro-benchmarks
 	@for b in $(BENCH_BIN); do echo "== $$b"; $$b || exit 1; done
+
+# 77: the instructions could not be compared, and the script has said so.
+bench-counts: programs ## compare the instructions, calls, messages and bytes of typical operations with the baseline; ARGS=--rewrite updates it
+	@scripts/deps --build valgrind python3-psycopg python3-psycopg2
+	@LINERA_BIN=$(OUT)/bin tests/bench/counts $(ARGS) || [ $$? -eq 77 ]
+.PHONY: bench-counts
 
 # Needs two libraries that nothing else does; figures that count come from BUILD=release.
 COMPARE_SRC := tests/bench/compare_engines.c $(wildcard tests/bench/target_*.c)

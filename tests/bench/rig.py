@@ -180,10 +180,10 @@ def has_all_leases(cluster, k):
 
 
 @contextlib.contextmanager
-def linera(name, count, gateways=None, leases_at=None, options=()):
+def linera(name, count, gateways=None, leases_at=None, options=(), launcher=None):
     """A cluster of `count` nodes. Clients use the nodes `gateways` (default: all); `leases_at` is a node that keeps all leases."""
-    with running_cluster(count, *options) as cluster:
-        if until(lambda: all(map(has_three_voters, ranges(cluster))), 60) is None:
+    with running_cluster(count, *options, launcher=launcher) as cluster:
+        if count > 1 and until(lambda: all(map(has_three_voters, ranges(cluster))), 60) is None:
             sys.exit("the ranges do not get their replicas")
         if leases_at is not None:
             change_setting(cluster, "range.pin_leases", cluster.nodes[leases_at]["id"])

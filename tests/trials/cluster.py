@@ -50,10 +50,10 @@ def has_three_voters(r):
 
 
 @contextlib.contextmanager
-def running_cluster(nodes, *options):
+def running_cluster(nodes, *options, launcher=None):
     """A cluster that is stopped in the end; after a failure its directory stays, with the logs."""
     directory = tempfile.mkdtemp(prefix="linera-")
-    cluster = Cluster(directory, nodes, *options)
+    cluster = Cluster(directory, nodes, *options, launcher=launcher)
     try:
         yield cluster
     except BaseException:
@@ -66,12 +66,16 @@ def running_cluster(nodes, *options):
 
 
 class Cluster:
-    """Nodes on this machine, started by linera-cluster; numbered from 1 as they are there."""
+    """Nodes on this machine, started by linera-cluster; numbered from 1 as they are there.
 
-    def __init__(self, directory, count, *options):
+    `launcher` is a program to start instead of linera-node, with the same arguments."""
+
+    def __init__(self, directory, count, *options, launcher=None):
         self.directory = directory
         # It prefers the programs in its own directory, which need not be those of LINERA_BIN.
         self.script = shutil.copy(SCRIPT, directory)
+        if launcher is not None:
+            os.symlink(launcher, directory + "/linera-node")
         self.environment = dict(os.environ, PATH=PROGRAMS + ":" + os.environ["PATH"])
         signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended by a signal"))  # and so the nodes are stopped
         workers = ["--workers", os.environ["LINERA_WORKERS"]] if "LINERA_WORKERS" in os.environ else []
