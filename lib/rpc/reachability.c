@@ -29,3 +29,8 @@ hlc_ts rpc_clock_seen(const struct rpc *r, uint64_t node_id)
 
     return n != NULL ? n->clock_seen : 0;
 }
+
+bool rpc_has_peers(const struct rpc *r)
+{
+    return r != NULL && r->has_peers;
+}

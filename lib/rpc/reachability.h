@@ -16,4 +16,8 @@ bool rpc_is_down(const struct rpc *r, uint64_t node_id);
  * before this node started. */
 hlc_ts rpc_clock_seen(const struct rpc *r, uint64_t node_id);
 
+/* Whether this node has learned the address of any other node since it started. Any thread may call
+ * it. Accepts NULL. */
+bool rpc_has_peers(const struct rpc *r);
+
 #endif
