@@ -600,18 +600,20 @@ const struct op_class op_function_scan = {.size = sizeof(struct function_op),
 /* The scan keeps its rows between runs. A scan with a key first passes each key to system_scan().
  * Once that has cost as much as reading all rows, it reads them all and hashes them by the key. */
 struct virtual_op {
-    struct kept_op kept;
-    bool          *reads;             /* by column of the table */
-    uint64_t       sequences_version; /* when the rows were read */
-    struct eval   *key;
-    bool           has_list;        /* the key is an array of OIDs to look up */
-    size_t         key_slot;        /* of the key column in a kept row */
-    size_t         keyed_runs_left; /* before the rows are hashed */
+    struct kept_op      kept;
+    bool               *reads;             /* by column of the table */
+    uint64_t            sequences_version; /* when the rows were read */
+    struct expr *const *parts; /* of the key: the fields if it is a ROW, else the key itself */
+    struct eval       **keys;  /* one for each part; NULL: there is no key */
+    size_t              part_count;
+    bool                has_list;        /* the parts are OIDs and arrays of OIDs to look up */
+    size_t              key_slot;        /* of the key column in a kept row */
+    size_t              keyed_runs_left; /* before the rows are hashed */
     /* The hash table. Its links are row positions plus 1, and 0 ends a chain. */
-    uint32_t      *buckets, *chains;
-    size_t         bucket_mask;
-    uint32_t       candidate; /* the next row of this run */
-    bool           has_started;
+    uint32_t           *buckets, *chains;
+    size_t              bucket_mask;
+    uint32_t            candidate; /* the next row of this run */
+    bool                has_started;
 };
 
 struct virtual_sink {
@@ -656,6 +658,11 @@ static size_t keyed_runs_max(const struct plan_node *n, const struct type *key_t
     return use == KEY_FILTERS ? FILTERED_RUNS_MAX : 0;
 }
 
+static bool is_oid_array(const struct expr *e)
+{
+    return e->type == type_by_oid(OID_OID)->array_oid;
+}
+
 static status virtual_open(struct op *op)
 {
     struct virtual_op      *o = (struct virtual_op *)op;
@@ -670,9 +677,19 @@ static status virtual_open(struct op *op)
     for (; n->virtual_scan.columns[o->key_slot] != n->virtual_scan.key_column + 1; o->key_slot++)
         ASSERT(o->key_slot + 1 < n->virtual_scan.column_count); /* the filter reads it */
     o->keyed_runs_left = keyed_runs_max(n, o->kept.shape.types[o->key_slot]);
-    o->has_list = o->kept.shape.types[o->key_slot]->oid == OID_OID &&
-                  n->virtual_scan.key->type == type_by_oid(OID_OID)->array_oid;
-    return eval_compile(&op->x->eval, n->virtual_scan.key, &o->key);
+    o->parts = &n->virtual_scan.key;
+    o->part_count = 1;
+    if (o->kept.shape.types[o->key_slot]->oid == OID_OID) {
+        const struct expr *key = n->virtual_scan.key;
+
+        o->has_list = key->kind == EXPR_ROW || is_oid_array(key);
+        o->parts = key->kind == EXPR_ROW ? key->list.args : o->parts;
+        o->part_count = key->kind == EXPR_ROW ? key->list.count : 1;
+    }
+    o->keys = ARENA_ARRAY(op->x->arena, struct eval *, o->part_count);
+    for (size_t i = 0; i < o->part_count; i++)
+        TRY_RETURN(eval_compile(&op->x->eval, o->parts[i], &o->keys[i]));
+    return STATUS_OK;
 }
 
 /* Grows when the session changes what the table shows. */
@@ -706,18 +723,26 @@ static int compare_oids(const void *x, const void *y, UNUSED void *ctx)
            (((const datum *)x)->i < ((const datum *)y)->i);
 }
 
-static status virtual_fill_list(struct virtual_op *o, slice list)
+static status virtual_fill_list(struct virtual_op *o)
 {
-    struct array_view array;
-    datum            *oids = NULL, oid;
-    size_t            count = 0, capacity = 0;
-    bool              null;
+    datum *oids = NULL, oid;
+    size_t count = 0, capacity = 0;
 
-    TRY_RETURN(array_open(list, &array));
-    while (array_next(&array, &oid, &null)) {
-        ARENA_GROW(o->kept.kept, oids, count, capacity);
-        if (!null)
-            oids[count++] = oid;
+    for (size_t i = 0; i < o->part_count; i++) {
+        struct array_view array;
+        bool              null, is_array = is_oid_array(o->parts[i]);
+
+        TRY_RETURN(eval_one(o->keys[i], &(struct eval_row){0}, o->kept.op.arena, &oid, &null));
+        if (null)
+            continue;
+        if (is_array)
+            TRY_RETURN(array_open(oid.s, &array));
+        for (bool more = !is_array || array_next(&array, &oid, &null); more;
+             more = is_array && array_next(&array, &oid, &null)) {
+            ARENA_GROW(o->kept.kept, oids, count, capacity);
+            if (!null)
+                oids[count++] = oid;
+        }
     }
     TRY_RETURN(sort_yielding(o->kept.kept, oids, count, sizeof *oids, compare_oids, NULL));
     for (size_t i = 0; i < count; i++) {
@@ -759,13 +784,13 @@ static status virtual_start(struct virtual_op *o)
 
     o->has_started = true;
     o->candidate = 0;
-    if (o->key == NULL)
+    if (o->keys == NULL)
         return o->kept.filled ? STATUS_OK : virtual_fill(o, NULL);
-    TRY_RETURN(eval_one(o->key, &(struct eval_row){0}, o->kept.op.arena, &key, &null));
+    if (o->has_list)
+        return virtual_fill_list(o);
+    TRY_RETURN(eval_one(o->keys[0], &(struct eval_row){0}, o->kept.op.arena, &key, &null));
     if (null)
         return STATUS_OK; /* nothing equals null */
-    if (o->has_list)
-        return virtual_fill_list(o, key.s);
     if (o->keyed_runs_left > 0) {
         o->keyed_runs_left--;
         return virtual_fill(o, &key);
@@ -785,7 +810,7 @@ static status virtual_rewind(struct op *op)
     o->kept.at = 0;
     o->has_started = false;
     /* The key may be an outer value. */
-    if ((o->key != NULL && o->buckets == NULL) || o->sequences_version != sequences_version(op)) {
+    if ((o->keys != NULL && o->buckets == NULL) || o->sequences_version != sequences_version(op)) {
         kept_reset(&o->kept);
         o->buckets = NULL;
     }

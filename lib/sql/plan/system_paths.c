@@ -98,11 +98,59 @@ static struct key key_of_list(struct level *lv, const struct rel *r, struct expr
 }
 
 static struct key key_of_condition(struct level *lv, const struct rel *r, struct expr *e,
+                                   uint64_t outer_rels);
+
+/* An OR whose arms all look up OIDs in one column. Its value is a ROW of their values. These are
+ * all computed, so none may be able to fail. */
+static struct key key_of_arms(struct level *lv, const struct rel *r, const struct expr *e,
+                              uint64_t outer_rels)
+{
+    struct exprs values = {0};
+    struct key   k = {0};
+    double       share = 0;
+
+    for (size_t i = 0; i < e->list.count; i++) {
+        struct exprs all = {0};
+        int16_t      column = k.column;
+
+        exprs_add_conjuncts(lv->p->a, &all, e->list.args[i]);
+        k = (struct key){0};
+        for (size_t at = 0; at < all.count && !k.looks_up; at++)
+            k = key_of_condition(lv, r, all.items[at], outer_rels);
+        if (!k.looks_up || (i > 0 && k.column != column) || !expr_is_leakproof(k.value))
+            return (struct key){0};
+        exprs_add(lv->p->a, &values, k.value);
+        share += 1 / k.distinct;
+    }
+    k.value = expr_new(lv->p->a, EXPR_ROW, OID_RECORD, -1, -1);
+    k.value->list.args = values.items;
+    k.value->list.count = values.count;
+    k.distinct = MAX(1, 1 / share);
+    return k;
+}
+
+double system_or_selectivity(struct level *lv, const struct expr *e, uint64_t rels)
+{
+    for (uint64_t rest = rels; rest != 0; rest &= rest - 1) {
+        const struct rel *r = &lv->rels[__builtin_ctzll(rest)];
+        struct key        k = {0};
+
+        if (rel_is_virtual(r))
+            k = key_of_arms(lv, r, e, rels & ~(rest & -rest));
+        if (k.column != 0)
+            return 1 / k.distinct;
+    }
+    return 1;
+}
+
+static struct key key_of_condition(struct level *lv, const struct rel *r, struct expr *e,
                                    uint64_t outer_rels)
 {
     struct expr *x, *y;
     struct key   k;
 
+    if (e->kind == EXPR_OR)
+        return key_of_arms(lv, r, e, outer_rels);
     if (e->kind == EXPR_ARRAY_OP)
         return key_of_list(lv, r, e, outer_rels);
     if (!is_equality(e, &x, &y))

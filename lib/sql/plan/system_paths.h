@@ -27,4 +27,7 @@ double system_distinct_values(const struct table_desc *t, int16_t column);
 /* Whether the statement, as far as it has been planned, reads a system table. */
 bool plan_reads_system_tables(const struct plan *p);
 
+/* The selectivity of an OR over `rels`, if all its arms look up OIDs in one system table; else 1. */
+double system_or_selectivity(struct level *lv, const struct expr *e, uint64_t rels);
+
 #endif
