@@ -642,7 +642,7 @@ static status subplan_expect(struct subplan_site *site, const struct column *col
     if (count < 2 || !differs_by_row(e))
         return STATUS_OK;
     TRY_RETURN(state_of(site->context->execution, e->subquery.plan_id, &site->state));
-    if (subquery_cache_is_complete(site->state->cache))
+    if (subquery_cache_expect(site->state->cache, count))
         return STATUS_OK;
     return op_expect_runs(
         site->state->root,

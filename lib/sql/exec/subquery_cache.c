@@ -12,7 +12,8 @@ struct subquery_cache {
     const struct subplan  *plan;
     double                 runs;
     bool                   has_tried_grouping;
-    struct arena          *arena; /* of `table`; NULL until there is one */
+    bool                   expects_many_runs; /* so many that grouping is sure to pay */
+    struct arena          *arena;             /* of `table`; NULL until there is one */
     /* A row is the keys, then the result. Until the cache is complete, the keys are one byte
      * string, because equal values such as 1.0 and 1.00 may produce different results. */
     struct row_table      *table;
@@ -45,11 +46,6 @@ void subquery_cache_free(struct subquery_cache *c)
         return;
     buf_deinit(&c->key);
     arena_free(c->arena);
-}
-
-bool subquery_cache_is_complete(const struct subquery_cache *c)
-{
-    return c != NULL && c->is_complete;
 }
 
 /* The results of single runs do not borrow idle memory, because their keys may never recur. */
@@ -199,6 +195,16 @@ static void keep_run(struct subquery_cache *c, const struct subquery_result *r)
 
 /* ---- both ---- */
 
+/* The first runs are not cached, so they take place whatever their keys are. */
+bool subquery_cache_expect(struct subquery_cache *c, size_t count)
+{
+    if (c == NULL || c->plan->grouped == NULL || c->has_tried_grouping)
+        return c != NULL && c->is_complete;
+    c->expects_many_runs |= c->runs + (double)count > c->plan->runs_max &&
+                            !KNOB_REACHED(c->plan->runs_max, SUBQUERY_CACHE_RUNS);
+    return c->expects_many_runs;
+}
+
 status subquery_cache_find(struct subquery_cache *c, struct arena *a, struct subquery_result *r,
                            bool *is_found)
 {
@@ -210,7 +216,8 @@ status subquery_cache_find(struct subquery_cache *c, struct arena *a, struct sub
     if (c->root->x->eval.changes_settings) /* they may change the results of stable functions */
         return STATUS_OK;
     if (c->plan->grouped != NULL && !c->has_tried_grouping &&
-        (c->runs >= c->plan->runs_max || KNOB_CHANCE(SUBQUERY_GROUPING_CHANCE)))
+        (c->runs >= c->plan->runs_max || c->expects_many_runs ||
+         KNOB_CHANCE(SUBQUERY_GROUPING_CHANCE)))
         TRY_RETURN(try_grouping(c));
     e = c->is_complete                               ? find_group(c)
         : KNOB_REACHED(c->runs, SUBQUERY_CACHE_RUNS) ? find_run(c)
