@@ -39,9 +39,11 @@ bool op_is_drained(const struct op *op)
 /* The scan that the operator reads first, if only the outer values determine what it reads. */
 static struct op *first_scan(struct op *op, const struct outer_rows *rows)
 {
-    while (op != NULL && (op->node->kind == PLAN_RESULT || op->node->kind == PLAN_LIMIT ||
-                          op->node->kind == PLAN_SORT || op->node->kind == PLAN_AGGREGATE ||
-                          op->node->kind == PLAN_NESTED_LOOP))
+    while (op != NULL &&
+           (op->node->kind == PLAN_RESULT || op->node->kind == PLAN_LIMIT ||
+            op->node->kind == PLAN_SORT || op->node->kind == PLAN_AGGREGATE ||
+            op->node->kind == PLAN_NESTED_LOOP || op->node->kind == PLAN_SUBQUERY_SCAN ||
+            op->node->kind == PLAN_WINDOW || op->node->kind == PLAN_UNIQUE))
         op = op->left;
     if (op == NULL ||
         !(op->node->kind == PLAN_INHERIT_SCAN ? inherit_can_expect(op)

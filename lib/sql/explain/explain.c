@@ -661,6 +661,8 @@ static void put_node(struct explain *x, const struct plan_node *n, int indent)
     put_details(x, n, indent + 2);
     if (n == x->plan->root) {
         for (size_t i = 0; i < x->plan->subplan_count; i++) {
+            if (!subplan_is_used(x->plan->subplans[i]))
+                continue;
             put_indent(x, indent + 2);
             buf_printf(x->out, "%s\n", x->plan->subplans[i]->name);
             put_child(x, x->plan->subplans[i]->node, indent + 4);

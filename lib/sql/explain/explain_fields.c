@@ -343,6 +343,8 @@ static void put_children(struct fields *f, const struct plan_node *n)
     struct group plans = document_open(&f->d, "Plans", NULL, '[');
 
     for (size_t i = 0; is_root && i < p->subplan_count; i++) {
+        if (!subplan_is_used(p->subplans[i]))
+            continue;
         put_node(f, p->subplans[i]->node,
                  strncmp(p->subplans[i]->name, "SubPlan", 7) == 0 ? "SubPlan" : "InitPlan",
                  p->subplans[i]->name);

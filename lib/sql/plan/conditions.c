@@ -72,6 +72,7 @@ static bool cost_visit(struct expr **place, void *ctx)
         return true;
     case EXPR_SUBQUERY:
         w->calls += subquery_cost(w->p, e);
+        w->of_routines += e->subquery.arg_count > 0 ? subquery_cost(w->p, e) : 0;
         break;
     default:
         break;

@@ -136,10 +136,13 @@ struct subplan {
     /* Its result may be cached for each combination of these outer values; may be empty. */
     size_t     key_count;
     const int *keys;
-    /* A plan that computes a scalar aggregate for all keys in one pass, and returns the keys, then
-     * the result. It takes over after runs_max runs. NULL: there is no such plan. */
-    struct plan_node *grouped;
-    double            runs_max;
+    /* A plan that computes a scalar aggregate or an EXISTS for all keys in one pass, and returns
+     * the keys, then the result. It takes over after runs_max runs. NULL: there is none. */
+    struct plan_node       *grouped;
+    double                  runs_max;
+    /* The top node of the innermost FROM subquery that contains it; NULL: none. The planner may
+     * choose another plan for that subquery. */
+    const struct plan_node *only_for;
 };
 
 struct plan_aggregate {
@@ -328,6 +331,12 @@ static inline bool plan_is_fed_by(const struct plan_node *n, enum plan_kind kind
     while (n != NULL && n->kind != kind)
         n = n->left;
     return n != NULL;
+}
+
+/* In a finished plan: false if the subplan belongs to a path that the planner has rejected. */
+static inline bool subplan_is_used(const struct subplan *s)
+{
+    return s->only_for == NULL || s->only_for->provides != NULL;
 }
 
 /* INSERT, UPDATE, DELETE, MERGE. Expressions are over a wide row: the target's columns by attnum -

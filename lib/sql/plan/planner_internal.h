@@ -77,9 +77,10 @@ struct rel {
     size_t                         lateral_count;
     struct lateral_arg            *lateral;
     uint64_t                       lateral_rels;
-    struct plan_node              *subquery; /* planned FROM subquery */
-    bool                          *needed;   /* by column - 1: the query reads it */
-    const struct table_desc       *sample;   /* one of its members: inherit.c */
+    struct plan_node              *subquery;  /* planned FROM subquery */
+    struct query                  *unplanned; /* a copy of it for join/parameterized.c; or NULL */
+    bool                          *needed;    /* by column - 1: the query reads it */
+    const struct table_desc       *sample;    /* one of its members: inherit.c */
     double                         member_count;
 };
 
@@ -101,16 +102,17 @@ struct level {
     struct exprs bound;         /* expressions that equal a constant in every row */
     struct exprs extremes;      /* its aggregates, if all are min() or max() of its only relation */
     struct exprs merge_exprs;   /* sides of equalities that joins could merge by */
-    struct eq_classes *equals;  /* what is equal in every row of the level; NULL: nothing */
-    size_t             implied_count, implied_capacity;
-    struct implied    *implied;
-    struct trial      *trials;      /* eval_selectivity.c */
-    struct path_keys   wanted;      /* the order that the top prefers */
-    double             wanted_rows; /* how many rows the top will take; 0: all */
-    int                oid_slot;    /* plan_modify.oid_slot */
-    int                key_slot;    /* plan_modify.key_slot */
-    bool               sorts_top;   /* the final sort will know wanted_rows, and can stop early */
-    bool               keeps_expressions; /* simplify() changes nothing */
+    struct eq_classes    *equals; /* what is equal in every row of the level; NULL: nothing */
+    size_t                implied_count, implied_capacity;
+    struct implied       *implied;
+    struct parameterized *parameterized; /* join/parameterized.c */
+    struct trial         *trials;        /* eval_selectivity.c */
+    struct path_keys      wanted;        /* the order that the top prefers */
+    double                wanted_rows;   /* how many rows the top will take; 0: all */
+    int                   oid_slot;      /* plan_modify.oid_slot */
+    int                   key_slot;      /* plan_modify.key_slot */
+    bool                  sorts_top; /* the final sort will know wanted_rows, and can stop early */
+    bool                  keeps_expressions; /* simplify() changes nothing */
 };
 
 struct planner {
@@ -121,8 +123,9 @@ struct planner {
     size_t              outer_count, outer_capacity;
     struct outer_value *outer;
     size_t              subplan_capacity, table_capacity, estimate_capacity;
-    size_t              copied_nodes;   /* budget.c */
-    size_t              checked_nodes;  /* check.c */
+    size_t              copied_nodes;    /* budget.c */
+    size_t              replanned_nodes; /* budget.c */
+    size_t              checked_nodes;   /* check.c */
     size_t              round_scans;    /* scans whose rows change with each round of a recursion */
     const struct plan_values *values;   /* of the parameters; NULL: not known */
     struct known_search      *searches; /* inverted_search.c */
@@ -155,6 +158,8 @@ struct expr *expr_and(struct arena *a, struct expr *x, struct expr *y); /* eithe
 struct expr *operator_call(struct arena *a, const struct operator_def *op, struct expr *left,
                            struct expr *right); /* of a Boolean operator */
 struct expr *expr_column(struct arena *a, const struct table_ref *ref, int table, int16_t column);
+
+bool from_has_table(const struct from_node *f, int table); /* `f` may be NULL */
 
 /* As expr_walk_children(), but it also visits the arguments passed to subqueries. */
 bool plan_walk_children(struct expr *e, bool (*visit)(struct expr **child, void *ctx), void *ctx);
@@ -194,6 +199,10 @@ status rewrite_query(struct level *lv) MUST_CHECK;
 status rewrite_sublinks(struct level *lv) MUST_CHECK;
 /* Turn an EXISTS in any other place into an IN, if that can be hashed and no index helps. */
 void   exists_to_any(struct level *lv, struct expr *e);
+/* Whether FROM, as opposed to WHERE and the targets, refers to an enclosing query. */
+bool   from_is_correlated(struct query *q);
+/* Whether the query has no clauses besides its targets, FROM and WHERE. */
+bool   query_has_simple_clauses(const struct query *q);
 /* Whether the query can be replaced by its FROM and WHERE. */
 bool   query_is_simple(const struct query *q);
 /* Append the tables of `sub` to the level's query, and renumber its columns. Returns the offset. */
@@ -202,13 +211,17 @@ int    query_adopt_tables(struct level *lv, struct query *sub);
 /* unused_columns.c: make FROM subqueries return nulls for the columns that the level does not
  * read. */
 status drop_unread_columns(struct level *lv) MUST_CHECK;
-/* Remove LEFT JOINs whose right side is one row of aggregates that nothing reads. */
+/* unused_joins.c: remove LEFT JOINs whose right side matches at most once, and is not read. */
 status drop_unread_joins(struct level *lv) MUST_CHECK;
 
 /* budget.c: charge the rewrite budget for replacing the columns of the subquery `table` by its
  * expressions, in `within` or, if that is NULL, in the whole level. False: the plan would grow too
  * much. */
 bool afford_copies(struct level *lv, int table, struct expr *within);
+/* Charge the planning budget for one more copy of a subquery, or one more join search among `rels`.
+ * False: planning would take too long. */
+bool afford_query_copy(struct planner *p, struct query *q);
+bool afford_join_search(struct planner *p, uint64_t rels);
 
 /* whole_row.c */
 /* The expression for a whole-row reference (column 0) to one of q's tables. */
@@ -226,6 +239,11 @@ status        prepare_expr(struct level *lv, struct expr **e) MUST_CHECK;
 status        prepare_policy_expr(struct level *lv, struct expr **e) MUST_CHECK;
 status        prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e) MUST_CHECK;
 status        plan_subquery_in_from(struct level *lv, struct rel *r) MUST_CHECK;
+/* Whether it may run any number of times: it calls no volatile function, and locks no rows. */
+bool          query_is_repeatable(struct query *q);
+/* Plan `q`, a changed copy of r->unplanned. */
+status        plan_subquery_copy(struct level *lv, const struct rel *r, struct query *q,
+                                 struct plan_node **out) MUST_CHECK;
 status        plan_ctes(struct level *lv) MUST_CHECK;
 int           outer_slot_new(struct planner *p, struct level *owner, struct expr *e);
 int           outer_slot(struct planner *p, struct level *owner, struct expr *e);
@@ -237,11 +255,13 @@ status       build_join_tree(struct level *lv, struct join_node **out) MUST_CHEC
 bool         is_equality(const struct expr *e, struct expr **left, struct expr **right);
 /* x `order` y by the operator of x's type, over copies; NULL if the type has none. */
 struct expr *make_comparison(struct level *lv, struct expr *x, char order, struct expr *y);
+/* The operator = between two integer types. NULL: one of them is another type. */
+const struct operator_def *integer_equality(uint32_t left, uint32_t right);
 /* Are the two the same, or made equal by a condition that holds in every row of the level? */
-bool         exprs_equal_in(const struct level *lv, const struct expr *x, const struct expr *y);
+bool exprs_equal_in(const struct level *lv, const struct expr *x, const struct expr *y);
 /* The equivalence class of an equality, if any one equality of that class between two sets of
  * relations implies all the others. That is so if each relation has at most one member. 0: none. */
-int          equality_class(const struct level *lv, const struct expr *e);
+int  equality_class(const struct level *lv, const struct expr *e);
 
 /* leakproof.c: whether it may be computed for a row that the role may not see. */
 bool                           expr_is_leakproof(struct expr *e);
@@ -255,7 +275,8 @@ const struct table_statistics *statistics_without_values(struct arena           
 /* conditions.c: order the operands of an AND for evaluation. The cheapest come first, but none that
  * can fail precedes a guard. Accepts NULL. */
 struct expr         *conditions_in_order(struct planner *p, struct expr *e);
-/* The declared COST of the routines that it calls, in operator calls. */
+/* The declared COST of the routines that it calls, and the cost of its correlated subqueries, in
+ * operator calls. */
 double               expr_routine_cost(const struct planner *p, struct expr *e);
 /* The level's WHERE and the guards of `table`, for rechecking a row that has changed during a lock
  * wait. NULL: there is nothing to recheck. */
@@ -271,6 +292,12 @@ double               implied_selectivity(struct level *lv, const struct expr *e)
 
 /* pushdown.c: move conditions on a FROM subquery into it, where that is safe. */
 void push_into_subquery(struct level *lv, struct rel *r);
+/* False: no condition can move into the query. */
+bool query_takes_conditions(const struct query *q);
+/* Whether `e`, a condition on the columns of `r`, may move into `q`, which is its query or a copy
+ * of that. If so, the rewrite budget is charged. */
+bool subquery_takes(struct level *lv, const struct rel *r, const struct query *q, struct expr *e);
+void give_to_subquery(struct arena *a, struct query *q, struct expr *e);
 
 /* loose_range.c: operand `key` (0 or 1) of a condition that may imply a range of it; else NULL. */
 struct expr *loose_range_key(const struct expr *e, int key);

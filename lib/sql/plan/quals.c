@@ -262,13 +262,30 @@ static void class_join(struct level *lv, struct eq_classes *s, struct expr *x, s
     exprs_add_new(lv->p->a, &cx->members, y);
 }
 
-/* Only the plain equality of one type, so that "equal" means the same for all members. */
+/* Only the plain equality of one type, or of integers, so that "equal" means the same for all
+ * members. */
 static bool joins_class(struct expr *e, struct expr **x, struct expr **y)
 {
-    if (!is_equality(e, x, y) || e->call.op->left_type != e->call.op->right_type ||
-        !expr_is_stable(e) || expr_has_kind(e, EXPR_SUBQUERY))
+    if (!is_equality(e, x, y) || !expr_is_stable(e) || expr_has_kind(e, EXPR_SUBQUERY))
         return false;
-    return (*x)->type == (*y)->type && (*x)->collation == (*y)->collation;
+    if (is_integer_type((*x)->type) && is_integer_type((*y)->type))
+        return true;
+    return e->call.op->left_type == e->call.op->right_type && (*x)->type == (*y)->type &&
+           (*x)->collation == (*y)->collation;
+}
+
+const struct operator_def *integer_equality(uint32_t left, uint32_t right)
+{
+    const struct operator_def *const *named;
+    size_t                            count;
+
+    if (!is_integer_type(left) || !is_integer_type(right))
+        return NULL;
+    named = operators_by_name(slice_cstr("="), &count);
+    for (size_t i = 0; i < count; i++)
+        if (named[i]->left_type == left && named[i]->right_type == right)
+            return named[i];
+    return NULL;
 }
 
 struct expr *make_comparison(struct level *lv, struct expr *x, char order, struct expr *y)
@@ -288,13 +305,22 @@ struct expr *make_comparison(struct level *lv, struct expr *x, char order, struc
     return e;
 }
 
+static struct expr *make_equality(struct level *lv, struct expr *x, struct expr *y)
+{
+    struct arena              *a = lv->p->a;
+    const struct operator_def *op = x->type != y->type ? integer_equality(x->type, y->type) : NULL;
+
+    return op != NULL ? operator_call(a, op, plan_copy_expr(a, x), plan_copy_expr(a, y))
+                      : make_comparison(lv, x, '=', y);
+}
+
 /* Add it unless it is among the first `written` conditions. The derived ones need no check: they
  * are distinct, and many equal columns produce thousands of them. */
 static void add_equality(struct level *lv, struct exprs *quals, size_t written, struct expr *x,
                          struct expr *y)
 {
     struct exprs first = {.count = written, .items = quals->items};
-    struct expr *e = make_comparison(lv, x, '=', y), *mirrored = make_comparison(lv, y, '=', x);
+    struct expr *e = make_equality(lv, x, y), *mirrored = make_equality(lv, y, x);
 
     mem_account_yield(arena_account(lv->p->a));
     if (e != NULL && !exprs_have(&first, e) && !exprs_have(&first, mirrored))
@@ -343,35 +369,72 @@ static bool members_apart(struct level *lv, const struct eq_class *c)
     return true;
 }
 
-/* A value that is fixed on the preserved side of an outer join is also fixed for the matching rows
- * of the other side. */
-static void spread_fixed(struct level *lv, struct eq_classes *s, struct join_node *n)
+/* Columns of the nullable sides of outer joins that have a fixed value unless they are null. */
+struct spread {
+    struct level *lv;
+    struct exprs  columns, values;
+};
+
+enum { SPREAD_COLUMNS_MAX = 32 };
+
+static struct expr *spread_value(const struct spread *w, const struct expr *column)
 {
-    if (n->kind == JN_GROUP) {
-        for (size_t i = 0; i < n->count; i++)
-            spread_fixed(lv, s, n->items[i]);
+    for (size_t i = 0; i < w->columns.count; i++)
+        if (expr_equal(w->columns.items[i], column))
+            return w->values.items[i];
+    return NULL;
+}
+
+/* x = y holds for the matching rows of the join. If that fixes y on the right side, add this to the
+ * join's conditions. `s`: the classes that hold for the left side; may be NULL. */
+static void spread_to(struct spread *w, struct eq_classes *s, struct join_node *n, struct expr *x,
+                      struct expr *y)
+{
+    uint64_t     from = expr_rels(w->lv, x), to = expr_rels(w->lv, y);
+    struct expr *value = from == 0 ? x : spread_value(w, x);
+
+    if (value == NULL && s != NULL && (from & n->right->rels) == 0 && class_of(s, x) != NULL)
+        value = class_of(s, x)->fixed;
+    if (value == NULL || to == 0 || (to & ~n->right->rels) != 0 || spread_value(w, y) != NULL)
         return;
+    if (from != 0)
+        add_equality(w->lv, &n->on, n->on.count, y, value);
+    if (expr_strip(y)->kind == EXPR_COLUMN && w->columns.count < SPREAD_COLUMNS_MAX) {
+        exprs_add(w->lv->p->a, &w->columns, y);
+        exprs_add(w->lv->p->a, &w->values, value);
     }
+}
+
+static void spread_over(struct spread *w, struct eq_classes *s, struct join_node *n,
+                        const struct exprs *quals)
+{
+    for (size_t i = 0, count = MIN(quals->count, (size_t)EQUALITIES_MAX); i < count; i++) {
+        struct expr *x, *y;
+
+        if (!joins_class(quals->items[i], &x, &y))
+            continue;
+        spread_to(w, s, n, x, y);
+        spread_to(w, s, n, y, x);
+    }
+}
+
+/* A value that is fixed on the preserved side of an outer join is also fixed for the matching rows
+ * of the other side. From there it spreads to the joins within that side, and to later joins. */
+static void spread_fixed(struct spread *w, struct eq_classes *s, struct join_node *n)
+{
+    size_t known;
+
+    for (size_t i = 0; i < n->count; i++)
+        spread_fixed(w, s, n->items[i]);
     if (n->kind != JN_JOIN || n->join == JOIN_FULL)
         return;
-    spread_fixed(lv, s, n->left);
-    for (size_t i = 0, count = n->on.count; i < count; i++) {
-        struct expr     *x, *y;
-        struct eq_class *c;
-
-        if (!joins_class(n->on.items[i], &x, &y))
-            continue;
-        if ((expr_rels(lv, x) & n->right->rels) != 0) {
-            struct expr *t = x;
-
-            x = y;
-            y = t;
-        }
-        c = class_of(s, x);
-        if (c != NULL && c->fixed != NULL && expr_rels(lv, y) != 0 &&
-            (expr_rels(lv, y) & ~n->right->rels) == 0)
-            add_equality(lv, &n->on, n->on.count, y, c->fixed);
-    }
+    spread_fixed(w, s, n->left);
+    do {
+        known = w->columns.count;
+        spread_over(w, s, n, &n->on);
+        spread_over(w, NULL, n, &n->right->quals);
+    } while (w->columns.count > known);
+    spread_fixed(w, NULL, n->right);
 }
 
 static void complete_equalities(struct level *lv, struct join_node *top)
@@ -390,7 +453,7 @@ static void complete_equalities(struct level *lv, struct join_node *top)
         complete_class(lv, &s->classes[i], &top->quals, written);
         s->classes[i].apart = members_apart(lv, &s->classes[i]);
     }
-    spread_fixed(lv, s, top);
+    spread_fixed(&(struct spread){.lv = lv}, s, top);
     lv->equals = s;
 }
 
@@ -485,6 +548,61 @@ static void place_on(struct level *lv, struct join_node *n)
     }
 }
 
+/* Whether it is null if an outer join null-extends its relations. */
+static bool follows_nulls(struct expr *e)
+{
+    e = expr_strip(e);
+    for (size_t i = 0; e->kind == EXPR_COALESCE && i < e->list.count; i++)
+        if (!follows_nulls(e->list.args[i]))
+            return false;
+    return e->kind == EXPR_COALESCE || e->kind == EXPR_COLUMN;
+}
+
+/* Whether `e` is COALESCE(x, y) for a condition x = y of the join, like a column of USING. */
+static bool is_merged_column(const struct join_node *n, struct expr *e)
+{
+    if (e->kind != EXPR_COALESCE || e->list.count != 2 || !follows_nulls(e))
+        return false;
+    for (size_t i = 0; i < n->on.count; i++) {
+        struct expr *x, *y;
+
+        if (joins_class(n->on.items[i], &x, &y) && expr_equal(x, e->list.args[0]) &&
+            expr_equal(y, e->list.args[1]))
+            return true;
+    }
+    return false;
+}
+
+/* The operand that a condition compares with fixed values; NULL: it is another condition. */
+static struct expr **compared_operand(const struct level *lv, struct expr *e)
+{
+    if (e->kind == EXPR_ARRAY_OP && !e->binary.all && e->binary.op->order != 0)
+        return expr_is_fixed(lv, e->binary.right) ? &e->binary.left : NULL;
+    if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.op->order == 0)
+        return NULL;
+    return expr_is_fixed(lv, e->call.args[1])   ? &e->call.args[0]
+           : expr_is_fixed(lv, e->call.args[0]) ? &e->call.args[1]
+                                                : NULL;
+}
+
+/* A comparison of the merged column of a FULL JOIN also applies to the column of each side. */
+static void filter_both_sides(struct level *lv, struct join_node *n, struct expr *qual)
+{
+    struct expr **operand = compared_operand(lv, qual), *merged = operand ? *operand : NULL;
+
+    if (merged == NULL || !is_merged_column(n, merged) ||
+        (expr_rels(lv, merged->list.args[0]) & n->right->rels) != 0 ||
+        (expr_rels(lv, merged->list.args[1]) & n->left->rels) != 0)
+        return;
+    for (size_t i = 0; i < 2; i++) {
+        struct expr *copy = plan_copy_expr(lv->p->a, qual);
+
+        operand = compared_operand(lv, copy);
+        *operand = (*operand)->list.args[i];
+        exprs_add(lv->p->a, i == 0 ? &n->left->quals : &n->right->quals, copy);
+    }
+}
+
 static void place_all(struct level *lv, struct join_node *n)
 {
     struct exprs quals = n->quals;
@@ -494,6 +612,9 @@ static void place_all(struct level *lv, struct join_node *n)
     n->quals = (struct exprs){0};
     for (size_t i = 0; i < quals.count; i++)
         place(lv, n, quals.items[i], expr_rels(lv, quals.items[i]));
+    if (n->kind == JN_JOIN && n->join == JOIN_FULL && !lv->p->c->settings.no_rewrites)
+        for (size_t i = 0; i < n->quals.count; i++)
+            filter_both_sides(lv, n, n->quals.items[i]);
     if (n->kind == JN_JOIN) {
         place_all(lv, n->left);
         place_all(lv, n->right);

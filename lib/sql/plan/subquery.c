@@ -5,6 +5,7 @@
 #include "sql/plan/join/adaptive.h"
 #include "sql/bind/pattern_order.h"
 #include "sql/plan/rewrite/check.h"
+#include "sql/plan/cost/bulk.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/plan/rescan.h"
@@ -177,7 +178,29 @@ static void compare_by_columns(struct arena *a, struct expr *e)
     e->list.count = count;
 }
 
-static status plan_expr_subquery(struct level *lv, struct expr *e)
+/* EXISTS is like an aggregate that is true for every group. `q` has been simplified. */
+static struct grouped_query group_exists(struct level *lv, const struct query *q)
+{
+    struct query  as_aggregate = *q;
+    struct target yes = {.expr = expr_const(lv->p->a, OID_BOOL, (datum){.b = true}, -1),
+                         .name = "exists"};
+
+    if (q->target_count > 0 || q->has_aggregates)
+        return (struct grouped_query){0};
+    as_aggregate.targets = &yes;
+    as_aggregate.target_count = 1;
+    as_aggregate.has_aggregates = true;
+    return group_subquery(lv, &as_aggregate);
+}
+
+/* How many runs of an EXISTS, which end at their first row, cost as much as one complete run. */
+static double early_runs(const struct plan_node *n)
+{
+    return MAX(1, MIN(n->rows, cost_when_repeated(n) / (2 * BULK_LOOKUP)));
+}
+
+/* Its frame must stay out of prepare_visit(), which recurses as deep as any expression. */
+static NOINLINE status plan_expr_subquery(struct level *lv, struct expr *e)
 {
     struct level        *inner;
     struct plan_node    *node;
@@ -196,6 +219,8 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
             exists_to_any(lv, e);
         TRY_RETURN(tree_check_after(&check, "simplifying EXISTS"));
     }
+    if (e->subquery.kind == SUBQUERY_EXISTS)
+        grouped = group_exists(lv, q);
     TRY_RETURN(plan_inner(lv, q, &inner, &node));
     TRY_RETURN(add_subplan(lv->p, node, inner, &s));
     s->hashed = inner->used_count == 0 && can_hash(e);
@@ -217,6 +242,8 @@ static status plan_expr_subquery(struct level *lv, struct expr *e)
         !s->changes_by_round && !s->is_volatile && q->lock_count == 0 &&
         !lv->p->plan->effects.calls_set_config)
         TRY_RETURN(plan_subquery_cache(lv, inner, &grouped, s));
+    if (e->subquery.kind == SUBQUERY_EXISTS)
+        s->runs_max *= early_runs(node);
     if (e->subquery.kind == SUBQUERY_ROW && (!s->uses_outer || s->input_count > 0))
         compare_by_columns(lv->p->a, e);
     return STATUS_OK;
@@ -326,27 +353,73 @@ status prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e)
 
 /* ---- FROM and WITH ---- */
 
+static enum walk_step stop_at_lock(struct query *q, UNUSED int depth, UNUSED void *ctx)
+{
+    return q->lock_count > 0 ? WALK_STOP : WALK_INTO;
+}
+
+bool query_is_repeatable(struct query *q)
+{
+    return !query_calls_volatile(q) && walk_query(q, 0, &(struct walker){.query = stop_at_lock});
+}
+
+/* Whether a join or a remaining condition might supply a key to look up in the subquery. */
+static bool may_get_parameters(struct level *lv, const struct rel *r)
+{
+    struct query *q = r->ref->query;
+
+    return (lv->rel_count > 1 || r->quals.count > 0) && !lv->p->c->settings.no_rewrites &&
+           query_takes_conditions(q) && afford_query_copy(lv->p, q) && query_is_repeatable(q);
+}
+
+static status plan_query_of(struct level *lv, const struct rel *r, struct query *q,
+                            struct level **inner, struct plan_node **out)
+{
+    struct plan *plan = lv->p->plan;
+    size_t       first = plan->subplan_count;
+    status       st;
+
+    lv->p->secret_depth += r->ref->has_secrets;
+    st = plan_inner(lv, q, inner, out);
+    lv->p->secret_depth -= r->ref->has_secrets;
+    TRY_RETURN(st);
+    for (size_t i = first; i < plan->subplan_count; i++)
+        if (plan->subplans[i]->only_for == NULL)
+            plan->subplans[i]->only_for = *out;
+    return STATUS_OK;
+}
+
 status plan_subquery_in_from(struct level *lv, struct rel *r)
 {
     struct level     *inner;
     struct tree_check check;
-    status            st;
 
     if (r->quals.count > 0 && !lv->p->c->settings.no_rewrites) {
         TRY_RETURN(tree_check_begin(&check, lv->p, lv, r->ref->query));
         push_into_subquery(lv, r);
         TRY_RETURN(tree_check_after(&check, "moving conditions into a subquery"));
     }
-    lv->p->secret_depth += r->ref->has_secrets;
-    st = plan_inner(lv, r->ref->query, &inner, &r->subquery);
-    lv->p->secret_depth -= r->ref->has_secrets;
-    TRY_RETURN(st);
+    if (may_get_parameters(lv, r))
+        r->unplanned = query_copy(lv->p->a, r->ref->query);
+    TRY_RETURN(plan_query_of(lv, r, r->ref->query, &inner, &r->subquery));
     for (size_t i = 0; i < inner->used_count; i++) {
         if (lv->p->outer[inner->used[i]].owner == lv)
             add_lateral(lv, r, inner->used[i]);
         else
             level_use_outer(lv, inner->used[i]);
     }
+    return STATUS_OK;
+}
+
+status plan_subquery_copy(struct level *lv, const struct rel *r, struct query *q,
+                          struct plan_node **out)
+{
+    struct level *inner;
+
+    TRY_RETURN(plan_query_of(lv, r, q, &inner, out));
+    for (size_t i = 0; i < inner->used_count; i++)
+        if (lv->p->outer[inner->used[i]].owner != lv)
+            level_use_outer(lv, inner->used[i]);
     return STATUS_OK;
 }
 

@@ -91,6 +91,13 @@ struct expr *expr_strip(struct expr *e)
 
 /* ---- walks ---- */
 
+bool from_has_table(const struct from_node *f, int table)
+{
+    if (f == NULL || f->kind == FROM_TABLE)
+        return f != NULL && f->table == table;
+    return from_has_table(f->left, table) || from_has_table(f->right, table);
+}
+
 bool plan_walk_children(struct expr *e, bool (*visit)(struct expr **child, void *ctx), void *ctx)
 {
     if (e->kind != EXPR_SUBQUERY)

@@ -1,6 +1,6 @@
-/* Chooses the join order of an inner-join group. Its items are relations, or outer joins, which
- * stay where the query has them. In a small group, the right side of a semi- or anti-join is an
- * item too: it can join any set that has the relations of its conditions.
+/* Chooses the join order of an inner-join group. Its items are relations, or outer joins as a
+ * whole. In a small group, the right side of a left, semi- or anti-join is an item too: it can join
+ * any set that has the relations of its conditions.
  *
  * The search is exhaustive, by dynamic programming over the splits that a condition connects, if
  * there are at most STEPS_MAX of them.
@@ -82,19 +82,21 @@ static struct exprs clauses_between(const struct search *s, uint64_t l, uint64_t
     return out;
 }
 
-/* The semi- or anti-join whose right side these relations are; NULL: none. */
-static const struct semi_join *semi_of(const struct search *s, uint64_t rels)
+/* The left, semi- or anti-join whose right side these relations are; NULL: none. */
+static const struct movable_join *movable_of(const struct search *s, uint64_t rels)
 {
-    for (size_t i = 0; i < s->group->semi_count; i++)
-        if (s->group->semis[i].node->right->rels == rels)
-            return &s->group->semis[i];
+    for (size_t i = 0; i < s->group->movable_count; i++)
+        if (s->group->movables[i].node->right->rels == rels)
+            return &s->group->movables[i];
     return NULL;
 }
 
 static bool is_connected(const struct search *s, uint64_t l, uint64_t r)
 {
-    const struct semi_join *of_l = semi_of(s, l), *of_r = semi_of(s, r);
+    const struct movable_join *of_l = movable_of(s, l), *of_r = movable_of(s, r);
 
+    if (of_l != NULL && of_r != NULL)
+        return false;
     if (of_l != NULL || of_r != NULL)
         return of_r != NULL ? (of_r->needs & ~l) == 0 : (of_l->needs & ~r) == 0;
     for (size_t i = 0; i < s->count; i++) {
@@ -104,6 +106,27 @@ static bool is_connected(const struct search *s, uint64_t l, uint64_t r)
     return (lateral_needs(s->lv, l) & r) != 0 || (lateral_needs(s->lv, r) & l) != 0;
 }
 
+/* Conditions of the group that read the nullable side filter the join's result. */
+static status join_outer(const struct search *s, const struct join_node *n,
+                         const struct path_set *l, const struct path_set *r, struct path_set *out)
+{
+    struct path_set joined = {.rels = out->rels};
+    struct exprs    above = {0};
+
+    for (const struct clause *c = s->clauses; c < s->clauses + s->count; c++)
+        if ((c->rels & ~out->rels) == 0 && (c->rels & r->rels) != 0)
+            exprs_add(s->lv->p->a, &above, c->e);
+    if (above.count == 0)
+        return add_outer_joins(s->lv, n, l, r, out);
+    TRY_RETURN(add_outer_joins(s->lv, n, l, r, &joined));
+    apply_rest(s->lv, &above, true, &joined);
+    if (out->rows == 0)
+        out->rows = joined.rows;
+    for (size_t i = 0; i < joined.count; i++)
+        path_add(s->lv, out, joined.paths[i]);
+    return STATUS_OK;
+}
+
 static status join_both_ways(const struct search *s, const struct path_set *l,
                              const struct path_set *r, struct path_set *out)
 {
@@ -111,18 +134,15 @@ static status join_both_ways(const struct search *s, const struct path_set *l,
 
     TRY_RETURN(plan_yield(s->lv->p));
     out->rels = l->rels | r->rels;
-    if (semi_of(s, l->rels) != NULL)
+    if (movable_of(s, l->rels) != NULL)
         return join_both_ways(s, r, l, out);
-    if (semi_of(s, r->rels) != NULL) {
-        add_outer_joins(s->lv, semi_of(s, r->rels)->node, l, r, out);
-        return STATUS_OK;
-    }
+    if (movable_of(s, r->rels) != NULL)
+        return join_outer(s, movable_of(s, r->rels)->node, l, r, out);
     j.clauses = clauses_between(s, l->rels, r->rels);
-    add_joins(s->lv, &j, out);
+    TRY_RETURN(add_joins(s->lv, &j, out));
     j.left = r;
     j.right = l;
-    add_joins(s->lv, &j, out);
-    return STATUS_OK;
+    return add_joins(s->lv, &j, out);
 }
 
 /* ---- exhaustive search ---- */
@@ -438,7 +458,7 @@ status join_items(struct level *lv, const struct join_group *g, struct path_set 
     memcpy(left, items, count * sizeof *left);
     if (has_few_splits(&s, &t))
         TRY_RETURN(search_all(&s, &t, items, count, out));
-    ASSERT(out->count > 0 || g->semi_count == 0);
+    ASSERT(out->count > 0 || g->movable_count == 0);
     if (out->count == 0)
         TRY_RETURN(join_in_parts(&s, left, count, out));
     if (out->count > 0)

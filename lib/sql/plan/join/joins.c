@@ -151,6 +151,13 @@ double join_rows(struct level *lv, const struct join_args *j)
 {
     double rows = j->left->rows * j->right->rows * pair_selectivity(lv, j);
 
+    for (size_t i = 0; i < j->clauses.count; i++) {
+        struct expr *e = j->clauses.items[i];
+        double share = e->kind == EXPR_OR ? system_or_selectivity(lv, e, expr_rels(lv, e)) : 1;
+
+        if (share < 1)
+            rows = MIN(rows, j->left->rows * j->right->rows * share);
+    }
     switch (j->kind) {
     case JOIN_LEFT:
         rows = MAX(rows, j->left->rows);
@@ -237,8 +244,8 @@ static void parameterise(struct to_outer *w, struct plan_node *scan)
         to_outer_visit(&scan->filter, w);
 }
 
-static struct plan_node *loop_node(struct level *lv, const struct join_args *j,
-                                   struct plan_node *outer, struct plan_node *inner)
+struct plan_node *loop_node(struct level *lv, const struct join_args *j, struct plan_node *outer,
+                            struct plan_node *inner)
 {
     struct plan_node *n = node_new(lv->p, PLAN_NESTED_LOOP);
 
@@ -573,7 +580,7 @@ uint64_t lateral_needs(const struct level *lv, uint64_t rels)
     return needs & ~rels;
 }
 
-void add_joins(struct level *lv, struct join_args *j, struct path_set *out)
+status add_joins(struct level *lv, struct join_args *j, struct path_set *out)
 {
     uint64_t          needs = lateral_needs(lv, j->right->rels);
     struct plan_node *inner = NULL;
@@ -582,7 +589,7 @@ void add_joins(struct level *lv, struct join_args *j, struct path_set *out)
     if (out->rows == 0)
         out->rows = j->rows;
     if ((lateral_needs(lv, j->left->rels) & j->right->rels) != 0)
-        return; /* only the reverse order is possible */
+        return STATUS_OK; /* only the reverse order is possible */
     for (size_t i = 0; i < j->left->count; i++) {
         if ((needs & j->left->rels) != 0) {
             if (j->kind != JOIN_FULL && lateral_is_separable(lv, j))
@@ -593,14 +600,15 @@ void add_joins(struct level *lv, struct join_args *j, struct path_set *out)
             add_param_loop(lv, j, j->left->paths[i], &inner, out);
         add_plain_loop(lv, j, j->left->paths[i], out);
     }
-    if ((needs & j->left->rels) == 0) {
-        add_hash_joins(lv, j, out);
-        add_merge_joins(lv, j, out);
-    }
+    if ((needs & j->left->rels) != 0)
+        return STATUS_OK;
+    add_hash_joins(lv, j, out);
+    add_merge_joins(lv, j, out);
+    return add_parameterized_loops(lv, j, out);
 }
 
 /* A semi-join that removes duplicates from the right side, and looks up each value on the left. */
-void add_unique_semi(struct level *lv, const struct join_args *j, struct path_set *out)
+status add_unique_semi(struct level *lv, const struct join_args *j, struct path_set *out)
 {
     struct arena     *a = lv->p->a;
     struct exprs      keys = {0};
@@ -612,15 +620,16 @@ void add_unique_semi(struct level *lv, const struct join_args *j, struct path_se
 
     if (j->clauses.count == 0 || __builtin_popcountll(j->left->rels) != 1 ||
         lateral_needs(lv, j->right->rels) != 0)
-        return;
+        return STATUS_OK;
     for (size_t i = 0; i < j->clauses.count; i++) {
         struct expr *x, *y;
 
-        if (!hash_clause(lv, j, j->clauses.items[i], &x, &y) || x->type != y->type)
-            return;
+        if (!hash_clause(lv, j, j->clauses.items[i], &x, &y) ||
+            (x->type != y->type && integer_equality(x->type, y->type) == NULL))
+            return STATUS_OK;
         y = expr_strip(y);
         if (y->kind != EXPR_COLUMN)
-            return;
+            return STATUS_OK;
         exprs_add_new(a, &keys, y);
     }
     n = node_over(lv->p, PLAN_AGGREGATE, input);
@@ -638,4 +647,5 @@ void add_unique_semi(struct level *lv, const struct join_args *j, struct path_se
     turned.rows = out->rows;
     if (may_look_up(&turned))
         add_param_loop(lv, &turned, n, &look_up, out);
+    return add_parameterized_loops(lv, &turned, out);
 }

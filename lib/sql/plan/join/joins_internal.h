@@ -10,6 +10,7 @@ struct join_args {
     struct exprs           clauses; /* conditions of the join */
     double                 rows;
     bool                   right_filtered; /* the right side is more than its relation's own scan */
+    struct join_node      *right_tree;     /* what the right side consists of; NULL: not known */
 };
 
 double join_rows(struct level *lv, const struct join_args *j);
@@ -35,34 +36,48 @@ uint64_t          lateral_needs(const struct level *lv, uint64_t rels);
 struct plan_node *hash_join_node(struct level *lv, const struct join_args *j,
                                  struct plan_node *outer, struct plan_node *inner);
 /* Add every path that joins left and right, in this order, to `out`. */
-void              add_joins(struct level *lv, struct join_args *j, struct path_set *out);
-void add_merge_joins(struct level *lv, const struct join_args *j, struct path_set *out);
-void add_unique_semi(struct level *lv, const struct join_args *j, struct path_set *out);
+status            add_joins(struct level *lv, struct join_args *j, struct path_set *out) MUST_CHECK;
+void   add_merge_joins(struct level *lv, const struct join_args *j, struct path_set *out);
+status add_unique_semi(struct level *lv, const struct join_args *j, struct path_set *out)
+    MUST_CHECK;
+/* A nested loop without its total cost, conditions and parameters. */
+struct plan_node *loop_node(struct level *lv, const struct join_args *j, struct plan_node *outer,
+                            struct plan_node *inner);
 
-/* A semi- or anti-join that can be applied to any set of relations that includes those in its
- * conditions. */
-struct semi_join {
+/* parameterized.c: add nested loops that pass join keys into the right side, if that is a subquery
+ * or a join. MAY_YIELD. */
+status add_parameterized_loops(struct level *lv, const struct join_args *j, struct path_set *out)
+    MUST_CHECK;
+/* The same for a FROM subquery whose key equals the result of another subquery. `out` has its
+ * ordinary paths. MAY_YIELD. */
+status add_parameterized_scan(struct level *lv, struct join_node *n, struct path_set *out)
+    MUST_CHECK;
+
+/* A left, semi- or anti-join that can be applied to any set of relations that includes `needs`. */
+struct movable_join {
     const struct join_node *node;
     uint64_t                needs;
 };
 
 /* Add the paths for the join `n`, which is not an inner join, over these two inputs. */
-void add_outer_joins(struct level *lv, const struct join_node *n, const struct path_set *left,
-                     const struct path_set *right, struct path_set *out);
+status add_outer_joins(struct level *lv, const struct join_node *n, const struct path_set *left,
+                       const struct path_set *right, struct path_set *out) MUST_CHECK;
+/* Apply conditions above all paths of `s`. Without `all`, only those that read no relation. */
+void   apply_rest(struct level *lv, const struct exprs *quals, bool all, struct path_set *s);
 
-/* Items of a group, of which the last `semi_count` are the right sides of `semis`. */
+/* Items of a group. Some may be the right sides of `movables`. */
 struct join_group {
-    const struct exprs     *quals; /* the conditions on the group */
-    struct path_set        *items;
-    size_t                  count;
-    const struct semi_join *semis;
-    size_t                  semi_count;
+    const struct exprs        *quals; /* the conditions on the group */
+    struct path_set           *items;
+    size_t                     count;
+    const struct movable_join *movables;
+    size_t                     movable_count;
 };
 
 /* join_search.c: whether an exhaustive search of join orders is affordable. It reads only `rels` of
  * the items. */
 bool   is_searchable(struct level *lv, const struct join_group *g);
-/* Join the items in the best order found. A group with semi-joins must be searchable. Leaves `out`
+/* Join the items in the best order found. A group with `movables` must be searchable. Leaves `out`
  * empty when LATERAL forbids every order. MAY_YIELD. */
 status join_items(struct level *lv, const struct join_group *g, struct path_set *out) MUST_CHECK;
 

@@ -1,9 +1,12 @@
 /* A budget for rewriting. Pulling up a subquery copies its expressions to each reference to its
  * columns, so thirty levels of `a + a` would become a billion nodes. Beyond the budget a subquery
- * is not pulled up, and computes each column once. */
+ * is not pulled up, and computes each column once.
+ *
+ * A second budget limits how much is planned more than once. Each level of nested views could
+ * otherwise double the planning time. */
 #include "sql/plan/planner_internal.h"
 
-enum { COPIED_NODES_MAX = 50000 };
+enum { COPIED_NODES_MAX = 50000, REPLANNED_NODES_MAX = 20000 };
 
 struct growth {
     const struct query *sub;
@@ -69,4 +72,38 @@ bool afford_copies(struct level *lv, int table, struct expr *within)
         return false;
     lv->p->copied_nodes = g.nodes;
     return true;
+}
+
+/* ---- planning again ---- */
+
+/* The work for a query level with so many relations, in expression nodes. */
+static size_t level_nodes(size_t relations)
+{
+    return 50 + 10 * relations * relations;
+}
+
+static bool spend(struct planner *p, size_t nodes)
+{
+    p->replanned_nodes += nodes;
+    return p->replanned_nodes <= REPLANNED_NODES_MAX;
+}
+
+static enum walk_step spend_on_expr(UNUSED struct expr **e, UNUSED int depth, void *p)
+{
+    return spend(p, 1) ? WALK_INTO : WALK_STOP;
+}
+
+static enum walk_step spend_on_query(struct query *q, UNUSED int depth, void *p)
+{
+    return spend(p, level_nodes(q->table_count)) ? WALK_INTO : WALK_STOP;
+}
+
+bool afford_query_copy(struct planner *p, struct query *q)
+{
+    return walk_query(q, 0, &(struct walker){spend_on_expr, spend_on_query, p});
+}
+
+bool afford_join_search(struct planner *p, uint64_t rels)
+{
+    return spend(p, level_nodes((size_t)__builtin_popcountll(rels)));
 }

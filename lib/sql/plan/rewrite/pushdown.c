@@ -68,7 +68,7 @@ static bool may_have_empty_set(const struct query *q)
     return q->has_aggregates || q->has_group || q->having != NULL;
 }
 
-static bool query_takes_conditions(const struct query *q)
+bool query_takes_conditions(const struct query *q)
 {
     return q->limit == NULL && q->offset == NULL && q->lock_count == 0 && !q->has_set_calls &&
            q->kind == QUERY_SELECT && !may_have_empty_set(q);
@@ -129,7 +129,7 @@ static struct expr *inward_column(struct expr *e, int depth, void *ctx)
 
 static void give_to_set_op(struct arena *a, struct set_op *op, struct expr *e);
 
-static void give(struct arena *a, struct query *q, struct expr *e)
+void give_to_subquery(struct arena *a, struct query *q, struct expr *e)
 {
     struct inward w = {.a = a, .sub = q};
 
@@ -146,13 +146,13 @@ static void give_to_set_op(struct arena *a, struct set_op *op, struct expr *e)
     if (op->left_op != NULL)
         give_to_set_op(a, op->left_op, e);
     else
-        give(a, op->left_query, e);
+        give_to_subquery(a, op->left_query, e);
     if (op->kind == SET_OP_EXCEPT)
         return; /* 1.00 removes 1.0, even if a condition on the text rejects it */
     if (op->right_op != NULL)
         give_to_set_op(a, op->right_op, e);
     else
-        give(a, op->right_query, e);
+        give_to_subquery(a, op->right_query, e);
 }
 
 static bool has_only_window(struct expr **place, void *window)
@@ -196,14 +196,20 @@ static void limit_by_row_number(struct arena *a, struct query *q, const struct e
 static bool reads_leakproof_columns(struct expr **place, void *sub)
 {
     if ((*place)->kind == EXPR_COLUMN)
-        return query_column_is_leakproof(sub, (*place)->column.column);
+        return query_column_is_leakproof(*(const struct query **)sub, (*place)->column.column);
     return expr_walk_children(*place, reads_leakproof_columns, sub);
 }
 
 /* Inside a security barrier, the condition would see the rows that the view hides. */
-static bool passes_barrier(const struct table_ref *ref, struct expr *e)
+static bool passes_barrier(const struct table_ref *ref, const struct query *q, struct expr *e)
 {
-    return !ref->is_barrier || (expr_is_leakproof(e) && reads_leakproof_columns(&e, ref->query));
+    return !ref->is_barrier || (expr_is_leakproof(e) && reads_leakproof_columns(&e, &q));
+}
+
+bool subquery_takes(struct level *lv, const struct rel *r, const struct query *q, struct expr *e)
+{
+    return expr_is_stable(e) && query_takes(q, e) && passes_barrier(r->ref, q, e) &&
+           afford_copies(lv, r->table, e);
 }
 
 void push_into_subquery(struct level *lv, struct rel *r)
@@ -213,14 +219,13 @@ void push_into_subquery(struct level *lv, struct rel *r)
     for (size_t i = 0; i < r->quals.count; i++) {
         struct expr *e = r->quals.items[i];
 
-        if (expr_is_stable(e) && query_takes(r->ref->query, e) && passes_barrier(r->ref, e) &&
-            afford_copies(lv, r->table, e))
+        if (subquery_takes(lv, r, r->ref->query, e))
             exprs_add(lv->p->a, &given, e);
         else
             exprs_add(lv->p->a, &kept, e);
     }
     if (given.count > 0)
-        give(lv->p->a, r->ref->query, exprs_and(lv->p->a, &given));
+        give_to_subquery(lv->p->a, r->ref->query, exprs_and(lv->p->a, &given));
     for (size_t i = 0; i < kept.count; i++)
         limit_by_row_number(lv->p->a, r->ref->query, kept.items[i]);
     r->quals = kept;

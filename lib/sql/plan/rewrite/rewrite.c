@@ -1,5 +1,6 @@
 /* Rewrites a query before it is planned: simple subqueries and views in FROM are pulled up into the
  * enclosing query. */
+#include <limits.h>
 #include <string.h>
 
 #include "base/planted.h"
@@ -17,7 +18,7 @@ static bool targets_have_set_calls_or_volatile(const struct query *q)
     return false;
 }
 
-static bool has_simple_clauses(const struct query *q)
+bool query_has_simple_clauses(const struct query *q)
 {
     return q->kind == QUERY_SELECT && q->from != NULL && !q->has_aggregates && !q->has_group &&
            q->having == NULL && !q->distinct && q->distinct_on_count == 0 && q->sort_count == 0 &&
@@ -27,7 +28,7 @@ static bool has_simple_clauses(const struct query *q)
 
 bool query_is_simple(const struct query *q)
 {
-    return has_simple_clauses(q) && !targets_have_set_calls_or_volatile(q);
+    return query_has_simple_clauses(q) && !targets_have_set_calls_or_volatile(q);
 }
 
 static bool targets_are_columns(const struct query *q)
@@ -207,9 +208,11 @@ static bool passes_computed_key(struct query *q, int table)
     return !walk_expr(&q->having, 0, &w);
 }
 
+/* The references to those columns of a subquery that have subqueries themselves. */
 struct unstable_uses {
     const struct query *sub;
     int                 table;
+    int                 depth_max; /* deeper references are not counted */
     size_t              count;
 };
 
@@ -217,35 +220,49 @@ static struct expr *count_unstable_use(struct expr *e, int depth, void *ctx)
 {
     struct unstable_uses *u = ctx;
 
-    if (e->kind == EXPR_COLUMN && e->column.levels_up == depth && e->column.table == u->table)
-        u->count +=
-            e->column.column <= 0 || !expr_is_stable(u->sub->targets[e->column.column - 1].expr);
+    if (e->kind != EXPR_COLUMN || e->column.levels_up != depth || e->column.table != u->table ||
+        depth > u->depth_max)
+        return e;
+    if (e->column.column == 0)
+        u->count += u->sub->target_count;
+    else if (e->column.column > 0)
+        u->count += !expr_is_stable(u->sub->targets[e->column.column - 1].expr);
     return e;
 }
 
-/* A subquery in a target normally prevents the pull-up, because a join could then multiply its
- * runs. But drivers join such queries over whole system tables, and rely on PostgreSQL computing
- * the targets only for the joined rows. So they may move, if `q` only returns them. */
+/* Targets with subqueries may move if only the targets of `q` read them. They are then computed
+ * last, for the rows that survive its joins and its LIMIT. Each reference gets its own copy, so
+ * there may be only a few more references than columns. */
 static bool may_move_subqueries(struct query *q, int table)
 {
-    struct unstable_uses all = {q->tables[table]->query, table, 0}, returned = all;
-    const struct query  *sub = all.sub;
+    enum { EXTRA_COPIES_MAX = 4 };
+    const struct query  *sub = q->tables[table]->query;
+    struct unstable_uses all = {sub, table, INT_MAX, 0}, returned = {sub, table, 0, 0};
+    /* These clauses recognize their keys by comparing expressions. */
+    bool has_keys = q->distinct || q->distinct_on_count > 0 || q->has_windows || q->has_set_calls;
 
-    if (!has_simple_clauses(sub) || q->kind != QUERY_SELECT || q->has_group || q->has_aggregates)
+    if (!query_has_simple_clauses(sub) || q->kind != QUERY_SELECT || q->has_group ||
+        q->has_aggregates)
         return false;
-    for (size_t i = 0; i < sub->table_count; i++)
-        if (sub->tables[i]->kind != TABLE_REF_JOIN &&
-            (sub->tables[i]->kind != TABLE_REF_RELATION ||
-             sub->tables[i]->table->oid >= OID_FIRST_USER))
-            return false;
     for (size_t i = 0; i < sub->target_count; i++)
         if (expr_calls_volatile(sub->targets[i].expr))
             return false;
     query_map_columns(q, 0, count_unstable_use, &all);
     for (size_t i = 0; i < q->target_count; i++)
-        if (q->targets[i].expr->kind == EXPR_COLUMN && q->targets[i].expr->column.column > 0)
-            (void)count_unstable_use(q->targets[i].expr, 0, &returned);
-    return all.count == returned.count;
+        if (!has_keys ||
+            (q->targets[i].expr->kind == EXPR_COLUMN && q->targets[i].expr->column.column > 0))
+            (void)expr_map_columns(q->targets[i].expr, 0, count_unstable_use, &returned);
+    return all.count == returned.count && all.count <= sub->target_count + EXTRA_COPIES_MAX;
+}
+
+/* Whether anything locks this table's rows. If so, it is not pulled up. */
+static bool is_locked(const struct query *q, int table)
+{
+    for (size_t i = 0; i < q->lock_count; i++) {
+        if (q->locks[i].table == table)
+            return true;
+    }
+    return false;
 }
 
 static bool may_pull_up(struct level *lv, int table, bool nullable)
@@ -253,7 +270,7 @@ static bool may_pull_up(struct level *lv, int table, bool nullable)
     const struct table_ref *ref = lv->q->tables[table];
     const struct query     *sub = ref->query;
 
-    if (ref->kind != TABLE_REF_SUBQUERY || ref->lateral || ref->is_barrier ||
+    if (ref->kind != TABLE_REF_SUBQUERY || ref->is_barrier ||
         !(query_is_simple(sub) || may_move_subqueries(lv->q, table)))
         return false;
     /* Grouping sets make keys null, so a key must not turn into a constant or into another key. */
@@ -267,7 +284,9 @@ static bool may_pull_up(struct level *lv, int table, bool nullable)
      * they form one expression as deep as the chain is long. */
     if (lv->pulled_depth + targets_depth(sub) > PULL_UP_DEPTH_MAX)
         return false;
-    return from_tables(lv->q->from) + from_tables(sub->from) <= RELS_MAX / 2;
+    return from_tables(lv->q->from) + from_tables(sub->from) <= RELS_MAX / 2 &&
+           !is_locked(lv->q, table) && !passes_computed_key(lv->q, table) &&
+           afford_copies(lv, table, NULL);
 }
 
 static struct from_node *filtered(struct arena *a, struct from_node *f, struct expr *where)
@@ -306,16 +325,6 @@ static void pull_up(struct level *lv, struct from_node **place, bool nullable, b
     query_map_columns(lv->q, 0, substitute_column, &s);
 }
 
-/* Whether anything locks this table's rows. If so, it is not pulled up. */
-static bool is_locked(const struct query *q, int table)
-{
-    for (size_t i = 0; i < q->lock_count; i++) {
-        if (q->locks[i].table == table)
-            return true;
-    }
-    return false;
-}
-
 static void inline_cte(struct level *lv, struct table_ref *ref)
 {
     struct cte *cte;
@@ -332,6 +341,46 @@ static void inline_cte(struct level *lv, struct table_ref *ref)
     cte->ref_count = 0;
 }
 
+static enum walk_step stop_outside_left(struct expr **place, int depth, void *left)
+{
+    const struct expr *e = *place;
+
+    if (expr_levels_up(e) != depth + 1)
+        return WALK_INTO;
+    return e->kind == EXPR_COLUMN && from_has_table(left, e->column.table) ? WALK_PAST : WALK_STOP;
+}
+
+static bool reads_one_table(const struct query *q)
+{
+    return query_has_simple_clauses(q) && q->table_count == 1 &&
+           q->tables[0]->kind == TABLE_REF_RELATION;
+}
+
+/* The WHERE of a LATERAL subquery on the right side of `f` becomes a part of the join's condition,
+ * so that any join method can be used. Only for one table can a join use every index that the
+ * subquery could. */
+static void pull_up_lateral(struct level *lv, struct from_node *f, bool nullable)
+{
+    struct table_ref *ref = lv->q->tables[f->right->table];
+    struct query     *sub = ref->query;
+    struct from_node *where;
+
+    if (ref->kind != TABLE_REF_SUBQUERY || !ref->lateral || f->join == JOIN_RIGHT ||
+        f->join == JOIN_FULL || !reads_one_table(sub) || query_calls_volatile(sub) ||
+        from_is_correlated(sub) ||
+        !walk_query(sub, 0, &(struct walker){.expr = stop_outside_left, .ctx = f->left}) ||
+        !may_pull_up(lv, f->right->table, nullable))
+        return;
+    pull_up(lv, &f->right, nullable, false);
+    ref->lateral = false;
+    if (sub->where == NULL)
+        return;
+    where = f->right;
+    f->right = where->left;
+    f->on = expr_and(lv->p->a, where->on, f->on);
+    f->join = f->join == JOIN_CROSS ? JOIN_INNER : f->join;
+}
+
 /* `nullable`: an outer join may null-extend this part. `hoist`: conditions on its rows also apply
  * to the query's rows. */
 static void pull_up_from(struct level *lv, struct from_node **place, bool nullable, bool hoist)
@@ -344,8 +393,7 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
         struct table_ref *ref = lv->q->tables[f->table];
 
         inline_cte(lv, ref);
-        if (may_pull_up(lv, f->table, nullable) && !is_locked(lv->q, f->table) &&
-            !passes_computed_key(lv->q, f->table) && afford_copies(lv, f->table, NULL)) {
+        if (!ref->lateral && may_pull_up(lv, f->table, nullable)) {
             pull_up(lv, place, nullable, hoist);
             pull_up_from(lv, place, nullable, hoist); /* it may contain further subqueries */
         }
@@ -355,6 +403,8 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
     bool right = f->join == JOIN_LEFT || f->join == JOIN_FULL;
 
     pull_up_from(lv, &f->left, nullable || left, hoist && !left);
+    if (f->right != NULL && f->right->kind == FROM_TABLE)
+        pull_up_lateral(lv, f, nullable || right);
     pull_up_from(lv, &f->right, nullable || right,
                  hoist && !right && f->join != JOIN_SEMI && f->join != JOIN_ANTI);
 }
@@ -385,12 +435,19 @@ static status pull_up_subqueries(struct level *lv)
     return STATUS_OK;
 }
 
-static bool has_inner_queries(const struct query *q)
+static bool has_outer_join(const struct from_node *f)
+{
+    return f != NULL && f->kind == FROM_JOIN &&
+           (f->join == JOIN_LEFT || f->join == JOIN_RIGHT || has_outer_join(f->left) ||
+            has_outer_join(f->right));
+}
+
+static bool has_work(const struct query *q)
 {
     for (size_t i = 0; i < q->table_count; i++)
         if (q->tables[i]->kind == TABLE_REF_SUBQUERY || q->tables[i]->kind == TABLE_REF_CTE)
             return true;
-    return q->has_subqueries;
+    return q->has_subqueries || q->having != NULL || has_outer_join(q->from);
 }
 
 status rewrite_query(struct level *lv)
@@ -411,7 +468,7 @@ status rewrite_query(struct level *lv)
     struct tree_check check;
 
     drop_window_definitions(lv);
-    if (lv->p->c->settings.no_rewrites || (lv->q->having == NULL && !has_inner_queries(lv->q)))
+    if (lv->p->c->settings.no_rewrites || !has_work(lv->q))
         return STATUS_OK;
     TRY_RETURN(tree_check_begin(&check, lv->p, lv->parent, lv->q));
     for (size_t i = 0; i < ARRAY_LEN(rewrites); i++) {

@@ -60,7 +60,7 @@ static struct sides sides_of(struct expr *e)
 }
 
 /* Correlation inside FROM (a condition of a join, a subquery) cannot move up with WHERE. */
-static bool from_is_correlated(struct query *q)
+bool from_is_correlated(struct query *q)
 {
     struct find_outer f = {0};
     struct expr      *where = q->where;
@@ -317,12 +317,102 @@ static status condition_to_join(struct level *lv, struct expr *e, struct exprs *
     return STATUS_OK;
 }
 
+/* ---- preparing conditions ---- */
+
+/* The subquery's targets move into its WHERE, where the conditions that protect them may come
+ * later. So they must not be able to fail. */
+static bool is_plain_correlated_in(const struct expr *e)
+{
+    struct query *sub = e->subquery.query;
+
+    if (e->subquery.kind != SUBQUERY_ANY || !exists_is_simple(sub) || sub->distinct_on_count > 0)
+        return false;
+    for (size_t i = 0; i < e->subquery.left_count; i++)
+        if (e->subquery.ops[i]->order != '=' || e->subquery.ops[i]->user != NULL ||
+            !expr_is_stable(e->subquery.left[i]) ||
+            expr_has_kind(e->subquery.left[i], EXPR_AGGREGATE) ||
+            !expr_is_leakproof(sub->targets[i].expr))
+            return false;
+    return reads_parent_row(sub) && !query_calls_volatile(sub);
+}
+
+/* A correlated x IN (SELECT y ...) becomes EXISTS (... AND x = y), which can be joined or hashed.
+ * That is false where IN is unknown, so only AND and OR may lie between it and WHERE or ON. */
+static void correlated_in_to_exists(struct arena *a, struct expr *e)
+{
+    struct query *sub;
+
+    for (size_t i = 0; (e->kind == EXPR_AND || e->kind == EXPR_OR) && i < e->list.count; i++)
+        correlated_in_to_exists(a, e->list.args[i]);
+    if (e->kind != EXPR_SUBQUERY || !is_plain_correlated_in(e))
+        return;
+    sub = e->subquery.query;
+    for (size_t i = 0; i < e->subquery.left_count; i++) {
+        expr_shift(e->subquery.left[i], 0, 1);
+        sub->where = expr_and(
+            a, sub->where,
+            operator_call(a, e->subquery.ops[i], e->subquery.left[i], sub->targets[i].expr));
+    }
+    sub->target_count = sub->sort_count = 0;
+    sub->distinct = false;
+    e->subquery.kind = SUBQUERY_EXISTS;
+    e->subquery.left_count = 0;
+}
+
+static bool may_become_join(struct expr *e)
+{
+    while (e->kind == EXPR_NOT)
+        e = e->unary.arg;
+    return e->kind == EXPR_SUBQUERY &&
+           (e->subquery.kind == SUBQUERY_EXISTS || e->subquery.kind == SUBQUERY_ANY) &&
+           !expr_calls_volatile(e);
+}
+
+/* `hoist`: conditions on the rows of `f` also apply to the query's rows. EXISTS and IN then move
+ * from the ON of inner joins to WHERE. */
+static void prepare_on(struct level *lv, struct from_node *f, bool hoist)
+{
+    struct arena *a = lv->p->a;
+    struct exprs  all = {0}, kept = {0};
+    bool          is_inner;
+
+    if (f == NULL || f->kind == FROM_TABLE)
+        return;
+    is_inner = f->join == JOIN_INNER || f->join == JOIN_CROSS;
+    prepare_on(lv, f->left, hoist && f->join != JOIN_RIGHT && f->join != JOIN_FULL);
+    prepare_on(lv, f->right, hoist && (is_inner || f->join == JOIN_RIGHT));
+    if (f->on == NULL || !expr_has_kind(f->on, EXPR_SUBQUERY))
+        return;
+    correlated_in_to_exists(a, f->on);
+    exprs_add_conjuncts(a, &all, f->on);
+    for (size_t i = 0; i < all.count; i++) {
+        if (hoist && is_inner && may_become_join(all.items[i]))
+            lv->q->where = expr_and(a, lv->q->where, all.items[i]);
+        else
+            exprs_add(a, &kept, all.items[i]);
+    }
+    f->on = exprs_and(a, &kept);
+}
+
+/* A LATERAL item may fail on the rows that an earlier ON removes. MERGE rechecks its own ON. */
+static bool may_hoist(const struct query *q)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->lateral || q->tables[i]->kind == TABLE_REF_FUNCTION)
+            return false;
+    return q->kind != QUERY_MERGE;
+}
+
 status rewrite_sublinks(struct level *lv)
 {
     struct exprs conditions = {0}, kept = {0};
 
-    if (lv->q->where == NULL || !lv->q->has_subqueries)
+    if (!lv->q->has_subqueries)
         return STATUS_OK;
+    prepare_on(lv, lv->q->from, may_hoist(lv->q));
+    if (lv->q->where == NULL)
+        return STATUS_OK;
+    correlated_in_to_exists(lv->p->a, lv->q->where);
     exprs_add_conjuncts(lv->p->a, &conditions, lv->q->where);
     for (size_t i = 0; i < conditions.count; i++) {
         bool done = false;
@@ -344,8 +434,9 @@ static bool ties_outside(struct expr *e, struct expr **inner, struct expr **oute
     struct sides x, y;
 
     if (!is_equality(e, inner, outer) || !e->call.op->can_hash ||
-        e->call.op->left_type != e->call.op->right_type || !expr_is_stable(e) ||
-        expr_has_kind(e, EXPR_SUBQUERY) || expr_has_kind(e, EXPR_AGGREGATE))
+        (e->call.op->left_type != e->call.op->right_type &&
+         integer_equality((*inner)->type, (*outer)->type) == NULL) ||
+        !expr_is_stable(e) || expr_has_kind(e, EXPR_SUBQUERY) || expr_has_kind(e, EXPR_AGGREGATE))
         return false;
     x = sides_of(*inner);
     y = sides_of(*outer);
@@ -359,7 +450,7 @@ static bool ties_outside(struct expr *e, struct expr **inner, struct expr **oute
     return x.inside && !x.outside && y.outside && !y.inside;
 }
 
-/* With an index that begins with this column, a lookup for each row is cheap. */
+/* With an index that begins with this column, the executor starts with a lookup for each row. */
 static bool has_index_on(const struct query *q, struct expr *e)
 {
     const struct table_desc *t;
@@ -414,7 +505,9 @@ void exists_to_any(struct level *lv, struct expr *e)
     e->subquery.ops = ARENA_ARRAY(a, const struct operator_def *, inner.count);
     for (size_t i = 0; i < inner.count; i++) {
         q->targets[i] = (struct target){.expr = inner.items[i], .name = "?column?"};
-        e->subquery.ops[i] = ops.items[i]->call.op;
+        e->subquery.ops[i] = integer_equality(outer.items[i]->type, inner.items[i]->type);
+        if (e->subquery.ops[i] == NULL)
+            e->subquery.ops[i] = ops.items[i]->call.op;
     }
     return;
 }

@@ -39,6 +39,10 @@ static bool is_key(const struct query *q, size_t target)
         if (q->sort[i].target == (int)target)
             return true;
     }
+    for (size_t i = 0; i < q->distinct_on_count; i++) {
+        if (q->distinct_on[i] == (int)target)
+            return true;
+    }
     return false;
 }
 
@@ -69,7 +73,7 @@ static void drop_unread(struct arena *a, struct query *q, const bool *read, bool
 {
     size_t visible = 0;
 
-    if (q->kind != QUERY_SELECT || q->distinct || q->distinct_on_count > 0)
+    if (q->kind != QUERY_SELECT || q->distinct)
         return;
     if (q->set_op != NULL) {
         if (q->sort_count == 0)
@@ -111,56 +115,8 @@ status drop_unread_columns(struct level *lv)
     query_map_columns(q, 0, note_read, &u);
     for (size_t i = 0; i < q->table_count; i++) {
         if (u.read[i] != NULL)
-            drop_unread(lv->p->a, q->tables[i]->query, u.read[i], !q->tables[i]->lateral);
+            drop_unread(lv->p->a, q->tables[i]->query, u.read[i],
+                        query_has_simple_clauses(q->tables[i]->query));
     }
-    return STATUS_OK;
-}
-
-/* ---- joins ---- */
-
-struct table_use {
-    int    table;
-    size_t count;
-};
-
-static struct expr *count_use(struct expr *e, int depth, void *ctx)
-{
-    struct table_use *u = ctx;
-
-    u->count +=
-        e->kind == EXPR_COLUMN && e->column.levels_up == depth && e->column.table == u->table;
-    return e;
-}
-
-/* A subquery of one row at most, without effects. */
-static bool is_plain_aggregate(const struct table_ref *t)
-{
-    return t->kind == TABLE_REF_SUBQUERY && t->query->has_aggregates &&
-           t->query->group_count == 0 && t->query->grouping_set_count == 0 &&
-           !t->query->has_set_calls && !query_calls_volatile(t->query);
-}
-
-static void drop_joins_below(struct query *q, struct from_node **place)
-{
-    struct from_node *f = *place;
-    struct table_use  all, in_condition;
-
-    if (f == NULL || f->kind == FROM_TABLE)
-        return;
-    drop_joins_below(q, &f->left);
-    drop_joins_below(q, &f->right);
-    if (f->join != JOIN_LEFT || f->right->kind != FROM_TABLE ||
-        !is_plain_aggregate(q->tables[f->right->table]))
-        return;
-    all = in_condition = (struct table_use){.table = f->right->table};
-    query_map_columns(q, 0, count_use, &all);
-    expr_map_columns(f->on, 0, count_use, &in_condition);
-    if (all.count == in_condition.count)
-        *place = f->left;
-}
-
-status drop_unread_joins(struct level *lv)
-{
-    drop_joins_below(lv->q, &lv->q->from);
     return STATUS_OK;
 }
