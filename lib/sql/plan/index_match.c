@@ -30,6 +30,12 @@ struct expr *table_expr(struct level *lv, const struct rel *r, const struct expr
     return expr_map_columns(plan_copy_expr(lv->p->a, e), 0, retable_column, &rt);
 }
 
+bool index_orders_by_row_key(const struct table_layout *l, const struct index_layout *ix)
+{
+    return ix != &l->indexes[0] && ix->desc->shard_count == 0 &&
+           l->indexes[0].desc->shard_count == 0 && !table_has_regions(l);
+}
+
 static bool matches_part(struct level *lv, const struct rel *r, const struct layout_part *p,
                          struct expr *e)
 {
@@ -206,10 +212,11 @@ struct range_match {
     const struct rel         *r;
     const struct layout_part *part;
     size_t                    parts_left; /* from `part` on */
-    uint64_t                  outer_rels;
-    struct part_bound        *bound;
-    size_t                    side_count;
-    struct expr              *sides[2]; /* as comparisons, for the estimate */
+    size_t             row_key_parts;     /* of the primary key, if it follows them in each entry */
+    uint64_t           outer_rels;
+    struct part_bound *bound;
+    size_t             side_count;
+    struct expr       *sides[2]; /* as comparisons, for the estimate */
 };
 
 /* Of two conditions on the same end, the first becomes the bound, and the other stays a filter. */
@@ -245,6 +252,15 @@ static bool is_value_of(const struct range_match *w, const struct layout_part *p
     return e != NULL && usable_value(w->lv, e, w->outer_rels) && encodes_alike(part_in_order(p), e);
 }
 
+/* The part of an entry's key that comes `at` parts after the range's. NULL: there is none. */
+static const struct layout_part *later_part(const struct range_match *w, size_t at)
+{
+    if (at < w->parts_left)
+        return &w->part[at];
+    at -= w->parts_left;
+    return at < w->row_key_parts ? &w->r->layout->indexes[0].parts[at] : NULL;
+}
+
 /* Extend a bound from a row comparison as far as the index has its columns in the same
  * direction. */
 static void lengthen_end(struct range_match *w, const struct expr *e, int key, size_t end)
@@ -253,8 +269,8 @@ static void lengthen_end(struct range_match *w, const struct expr *e, int key, s
     struct expr **values = key == 0 ? e->row_compare.right : e->row_compare.left;
 
     w->bound->long_end = end;
-    for (size_t i = 1; i < MIN(e->row_compare.count, w->parts_left); i++) {
-        const struct layout_part *p = &w->part[i];
+    for (size_t i = 1; i < e->row_compare.count && later_part(w, i) != NULL; i++) {
+        const struct layout_part *p = later_part(w, i);
 
         if (e->row_compare.ops[0]->order == 0 || e->row_compare.ops[i]->order == 0)
             return; /* a date and a timestamp: the value is not an exact key */
@@ -285,6 +301,167 @@ static bool match_loose_ends(struct range_match *w, struct expr *e, int key)
     return any;
 }
 
+/* ---- the range of an OR ----
+ *
+ * a > x OR (a = y AND b > z), the condition of keyset pagination, implies (a, b) >= (least(x, y),
+ * z). x and y may be different parameters, even if the statement has the same literal twice. */
+
+enum { ARM_STEPS_MAX = 32 };
+
+/* One end of the range of one part that all arms of an OR lie in. */
+struct hull {
+    const struct layout_part *part;
+    size_t                    end;
+    struct expr              *key;                 /* the part, as the conditions write it */
+    struct exprs              values;              /* at which the arms end */
+    struct exprs              open[ARM_STEPS_MAX]; /* the arms that include their value */
+    size_t                    open_count, steps;
+};
+
+/* Equality compares the plain values of a part that an ICU default collation orders. */
+static struct expr *sort_key_for_equality(const struct range_match *w, const struct layout_part *p,
+                                          struct expr *e)
+{
+    const struct expr *key = p->collated != NULL ? p->collated->expression : NULL;
+    struct expr       *value, *wrapped;
+    char               order;
+
+    if (key == NULL || key->kind != EXPR_CALL || key->call.fn->oid != FN_COLLATED ||
+        !comparison_with_part(w->lv, w->r, p, e, w->outer_rels, &order, &value) || order != '=')
+        return NULL;
+    wrapped = plan_copy_expr(w->lv->p->a, key);
+    wrapped->call.args[0] = value;
+    return wrapped;
+}
+
+/* The value at which the condition limits this end of the part. NULL: it does not. */
+static struct expr *end_in_hull(const struct range_match *w, struct hull *h, struct expr *e,
+                                bool *is_strict)
+{
+    struct expr *value, *ends[2];
+    char         order;
+
+    *is_strict = false;
+    if (comparison_with_part(w->lv, w->r, part_in_order(h->part), e, w->outer_rels, &order,
+                             &value)) {
+        h->key = e->call.args[value == e->call.args[0]];
+        *is_strict = order == '<' || order == '>';
+        return order == '=' || (order == '<' || order == 'l') == h->end ? value : NULL;
+    }
+    for (int key = 0; key < 2; key++) {
+        if (!is_key_of(w, h->part, loose_range_key(e, key)))
+            continue;
+        h->key = loose_range_key(e, key);
+        loose_range_ends(w->lv, e, key, ends);
+        return is_value_of(w, h->part, ends[h->end]) ? ends[h->end] : NULL;
+    }
+    return sort_key_for_equality(w, h->part, e);
+}
+
+/* Add an arm, given as its conjuncts. If none of them limits the part, the arms of its first OR
+ * are added instead. False: the arm is unlimited. */
+static bool widen_hull(const struct range_match *w, struct hull *h, const struct exprs *arm)
+{
+    struct arena *a = w->lv->p->a;
+    struct expr  *nested = NULL;
+
+    if (h->steps++ >= ARM_STEPS_MAX)
+        return false;
+    for (size_t i = 0; i < arm->count; i++) {
+        bool         is_strict;
+        struct expr *value = end_in_hull(w, h, arm->items[i], &is_strict);
+
+        nested = nested == NULL && arm->items[i]->kind == EXPR_OR ? arm->items[i] : nested;
+        if (value == NULL)
+            continue;
+        exprs_add_new(a, &h->values, value);
+        if (!is_strict)
+            h->open[h->open_count++] = *arm;
+        return value->type == h->values.items[0]->type;
+    }
+    for (size_t k = 0; nested != NULL && k < nested->list.count; k++) {
+        struct exprs inner = {0};
+
+        exprs_add_conjuncts(a, &inner, nested->list.args[k]);
+        for (size_t i = 0; i < arm->count; i++)
+            if (arm->items[i] != nested)
+                exprs_add(a, &inner, arm->items[i]);
+        if (!widen_hull(w, h, &inner))
+            return false;
+    }
+    return nested != NULL;
+}
+
+/* LEAST and GREATEST ignore a null, and an arm that compares with a null has no rows. */
+static struct expr *value_of_hull(struct arena *a, const struct hull *h)
+{
+    struct expr *e;
+
+    if (h->values.count == 1)
+        return h->values.items[0];
+    e = expr_new(a, EXPR_MINMAX, h->values.items[0]->type, -1, -1);
+    e->list.args = h->values.items;
+    e->list.count = h->values.count;
+    e->list.greatest = h->end == 1;
+    return e;
+}
+
+/* The rows of an arm with a strict comparison lie beyond the bound, whatever its later parts are.
+ * So the bound continues while all other arms limit the next part. */
+static void lengthen_hull(struct range_match *w, struct hull h)
+{
+    w->bound->long_end = h.end;
+    for (size_t i = 1; later_part(w, i) != NULL && h.open_count > 0; i++) {
+        struct hull next = {.part = later_part(w, i)};
+
+        next.end = h.end ^ (next.part->descending != h.part->descending);
+        for (size_t k = 0; k < h.open_count; k++)
+            if (!widen_hull(w, &next, &h.open[k]))
+                return;
+        w->bound->values[w->bound->value_count++] = value_of_hull(w->lv->p->a, &next);
+        h = next;
+    }
+}
+
+/* Whether another condition limits the same end, and may be more selective. */
+static bool has_better_end(const struct range_match *w, const struct hull *h,
+                           const struct exprs *conds, struct expr *comparison)
+{
+    for (size_t i = 0; i < conds->count; i++) {
+        struct hull other = {.part = h->part, .end = h->end};
+        bool        is_strict;
+
+        if (end_in_hull(w, &other, conds->items[i], &is_strict) != NULL &&
+            condition_selectivity(w->lv, conds->items[i], 0) <
+                condition_selectivity(w->lv, comparison, 1))
+            return true;
+    }
+    return false;
+}
+
+/* An OR whose arms have both ends is left to a Key Union Scan, which skips the gaps. */
+static bool match_hull(struct range_match *w, struct expr *e, const struct exprs *conds)
+{
+    const struct exprs whole = {.count = 1, .items = &e};
+    struct hull        ends[] = {{.part = w->part, .end = 0}, {.part = w->part, .end = 1}};
+    bool               has_high = widen_hull(w, &ends[1], &whole);
+    const struct hull *h = &ends[has_high];
+    struct expr       *value, *comparison;
+
+    if (widen_hull(w, &ends[0], &whole) == has_high || h->key == NULL)
+        return false;
+    value = value_of_hull(w->lv->p->a, h);
+    comparison = make_comparison(w->lv, h->key, has_high ? 'l' : 'g', value);
+    if (comparison == NULL || has_better_end(w, h, conds, comparison) ||
+        !take_end(w, h->end, value, true, comparison))
+        return false;
+    if (w->bound->value_count == 2)
+        lengthen_hull(w, *h);
+    return true;
+}
+
+/* ---- all conditions ---- */
+
 /* Match all range conditions on the first part that has no bound yet. Without any, the bound is
  * still valid: it excludes the nulls. */
 static bool match_range(struct level *lv, const struct rel *r, const struct index_layout *ix,
@@ -297,9 +474,17 @@ static bool match_range(struct level *lv, const struct rel *r, const struct inde
                             .outer_rels = outer_rels,
                             .bound = &m->bounds[m->bound_count]};
 
+    if (!ix->desc->unique && index_orders_by_row_key(r->layout, ix))
+        w.row_key_parts = r->layout->indexes[0].part_count;
     w.bound->kind = PART_RANGE;
-    w.bound->values = ARENA_ARRAY(lv->p->a, struct expr *, 1 + w.parts_left);
+    w.bound->values = ARENA_ARRAY(lv->p->a, struct expr *, 1 + w.parts_left + w.row_key_parts);
     w.bound->value_count = 2;
+    for (size_t i = 0; i < conds->count; i++) {
+        if (conds->items[i]->kind == EXPR_OR && match_hull(&w, conds->items[i], conds)) {
+            exprs_add(lv->p->a, &m->used, conds->items[i]);
+            exprs_add(lv->p->a, &m->loose, conds->items[i]);
+        }
+    }
     for (size_t i = 0; i < conds->count; i++)
         if (match_exact_end(&w, conds->items[i]))
             exprs_add(lv->p->a, &m->used, conds->items[i]);

@@ -38,6 +38,9 @@ bool match_ctid(struct level *lv, const struct rel *r, struct expr *e, uint64_t 
 bool is_key_of_part(struct level *lv, const struct rel *r, const struct layout_part *p,
                     struct expr *e);
 
+/* Whether the entries of an ordered index that have equal parts are ordered by the primary key. */
+bool index_orders_by_row_key(const struct table_layout *l, const struct index_layout *ix);
+
 /* loose_range.c: the LIKE pattern with % for each character that ICU's lower() produces where
  * Unicode's simple case mapping produces another one. */
 struct expr *like_without_special_case(struct arena *a, struct expr *pattern);

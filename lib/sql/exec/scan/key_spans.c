@@ -90,6 +90,18 @@ static status read_list(const struct bound_reader *r, struct key_list *l)
     return STATUS_OK;
 }
 
+/* Append the value of the part that comes `at` parts after the bound's own. The primary key follows the parts of a non-unique index. */
+static void put_end_value(const struct bound_reader *r, size_t at, datum v)
+{
+    const struct plan_scan   *s = &r->scan->node->scan;
+    size_t                    left = s->index->part_count - (size_t)(r->part - s->index->parts);
+    bool                      is_row_key = at >= left;
+    const struct layout_part *part =
+        is_row_key ? &s->layout->indexes[0].parts[at - left] : &r->part[at];
+
+    table_encode_part(part_in_order(part), r->is_primary || is_row_key, v, false, r->text, NULL);
+}
+
 /* `side` is 0 for the low values and 1 for the high ones. */
 static status read_end(const struct bound_reader *r, size_t side, struct key_spans *s)
 {
@@ -111,7 +123,7 @@ static status read_end(const struct bound_reader *r, size_t side, struct key_spa
             s->count = 0;
         if (null)
             break;
-        table_encode_part(part_in_order(&r->part[parts++]), r->is_primary, v, false, r->text, NULL);
+        put_end_value(r, parts++, v);
     }
     if (parts == 0 && !r->is_primary)
         buf_put_u8(r->text, MARK_VALUE); /* nulls are outside the range */
